@@ -6,7 +6,7 @@
 #include "core/op.h"
 
 /* Jobs without --key share a lock with nobody on another host, or of another
- * user, though they share the store. */
+ * user, though they share the store (field `scope`). */
 static void name_host(struct hf_class *rules)
 {
     static const char local[] = "local/";
@@ -26,7 +26,7 @@ static void describe_start(struct hf_op *op)
     if (!class)
         return;
     op->request->rules = *class;
-    if (op->core->options.is_shared)
+    if (op->core->options.is_shared && !class->fleet)
         name_host(&op->request->rules);
     op->request->local = op->core->options.traits.local;
     hf_op_reply(op, HF_ANSWER_DONE);

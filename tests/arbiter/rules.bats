@@ -58,3 +58,10 @@ as() {
     echo "$output"
     [ "$output" = ran ]
 }
+
+@test "without --key a lock is that of one host and user, unless the class says fleet" {
+    echo 'scope: fleet' >"$D/classes/everywhere.yaml"
+    arbiter_start
+    [[ $(lockrun --dry-run -- /bin/true) == *"local/$(hostname)/0/batch/bin/true"* ]]
+    [[ $(lockrun --dry-run --class=everywhere -- /bin/true) == *" local/everywhere/bin/true"* ]]
+}
