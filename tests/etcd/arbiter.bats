@@ -146,7 +146,8 @@ commits() {
     etcd_kill one 0
     mv "$D/one/m0" "$D/older"
     peer=$(sed -n 's/^--listen-peer-urls=//p' "$D/one/m0.options")
-    "$etcd" restore "$D/older/member/snap/db" m0 "$D/one/m0" "$peer"
+    "$etcdutl" snapshot restore "$D/older/member/snap/db" --skip-hash-check --name=m0 \
+        --data-dir="$D/one/m0" --initial-cluster="m0=$peer" --initial-advertise-peer-urls="$peer"
     etcd_member one 0
     serve
     within 5 logged 'was restored'
@@ -188,7 +189,7 @@ commits() {
 }
 
 @test "an etcd that can grant a lock twice is refused, or used with a warning" {
-    etcd_find old || skip 'there is no old etcd; ./dev deps --peers gets it'
+    etcd_find 3.4 || skip 'there is no old etcd; ./dev deps --peers gets it'
     etcd_cluster old 1
     run arbiter --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes"
     [ "$status" = 69 ]

@@ -2,19 +2,13 @@
 # Starts real etcd clusters for tests, in folders below $D, and ends them by their pids.
 # Sourced.
 
-# etcd_find [OLD]: sets $etcd to the newest etcd that tests/peers/etcd/build has got, or
-# with OLD to the oldest one. Fails if there is none.
+# etcd_find [VERSION]: sets $etcd, $etcdctl and $etcdutl to the programs that
+# tests/peers/etcd/build has got. VERSION is 3.4 to 3.7; by default HF_ETCD_VERSION, or
+# 3.6. Fails if they are not there.
 etcd_find() {
-    local -a found
-    mapfile -t found < <("$HF_SRC/tests/peers/etcd/build" --where)
-    [ ${#found[@]} != 0 ] || return 1
-    etcd=${found[0]}
-    if [ -n "${1-}" ]; then
-        etcd=${found[-1]}
-        [[ $etcd == */debian/* ]]
-    else
-        [[ $etcd == */go/* ]]
-    fi
+    local place
+    place=$("$HF_SRC/tests/peers/etcd/build" --where "${1:-${HF_ETCD_VERSION:-3.6}}") || return
+    etcd=$place/etcd etcdctl=$place/etcdctl etcdutl=$place/etcdutl
 }
 
 port_is_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }

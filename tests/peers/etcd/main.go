@@ -1,39 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// The real etcd, as a program for tests; the versions are in go.mod.
-//
-//	etcd OPTION...
-//	etcd restore DB NAME DIR PEER-URL
-//
-// The second form makes a new member with the data of a copied database, as
-// "etcdutl snapshot restore" does.
+// The real etcd, etcdctl and etcdutl as one program for tests. The name by which it
+// is called decides. VERSION.mod beside this file pins each version.
 package main
 
 import (
-	"fmt"
 	"os"
+	"path/filepath"
 
-	"go.etcd.io/etcd/etcdutl/v3/snapshot"
+	"github.com/spf13/cobra"
+	"go.etcd.io/etcd/etcdctl/v3/ctlv3"
+	"go.etcd.io/etcd/etcdutl/v3/etcdutl"
 	"go.etcd.io/etcd/server/v3/etcdmain"
-	"go.uber.org/zap"
 )
 
 func main() {
-	if len(os.Args) != 6 || os.Args[1] != "restore" {
+	switch filepath.Base(os.Args[0]) {
+	case "etcdctl":
+		ctlv3.MustStart()
+	case "etcdutl":
+		// Its own root command is not exported.
+		root := &cobra.Command{Use: "etcdutl"}
+		root.PersistentFlags().StringVarP(&etcdutl.OutputFormat, "write-out", "w", "simple", "output format")
+		root.AddCommand(etcdutl.NewSnapshotCommand(), etcdutl.NewDefragCommand(), etcdutl.NewVersionCommand())
+		if root.Execute() != nil {
+			os.Exit(1)
+		}
+	default:
 		etcdmain.Main(os.Args)
-		return
-	}
-	err := snapshot.NewV3(zap.NewNop()).Restore(snapshot.RestoreConfig{
-		SnapshotPath:        os.Args[2],
-		Name:                os.Args[3],
-		OutputDataDir:       os.Args[4],
-		PeerURLs:            []string{os.Args[5]},
-		InitialCluster:      os.Args[3] + "=" + os.Args[5],
-		InitialClusterToken: "etcd-cluster",
-		SkipHashCheck:       true,
-	})
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
 	}
 }
