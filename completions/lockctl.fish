@@ -16,7 +16,7 @@ function __lockctl_is
     set -l words (__lockctl_operands)
     set -l group $argv[2]
     set -l command "$words[1]"
-    if contains -- "$command" class epoch; and set -q words[2]
+    if contains -- "$command" class epoch cluster; and set -q words[2]
         set command "$words[1] $words[2]"
     end
     test "$command" = "$argv[1]"
@@ -63,6 +63,10 @@ complete -c lockctl -n "__lockctl_is 'epoch advance'" -l why -x -d 'The reason, 
 complete -c lockctl -n "__lockctl_is 'epoch advance'" -s n -l dry-run -d 'Print what would end and how long the command would wait, and change nothing'
 complete -c lockctl -n "__lockctl_is 'epoch advance'" -s y -l yes -d 'Do not ask for confirmation'
 complete -c lockctl -n "__lockctl_is 'epoch advance'" -l now -d 'Do not wait for leases to expire'
+complete -c lockctl -n "__lockctl_is ''" -a cluster -d 'More commands of this kind'
+complete -c lockctl -n "__lockctl_is 'cluster'" -a init -d 'Name an empty etcd cluster and start its first epoch'
+complete -c lockctl -n "__lockctl_is 'cluster init'" -s n -l dry-run -d 'Print what would happen, and change nothing'
+complete -c lockctl -n "__lockctl_is 'cluster init'" -s y -l yes -d 'Do not ask for the name again'
 complete -c lockctl -l store -r -F -d 'The store to use: a path, or sqlite:PATH'
 complete -c lockctl -l json -d 'Print one JSON document instead of text'
 complete -c lockctl -s h -l help -d 'Show this help and exit'

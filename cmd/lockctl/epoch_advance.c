@@ -2,7 +2,7 @@
 /*
  * lockctl epoch advance --why TEXT: ends everything that is held. It first
  * shows what that is, and continues only after the user has typed the number of
- * the current epoch.
+ * the current epoch. lockctl cluster init NAME is the advance to the first one.
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -21,6 +21,7 @@ enum { NAMED_MAX = 50 };
 
 struct advancing {
     struct lockctl *ctl;
+    const char *name; /* cluster init; otherwise NULL */
     struct hf_request show;
     struct hf_request list;
     struct hf_request advance;
@@ -124,32 +125,41 @@ static void print_json(const struct advancing *advancing, const char *outcome,
 static enum hf_err confirm(const struct advancing *advancing,
                            struct hf_error *error)
 {
-    char expected[16];
-    char typed[64];
+    const char *what =
+        advancing->name ? "name of the cluster" : "current epoch";
+    char expected[HF_HOST_SIZE];
+    char typed[2 * HF_HOST_SIZE];
     struct hf_buf plan;
 
     if (advancing->ctl->options.is_yes)
         return HF_ERR_OK;
     if (!isatty(STDIN_FILENO))
         return hf_error_set(error, HF_ERR_USAGE,
-                            "epoch advance ends everything that is held: "
+                            "%s: "
                             "without a terminal it needs --yes (--dry-run "
-                            "shows what it would do); nothing was changed");
+                            "shows what it would do); nothing was changed",
+                            advancing->name
+                                ? "cluster init asks for the name again"
+                                : "epoch advance ends everything that is held");
     hf_buf_init(&plan, 1 << 20);
     print_plan(advancing, &plan);
     if (!plan.failed)
         fputs(plan.data, stderr);
     hf_buf_clear(&plan);
-    snprintf(expected, sizeof(expected), "%" PRIu32,
-             advancing->show.epoch.epoch);
-    fprintf(stderr, "To continue, type the number of the current epoch: ");
+    if (advancing->name)
+        snprintf(expected, sizeof(expected), "%s", advancing->name);
+    else
+        snprintf(expected, sizeof(expected), "%" PRIu32,
+                 advancing->show.epoch.epoch);
+    fprintf(stderr, "To continue, type the %s%s: ",
+            advancing->name ? "" : "number of the ", what);
     (void)fflush(stderr);
     if (!fgets(typed, sizeof(typed), stdin))
         typed[0] = '\0';
     typed[strcspn(typed, "\n")] = '\0';
     if (strcmp(typed, expected) != 0)
         return hf_error_set(error, HF_ERR_USAGE,
-                            "the current epoch is %s: nothing was changed",
+                            "the %s is %s: nothing was changed", what,
                             expected);
     return HF_ERR_OK;
 }
@@ -176,6 +186,9 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
 
     request->epoch.revision = advancing->show.epoch.revision;
     request->now = ctl->options.is_now;
+    if (advancing->name)
+        snprintf(request->epoch.name, sizeof(request->epoch.name), "%s",
+                 advancing->name);
     who_asks(request->epoch.by);
     snprintf(request->epoch.why, sizeof(request->epoch.why), "%s",
              ctl->options.why);
@@ -213,6 +226,12 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
         lockctl_ask(ctl, &advancing->list, error))
         return error->code;
     count(advancing);
+    if (advancing->name &&
+        (advancing->show.epoch.epoch || !advancing->show.epoch.sealed))
+        return hf_error_set(error, HF_ERR_NOT_HELD,
+                            "%s is not an empty cluster: nothing was changed; "
+                            "see lockctl epoch show",
+                            ctl->transport->place);
     if (!advancing->show.epoch.exists && !advancing->show.epoch.sealed)
         return hf_error_set(error, HF_ERR_NOT_HELD,
                             "%s: nothing has been locked here, so there is no "
@@ -249,6 +268,10 @@ static int look_and_advance(struct advancing *advancing)
         return lockctl_fail(&error);
     if (ctl->options.is_json)
         print_json(advancing, "advanced", &advancing->advance.epoch);
+    else if (advancing->name)
+        (void)hf_buf_printf(&ctl->out,
+                            "cluster %s is ready, with epoch %" PRIu32 "\n",
+                            advancing->name, advancing->advance.epoch.epoch);
     else
         (void)hf_buf_printf(&ctl->out,
                             "epoch %" PRIu32 ": everything held before has "
@@ -258,10 +281,11 @@ static int look_and_advance(struct advancing *advancing)
     return 0;
 }
 
-int lockctl_epoch_advance(struct lockctl *ctl)
+static int run(struct lockctl *ctl, const char *name)
 {
     struct advancing advancing = {
         .ctl = ctl,
+        .name = name,
         .show = {.kind = HF_REQUEST_EPOCH_SHOW},
         .list = {.kind = HF_REQUEST_LIST, .limit = HF_STORE_LIST_MAX},
         .advance = {.kind = HF_REQUEST_EPOCH_ADVANCE},
@@ -272,4 +296,26 @@ int lockctl_epoch_advance(struct lockctl *ctl)
     hf_request_clear(&advancing.list);
     hf_request_clear(&advancing.advance);
     return status;
+}
+
+int lockctl_epoch_advance(struct lockctl *ctl)
+{
+    return run(ctl, NULL);
+}
+
+int lockctl_cluster_init(struct lockctl *ctl)
+{
+    const char *name = ctl->opts.operands[0];
+    size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyz"
+                               "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
+    struct hf_error error;
+
+    if (!size || size > 63 || name[size]) {
+        (void)hf_error_set(&error, HF_ERR_USAGE,
+                           "the name of a cluster has 1 to 63 letters, digits, "
+                           "dots, hyphens and underscores");
+        return lockctl_fail(&error);
+    }
+    ctl->options.why = "cluster init";
+    return run(ctl, name);
 }

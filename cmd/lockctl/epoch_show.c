@@ -20,6 +20,8 @@ void epoch_json(struct hf_json *json, const struct hf_epoch_info *info)
     hf_json_bool(json, "sealed", info->sealed);
     if (info->exists) {
         hf_json_u64(json, "epoch", info->epoch);
+        if (info->name[0])
+            hf_json_text(json, "name", info->name);
         hf_json_text(json, "store_id", info->store_id);
         hf_json_text(json, "by", info->by);
         hf_json_text(json, "why", info->why);
@@ -43,8 +45,8 @@ void epoch_text(struct hf_buf *to, const char *place,
     add_line(to, "store", place);
     if (!info->exists) {
         add_line(to, "epoch",
-                 info->sealed ? "none: nothing is granted until lockctl epoch "
-                                "advance starts the first one"
+                 info->sealed ? "none: nothing is granted until lockctl "
+                                "cluster init starts the first one"
                               : "none: nothing has been locked here");
         return;
     }
@@ -53,6 +55,8 @@ void epoch_text(struct hf_buf *to, const char *place,
                             ? ", sealed: nothing is granted or renewed until "
                               "lockctl epoch advance has finished"
                             : "");
+    if (info->name[0])
+        add_line(to, "name", info->name);
     add_line(to, "by", info->by);
     add_line(to, "why", info->why);
     add_line(to, "at", epoch_at(info).text);

@@ -54,6 +54,14 @@ static const struct hf_opt advance_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt init_options[] = {
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .help = "Print what would happen, and change nothing.")
+    OPT(is_yes, FLAG, .names = "yes", .letters = "y",
+        .help = "Do not ask for the name again.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt watch_options[] = {
     OPT(count, NUMBER, .names = "count", .letters = "c", .argument = "N",
         .least = 1, .most = INT64_MAX, .help = "Exit after N changes.")

@@ -70,6 +70,7 @@ static bool tell(struct hf_op *op)
     hf_hex(record->store_id, sizeof(record->store_id), info->store_id);
     /* For an advance, these are input. */
     if (op->kind == &hf_op_epoch_show) {
+        memcpy(info->name, record->name, sizeof(info->name));
         memcpy(info->by, record->by, sizeof(info->by));
         memcpy(info->why, record->why, sizeof(info->why));
     }
@@ -134,6 +135,8 @@ static bool encode(struct hf_op *op)
 
     record->version = HF_RECORD_VERSION;
     record->at_wall_ms = op->core->wall.ns / 1000000;
+    if (!record->epoch)
+        memcpy(record->name, asked->name, sizeof(record->name));
     memcpy(record->by, asked->by, sizeof(record->by));
     memcpy(record->why, asked->why, sizeof(record->why));
     if (!hf_record_encode_epoch(record, &op->u.epoch.value))

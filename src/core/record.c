@@ -40,6 +40,7 @@ static const struct hf_field epoch_fields[] = {
     HF_FIELD(struct hf_epoch_record, epoch, U32, ALWAYS),
     HF_FIELD(struct hf_epoch_record, sealed, BOOL, OPTIONAL),
     HF_FIELD(struct hf_epoch_record, store_id, HEX, ALWAYS),
+    HF_FIELD(struct hf_epoch_record, name, TEXT, OPTIONAL),
     HF_FIELD(struct hf_epoch_record, by, TEXT, OPTIONAL),
     HF_FIELD(struct hf_epoch_record, why, TEXT, OPTIONAL),
     HF_FIELD(struct hf_epoch_record, at_wall_ms, I64, OPTIONAL),

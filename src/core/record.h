@@ -60,6 +60,7 @@ struct hf_epoch_record {
     uint32_t epoch;
     bool sealed;
     uint8_t store_id[16];
+    char name[HF_HOST_SIZE]; /* of a cluster */
     char by[HF_HOST_SIZE];
     char why[HF_NOTE_SIZE];
     int64_t at_wall_ms;

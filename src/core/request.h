@@ -138,6 +138,12 @@ struct hf_epoch_info {
     uint64_t revision; /* of the record */
     uint64_t store_revision;
     int64_t longest_lease_ms; /* how long an advance would wait for leases */
+    /* Of the cluster. An advance takes it only for the first epoch. */
+    char name[HF_HOST_SIZE];
+    uint32_t next;    /* the epoch that an advance would choose */
+    uint32_t above;   /* input of an advance: choose a higher epoch than this */
+    bool unwitnessed; /* input: advance although no witness knows an epoch */
+    struct hf_store_checks checks; /* all zero unless the store is a cluster */
 };
 
 /* The outcome of a request. */

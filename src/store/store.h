@@ -399,6 +399,19 @@ struct hf_store_request {
 
 /* ---- the store itself ---------------------------------------------------- */
 
+/*
+ * What a cluster's checks for lost data have found. No grant rests on this: a
+ * failed check seals the store through `epoch_min`.
+ */
+struct hf_store_checks {
+    char failed[160];        /* "NAME: what was found"; "" if not sealed */
+    uint32_t witness_here;   /* last open epoch that this handle saw, or 0 */
+    uint32_t witness_sealer; /* the same for the handle that sealed the store */
+    bool has_state_file;     /* witness_here survives a restart */
+    uint32_t members;        /* of the cluster, without learners */
+    uint32_t members_agree;  /* that had the same data when last compared */
+};
+
 /* What the core must know about the store. Constant while it is open. */
 struct hf_store_traits {
     /* A transaction whose conditions fail costs no commit, so there is no need
@@ -411,6 +424,11 @@ struct hf_store_traits {
      * machine has all its data: a missing or outdated epoch record is written
      * without an operator. */
     bool keeps_epoch;
+    /* Only a cluster has these two. The store owns what they point to and keeps
+     * it up to date. After a failed check, holders may rely on leases that the
+     * cluster has lost, until `lost_leases_end`. */
+    const struct hf_store_checks *checks;
+    const struct hf_time *lost_leases_end;
 };
 
 struct hf_store;

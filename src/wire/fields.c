@@ -200,12 +200,14 @@ static const struct hf_field EPOCH_SHOW_out[] = {
     CALL("record_revision", request.epoch.revision, U64, OPTIONAL),
     CALL("revision", request.epoch.store_revision, U64, OPTIONAL),
     CALL("longest_lease_ms", request.epoch.longest_lease_ms, I64, OPTIONAL),
+    CALL("name", request.epoch.name, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field EPOCH_ADVANCE_in[] = {
     CALL("record_revision", request.epoch.revision, U64, OPTIONAL),
     CALL("by", request.epoch.by, TEXT, OPTIONAL),
     CALL("why", request.epoch.why, TEXT, OPTIONAL),
+    CALL("name", request.epoch.name, TEXT, OPTIONAL),
     CALL("now", request.now, BOOL, OPTIONAL),
     HF_FIELD_END,
 };

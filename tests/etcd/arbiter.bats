@@ -29,7 +29,6 @@ another() {
     within 15 grep -q ready "$D/$1.log"
 }
 
-first_epoch() { lockctl epoch advance --why 'a new cluster' --yes; }
 epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
 
 @test "a new cluster grants nothing until an operator has started the first epoch" {
@@ -39,10 +38,10 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     [ "$status" = 69 ]
     [[ $output == *'no epoch record'* ]]
     run lockctl epoch show
-    [ "${lines[1]}" = 'epoch     none: nothing is granted until lockctl epoch advance starts the first one' ]
+    [ "${lines[1]}" = 'epoch     none: nothing is granted until lockctl cluster init starts the first one' ]
     within 10 answers 503 GET /readyz
     run first_epoch
-    [ "$output" = 'epoch 1000: everything held before has ended (0 holds)' ]
+    [ "$output" = 'cluster test is ready, with epoch 1000' ]
     lockrun --key=t/n/k -- true
     within 10 answers 200 GET /readyz
 }

@@ -46,6 +46,9 @@ etcd_cluster() {
     done
 }
 
+# first_epoch [NAME]: make the empty cluster behind $HOLDFAST_STORE ready for use.
+first_epoch() { lockctl cluster init "${1:-test}" --yes; }
+
 # Has the cluster a leader? Only asked over http.
 etcd_answers() {
     [[ $etcd_urls == http:* ]] || { sleep 1; return 0; }
