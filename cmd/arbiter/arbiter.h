@@ -8,6 +8,7 @@
 #define ARBITER_ARBITER_H
 
 #include "base/sys.h"
+#include "base/timers.h"
 #include "cmd/arbiter/config.h"
 #include "cmd/arbiter/log.h"
 #include "cmd/arbiter/metrics.h"
@@ -28,6 +29,8 @@ struct arbiter {
     struct hf_time now; /* of this turn of the loop */
     struct hf_wall wall;
     struct hf_exchange_work *works; /* all of them, newest first */
+    void *acquires;          /* those that are an ACQUIRE, for tsearch(3) */
+    struct hf_timers timers; /* of works */
     size_t work_count;
     size_t work_max; /* more refuses new locks; see front.c */
     struct arbiter_probe probe;

@@ -5,12 +5,13 @@
  *
  * - Without a session the arbiter opens one first, renews it while the client
  *   waits, and closes it if the key was not granted. So `curl` needs one
- * request for a lock.
+ *   request for a lock.
  * - A long wait is a row of requests with the same grant id. After ASK_AGAIN
- * the client is told to ask again (202), and after a lost connection it does so
- * by itself. Its wait goes on meanwhile, for a moment, so that it keeps its
- * place in the queue. If nobody asks again, the wait or the grant is given up.
+ *   the client is told to ask again (202), and after a lost connection it does
+ *   so by itself. Its wait goes on meanwhile, for a moment, so that it keeps
+ *   its place in the queue. If nobody asks again, the wait is given up.
  */
+#include <search.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -40,6 +41,8 @@ struct hf_exchange_work {
     uint8_t grant[HF_GRANT_ID_SIZE]; /* of an ACQUIRE, as the client chose it */
     struct hf_time due;              /* ask again, or give up */
     struct hf_time renew_at;         /* the session that was opened here */
+    struct hf_timer timer;           /* the earlier one of these two */
+    bool is_listed;                  /* in arbiter->acquires */
     struct hf_exchange_work *next;
     struct hf_exchange_work **link;
 };
@@ -50,8 +53,10 @@ static struct hf_exchange_work *work_new(struct arbiter *arbiter)
 {
     struct hf_exchange_work *work = calloc(1, sizeof(*work));
 
-    if (!work)
+    if (!work || hf_timers_reserve(&arbiter->timers, arbiter->work_count + 1)) {
+        free(work);
         return NULL;
+    }
     work->due = work->renew_at = HF_TIME_NEVER;
     work->next = arbiter->works;
     work->link = &arbiter->works;
@@ -62,8 +67,42 @@ static struct hf_exchange_work *work_new(struct arbiter *arbiter)
     return work;
 }
 
+/* Equal: the same client asks for the same grant. */
+static int by_grant(const void *left, const void *right)
+{
+    const struct hf_exchange_work *a = left, *b = right;
+    int order = memcmp(a->grant, b->grant, sizeof(a->grant));
+
+    if (!order)
+        order = strcmp(a->call.request.key, b->call.request.key);
+    return order ? order : strcmp(a->identity, b->identity);
+}
+
+static void set_timer(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    hf_timers_set(&arbiter->timers, &work->timer,
+                  hf_time_min(work->due, work->renew_at));
+}
+
+static void due_after(struct arbiter *arbiter, struct hf_exchange_work *work,
+                      struct hf_span span)
+{
+    work->due = hf_time_add(arbiter->now, span);
+    set_timer(arbiter, work);
+}
+
+static void plan_renewal(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    work->renew_at =
+        hf_time_add(arbiter->now, hf_span_ms(work->call.request.ttl_ms / 3));
+    set_timer(arbiter, work);
+}
+
 static void work_free(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
+    if (work->is_listed)
+        (void)tdelete(work, &arbiter->acquires, by_grant);
+    hf_timers_set(&arbiter->timers, &work->timer, HF_TIME_NEVER);
     arbiter->work_count--;
     *work->link = work->next;
     if (work->next)
@@ -81,11 +120,12 @@ static void submit(struct arbiter *arbiter, struct hf_exchange_work *work)
                       arbiter->wall);
 }
 
-/* Ask the service for something about the session of `from`, without anybody
+/* Ask the service for something about a session of `from`, without anybody
  * who waits for the answer. If memory has run out, the lease ends by itself. */
 static void submit_aside(struct arbiter *arbiter,
                          const struct hf_exchange_work *from,
-                         enum hf_request_kind kind)
+                         enum hf_request_kind kind,
+                         const struct hf_session_ref *session)
 {
     struct hf_exchange_work *work = work_new(arbiter);
     struct hf_request *request;
@@ -96,7 +136,7 @@ static void submit_aside(struct arbiter *arbiter,
     request->kind = kind;
     request->state_fd = -1;
     request->uid = from->call.request.uid;
-    request->session = from->call.request.session;
+    request->session = *session;
     memcpy(work->identity, from->identity, sizeof(work->identity));
     if (kind == HF_REQUEST_RELEASE) {
         memcpy(work->call.hold.key, from->call.request.key,
@@ -109,6 +149,27 @@ static void submit_aside(struct arbiter *arbiter,
         request->hold_count = 1;
     }
     submit(arbiter, work);
+}
+
+static void close_opened(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    if (work->has_own_session)
+        submit_aside(arbiter, work, HF_REQUEST_SESSION_CLOSE, &work->opened);
+    work->has_own_session = false;
+}
+
+/*
+ * The session that was opened here may have the key, and the client was not
+ * told. It may have asked another arbiter of the cluster, which found the grant
+ * and told it: then its job is running. So only an arbiter that is alone with
+ * its store may close the session. Otherwise the lease runs out, unless the
+ * client renews it.
+ */
+static void abandon_opened(struct arbiter *arbiter,
+                           struct hf_exchange_work *work)
+{
+    if (!arbiter->has_cluster)
+        close_opened(arbiter, work);
 }
 
 /* ---- answers ------------------------------------------------------------- */
@@ -204,7 +265,7 @@ static void start_acquire(struct arbiter *arbiter,
     request->tell_early = true;
     work->stage = ASKED;
     if (work->exchange && work->wait_ms) {
-        work->due = hf_time_add(arbiter->now, ASK_FIRST);
+        due_after(arbiter, work, ASK_FIRST);
         hf_exchange_may_wait(work->exchange, arbiter->now);
     }
     submit(arbiter, work);
@@ -214,30 +275,28 @@ static void give_up(struct arbiter *arbiter, struct hf_exchange_work *work);
 
 /* The ACQUIRE with the grant id of `like`, from the same client; or NULL. */
 static struct hf_exchange_work *
-find_acquire(const struct arbiter *arbiter, const struct hf_exchange_work *like,
-             const uint8_t *grant)
+find_acquire(const struct arbiter *arbiter, const struct hf_exchange_work *like)
 {
-    struct hf_exchange_work *work = arbiter->works;
+    struct hf_exchange_work **found = tfind(like, &arbiter->acquires, by_grant);
 
-    while (work &&
-           (work == like || !is_acquire(work) ||
-            memcmp(work->grant, grant, HF_GRANT_ID_SIZE) != 0 ||
-            strcmp(work->call.request.key, like->call.request.key) != 0 ||
-            strcmp(work->identity, like->identity) != 0))
-        work = work->next;
-    return work;
+    return found ? *found : NULL;
 }
 
 /* A RELEASE without a token: the client does not want the key any more for
  * which it is waiting. */
 static void take_leave(struct arbiter *arbiter, struct hf_exchange_work *leave)
 {
-    struct hf_exchange_work *work =
-        find_acquire(arbiter, leave, leave->call.hold.grant);
+    struct hf_exchange_work *work;
 
+    memcpy(leave->grant, leave->call.hold.grant, sizeof(leave->grant));
+    work = find_acquire(arbiter, leave);
     if (work) {
         if (work->exchange)
             still_waiting(arbiter, work);
+        if (work->stage == GRANTED)
+            submit_aside(arbiter, work, HF_REQUEST_RELEASE,
+                         &work->call.request.session);
+        close_opened(arbiter, work);
         give_up(arbiter, work);
     }
     leave->call.request.answer = HF_ANSWER_DONE;
@@ -252,8 +311,7 @@ static void take_leave(struct arbiter *arbiter, struct hf_exchange_work *leave)
  */
 static bool take_up(struct arbiter *arbiter, struct hf_exchange_work *again)
 {
-    struct hf_exchange_work *work =
-        find_acquire(arbiter, again, again->call.request.grant);
+    struct hf_exchange_work *work = find_acquire(arbiter, again);
 
     if (!work)
         return false;
@@ -267,7 +325,7 @@ static bool take_up(struct arbiter *arbiter, struct hf_exchange_work *again)
         work_free(arbiter, work);
         return true;
     }
-    work->due = hf_time_add(arbiter->now, ASK_AGAIN);
+    due_after(arbiter, work, ASK_AGAIN);
     hf_exchange_may_wait(work->exchange, arbiter->now);
     return true;
 }
@@ -286,14 +344,22 @@ static void take_acquire(struct arbiter *arbiter, struct hf_exchange_work *work)
     if (is_zero(request->grant, sizeof(request->grant)))
         (void)arbiter->sys->random(arbiter->sys, request->grant,
                                    sizeof(request->grant));
-    else if (take_up(arbiter, work))
+    memcpy(work->grant, request->grant, sizeof(work->grant));
+    if (take_up(arbiter, work))
         return;
     if (arbiter_is_full(arbiter, work->exchange)) {
         work_free(arbiter, work);
         return;
     }
+    work->is_listed = tsearch(work, &arbiter->acquires, by_grant) != NULL;
+    if (!work->is_listed) {
+        request->answer = HF_ANSWER_FAILED;
+        (void)hf_error_set(&request->error, HF_ERR_NOMEM, "out of memory");
+        send_answer(arbiter, work, 0);
+        work_free(arbiter, work);
+        return;
+    }
     work->wait_ms = request->wait_ms;
-    memcpy(work->grant, request->grant, sizeof(work->grant));
     if (request->session.id[0]) {
         start_acquire(arbiter, work);
         return;
@@ -386,16 +452,13 @@ static void take_request(struct arbiter *arbiter, struct hf_exchange *exchange)
 
 /* ---- when nobody waits --------------------------------------------------- */
 
-/* Nobody has asked again: leave the queue, or release the key. */
+/* Nobody has asked again: leave the queue. */
 static void give_up(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
     if (work->stage != GRANTED)
         hf_service_cancel(arbiter->service, &work->call.request, arbiter->now,
                           arbiter->wall);
-    else if (!work->has_own_session)
-        submit_aside(arbiter, work, HF_REQUEST_RELEASE);
-    if (work->has_own_session)
-        submit_aside(arbiter, work, HF_REQUEST_SESSION_CLOSE);
+    abandon_opened(arbiter, work);
     work_free(arbiter, work);
 }
 
@@ -410,7 +473,7 @@ static void take_gone(struct arbiter *arbiter, struct hf_exchange *exchange)
     if (work->call.request.kind == HF_REQUEST_WATCH)
         give_up(arbiter, work);
     else if (is_acquire(work))
-        work->due = hf_time_add(arbiter->now, PATIENCE);
+        due_after(arbiter, work, PATIENCE);
 }
 
 void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange)
@@ -442,18 +505,8 @@ static void opened(struct arbiter *arbiter, struct hf_exchange_work *work)
     }
     work->has_own_session = true;
     work->opened = request->session;
-    work->renew_at = hf_time_add(arbiter->now, hf_span_ms(request->ttl_ms / 3));
+    plan_renewal(arbiter, work);
     start_acquire(arbiter, work);
-}
-
-/* The key had been granted to an earlier session, whose answer got lost. */
-static void close_opened(struct arbiter *arbiter, struct hf_exchange_work *work)
-{
-    struct hf_session_ref session = work->call.request.session;
-
-    work->call.request.session = work->opened;
-    submit_aside(arbiter, work, HF_REQUEST_SESSION_CLOSE);
-    work->call.request.session = session;
 }
 
 void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
@@ -466,8 +519,8 @@ void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
         opened(arbiter, work);
         return;
     }
-    if (is_granted && work->has_own_session &&
-        strcmp(request->session.id, work->opened.id) != 0)
+    /* The key had been granted to an earlier session, whose answer got lost. */
+    if (is_granted && strcmp(request->session.id, work->opened.id) != 0)
         close_opened(arbiter, work);
     if (!work->exchange && is_granted) {
         work->stage = GRANTED;
@@ -475,10 +528,14 @@ void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
     }
     if (work->exchange)
         send_answer(arbiter, work, 0);
-    if ((work->has_own_session && !is_granted) ||
-        (request->kind == HF_REQUEST_RELEASE && request->last &&
-         request->answer == HF_ANSWER_DONE))
-        submit_aside(arbiter, work, HF_REQUEST_SESSION_CLOSE);
+    if (request->answer == HF_ANSWER_BUSY)
+        close_opened(arbiter, work);
+    else if (!is_granted)
+        abandon_opened(arbiter, work);
+    if (request->kind == HF_REQUEST_RELEASE && request->last &&
+        request->answer == HF_ANSWER_DONE)
+        submit_aside(arbiter, work, HF_REQUEST_SESSION_CLOSE,
+                     &request->session);
     work_free(arbiter, work);
 }
 
@@ -488,7 +545,7 @@ static void due(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
     if (work->exchange) {
         still_waiting(arbiter, work);
-        work->due = hf_time_add(arbiter->now, PATIENCE);
+        due_after(arbiter, work, PATIENCE);
     } else {
         give_up(arbiter, work);
     }
@@ -496,22 +553,22 @@ static void due(struct arbiter *arbiter, struct hf_exchange_work *work)
 
 struct hf_time arbiter_tick(struct arbiter *arbiter)
 {
-    struct hf_time wake_at = HF_TIME_NEVER;
-    struct hf_exchange_work *next;
+    struct hf_timer *timer;
 
-    for (struct hf_exchange_work *work = arbiter->works; work; work = next) {
-        next = work->next;
-        if (hf_time_reached(work->renew_at, arbiter->now)) {
-            submit_aside(arbiter, work, HF_REQUEST_RENEW);
-            work->renew_at = hf_time_add(
-                arbiter->now, hf_span_ms(work->call.request.ttl_ms / 3));
-        }
-        wake_at = hf_time_min(wake_at, work->renew_at);
-        wake_at = hf_time_min(wake_at, work->due);
-        if (hf_time_reached(work->due, arbiter->now))
+    while (
+        (timer = hf_timers_ring(&arbiter->timers, arbiter->now, UINT64_MAX))) {
+        struct hf_exchange_work *work =
+            (void *)((char *)timer - offsetof(struct hf_exchange_work, timer));
+
+        if (hf_time_reached(work->due, arbiter->now)) {
             due(arbiter, work);
+            continue;
+        }
+        submit_aside(arbiter, work, HF_REQUEST_RENEW,
+                     &work->call.request.session);
+        plan_renewal(arbiter, work);
     }
-    return wake_at;
+    return hf_timers_next(&arbiter->timers);
 }
 
 void arbiter_dismiss(struct arbiter *arbiter)
@@ -542,4 +599,5 @@ void arbiter_forget_all(struct arbiter *arbiter)
 {
     while (arbiter->works)
         work_free(arbiter, arbiter->works);
+    hf_timers_clear(&arbiter->timers);
 }

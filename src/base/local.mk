@@ -37,6 +37,8 @@ src_base_libhf_base_a_SOURCES = \
 	src/base/sys.c \
 	src/base/sys.h \
 	src/base/time.h \
+	src/base/timers.c \
+	src/base/timers.h \
 	src/base/utc.c \
 	src/base/utc.h \
 	src/base/utf8.c \

@@ -8,8 +8,8 @@
 #ifndef HF_CORE_KEYS_H
 #define HF_CORE_KEYS_H
 
+#include "base/timers.h"
 #include "core/record.h"
-#include "core/timers.h"
 #include "core/txn.h"
 
 enum { HF_AHEAD_MAX = 6 };

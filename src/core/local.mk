@@ -31,8 +31,6 @@ src_core_libhf_core_a_SOURCES = \
 	src/core/request.h \
 	src/core/seal.c \
 	src/core/since.c \
-	src/core/timers.c \
-	src/core/timers.h \
 	src/core/token.c \
 	src/core/token.h \
 	src/core/trace.c \

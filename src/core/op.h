@@ -10,10 +10,10 @@
 #ifndef HF_CORE_OP_H
 #define HF_CORE_OP_H
 
+#include "base/timers.h"
 #include "core/core.h"
 #include "core/keys.h"
 #include "core/record.h"
-#include "core/timers.h"
 #include "core/txn.h"
 
 struct hf_op;

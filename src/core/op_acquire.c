@@ -264,6 +264,12 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
     struct hf_acquire *acquire = &op->u.acquire;
     struct hf_request *request = op->request;
 
+    if (!request && op->core->options.is_shared) {
+        hf_trace(op, "granted, and left to its session: the client has gone, "
+                     "but may have asked again elsewhere");
+        hf_op_end(op);
+        return;
+    }
     hf_trace(op, "%s at revision %llu: %s",
              request ? "granted"
                      : "given back, as the client has gone; granted",

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/timers.h"
+#include "base/timers.h"
 
 #include <stdbool.h>
 #include <stdlib.h>

@@ -2,10 +2,10 @@
 /*
  * Timers in a binary heap: the next one is known at once, and setting one costs
  * the logarithm of how many are set. Timers of the same moment ring in the
- * order in which they were set. Private to the core.
+ * order in which they were set.
  */
-#ifndef HF_CORE_TIMERS_H
-#define HF_CORE_TIMERS_H
+#ifndef HF_BASE_TIMERS_H
+#define HF_BASE_TIMERS_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,0 +1,54 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# A request that a client or a proxy repeats reaches two arbiters, or one twice. Nobody
+# waits for one of the answers. That must not cost the client the key of the other one.
+load ../arbiter/arbiter
+load etcd
+
+setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    request='{"wait_ms":60000,"grant":"00000000000000000000000000000007"}'
+}
+teardown() {
+    arbiter_teardown
+    etcd_end
+}
+
+token() { sed -n 's/.*"token":"\([0-9]*\)".*/\1/p' "$D/body"; }
+
+# An arbiter forgets a client after two seconds.
+is_held_later() {
+    sleep 3.5
+    answers 409 POST /v1/locks/t/n/k '{}'
+}
+
+@test "an arbiter does not take back a grant that its client has got from another one" {
+    local first held
+    etcd_cluster one 1
+    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$D/first" --classes="$D/classes"
+    first=$arbiter_pid
+    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes"
+    lockctl --store="unix:$socket" epoch advance --why new --yes
+    answers 201 POST /v1/locks/t/n/k '{}'
+    held=$(token)
+    is_queued() { [[ $(socket=$D/first ask POST /v1/locks/t/n/k "$request") == *'"place":1'* ]]; }
+    within 1 is_queued
+    kill -STOP "$first"
+    answers 204 DELETE "/v1/locks/t/n/k?token=$held"
+    within 1 answers 201 POST /v1/locks/t/n/k "$request"
+    kill -CONT "$first"
+    is_held_later
+}
+
+@test "a copy of a request that arrives late, without its sender, releases nothing" {
+    etcd_cluster one 1
+    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes"
+    lockctl --store="unix:$socket" epoch advance --why new --yes
+    within 1 answers 201 POST /v1/locks/t/n/k "$request"
+    etcd_kill one 0 STOP
+    ask POST /v1/locks/t/n/k "$request" --max-time 0.3 || :
+    sleep 0.2
+    etcd_kill one 0 CONT
+    is_held_later
+}
