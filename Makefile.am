@@ -41,10 +41,12 @@ include src/service/local.mk
 include src/client/local.mk
 include src/fence/local.mk
 include src/job/local.mk
+include src/audit/local.mk
 include cmd/arbiter/local.mk
 include cmd/lockrun/local.mk
 include cmd/lockctl/local.mk
 include cmd/lockfence/local.mk
+include cmd/lockaudit/local.mk
 include tests/local.mk
 include tests/bench/local.mk
 include man/local.mk
@@ -101,4 +103,4 @@ format:
 AM_DISTCHECK_CONFIGURE_FLAGS = CHECK_SUITES='$(DISTCHECK_SUITES)'
 
 clean-local:
-	-rm -rf asan ubsan valgrind analyzer tarball tests/log
+	-rm -rf asan ubsan valgrind analyzer tarball tests/log tests/gate/planted tests/gate/out

@@ -2,7 +2,8 @@
 # Manual pages and completions. The parts that are generated from the option tables
 # are committed, so that a build does not have to generate them. `make generate`
 # updates them, and the suite "man" checks that they are up to date.
-GENERATED_PAGES = man/arbiter.8 man/lockctl.1 man/lockfence.1 man/lockrun.1
+GENERATED_PAGES = man/arbiter.8 man/lockaudit.1 \
+	man/lockctl.1 man/lockfence.1 man/lockrun.1
 dist_man_MANS = $(GENERATED_PAGES) man/holdfast-class.5
 EXTRA_DIST += man/generate $(GENERATED_PAGES:=.in)
 
@@ -10,13 +11,13 @@ bashcompletiondir = $(datadir)/bash-completion/completions
 zshcompletiondir = $(datadir)/zsh/site-functions
 fishcompletiondir = $(datadir)/fish/vendor_completions.d
 dist_bashcompletion_DATA = completions/arbiter completions/lockctl \
-	completions/lockfence \
+	completions/lockaudit completions/lockfence \
 	completions/lockrun
 dist_zshcompletion_DATA = completions/_arbiter completions/_lockctl \
-	completions/_lockfence \
+	completions/_lockaudit completions/_lockfence \
 	completions/_lockrun
 dist_fishcompletion_DATA = completions/arbiter.fish completions/lockctl.fish \
-	completions/lockfence.fish completions/lockrun.fish
+	completions/lockaudit.fish completions/lockfence.fish completions/lockrun.fish
 
 .PHONY: generate
 generate: all-am

@@ -1,0 +1,9 @@
+# SPDX-License-Identifier: Apache-2.0
+# List new files of this directory below, including headers and tables.
+bin_PROGRAMS += lockaudit
+lockaudit_SOURCES = \
+	cmd/lockaudit/check.c \
+	cmd/lockaudit/lockaudit.h \
+	cmd/lockaudit/main.c \
+	cmd/lockaudit/options.def
+lockaudit_LDADD = src/audit/libhf_audit.a $(HF_CORE_LIBS) $(JANSSON_LIBS)

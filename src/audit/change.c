@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "audit/change.h"
+
+#include <string.h>
+
+#include "base/field.h"
+
+static const struct hf_field fields[] = {
+    HF_FIELD(struct hf_audit_change, change, TEXT, ALWAYS),
+    HF_FIELD(struct hf_audit_change, key, TEXT, OPTIONAL),
+    HF_FIELD(struct hf_audit_change, at_revision, DECIMAL, OPTIONAL),
+    HF_FIELD(struct hf_audit_change, token, DECIMAL, OPTIONAL),
+    HF_FIELD(struct hf_audit_change, grant, HEX, OPTIONAL),
+    HF_FIELD_NAMES(struct hf_audit_change, mode, OPTIONAL, hf_mode_names),
+    HF_FIELD(struct hf_audit_change, seen_us, U64, OPTIONAL),
+    HF_FIELD(struct hf_audit_change, trusted_until_us, U64, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
+static const struct {
+    const char *name;
+    enum hf_audit_effect effect;
+    bool needs_token;
+} kinds[] = {
+    {"granted", HF_AUDIT_BEGIN, true}, {"handed-over", HF_AUDIT_REPLACE, true},
+    {"released", HF_AUDIT_END, true},  {"ended", HF_AUDIT_END, true},
+    {"outdated", HF_AUDIT_END, false}, /* also of waiters */
+    {"written", HF_AUDIT_WRITE, true}, {"watching", HF_AUDIT_START, false},
+    {"missed", HF_AUDIT_GAP, false},   {"queued", HF_AUDIT_NOTHING, false},
+    {"left", HF_AUDIT_NOTHING, false}, {"wait-ended", HF_AUDIT_NOTHING, false},
+    {"kept", HF_AUDIT_NOTHING, false}, {"freed", HF_AUDIT_NOTHING, false},
+};
+
+enum hf_err hf_audit_change_read(const char *line, size_t size,
+                                 struct hf_audit_change *change,
+                                 struct hf_error *error)
+{
+    enum hf_err err = hf_field_decode(fields, line, size, change, error);
+
+    if (err)
+        return err;
+    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        if (strcmp(kinds[i].name, change->change) != 0)
+            continue;
+        change->effect = kinds[i].effect;
+        if (kinds[i].needs_token && (!change->token || !change->key[0]))
+            return hf_error_set(error, HF_ERR_USAGE,
+                                "\"%s\" needs a key and a token",
+                                change->change);
+        return change->key[0] ? hf_key_check(change->key, error) : HF_ERR_OK;
+    }
+    return hf_error_set(error, HF_ERR_USAGE,
+                        "unknown change \"%s\"; a newer lockaudit may know it",
+                        change->change);
+}

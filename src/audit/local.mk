@@ -1,0 +1,8 @@
+# SPDX-License-Identifier: Apache-2.0
+# List new files of this directory below, including headers.
+noinst_LIBRARIES += src/audit/libhf_audit.a
+src_audit_libhf_audit_a_SOURCES = \
+	src/audit/change.c \
+	src/audit/change.h \
+	src/audit/check.c \
+	src/audit/check.h
