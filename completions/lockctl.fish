@@ -5,7 +5,7 @@ function __lockctl_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word --store -n --count --since -c --count -c --count -d --every -s --sort --token --classes --classes --classes --why
+        else if contains -- $word --store -n --count --since -c --count -c --count -d --every -s --sort --token --classes --classes --classes --why --above --above
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
@@ -63,10 +63,14 @@ complete -c lockctl -n "__lockctl_is 'epoch advance'" -l why -x -d 'The reason, 
 complete -c lockctl -n "__lockctl_is 'epoch advance'" -s n -l dry-run -d 'Print what would end and how long the command would wait, and change nothing'
 complete -c lockctl -n "__lockctl_is 'epoch advance'" -s y -l yes -d 'Do not ask for confirmation'
 complete -c lockctl -n "__lockctl_is 'epoch advance'" -l now -d 'Do not wait for leases to expire'
+complete -c lockctl -n "__lockctl_is 'epoch advance'" -l above -x -d 'Choose an epoch above EPOCH, the highest that you know was used'
+complete -c lockctl -n "__lockctl_is 'epoch advance'" -l unwitnessed -d 'Open a restored cluster although no arbiter remembers its last epoch'
 complete -c lockctl -n "__lockctl_is ''" -a cluster -d 'More commands of this kind'
+complete -c lockctl -n "__lockctl_is 'cluster'" -a status -d 'Show whether the etcd cluster has passed its checks'
 complete -c lockctl -n "__lockctl_is 'cluster'" -a init -d 'Name an empty etcd cluster and start its first epoch'
 complete -c lockctl -n "__lockctl_is 'cluster init'" -s n -l dry-run -d 'Print what would happen, and change nothing'
 complete -c lockctl -n "__lockctl_is 'cluster init'" -s y -l yes -d 'Do not ask for the name again'
+complete -c lockctl -n "__lockctl_is 'cluster init'" -l above -x -d 'Choose an epoch above EPOCH, the highest that you know was used'
 complete -c lockctl -l store -r -F -d 'The store to use: a path, or sqlite:PATH'
 complete -c lockctl -l json -d 'Print one JSON document instead of text'
 complete -c lockctl -s h -l help -d 'Show this help and exit'

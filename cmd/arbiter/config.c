@@ -36,6 +36,7 @@ static const struct setting settings[] = {
     {.path = "tls.key", .offset = AT(key)},
     {.path = "tls.client_ca", .offset = AT(client_ca)},
     {.path = "etcd.prefix", .offset = AT(etcd_prefix)},
+    {.path = "etcd.state", .offset = AT(etcd_state)},
     {.path = "etcd.ca", .offset = AT(etcd_ca)},
     {.path = "etcd.certificate", .offset = AT(etcd_certificate)},
     {.path = "etcd.key", .offset = AT(etcd_key)},

@@ -23,6 +23,7 @@ struct arbiter_options {
     const char *key;
     const char *client_ca;
     const char *etcd_prefix;
+    const char *etcd_state;
     const char *etcd_ca;
     const char *etcd_certificate;
     const char *etcd_key;

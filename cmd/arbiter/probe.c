@@ -69,6 +69,7 @@ bool arbiter_probe_answered(struct arbiter *arbiter,
         hf_request_clear(&probe->request);
         return true;
     }
+    probe->checks = request->epoch.checks;
     probe->epoch = request->epoch.epoch;
     note(probe, &trouble, request->epoch.sealed);
     hf_request_clear(&probe->request);
@@ -92,6 +93,12 @@ bool arbiter_is_ready(const struct arbiter *arbiter, struct hf_error *why)
                            "the store has not answered yet");
     else if (probe->trouble.code)
         *why = probe->trouble;
+    else if (probe->is_sealed && probe->checks.failed[0])
+        (void)hf_error_set(why, HF_ERR_SEALED, "sealed: failed check %s",
+                           probe->checks.failed);
+    else if (probe->is_sealed && !probe->epoch)
+        (void)hf_error_set(why, HF_ERR_SEALED,
+                           "sealed: the store has no epoch record");
     else if (probe->is_sealed)
         (void)hf_error_set(why, HF_ERR_SEALED,
                            "the store is sealed until its epoch is advanced");

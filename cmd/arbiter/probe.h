@@ -19,6 +19,7 @@ struct arbiter_probe {
     /* What the last answers said. */
     struct hf_error trouble; /* code OK: none */
     bool has_answer;
+    struct hf_store_checks checks;
     bool is_sealed;
     uint32_t epoch;
     uint64_t held;

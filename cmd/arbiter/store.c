@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/arbiter/log.h"
@@ -33,12 +34,31 @@ static enum hf_err read_password(const char *path, char to[PASSWORD_SIZE],
                                          "%s: there is no password", path);
 }
 
+/* The state file of a cluster, or NULL. One that is too long fails to open. */
+static const char *state_file(const struct arbiter_options *options,
+                              char to[PATH_MAX])
+{
+    const char *folder =
+        options->etcd_state ? options->etcd_state : getenv("STATE_DIRECTORY");
+
+    if (!folder || !*folder) {
+        arbiter_log(ARBITER_WARNING,
+                    "without --etcd-state, this arbiter may not notice data "
+                    "that etcd loses while the arbiter is stopped");
+        return NULL;
+    }
+    snprintf(to, PATH_MAX, "%s/etcd.json", folder);
+    return to;
+}
+
 static enum hf_err open_cluster(struct hf_sys *sys,
                                 const struct arbiter_options *options,
                                 struct hf_store **store, struct hf_error *error)
 {
     char password[PASSWORD_SIZE] = "";
+    char state[PATH_MAX];
     const struct hf_etcd_options etcd = {
+        .state = state_file(options, state),
         .endpoints = arbiter_cluster(options),
         .prefix = options->etcd_prefix,
         .ca = options->etcd_ca,

@@ -41,6 +41,17 @@ static void count(struct advancing *advancing)
     }
 }
 
+/* The arbiter decides this; here it is only announced. */
+static bool lacks_witness(const struct advancing *advancing)
+{
+    const struct hf_store_checks *checks = &advancing->show.epoch.checks;
+    const struct lockctl_options *options = &advancing->ctl->options;
+
+    return checks->failed[0] && !checks->witness_here &&
+           !checks->witness_sealer && !options->above.number &&
+           !options->is_unwitnessed;
+}
+
 /* Print what would end and how long the command would wait, for people. */
 static void print_plan(const struct advancing *advancing, struct hf_buf *to)
 {
@@ -70,6 +81,12 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
                             hold_state_name(hold_state_of(hold)),
                             age_print(hold->age_ms).text);
     }
+    if (info->checks.members || advancing->ctl->options.above.number)
+        (void)hf_buf_printf(to, "It chooses epoch %" PRIu32 ".\n", info->next);
+    if (lacks_witness(advancing))
+        (void)hf_buf_add_str(to,
+                             "No witness knows whether that epoch was used "
+                             "before: it needs --above or --unwitnessed.\n");
     if (info->longest_lease_ms <= 0)
         (void)hf_buf_add_str(to, "It does not wait: there is no lease that a "
                                  "holder may still rely on.\n");
@@ -185,6 +202,8 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
     struct hf_time next;
 
     request->epoch.revision = advancing->show.epoch.revision;
+    request->epoch.above = (uint32_t)ctl->options.above.number;
+    request->epoch.unwitnessed = ctl->options.is_unwitnessed;
     request->now = ctl->options.is_now;
     if (advancing->name)
         snprintf(request->epoch.name, sizeof(request->epoch.name), "%s",
@@ -226,6 +245,14 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
         lockctl_ask(ctl, &advancing->list, error))
         return error->code;
     count(advancing);
+    if (advancing->show.epoch.next <= ctl->options.above.number)
+        advancing->show.epoch.next = (uint32_t)ctl->options.above.number + 1;
+    if (!advancing->name && !advancing->show.epoch.exists &&
+        advancing->show.epoch.sealed)
+        return hf_error_set(error, HF_ERR_SEALED,
+                            "%s: the cluster is empty; restore it, or start it "
+                            "with lockctl cluster init NAME",
+                            ctl->transport->place);
     if (advancing->name &&
         (advancing->show.epoch.epoch || !advancing->show.epoch.sealed))
         return hf_error_set(error, HF_ERR_NOT_HELD,
@@ -249,7 +276,10 @@ static int look_and_advance(struct advancing *advancing)
         return lockctl_fail(&error);
     if (ctl->options.is_dry_run) {
         if (ctl->options.is_json)
-            print_json(advancing, "would-advance", &advancing->show.epoch);
+            print_json(advancing,
+                       lacks_witness(advancing) ? "needs-witness"
+                                                : "would-advance",
+                       &advancing->show.epoch);
         else
             print_plan(advancing, &ctl->out);
         return 0;

@@ -24,8 +24,10 @@ struct lockctl_options {
     bool is_dry_run;
     bool is_yes;
     bool is_now;
+    bool is_unwitnessed;
     bool is_batch;
     bool is_once;
+    struct hf_opt_number above;
     struct hf_opt_number count;
     struct hf_opt_span every;
     struct hf_opt_span since;

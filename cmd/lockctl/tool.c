@@ -51,6 +51,14 @@ static const struct hf_opt advance_options[] = {
         .help = "Do not wait for leases to expire. The current holders may "
                 "still write while new ones run; only a fence can refuse "
                 "them.")
+    OPT(above, NUMBER, .names = "above", .argument = "EPOCH", .least = 1,
+        .most = HF_EPOCH_MAX - 1,
+        .help = "Choose an epoch above EPOCH, the highest that you know was "
+                "used. The epoch of a token is the token divided by 2^48.")
+    OPT(is_unwitnessed, FLAG, .names = "unwitnessed",
+        .help = "Open a restored cluster although no arbiter remembers its "
+                "last epoch. Tokens can repeat if the epoch was advanced "
+                "after the snapshot was taken.")
     HF_OPT_END,
 };
 
@@ -59,6 +67,10 @@ static const struct hf_opt init_options[] = {
         .help = "Print what would happen, and change nothing.")
     OPT(is_yes, FLAG, .names = "yes", .letters = "y",
         .help = "Do not ask for the name again.")
+    OPT(above, NUMBER, .names = "above", .argument = "EPOCH", .least = 1,
+        .most = HF_EPOCH_MAX - 1,
+        .help = "Choose an epoch above EPOCH, the highest that you know was "
+                "used. The epoch of a token is the token divided by 2^48.")
     HF_OPT_END,
 };
 
@@ -125,7 +137,8 @@ static const struct hf_exit exits[] = {
     {0, "Success."},
     {1,
      "The token does not match a current hold, or somebody else advanced the "
-     "epoch at the same time. Nothing was changed."},
+     "epoch at the same time, or the cluster is not empty. Nothing was "
+     "changed."},
     {75, "release: the job is still running. Nothing was changed."},
     {0, NULL},
 };

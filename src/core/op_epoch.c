@@ -77,6 +77,58 @@ static bool tell(struct hf_op *op)
     return true;
 }
 
+/* The store keeps epoch_min above what its witnesses know. */
+static uint32_t next_epoch(const struct hf_op *op)
+{
+    uint32_t least = op->u.epoch.identity.epoch_min;
+    uint32_t past = op->u.epoch.record.epoch;
+
+    if (op->request->epoch.above > past)
+        past = op->request->epoch.above;
+    if (past > HF_EPOCH_MAX)
+        past = HF_EPOCH_MAX;
+    return past + 1 > least ? past + 1 : least;
+}
+
+/* Say what an advance would choose. False: it must not, and has failed. */
+static bool choose(struct hf_op *op)
+{
+    struct hf_epoch_info *info = &op->request->epoch;
+    const struct hf_store_checks *checks = op->core->options.traits.checks;
+
+    info->next = next_epoch(op);
+    if (checks)
+        info->checks = *checks;
+    if (op->kind == &hf_op_epoch_show)
+        return true;
+    if (info->above >= HF_EPOCH_MAX) {
+        hf_op_fail(op, HF_ERR_USAGE, "there is no epoch above %u",
+                   (unsigned)info->above);
+        return false;
+    }
+    if (checks && checks->failed[0] && !checks->witness_here &&
+        !checks->witness_sealer && !info->above && !info->unwitnessed) {
+        hf_op_fail(
+            op, HF_ERR_SEALED,
+            "no witness knows which epochs were used before the data was lost, "
+            "so epoch %u may repeat one; nothing was changed. Use an arbiter "
+            "that has its state file, or --above=EPOCH, or --unwitnessed",
+            (unsigned)info->next);
+        return false;
+    }
+    return true;
+}
+
+/* How long holders may rely on leases that the store has lost. */
+static int64_t lost_leases_ms(const struct hf_core *core)
+{
+    const struct hf_time *end = core->options.traits.lost_leases_end;
+
+    return !end || hf_time_reached(*end, core->now)
+               ? 0
+               : hf_time_since(*end, core->now).ns / 1000000 + 1;
+}
+
 static void next_lease(struct hf_op *op);
 
 static void gather_leases(struct hf_op *op)
@@ -87,7 +139,7 @@ static void gather_leases(struct hf_op *op)
 
     op->u.epoch.count = 0;
     op->u.epoch.next = 0;
-    op->u.epoch.longest_ms = 0;
+    op->u.epoch.longest_ms = lost_leases_ms(op->core);
     if (list->count > list->record_count)
         op->u.epoch.longest_ms = HF_TTL_MOST_MS;
     if (list->record_count) {
@@ -173,10 +225,9 @@ static void seal(struct hf_op *op)
 static void advance(struct hf_op *op)
 {
     struct hf_epoch_record *record = &op->u.epoch.record;
-    uint32_t least = op->u.epoch.identity.epoch_min;
 
     record->sealed = false;
-    record->epoch = record->epoch + 1 > least ? record->epoch + 1 : least;
+    record->epoch = next_epoch(op);
     memcpy(record->store_id, op->u.epoch.identity.id, sizeof(record->store_id));
     if (record->epoch > HF_EPOCH_MAX) {
         hf_op_fail(op, HF_ERR_SEALED,
@@ -224,7 +275,7 @@ static void was_read(struct hf_op *op)
     op->u.epoch.identity = op->txn.send.store.identity;
     if (op->u.epoch.is_ours)
         seen = op->u.epoch.revision; /* of the seal that we have put */
-    if (!tell(op))
+    if (!tell(op) || !choose(op))
         return;
     request->epoch.store_revision = op->txn.send.store.revision;
     if (op->kind == &hf_op_epoch_advance && !may_create(op, seen) &&
@@ -261,6 +312,10 @@ static void was_written(struct hf_op *op)
     request->epoch.epoch = op->u.epoch.record.epoch;
     request->epoch.at_wall_ms = op->u.epoch.record.at_wall_ms;
     request->epoch.sealed = false;
+    request->epoch.checks.failed[0] = '\0';
+    request->epoch.next = request->epoch.epoch + 1;
+    memcpy(request->epoch.name, op->u.epoch.record.name,
+           sizeof(request->epoch.name));
     request->epoch.revision = op->u.epoch.revision;
     request->epoch.store_revision = op->u.epoch.revision;
     hf_op_reply(op, HF_ANSWER_DONE);

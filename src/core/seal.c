@@ -83,13 +83,17 @@ static void learn(struct hf_op *op, const struct hf_epoch_record *record,
                   uint64_t revision, enum hf_err sealed, const char *why)
 {
     struct hf_seal *seal = &op->core->seal;
+    const struct hf_store_checks *checks = op->core->options.traits.checks;
 
     seal->known = true;
     seal->sealed = sealed != HF_ERR_OK;
     seal->epoch = record ? record->epoch : 0;
     seal->revision = revision;
     seal->identity = op->u.seal.identity;
-    if (sealed)
+    if (sealed && checks && checks->failed[0])
+        (void)hf_error_set(&seal->why, sealed, "sealed: failed check %s",
+                           checks->failed);
+    else if (sealed)
         (void)hf_error_set(&seal->why, sealed, "%s", why);
     finish(op);
 }

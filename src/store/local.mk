@@ -70,6 +70,7 @@ if HAVE_ETCD
 noinst_LIBRARIES += src/store/libhf_etcd.a
 src_store_libhf_etcd_a_CPPFLAGS = $(AM_CPPFLAGS) -Isrc/store/etcd
 src_store_libhf_etcd_a_SOURCES = \
+	src/store/etcd/agree.c \
 	src/store/etcd/cluster.c \
 	src/store/etcd/etcd.c \
 	src/store/etcd/etcd.h \
@@ -90,13 +91,16 @@ src_store_libhf_etcd_a_SOURCES = \
 	src/store/etcd/rpc.c \
 	src/store/etcd/rpc.h \
 	src/store/etcd/scan.c \
+	src/store/etcd/seal.c \
 	src/store/etcd/state.h \
 	src/store/etcd/table.c \
 	src/store/etcd/table.h \
 	src/store/etcd/txn.c \
 	src/store/etcd/txn_read.c \
 	src/store/etcd/txn_use.c \
-	src/store/etcd/watch.c
+	src/store/etcd/watch.c \
+	src/store/etcd/witness.c \
+	src/store/etcd/witness.h
 
 $(src_store_libhf_etcd_a_OBJECTS): src/store/etcd/etcd.pb-c.h
 MAINTAINERCLEANFILES += src/store/etcd/etcd.pb-c.c src/store/etcd/etcd.pb-c.h

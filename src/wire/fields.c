@@ -200,6 +200,13 @@ static const struct hf_field EPOCH_SHOW_out[] = {
     CALL("record_revision", request.epoch.revision, U64, OPTIONAL),
     CALL("revision", request.epoch.store_revision, U64, OPTIONAL),
     CALL("longest_lease_ms", request.epoch.longest_lease_ms, I64, OPTIONAL),
+    CALL("next_epoch", request.epoch.next, U32, OPTIONAL),
+    CALL("failed_check", request.epoch.checks.failed, TEXT, OPTIONAL),
+    CALL("witness_here", request.epoch.checks.witness_here, U32, OPTIONAL),
+    CALL("witness_sealer", request.epoch.checks.witness_sealer, U32, OPTIONAL),
+    CALL("members", request.epoch.checks.members, U32, OPTIONAL),
+    CALL("members_agree", request.epoch.checks.members_agree, U32, OPTIONAL),
+    CALL("has_state_file", request.epoch.checks.has_state_file, BOOL, OPTIONAL),
     CALL("name", request.epoch.name, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
@@ -208,6 +215,8 @@ static const struct hf_field EPOCH_ADVANCE_in[] = {
     CALL("by", request.epoch.by, TEXT, OPTIONAL),
     CALL("why", request.epoch.why, TEXT, OPTIONAL),
     CALL("name", request.epoch.name, TEXT, OPTIONAL),
+    CALL("above", request.epoch.above, U32, OPTIONAL),
+    CALL("unwitnessed", request.epoch.unwitnessed, BOOL, OPTIONAL),
     CALL("now", request.now, BOOL, OPTIONAL),
     HF_FIELD_END,
 };

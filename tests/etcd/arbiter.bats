@@ -29,8 +29,6 @@ another() {
     within 15 grep -q ready "$D/$1.log"
 }
 
-epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
-
 @test "a new cluster grants nothing until an operator has started the first epoch" {
     etcd_cluster one 1
     serve
@@ -112,54 +110,6 @@ commits() {
     [ -e "$D/got" ]
 }
 
-@test "when older data is put back the store is sealed until the epoch is advanced" {
-    local before after
-    etcd_cluster one 1
-    serve
-    first_epoch
-    etcd_kill one 0
-    cp -a "$D/one/m0" "$D/older"
-    etcd_member one 0
-    within 20 lockrun --key=t/n/k -- sh -c "echo \$LOCK_TOKEN >$D/before"
-    etcd_kill one 0
-    rm -rf "$D/one/m0"
-    mv "$D/older" "$D/one/m0"
-    etcd_member one 0
-    within 20 logged 'was restored'
-    run lockrun --key=t/n/k -- true
-    [ "$status" = 69 ]
-    [[ $output == *sealed* ]]
-    [[ $(epoch) == '1000, sealed'* ]]
-    lockctl epoch advance --why 'older data' --yes
-    lockrun --key=t/n/k -- sh -c "echo \$LOCK_TOKEN >$D/after"
-    [ "$(cat "$D/after")" -gt "$(cat "$D/before")" ]
-}
-
-@test "a restored snapshot is sealed, even if nobody remembers what was there" {
-    local peer
-    etcd_cluster one 1
-    serve
-    first_epoch
-    for i in {1..15}; do lockrun --key=t/n/k -- true; done
-    arbiter_stop
-    etcd_kill one 0
-    mv "$D/one/m0" "$D/older"
-    peer=$(sed -n 's/^--listen-peer-urls=//p' "$D/one/m0.options")
-    "$etcdutl" snapshot restore "$D/older/member/snap/db" --skip-hash-check --name=m0 \
-        --data-dir="$D/one/m0" --initial-cluster="m0=$peer" --initial-advertise-peer-urls="$peer"
-    etcd_member one 0
-    serve
-    within 5 logged 'was restored'
-    run lockrun --key=t/n/k -- true
-    [ "$status" = 69 ]
-    lockctl epoch advance --why 'a restored snapshot' --yes
-    [ "$(epoch)" = 1001 ]
-    # It is not found again and again.
-    arbiter_stop
-    serve
-    lockrun --key=t/n/k -- true
-}
-
 @test "what an arbiter left behind when it died while it ended a lease is removed" {
     # /holdfast/lease/ and its end, in base64
     local range='"key":"L2hvbGRmYXN0L2xlYXNlLw==","range_end":"L2hvbGRmYXN0L2xlYXNlMA=="'
@@ -173,18 +123,6 @@ commits() {
     run lockrun -n --key=t/n/k -- true
     [ "$status" = 75 ]
     within 30 lockrun -n --key=t/n/k -- true
-}
-
-@test "a cluster that lost all its data is sealed" {
-    etcd_cluster one 1
-    serve
-    first_epoch
-    etcd_kill one 0
-    rm -rf "$D/one/m0"
-    etcd_member one 0
-    within 20 eval '[[ $(lockctl epoch show 2>&1) == *"none: nothing is granted"* ]]'
-    run lockrun --key=t/n/k -- true
-    [ "$status" = 69 ]
 }
 
 @test "an etcd that can grant a lock twice is refused, or used with a warning" {

@@ -1,82 +1,61 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Which cluster is this, and may it be used? Each new connection begins with
- * these questions, before any request is sent on it. The record of the store
- * says to which cluster it belongs. If that is not this one, data was restored
- * or rebuilt, and revisions may repeat: then epoch_min is raised, which seals
- * the store until an operator advances the epoch.
+ * Which cluster is this, and may it be used? A round of questions finds that
+ * out, and seal.c judges the answers. Requests wait for the round on a new
+ * connection, after an election, and when the record of the store has changed.
+ * Other rounds run beside them. See docs/internals/etcd-seal.md.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/field.h"
 #include "store/etcd/state.h"
 
-/* Higher than those of smaller stores, so that tokens rise when a team moves
- * here. */
-enum { RECORD_VERSION = 1, FIRST_EPOCH = 1000, RECORD_SIZE = 2048 };
+#define ROUND_EVERY hf_span_ms(5000)
+/* Much less than the five minutes of history that compaction leaves. */
+#define HEARTBEAT_EVERY hf_span_ms(60000)
+/* How long requests wait for the other members. One of them may be frozen. */
+#define AGREE_LIMIT hf_span_ms(300)
 
-/* A member may count what it is just executing in one number and not yet in the
- * other. */
-enum { AHEAD_MARGIN = 8 };
-
-struct record {
-    uint32_t version;
-    struct hf_store_identity identity;
-    uint64_t cluster;
-    /*
-     * How far the log of etcd was ahead of its revisions when this was written.
-     * This only grows: leases are in the log, too. A snapshot that is restored
-     * keeps its revision and gets a new log.
-     */
-    int64_t log_ahead;
-    struct hf_etcd_member *members;
-    size_t member_count;
-};
-
-static const struct hf_field member_fields[] = {
-    HF_FIELD(struct hf_etcd_member, id, DECIMAL, ALWAYS), HF_FIELD_END};
-
-static const struct hf_field fields[] = {
-    HF_FIELD(struct record, version, U32, ALWAYS),
-    HF_FIELD_AS("id", struct record, identity.id, HEX, ALWAYS),
-    HF_FIELD_AS("epoch_min", struct record, identity.epoch_min, U32, ALWAYS),
-    HF_FIELD(struct record, cluster, DECIMAL, ALWAYS),
-    HF_FIELD(struct record, log_ahead, I64, ALWAYS),
-    HF_FIELD_LIST_AS("members", struct record, members, member_count, ALWAYS,
-                     member_fields),
-    HF_FIELD_END};
+/* Enough for the longest key, or for the record of the store. */
+enum { QUESTION_SIZE = 16 * HF_BUILD_OP };
 
 static void say(struct hf_etcd *etcd, const char *what)
 {
     snprintf(etcd->notice, sizeof(etcd->notice), "%s", what);
 }
 
-static void leave(struct hf_etcd *etcd, struct hf_ask *ask, const char *why)
+/* If requests wait for this round, try another member. */
+static void give_up(struct hf_etcd *etcd, const char *why)
 {
-    hf_ask_free(ask);
-    hf_grpc_leave(etcd->grpc, why, etcd->now);
+    etcd->round.step = HF_STEP_NONE;
+    if (!etcd->is_ready && hf_grpc_connection(etcd->grpc) == etcd->connection)
+        hf_grpc_leave(etcd->grpc, why, etcd->now);
 }
 
 /* ---- questions ----------------------------------------------------------- */
 
-static void ask_next(struct hf_etcd *etcd, enum hf_ask_kind kind,
-                     const char *path, const ProtobufCMessage *message)
+static void ask(struct hf_etcd *etcd, enum hf_etcd_step step, const char *path,
+                const ProtobufCMessage *message)
 {
-    struct hf_ask *ask = hf_ask_new(etcd, kind, path, false);
+    struct hf_etcd_round *round = &etcd->round;
+    bool writes = step == HF_STEP_BIND || step == HF_STEP_HEARTBEAT;
 
-    if (!ask || !hf_ask_once(etcd, ask, message))
-        hf_grpc_leave(etcd->grpc, "no memory for a question", etcd->now);
+    round->step = step;
+    round->ask =
+        hf_ask_new(etcd, writes ? HF_ASK_BIND : HF_ASK_CHECK, path, false);
+    if (round->ask)
+        (void)hf_ask_once(etcd, round->ask, message);
+    else
+        give_up(etcd, "no memory for a question");
 }
 
-static void ask_status(struct hf_etcd *etcd)
+static void ask_status(struct hf_etcd *etcd, enum hf_etcd_step step)
 {
     Hf__StatusRequest message;
 
     hf__status_request__init(&message);
-    ask_next(etcd, HF_ASK_STATUS, "/etcdserverpb.Maintenance/Status",
-             &message.base);
+    ask(etcd, step, "/etcdserverpb.Maintenance/Status", &message.base);
 }
 
 static void ask_members(struct hf_etcd *etcd)
@@ -84,27 +63,63 @@ static void ask_members(struct hf_etcd *etcd)
     Hf__MemberListRequest message;
 
     hf__member_list_request__init(&message);
-    ask_next(etcd, HF_ASK_MEMBERS, "/etcdserverpb.Cluster/MemberList",
-             &message.base);
+    ask(etcd, HF_STEP_MEMBERS, "/etcdserverpb.Cluster/MemberList",
+        &message.base);
 }
 
-static void ask_identity(struct hf_etcd *etcd)
+static const Hf__TxnRequest *build_txn(struct hf_build *build,
+                                       enum hf_etcd_step step)
 {
-    struct hf_build build = {.etcd = etcd,
-                             .left = HF_BUILD_OP + strlen(etcd->prefix)};
+    const struct hf_etcd_round *round = &build->etcd->round;
+    const struct hf_bytes none = {0};
+    ProtobufCBinaryData store = hf_build_key(build, "store", none);
+    ProtobufCBinaryData heartbeat = hf_build_lease_key(
+        build, "heartbeat/", build->etcd->witness.memory.name);
+    Hf__TxnRequest *txn = hf_build_txn(build, 1, 2, 0);
+    Hf__Op *op;
+
+    if (step == HF_STEP_COMMIT) {
+        op =
+            hf_build_range(build, hf_build_key(build, round->commit.key, none));
+        op->range->revision = (int64_t)round->commit.revision;
+    } else if (step == HF_STEP_BIND) {
+        hf_build_if(build, txn, store, HF__COMPARE_TARGET__COMPARE_MOD,
+                    HF__COMPARE_RESULT__COMPARE_EQUAL, round->changed);
+        op = hf_build_put(build, store, hf_etcd_identity_value(build, 0), 0);
+    } else if (step == HF_STEP_HEARTBEAT) {
+        op = hf_build_put(build, heartbeat, (ProtobufCBinaryData){0, NULL}, 0);
+    } else {
+        txn->success[txn->n_success++] = hf_build_range(build, heartbeat);
+        op = hf_build_range(build, store);
+    }
+    txn->success[txn->n_success++] = op;
+    return txn;
+}
+
+static void ask_txn(struct hf_etcd *etcd, enum hf_etcd_step step)
+{
+    struct hf_build build = {.etcd = etcd, .left = QUESTION_SIZE};
     void *memory = NULL;
 
     build.at = hf_etcd_alloc(&memory, build.left);
-    if (build.at) {
-        const Hf__Op *op = hf_build_range(
-            &build, hf_build_key(&build, "store", (struct hf_bytes){0}));
-
-        ask_next(etcd, HF_ASK_IDENTITY, "/etcdserverpb.KV/Range",
-                 &op->range->base);
-    } else {
-        hf_grpc_leave(etcd->grpc, "no memory for a question", etcd->now);
-    }
+    if (build.at)
+        ask(etcd, step, "/etcdserverpb.KV/Txn", &build_txn(&build, step)->base);
+    else
+        give_up(etcd, "no memory for a question");
     hf_etcd_free(&memory);
+}
+
+/*
+ * A member tells its status and its members as it knows them, however far it
+ * lags. So a linearizable read comes first, which makes it catch up. A read
+ * need only show what was acknowledged before it was sent.
+ */
+static void ask_first(struct hf_etcd *etcd)
+{
+    etcd->round.revision_seen = etcd->revision;
+    etcd->round.commit = etcd->witness.memory.commit;
+    etcd->round.is_commit_lost = false;
+    ask_txn(etcd, HF_STEP_FIRST);
 }
 
 void hf_etcd_greet(struct hf_etcd *etcd)
@@ -112,17 +127,32 @@ void hf_etcd_greet(struct hf_etcd *etcd)
     Hf__AuthenticateRequest message;
 
     etcd->connection = hf_grpc_connection(etcd->grpc);
-    etcd->is_ready = false;
+    etcd->is_ready = etcd->round.needs_login = false;
+    hf_etcd_agree_stop(etcd);
     if (!etcd->user) {
-        ask_status(etcd);
+        ask_status(etcd, HF_STEP_VERSION);
         return;
     }
     (void)hf_grpc_set_token(etcd->grpc, "");
     hf__authenticate_request__init(&message);
     message.name = etcd->user;
     message.password = etcd->password ? etcd->password : message.password;
-    ask_next(etcd, HF_ASK_LOGIN, "/etcdserverpb.Auth/Authenticate",
-             &message.base);
+    ask(etcd, HF_STEP_LOGIN, "/etcdserverpb.Auth/Authenticate", &message.base);
+}
+
+void hf_etcd_doubt(struct hf_etcd *etcd)
+{
+    etcd->connection = 0;
+    etcd->is_ready = false;
+}
+
+bool hf_etcd_identify(struct hf_etcd *etcd, const Hf__KeyValue *kv)
+{
+    if (kv && (uint64_t)kv->mod_revision == etcd->identity_revision)
+        return true;
+    if (etcd->is_ready)
+        hf_etcd_doubt(etcd);
+    return false;
 }
 
 /* ---- versions ------------------------------------------------------------ */
@@ -167,30 +197,18 @@ static enum judgement judge_version(const char *version)
     return is[0] > 3 || (is[0] == 3 && is[1] > 7) ? GOOD : UNSAFE;
 }
 
-static void status(struct hf_etcd *etcd, struct hf_ask *ask)
+static void check_version(struct hf_etcd *etcd,
+                          const Hf__StatusResponse *answer)
 {
-    const Hf__StatusResponse *answer = hf_etcd_unpack(
-        &ask->call, &hf__status_response__descriptor, &ask->memory);
-    enum judgement judgement;
+    enum judgement judgement = judge_version(answer->version);
     char text[400];
 
-    if (!answer || !answer->leader || answer->is_learner) {
-        leave(etcd, ask,
-              !answer              ? "its status cannot be read"
-              : answer->is_learner ? "it is a learner"
-                                   : "it has no leader");
-        return;
-    }
-    if (answer->header)
-        etcd->log_ahead =
-            (int64_t)answer->applied_index - answer->header->revision;
-    judgement = judge_version(answer->version);
     if (judgement == UNSAFE && !etcd->allow_unsafe) {
         snprintf(text, sizeof(text),
                  "etcd %.40s can grant a lock twice; use 3.5.33, 3.6.14, 3.7.1 "
                  "or later, or --allow-unsafe-etcd for a trial",
                  answer->version);
-        leave(etcd, ask, text);
+        give_up(etcd, text);
         return;
     }
     if (judgement != GOOD) {
@@ -203,264 +221,220 @@ static void status(struct hf_etcd *etcd, struct hf_ask *ask)
                  answer->version);
         say(etcd, text);
     }
-    hf_ask_free(ask);
-    ask_members(etcd);
+    ask_first(etcd);
 }
 
-/* ---- the record of the store --------------------------------------------- */
+/* ---- answers ------------------------------------------------------------- */
 
-static enum hf_err decode(const Hf__KeyValue *kv, struct record *record,
-                          struct hf_error *error)
+static void login(struct hf_etcd *etcd, const Hf__AuthenticateResponse *answer)
 {
-    enum hf_err err = hf_field_decode(fields, (const char *)kv->value.data,
-                                      kv->value.len, record, error);
-
-    if (!err && record->version != RECORD_VERSION)
-        err = hf_error_set(error, HF_ERR_DAMAGED,
-                           "the record of the store has version %u",
-                           record->version);
-    if (err)
-        free(record->members);
-    return err;
+    if (answer && hf_grpc_set_token(etcd->grpc, answer->token))
+        ask_status(etcd, HF_STEP_VERSION);
+    else
+        give_up(etcd, "no answer to the password");
 }
 
-static ProtobufCBinaryData encode(struct hf_build *build,
-                                  const struct hf_store_identity *identity)
+static bool is_corrupt(const Hf__StatusResponse *answer)
 {
-    struct record record = {
-        .version = RECORD_VERSION,
-        .identity = *identity,
-        .cluster = build->etcd->cluster,
-        .log_ahead = build->etcd->log_ahead,
-        .members = (struct hf_etcd_member *)(uintptr_t)build->etcd->members,
-        .member_count = build->etcd->member_count,
-    };
-    ProtobufCBinaryData value = {0, NULL};
-    struct hf_buf text;
-
-    hf_buf_init(&text, RECORD_SIZE);
-    if (!hf_field_encode(fields, &record, &text)) {
-        value.data = hf_build_take(build, text.size);
-        value.len = text.size;
-        memcpy(value.data, text.data, text.size);
-    }
-    hf_buf_clear(&text);
-    return value;
-}
-
-ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
-                                           uint32_t epoch_min)
-{
-    struct hf_store_identity identity = build->etcd->identity;
-
-    identity.epoch_min = epoch_min;
-    return encode(build, &identity);
-}
-
-/* Write the record if it is still as it was at `changed`. Whatever comes of it,
- * it is read again. */
-static void bind_store(struct hf_etcd *etcd,
-                       const struct hf_store_identity *identity,
-                       uint64_t changed)
-{
-    size_t size = 8 * (HF_BUILD_OP + strlen(etcd->prefix)) + RECORD_SIZE;
-    struct hf_build build = {.etcd = etcd, .left = size};
-    void *memory = NULL;
-    ProtobufCBinaryData key;
-    Hf__TxnRequest *txn;
-
-    build.at = hf_etcd_alloc(&memory, size);
-    if (!build.at) {
-        hf_grpc_leave(etcd->grpc, "no memory for a question", etcd->now);
-        return;
-    }
-    key = hf_build_key(&build, "store", (struct hf_bytes){0});
-    txn = hf_build_txn(&build, 1, 1, 0);
-    hf_build_if(&build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
-                HF__COMPARE_RESULT__COMPARE_EQUAL, changed);
-    txn->success[txn->n_success++] =
-        hf_build_put(&build, key, encode(&build, identity), 0);
-    ask_next(etcd, HF_ASK_BIND, "/etcdserverpb.KV/Txn", &txn->base);
-    hf_etcd_free(&memory);
-}
-
-static bool has_member(const struct hf_etcd *etcd, uint64_t id)
-{
-    for (size_t i = 0; i < etcd->member_count; i++) {
-        if (etcd->members[i].id == id)
+    for (size_t i = 0; i < answer->n_errors; i++) {
+        if (strstr(answer->errors[i], "CORRUPT"))
             return true;
     }
     return false;
 }
 
-enum bond { BOUND, MOVED, LOST };
-
-/* Is this the cluster that the record names? */
-static enum bond compare(const struct hf_etcd *etcd,
-                         const struct record *record)
+static void status(struct hf_etcd *etcd, const Hf__StatusResponse *answer)
 {
-    size_t common = 0;
+    static const char corrupt[] =
+        "corruption: etcd has raised its alarm CORRUPT";
 
-    if (record->cluster != etcd->cluster ||
-        etcd->log_ahead + AHEAD_MARGIN < record->log_ahead)
-        return LOST;
-    for (size_t i = 0; i < record->member_count; i++)
-        common += has_member(etcd, record->members[i].id);
-    if (2 * common <= record->member_count)
-        return LOST;
-    return common == record->member_count && common == etcd->member_count
-               ? BOUND
-               : MOVED;
-}
-
-static void create(struct hf_etcd *etcd)
-{
-    struct hf_store_identity identity = {.epoch_min = FIRST_EPOCH};
-
-    if (etcd->sys->random(etcd->sys, identity.id, sizeof(identity.id))) {
-        hf_grpc_leave(etcd->grpc, "no random bytes for a new store", etcd->now);
-        return;
-    }
-    bind_store(etcd, &identity, 0);
-}
-
-/* The handle may use the store now. */
-static void know(struct hf_etcd *etcd, const struct record *record,
-                 const Hf__KeyValue *kv)
-{
-    bool is_other = etcd->identity.epoch_min &&
-                    memcmp(etcd->identity.id, record->identity.id,
-                           sizeof(record->identity.id)) != 0;
-
-    etcd->identity = record->identity;
-    etcd->identity_revision = (uint64_t)kv->mod_revision;
-    if (is_other)
-        hf_etcd_watch_refuse_all(etcd);
-    etcd->is_ready = etcd->has_news = true;
-}
-
-static void identity(struct hf_etcd *etcd, struct hf_ask *ask)
-{
-    const Hf__RangeResponse *answer = hf_etcd_unpack(
-        &ask->call, &hf__range_response__descriptor, &ask->memory);
-    const Hf__KeyValue *kv = answer && answer->n_kvs ? answer->kvs[0] : NULL;
-    struct record record;
-    struct hf_error error;
-    enum bond bond;
-
-    if (!answer || !answer->header || (kv && decode(kv, &record, &error))) {
-        leave(etcd, ask, kv ? error.text : "its data cannot be read");
-        return;
-    }
-    if (!kv) {
-        etcd->revision = (uint64_t)answer->header->revision;
-        create(etcd);
-        hf_ask_free(ask);
-        return;
-    }
-    bond = compare(etcd, &record);
-    /* An older copy took the place of what we have seen. */
-    if ((uint64_t)answer->header->revision < etcd->revision)
-        bond = LOST;
-    if (bond == LOST) {
-        record.identity.epoch_min++;
-        say(etcd, "the data of the etcd cluster was restored, rebuilt or moved "
-                  "to another one: the store is sealed until the epoch is "
-                  "advanced");
-        hf_etcd_watch_refuse_all(etcd);
-    }
-    etcd->revision = (uint64_t)answer->header->revision;
-    if (bond == BOUND)
-        know(etcd, &record, kv);
-    else
-        bind_store(etcd, &record.identity, (uint64_t)kv->mod_revision);
-    free(record.members);
-    hf_ask_free(ask);
-}
-
-bool hf_etcd_identify(struct hf_etcd *etcd, const Hf__KeyValue *kv)
-{
-    struct record record;
-    struct hf_error error;
-    bool is_same;
-
-    if (kv && (uint64_t)kv->mod_revision == etcd->identity_revision)
-        return true;
-    if (!kv || decode(kv, &record, &error)) {
-        etcd->connection = 0; /* ask everything again */
+    if (!answer || !answer->leader || answer->is_learner) {
+        give_up(etcd, !answer              ? "its status cannot be read"
+                      : answer->is_learner ? "it is a learner"
+                                           : "it has no leader");
+    } else if (is_corrupt(answer)) {
+        /* etcd takes no write now. The seal follows when the alarm is off. */
         etcd->is_ready = false;
-        return false;
+        give_up(etcd, corrupt);
+        hf_etcd_seal(etcd, "%s", corrupt);
+    } else if (etcd->round.step == HF_STEP_VERSION) {
+        check_version(etcd, answer);
+    } else {
+        etcd->round.applied = (int64_t)answer->applied_index;
+        ask_members(etcd);
     }
-    is_same = compare(etcd, &record) == BOUND &&
-              memcmp(record.identity.id, etcd->identity.id,
-                     sizeof(etcd->identity.id)) == 0;
-    if (is_same && (uint64_t)kv->mod_revision > etcd->identity_revision) {
-        etcd->identity = record.identity;
-        etcd->identity_revision = (uint64_t)kv->mod_revision;
-    }
-    free(record.members);
-    if (!is_same) {
-        etcd->connection = 0;
-        etcd->is_ready = false;
-    }
-    return is_same;
 }
 
-/* ---- answers ------------------------------------------------------------- */
-
-static void login(struct hf_etcd *etcd, struct hf_ask *ask)
+static void members(struct hf_etcd *etcd, const Hf__MemberListResponse *answer)
 {
-    const Hf__AuthenticateResponse *answer = hf_etcd_unpack(
-        &ask->call, &hf__authenticate_response__descriptor, &ask->memory);
-
-    if (!answer || !hf_grpc_set_token(etcd->grpc, answer->token)) {
-        leave(etcd, ask, "no answer to the password");
-        return;
-    }
-    hf_ask_free(ask);
-    ask_status(etcd);
-}
-
-static void members(struct hf_etcd *etcd, struct hf_ask *ask)
-{
-    const Hf__MemberListResponse *answer = hf_etcd_unpack(
-        &ask->call, &hf__member_list_response__descriptor, &ask->memory);
-
     if (!answer || !answer->header || !answer->n_members ||
         answer->n_members > HF_ETCD_MEMBERS_MAX) {
-        leave(etcd, ask, "its list of members cannot be read");
+        give_up(etcd, "its list of members cannot be read");
         return;
     }
     etcd->cluster = answer->header->cluster_id;
-    etcd->member_count = answer->n_members;
-    for (size_t i = 0; i < answer->n_members; i++)
-        etcd->members[i].id = answer->members[i]->id;
-    hf_ask_free(ask);
-    ask_identity(etcd);
+    etcd->member_count = 0;
+    for (size_t i = 0; i < answer->n_members; i++) {
+        if (!answer->members[i]->is_learner)
+            etcd->members[etcd->member_count++].id = answer->members[i]->id;
+    }
+    ask_txn(etcd, etcd->round.commit.revision ? HF_STEP_COMMIT : HF_STEP_LAST);
 }
 
-void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+static uint64_t changed_at(const Hf__RangeResponse *range)
 {
-    const struct hf_rpc *call = &ask->call;
-    char why[300];
+    return range->n_kvs ? (uint64_t)range->kvs[0]->mod_revision : 0;
+}
 
-    if (call->end != HF_RPC_ANSWERED) {
-        hf_ask_free(ask); /* the connection is gone, or will be */
-        if (hf_grpc_connection(etcd->grpc) == etcd->connection)
-            hf_grpc_leave(etcd->grpc, "it does not answer", etcd->now);
-    } else if (call->status != HF_RPC_OK) {
-        snprintf(why, sizeof(why), "%s", call->why);
-        leave(etcd, ask, why);
-    } else if (ask->kind == HF_ASK_BIND) {
-        hf_ask_free(ask);
-        ask_identity(etcd);
-    } else if (ask->kind == HF_ASK_LOGIN) {
-        login(etcd, ask);
-    } else if (ask->kind == HF_ASK_STATUS) {
-        status(etcd, ask);
-    } else if (ask->kind == HF_ASK_MEMBERS) {
-        members(etcd, ask);
-    } else {
-        identity(etcd, ask);
+static bool shows(const Hf__RangeResponse *range,
+                  const struct hf_etcd_commit *commit)
+{
+    return changed_at(range) == commit->revision &&
+           range->kvs[0]->value.len >= commit->size &&
+           hf_etcd_hash(0, range->kvs[0]->value.data, (size_t)commit->size) ==
+               commit->hash;
+}
+
+static void compare_members(struct hf_etcd *etcd)
+{
+    etcd->round.step = HF_STEP_AGREE;
+    etcd->round.at = hf_time_add(etcd->now, AGREE_LIMIT);
+    hf_etcd_agree_start(etcd);
+}
+
+/* Without a state file, each start would leave another key behind. */
+static bool is_heartbeat_due(const struct hf_etcd *etcd)
+{
+    const struct hf_etcd_memory *memory = &etcd->witness.memory;
+
+    return etcd->witness.path && memory->commit.revision > memory->heartbeat &&
+           (!memory->heartbeat ||
+            hf_time_reached(etcd->round.heartbeat_at, etcd->now));
+}
+
+static void conclude(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
+{
+    struct hf_etcd_round *round = &etcd->round;
+    uint64_t revision = (uint64_t)answer->header->revision;
+    struct hf_error error;
+
+    /* The applied index was read between two revisions. The later one gives a
+     * bound that is safe to record, the earlier one that is safe to check. */
+    etcd->log_ahead = round->applied - answer->header->revision;
+    switch (hf_etcd_judge(etcd, hf_etcd_identity_in(answer), &error)) {
+    case HF_VERDICT_ERROR:
+        give_up(etcd, error.text);
+        return;
+    case HF_VERDICT_WRITE:
+        etcd->is_ready = false;
+        ask_txn(etcd, HF_STEP_BIND);
+        return;
+    case HF_VERDICT_USE:
+        break;
     }
+    round->passed_on = etcd->connection;
+    round->term = round->first_term;
+    if (revision > etcd->revision)
+        etcd->revision = revision;
+    if (is_heartbeat_due(etcd)) {
+        round->heartbeat_at = hf_time_add(etcd->now, HEARTBEAT_EVERY);
+        ask_txn(etcd, HF_STEP_HEARTBEAT);
+    } else {
+        compare_members(etcd);
+    }
+}
+
+static void txn(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
+{
+    struct hf_etcd_round *round = &etcd->round;
+    const Hf__RangeResponse *first =
+        answer ? hf_etcd_range_at(answer, 0) : NULL;
+    const Hf__RangeResponse *record =
+        answer ? hf_etcd_range_at(answer, 1) : NULL;
+
+    if (!answer || !answer->header) {
+        give_up(etcd, "its answer cannot be read");
+    } else if (round->step == HF_STEP_BIND) {
+        ask_first(etcd); /* whoever has written it */
+    } else if (round->step == HF_STEP_HEARTBEAT) {
+        etcd->witness.memory.heartbeat = (uint64_t)answer->header->revision;
+        etcd->witness.is_dirty = true;
+        compare_members(etcd);
+    } else if (round->step == HF_STEP_COMMIT && first) {
+        round->is_commit_lost = !shows(first, &round->commit);
+        ask_txn(etcd, HF_STEP_LAST);
+    } else if (!first || !record) {
+        give_up(etcd, "its data cannot be read");
+    } else if (round->step == HF_STEP_FIRST) {
+        round->revision = (uint64_t)answer->header->revision;
+        round->first_term = answer->header->raft_term;
+        round->heartbeat = changed_at(first);
+        round->changed = changed_at(record);
+        ask_status(etcd, HF_STEP_STATUS);
+    } else if (changed_at(record) != round->changed) {
+        ask_first(etcd); /* the record is newer than the other answers */
+    } else {
+        conclude(etcd, answer);
+    }
+}
+
+static void go_on(struct hf_etcd *etcd, struct hf_rpc *call, void **memory)
+{
+    enum hf_etcd_step step = etcd->round.step;
+
+    if (call->end != HF_RPC_ANSWERED)
+        give_up(etcd, "it does not answer");
+    else if (step == HF_STEP_COMMIT && call->status == HF_RPC_OUT_OF_RANGE)
+        ask_txn(etcd, HF_STEP_LAST); /* compacted, or in the future */
+    else if (step == HF_STEP_HEARTBEAT && call->status != HF_RPC_OK)
+        compare_members(etcd); /* a full cluster must still take releases */
+    else if (call->status != HF_RPC_OK)
+        give_up(etcd, call->why);
+    else if (step == HF_STEP_LOGIN)
+        login(etcd, hf_etcd_unpack(call, &hf__authenticate_response__descriptor,
+                                   memory));
+    else if (step == HF_STEP_VERSION || step == HF_STEP_STATUS)
+        status(etcd,
+               hf_etcd_unpack(call, &hf__status_response__descriptor, memory));
+    else if (step == HF_STEP_MEMBERS)
+        members(etcd, hf_etcd_unpack(
+                          call, &hf__member_list_response__descriptor, memory));
+    else
+        txn(etcd, hf_etcd_unpack(call, &hf__txn_response__descriptor, memory));
+}
+
+void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_ask *answered)
+{
+    /* Otherwise a newer round has begun, or is about to. */
+    if (answered == etcd->round.ask && etcd->connection)
+        go_on(etcd, &answered->call, &answered->memory);
+    if (answered == etcd->round.ask)
+        etcd->round.ask = NULL;
+    hf_ask_free(answered);
+}
+
+/* ---- time ---------------------------------------------------------------- */
+
+struct hf_time hf_etcd_round_tend(struct hf_etcd *etcd)
+{
+    struct hf_etcd_round *round = &etcd->round;
+    struct hf_time at = hf_etcd_agree_tend(etcd);
+    bool is_due = hf_time_reached(round->at, etcd->now);
+
+    if (!etcd->connection)
+        return at;
+    if (round->step == HF_STEP_AGREE &&
+        (is_due || !hf_etcd_agree_is_running(etcd))) {
+        round->step = HF_STEP_NONE;
+        round->at = hf_time_add(etcd->now, ROUND_EVERY);
+        etcd->is_ready = true;
+        etcd->has_news |= etcd->waiting.first != NULL;
+    } else if (round->step == HF_STEP_NONE && is_due) {
+        round->at = hf_time_add(etcd->now, ROUND_EVERY);
+        if (round->needs_login)
+            hf_etcd_greet(etcd);
+        else
+            ask_first(etcd);
+    }
+    return round->ask ? at : hf_time_min(at, round->at);
 }

@@ -174,6 +174,8 @@ void hf_etcd_see(struct hf_etcd *etcd, struct hf_ask *ask,
     ask->revision = (uint64_t)header->revision;
     if (ask->revision > etcd->revision)
         etcd->revision = ask->revision;
+    if (etcd->is_ready && header->raft_term > etcd->round.term)
+        hf_etcd_doubt(etcd); /* a new leader may bring other data */
 }
 
 bool hf_ask_is_expected(const struct hf_etcd *etcd, const struct hf_ask *ask)
@@ -211,6 +213,7 @@ static bool begin(struct hf_etcd *etcd, struct hf_ask *ask)
     case HF_STORE_TXN:
         return hf_etcd_txn_send(etcd, ask);
     case HF_STORE_LEASE_GRANT:
+        hf_etcd_witness_ttl(etcd, request->ttl_ms);
         return hf_etcd_lease_grant(etcd, ask);
     case HF_STORE_LEASE_RENEW:
         return hf_etcd_lease_renew(etcd, ask);
@@ -232,12 +235,16 @@ static bool begin(struct hf_etcd *etcd, struct hf_ask *ask)
 static void give_up(struct hf_etcd *etcd, struct hf_ask *ask)
 {
     const char *why = hf_grpc_why(etcd->grpc);
+    const char *failed = etcd->witness.memory.failed;
 
     hf_rpc_clear(&ask->call);
     hf_rpc_init(&ask->call, "", false);
     ask->call.end = HF_RPC_UNSENT;
     snprintf(ask->call.why, sizeof(ask->call.why), "%.255s",
              why[0] ? why : "etcd does not answer");
+    if (failed[0])
+        snprintf(ask->call.why, sizeof(ask->call.why),
+                 "sealed: failed check %s; repair etcd first", failed);
     hf_ask_fail(etcd, ask, &ask->call);
 }
 
@@ -290,8 +297,7 @@ static void log_in_again(struct hf_etcd *etcd, struct hf_rpc *call)
          !strstr(call->why, "revision of auth store is old")))
         return;
     call->end = HF_RPC_UNSENT;
-    etcd->connection = 0;
-    etcd->is_ready = false;
+    hf_etcd_doubt(etcd);
 }
 
 static void take_answer(struct hf_etcd *etcd, struct hf_ask *ask)
@@ -338,10 +344,7 @@ static void take_answer(struct hf_etcd *etcd, struct hf_ask *ask)
         hf_etcd_compact_answer(etcd, ask);
         break;
     case HF_ASK_WATCH:
-    case HF_ASK_LOGIN:
-    case HF_ASK_STATUS:
-    case HF_ASK_MEMBERS:
-    case HF_ASK_IDENTITY:
+    case HF_ASK_CHECK:
     case HF_ASK_BIND:
         hf_etcd_greet_answer(etcd, ask);
         break;
@@ -351,6 +354,7 @@ static void take_answer(struct hf_etcd *etcd, struct hf_ask *ask)
 static void work(struct hf_etcd *etcd)
 {
     uint64_t connection = hf_grpc_connection(etcd->grpc);
+    struct hf_time check_at;
 
     if (connection != etcd->connection) {
         etcd->is_ready = false;
@@ -358,12 +362,15 @@ static void work(struct hf_etcd *etcd)
             hf_etcd_greet(etcd);
         etcd->connection = connection;
     }
+    check_at = hf_etcd_round_tend(etcd);
+    check_at = hf_time_min(check_at, hf_etcd_witness_tend(etcd));
     etcd->wake_at = HF_TIME_NEVER;
     if (etcd->is_ready) {
         etcd->wake_at = hf_time_min(
             hf_etcd_leases_tend(etcd),
             hf_time_min(hf_etcd_scan_tend(etcd), hf_etcd_watch_tend(etcd)));
     }
+    etcd->wake_at = hf_time_min(etcd->wake_at, check_at);
     if (etcd->has_news || hf_time_reached(etcd->give_up_at, etcd->now)) {
         etcd->give_up_at = hf_time_add(etcd->now, hf_span_ms(200));
         begin_all(etcd);
@@ -509,6 +516,9 @@ static void close_handle(struct hf_store *store)
 {
     struct hf_etcd *etcd = etcd_of(store);
 
+    hf_etcd_witness_close(etcd);
+    hf_etcd_agree_stop(etcd);
+    free(etcd->agree);
     hf_etcd_watch_free(etcd);
     if (etcd->grpc) {
         struct hf_rpc *call;
@@ -596,6 +606,8 @@ static enum hf_err set_up(struct hf_etcd *etcd,
         !copy_text(&etcd->user, options->user) ||
         !copy_text(&etcd->password, options->password))
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    if (options->state && hf_etcd_witness_open(etcd, options->state, error))
+        return error->code;
     return open_grpc(etcd, options, error);
 }
 
@@ -610,6 +622,8 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     if (!etcd)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     etcd->store.ops = &ops;
+    etcd->store.traits.checks = &etcd->checks;
+    etcd->store.traits.lost_leases_end = &etcd->lost_leases_end;
     etcd->sys = sys;
     etcd->allow_unsafe = options->allow_unsafe;
     etcd->bag_goal = HF_ETCD_BAGS_FIRST;

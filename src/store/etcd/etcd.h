@@ -4,8 +4,9 @@
  * one cluster at the same time. docs/internals/etcd-store.md describes how it
  * works. Used by the arbiter and by tests.
  *
- * Nothing blocks, except the look-up of host names in hf_etcd_open. A request
- * waits some seconds for a connection and is then FAILED.
+ * Nothing blocks, except the look-up of host names in hf_etcd_open and the
+ * write of the state file, about once a second. A request waits some seconds
+ * for a connection and is then FAILED.
  */
 #ifndef HF_STORE_ETCD_ETCD_H
 #define HF_STORE_ETCD_ETCD_H
@@ -27,6 +28,9 @@ struct hf_etcd_options {
     /* For a cluster with authentication. */
     const char *user;
     const char *password;
+    /* The file that remembers the cluster between runs. It is created, and
+     * locked while the handle is open. */
+    const char *state;
     /* Use versions of etcd that are known to break locks. */
     bool allow_unsafe;
 };
@@ -34,8 +38,8 @@ struct hf_etcd_options {
 /*
  * Open a handle. The caller owns *store and closes it with ops->close. Errors:
  * USAGE (invalid endpoints or prefix), UNAVAILABLE (a host name is unknown, or
- * the kernel refuses something), CONFIG and DENIED (TLS files), NOMEM. Whether
- * etcd answers is not known yet.
+ * the kernel refuses something), CONFIG and DENIED (TLS files, state file),
+ * DAMAGED (state file), NOMEM. Whether etcd answers is not known yet.
  */
 enum hf_err hf_etcd_open(struct hf_sys *sys,
                          const struct hf_etcd_options *options,

@@ -26,6 +26,7 @@ struct hf_grpc {
     struct hf_places places;
     size_t place; /* that is used or tried */
     struct hf_line_tls *tls;
+    bool borrows_tls;
     int epoll;
 
     enum grpc_state state;
@@ -356,11 +357,35 @@ struct hf_grpc *hf_grpc_new(const struct hf_places *places,
     return NULL;
 }
 
+size_t hf_grpc_place_count(const struct hf_grpc *grpc)
+{
+    return grpc->places.count;
+}
+
+struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t place)
+{
+    struct epoll_event event = {.events = EPOLLIN};
+    struct hf_grpc *other = hf_grpc_new(&grpc->places, NULL);
+
+    if (!other)
+        return NULL;
+    other->places.at[0] = grpc->places.at[place];
+    other->places.count = 1;
+    other->tls = grpc->tls;
+    other->borrows_tls = true;
+    if (hf_grpc_set_token(other, grpc->token ? grpc->token : "") &&
+        !epoll_ctl(grpc->epoll, EPOLL_CTL_ADD, other->epoll, &event))
+        return other;
+    hf_grpc_close(other);
+    return NULL;
+}
+
 void hf_grpc_close(struct hf_grpc *grpc)
 {
     hf_h2_free(grpc->h2);
     hf_line_close(&grpc->line);
-    hf_line_tls_free(grpc->tls);
+    if (!grpc->borrows_tls)
+        hf_line_tls_free(grpc->tls);
     if (grpc->epoll >= 0)
         (void)close(grpc->epoll);
     free(grpc->token);
@@ -384,8 +409,12 @@ const char *hf_grpc_why(const struct hf_grpc *grpc)
 
 void hf_grpc_leave(struct hf_grpc *grpc, const char *why, struct hf_time now)
 {
-    if (grpc->h2)
-        fail(grpc, why, now);
+    if (!grpc->h2)
+        return;
+    fail(grpc, why, now);
+    /* All members may give the same bad answer at once, again and again. */
+    if (hf_time_reached(grpc->until, now))
+        grpc->until = hf_time_add(now, hf_span_ms(RETRY_MS));
 }
 
 bool hf_grpc_set_token(struct hf_grpc *grpc, const char *token)

@@ -16,6 +16,14 @@ struct hf_grpc;
 /* Takes over `tls`. NULL: no memory, or errno from the kernel. */
 struct hf_grpc *hf_grpc_new(const struct hf_places *places,
                             struct hf_line_tls *tls);
+/* How many addresses there are. */
+size_t hf_grpc_place_count(const struct hf_grpc *grpc);
+/*
+ * A second handle, for address number `place` alone, with the same TLS settings
+ * and token. The descriptor of `grpc` is readable for it, too. Close it before
+ * `grpc`. NULL: as above.
+ */
+struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t place);
 /* Calls that are not over are forgotten. */
 void hf_grpc_close(struct hf_grpc *grpc);
 

@@ -123,6 +123,11 @@ static size_t gather(struct hf_etcd *etcd, struct hf_ask *ask)
             hf_ask_free(member);
             continue;
         }
+        /* The store may have been sealed while it waited. */
+        if (!hf_ask_is_expected(etcd, member)) {
+            hf_ask_again(etcd, member);
+            continue;
+        }
         member->lease = member->request->lease;
         if (count == HF_ETCD_TOGETHER_MAX || has_member(ask, member->lease)) {
             hf_ask_append(&left, member);
@@ -192,6 +197,7 @@ static void renewed(struct hf_etcd *etcd, struct hf_ask *member,
         hf_ask_refuse(etcd, member, HF_REFUSED_LEASE);
         return;
     }
+    hf_etcd_witness_renewal(etcd, member->lease, member->revision);
     if (mark && member->request)
         member->request->ttl_ms = mark->ttl_ms;
     hf_ask_refuse(etcd, member, HF_REFUSED_NOT);

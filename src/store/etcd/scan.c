@@ -72,6 +72,7 @@ struct hf_etcd_mark *hf_etcd_mark(struct hf_etcd *etcd, const Hf__KeyValue *kv)
     if (!mark)
         return NULL;
     mark->scan = etcd->scans;
+    hf_etcd_witness_ttl(etcd, mark->ttl_ms);
     /* Answers may come in another order than that of the commits. */
     if ((uint64_t)kv->mod_revision > mark->changed) {
         mark->changed = (uint64_t)kv->mod_revision;

@@ -11,6 +11,7 @@
 #include "store/etcd/etcd.h"
 #include "store/etcd/grpc.h"
 #include "store/etcd/table.h"
+#include "store/etcd/witness.h"
 
 enum {
     /* etcd takes transactions of 128 operations and 1.5 MB by default. */
@@ -23,22 +24,19 @@ enum {
 /* ---- what is asked of etcd ----------------------------------------------- */
 
 enum hf_ask_kind {
-    HF_ASK_TXN,      /* for a request: a transaction */
-    HF_ASK_SHOW,     /* for a request: read one lease */
-    HF_ASK_RENEW,    /* many renewals at once */
-    HF_ASK_END,      /* delete the records of leases that are over */
-    HF_ASK_REVOKE,   /* revoke a bag */
-    HF_ASK_BAG,      /* grant a bag */
-    HF_ASK_KEEP,     /* keep bags alive */
-    HF_ASK_SCAN,     /* read all lease records */
-    HF_ASK_SWEEP,    /* look for keys without a lease record */
-    HF_ASK_WATCH,    /* the stream of all watches */
-    HF_ASK_COMPACT,  /* forget old changes */
-    HF_ASK_LOGIN,    /* the first questions on a new connection: */
-    HF_ASK_STATUS,   /* which version, which member */
-    HF_ASK_MEMBERS,  /* which cluster */
-    HF_ASK_IDENTITY, /* the record of the store */
-    HF_ASK_BIND      /* write that record */
+    HF_ASK_TXN,     /* for a request: a transaction */
+    HF_ASK_SHOW,    /* for a request: read one lease */
+    HF_ASK_RENEW,   /* many renewals at once */
+    HF_ASK_END,     /* delete the records of leases that are over */
+    HF_ASK_REVOKE,  /* revoke a bag */
+    HF_ASK_BAG,     /* grant a bag */
+    HF_ASK_KEEP,    /* keep bags alive */
+    HF_ASK_SCAN,    /* read all lease records */
+    HF_ASK_SWEEP,   /* look for keys without a lease record */
+    HF_ASK_WATCH,   /* the stream of all watches */
+    HF_ASK_COMPACT, /* forget old changes */
+    HF_ASK_CHECK,   /* a question of cluster.c */
+    HF_ASK_BIND     /* one that writes */
 };
 
 /*
@@ -142,6 +140,50 @@ struct hf_etcd_member {
     uint64_t id;
 };
 
+/* Why the store is sealed, as its record says. */
+struct hf_etcd_seal {
+    char failed[HF_ETCD_FAILED_SIZE]; /* "": it is not */
+    uint32_t witness; /* the last open epoch that the sealing handle saw */
+    int64_t ttl_ms;   /* the longest TTL that it knew of */
+};
+
+/* One round of the questions of cluster.c. */
+struct hf_etcd_round {
+    enum hf_etcd_step {
+        HF_STEP_NONE,
+        HF_STEP_LOGIN,
+        HF_STEP_VERSION,
+        HF_STEP_FIRST, /* read the record of the store, and our heartbeat */
+        HF_STEP_STATUS,
+        HF_STEP_MEMBERS,
+        HF_STEP_COMMIT, /* read our last put, at its revision */
+        HF_STEP_LAST,   /* read the record again */
+        HF_STEP_BIND,   /* write it, and begin again */
+        HF_STEP_HEARTBEAT,
+        HF_STEP_AGREE
+    } step;
+    struct hf_ask *ask; /* the question that is on its way */
+    struct hf_time at;  /* NONE: begin the next round; AGREE: stop waiting */
+    struct hf_time heartbeat_at;
+    bool needs_login;
+    uint64_t passed_on; /* the connection of the last good round */
+    uint64_t term;      /* and its Raft term */
+
+    /* What was known when it began. */
+    uint64_t revision_seen;
+    struct hf_etcd_commit commit;
+    /* What it has found. */
+    uint64_t revision; /* of the first read */
+    uint64_t first_term;
+    uint64_t changed;   /* revision of the record, or 0 */
+    uint64_t heartbeat; /* revision of our heartbeat, or 0 */
+    int64_t applied;    /* index in etcd's log */
+    bool is_commit_lost;
+    /* What BIND writes. */
+    struct hf_store_identity identity;
+    struct hf_etcd_seal seal;
+};
+
 struct hf_etcd {
     struct hf_store store;
     struct hf_sys *sys;
@@ -162,11 +204,16 @@ struct hf_etcd {
     bool is_ready;       /* requests may be sent on it */
     struct hf_store_identity identity;
     uint64_t identity_revision; /* of its record */
-    int64_t log_ahead;          /* see cluster.c */
+    int64_t log_ahead;          /* see seal.c */
     uint64_t cluster;           /* its id, and its members */
     struct hf_etcd_member members[HF_ETCD_MEMBERS_MAX];
     size_t member_count;
     uint64_t revision; /* the newest that was seen */
+    struct hf_etcd_round round;
+    struct hf_etcd_witness witness;
+    struct hf_etcd_agree *agree;
+    struct hf_store_checks checks; /* see struct hf_store_traits */
+    struct hf_time lost_leases_end;
 
     struct hf_ask_list waiting;
     struct hf_ask_list renewals;
@@ -304,6 +351,9 @@ void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_ask *ask);
 const Hf__TxnResponse *hf_etcd_branch_of(const struct hf_ask *ask,
                                          const Hf__TxnResponse *answer,
                                          size_t branch, bool is_last);
+/* The answer to operation `place`; NULL if that is not a read. */
+const Hf__RangeResponse *hf_etcd_range_at(const Hf__TxnResponse *answer,
+                                          size_t place);
 /* The record of the store, where a transaction has read it last; or NULL. */
 const Hf__KeyValue *hf_etcd_identity_in(const Hf__TxnResponse *answer);
 /* A record as the user knows it. False: it is none of the user's. */
@@ -369,11 +419,44 @@ void hf_etcd_marks_free(struct hf_etcd *etcd);
 
 /* Ask the first questions on a new connection. */
 void hf_etcd_greet(struct hf_etcd *etcd);
-void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_ask *ask);
+void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_ask *answered);
 /* An answer shows the store's record; NULL: there is none. False: it is not
  * the one that is known, and everything has to be checked again. */
 bool hf_etcd_identify(struct hf_etcd *etcd, const Hf__KeyValue *kv);
-/* The record with another epoch_min, for a transaction. */
+/* Send no request until everything has been checked again. */
+void hf_etcd_doubt(struct hf_etcd *etcd);
+/* Do what is due, and return when to call this again. */
+struct hf_time hf_etcd_round_tend(struct hf_etcd *etcd);
+
+/* ---- agree.c: do the members have the same data? ------------------------- */
+
+void hf_etcd_agree_start(struct hf_etcd *etcd);
+struct hf_time hf_etcd_agree_tend(struct hf_etcd *etcd);
+bool hf_etcd_agree_is_running(const struct hf_etcd *etcd);
+void hf_etcd_agree_stop(struct hf_etcd *etcd);
+
+/* ---- seal.c: has data been lost? ----------------------------------------- */
+
+enum hf_etcd_verdict {
+    HF_VERDICT_USE,   /* the record is right, sealed or not */
+    HF_VERDICT_WRITE, /* it has to be written first */
+    HF_VERDICT_ERROR
+};
+/* Judge etcd->round and the record of the store; NULL: there is none. */
+enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
+                                   struct hf_error *error);
+/* Seal the store unless it is sealed. The text is "CHECK: what was found". */
+void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Does a transaction that puts this epoch into use write the record? */
+static inline bool hf_etcd_is_new_epoch(const struct hf_etcd *etcd,
+                                        uint32_t epoch)
+{
+    return epoch > etcd->identity.epoch_min ||
+           (epoch == etcd->identity.epoch_min && etcd->checks.failed[0]);
+}
+/* The record with another epoch_min and no seal, for a transaction. With 0, the
+ * record that the verdict WRITE asks for. */
 ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
                                            uint32_t epoch_min);
 

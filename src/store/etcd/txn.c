@@ -270,7 +270,7 @@ static Hf__Op *put_identity(struct plan *plan)
 
 static bool raises_epoch(const struct plan *plan)
 {
-    return plan->ask->request->epoch > plan->etcd->identity.epoch_min;
+    return hf_etcd_is_new_epoch(plan->etcd, plan->ask->request->epoch);
 }
 
 static void add_writes(struct plan *plan, Hf__Op **ops, size_t *count,

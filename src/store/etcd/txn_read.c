@@ -44,8 +44,8 @@ static bool is_complete(const struct hf_ask *ask, const Hf__TxnResponse *answer)
     return true;
 }
 
-static const Hf__RangeResponse *range_at(const Hf__TxnResponse *answer,
-                                         size_t place)
+const Hf__RangeResponse *hf_etcd_range_at(const Hf__TxnResponse *answer,
+                                          size_t place)
 {
     const Hf__OpResponse *response =
         place < answer->n_responses ? answer->responses[place] : NULL;
@@ -170,8 +170,8 @@ static enum reading read_branch(struct hf_etcd *etcd, struct hf_ask *ask,
         enum reading one = READ;
 
         if (actions[i].kind == HF_DO_GET || actions[i].kind == HF_DO_LIST)
-            one = read_action(etcd, ask, &actions[i], range_at(reads, (*at)++),
-                              &results[i]);
+            one = read_action(etcd, ask, &actions[i],
+                              hf_etcd_range_at(reads, (*at)++), &results[i]);
         if (one == READ_NO_MEMORY)
             return one;
         if (one)
@@ -211,7 +211,8 @@ static enum reading read_branches(struct hf_etcd *etcd, struct hf_ask *ask,
 const Hf__KeyValue *hf_etcd_identity_in(const Hf__TxnResponse *answer)
 {
     const Hf__RangeResponse *range =
-        answer->n_responses ? range_at(answer, answer->n_responses - 1) : NULL;
+        answer->n_responses ? hf_etcd_range_at(answer, answer->n_responses - 1)
+                            : NULL;
 
     return range && range->n_kvs ? range->kvs[0] : NULL;
 }
@@ -241,7 +242,7 @@ static void note_epoch(struct hf_etcd *etcd, const struct hf_ask *ask,
     size_t count;
     size_t writes = 0;
 
-    if (request->epoch <= etcd->identity.epoch_min)
+    if (!hf_etcd_is_new_epoch(etcd, request->epoch))
         return;
     actions = branch->held ? branch->then : branch->otherwise;
     count = branch->held ? branch->then_count : branch->otherwise_count;
@@ -251,6 +252,7 @@ static void note_epoch(struct hf_etcd *etcd, const struct hf_ask *ask,
         return;
     etcd->identity.epoch_min = request->epoch;
     etcd->identity_revision = (uint64_t)answer->header->revision;
+    hf_etcd_doubt(etcd); /* the witness learns the epoch before it is used */
 }
 
 static void executed(struct hf_etcd *etcd, struct hf_ask *ask,
@@ -262,8 +264,10 @@ static void executed(struct hf_etcd *etcd, struct hf_ask *ask,
         reading = read_branches(etcd, ask, answer);
     if (!ask->is_reading)
         hf_etcd_uses_end(etcd, ask, answer, false);
-    if (ask->request && !ask->is_reading)
+    if (ask->request && !ask->is_reading && reading != READ_NO_MEMORY) {
+        hf_etcd_witness_txn(etcd, ask->request, ask->revision);
         note_epoch(etcd, ask, answer);
+    }
     if (reading == READ_NO_MEMORY) {
         struct hf_rpc call = {.end = HF_RPC_LOST,
                               .why = "no memory for what was read"};

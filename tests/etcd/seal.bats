@@ -1,0 +1,399 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Real clusters lose data in each way that is known, and are sealed. Then they go through
+# everyday trouble, and are not.
+load ../arbiter/arbiter
+load etcd
+
+setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    mkdir "$D/state"
+    export HOLDFAST_STORE=unix:$socket
+    highest=0
+}
+teardown() {
+    cat "$D/log"
+    touch "$D/end"
+    arbiter_teardown
+    etcd_end
+}
+
+# ---- the cluster, which is named c ----
+
+# option MEMBER NAME: its value.
+option() { sed -n "s/^--$2=//p" "$D/c/m$1.options" | tail -n 1; }
+url() { option "$1" listen-client-urls; }
+ctl() { "$etcdctl" --command-timeout=30s --endpoints="$(url "${at:-0}")" "$@"; }
+healthy() { etcd_urls=$(url "$1") etcd_answers; }
+revision() { ctl get none -w fields | sed -n 's/^"Revision" : //p'; }
+member_id() { ctl member list | awk -F', ' -v name="m$1" '$3 == name { print $1 }'; }
+# Only processes die here, so etcd need not wait for the disk.
+cluster() {
+    etcd_cluster c "$1" --heartbeat-interval=50 --election-timeout=500 --unsafe-no-fsync "${@:2}"
+}
+down() { for m in "$@"; do etcd_kill c "$m"; done; }
+up() {
+    for m in "$@"; do etcd_member c "$m"; done
+    for m in "$@"; do within 60 healthy "$m"; done
+}
+snapshot() { ctl snapshot save "$D/${1:-snapshot}" >/dev/null 2>&1; }
+
+# unpack MEMBER SNAPSHOT [OPTION...]
+unpack() {
+    local -a tool=("$etcdutl")
+    [ -e "$etcdutl" ] || tool=("$etcdctl")
+    rm -rf "$D/c/m$1"
+    "${tool[@]}" snapshot restore "$D/$2" --name="m$1" --data-dir="$D/c/m$1" \
+        --initial-cluster="$(option "$1" initial-cluster)" \
+        --initial-advertise-peer-urls="$(option "$1" listen-peer-urls)" "${@:3}" &>/dev/null
+}
+restore() { down 0; unpack 0 snapshot "$@"; up 0; }
+copy() { down 0; cp -a --sparse=always "$D/c/m0" "$D/$1"; up 0; }
+put_back() { down 0; rm -rf "$D/c/m0"; cp -a --sparse=always "$D/$1" "$D/c/m0"; up 0; }
+
+# Others use the cluster, until its revision is higher than ever.
+climb() {
+    local -a calls=()
+    for _ in {1..60}; do calls+=("$(url 0)/v3/kv/put"); done
+    curl -fsS -d '{"key":"eA=="}' "${calls[@]}" >/dev/null
+}
+
+# ---- the arbiter ----
+
+serve() {
+    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes" \
+        --etcd-state="$D/state" --allow-unsafe-etcd "$@"
+}
+begin() { cluster "${1:-1}"; serve; first_epoch; job; job; }
+forget() { arbiter_stop; rm "$D"/state/*; }
+says() { [[ $(lockctl cluster status 2>&1) == *"$1"* ]]; }
+
+# A job runs, and its token is higher than all before.
+job() {
+    local token
+    token=$(lockrun --key=t/n/k -w 60 --ttl=5s -- printenv LOCK_TOKEN)
+    [ "$token" -gt "$highest" ]
+    highest=$token
+}
+
+# holder TTL: a job that runs until $D/end exists.
+holder() {
+    lockrun --key=t/n/long --ttl="$1" -- \
+        sh -c "touch $D/began; until [ -e $D/end ]; do sleep 0.2; done" 3>&- &
+    holder=$!
+    pids+=("$holder")
+    within 30 test -e "$D/began"
+}
+
+unready() { [[ $(answers 503 GET /readyz) == *"sealed: failed check $1: "* ]]; }
+sealed_by() {
+    within 30 says "failed    $1: "
+    # lockrun would try for ten seconds; demo.bats checks what it says then.
+    output=$(answers 503 POST /v1/locks/t/n/k '{}')
+    [[ $output == *"sealed: failed check $1: "* ]]
+}
+
+# opens EPOCH [OPTION...]
+opens() {
+    [[ $(lockctl epoch advance --why test --yes --now "${@:2}") == "epoch $1: "* ]]
+    job
+    lockctl cluster status
+}
+
+# ---- data is lost ----
+
+@test "cluster init asks for the name again, and only starts an empty cluster" {
+    cluster 1
+    serve
+    run lockctl epoch advance --why test --yes
+    [[ $status == 69 && $output == *'lockctl cluster init NAME'* ]]
+    run lockctl cluster init main </dev/null
+    [ "$status" = 64 ]
+    run script -qec 'lockctl cluster init main' /dev/null <<<other
+    [ "$status" = 64 ]
+    [[ $(lockctl cluster init main --dry-run) == *'It chooses epoch 1000.'* ]]
+    run lockctl cluster status
+    [ "$status" = 69 ]
+    script -qec 'lockctl cluster init main' /dev/null <<<main
+    run lockctl cluster init again --yes
+    [ "$status" = 1 ]
+    [[ $(lockctl cluster status --json) == *'"epoch":1000,"name":"main"'*'"failed_check":""'* ]]
+}
+
+@test "K12: a snapshot restored under another token; its holder is not renewed" {
+    begin
+    holder 5s
+    snapshot
+    job
+    restore --initial-cluster-token=other
+    sealed_by cluster-id
+    within 30 unready cluster-id
+    within 30 gone "$holder"
+    opens 1001
+}
+
+@test "K12: the same snapshot restored twice under the same names never repeats an epoch" {
+    begin
+    snapshot
+    job
+    restore
+    sealed_by log
+    opens 1001
+    arbiter_stop KILL || :
+    restore
+    serve
+    sealed_by log
+    run lockctl epoch advance --dry-run
+    [[ $output == *'witness   this arbiter: epoch 1001'*'It chooses epoch 1002.'* ]]
+    opens 1002
+}
+
+@test "without a witness an advance is refused; an arbiter that comes back is one" {
+    begin
+    snapshot
+    opens 1001
+    arbiter_stop
+    restore
+    mkdir "$D/new"
+    serve --etcd-state="$D/new"
+    sealed_by log
+    [[ $(lockctl epoch advance --dry-run) == *'needs --above or --unwitnessed'* ]]
+    run lockctl epoch advance --why test --yes
+    [[ $status == 69 && $output == *'no witness'* ]]
+    socket=$D/second serve
+    says 'the arbiter that sealed it: epoch 1001'
+    opens 1002
+}
+
+@test "the operator can be the witness" {
+    begin
+    snapshot
+    opens 1001
+    forget
+    restore
+    serve
+    sealed_by log
+    opens 1002 --above=$((highest >> 48))
+}
+
+@test "an advance waits for a holder that the snapshot does not know" {
+    begin
+    snapshot
+    holder 10m
+    arbiter_stop
+    restore
+    serve
+    sealed_by log
+    [[ $(lockctl epoch advance --dry-run --json) =~ \"waits_ms\":[56][0-9]{5}, ]]
+    opens 1001
+}
+
+@test "K12: --force-new-cluster, although nobody remembers anything" {
+    begin 3
+    forget
+    down 0 1 2
+    echo --force-new-cluster >>"$D/c/m0.options"
+    up 0
+    serve
+    sealed_by members
+    opens 1001 --unwitnessed
+}
+
+@test "K12: a data directory put back and used until every number looks right" {
+    begin
+    copy older
+    job
+    arbiter_stop
+    put_back older
+    climb
+    serve
+    sealed_by commit
+    opens 1001
+}
+
+@test "K12: the same, when its history has been compacted too" {
+    begin
+    copy older
+    job
+    arbiter_stop
+    serve # writes a heartbeat at once, not after a minute
+    arbiter_stop
+    put_back older
+    climb
+    ctl compact "$(revision)"
+    serve
+    sealed_by heartbeat
+    opens 1001
+}
+
+@test "K11: the revision falls; the seal stays when the right data comes back" {
+    begin
+    holder 60s
+    copy older
+    touch "$D/end"
+    wait "$holder" # only deletes, as those that a crash in a compaction forgets
+    copy right
+    put_back older
+    sealed_by revision
+    arbiter_stop KILL || :
+    put_back right
+    serve
+    sealed_by epoch
+    opens 1002
+}
+
+@test "K10: an empty new quorum, also if an arbiter without a memory has started it" {
+    begin
+    mkdir -m 700 "$D/nothing" "$D/new"
+    put_back nothing
+    sealed_by empty
+    [[ $output == *'no epoch record'* ]]
+    [[ $(first_epoch) == *'with epoch 1001' ]]
+    job
+    arbiter_stop
+    put_back nothing
+    socket=$D/second serve --etcd-state="$D/new"
+    HOLDFAST_STORE=unix:$D/second first_epoch
+    serve
+    sealed_by lineage
+    opens 1002
+}
+
+@test "healthy members with equal revisions and different data" {
+    cluster 3
+    snapshot
+    ctl put /holdfast/x one
+    snapshot one
+    down 0 1 2
+    for m in 0 1 2; do unpack $m snapshot; done
+    up 0 1 2
+    ctl put /holdfast/x two
+    snapshot two
+    down 0 1 2
+    unpack 0 one; unpack 1 one; unpack 2 two
+    up 0 1 2
+    [ "$(revision)" = "$(at=2 revision)" ]
+    serve
+    sealed_by agreement
+    # It does not help to open it while they differ.
+    first_epoch
+    within 30 says 'epoch     1001, sealed'
+    down 2
+    opens 1002
+}
+
+@test "etcd's alarm CORRUPT seals, and to disarm it is not enough" {
+    begin
+    arbiter_stop
+    curl -fsS "$(url 0)/v3/maintenance/alarm" \
+        -d '{"action":"ACTIVATE","memberID":"1","alarm":"CORRUPT"}'
+    serve || :
+    ctl alarm disarm
+    arbiter_stop || :
+    serve
+    sealed_by corruption
+    opens 1001
+}
+
+@test "a state file that is in use or damaged is refused" {
+    local -a second
+    cluster 1
+    serve
+    second=(arbiter --store="etcd:$etcd_urls" --listen="unix:$D/second" --classes="$D/classes")
+    STATE_DIRECTORY=$D/state run "${second[@]}"
+    [[ $status == 78 && $output == *'is in use'* ]]
+    arbiter_stop
+    truncate -s 20 "$D"/state/*.json
+    STATE_DIRECTORY=$D/state run "${second[@]}"
+    [[ $status != 0 && $output == *'is damaged'* ]]
+}
+
+# ---- nothing is lost ----
+
+# Jobs come and go all the time, so that answers get lost.
+traffic() {
+    until [ -e "$D/end" ] || [ ! -d "$D" ]; do
+        lockrun -n --key=t/n/k$RANDOM -- sleep 0.02 || sleep 0.1
+    done &>/dev/null 3>&- &
+    pids+=($!)
+}
+works() { within 10 lockrun -n --key=t/n/w$RANDOM -- true; }
+never_sealed() {
+    touch "$D/end"
+    wait "$holder"
+    [[ $(lockctl cluster status --json) == *'"sealed":false,"epoch":1000,'* ]]
+}
+
+@test "elections, a frozen member, restarts and compaction do not seal" {
+    local m i
+    begin 3
+    holder 5m
+    traffic
+    within 30 says '3 of 3 answered'
+    for ((i = 0; i < ${HF_SEAL_ROUNDS:-1}; i++)); do
+        etcd_kill c 0 STOP
+        works
+        etcd_kill c 0 CONT
+        for m in 1 2 0; do
+            down $m
+            works
+            up $m
+        done
+        down 0 1 2
+        up 0 1 2
+        works
+        arbiter_stop KILL || :
+        climb
+        ctl compact "$(revision)"
+        serve
+    done
+    never_sealed
+}
+
+# Only a round that requests wait for asks for the status twice.
+full_rounds() {
+    curl -sS "$(url 0)/metrics" | awk '/^grpc_server_started_total.*"Status"/ { n += $2 }
+        /^grpc_server_started_total.*"MemberList"/ { n -= $2 } END { print n }'
+}
+
+@test "each new leader is checked, also if the connection stays" {
+    local before m
+    cluster 3
+    etcd_urls=$(url 0) serve
+    first_epoch
+    job
+    before=$(full_rounds)
+    for m in 1 2 1 2 1; do
+        for at in 0 1 2; do # only the leader can do it
+            curl -sS "$(url $at)/v3/maintenance/transfer-leadership" \
+                -d "{\"targetID\":\"$(printf %u "0x$(member_id $m)")\"}"
+        done
+        job
+    done
+    [ "$(full_rounds)" -ge $((before + 3)) ]
+}
+
+@test "to replace every member, one after the other, does not seal" {
+    local m
+    cluster 3 --strict-reconfig-check=false
+    serve
+    first_epoch
+    holder 5m
+    for m in 0 1 2; do
+        at=$(((m + 1) % 3))
+        within 30 ctl member remove "$(member_id $m)"
+        kill -KILL "${etcd_pid[c/$m]}" || :
+        wait "${etcd_pid[c/$m]}" || :
+        rm -rf "$D/c/m$m"
+        within 30 healthy $at
+        within 30 ctl member add m$m --peer-urls="$(option $m listen-peer-urls)"
+        echo --initial-cluster-state=existing >>"$D/c/m$m.options"
+        up $m
+        within 30 says '3 of 3 answered'
+    done
+    arbiter_stop
+    serve
+    works
+    never_sealed
+}
