@@ -13,6 +13,7 @@ nobase_dist_doc_DATA = \
 	examples/systemd/report.timer
 dist_example_SCRIPTS = \
 	examples/backup.sh \
+	examples/cluster.sh \
 	examples/entrypoint.sh \
 	examples/fleet.sh \
 	examples/job.sh \
