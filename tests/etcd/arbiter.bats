@@ -64,7 +64,7 @@ commits() {
     etcd_cluster three 3
     serve
     first_epoch
-    lockrun --key=t/n/long --ttl=6s -- sh -c "touch $D/began; until [ -e $D/end ]; do sleep 0.1; done" \
+    lockrun --key=t/n/long --ttl=15s -- sh -c "touch $D/began; until [ -e $D/end ]; do sleep 0.1; done" \
         2>"$D/err" 3>&- &
     pids+=($!)
     within 10 test -e "$D/began"
@@ -74,7 +74,7 @@ commits() {
         run lockrun -n --key=t/n/long -- true
         [ "$status" = 75 ]
         etcd_member three $member
-        within 20 etcd_answers
+        etcd_urls=$(cut -d, -f$((member + 1)) <<<"$etcd_urls") within 60 etcd_answers
     done
     touch "$D/end"
     wait "${pids[-1]}"

@@ -90,8 +90,13 @@ static struct hf_store_request *next(struct hf_store *store, struct hf_time now)
     return hf_store_next(handle->real, now);
 }
 
+static bool is_busy(const struct handle *handle);
+
 static struct hf_time wake_at(struct hf_store *store)
 {
+    /* The clock of the test must not jump because etcd is slow. */
+    if (is_busy(handle_of(store)))
+        return handle_of(store)->bench->now;
     return handle_of(store)->real->ops->wake_at(handle_of(store)->real);
 }
 
