@@ -358,16 +358,17 @@ full_rounds() {
 }
 
 @test "each new leader is checked, also if the connection stays" {
-    local before m
+    local before one two id
     cluster 3
     etcd_urls=$(url 0) serve
     first_epoch
     job
+    one=$(member_id 1) two=$(member_id 2)
     before=$(full_rounds)
-    for m in 1 2 1 2 1; do
+    for id in $one $two $one $two $one; do
         for at in 0 1 2; do # only the leader can do it
             curl -sS "$(url $at)/v3/maintenance/transfer-leadership" \
-                -d "{\"targetID\":\"$(printf %u "0x$(member_id $m)")\"}"
+                -d "{\"targetID\":\"$(printf %u "0x$id")\"}"
         done
         job
     done
