@@ -14,6 +14,8 @@ src_client_libhf_client_a_SOURCES = \
 	src/client/hold_json.h \
 	src/client/http.h \
 	src/client/https.h \
+	src/client/lease.c \
+	src/client/lease.h \
 	src/client/lease_file.c \
 	src/client/lease_file.h \
 	src/client/local.c \

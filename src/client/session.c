@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The dialogue with the lock service. lease.c keeps the time. */
 #include "client/session.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/duration.h"
+#include "client/lease.h"
 
 enum state {
     NEW,        /* no request sent yet */
@@ -20,14 +22,24 @@ enum state {
     OVER
 };
 
-enum { NEWS_MAX = 8 };
+/* The allowed moves. Back to OPENING: the session expired while it waited. */
+#define TO(state) (1U << (state))
+static const unsigned int moves[] = {
+    [NEW] = TO(DESCRIBING) | TO(CLOSING),
+    [DESCRIBING] = TO(CHOOSING) | TO(CLOSING),
+    [CHOOSING] = TO(OPENING) | TO(CLOSING) | TO(OVER),
+    [OPENING] = TO(ACQUIRING) | TO(CLOSING),
+    [ACQUIRING] =
+        TO(VERIFYING) | TO(KEEPING) | TO(HELD) | TO(OPENING) | TO(CLOSING),
+    [VERIFYING] = TO(KEEPING) | TO(HELD) | TO(OPENING) | TO(CLOSING),
+    [KEEPING] = TO(VERIFYING) | TO(HELD) | TO(CLOSING),
+    [HELD] = TO(RELEASING) | TO(CLOSING),
+    [RELEASING] = TO(CLOSING),
+    [CLOSING] = TO(OVER),
+    [OVER] = 0,
+};
 
-/* If we wake this long after a deadline, the process was stalled. */
-#define LATE hf_span_ms(20)
-/* How long a renewal may block: less than the guardian tolerates, and not for
- * long, because signals are not handled meanwhile. */
-#define STAND_LEAST hf_span_ms(50)
-#define STAND_MOST hf_span_ms(1000)
+enum { NEWS_MAX = 8 };
 
 struct hf_session {
     struct hf_transport *transport;
@@ -42,15 +54,7 @@ struct hf_session {
 
     struct hf_session_ref ref;
     struct hf_hold_ref hold;
-    struct hf_deadline deadline;
-    struct hf_time renew_next;
-    struct hf_time renew_due; /* when the last renewal was due */
-    struct hf_span stood;
-    struct hf_time kill_due; /* fixed at HF_NEWS_TERM */
-    bool doubt;
-    bool term_told;
-    bool kill_told;
-    bool hold_gone;
+    struct hf_lease lease;
     bool kept; /* hold_min is recorded */
 
     /* One request for each kind of work; *_out while the transport has it. */
@@ -80,10 +84,14 @@ struct hf_session *hf_session_new(struct hf_transport *transport,
         return NULL;
     session->transport = transport;
     session->options = *options;
-    session->renew_next = HF_TIME_NEVER;
-    session->kill_due = HF_TIME_NEVER;
     session->state_fd = -1;
     return session;
+}
+
+static void move(struct hf_session *session, enum state to)
+{
+    hf_assert(moves[session->state] & TO(to));
+    session->state = to;
 }
 
 static void tell(struct hf_session *session, enum hf_news news)
@@ -148,7 +156,7 @@ static void open_session(struct hf_session *session, struct hf_time now,
     begin(session, &session->main, HF_REQUEST_SESSION_OPEN);
     session->main.ttl_ms = session->options.ttl_ms;
     pick_random(session, 0, session->main.random, sizeof(session->main.random));
-    session->state = OPENING;
+    move(session, OPENING);
     submit(session, &session->main, &session->main_out, now, wall);
 }
 
@@ -167,40 +175,8 @@ static void acquire(struct hf_session *session, struct hf_time now,
     request->tell_early = true;
     request->holder = session->options.holder;
     pick_random(session, 8, request->grant, sizeof(request->grant));
-    session->state = ACQUIRING;
+    move(session, ACQUIRING);
     submit(session, request, &session->main_out, now, wall);
-}
-
-/* When the job must get SIGTERM, or be killed. */
-static struct hf_time next_deadline(const struct hf_session *session)
-{
-    struct hf_time kill_at = hf_deadline_kill_at(&session->deadline);
-
-    if (session->state != HELD || session->kill_told)
-        return HF_TIME_NEVER;
-    return session->term_told ? hf_time_min(session->kill_due, kill_at)
-                              : hf_deadline_term_at(&session->deadline);
-}
-
-/*
- * A renewal may block while other processes use the store, and nobody watches
- * the job meanwhile. So it must not block for long, or past a deadline. If we
- * are late already, we still try, because perhaps nobody has taken the key.
- */
-static struct hf_time renewal_stands_until(const struct hf_session *session,
-                                           struct hf_time now)
-{
-    struct hf_time least = hf_time_add(now, STAND_LEAST);
-    struct hf_time next = next_deadline(session);
-    struct hf_time until = hf_time_add(now, STAND_MOST);
-
-    if (hf_time_reached(hf_time_add(next, LATE), now)) {
-        until = hf_deadline_retry_at(&session->deadline, now);
-        next = hf_deadline_kill_at(&session->deadline);
-        if (hf_time_reached(next, now))
-            return until;
-    }
-    return hf_time_min(until, next.ns > least.ns ? next : least);
 }
 
 static void renew(struct hf_session *session, struct hf_time now,
@@ -209,13 +185,13 @@ static void renew(struct hf_session *session, struct hf_time now,
     begin(session, &session->renew, HF_REQUEST_RENEW);
     /* While verifying there is no job yet, so it may block. */
     if (session->state != VERIFYING)
-        session->renew.stand_until = renewal_stands_until(session, now);
+        session->renew.stand_until =
+            hf_lease_block_until(&session->lease, session->state == HELD, now);
     if (session->state != ACQUIRING) {
         session->renew.holds = &session->hold;
         session->renew.hold_count = 1;
     }
-    session->renew_due = session->renew_next;
-    session->renew_next = HF_TIME_NEVER;
+    hf_lease_sent(&session->lease);
     submit(session, &session->renew, &session->renew_out, now, wall);
 }
 
@@ -223,11 +199,10 @@ static void close_session(struct hf_session *session, enum hf_news ending,
                           struct hf_time now, struct hf_wall wall)
 {
     withdraw(session, &session->renew, &session->renew_out, now, wall);
-    session->renew_next = HF_TIME_NEVER;
     session->ending = ending;
-    session->state = CLOSING;
+    move(session, CLOSING);
     if (session->ref.lease == 0) {
-        session->state = OVER;
+        move(session, OVER);
         tell(session, ending);
         return;
     }
@@ -253,8 +228,6 @@ static void rejoin(struct hf_session *session, struct hf_time now,
     withdraw(session, &session->main, &session->main_out, now, wall);
     withdraw(session, &session->renew, &session->renew_out, now, wall);
     withdraw(session, &session->close, &session->close_out, now, wall);
-    session->renew_next = HF_TIME_NEVER;
-    session->doubt = false;
     /* Close what is left of the old session, without waiting for the answer. */
     begin(session, &session->close, HF_REQUEST_SESSION_CLOSE);
     submit(session, &session->close, &session->close_out, now, wall);
@@ -268,8 +241,6 @@ static void opened(struct hf_session *session, struct hf_time now,
                    struct hf_wall wall)
 {
     struct hf_request *request = &session->main;
-    struct hf_span ttl = hf_span_ms(request->ttl_ms);
-    struct hf_span grace = session->options.grace;
 
     session->openings++;
     session->ref = request->session;
@@ -278,12 +249,8 @@ static void opened(struct hf_session *session, struct hf_time now,
     session->state_path = (char *)(uintptr_t)request->state_path;
     request->state_path = NULL;
     session->state_fd = request->state_fd;
-    session->deadline = (struct hf_deadline){
-        .sent_at = request->sent_at,
-        .ttl = ttl,
-        .grace = grace.ns < 0 ? hf_deadline_default_grace(ttl) : grace,
-    };
-    session->renew_next = hf_deadline_renew_at(&session->deadline);
+    hf_lease_begin(&session->lease, request->sent_at,
+                   hf_span_ms(request->ttl_ms), session->options.grace);
     acquire(session, now, wall);
 }
 
@@ -292,7 +259,7 @@ static void hold(struct hf_session *session, struct hf_time now,
                  struct hf_wall wall)
 {
     if (session->kept || session->options.hold_min.ns <= 0) {
-        session->state = HELD;
+        move(session, HELD);
         tell(session, HF_NEWS_GRANTED);
         return;
     }
@@ -301,7 +268,7 @@ static void hold(struct hf_session *session, struct hf_time now,
     session->main.hold_count = 1;
     session->main.holder = session->options.holder;
     session->main.keep_ms = hf_span_to_ms_up(session->options.hold_min);
-    session->state = KEEPING;
+    move(session, KEEPING);
     submit(session, &session->main, &session->main_out, now, wall);
 }
 
@@ -309,11 +276,11 @@ static void hold(struct hf_session *session, struct hf_time now,
 static void verify_and_hold(struct hf_session *session, struct hf_time now,
                             struct hf_wall wall)
 {
-    if (!hf_time_reached(hf_deadline_renew_at(&session->deadline), now)) {
+    if (!hf_lease_is_old(&session->lease, now)) {
         hold(session, now, wall);
         return;
     }
-    session->state = VERIFYING;
+    move(session, VERIFYING);
     renew(session, now, wall);
 }
 
@@ -329,9 +296,9 @@ static void granted(struct hf_session *session, struct hf_time now,
     };
     memcpy(session->hold.key, request->key, sizeof(session->hold.key));
     memcpy(session->hold.grant, request->grant, sizeof(session->hold.grant));
+    if (session->renew_out)
+        hf_lease_unsent(&session->lease);
     withdraw(session, &session->renew, &session->renew_out, now, wall);
-    if (session->renew_next.ns == INT64_MAX)
-        session->renew_next = hf_deadline_renew_at(&session->deadline);
     session->kept = false;
     verify_and_hold(session, now, wall);
 }
@@ -384,7 +351,7 @@ static void main_answered(struct hf_session *session, struct hf_time now,
     } else if (session->state == DESCRIBING) {
         session->rules = request->rules;
         session->local = request->local;
-        session->state = CHOOSING;
+        move(session, CHOOSING);
         tell(session, HF_NEWS_READY);
     } else {
         hf_assert(session->state == OPENING);
@@ -394,12 +361,8 @@ static void main_answered(struct hf_session *session, struct hf_time now,
 
 static void hold_is_gone(struct hf_session *session)
 {
-    session->hold_gone = true;
-    session->renew_next = HF_TIME_NEVER;
-    if (session->kill_told)
+    if (!hf_lease_lose(&session->lease))
         return;
-    session->term_told = true;
-    session->kill_told = true;
     (void)hf_error_set(&session->error, HF_ERR_LOST,
                        "the lock on %s is lost: its lease expired, or somebody "
                        "released it",
@@ -410,11 +373,7 @@ static void hold_is_gone(struct hf_session *session)
 static void renewal_failed(struct hf_session *session, struct hf_time now)
 {
     session->error = session->renew.error;
-    session->renew_next = hf_deadline_retry_at(&session->deadline, now);
-    if (session->doubt)
-        return;
-    session->doubt = true;
-    if (session->state == HELD)
+    if (hf_lease_failed(&session->lease, now) && session->state == HELD)
         tell(session, HF_NEWS_DOUBT);
 }
 
@@ -422,14 +381,10 @@ static void renewed(struct hf_session *session, struct hf_time now,
                     struct hf_wall wall)
 {
     const struct hf_request *request = &session->renew;
-    bool late = hf_time_reached(hf_deadline_term_at(&session->deadline), now);
-    bool told = session->doubt || late;
+    bool is_news = hf_lease_renewed(&session->lease, request->sent_at,
+                                    hf_span_ms(request->ttl_ms), now);
 
     session->ref = request->session;
-    session->deadline.sent_at = request->sent_at;
-    session->deadline.ttl = hf_span_ms(request->ttl_ms);
-    session->renew_next = hf_deadline_renew_at(&session->deadline);
-    session->doubt = false;
     if (session->state == ACQUIRING)
         return;
     if (!session->hold.stands) {
@@ -441,12 +396,11 @@ static void renewed(struct hf_session *session, struct hf_time now,
     }
     if (session->state == VERIFYING) {
         /* We may have been stalled during this renewal, too. */
-        if (hf_time_reached(hf_deadline_renew_at(&session->deadline), now))
+        if (hf_lease_is_old(&session->lease, now))
             renew(session, now, wall);
         else
             hold(session, now, wall);
-    } else if (told && !session->term_told) {
-        session->stood = hf_time_since(now, session->renew_due);
+    } else if (is_news) {
         tell(session, HF_NEWS_RENEWED);
     }
 }
@@ -485,7 +439,7 @@ static void close_answered(struct hf_session *session)
     else if (session->close.answer == HF_ANSWER_FAILED &&
              session->ending == HF_NEWS_RELEASED)
         session->error = session->close.error;
-    session->state = OVER;
+    move(session, OVER);
     tell(session, session->ending);
 }
 
@@ -525,46 +479,33 @@ static bool take(struct hf_session *session, struct hf_time *now,
 
 /* ---- time --------------------------------------------------------------- */
 
-static bool renews_now(const struct hf_session *session, struct hf_time now)
+static struct hf_time renew_at(const struct hf_session *session)
 {
-    if (session->renew_out || session->hold_gone)
-        return false;
-    if (session->state != HELD && session->state != ACQUIRING)
-        return false;
-    return hf_time_reached(session->renew_next, now);
+    return session->state == HELD || session->state == ACQUIRING
+               ? session->lease.renew_at
+               : HF_TIME_NEVER;
 }
 
 /* Check the deadline. A local store is asked for a due renewal first, unless
  * the last one failed, because the hold may still exist. */
 static bool judge_deadline(struct hf_session *session, struct hf_time now)
 {
-    struct hf_time kill_at = hf_deadline_kill_at(&session->deadline);
-
-    if (session->state != HELD || session->kill_told)
+    if (session->state != HELD || !hf_lease_judge(&session->lease, now))
         return false;
-    if (session->term_told)
-        kill_at = hf_time_min(kill_at, session->kill_due);
-    if (hf_time_reached(kill_at, now)) {
-        session->term_told = true;
-        session->kill_told = true;
-        tell(session, HF_NEWS_KILL);
-        return true;
-    }
-    if (!session->term_told &&
-        hf_time_reached(hf_deadline_term_at(&session->deadline), now)) {
-        session->term_told = true;
-        session->kill_due = kill_at;
-        tell(session, HF_NEWS_TERM);
-        return true;
-    }
-    return false;
+    if (!session->lease.in_doubt)
+        (void)hf_error_set(&session->error, HF_ERR_LOST,
+                           "the lease of %s was not renewed in time",
+                           session->hold.key);
+    tell(session, session->lease.verdict == HF_VERDICT_KILL ? HF_NEWS_KILL
+                                                            : HF_NEWS_TERM);
+    return true;
 }
 
 static void start(struct hf_session *session, struct hf_time now,
                   struct hf_wall wall)
 {
     begin(session, &session->main, HF_REQUEST_DESCRIBE);
-    session->state = DESCRIBING;
+    move(session, DESCRIBING);
     submit(session, &session->main, &session->main_out, now, wall);
 }
 
@@ -578,9 +519,10 @@ enum hf_news hf_session_next(struct hf_session *session, struct hf_time now,
     while (session->news_count == 0) {
         if (take(session, &now, &wall))
             continue;
-        if ((!session->local || session->doubt) && judge_deadline(session, now))
+        if ((!session->local || session->lease.in_doubt) &&
+            judge_deadline(session, now))
             break;
-        if (renews_now(session, now)) {
+        if (hf_time_reached(renew_at(session), now)) {
             renew(session, now, wall);
             continue;
         }
@@ -605,11 +547,9 @@ struct hf_time hf_session_wake_at(const struct hf_session *session)
 
     if (session->news_count > 0)
         return (struct hf_time){INT64_MIN};
-    if (session->state == HELD || session->state == ACQUIRING) {
-        if (!session->renew_out && !session->hold_gone)
-            at = hf_time_min(at, session->renew_next);
-    }
-    return hf_time_min(at, next_deadline(session));
+    if (session->state == HELD)
+        at = hf_time_min(at, hf_lease_judge_at(&session->lease));
+    return hf_time_min(at, renew_at(session));
 }
 
 /* ---- commands ----------------------------------------------------------- */
@@ -629,7 +569,7 @@ void hf_session_acquire(struct hf_session *session,
             "a wait of %s is longer than class %s allows (%s)",
             hf_duration_print(hf_span_ms(wait_ms)).text, session->rules.name,
             hf_duration_print(hf_span_ms(session->rules.wait_max_ms)).text);
-        session->state = OVER;
+        move(session, OVER);
         tell(session, HF_NEWS_FAILED);
         return;
     }
@@ -690,9 +630,8 @@ void hf_session_release(struct hf_session *session, struct hf_time now,
 {
     withdraw(session, &session->renew, &session->renew_out, now, wall);
     withdraw(session, &session->job, &session->job_out, now, wall);
-    session->renew_next = HF_TIME_NEVER;
     session->error.code = HF_ERR_OK;
-    if (session->hold_gone) {
+    if (session->lease.is_gone) {
         close_session(session, HF_NEWS_RELEASED, now, wall);
         return;
     }
@@ -701,7 +640,7 @@ void hf_session_release(struct hf_session *session, struct hf_time now,
     session->main.holds = &session->hold;
     session->main.hold_count = 1;
     session->main.last = true;
-    session->state = RELEASING;
+    move(session, RELEASING);
     submit(session, &session->main, &session->main_out, now, wall);
 }
 
@@ -771,22 +710,22 @@ bool hf_session_is_local(const struct hf_session *session)
 
 const struct hf_deadline *hf_session_deadline(const struct hf_session *session)
 {
-    return &session->deadline;
+    return &session->lease.deadline;
 }
 
 struct hf_span hf_session_stood(const struct hf_session *session)
 {
-    return session->stood;
+    return session->lease.stood;
 }
 
 bool hf_session_in_doubt(const struct hf_session *session)
 {
-    return session->doubt;
+    return session->lease.in_doubt;
 }
 
 bool hf_session_is_lost(const struct hf_session *session)
 {
-    return session->term_told || session->kill_told;
+    return session->lease.verdict != HF_VERDICT_RUN;
 }
 
 const struct hf_error *hf_session_error(const struct hf_session *session)

@@ -1,0 +1,122 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/lease.h"
+
+/* If we wake this long after a deadline, the process was stalled. */
+#define LATE hf_span_ms(20)
+/* How long a renewal may block: less than the guardian tolerates, and not for
+ * long, because signals are not handled meanwhile. */
+#define STAND_LEAST hf_span_ms(50)
+#define STAND_MOST hf_span_ms(1000)
+
+void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
+                    struct hf_span ttl, struct hf_span grace)
+{
+    if (grace.ns < 0)
+        grace = hf_deadline_default_grace(ttl);
+    *lease = (struct hf_lease){
+        .deadline = {.sent_at = sent_at, .ttl = ttl, .grace = grace},
+        .kill_due = HF_TIME_NEVER,
+    };
+    lease->renew_at = hf_deadline_renew_at(&lease->deadline);
+}
+
+bool hf_lease_is_old(const struct hf_lease *lease, struct hf_time now)
+{
+    return hf_time_reached(hf_deadline_renew_at(&lease->deadline), now);
+}
+
+void hf_lease_sent(struct hf_lease *lease)
+{
+    lease->was_due = lease->renew_at;
+    lease->renew_at = HF_TIME_NEVER;
+}
+
+void hf_lease_unsent(struct hf_lease *lease)
+{
+    lease->renew_at = hf_deadline_renew_at(&lease->deadline);
+}
+
+bool hf_lease_renewed(struct hf_lease *lease, struct hf_time sent_at,
+                      struct hf_span ttl, struct hf_time now)
+{
+    bool is_late = hf_time_reached(hf_deadline_term_at(&lease->deadline), now);
+    bool is_news =
+        (lease->in_doubt || is_late) && lease->verdict == HF_VERDICT_RUN;
+
+    lease->deadline.sent_at = sent_at;
+    lease->deadline.ttl = ttl;
+    lease->renew_at = hf_deadline_renew_at(&lease->deadline);
+    lease->in_doubt = false;
+    if (is_news)
+        lease->stood = hf_time_since(now, lease->was_due);
+    return is_news;
+}
+
+bool hf_lease_failed(struct hf_lease *lease, struct hf_time now)
+{
+    bool is_first = !lease->in_doubt;
+
+    lease->renew_at = hf_deadline_retry_at(&lease->deadline, now);
+    lease->in_doubt = true;
+    return is_first;
+}
+
+bool hf_lease_lose(struct hf_lease *lease)
+{
+    bool is_news = lease->verdict != HF_VERDICT_KILL;
+
+    lease->is_gone = true;
+    lease->renew_at = HF_TIME_NEVER;
+    lease->verdict = HF_VERDICT_KILL;
+    return is_news;
+}
+
+/* A renewal during the grace does not make the grace longer. */
+static struct hf_time kill_at(const struct hf_lease *lease)
+{
+    return hf_time_min(lease->kill_due, hf_deadline_kill_at(&lease->deadline));
+}
+
+struct hf_time hf_lease_judge_at(const struct hf_lease *lease)
+{
+    if (lease->verdict == HF_VERDICT_RUN)
+        return hf_deadline_term_at(&lease->deadline);
+    return lease->verdict == HF_VERDICT_TERM ? kill_at(lease) : HF_TIME_NEVER;
+}
+
+bool hf_lease_judge(struct hf_lease *lease, struct hf_time now)
+{
+    if (lease->verdict == HF_VERDICT_KILL)
+        return false;
+    if (hf_time_reached(kill_at(lease), now)) {
+        lease->verdict = HF_VERDICT_KILL;
+        return true;
+    }
+    if (lease->verdict == HF_VERDICT_TERM ||
+        !hf_time_reached(hf_lease_judge_at(lease), now))
+        return false;
+    lease->verdict = HF_VERDICT_TERM;
+    lease->kill_due = kill_at(lease);
+    return true;
+}
+
+/*
+ * A renewal may block while other processes use the store, and nobody watches
+ * the job meanwhile. So it must not block for long, or past a deadline. If we
+ * are late already, we still try, because perhaps nobody has taken the key.
+ */
+struct hf_time hf_lease_block_until(const struct hf_lease *lease, bool has_job,
+                                    struct hf_time now)
+{
+    struct hf_time least = hf_time_add(now, STAND_LEAST);
+    struct hf_time next = has_job ? hf_lease_judge_at(lease) : HF_TIME_NEVER;
+    struct hf_time until = hf_time_add(now, STAND_MOST);
+
+    if (hf_time_reached(hf_time_add(next, LATE), now)) {
+        until = hf_deadline_retry_at(&lease->deadline, now);
+        next = hf_deadline_kill_at(&lease->deadline);
+        if (hf_time_reached(next, now))
+            return until;
+    }
+    return hf_time_min(until, next.ns > least.ns ? next : least);
+}
