@@ -4,9 +4,12 @@
 #include <unistd.h>
 
 #include "base/duration.h"
+#include "base/hex.h"
 #include "cmd/lockrun/environment.h"
 #include "cmd/lockrun/hooks.h"
+#include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/run_event.h"
+#include "cmd/lockrun/unlocked.h"
 
 /* After the lease has expired, wait at least this long for killed processes to
  * go. */
@@ -37,7 +40,25 @@ static enum hf_err tell_phase(struct run *run, enum hf_lease_phase phase,
 
 static struct hf_span grace_of(const struct run *run)
 {
-    return hf_session_deadline(run->session)->grace;
+    if (hf_session_token(run->session))
+        return hf_session_deadline(run->session)->grace;
+    return run->options->grace.is_given ? run->options->grace.span
+                                        : hf_deadline_default_grace(limits_ttl(
+                                              run->options, &run->rules));
+}
+
+/* It is named after the session; a job without one gets a random name. */
+static const char *make_cgroup(struct run *run)
+{
+    uint8_t random[HF_SESSION_ID_SIZE / 2];
+    char name[HF_SESSION_ID_SIZE];
+
+    if (!run->is_unlocked)
+        return job_make_cgroup(&run->job, hf_session_id(run->session));
+    if (run->sys->random(run->sys, random, sizeof(random)))
+        return NULL;
+    hf_hex(random, sizeof(random), name);
+    return job_make_cgroup(&run->job, name);
 }
 
 /* The session file, if the store has its own notes in it. An arbiter does not:
@@ -52,6 +73,10 @@ static struct guardian_limits limits_of(const struct run *run)
 {
     const struct hf_deadline *deadline = hf_session_deadline(run->session);
 
+    /* Early enough that the guardian does not end a job that may go on. */
+    if (run->is_unlocked || unlocked_may_go_on(run))
+        return (struct guardian_limits){HF_TIME_NEVER, HF_TIME_NEVER,
+                                        HF_TIME_NEVER};
     return (struct guardian_limits){
         .term_at = hf_deadline_term_at(deadline),
         .kill_at = hf_deadline_kill_at(deadline),
@@ -72,8 +97,7 @@ static int start_in(struct run *run, struct spawn *spawn, size_t words_added)
     };
     bool needs_no_cgroup = false;
     struct hf_error error = {.text = ""};
-    const char *cgroup =
-        job_make_cgroup(&run->job, hf_session_id(run->session));
+    const char *cgroup = make_cgroup(run);
     int status;
 
     /* Without a cgroup the guardian records this itself, right before it starts
@@ -102,9 +126,9 @@ static int start_in(struct run *run, struct spawn *spawn, size_t words_added)
 static int start_job(struct run *run)
 {
     const struct environment_words words = {
-        .token = hf_session_token(run->session),
+        .token = run->is_unlocked ? 0 : hf_session_token(run->session),
         .key = run->key,
-        .class_name = hf_session_rules(run->session)->name,
+        .class_name = run->rules.name,
         .session = hf_session_id(run->session),
         .state = hf_session_state_path(run->session),
         .store = run_named_store(run),
@@ -125,14 +149,17 @@ static int start_job(struct run *run)
     };
     int status;
 
-    say_step(&run->say, "acquired the key, token %llu",
-             (unsigned long long)words.token);
-    run_event_granted(run);
+    if (!run->is_unlocked) {
+        say_step(&run->say, "acquired the key, token %llu",
+                 (unsigned long long)words.token);
+        run_event_granted(run);
+    }
     if (environment_make(&environment, environ, &words, &error))
         return run_fail(run, &error);
     handed_find(&handed, environment.list, getpid());
     spawn.envp = environment.list;
-    keeper_write(&run->keeper, run->session, run->sys, &run->say);
+    if (!run->is_unlocked)
+        keeper_write(&run->keeper, run->session, run->sys, &run->say);
     if (program_sends_work_away(run->program.absolute))
         say(&run->say,
             "%s starts its work outside of lockrun's process tree: lockrun "
@@ -159,7 +186,7 @@ static int start_job(struct run *run)
 
 static void tell_renewed(const struct run *run)
 {
-    const struct hf_class *rules = hf_session_rules(run->session);
+    const struct hf_class *rules = &run->rules;
     struct hf_span stood = hf_session_stood(run->session);
 
     if (stood.ns < STOOD_STILL.ns) {
@@ -232,14 +259,23 @@ static void hear_all(struct run *run)
     struct guardian_limits limits;
 
     while (news != HF_NEWS_NONE) {
-        hear(run, news);
+        if (!run->is_unlocked &&
+            (news == HF_NEWS_TERM || news == HF_NEWS_KILL)) {
+            if (unlocked_may_go_on(run))
+                unlocked_begin(run);
+            else
+                run->is_stopping = true;
+        }
+        if (!run->is_unlocked)
+            hear(run, news);
         news = run_next_news(run);
     }
     limits = limits_of(run);
     /* Once the lease is lost the guardian keeps the old deadline. */
-    if (!hf_session_is_lost(run->session))
+    if (!run->is_stopping)
         job_set_limits(&run->job, &limits);
-    keeper_write(&run->keeper, run->session, run->sys, &run->say);
+    if (hf_session_token(run->session))
+        keeper_write(&run->keeper, run->session, run->sys, &run->say);
 }
 
 static void take_signals(struct run *run)
@@ -248,6 +284,10 @@ static void take_signals(struct run *run)
     bool has_child_news = false;
 
     while (signals_next(&run->signals, &arrived)) {
+        if (arrived.number == SIGTERM || arrived.number == SIGINT)
+            run->was_told_to_end = true;
+        if (signal_ends(arrived.number))
+            run->last_signal = arrived.number;
         if (arrived.number == SIGCHLD)
             has_child_news = true;
         else
@@ -336,8 +376,7 @@ static void attend_job(struct run *run)
 
 static void set_max_run(struct run *run)
 {
-    struct hf_span most =
-        hf_span_ms(hf_session_rules(run->session)->hold_max_ms);
+    struct hf_span most = hf_span_ms(run->rules.hold_max_ms);
 
     run->max_run_at = HF_TIME_NEVER;
     if (run->options->max_run.is_given)
@@ -353,6 +392,10 @@ static void give_back(struct run *run)
     keeper_close(&run->keeper, run->session, run->sys);
     if (tell_phase(run, HF_PHASE_GONE, NULL))
         say_step(&run->say, "%s", hf_session_error(run->session)->text);
+    /* There is nothing to release, or nobody to wait for. */
+    if (run->is_unlocked && (!hf_session_is_lost(run->session) ||
+                             hf_session_in_doubt(run->session)))
+        return;
     hf_session_release(run->session, run->now, run->wall);
     run_see_session_out(run);
     if (hf_session_error(run->session)->code)
@@ -367,7 +410,7 @@ static void give_back(struct run *run)
 static bool is_lost(const struct run *run)
 {
     return run->job.was_guarded || run->job.guardian.was_late ||
-           hf_session_is_lost(run->session);
+           (hf_session_is_lost(run->session) && !run->is_unlocked);
 }
 
 static int status_of(const struct run *run)
@@ -380,7 +423,7 @@ static int status_of(const struct run *run)
 /* Why the job was stopped. */
 static const char *reason_of(const struct run *run)
 {
-    if (hf_session_is_lost(run->session))
+    if (hf_session_is_lost(run->session) && !run->is_unlocked)
         return hf_session_error(run->session)->text;
     if (run->job.guardian.was_late)
         return late_reason;

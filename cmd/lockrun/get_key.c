@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The first part of a run: the class's rules, the key, and the wait for it. */
-#include <errno.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -11,6 +10,7 @@
 #include "cmd/lockrun/naming.h"
 #include "cmd/lockrun/nested.h"
 #include "cmd/lockrun/run_event.h"
+#include "cmd/lockrun/unlocked.h"
 
 /* How long to wait for a dying holder to go, and how often to check it. */
 #define DYING_LOOK hf_span_ms(500)
@@ -19,7 +19,7 @@ enum { DYING_STEP_NS = 3000000 };
 static int64_t wanted_ms(const struct run *run)
 {
     const struct lockrun_options *options = run->options;
-    int64_t longest = hf_session_rules(run->session)->wait_max_ms;
+    int64_t longest = run->rules.wait_max_ms;
 
     /* The wait was already over when we waited for the dying holder. */
     if (options->is_try || run->has_seen_dying)
@@ -27,32 +27,53 @@ static int64_t wanted_ms(const struct run *run)
     if (options->wait.is_given && options->wait.span.ns != INT64_MAX)
         return hf_span_to_ms_up(options->wait.span);
     /* "forever" means as long as the class allows. */
-    return options->wait.is_given || options->watches ? longest : -1;
+    return options->wait.is_given || options->watches || options->restarts
+               ? longest
+               : -1;
+}
+
+/* Applies the rules of the class. Returns 0, or an exit status. */
+static int choose_key(struct run *run)
+{
+    struct hf_error error;
+
+    if (limits_judge(run->options, &run->rules, &error) ||
+        naming_key(run->options, &run->program, &run->rules, run->key, &error))
+        return run_fail(run, &error);
+    say_step(&run->say, "class %s, key %s", run->rules.name, run->key);
+    return run_take_signals(run);
 }
 
 static int ask_for_key(struct run *run)
 {
     struct hf_session_want want = {.mode = (enum hf_mode)run->options->mode};
-    const struct hf_class *rules = hf_session_rules(run->session);
     struct hf_error error;
+    int status;
 
-    if (limits_judge(run->options, rules, &error) ||
-        naming_key(run->options, &run->program, rules, run->key, &error))
-        return run_fail(run, &error);
-    memcpy(want.key, run->key, sizeof(want.key));
-    want.wait_ms = wanted_ms(run);
+    run->rules = *hf_session_rules(run->session);
+    unlocked_learn(run);
     if (run->options->watches && !run->watch.transport &&
         watch_start(&run->watch, run->sys, &run->store, &error))
         return run_fail(run, &error);
-    say_step(&run->say, "class %s, key %s", rules->name, run->key);
-    /* Up to here signals had their default effect. */
-    if (run->signals.fd < 0 && !signals_take(&run->signals)) {
-        (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, errno,
-                                 "cannot watch for signals");
-        return run_fail(run, &error);
-    }
+    status = choose_key(run);
+    if (status)
+        return status;
+    memcpy(want.key, run->key, sizeof(want.key));
+    want.wait_ms = wanted_ms(run);
     hf_session_acquire(run->session, &want, run->now, run->wall);
     return 0;
+}
+
+static int fail_or_go_without(struct run *run, bool *may_run)
+{
+    int status = unlocked_may_start(run)
+                     ? choose_key(run)
+                     : run_fail(run, hf_session_error(run->session));
+
+    *may_run = !run->cause;
+    if (*may_run)
+        unlocked_begin(run);
+    return status;
 }
 
 static int busy_status(const struct lockrun_options *options)
@@ -74,7 +95,9 @@ static bool holder_went(struct run *run)
     const struct timespec step = {.tv_nsec = DYING_STEP_NS};
     struct hf_hold_info holder;
 
-    if (run->has_seen_dying || busy->info_count == 0)
+    /* An arbiter cannot see that a holder is dead. */
+    if (run->has_seen_dying || busy->info_count == 0 ||
+        !hf_session_is_local(run->session))
         return false;
     holder = busy->infos[0];
     while (busy_is_dying(&holder) && !hf_time_reached(limit, run->now)) {
@@ -92,7 +115,7 @@ static bool has_waited(const struct run *run)
 {
     int64_t ms = wanted_ms(run);
 
-    return (ms < 0 ? hf_session_rules(run->session)->wait_default_ms : ms) > 0;
+    return (ms < 0 ? run->rules.wait_default_ms : ms) > 0;
 }
 
 static int tell_busy(struct run *run)
@@ -169,9 +192,14 @@ static void tell_waiting(const struct run *run)
  * or an exit status if --nested ends the run. */
 static int look_at_holder(struct run *run)
 {
+    const struct hf_request *busy = hf_session_busy(run->session);
     struct hf_hold_info outer;
 
     if (run->knows_holder)
+        return 0;
+    /* So far we only wait for the answer of an arbiter. */
+    if (!hf_session_is_local(run->session) && !busy->info_count &&
+        !busy->waiting)
         return 0;
     run->knows_holder = true;
     /* Are we about to wait for the lockrun that runs us? */
@@ -218,13 +246,18 @@ int run_get_key(struct run *run, bool *is_held)
             status = look_at_holder(run);
             if (status)
                 return status;
-            watch_tick(&run->watch, run->key, run->sys, &run->say);
-            run_wait(run, watch_wake_at(&run->watch), -1);
+            if (run->knows_holder)
+                watch_tick(&run->watch, run->key, run->sys, &run->say);
+            run_wait(run,
+                     run->knows_holder ? watch_wake_at(&run->watch)
+                                       : HF_TIME_NEVER,
+                     -1);
             number = run_take_ending_signal(run);
             if (number)
                 return leave(run, number);
             break;
         case HF_NEWS_FAILED:
+            return fail_or_go_without(run, is_held);
         case HF_NEWS_ENDED:
         case HF_NEWS_RELEASED:
         case HF_NEWS_DOUBT:

@@ -29,7 +29,7 @@ static void start(struct run *run, enum hook_kind kind, const char *line,
     event->name = names[kind].event;
     words->event = event;
     words->key = run->key;
-    words->class_name = hf_session_rules(run->session)->name;
+    words->class_name = run->rules.name;
     if (environment_make(&environment, environ, words, &error)) {
         say(&run->say, "%s: %s", names[kind].option, error.text);
         return;

@@ -43,12 +43,16 @@ lockrun_shared = \
 	cmd/lockrun/options.h \
 	cmd/lockrun/put.c \
 	cmd/lockrun/put.h \
+	cmd/lockrun/restart.c \
+	cmd/lockrun/restart.h \
 	cmd/lockrun/run.c \
 	cmd/lockrun/run.h \
 	cmd/lockrun/run_event.c \
 	cmd/lockrun/run_event.h \
 	cmd/lockrun/say.c \
 	cmd/lockrun/say.h \
+	cmd/lockrun/unlocked.c \
+	cmd/lockrun/unlocked.h \
 	cmd/lockrun/watch.c \
 	cmd/lockrun/watch.h
 lockrun_SOURCES = $(lockrun_shared)

@@ -134,6 +134,7 @@ void naming_holder(const struct lockrun_options *options,
 {
     read_host(holder->host);
     holder->pid = (uint32_t)getpid();
+    holder->uid = geteuid(); /* over https nobody else knows it */
     holder->pid_namespace = busy_pid_namespace();
     program_describe(program, options->command, holder->program);
     if (options->note)

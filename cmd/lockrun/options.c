@@ -132,6 +132,11 @@ enum options_then options_read(int argc, char **argv,
     if (options->hold_min.is_given && options->mode == HF_SHARED)
         return refuse(error, "--hold-min keeps others out, and --shared lets "
                              "them in: use only one of them");
+    if (options->restarts &&
+        (options->joins || options->leftover == LEFTOVER_LEAVE))
+        return refuse(error,
+                      "--restart must see the whole job end, so it cannot be "
+                      "used with --nested=join or --leftover=leave");
     if (strlen(options->class_name) >= HF_CLASS_NAME_SIZE)
         return refuse(error, "--class: the name is too long");
     if (options->key && hf_key_complete(options->key, HF_KEY_DEFAULT_HOME,

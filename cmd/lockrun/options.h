@@ -36,6 +36,7 @@ struct lockrun_options {
 
     const char *line; /* -c */
     struct hf_opt_word leftover_word;
+    bool restarts;
     const char *on_busy;
     const char *on_doubt;
     const char *on_lost;

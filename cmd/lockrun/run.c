@@ -12,6 +12,7 @@
 #include "base/duration.h"
 #include "cmd/lockrun/hooks.h"
 #include "cmd/lockrun/naming.h"
+#include "cmd/lockrun/restart.h"
 #include "cmd/lockrun/run_event.h"
 
 void run_turn(struct run *run)
@@ -78,6 +79,17 @@ int run_fail(struct run *run, const struct hf_error *error)
     return hf_err_status(error->code);
 }
 
+int run_take_signals(struct run *run)
+{
+    struct hf_error error;
+
+    if (run->signals.fd >= 0 || signals_take(&run->signals))
+        return 0;
+    (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, errno,
+                             "cannot watch for signals");
+    return run_fail(run, &error);
+}
+
 /* Whether a signal ended the wait: its number, otherwise 0. */
 int run_take_ending_signal(struct run *run)
 {
@@ -96,6 +108,8 @@ int run_take_ending_signal(struct run *run)
 void run_see_session_out(struct run *run)
 {
     for (;;) {
+        int number;
+
         switch (run_next_news(run)) {
         case HF_NEWS_RELEASED:
         case HF_NEWS_ENDED:
@@ -103,8 +117,9 @@ void run_see_session_out(struct run *run)
             return;
         case HF_NEWS_NONE:
             run_wait(run, HF_TIME_NEVER, -1);
+            number = run_take_ending_signal(run);
             if (!run->late_signal)
-                run->late_signal = run_take_ending_signal(run);
+                run->late_signal = number;
             break;
         case HF_NEWS_READY:
         case HF_NEWS_GRANTED:
@@ -181,7 +196,8 @@ static int sleep_jitter(struct run *run)
     uint64_t random;
     int failed;
 
-    if (most.ns <= 0)
+    /* Only before the first run of --restart. */
+    if (most.ns <= 0 || run->signals.fd >= 0)
         return 0;
     failed = run->sys->random(run->sys, &random, sizeof(random));
     if (failed) {
@@ -233,12 +249,12 @@ static int find_program(struct run *run)
     return status;
 }
 
-/* If hooks are still running, we wait for them next and must not keep the store
+/* If hooks are still running or another run follows, we must not keep the store
  * open. Otherwise the process exits next, and the kernel closes it. */
 static void leave_store(struct run *run)
 {
     tell_notice(run);
-    if (hooks_run(run))
+    if (hooks_run(run) || run->options->restarts)
         run->transport->ops->close(run->transport);
     else
         run->transport->ops->end(run->transport);
@@ -264,56 +280,81 @@ static _Noreturn void end(const struct run *run, int status)
     exit(status);
 }
 
+/* Returns the exit status. */
+static int run_once(struct run *run)
+{
+    bool is_held = false;
+    int status;
+    int number;
+
+    status = open_events(run);
+    if (!status)
+        status = find_program(run);
+    if (!status)
+        status = sleep_jitter(run);
+    if (!status && run->options->restarts)
+        status = run_take_signals(run);
+    if (!status)
+        status = open_store(run);
+    if (!status)
+        status = run_open_session(run);
+    if (!status)
+        status = run_get_key(run, &is_held);
+    watch_stop(&run->watch);
+    if (is_held) {
+        struct hf_time granted_at = run->now;
+
+        tell_notice(run);
+        status = run_job(run);
+        run->ran_for = hf_time_since(run->now, granted_at);
+    }
+    if (run->session) {
+        run_turn(run);
+        hf_session_free(run->session, run->now, run->wall);
+    }
+    if (run->transport)
+        leave_store(run);
+    if (is_held)
+        job_clear(&run->job);
+    number = hooks_finish(run);
+    if (number)
+        run->late_signal = number;
+    /* ^C ends the script around us, whatever lockrun was doing. */
+    if (number == SIGINT) {
+        run->ended_by = SIGINT;
+        run->cause = "signal";
+        status = STATUS_SIGNAL + SIGINT;
+    }
+    run_event_ended(run, status);
+    memory_clear(&run->memory);
+    return status;
+}
+
 _Noreturn void run_command(struct hf_sys *sys,
                            const struct lockrun_options *options,
                            unsigned int closed)
 {
-    struct run run = {
-        .sys = sys,
-        .options = options,
-        .closed = closed,
-        .say = {.verbose = options->is_verbose},
-        .signals = {.fd = -1},
-        .store = {.store = options->store,
-                  .classes = getenv("HOLDFAST_CLASSES")},
-        .keeper = {.is_new = true},
-        .hooks = {{.fd = -1}, {.fd = -1}, {.fd = -1}},
-    };
-    bool is_held = false;
-    int status;
+    struct signals signals = {.fd = -1};
+    struct hf_span pause = {0};
 
-    signals_begin(&run.signals);
-    status = open_events(&run);
-    if (!status)
-        status = find_program(&run);
-    if (!status)
-        status = sleep_jitter(&run);
-    if (!status)
-        status = open_store(&run);
-    if (!status)
-        status = run_open_session(&run);
-    if (!status)
-        status = run_get_key(&run, &is_held);
-    watch_stop(&run.watch);
-    if (is_held) {
-        tell_notice(&run);
-        status = run_job(&run);
+    signals_begin(&signals);
+    for (;;) {
+        struct run run = {
+            .sys = sys,
+            .options = options,
+            .closed = closed,
+            .say = {.verbose = options->is_verbose},
+            .signals = signals,
+            .store = {.store = options->store,
+                      .classes = getenv("HOLDFAST_CLASSES")},
+            .keeper = {.is_new = true},
+            .hooks = {{.fd = -1}, {.fd = -1}, {.fd = -1}},
+        };
+        int status = run_once(&run);
+
+        if (!options->restarts || !restart_pause(&run, &pause, &status))
+            end(&run, status);
+        signals = run.signals;
+        program_clear(&run.program);
     }
-    if (run.session) {
-        run_turn(&run);
-        hf_session_free(run.session, run.now, run.wall);
-    }
-    if (run.transport)
-        leave_store(&run);
-    if (is_held)
-        job_clear(&run.job);
-    /* ^C ends the script around us, whatever lockrun was doing. */
-    if (hooks_finish(&run) == SIGINT) {
-        run.ended_by = SIGINT;
-        run.cause = "signal";
-        status = STATUS_SIGNAL + SIGINT;
-    }
-    run_event_ended(&run, status);
-    memory_clear(&run.memory);
-    end(&run, status);
 }

@@ -49,9 +49,15 @@ struct run {
     struct job job;
     struct hook hooks[HOOK_COUNT];
     char key[HF_KEY_SIZE];
-    bool has_seen_dying; /* the holder was dying, and is gone now */
-    bool knows_holder;   /* the holder was checked once while waiting */
+    struct hf_class rules; /* without a name until they are known */
+    bool is_unlocked;      /* the job runs without a lock (unlocked.h) */
+    bool is_stopping;      /* the job is being ended because of its lease */
+    bool was_told_to_end;  /* SIGTERM or SIGINT came while the job ran */
+    int last_signal;       /* that came while the job ran; 0: none */
+    bool has_seen_dying;   /* the holder was dying, and is gone now */
+    bool knows_holder;     /* the holder was checked once while waiting */
     struct hf_time max_run_at;
+    struct hf_span ran_for; /* how long the job took */
     bool is_over_max_run;
     struct memory memory;   /* for --json */
     bool told_of_guardian;  /* that the guardian ended the job was reported */
@@ -67,8 +73,8 @@ _Noreturn void run_command(struct hf_sys *sys,
                            const struct lockrun_options *options,
                            unsigned int closed);
 
-/* Waits for the key. Returns 0 with *is_held true, or an exit status; the error
- * was reported. */
+/* Waits for the key. Returns 0 with *is_held true (but see is_unlocked), or an
+ * exit status; the error was reported. */
 int run_get_key(struct run *run, bool *is_held);
 /* The path of the open store, or NULL if it is the default one of the user. */
 const char *run_named_store(const struct run *run);
@@ -93,6 +99,9 @@ void run_wait(struct run *run, struct hf_time at, int events_fd);
 /* After hf_session_release or hf_session_abandon: waits until the session is
  * over. */
 void run_see_session_out(struct run *run);
+/* From now on signals are read, and have no default effect. Returns 0, or an
+ * exit status; the error was reported. */
+int run_take_signals(struct run *run);
 /* Reports the error and returns its exit status. */
 int run_fail(struct run *run, const struct hf_error *error);
 /* The number of an arrived signal whose default action is to end the process,

@@ -39,7 +39,7 @@ void run_event_busy(const struct run *run, enum event_kind kind,
     if (!event_begin(&event, run->say.events, kind))
         return;
     hf_json_text(&event.json, "mode", hf_mode_names[run->options->mode]);
-    hf_json_text(&event.json, "class", hf_session_rules(run->session)->name);
+    hf_json_text(&event.json, "class", run->rules.name);
     if (busy->waiting > 0) {
         hf_json_u64(&event.json, "place", busy->place);
         hf_json_u64(&event.json, "waiting", busy->waiting);
@@ -56,7 +56,7 @@ void run_event_granted(const struct run *run)
     if (!event_begin(&event, run->say.events, EVENT_GRANTED))
         return;
     hf_json_text(&event.json, "mode", hf_mode_names[run->options->mode]);
-    hf_json_text(&event.json, "class", hf_session_rules(run->session)->name);
+    hf_json_text(&event.json, "class", run->rules.name);
     hf_hold_json_token(&event.json, hf_session_token(run->session));
     hf_json_text(&event.json, "session", hf_session_id(run->session));
     hf_json_i64(&event.json, "lease_ttl_ms",

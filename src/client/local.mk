@@ -26,6 +26,8 @@ src_client_libhf_client_a_SOURCES = \
 	src/client/open.h \
 	src/client/remote.c \
 	src/client/remote.h \
+	src/client/remote_rules.c \
+	src/client/remote_rules.h \
 	src/client/session.c \
 	src/client/session.h \
 	src/client/socket.c \

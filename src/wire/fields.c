@@ -102,6 +102,7 @@ static const struct hf_field DESCRIBE_out[] = {
     CALL("wait_max_ms", request.rules.wait_max_ms, I64, OPTIONAL),
     CALL("hold_max_ms", request.rules.hold_max_ms, I64, OPTIONAL),
     CALL("shared", request.rules.shared, BOOL, OPTIONAL),
+    CALL("fails_open", request.rules.fails_open, BOOL, OPTIONAL),
     CALL("key", request.rules.key, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };

@@ -8,18 +8,25 @@ lockctl_setup() {
     mkdir "$D/store" "$D/classes"
     unset NO_COLOR COLUMNS LOCK_KEY LOCK_SESSION
     pids=()
+    # What the tools print: the store, its first epoch, the state of a running job.
+    PLACE=$D/store/db EPOCH=1 LIVE=live
+    arbiter_pid=
     [ -z "${HF_THROUGH_ARBITER-}" ] || through_arbiter
 }
 
-# HF_THROUGH_ARBITER=yes runs the tests with an arbiter instead of a store of their own.
+# HF_THROUGH_ARBITER=yes gives each test an arbiter instead of an embedded store; see
+# tests/cli/embedded-only.
 through_arbiter() {
-    local socket=$D/arbiter.socket
-    arbiter --store="sqlite:$D/arbiter.db" --listen="unix:$socket" \
-        --classes="$HOLDFAST_CLASSES" 2>"$D/arbiter.log" 3>&- &
-    pids+=($!)
-    within 15 grep -q ready "$D/arbiter.log" || { cat "$D/arbiter.log"; return 1; }
-    export HOLDFAST_STORE=unix:$socket
+    PLACE=unix:$D/arbiter.socket EPOCH=100 LIVE=lease
+    mkdir "$D/arbiter"
+    : >"$D/arbiter/log"
+    # Not a child of the test, which may wait for all of those.
+    arbiter_pid=$(arbiter --store="sqlite:$D/arbiter/db" --listen="$PLACE" \
+        --classes="$HOLDFAST_CLASSES" >>"$D/arbiter/log" 2>&1 3>&- & echo $!)
+    within 30 grep -q ready "$D/arbiter/log" || { cat "$D/arbiter/log"; return 1; }
+    export HOLDFAST_STORE=$PLACE
 }
+is_embedded() { [ -z "$arbiter_pid" ]; }
 
 # Creates a store that has been used, for commands that only read.
 a_store() { lockrun --key t/n/earlier -- true; }
@@ -33,6 +40,8 @@ lockctl_teardown() {
     for pid in "${pids[@]}"; do
         within 15 gone "$pid" || kill -9 "$pid"
     done 2>/dev/null
+    # Last, because jobs that end still need it.
+    is_embedded || { kill -9 "$arbiter_pid" && within 15 gone "$arbiter_pid"; }
     rm -rf "$D"
 }
 

@@ -155,9 +155,6 @@ static void unsupported_values_are_refused(void **state)
     is_refused("enforcement: fenced\n",
                "1:14: enforcement: this version does not support fenced; use "
                "advisory");
-    is_refused("quorum_loss: open\n",
-               "1:14: quorum_loss: this version does not support open; use "
-               "closed");
     is_refused("queue: memory\n",
                "1:8: queue: this version does not support memory; use durable");
     is_refused("queue: none\n",

@@ -1,0 +1,77 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockrun/restart.h"
+
+#include <poll.h>
+#include <string.h>
+#include <sys/wait.h>
+
+#include "base/duration.h"
+
+#define PAUSE_FIRST hf_span_ms(1000)
+#define PAUSE_MOST hf_span_ms(30000)
+/* A job that ran for this long was healthy. */
+#define HEALTHY hf_span_ms(60000)
+
+/* Would the next run fail in the same way, until a person changes something? */
+static bool is_hopeless(const char *cause)
+{
+    return cause && (!strcmp(cause, "exec") ||
+                     !strcmp(cause, hf_err_name(HF_ERR_USAGE)) ||
+                     !strcmp(cause, hf_err_name(HF_ERR_CONFIG)) ||
+                     !strcmp(cause, hf_err_name(HF_ERR_DENIED)));
+}
+
+/* Was it a signal to lockrun that ended the run? A SIGHUP that the job took as
+ * "reload" does not count, nor does a job that was killed directly. */
+static bool was_stopped(const struct run *run)
+{
+    return run->was_told_to_end || run->late_signal ||
+           (run->ended_by && (run->cause || run->ended_by == run->last_signal));
+}
+
+/* Returns the signal that ended the sleep, or 0. */
+static int sleep_for(struct run *run, struct hf_span span)
+{
+    struct pollfd ready = {.fd = run->signals.fd, .events = POLLIN};
+    struct hf_time until = hf_time_add(run->now, span);
+    int number = 0;
+
+    while (!number && !hf_time_reached(until, run->now)) {
+        struct timespec left =
+            hf_span_to_timespec(hf_time_since(until, run->now));
+
+        (void)ppoll(&ready, 1, &left, NULL);
+        number = run_take_ending_signal(run);
+        /* Hooks, and in a container all orphans, are our children. */
+        while (waitpid(-1, NULL, WNOHANG) > 0)
+            continue;
+        run_turn(run);
+    }
+    return number;
+}
+
+bool restart_pause(struct run *run, struct hf_span *pause, int *status)
+{
+    struct hf_span span;
+    uint8_t random = 0;
+
+    /* Never beside processes of the last run. */
+    if (was_stopped(run) || is_hopeless(run->cause) || run->job.given_up ||
+        run->signals.fd < 0)
+        return false;
+    pause->ns *= 2;
+    if (pause->ns == 0 || run->ran_for.ns >= HEALTHY.ns)
+        *pause = PAUSE_FIRST;
+    if (pause->ns > PAUSE_MOST.ns)
+        *pause = PAUSE_MOST;
+    /* Half of it is random, so that hosts do not come back all at once. */
+    (void)run->sys->random(run->sys, &random, sizeof(random));
+    span = hf_span_ms(hf_span_to_ms_up(*pause) * (256 + random) / 512);
+    say(&run->say, "this run ended with %d; asking for the lock again in %s",
+        *status, hf_duration_print(span).text);
+    run_turn(run);
+    run->ended_by = sleep_for(run, span);
+    if (run->ended_by)
+        *status = STATUS_SIGNAL + run->ended_by;
+    return !run->ended_by;
+}

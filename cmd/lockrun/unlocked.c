@@ -1,0 +1,65 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockrun/unlocked.h"
+
+#include "client/remote_rules.h"
+#include "cmd/lockrun/run_event.h"
+
+void unlocked_learn(struct run *run)
+{
+    const char *place = run->transport->place;
+    struct hf_error error;
+
+    if (run->transport->is_file)
+        return;
+    if (!run->rules.fails_open)
+        hf_rules_forget(run->sys, place, run->rules.name);
+    else if (hf_rules_remember(run->sys, place, &run->rules, &error))
+        say(&run->say,
+            "jobs of class %s may not start while the arbiter is away: %s",
+            run->rules.name, error.text);
+}
+
+bool unlocked_may_start(struct run *run)
+{
+    enum hf_err err = hf_session_error(run->session)->code;
+    const char *class_name = run->options->class_name;
+    const char *place = run->transport->place;
+
+    if (run->transport->is_file)
+        return false;
+    /* The class is gone, or no longer for us. */
+    if (err == HF_ERR_CONFIG || err == HF_ERR_DENIED)
+        hf_rules_forget(run->sys, place, class_name);
+    /* A holder that we have seen goes on running, since its class is open. And
+     * a second copy of a service would never end. */
+    if (err != HF_ERR_UNAVAILABLE || run->knows_holder ||
+        run->options->restarts)
+        return false;
+    return run->rules.name[0]
+               ? run->rules.fails_open
+               : hf_rules_recall(run->sys, place, class_name, &run->rules);
+}
+
+bool unlocked_may_go_on(const struct run *run)
+{
+    return run->rules.fails_open && !run->transport->is_file &&
+           !run->options->restarts && !run->is_stopping &&
+           hf_session_in_doubt(run->session) &&
+           hf_session_error(run->session)->code == HF_ERR_UNAVAILABLE;
+}
+
+void unlocked_begin(struct run *run)
+{
+    const char *reason = hf_session_error(run->session)->text;
+    struct hf_error error;
+
+    run->is_unlocked = true;
+    say(&run->say,
+        "%s: running WITHOUT A LOCK, because class %s has quorum_loss: open "
+        "(%s)",
+        run->key, run->rules.name, reason);
+    run_event_reason(run, EVENT_UNLOCKED, reason);
+    if (hf_rules_record(run->sys, run->transport->place, run->key, reason,
+                        &error))
+        say(&run->say, "this run is not recorded: %s", error.text);
+}

@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/remote_rules.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/json.h"
+#include "base/utc.h"
+#include "wire/wire.h"
+
+enum { NAME_SIZE = HF_CLASS_NAME_SIZE + 32, BYTES_MAX = 8192 };
+
+void hf_rules_folder(char to[PATH_MAX])
+{
+    const char *named = getenv("HOLDFAST_RULES");
+
+    if (named && *named)
+        snprintf(to, PATH_MAX, "%s", named);
+    else if (geteuid() == 0)
+        snprintf(to, PATH_MAX, "/var/lib/holdfast-rules");
+    else
+        snprintf(to, PATH_MAX, "/var/tmp/holdfast-rules-%u",
+                 (unsigned int)geteuid());
+}
+
+/* Returns a descriptor, or -errno. */
+static int open_folder(struct hf_sys *sys, bool creates)
+{
+    char path[PATH_MAX];
+    struct stat about;
+    int fd;
+
+    hf_rules_folder(path);
+    if (creates) {
+        int err = sys->mkdir(sys, AT_FDCWD, path, 0700);
+
+        if (err && err != -EEXIST)
+            return err;
+    }
+    fd = sys->open(sys, AT_FDCWD, path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW, 0);
+    if (fd < 0 || (!sys->fstat(sys, fd, &about) && about.st_uid == geteuid() &&
+                   !(about.st_mode & (S_IWGRP | S_IWOTH))))
+        return fd;
+    (void)sys->close(sys, fd);
+    return -EPERM;
+}
+
+/* False: no class has such a name. */
+static bool name_file(const char *place, const char *class_name,
+                      char to[NAME_SIZE])
+{
+    struct hf_error error;
+    char hash[17];
+
+    hf_key_hash(place, strlen(place), hash);
+    snprintf(to, NAME_SIZE, "%s.%s.json", class_name, hash);
+    return !hf_class_check_name(class_name, &error);
+}
+
+/* Append the text to a file, or replace the file in one step. 0 or -errno. */
+static int put(struct hf_sys *sys, const char *name, bool appends,
+               const struct hf_buf *text)
+{
+    int folder = text->failed ? -ENOMEM : open_folder(sys, true);
+    char fresh[32];
+    int err;
+    int fd;
+
+    if (folder < 0)
+        return folder;
+    snprintf(fresh, sizeof(fresh), "new.%d", (int)getpid());
+    fd = sys->open(
+        sys, folder, appends ? name : fresh,
+        O_WRONLY | O_CREAT | O_NOFOLLOW | (appends ? O_APPEND : O_TRUNC), 0600);
+    /* With O_APPEND, Linux ignores the offset. */
+    err = fd < 0 ? fd : (int)sys->pwrite(sys, fd, text->data, text->size, 0);
+    if (fd >= 0)
+        (void)sys->close(sys, fd);
+    if (!appends && err >= 0)
+        err = sys->rename(sys, folder, fresh, folder, name);
+    if (!appends && err < 0)
+        (void)sys->unlink(sys, folder, fresh);
+    (void)sys->close(sys, folder);
+    return err < 0 ? err : 0;
+}
+
+static enum hf_err outcome(int err, struct hf_error *error)
+{
+    char path[PATH_MAX];
+
+    if (!err)
+        return HF_ERR_OK;
+    hf_rules_folder(path);
+    return hf_error_set_errno(error, HF_ERR_CONFIG, -err,
+                              "cannot write to %.200s (HOLDFAST_RULES), which "
+                              "must be a directory of this user alone",
+                              path);
+}
+
+enum hf_err hf_rules_remember(struct hf_sys *sys, const char *place,
+                              const struct hf_class *rules,
+                              struct hf_error *error)
+{
+    const struct hf_call call = {
+        .request = {.kind = HF_REQUEST_DESCRIBE, .rules = *rules}};
+    char name[NAME_SIZE];
+    struct hf_buf text;
+    int err = -EINVAL;
+    int status;
+
+    hf_buf_init(&text, BYTES_MAX);
+    if (name_file(place, rules->name, name) &&
+        !hf_wire_add_answer(&call, &status, &text))
+        err = put(sys, name, false, &text);
+    hf_buf_clear(&text);
+    return outcome(err, error);
+}
+
+void hf_rules_forget(struct hf_sys *sys, const char *place,
+                     const char *class_name)
+{
+    int folder = open_folder(sys, false);
+    char name[NAME_SIZE];
+
+    if (folder < 0)
+        return;
+    if (name_file(place, class_name, name))
+        (void)sys->unlink(sys, folder, name);
+    (void)sys->close(sys, folder);
+}
+
+bool hf_rules_recall(struct hf_sys *sys, const char *place,
+                     const char *class_name, struct hf_class *rules)
+{
+    struct hf_request request = {.kind = HF_REQUEST_DESCRIBE};
+    char name[NAME_SIZE];
+    char text[BYTES_MAX];
+    int folder =
+        name_file(place, class_name, name) ? open_folder(sys, false) : -1;
+    ssize_t size;
+    int fd;
+
+    if (folder < 0)
+        return false;
+    fd = sys->open(sys, folder, name, O_RDONLY | O_NOFOLLOW | O_NONBLOCK, 0);
+    (void)sys->close(sys, folder);
+    if (fd < 0)
+        return false;
+    size = sys->pread(sys, fd, text, sizeof(text), 0);
+    (void)sys->close(sys, fd);
+    if (size <= 0)
+        return false;
+    hf_wire_read_answer(&request, 200, text, (size_t)size);
+    if (request.answer != HF_ANSWER_DONE || !request.rules.fails_open)
+        return false;
+    *rules = request.rules;
+    return true;
+}
+
+enum hf_err hf_rules_record(struct hf_sys *sys, const char *place,
+                            const char *key, const char *reason,
+                            struct hf_error *error)
+{
+    struct hf_json json;
+    struct hf_buf text;
+    int err;
+
+    hf_buf_init(&text, BYTES_MAX);
+    hf_json_begin(&json, &text);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "time", hf_utc_print(sys->wall(sys), 0).text);
+    hf_json_text(&json, "store", place);
+    hf_json_text(&json, "key", key);
+    hf_json_i64(&json, "pid", getpid());
+    hf_json_text(&json, "reason", reason);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(&text, "\n", 1);
+    err = put(sys, "unlocked.log", true, &text);
+    hf_buf_clear(&text);
+    return outcome(err, error);
+}
