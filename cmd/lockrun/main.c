@@ -116,6 +116,7 @@ int main(int argc, char **argv)
         (void)explain((int)options.explained.number, &out);
         break;
     case OPTIONS_RUN:
+        hf_open_prepare(&sys, options.store);
         if (!options.is_dry_run)
             run_command(&sys, &options, closed);
         status = dry_run(&sys, &options, &out, &error);

@@ -392,3 +392,8 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
     *made = &client->client;
     return HF_ERR_OK;
 }
+
+void hf_https_prepare(void)
+{
+    /* This program has libcurl already. */
+}

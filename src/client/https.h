@@ -18,5 +18,7 @@
 enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
                                 struct hf_http_client **made,
                                 struct hf_error *error);
+/* Replace the process now, if the function above would. Reports no error. */
+void hf_https_prepare(void);
 
 #endif

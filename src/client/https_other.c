@@ -81,3 +81,10 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
                               "--without-curl)",
                               store, path);
 }
+
+void hf_https_prepare(void)
+{
+    struct hf_error error;
+
+    (void)hf_https_client_new("", NULL, NULL, &error);
+}

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/config.h"
+#include "client/https.h"
 #include "client/local.h"
 #include "client/remote.h"
 
@@ -58,6 +59,33 @@ static enum hf_err open_named(struct hf_sys *sys,
                         "https://HOST:PORT (if it is a file name with a colon, "
                         "write ./NAME)",
                         store);
+}
+
+static bool store_begins(struct hf_sys *sys, const char *given,
+                         const char *scheme)
+{
+    const char *store = hf_store_name(given).text;
+    struct hf_config config = {.store = NULL};
+    struct hf_error error;
+    bool begins;
+
+    if (!store && !hf_config_read(sys, hf_config_file(), &config, &error))
+        store = config.store;
+    begins = store && strncmp(store, scheme, strlen(scheme)) == 0;
+    hf_config_clear(&config);
+    return begins;
+}
+
+bool hf_store_is_remote(struct hf_sys *sys, const char *given)
+{
+    return store_begins(sys, given, "unix:") ||
+           store_begins(sys, given, "https:");
+}
+
+void hf_open_prepare(struct hf_sys *sys, const char *given)
+{
+    if (store_begins(sys, given, "https:"))
+        hf_https_prepare();
 }
 
 enum hf_err hf_open(struct hf_sys *sys, const struct hf_open_options *options,

@@ -35,6 +35,15 @@ struct hf_store_name {
 /* `given` is the value of --store, or NULL. Points into the environment. */
 struct hf_store_name hf_store_name(const char *given);
 
+/* Would hf_open lead to an arbiter? False also if it would fail to find out. */
+bool hf_store_is_remote(struct hf_sys *sys, const char *given);
+/*
+ * For https, hf_open starts the program anew as another one (client/https.h).
+ * A tool calls this first, so that this happens before it has changed signals
+ * or descriptors, slept, or read input. Errors are left to hf_open.
+ */
+void hf_open_prepare(struct hf_sys *sys, const char *given);
+
 /* Errors: USAGE (no such kind of store), and those of the kind, such as
  * UNAVAILABLE, DENIED, DAMAGED and NOMEM. */
 enum hf_err hf_open(struct hf_sys *sys, const struct hf_open_options *options,

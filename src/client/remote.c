@@ -122,8 +122,10 @@ static struct hf_span answer_limit(const struct hf_request *request)
         return RENEW_LIMIT;
     case HF_REQUEST_ACQUIRE:
     case HF_REQUEST_WATCH:
-    case HF_REQUEST_EPOCH_ADVANCE:
         return POLL_LIMIT;
+    case HF_REQUEST_EPOCH_ADVANCE:
+        /* It waits for the longest lease. */
+        return hf_span_ms(2 * HF_TTL_MOST_MS);
     default:
         return ANSWER_LIMIT;
     }
@@ -158,11 +160,16 @@ static void retry(struct remote *remote, struct trip *trip,
 {
     struct hf_time at = hf_time_add(now, trip->interval);
 
-    if (hf_time_reached(trip->give_up, at)) {
+    /* A watch may have been quiet for days. */
+    if (trip->request->kind == HF_REQUEST_WATCH &&
+        trip->interval.ns == RETRY_FIRST.ns)
+        trip->give_up = hf_time_add(now, TRY_FOR);
+    /* Only a person opens a seal. */
+    if (hf_time_reached(trip->give_up, now) || error->code == HF_ERR_SEALED) {
         fail(remote, trip, error);
         return;
     }
-    trip->at = at;
+    trip->at = hf_time_min(at, trip->give_up);
     if (trip->interval.ns < RETRY_MOST.ns)
         trip->interval.ns *= 2;
 }
@@ -232,6 +239,9 @@ static void remote_submit(struct hf_transport *transport,
         /* The arbiter renews a session without a hold while we wait. */
         if (!request->session.id[0])
             return;
+        /* Before the job starts, no deadline presses. */
+        if (!request->stand_until.ns)
+            trip->give_up = hf_time_add(now, TRY_FOR);
         break;
     case HF_REQUEST_DESCRIBE:
     case HF_REQUEST_ACQUIRE:
@@ -350,6 +360,9 @@ static void take_time(struct remote *remote, struct trip *trip,
     }
     remote->http->ops->cancel(remote->http, &trip->ask);
     trip->is_out = false;
+    /* No answer to a watch means no change. */
+    if (trip->request->kind == HF_REQUEST_WATCH)
+        trip->interval = RETRY_FIRST;
     (void)hf_error_set(&error, HF_ERR_UNAVAILABLE,
                        "the arbiter does not answer");
     retry(remote, trip, &error, now);
