@@ -54,6 +54,7 @@ void arbiter_account(struct arbiter *arbiter,
     char name[32];
     char who[HF_IDENTITY_SIZE];
 
+    arbiter_expiry_see(arbiter, exchange->peer);
     arbiter_count(&arbiter->metrics, kind, status);
     if (!request || !(request->waited || request->wait_ms))
         arbiter_count_time(&arbiter->metrics, kind, took);

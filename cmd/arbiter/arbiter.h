@@ -10,6 +10,7 @@
 #include "base/sys.h"
 #include "base/timers.h"
 #include "cmd/arbiter/config.h"
+#include "cmd/arbiter/expiry.h"
 #include "cmd/arbiter/log.h"
 #include "cmd/arbiter/metrics.h"
 #include "cmd/arbiter/probe.h"
@@ -25,6 +26,7 @@ struct arbiter {
     struct hf_server *server;
     struct hf_service *service;
     struct hf_tls *tls; /* NULL: nothing listens with TLS */
+    struct arbiter_expiry expiry;
     struct hf_classes classes;
     struct hf_time now; /* of this turn of the loop */
     struct hf_wall wall;

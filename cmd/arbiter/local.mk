@@ -9,6 +9,8 @@ arbiter_SOURCES = \
 	cmd/arbiter/config.h \
 	cmd/arbiter/enroll.c \
 	cmd/arbiter/enroll.h \
+	cmd/arbiter/expiry.c \
+	cmd/arbiter/expiry.h \
 	cmd/arbiter/front.c \
 	cmd/arbiter/identity.c \
 	cmd/arbiter/listen.c \

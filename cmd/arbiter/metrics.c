@@ -181,5 +181,10 @@ enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
         one(to, "certificate_expires_seconds", "gauge",
             "When the certificate of the arbiter expires, since 1970.",
             (uint64_t)hf_tls_expires(arbiter->tls));
+    if (arbiter->tls)
+        one(to, "client_certificates_expiring", "gauge",
+            "Clients whose certificates expire within 30 days; the log names "
+            "them.",
+            arbiter->expiry.count);
     return to->failed;
 }

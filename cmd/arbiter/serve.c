@@ -187,6 +187,7 @@ static void turn(struct arbiter *arbiter, struct hf_time *wake_at)
 
     arbiter->now = arbiter->sys->steady(arbiter->sys);
     arbiter->wall = arbiter->sys->wall(arbiter->sys);
+    arbiter_expiry_tick(arbiter);
     while ((exchange = hf_server_next(arbiter->server, arbiter->now)))
         if (exchange->news != HF_EXCHANGE_REQUEST ||
             !arbiter_front(arbiter, exchange))

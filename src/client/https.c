@@ -14,7 +14,7 @@
 
 #include "client/https.h"
 
-enum { ADDRESSES_MAX = 16, CONNECT_MS = 3000, TELL_MS = 1000 };
+enum { ADDRESSES_MAX = 16, CONNECT_MS = 3000, TELL_MS = 1000, READ_MS = 1000 };
 
 struct https_client {
     struct hf_http_client client; /* first */
@@ -27,7 +27,8 @@ struct https_client {
     size_t count;
     size_t current;
     struct hf_config config;
-    struct hf_ask *first; /* answered */
+    struct hf_time read_at; /* when to read that again */
+    struct hf_ask *first;   /* answered */
     struct hf_ask **end;
 };
 
@@ -93,7 +94,7 @@ static int set_timer(CURLM *multi, long ms, void *context)
 static void set_pem(CURL *easy, CURLoption as_file, CURLoption as_text,
                     const char *value)
 {
-    struct curl_blob blob = {.flags = CURL_BLOB_NOCOPY};
+    struct curl_blob blob = {.flags = CURL_BLOB_COPY};
 
     if (!value)
         return;
@@ -104,6 +105,29 @@ static void set_pem(CURL *easy, CURLoption as_file, CURLoption as_text,
     blob.data = (void *)(uintptr_t)value;
     blob.len = strlen(value);
     curl_easy_setopt(easy, as_text, &blob);
+}
+
+/* A job may outlive the certificate that it began with. A file that is being
+ * replaced, is broken, or names another store changes nothing. */
+static void read_certificates(struct https_client *client)
+{
+    struct hf_config config;
+    struct hf_error error;
+    struct hf_sys sys;
+
+    if (!hf_time_reached(client->read_at, client->now))
+        return;
+    client->read_at = hf_time_add(client->now, hf_span_ms(READ_MS));
+    hf_sys_init_real(&sys);
+    if (hf_config_read(&sys, hf_config_file(), &config, &error))
+        return;
+    if (config.certificate && config.key && config.store &&
+        client->config.store && !strcmp(config.store, client->config.store)) {
+        hf_config_clear(&client->config);
+        client->config = config;
+    } else {
+        hf_config_clear(&config);
+    }
 }
 
 static void transfer_free(struct transfer *transfer)
@@ -179,6 +203,7 @@ static void https_submit(struct hf_http_client *self, struct hf_ask *ask,
     struct transfer *transfer;
 
     client->now = now;
+    read_certificates(client);
     ask->status = 0;
     ask->sent_at = now;
     hf_buf_reset(&ask->answer);

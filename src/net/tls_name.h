@@ -12,6 +12,7 @@ struct hf_tls_names {
     char *spiffe;
     char *name;
     char *issuer;
+    time_t expires;
 };
 
 /*
