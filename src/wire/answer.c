@@ -93,7 +93,8 @@ bool hf_wire_read_problem(int status, const char *body, size_t size,
     struct hf_wire_problem problem;
     struct hf_error why;
 
-    if (hf_field_decode(hf_wire_problem_fields, body, size, &problem, &why)) {
+    if (hf_field_decode(hf_wire_problem_fields, body, size, &problem, &why) ||
+        problem.code == HF_ERR_OK) {
         (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
                            "the arbiter answered with status %d and no reason; "
                            "is it an arbiter?",
@@ -146,8 +147,8 @@ static bool read_members(struct hf_request *request, const char *body,
     return !err;
 }
 
-void hf_wire_read_answer(struct hf_request *request, int status,
-                         const char *body, size_t size)
+static void read_answer(struct hf_request *request, int status,
+                        const char *body, size_t size)
 {
     const struct hf_wire_row *row = &hf_wire_rows[request->kind];
 
@@ -181,4 +182,33 @@ void hf_wire_read_answer(struct hf_request *request, int status,
         request->answer = HF_ANSWER_FAILED;
         request->error.code = HF_ERR_UNAVAILABLE;
     }
+}
+
+/* A proxy, or another server on that port, may answer anything. */
+static bool is_possible(const struct hf_request *request, int status)
+{
+    if (request->answer == HF_ANSWER_FAILED)
+        return true;
+    if (request->kind == HF_REQUEST_DESCRIBE)
+        return status == 200;
+    if (request->answer == HF_ANSWER_GRANTED)
+        return status == 202 || (request->token && request->session.id[0]);
+    if (request->kind == HF_REQUEST_RENEW && request->answer == HF_ANSWER_DONE)
+        return request->ttl_ms > 0 && request->ttl_ms <= HF_TTL_MOST_MS;
+    if (request->answer == HF_ANSWER_NOT_HELD)
+        return request->kind != HF_REQUEST_ACQUIRE;
+    return true;
+}
+
+void hf_wire_read_answer(struct hf_request *request, int status,
+                         const char *body, size_t size)
+{
+    read_answer(request, status, body, size);
+    if (is_possible(request, status))
+        return;
+    request->answer = HF_ANSWER_FAILED;
+    (void)hf_error_set(
+        &request->error, HF_ERR_UNAVAILABLE,
+        "an answer with status %d does not fit the request; is it an arbiter?",
+        status);
 }

@@ -12,6 +12,7 @@ fuzz_programs = \
 	tests/fuzz/fuzz_rows \
 	tests/fuzz/fuzz_session \
 	tests/fuzz/fuzz_state \
+	tests/fuzz/fuzz_wire \
 	tests/fuzz/fuzz_words
 check_PROGRAMS += $(fuzz_programs)
 EXTRA_DIST += tests/fuzz/run tests/fuzz/guided tests/fuzz/corpus
@@ -51,5 +52,8 @@ tests_fuzz_fuzz_session_LDADD = $(HF_FUZZ_LIBS) $(HF_SQLITE_LIBS)
 tests_fuzz_fuzz_state_SOURCES = tests/fuzz/fuzz_state.c $(HF_FUZZ_DRIVE)
 tests_fuzz_fuzz_state_LDADD = $(HF_FUZZ_LIBS) src/client/libhf_client.a \
 	$(HF_BASE_LIBS)
+tests_fuzz_fuzz_wire_SOURCES = tests/fuzz/fuzz_wire.c $(HF_FUZZ_DRIVE)
+tests_fuzz_fuzz_wire_LDADD = $(HF_FUZZ_LIBS) src/wire/libhf_wire.a \
+	src/net/libhf_http.a $(HF_CORE_LIBS) $(JANSSON_LIBS)
 tests_fuzz_fuzz_words_SOURCES = tests/fuzz/fuzz_words.c $(HF_FUZZ_DRIVE)
 tests_fuzz_fuzz_words_LDADD = $(HF_FUZZ_LIBS) $(HF_CORE_LIBS)
