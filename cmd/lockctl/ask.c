@@ -5,6 +5,7 @@
 #include "client/ask.h"
 #include "client/open.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/process.h"
 
 /* Completion must not make the user wait any longer for the store. */
 #define QUIET_GATE_LIMIT hf_span_ms(500)
@@ -52,11 +53,28 @@ void lockctl_close(struct lockctl *ctl)
     ctl->transport = NULL;
 }
 
+/* An arbiter knows only leases. Of jobs on this host, we can see more. */
+static void look_at_processes(struct hf_request *request)
+{
+    for (size_t i = 0; i < request->info_count; i++) {
+        struct hf_hold_info *info = &request->infos[i];
+        struct process_tree tree;
+
+        if (info->kind == HF_FLOOR)
+            continue;
+        process_tree_read(&info->who, info->age_ms, &tree);
+        if (tree.count > 0 && !tree.has_lost_holder)
+            info->proof = HF_PROOF_LIVES;
+    }
+}
+
 enum hf_err lockctl_ask(struct lockctl *ctl, struct hf_request *request,
                         struct hf_error *error)
 {
     enum hf_err err = hf_ask(&ctl->sys, ctl->transport, request, error);
 
+    if (!err && !ctl->transport->is_file)
+        look_at_processes(request);
     tell_notices(ctl);
     return err;
 }

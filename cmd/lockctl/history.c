@@ -103,7 +103,7 @@ int lockctl_history(struct lockctl *ctl)
     struct past past = {.key = key};
     struct hf_error error;
 
-    if (operand_keys(what, key, &past.is_whole, &error) ||
+    if (operand_keys(ctl, what, key, &past.is_whole, &error) ||
         lockctl_open(ctl, true, &error))
         return lockctl_fail(&error);
     if (past_read(ctl, &past, &error)) {

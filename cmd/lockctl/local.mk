@@ -10,9 +10,11 @@ lockctl_SOURCES = \
 	cmd/lockctl/class_text.h \
 	cmd/lockctl/commands.def \
 	cmd/lockctl/complete.c \
+	cmd/lockctl/config.c \
 	cmd/lockctl/epoch.h \
 	cmd/lockctl/epoch_advance.c \
 	cmd/lockctl/epoch_show.c \
+	cmd/lockctl/held.c \
 	cmd/lockctl/history.c \
 	cmd/lockctl/hold.c \
 	cmd/lockctl/hold.h \

@@ -9,7 +9,9 @@
 /* Say where we looked: the lock may be in another user's store. */
 static void say_empty(const struct lockctl *ctl, const char *prefix)
 {
-    static const char others[] = "other users have stores of their own";
+    const char *others = ctl->transport->is_file
+                             ? "other users have stores of their own"
+                             : "that is an arbiter";
 
     if (!isatty(STDOUT_FILENO) || ctl->options.is_json ||
         access(ctl->transport->place, F_OK))
@@ -29,7 +31,7 @@ int lockctl_ls(struct lockctl *ctl)
     struct hf_error error;
     struct list list;
 
-    if (operand_prefix(what, prefix, &error) ||
+    if (operand_prefix(ctl, what, prefix, &error) ||
         lockctl_open(ctl, true, &error) ||
         list_read(ctl, prefix, &list, &error))
         return lockctl_fail(&error);

@@ -6,9 +6,11 @@
 #include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "client/open.h"
 #include "cmd/lockctl/lockctl.h"
 
 /* Enough for 3,072 records with long texts, in JSON. */
@@ -83,6 +85,14 @@ static int run(struct lockctl *ctl)
         (void)hf_error_set(&error, err, "%s", hf_err_text(err));
         return lockctl_fail(&error);
     }
+    if (ctl->opts.command->id == LOCKCTL_SHELL)
+        hf_open_prepare(&ctl->sys, ctl->options.store);
+    if ((ctl->opts.command->id == LOCKCTL_CLASS_LS ||
+         ctl->opts.command->id == LOCKCTL_CLASS_SHOW) &&
+        !ctl->options.classes && !getenv("HOLDFAST_CLASSES") &&
+        hf_store_is_remote(&ctl->sys, ctl->options.store))
+        lockctl_note("this reads the class files of this host; jobs follow "
+                     "those of the arbiter");
     return functions[ctl->opts.command->id](ctl);
 }
 

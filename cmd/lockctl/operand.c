@@ -3,23 +3,41 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/utsname.h>
+#include <unistd.h>
 
+#include "client/open.h"
 #include "core/request.h"
 
 /* The key that lockrun gives to the command at `path`. */
-static enum hf_err key_of_command(const char *path, char key[HF_KEY_SIZE],
-                                  struct hf_error *error)
+static enum hf_err key_of_command(struct lockctl *ctl, const char *path,
+                                  char key[HF_KEY_SIZE], struct hf_error *error)
 {
-    struct hf_key_words words = {.command_path = path};
+    struct hf_request batch = {.kind = HF_REQUEST_DESCRIBE,
+                               .class_name = "batch",
+                               .rules = hf_class_batch};
+    struct utsname here = {.nodename = ""};
+    char user[16];
+    struct hf_key_words words = {
+        .command_path = path, .host = here.nodename, .user = user};
+    enum hf_err err = HF_ERR_OK;
 
-    return hf_key_expand(hf_class_batch.key, &words, key, error);
+    if (hf_store_is_remote(&ctl->sys, ctl->options.store)) {
+        err = lockctl_open(ctl, true, error);
+        if (!err)
+            err = lockctl_ask(ctl, &batch, error);
+        lockctl_close(ctl);
+    }
+    (void)uname(&here);
+    snprintf(user, sizeof(user), "%u", (unsigned int)geteuid());
+    return err ? err : hf_key_expand(batch.rules.key, &words, key, error);
 }
 
-enum hf_err operand_key(const char *operand, char key[HF_KEY_SIZE],
-                        struct hf_error *error)
+enum hf_err operand_key(struct lockctl *ctl, const char *operand,
+                        char key[HF_KEY_SIZE], struct hf_error *error)
 {
     if (operand[0] == '/')
-        return key_of_command(operand, key, error);
+        return key_of_command(ctl, operand, key, error);
     return hf_key_complete(operand, HF_KEY_DEFAULT_HOME, key, error);
 }
 
@@ -48,7 +66,7 @@ static enum hf_err check_prefix(const char *prefix, struct hf_error *error)
 
 /* The start of the keys of the commands in `directory`, which ends with a
  * slash: that of a command "x" without its name. */
-static enum hf_err key_of_directory(const char *directory,
+static enum hf_err key_of_directory(struct lockctl *ctl, const char *directory,
                                     char prefix[HF_KEY_SIZE],
                                     struct hf_error *error)
 {
@@ -58,32 +76,33 @@ static enum hf_err key_of_directory(const char *directory,
     if ((size_t)snprintf(path, sizeof(path), "%sx", directory) >= sizeof(path))
         return hf_error_set(error, HF_ERR_USAGE,
                             "PREFIX: the path is too long");
-    err = key_of_command(path, prefix, error);
+    err = key_of_command(ctl, path, prefix, error);
     if (!err)
         prefix[strlen(prefix) - 1] = '\0';
     return err;
 }
 
-enum hf_err operand_prefix(const char *operand, char prefix[HF_KEY_SIZE],
-                           struct hf_error *error)
+enum hf_err operand_prefix(struct lockctl *ctl, const char *operand,
+                           char prefix[HF_KEY_SIZE], struct hf_error *error)
 {
     size_t size = strlen(operand);
     enum hf_err err;
 
     if (operand[0] == '/')
         return operand[size - 1] == '/'
-                   ? key_of_directory(operand, prefix, error)
-                   : key_of_command(operand, prefix, error);
+                   ? key_of_directory(ctl, operand, prefix, error)
+                   : key_of_command(ctl, operand, prefix, error);
     err = check_prefix(operand, error);
     if (!err)
         memcpy(prefix, operand, size + 1);
     return err;
 }
 
-enum hf_err operand_keys(const char *operand, char key[HF_KEY_SIZE],
-                         bool *is_whole, struct hf_error *error)
+enum hf_err operand_keys(struct lockctl *ctl, const char *operand,
+                         char key[HF_KEY_SIZE], bool *is_whole,
+                         struct hf_error *error)
 {
     *is_whole = *operand && operand[strlen(operand) - 1] != '/';
-    return *is_whole ? operand_key(operand, key, error)
-                     : operand_prefix(operand, key, error);
+    return *is_whole ? operand_key(ctl, operand, key, error)
+                     : operand_prefix(ctl, operand, key, error);
 }

@@ -9,6 +9,10 @@
 #include "client/user.h"
 #include "cmd/lockctl/hold.h"
 
+/* How long an arbiter may take to report changes that it already has. It stays
+ * silent if the last revisions changed no record of a lock. */
+#define QUIET hf_span_ms(3000)
+
 static void append(struct past *past, struct past_runs *to,
                    const struct past_run *run)
 {
@@ -146,17 +150,30 @@ static enum hf_err read_changes(struct lockctl *ctl, struct past *past,
                                 struct hf_error *error)
 {
     struct hf_request request = {.kind = HF_REQUEST_WATCH};
+    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW};
+    /* The embedded store answers immediately as long as it has changes. */
+    struct hf_span quiet = {0};
 
+    if (!ctl->transport->is_file) {
+        if (lockctl_ask(ctl, &epoch, error))
+            return error->code;
+        request.until = epoch.epoch.store_revision;
+        quiet = QUIET;
+        /* Only history says how far back the store remembers any key. */
+        if (ctl->opts.command->id != LOCKCTL_HISTORY)
+            memcpy(request.key, past->key, strlen(past->key) + 1);
+    }
     hf_ask_begin(&ctl->sys, ctl->transport, &request);
-    /* The store answers immediately as long as it has changes to report. */
     while (hf_ask_wait(&ctl->sys, ctl->transport, &request,
-                       ctl->sys.steady(&ctl->sys))) {
+                       hf_time_add(ctl->sys.steady(&ctl->sys), quiet))) {
         if (request.answer == HF_ANSWER_FAILED) {
             *error = request.error;
             hf_request_clear(&request);
             return error->code;
         }
         take(past, &request);
+        if (request.until && request.after >= request.until)
+            return HF_ERR_OK;
         hf_ask_begin(&ctl->sys, ctl->transport, &request);
     }
     hf_ask_cancel(&ctl->sys, ctl->transport, &request);

@@ -101,7 +101,7 @@ int lockctl_queue(struct lockctl *ctl)
 
     if (ctl->opts.operand_count) {
         answer.kind = HF_REQUEST_SHOW;
-        if (operand_key(ctl->opts.operands[0], answer.key, &error))
+        if (operand_key(ctl, ctl->opts.operands[0], answer.key, &error))
             return lockctl_fail(&error);
     }
     if (lockctl_open(ctl, true, &error) ||

@@ -285,7 +285,7 @@ int lockctl_release(struct lockctl *ctl)
     struct hf_error error;
     int status;
 
-    if (operand_key(ctl->opts.operands[0], releasing.show.key, &error))
+    if (operand_key(ctl, ctl->opts.operands[0], releasing.show.key, &error))
         return lockctl_fail(&error);
     if (!token || !hf_token_parse(token, strlen(token), &releasing.token)) {
         (void)hf_error_set(&error, HF_ERR_USAGE,

@@ -419,7 +419,7 @@ int lockctl_show(struct lockctl *ctl)
                           .epoch = {.kind = HF_REQUEST_EPOCH_SHOW}};
     struct hf_error error;
 
-    if (operand_key(ctl->opts.operands[0], shown.show.key, &error) ||
+    if (operand_key(ctl, ctl->opts.operands[0], shown.show.key, &error) ||
         lockctl_open(ctl, true, &error) ||
         lockctl_ask(ctl, &shown.epoch, &error) ||
         list_find_line(ctl, ctl->opts.operands[0], shown.show.key, &error) ||

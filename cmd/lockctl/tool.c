@@ -138,7 +138,8 @@ static const struct hf_exit exits[] = {
     {1,
      "The token does not match a current hold, or somebody else advanced the "
      "epoch at the same time, or the cluster is not empty. Nothing was "
-     "changed."},
+     "changed. held: this host does not hold the key."},
+    {2, "held: cannot tell."},
     {75, "release: the job is still running. Nothing was changed."},
     {0, NULL},
 };

@@ -218,7 +218,7 @@ int lockctl_top(struct lockctl *ctl)
                            "--json and --count need --once or --batch");
         return lockctl_fail(&error);
     }
-    if (operand_prefix(what, top.prefix, &error) ||
+    if (operand_prefix(ctl, what, top.prefix, &error) ||
         lockctl_open(ctl, true, &error))
         return lockctl_fail(&error);
     return is_plain ? print(&top) : show(&top);

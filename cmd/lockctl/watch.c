@@ -234,7 +234,7 @@ int lockctl_watch(struct lockctl *ctl)
     struct hf_error error;
     int status;
 
-    if (operand_keys(what, request->key, &request->whole, &error))
+    if (operand_keys(ctl, what, request->key, &request->whole, &error))
         return lockctl_fail(&error);
     if (lockctl_open(ctl, true, &error) || begin(&watching, &error))
         return lockctl_fail(&error);

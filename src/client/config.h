@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * /etc/holdfast/holdfast.yaml: which arbiter the tools of this machine use, and
- * how they prove who they are. `arbiter enroll` writes it. Read by client/open
- * only.
+ * how they prove who they are. `arbiter enroll` writes it. client/open decides
+ * whether it counts.
  */
 #ifndef HF_CLIENT_CONFIG_H
 #define HF_CLIENT_CONFIG_H

@@ -234,7 +234,8 @@ static void changed(struct hf_op *op, const struct hf_store_request *store)
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the changes");
         return;
     }
-    if (op->request->notice_count > 0) {
+    if (op->request->notice_count > 0 ||
+        (op->request->until && revision >= op->request->until)) {
         tell(op, revision);
         return;
     }

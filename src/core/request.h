@@ -181,7 +181,10 @@ struct hf_request {
     /* ACQUIRE: set infos, place and waiting as for BUSY also when the wait
      * begins, for whoever reads them then. */
     bool tell_early;
-    uint64_t after;    /* WATCH: report changes after it */
+    uint64_t after; /* WATCH: report changes after it */
+    /* WATCH: having read up to this revision, answer even without a notice.
+     * 0: never. */
+    uint64_t until;
     enum hf_mode mode; /* ACQUIRE */
     uint32_t limit;    /* LIST: most records, 1 to 1024 */
     int64_t wait_ms;   /* ACQUIRE: 0 means try once */

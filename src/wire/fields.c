@@ -179,6 +179,7 @@ static const struct hf_field WATCH_in[] = {
     CALL("prefix", request.key, TEXT, OPTIONAL),
     CALL("whole", request.whole, BOOL, OPTIONAL),
     CALL("after", request.after, U64, ALWAYS),
+    CALL("until", request.until, U64, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field WATCH_out[] = {

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl config: the settings that the tools use, and where each comes from.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/config.h"
+#include "client/open.h"
+#include "client/remote_rules.h"
+#include "cmd/lockctl/class_text.h"
+#include "cmd/lockctl/table.h"
+
+static const struct table_column columns[] = {{.title = "SETTING"},
+                                              {.title = "VALUE"},
+                                              {.title = "FROM"},
+                                              {.title = NULL}};
+
+struct settings {
+    struct table table;
+    struct hf_json *json; /* NULL: the table is used */
+};
+
+static void add(struct settings *to, const char *name, const char *value,
+                const char *from)
+{
+    if (to->json) {
+        hf_json_object(to->json, name);
+        hf_json_text(to->json, "value", value);
+        hf_json_text(to->json, "from", from);
+        hf_json_object_end(to->json);
+    } else {
+        table_add(&to->table, name);
+        table_add(&to->table, value);
+        table_add(&to->table, from);
+    }
+}
+
+/* Never prints a private key, even one that was pasted in badly. */
+static void add_pem(struct settings *to, const char *name, const char *value)
+{
+    if (value)
+        add(to, name,
+            value[0] == '/' || !access(value, F_OK) ? value
+                                                    : "(text, not shown)",
+            hf_config_file());
+}
+
+static const char *origin(const char *variable)
+{
+    const char *value = getenv(variable);
+
+    return value && *value ? variable : "default";
+}
+
+static void add_all(struct lockctl *ctl, struct settings *to,
+                    struct hf_store_name store, const struct hf_config *config)
+{
+    char folder[PATH_MAX];
+
+    add(to, "file", hf_config_file(), origin("HOLDFAST_CONFIG"));
+    add(to, "store", store.text, store.from);
+    if (!hf_store_is_remote(&ctl->sys, store.text)) {
+        add(to, "classes", class_folder(ctl), origin("HOLDFAST_CLASSES"));
+        return;
+    }
+    add(to, "classes", "(those of the arbiter)", store.from);
+    hf_rules_folder(folder);
+    add(to, "rules", folder, origin("HOLDFAST_RULES"));
+    add_pem(to, "ca", config->ca);
+    add_pem(to, "certificate", config->certificate);
+    add_pem(to, "key", config->key);
+}
+
+int lockctl_config(struct lockctl *ctl)
+{
+    struct hf_store_name store = hf_store_name(ctl->options.store);
+    struct hf_config config = {.store = NULL};
+    struct settings settings = {.json = NULL};
+    struct hf_error error;
+    struct hf_json json;
+
+    /* Like the other commands, read the file only if it is needed. */
+    if ((!store.text || strncmp(store.text, "https:", 6) == 0) &&
+        hf_config_read(&ctl->sys, hf_config_file(), &config, &error))
+        return lockctl_fail(&error);
+    if (!store.text)
+        store = (struct hf_store_name){config.store, hf_config_file()};
+    if (!store.text) {
+        hf_config_clear(&config);
+        ctl->is_quiet = true;
+        if (lockctl_open(ctl, true, &error))
+            return lockctl_fail(&error);
+        store = (struct hf_store_name){ctl->transport->place, "default"};
+    }
+    if (ctl->options.is_json) {
+        settings.json = &json;
+        hf_json_begin(&json, &ctl->out);
+        hf_json_object(&json, NULL);
+        add_all(ctl, &settings, store, &config);
+        hf_json_object_end(&json);
+        (void)hf_json_end(&json);
+        (void)hf_buf_add(&ctl->out, "\n", 1);
+    } else {
+        table_init(&settings.table, columns);
+        add_all(ctl, &settings, store, &config);
+        if (table_print(&settings.table, 0, terminal_is_styled(), &ctl->out))
+            ctl->out.failed = HF_ERR_NOMEM;
+        table_clear(&settings.table);
+    }
+    hf_config_clear(&config);
+    return 0;
+}
