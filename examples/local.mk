@@ -10,7 +10,8 @@ nobase_dist_doc_DATA = \
 	examples/plain.crontab \
 	examples/systemd/backup.service.d/lockrun.conf \
 	examples/systemd/report.service \
-	examples/systemd/report.timer
+	examples/systemd/report.timer \
+	examples/systemd/scheduler.service
 dist_example_SCRIPTS = \
 	examples/backup.sh \
 	examples/cluster.sh \

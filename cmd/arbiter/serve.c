@@ -144,6 +144,7 @@ static void reload(struct arbiter *arbiter, const struct arbiter_notify *notify)
     if (arbiter->tls)
         report_reload(arbiter, "certificates",
                       hf_tls_reload(arbiter->tls, &error), &error);
+    arbiter->expiry.warned = 0;
     arbiter_notify(notify, "READY=1");
 }
 

@@ -95,7 +95,8 @@ static void add_times(const struct lockrun_options *options,
 {
     bool is_bounded =
         options->wait.is_given && options->wait.span.ns != INT64_MAX;
-    bool is_long = options->wait.is_given || options->watches;
+    bool is_long =
+        options->wait.is_given || options->watches || options->restarts;
     struct hf_span wait =
         is_bounded
             ? options->wait.span

@@ -138,3 +138,46 @@ from() {
     [ "$(stat -c %u:%g:%a state/tls/authority.pem state/tls/arbiter.pem | sort -u)" = 65534:65534:600 ]
     [ "$(stat -c %u web1.yaml)" = 0 ]
 }
+
+@test "over https a job gets the caller's signals, events arrive, and the user is known" {
+    https_start
+    enroll web1 "$port"
+    export HOLDFAST_CONFIG=$D/web1.yaml
+    lockrun --json-fd=7 -- grep SigBlk /proc/self/status 7>events >mask
+    grep SigBlk /proc/self/status | cmp - mask
+    grep '"event":"granted"' events
+    [ "$(printf 'epoch show\nepoch show\n' | lockctl shell | grep -c ^epoch)" = 2 ]
+    unshare -U true || skip 'no user namespaces here'
+    unshare --map-user=4711 lockrun -- lockctl ls --json | grep '"uid":4711,'
+}
+
+# shorten: the certificate on standard input, signed again for ten days.
+shorten() { openssl x509 -CA state/tls/authority.pem -days 10; }
+metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
+
+@test "K20: certificates that expire are named, and replacing them costs no renewal" {
+    https_start
+    enroll web1 "$port"
+    enroll web2 "$port"
+    cp state/tls/arbiter.pem long.pem
+    { shorten <long.pem; openssl pkey -in long.pem; } >state/tls/arbiter.pem
+    kill -HUP "$arbiter_pid"
+    within 20 logged 'the certificate of this arbiter expires at 20'
+    block web1.yaml certificate | shorten >short.pem
+    awk '/^[a-z]/ { off = $1 == "certificate:" } !off' web1.yaml >host.yaml
+    echo "certificate: $D/short.pem" >>host.yaml
+    HOLDFAST_CONFIG=$D/host.yaml lockrun --ttl=12s --json -- \
+        sh -c 'touch up; until [ -e end ]; do sleep 0.1; done' 2>events 3>&- &
+    pids+=("$!")
+    within 20 test -e up
+    metric 'client_certificates_expiring 1'
+    cp long.pem state/tls/arbiter.pem
+    kill -HUP "$arbiter_pid"
+    mv web1.yaml host.yaml
+    # Only a renewal of the running job can show the arbiter the new certificate.
+    within 30 metric 'client_certificates_expiring 0'
+    touch end
+    wait "${pids[-1]}"
+    lacks events doubt
+    [ "$(grep -c 'the certificate of cert:web1 expires at 20' log)" = 1 ]
+}

@@ -3,5 +3,8 @@
 EXTRA_DIST += tests/arbiter
 if HAVE_OPENSSL
 SUITES += arbiter
-suite_arbiter = tests/arbiter
+suite_arbiter = tests/arbiter tests/cli/through-arbiter-sample
+SUITES += through
+suite_through = tests/cli/through-arbiter
+needs_through = $(needs_cli)
 endif

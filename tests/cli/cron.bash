@@ -19,6 +19,6 @@ as_cron() {
     done <"$file"
     [ -n "$command" ] || { echo "no line has $word"; return 99; }
     (cd / && env -i HOME="$D" LOGNAME=nobody "${given[@]}" \
-        EXAMPLES="$HF_SRC/examples" PATH="$PATH" HOLDFAST_STORE="$D/store/db" "$@" \
+        EXAMPLES="$HF_SRC/examples" PATH="$PATH" HOLDFAST_STORE="${PLACE:-$D/store/db}" "$@" \
         /bin/sh -c "$command" </dev/null)
 }

@@ -156,11 +156,11 @@ ends_first() {
 units() {
     mkdir -p units/backup.service.d bin
     cp "$(command -v lockrun)" bin/
-    for file in report.service report.timer backup.service.d/lockrun.conf; do
+    for file in scheduler.service report.service report.timer backup.service.d/lockrun.conf; do
         sed "s|/usr/local/bin/|$D/bin/|g" "$examples/systemd/$file" >"units/$file"
     done
     printf '[Unit]\nDescription=Backup\n[Service]\nType=oneshot\nExecStart=%s\n' "$D/bin/backup" >units/backup.service
-    for name in report backup; do
+    for name in report backup scheduler; do
         job "$name" "[ ! -e '$D/work.$name' ] || . '$D/work.$name'"
         cp "jobs/$name" bin/
     done
@@ -179,9 +179,22 @@ starts_unit() {
         setsid -w "${words[@]}" </dev/null
 }
 
+@test "systemd: of two copies of scheduler.service one runs, and then the other" {
+    units
+    echo "echo >>'$D/copies'; while [ -e '$D/work.scheduler' ]; do sleep 0.05; done" >work.scheduler
+    starts_unit units/scheduler.service 3>&- &
+    appears copies
+    starts_unit units/scheduler.service 3>&- &
+    within 20 says '"waiting":1,' lockctl show services/scheduler --json
+    lockctl held services/scheduler
+    [ "$(wc -l <copies)" = 1 ]
+    rm work.scheduler
+    wait "$!"
+}
+
 @test "systemd: systemd accepts the units, the timer and the drop-in" {
     units
-    for unit in report.service report.timer backup.service; do
+    for unit in scheduler.service report.service report.timer backup.service; do
         verify "units/$unit"
         [ "$status" = 0 ] && [ -z "$output" ] || { echo "$unit: $status $output"; false; }
     done

@@ -8,25 +8,41 @@ lockctl_setup() {
     mkdir "$D/store" "$D/classes"
     unset NO_COLOR COLUMNS LOCK_KEY LOCK_SESSION
     pids=()
-    # What the tools print: the store, its first epoch, the state of a running job.
-    PLACE=$D/store/db EPOCH=1 LIVE=live
+    # What the tools print: the store, its first epoch, the start of unnamed keys.
+    PLACE=$D/store/db EPOCH=1 OWN=local/batch
     arbiter_pid=
     [ -z "${HF_THROUGH_ARBITER-}" ] || through_arbiter
 }
 
 # HF_THROUGH_ARBITER=yes gives each test an arbiter instead of an embedded store; see
-# tests/cli/embedded-only.
+# tests/cli/through-arbiter.
 through_arbiter() {
-    PLACE=unix:$D/arbiter.socket EPOCH=100 LIVE=lease
-    mkdir "$D/arbiter"
+    PLACE=unix:$D/arbiter.socket EPOCH=100 OWN=local/$HOSTNAME/$UID/batch
+    mkdir -p "$D/arbiter"
     : >"$D/arbiter/log"
     # Not a child of the test, which may wait for all of those.
     arbiter_pid=$(arbiter --store="sqlite:$D/arbiter/db" --listen="$PLACE" \
         --classes="$HOLDFAST_CLASSES" >>"$D/arbiter/log" 2>&1 3>&- & echo $!)
     within 30 grep -q ready "$D/arbiter/log" || { cat "$D/arbiter/log"; return 1; }
-    export HOLDFAST_STORE=$PLACE
+    export HOLDFAST_STORE=$PLACE HOLDFAST_RULES=$D/rules
 }
-is_embedded() { [ -z "$arbiter_pid" ]; }
+kill_arbiter() {
+    [ -z "$arbiter_pid" ] || { kill -9 "$arbiter_pid" && within 15 gone "$arbiter_pid"; }
+    arbiter_pid=
+}
+is_embedded() { [[ $PLACE != unix:* ]]; }
+
+# Between these two, no request succeeds.
+break_store() { if is_embedded; then mv "$D/store" "$D/store.away"; else kill_arbiter; fi; }
+mend_store() { if is_embedded; then mv "$D/store.away" "$D/store"; else through_arbiter; fi; }
+
+# After a class file that was already used has changed.
+reload_classes() {
+    is_embedded && return
+    : >"$D/arbiter/log"
+    kill -HUP "$arbiter_pid"
+    within 30 grep -q classes "$D/arbiter/log"
+}
 
 # Creates a store that has been used, for commands that only read.
 a_store() { lockrun --key t/n/earlier -- true; }
@@ -41,7 +57,7 @@ lockctl_teardown() {
         within 15 gone "$pid" || kill -9 "$pid"
     done 2>/dev/null
     # Last, because jobs that end still need it.
-    is_embedded || { kill -9 "$arbiter_pid" && within 15 gone "$arbiter_pid"; }
+    kill_arbiter
     rm -rf "$D"
 }
 

@@ -129,8 +129,8 @@ teardown() { lockctl_teardown; }
     echo 'mode: exclusive' >"$D/classes/a.yaml"
     run lockrun --class=a -s --key t/n/k -- true
     [ "$status" = 77 ]
-    echo 'mode: exclusve' >"$D/classes/a.yaml"
-    run lockrun --class=a --key t/n/k -- true
+    echo 'mode: exclusve' >"$D/classes/b.yaml"
+    run lockrun --class=b --key t/n/k -- true
     [ "$status" = 78 ]
-    [[ $output == *"$D/classes/a.yaml:1:7: "* ]]
+    [[ $output == *"$D/classes/b.yaml:1:7: "* ]]
 }

@@ -8,6 +8,7 @@ teardown() { lockctl_teardown; }
 
 epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
 
+# bats test_tags=embedded:files
 @test "a store that was never used has no epoch" {
     run lockctl epoch show
     [ "$status" = 0 ]
@@ -23,8 +24,8 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
 @test "show prints the epoch, and who started it, when and why" {
     lockrun --key t/n/k -- true
     run lockctl epoch show
-    [ "${lines[0]}" = "store     $D/store/db" ]
-    [ "${lines[1]}" = 'epoch     1' ]
+    [ "${lines[0]}" = "store     $PLACE" ]
+    [ "${lines[1]}" = "epoch     $EPOCH" ]
     [ "${lines[2]}" = 'by        store' ]
     [ "${lines[3]}" = 'why       first use' ]
     [[ ${lines[4]} =~ ^at\ +20[0-9-]+T[0-9:]+Z$ ]]
@@ -38,9 +39,9 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     [[ $output == *'An advance ends 0 holds and removes 0 waiters from the queues.'$'\n'* ]]
     run lockctl epoch advance --why 'a drill' --yes
     [ "$status" = 0 ]
-    [ "$output" = 'epoch 2: everything held before has ended (0 holds)' ]
+    [ "$output" = "epoch $((EPOCH + 1)): everything held before has ended (0 holds)" ]
     run lockctl epoch show
-    [ "${lines[1]}" = 'epoch     2' ]
+    [ "${lines[1]}" = "epoch     $((EPOCH + 1))" ]
     [ "${lines[3]}" = 'why       a drill' ]
     [[ ${lines[2]} == "by        $(id -u) ($(id -un))"* ]]
     lockrun --key t/n/k -- sh -c 'echo $LOCK_TOKEN' >"$D/after"
@@ -55,17 +56,17 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     run lockctl epoch advance --why x </dev/null
     [ "$status" = 64 ]
     [[ $output == *'needs --yes'* ]]
-    [ "$(epoch)" = 1 ]
+    [ "$(epoch)" = "$EPOCH" ]
 }
 
 @test "on a terminal the user has to type the current epoch" {
     lockrun --key t/n/k -- true
     run script -qec 'lockctl epoch advance --why x' /dev/null <<<2
     [ "$status" = 64 ]
-    [ "$(epoch)" = 1 ]
-    run script -qec 'lockctl epoch advance --why x' /dev/null <<<1
+    [ "$(epoch)" = "$EPOCH" ]
+    run script -qec 'lockctl epoch advance --why x' /dev/null <<<"$EPOCH"
     [ "$status" = 0 ]
-    [ "$(epoch)" = 2 ]
+    [ "$(epoch)" = $((EPOCH + 1)) ]
 }
 
 @test "a dry run prints which locks would be lost, and how long the advance would wait" {
@@ -78,14 +79,14 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     [[ $output =~ It\ waits\ [0-9ms]+,\ until\ the\ last\ lease ]]
     run lockctl epoch advance --dry-run --json
     [[ $output == *'"outcome":"would-advance"'*'"ends":[{"key":"t/n/k",'*'"ends_waiters":1,"more":false}' ]]
-    [ "$(epoch)" = 1 ]
+    [ "$(epoch)" = "$EPOCH" ]
 }
 
 @test "with --now the holders lose their locks and are told so" {
     holds a t/n/k --ttl 5s
     run lockctl epoch advance --why x --yes --now
     [ "$status" = 0 ]
-    [ "$output" = 'epoch 2: everything held before has ended (1 hold)' ]
+    [ "$output" = "epoch $((EPOCH + 1)): everything held before has ended (1 hold)" ]
     run lockrun -n --key t/n/k -- true
     [ "$status" = 0 ]
     within 15 gone "$started"
@@ -99,7 +100,7 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     run lockctl epoch advance --why x --yes
     [ "$status" = 0 ]
     [[ ${lines[0]} == 'lockctl: sealing the store, then waiting '*'If this is interrupted, the store stays sealed: run it again' ]]
-    [ "${lines[-1]}" = 'epoch 2: everything held before has ended (1 hold)' ]
+    [ "${lines[-1]}" = "epoch $((EPOCH + 1)): everything held before has ended (1 hold)" ]
     gone "$job"
     within 20 gone "$started"
     run wait "$started"
@@ -114,7 +115,7 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     within 10 says sealed lockctl epoch show
     kill "$advance"
     within 10 gone "$advance"
-    [[ $(epoch) == '1, sealed: nothing is granted or renewed, '* ]]
+    [[ $(epoch) == "$EPOCH"', sealed: nothing is granted or renewed, '* ]]
     run lockctl show t/n/k
     [[ ${lines[1]} == 'why       the store is sealed, so nothing is granted or renewed (see lockctl epoch show); '* ]]
     run lockctl ls
@@ -124,7 +125,7 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     ends a "$started"
     run lockctl epoch advance --why 'once more' --yes
     [ "$status" = 0 ]
-    [ "$(epoch)" = 2 ]
+    [ "$(epoch)" = $((EPOCH + 1)) ]
     run lockrun -n --key t/n/other -- true
     [ "$status" = 0 ]
 }

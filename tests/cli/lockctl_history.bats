@@ -79,6 +79,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     states_are live left waiting
 }
 
+# bats test_tags=embedded:proof
 @test "a holder that died ended when the next job noticed it" {
     holds a t/n/k
     kill -9 "$started" "$job"
@@ -146,9 +147,9 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     lockrun --key t/n/k -- true
     run lockctl history t/n/other
     [ "$status" = 0 ]
-    [[ $output =~ ^lockctl:\ nothing\ found\ since\ $time,\ when\ the\ history\ of\ $D/store/db\ starts\;\ jobs\ that\ were\ refused\ immediately\ are\ not\ recorded$ ]]
+    [[ $output =~ ^lockctl:\ nothing\ found\ since\ $time,\ when\ the\ history\ of\ $PLACE\ starts\;\ jobs\ that\ were\ refused\ immediately\ are\ not\ recorded$ ]]
     run lockctl history t/n/other --json
-    [[ ${lines[-1]} == "{\"store\":\"$D/store/db\",\"from\":\"20"*'","runs":[]}' ]]
+    [[ ${lines[-1]} == "{\"store\":\"$PLACE\",\"from\":\"20"*'","runs":[]}' ]]
     run lockctl history --store "$D/none" --json
     [[ ${lines[-1]} == "{\"store\":\"$D/none\",\"from\":null,\"runs\":[]}" ]]
     [ "${#lines[@]}" = 2 ]
@@ -160,7 +161,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     [ "${lines[1]}" = 'why       free: nobody holds it or waits for it' ]
     [[ ${lines[2]} =~ ^last\ held\ from\ $time\ to\ $time\ by\ $(id -un)\'s\ /[^\ ]*/true\ \(pid\ [0-9]+\ on\ $(hostname)\)\;\ released$ ]]
     # After the loss of this directory, revisions continue far above.
-    rm -r "$D/store/db.run"
+    ! is_embedded || rm -r "$D/store/db.run"
     lockrun --key t/n/other -- true
     run lockctl show t/n/k
     [[ ${lines[2]} == 'last held from '* ]]
@@ -170,6 +171,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     [[ $output == *',"last":null,'* ]]
 }
 
+# bats test_tags=embedded:files
 @test "what the store no longer knows is left out, except for what is still held" {
     lockrun --key t/n/k --note one -- true
     holds a t/n/held --note held

@@ -13,9 +13,10 @@ teardown() { lockctl_teardown; }
     [ "$output" = "" ]
     run lockctl ls --json
     [ "$status" = 0 ]
-    [ "$output" = "{\"store\":\"$D/store/db\",\"holds\":[],\"more\":false}" ]
+    [ "$output" = "{\"store\":\"$PLACE\",\"holds\":[],\"more\":false}" ]
 }
 
+# bats test_tags=embedded:files
 @test "reading creates no files" {
     lockctl ls
     lockctl show k
@@ -27,6 +28,7 @@ teardown() { lockctl_teardown; }
     [ -z "$(ls -A "$D/store")" ]
 }
 
+# bats test_tags=embedded:files
 @test "reading changes no files" {
     holds a t/n/k
     before=$(sha256sum "$D/store/db"; ls -lR --full-time "$D/store" | grep -v '^total')
@@ -102,12 +104,13 @@ teardown() { lockctl_teardown; }
     [[ ${lines[1]} =~ ^t/n/k\ +live$ ]]
 }
 
+# bats test_tags=embedded:files
 @test "on a terminal, an empty list says where it looked" {
     a_store
     run script -qec 'lockctl ls' /dev/null
-    [ "${output%$'\r'}" = "lockctl: nothing is held in $D/store/db; other users have stores of their own" ]
+    [ "${output%$'\r'}" = "lockctl: nothing is held in $PLACE; other users have stores of their own" ]
     run script -qec 'lockctl ls t/n/' /dev/null
-    [ "${output%$'\r'}" = "lockctl: no key that starts with t/n/ is held in $D/store/db; other users have stores of their own" ]
+    [ "${output%$'\r'}" = "lockctl: no key that starts with t/n/ is held in $PLACE; other users have stores of their own" ]
     run script -qec 'lockctl ls --json' /dev/null
     [[ $output != *lockctl:* ]]
     # One line is enough.
@@ -143,11 +146,12 @@ teardown() { lockctl_teardown; }
     [ "$output" = "lockctl: cannot write to standard output: No space left on device" ]
 }
 
+# bats test_tags=embedded:files
 @test "--store overrides HOLDFAST_STORE" {
     holds a t/n/k
     run lockctl ls --store "sqlite:$D/elsewhere"
     [ "$output" = "lockctl: no store at $D/elsewhere: nothing has been locked there" ]
-    run lockctl ls --store "$D/store/db"
+    run lockctl ls --store "$PLACE"
     [ "${#lines[@]}" = 2 ]
     cd "$D/store"
     run lockctl ls --store db
@@ -181,7 +185,7 @@ teardown() { lockctl_teardown; }
 }
 
 @test "every command has --help" {
-    for command in ls show queue history watch top shell release 'class ls' 'class lint' 'class show' \
+    for command in ls show held config queue history watch top shell release 'class ls' 'class lint' 'class show' \
         'epoch show' 'epoch advance'; do
         run lockctl $command --help
         [ "$status" = 0 ]

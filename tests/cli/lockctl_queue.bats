@@ -15,7 +15,7 @@ teardown() { lockctl_teardown; }
     run lockctl queue t/n/k
     [ "$output" = "" ]
     run lockctl queue --json
-    [ "$output" = "{\"store\":\"$D/store/db\",\"waiters\":[],\"waiting\":0,\"more\":false}" ]
+    [ "$output" = "{\"store\":\"$PLACE\",\"waiters\":[],\"waiting\":0,\"more\":false}" ]
 }
 
 @test "waiters are listed in the order of their arrival, with user and start" {
@@ -58,7 +58,7 @@ teardown() { lockctl_teardown; }
     waits b t/n/k --note n
     run lockctl queue t/n/k --json
     [ "$status" = 0 ]
-    [[ $output == "{\"store\":\"$D/store/db\",\"waiters\":[{\"key\":\"t/n/k\",\"state\":\"live\",\"mode\":\"exclusive\",\"place\":1,"* ]]
+    [[ $output == "{\"store\":\"$PLACE\",\"waiters\":[{\"key\":\"t/n/k\",\"state\":\"live\",\"mode\":\"exclusive\",\"place\":1,"* ]]
     for field in host pid uid program since age_ms lease_remaining_ms note; do
         [[ $output == *"\"$field\":"* ]]
     done

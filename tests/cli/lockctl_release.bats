@@ -62,6 +62,7 @@ teardown() { lockctl_teardown; }
     [ "$status" = 1 ]
 }
 
+# bats test_tags=embedded:files
 @test "a dry run refuses a store that the real call would refuse" {
     [ "$(id -u)" = 0 ] || skip 'only root can be another user'
     chmod 755 "$D"
@@ -80,6 +81,7 @@ teardown() { lockctl_teardown; }
     [ "$status" = 0 ]
 }
 
+# bats test_tags=embedded:proof
 @test "the lock of a dead holder is released" {
     holds a t/n/k
     token=$(token_of t/n/k)
@@ -141,6 +143,7 @@ teardown() { lockctl_teardown; }
     [[ $output == *'"outcome":"not-held"'*'"holder":null}' ]]
 }
 
+# bats test_tags=embedded:proof
 @test "for a job in another pid namespace, release advises no kill" {
     unshare -Urpf --mount-proc true 2>/dev/null || skip 'no user namespaces here'
     mkfifo "$D/up" "$D/end"

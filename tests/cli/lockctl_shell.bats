@@ -53,8 +53,8 @@ needs_editor() {
 
 @test "options of the shell apply to all its commands" {
     holds a t/n/k
-    run env -u HOLDFAST_STORE lockctl shell --store "$D/store/db" --json <<<ls
-    [[ $output == "{\"store\":\"$D/store/db\",\"holds\":[{\"key\":\"t/n/k\""* ]]
+    run env -u HOLDFAST_STORE lockctl shell --store "$PLACE" --json <<<ls
+    [[ $output == "{\"store\":\"$PLACE\",\"holds\":[{\"key\":\"t/n/k\""* ]]
 }
 
 @test "help prints the help of a command" {

@@ -30,10 +30,10 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     starts a -- "$D/a job" "$D/end"
     within 10 says 'held by a live job' why "$D/a job"
     run lockctl show "$D/a job"
-    [[ ${lines[0]} == "key       local/batch$D/a%20job/line-"* ]]
+    [[ ${lines[0]} == "key       $OWN$D/a%20job/line-"* ]]
     for prefix in "$D/a job" "$D/" "$D" /; do
         run lockctl ls "$prefix"
-        [[ ${lines[1]} == "local/batch$D/a%20job/line-"* ]]
+        [[ ${lines[1]} == "$OWN$D/a%20job/line-"* ]]
     done
     run lockctl ls "${D%?}/"
     [ "$output" = '' ]
@@ -71,10 +71,10 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     [[ $output =~ since\ +20[0-9-]+T[0-9:]+Z,\ [0-9]+s\ ago ]]
     [[ $output =~ lease\ +1m,\ renewed\ [0-9]+s\ ago,\ expires\ in\ [0-9ms]+\ \(live\) ]]
     [[ $output =~ deadline\ +in\ [0-9ms]+,\ unless\ the\ lease\ is\ renewed ]]
-    [[ $output =~ token\ +[0-9]+\ \(epoch\ 1,\ revision\ [0-9]+\) ]]
+    [[ $output =~ token\ +[0-9]+\ \(epoch\ $EPOCH,\ revision\ [0-9]+\) ]]
     [[ $output =~ processes\ $started\ lockrun,.*\ $job\ sh ]]
     run lockctl show t/n/k --json
-    [[ $output == "{\"store\":\"$D/store/db\",\"sealed\":false,\"key\":\"t/n/k\",\"why\":\"held by a live job for "*'"holders":[{"state":"live","mode":"exclusive","token":"'* ]]
+    [[ $output == "{\"store\":\"$PLACE\",\"sealed\":false,\"key\":\"t/n/k\",\"why\":\"held by a live job for "*'"holders":[{"state":"live","mode":"exclusive","token":"'* ]]
     [[ $output == *"\"host\":\"$(hostname)\",\"pid\":$started,\"uid\":$(id -u),\"program\":\"/"* ]]
     [[ $output == *'"note":"nightly work","since":"20'* ]]
     [[ $output == *'"waiters":[],"kept":[],"waiting":0,"more":false,"last":null,"see_also":[]}' ]]
@@ -111,8 +111,8 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
         run lockctl $command
         [[ $output == *t/n/k* && $output != *hunter2* ]]
     done
-    run grep -c hunter2 "$D/store/db"
-    [ "$output" = 0 ]
+    run grep -r hunter2 "$D"
+    [ "$status" = 1 ]
 }
 
 @test "waiters are listed in order" {
@@ -129,6 +129,7 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     [[ $output == *'"waiters":[{"state":"live","mode":"exclusive","place":1,'*'"note":"first"'*'"place":2,'*'"note":"second"'* ]]
 }
 
+# bats test_tags=embedded:proof
 @test "a holder that was killed with its job is reported as dead" {
     holds a t/n/k
     proof='the kernel reports that its holder is dead: the next job that asks gets the key'
@@ -167,6 +168,7 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     within 10 says "held by a live job" why t/n/k
 }
 
+# bats test_tags=embedded:proof
 @test "if lockrun is gone, show says so and names its leftover processes, which can be killed" {
     cat >"$D/script" <<'END'
 echo $$ >"$1"
@@ -194,7 +196,7 @@ END
     mkfifo "$D/end"
     starts a -- "$D/backup" "$D/end"
     its=$(lockctl ls | sed -n '2s/ .*//p')
-    [[ $its == local/batch$D/backup/line-* ]]
+    [[ $its == $OWN$D/backup/line-* ]]
     within 10 says "see also  $its" lockctl show backup
     run lockctl show backup
     [ "${lines[1]}" = "why       free: nobody holds it or waits for it, but $its is held" ]
@@ -217,6 +219,7 @@ END
     echo >"$D/end"
 }
 
+# bats test_tags=embedded:late
 @test "an expired lease is reported as such, even if its processes are still running" {
     holds a t/n/k --ttl 5s
     kill -STOP "$started"
@@ -265,7 +268,8 @@ mount -t proc -o hidepid=2 proc /proc &&
     exec setpriv --reuid 65534 --regid 65534 --clear-groups lockctl show t/n/k
 END
     chmod 755 "$D"
-    chown -R 65534 "${HOLDFAST_STORE#sqlite:}"* "$(dirname "${HOLDFAST_STORE#sqlite:}")"
+    ! is_embedded ||
+        chown -R 65534 "${HOLDFAST_STORE#sqlite:}"* "$(dirname "${HOLDFAST_STORE#sqlite:}")"
     run unshare --mount sh "$D/there"
     [[ $output != *mount:* ]] || skip 'no /proc with hidepid here'
     [ "$status" = 0 ]

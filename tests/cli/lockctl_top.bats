@@ -177,7 +177,7 @@ pidof_top() {
     run lockctl top --batch --count 2 --every 0.1 --json
     [ "$status" = 0 ]
     [ "${#lines[@]}" = 2 ]
-    [[ ${lines[0]} == "{\"store\":\"$D/store/db\",\"holds\":[{\"key\":\"t/n/k\","* ]]
+    [[ ${lines[0]} == "{\"store\":\"$PLACE\",\"holds\":[{\"key\":\"t/n/k\","* ]]
     [ "$(sed 's/"age_ms.*session/session/' <<<"${lines[1]}")" = "$(lockctl ls --json | sed 's/"age_ms.*session/session/')" ]
 }
 

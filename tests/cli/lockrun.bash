@@ -71,6 +71,7 @@ with_and_without() {
     WAY=root "$@"
     [ "$(id -u)" = 0 ] || return 0
     rm -rf store/* up* stop* termed job err beat
+    is_embedded || { kill_arbiter && rm -r arbiter && through_arbiter; }
     chown 65534:65534 . store
     command -v setpriv >/dev/null || skip 'no setpriv here'
     WAY=user AS='setpriv --reuid 65534 --regid 65534 --clear-groups' "$@"

@@ -15,7 +15,7 @@ teardown() { lockrun_teardown; }
     [ "$LOCK_CLASS" = batch ]
     [ "$LOCK_TOKEN" = $(((LOCK_EPOCH << 48) | LOCK_REVISION)) ]
     [[ $LOCK_SESSION =~ ^[0-9a-f]{32}$ ]]
-    [[ $LOCK_STATE == /* && $LOCK_STORE == "$PWD/store/db" ]]
+    [[ $LOCK_STATE == /* && $LOCK_STORE == "$PLACE" ]]
 }
 
 @test "C04: each LOCK_* variable occurs once, with the new value" {
@@ -107,6 +107,7 @@ open_in() {
     sort -o "$1" "$1"
 }
 
+# bats test_tags=embedded:files
 @test "C33: the job inherits the caller's descriptors, and the session file with a high number" {
     open_in plain env
     open_in held "${L[@]}" --

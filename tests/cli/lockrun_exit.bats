@@ -197,6 +197,7 @@ END
     is_free
 }
 
+# bats test_tags=embedded:files
 @test "G29: where /proc shows only processes, the message names the path and the setting" {
     [ "$(id -u)" = 0 ] || skip 'only root can mount'
     runs unshare --mount sh -c 'mount -t proc -o subset=pid proc /proc && exec "$@"' sh "${L[@]}" -- touch ran

@@ -22,8 +22,6 @@ runs_on() {
     begins "$@" -- sh -c 'echo "$LOCK_STATE" >state.new; mv state.new state; while [ ! -e stop ]; do sleep 0.05; done; exit 3'
     appears state
 }
-break_store() { mv "$D/store" "$D/store.away"; }
-mend_store() { mv "$D/store.away" "$D/store"; }
 value() { sed -n "s/^$2=//p" "$1"; }
 
 @test "F06: --on-busy gets the holder, with or without --skip and -E" {
@@ -146,6 +144,7 @@ value() { sed -n "s/^$2=//p" "$1"; }
     [ "$status" = 3 ]
 }
 
+# bats test_tags=embedded:files
 @test "a process that blocks the store does not delay --on-doubt, --on-lost or signals" {
     runs_on --ttl 15s --grace 500ms --on-doubt 'sh tells doubt' --on-lost 'sh tells lost'
     flock --no-fork "$D/store/db" sleep 300 3>&- &

@@ -116,10 +116,10 @@ stopped_job() {
 
 @test "while it cannot renew the lease because the store is missing" {
     works --ttl 30s -- sh -c 'echo >up; exec sleep 300'
-    mv "$D/store" "$D/away"
+    break_store
     sleep 11
     sleeps
-    mv "$D/away" "$D/store"
+    mend_store
     kill "$started"
 }
 

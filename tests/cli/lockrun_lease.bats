@@ -20,9 +20,6 @@ runs_on() {
     file=$(cat state)
 }
 
-# After this, no file of the store can be opened by name.
-break_store() { mv "$D/store" "$D/store.away"; }
-
 @test "F18: the lease is renewed for as long as the job runs" {
     runs_on --ttl 12s
     first=$(deadline_ms "$file")
@@ -86,7 +83,7 @@ END
     exec 8<"$file"
     break_store
     within 10 is_state /proc/self/fd/8 doubt
-    mv "$D/store.away" "$D/store"
+    mend_store
     within 10 is_state /proc/self/fd/8 held
     touch stop
     ended "$started"
@@ -104,7 +101,7 @@ END
     appears state
     break_store
     within 10 grep -q 'could not\|about to expire\|lost' err
-    mv "$D/store.away" "$D/store"
+    mend_store
     runs "${L[@]}" -w 30 -- sh -c 'echo two >>order; sleep 1; echo two >>order'
     [ "$status" = 0 ]
     ended "$started"
@@ -122,7 +119,7 @@ END
     [ "$status" = 3 ]
     # lockrun reports that it could not release the key.
     grep -q 'could not release t/n/k' err
-    mv "$D/store.away" "$D/store"
+    mend_store
 }
 
 @test "F19: the TTL of a waiter does not shorten that of the holder" {
@@ -144,6 +141,7 @@ tree_of() {
     for child in $(children_of "$1"); do tree_of "$child"; done
 }
 
+# bats test_tags=embedded:late
 @test "F28: everything was stopped beyond the TTL, but nobody took the key: the job continues" {
     runs_on --ttl 5s
     exec 8<"$file"
@@ -229,6 +227,7 @@ END
     [ "$status" = 3 ]
 }
 
+# bats test_tags=embedded:proof
 @test "after kill -9 of lockrun and its job the key is free immediately, and the next token is higher" {
     mkfifo ready
     begins --ttl 600s -- sh -c 'echo "$LOCK_TOKEN" "$$" >ready; exec sleep 300'
@@ -257,6 +256,7 @@ END
     [ "$(sed -n '/two/,$p' order | sort -u)" = two ]
 }
 
+# bats test_tags=embedded:files
 @test "a lease that expired while lockrun waited for the store's lock is checked first, and two jobs never overlap" {
     # Each job tries to lock a file, so that an overlap is noticed.
     cat >job <<'EOF'

@@ -144,7 +144,7 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
     mkdir x
     cp /bin/true x/job
     wanted=$(named -- "$D/x/job")
-    [[ $wanted == local/batch/*/x/job ]]
+    [[ $wanted == $OWN/*/x/job ]]
     [ "$(named -- ./x/job)" = "$wanted" ]
     [ "$(cd x && named -- .//job)" = "$wanted" ]
     # Links are kept.
@@ -169,7 +169,7 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
 
 @test "G21: lines that differ in any argument have locks of their own" {
     a=$(named -- true --url=a.example)
-    [[ $a == local/batch/true/line-* ]]
+    [[ $a == $OWN/true/line-* ]]
     [ "$(named -- true --url=a.example)" = "$a" ]
     [ "$(named -- true --url=b.example)" != "$a" ]
     [ "$(named -- /bin/true ab c)" != "$(named -- /bin/true a bc)" ]
@@ -200,7 +200,7 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
 
 @test "a -c line has the same lock, whatever SHELL is" {
     a=$(named -c 'echo x')
-    [[ $a == local/batch/bin/sh/line-* ]]
+    [[ $a == $OWN/bin/sh/line-* ]]
     [ "$(SHELL=/bin/bash named -c 'echo x')" = "$a" ]
     [ "$(named -c 'echo x ')" != "$a" ]
 }

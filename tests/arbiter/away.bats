@@ -1,0 +1,106 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# What the tools do while the arbiter is away.
+load ../cli/lockrun
+
+setup() {
+    HF_THROUGH_ARBITER=yes lockrun_setup
+    echo 'quorum_loss: open' | tee classes/open.yaml >classes/former.yaml
+}
+teardown() { lockrun_teardown; }
+
+@test "quorum_loss: only a class that is known to be open runs, without a token, loudly" {
+    for class in open former batch; do "${L[@]}" --class=$class -- printenv LOCK_TOKEN; done
+    echo 'quorum_loss: closed' >classes/former.yaml
+    reload_classes
+    "${L[@]}" --class=former -- true
+    cp -r rules public
+    chmod 777 public
+    holds a t/n/k --class=open --ttl=6s
+    holder=$started
+    runs "${L[@]}" --class=open -- touch ran
+    [ "$status" = 75 ]
+    break_store
+    refused=()
+    for way in --class={former,batch,unknown} --store=unix:other; do
+        starts other --class=open "$way" -- touch ran
+        refused+=("$started")
+    done
+    HOLDFAST_RULES=$D/public starts other --class=open -- touch ran
+    LOCK_TOKEN=5 runs "${L[@]}" --class=open --max-run=2s -- sh -c 'echo "token=$LOCK_TOKEN"; exec sleep 300'
+    [ "$status" = 124 ]
+    [[ ${lines[0]} == 'lockrun: t/n/k: running WITHOUT A LOCK, because class open '* ]]
+    [ "${lines[1]}" = token= ]
+    for pid in "${refused[@]}" "$started"; do
+        ended "$pid"
+        [ "$status" = 69 ]
+    done
+    [ ! -e ran ]
+    # The job that was running has outlived its lease, and can find that out.
+    grep 'WITHOUT A LOCK' a.err
+    grep -x 'state lost' "$(tr '\0' '\n' <"/proc/$job/environ" | sed -n 's/^LOCK_STATE=//p')"
+    mend_store
+    ends a "$holder"
+    wait "$holder"
+    [ "$(grep -c '"key":"t/n/k"' rules/unlocked.log)" = 2 ]
+}
+
+@test "quorum_loss: a job of an open class is ended if the arbiter says that its lock is gone" {
+    holds a t/n/k --class=open --ttl=9s
+    lockctl epoch advance --yes --now --why test
+    ended "$started"
+    [ "$status" = 79 ]
+}
+
+@test "K15: over restarts a wait keeps its length and its place, and a watch goes on" {
+    holds a t/n/k
+    holder=$started
+    lockctl watch t/n/k >changes 2>&1 3>&- &
+    pids+=("$!")
+    for n in 1 2 3; do
+        # The first one outwaits its TTL.
+        starts "w$n" --key t/n/k -w 120 --ttl=$((n == 1 ? 6 : 60)) -- sh -c "echo $n >>order"
+        within 20 says "\"waiting\":$n," lockctl show t/n/k --json
+    done
+    last=$started before=$SECONDS
+    begins -w 12 -- touch ran
+    within 20 says '"waiting":4,' lockctl show t/n/k --json
+    break_store
+    mend_store
+    sleep 1
+    kill "$arbiter_pid"
+    within 20 gone "$arbiter_pid"
+    mend_store
+    ended "$started"
+    [ "$status" = 75 ]
+    [ $((SECONDS - before)) -ge 12 ]
+    ends a "$holder"
+    within 30 gone "$last"
+    cat w?.err order
+    [ "$(xargs <order)" = '1 2 3' ]
+    within 20 grep -q released changes
+}
+
+@test "signals that come while lockrun waits for its release are all read" {
+    holds a t/n/k
+    kill -STOP "$arbiter_pid"
+    ends a "$job"
+    for signal in TERM USR1 USR2; do
+        sleep 0.2
+        kill -$signal "$started"
+        within 5 grep -q '^ShdPnd:.0*$' "/proc/$started/status"
+    done
+    kill -CONT "$arbiter_pid"
+}
+
+@test "the README's lines of curl take a lock, show it and release it" {
+    sed -n '/^ask() /,/^```/{/^```/d; s|/run/holdfast-arbiter/socket|arbiter.socket|; p}' "$HF_SRC/README.md" >lines
+    [ "$(wc -l <lines)" = 4 ]
+    . <(head -n 3 lines) >answers
+    [ "$(grep -o '"token"' answers | wc -l)" = 2 ]
+    TOKEN=$(grep -o '"token":"[^"]*' answers | head -n 1 | cut -d '"' -f 4)
+    SESSION=$(grep -o '"session":"[^"]*' answers | head -n 1 | cut -d '"' -f 4)
+    [ "$(token_of jobs/nightly)" = "$TOKEN" ]
+    . <(tail -n 1 lines)
+    lockrun -n --key=jobs/nightly -- true
+}

@@ -1,0 +1,48 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# lockctl held and config.
+load lockctl
+
+setup() { lockctl_setup; }
+teardown() { lockctl_teardown; }
+
+@test "held: 0 while a job of this host holds the key, 1 before, elsewhere and after its death" {
+    a_store
+    run lockctl held t/n/k
+    [ "$status $output" = '1 t/n/k is not held by this host' ]
+    holds a t/n/k
+    run lockctl held t/n/k --json
+    [ "$status $output" = "0 {\"key\":\"t/n/k\",\"held\":true,\"token\":\"$(token_of t/n/k)\"}" ]
+    unshare -Uru true || skip 'no user namespaces here'
+    run unshare -Uru sh -c 'hostname elsewhere && lockctl held t/n/k'
+    [ "$status $output" = '1 t/n/k is not held by this host' ]
+    kill -9 "$started"
+    within 10 gone "$started"
+    run lockctl held t/n/k
+    [ "$status" = 1 ]
+}
+
+@test "held: 2 if nobody answers, 64 for an invalid key" {
+    run lockctl held t/n/k --json --store="unix:$D/none"
+    [ "$status" = 2 ]
+    [[ ${lines[0]} == 'lockctl: cannot tell: '* ]]
+    [ "${lines[1]}" = '{"key":"t/n/k","held":null}' ]
+    run lockctl held 'a b'
+    [ "$status" = 64 ]
+}
+
+@test "config says where each value comes from, and prints no key" {
+    export HOLDFAST_CONFIG=$D/host.yaml
+    printf 'store: https://localhost:1\nca: /etc/ca.pem\nkey: "-----BEGIN secret"\n' >"$D/host.yaml"
+    lockctl config --store=unix:/s | grep -Ex 'store +unix:/s +--store'
+    lockctl config | grep -Ex "store +$PLACE +HOLDFAST_STORE"
+    unset HOLDFAST_STORE
+    run lockctl config --json
+    [[ $output == *'"store":{"value":"https://localhost:1","from":"'$D'/host.yaml"}'* ]]
+    [[ $output == *'"/etc/ca.pem"'*'"key":'* && $output != *secret* ]]
+    echo 'stor: x' >"$D/host.yaml"
+    run lockctl config
+    [[ "$status $output" == "78 lockctl: $D/host.yaml:1:1: "* ]]
+    rm "$D/host.yaml"
+    lockctl config | grep -Ex 'store +/var/.*/lock.db +default'
+}

@@ -1,0 +1,57 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# lockrun --restart.
+load lockrun
+
+setup() { lockrun_setup; }
+teardown() { lockrun_teardown; }
+
+has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
+
+@test "each run has a new token, the pause grows, nothing piles up, and a signal ends the pause" {
+    begins --restart -- sh -c 'echo $LOCK_TOKEN >>tokens; exit 3'
+    within 30 has_lines err 3
+    [[ $(sed -n 3p err) == 'lockrun: this run ended with 3; asking for the lock again in '[23]s* ]]
+    sort -nu tokens | cmp - tokens
+    is_bare() { [ -z "$(children_of "$started")" ] && [ "$(ls -l "/proc/$started/fd" | grep -c 'anon_inode\|cgroup\|/store\|lease')" = 1 ]; }
+    within 20 is_bare
+    "${L[@]}" -w 30 -- true
+    kill "$started"
+    within 20 gone "$started"
+}
+
+@test "it waits for the key; a reload or a killed job does not end it, SIGTERM does" {
+    holds a t/n/k
+    holder=$started
+    begins --restart -- sh -c 'trap "touch reloaded" HUP; trap "exit 0" TERM
+        echo $$ >>pids; while :; do sleep 0.05; done'
+    within 20 says '"waiting":1,' lockctl show t/n/k --json
+    ends a "$holder"
+    within 20 has_lines pids 1
+    kill -HUP "$started"
+    appears reloaded
+    kill -9 "$(cat pids)"
+    within 20 has_lines pids 2
+    kill "$started"
+    ended "$started"
+    [ "$status" = 0 ]
+    is_free
+}
+
+@test "after a lost lease the job is started again" {
+    begins --restart --ttl 5s -- sh -c 'echo $$ >>pids; exec sleep 300'
+    within 20 has_lines pids 1
+    lockctl epoch advance --yes --now --why test
+    within 30 has_lines pids 2
+    gone "$(head -n 1 pids)"
+    grep 'this run ended with 79' err
+}
+
+@test "what only a person can mend is not tried again" {
+    runs timeout 20 "${L[@]}" --restart -- ./none
+    [ "$status" = 127 ]
+    runs timeout 20 "${L[@]}" --restart --class=none -- true
+    [ "$status" = 78 ]
+    runs timeout 20 "${L[@]}" --restart --leftover=leave -- true
+    [ "$status" = 64 ]
+}
