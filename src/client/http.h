@@ -19,6 +19,7 @@ struct hf_ask {
     const char *method;
     struct hf_buf target;
     struct hf_buf body;
+    bool is_overdue; /* for `cancel`: the arbiter has not answered in time */
 
     /* The answer: a status, or 0 and the reason in `error`. */
     int status;

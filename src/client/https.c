@@ -219,6 +219,14 @@ static void https_submit(struct hf_http_client *self, struct hf_ask *ask,
     answered(client, ask);
 }
 
+/* The next try goes to the next address. */
+static void go_elsewhere(struct https_client *client,
+                         const struct transfer *transfer)
+{
+    if (client->current == transfer->address)
+        client->current = (client->current + 1) % client->count;
+}
+
 static void https_cancel(struct hf_http_client *self, struct hf_ask *ask)
 {
     struct https_client *client = own(self);
@@ -226,6 +234,8 @@ static void https_cancel(struct hf_http_client *self, struct hf_ask *ask)
     struct hf_ask **at = &client->first;
 
     if (transfer) {
+        if (ask->is_overdue)
+            go_elsewhere(client, transfer);
         curl_multi_remove_handle(client->multi, transfer->easy);
         transfer_free(transfer);
         ask->conn = NULL;
@@ -269,10 +279,9 @@ static void finish(struct https_client *client, struct transfer *transfer,
                            client->list[transfer->address],
                            transfer->why[0] ? transfer->why
                                             : curl_easy_strerror(result));
-        /* The next try goes elsewhere. */
-        if (client->current == transfer->address)
-            client->current = (client->current + 1) % client->count;
     }
+    if (status == 0 || status >= 500)
+        go_elsewhere(client, transfer);
     ask->status = (int)status;
     ask->conn = NULL;
     curl_multi_remove_handle(client->multi, transfer->easy);

@@ -358,7 +358,9 @@ static void take_time(struct remote *remote, struct trip *trip,
         go(remote, trip, now);
         return;
     }
+    trip->ask.is_overdue = true;
     remote->http->ops->cancel(remote->http, &trip->ask);
+    trip->ask.is_overdue = false;
     trip->is_out = false;
     /* No answer to a watch means no change. */
     if (trip->request->kind == HF_REQUEST_WATCH)
