@@ -17,12 +17,12 @@ enroll() {
 # block FILE NAME: print a PEM block of the file.
 block() { awk -v name="$2:" '/^[a-z]/ { on = $1 == name; next } on { print $1, $2, $3, $4 }' "$1" | sed 's/ *$//'; }
 
-# https_start: an arbiter on a free port, which is in $port.
+# https_start [DATABASE]: an arbiter on a free port, which is in $port.
 https_start() {
     local try
     for try in 1 2 3 4 5; do
         port=$((20000 + RANDOM % 10000))
-        ! arbiter_run --store="sqlite:$D/state/lock.db" --classes="$D/classes" \
+        ! arbiter_run --store="sqlite:$D/state/${1:-lock.db}" --classes="$D/classes" \
             --listen="https:127.0.0.1:$port" --address="localhost:$port" || return 0
     done
     return 1
@@ -151,8 +151,11 @@ from() {
     unshare --map-user=4711 lockrun -- lockctl ls --json | grep '"uid":4711,'
 }
 
-# shorten: the certificate on standard input, signed again for ten days.
-shorten() { openssl x509 -CA state/tls/authority.pem -days 10; }
+# shorten KEY: the certificate on standard input, signed again for ten days.
+shorten() {
+    openssl x509 -x509toreq -copy_extensions copy -key "$1" |
+        openssl x509 -req -copy_extensions copy -CA state/tls/authority.pem -days 10
+}
 metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
 
 @test "K20: certificates that expire are named, and replacing them costs no renewal" {
@@ -160,10 +163,11 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     enroll web1 "$port"
     enroll web2 "$port"
     cp state/tls/arbiter.pem long.pem
-    { shorten <long.pem; openssl pkey -in long.pem; } >state/tls/arbiter.pem
+    { shorten long.pem <long.pem; openssl pkey -in long.pem; } >state/tls/arbiter.pem
     kill -HUP "$arbiter_pid"
     within 20 logged 'the certificate of this arbiter expires at 20'
-    block web1.yaml certificate | shorten >short.pem
+    block web1.yaml key >web1.key
+    block web1.yaml certificate | shorten web1.key >short.pem
     awk '/^[a-z]/ { off = $1 == "certificate:" } !off' web1.yaml >host.yaml
     echo "certificate: $D/short.pem" >>host.yaml
     HOLDFAST_CONFIG=$D/host.yaml lockrun --ttl=12s --json -- \
@@ -180,4 +184,20 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     wait "${pids[-1]}"
     lacks events doubt
     [ "$(grep -c 'the certificate of cert:web1 expires at 20' log)" = 1 ]
+}
+
+@test "if the first address stops answering, renewals go to the next" {
+    https_start
+    enroll web1 "$port"
+    first=$port
+    # Same CA, other locks: the arbiter above does not know the session, and says so.
+    https_start other.db
+    HOLDFAST_CONFIG=$D/web1.yaml lockrun --ttl=15s --grace=1s \
+        --store="https://localhost:$port,https://localhost:$first" -- \
+        sh -c 'touch up; exec sleep 300' 2>err 3>&- &
+    pids+=("$!")
+    within 20 test -e up
+    kill -STOP "$arbiter_pid"
+    within 30 grep -q 'sent SIG' err
+    grep 'is lost: its lease expired, or somebody released it' err
 }

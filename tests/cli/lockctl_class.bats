@@ -104,7 +104,7 @@ teardown() { lockctl_teardown; }
     [ "${lines[0]}" = "class a, from $D/classes/a.yaml" ]
     [[ $output == *$'\nttl.default   30s '* ]]
     [[ $output == *$'\nhold_max      6h '* ]]
-    [[ $output == *'closed: without a store no job starts'* ]]
+    [[ $output == *'closed starts no job'* ]]
     [[ $output == *'dead holder'* ]]
     run lockctl class show nothing
     [ "$status" = 78 ]

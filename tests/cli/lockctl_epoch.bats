@@ -115,7 +115,7 @@ epoch() { lockctl epoch show | sed -n 's/^epoch  *//p'; }
     within 10 says sealed lockctl epoch show
     kill "$advance"
     within 10 gone "$advance"
-    [[ $(epoch) == "$EPOCH"', sealed: nothing is granted or renewed, '* ]]
+    [[ $(epoch) == "$EPOCH"', sealed: nothing is granted or renewed'* ]]
     run lockctl show t/n/k
     [[ ${lines[1]} == 'why       the store is sealed, so nothing is granted or renewed (see lockctl epoch show); '* ]]
     run lockctl ls

@@ -162,7 +162,7 @@ teardown() { lockctl_teardown; }
     cd "$D"
     run lockctl ls --store etcd:localhost
     [ "$status" = 64 ]
-    [ "$output" = 'lockctl: store "etcd:localhost": this version supports only sqlite:PATH (if it is a file name with a colon, write ./NAME)' ]
+    [ "$output" = 'lockctl: store "etcd:localhost": use sqlite:PATH, unix:PATH or https://HOST:PORT (if it is a file name with a colon, write ./NAME)' ]
     run lockctl ls --store sqlite:
     [ "$status" = 64 ]
     [ ! -e "$D/etcd:localhost" ]

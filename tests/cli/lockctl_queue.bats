@@ -75,7 +75,7 @@ teardown() { lockctl_teardown; }
 }
 
 @test "an invalid key is refused" {
-    run lockctl queue t/n
+    run lockctl queue t//n
     [ "$status" = 64 ]
     [[ $output == "lockctl: key: "* ]]
     run lockctl queue a b

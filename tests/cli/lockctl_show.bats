@@ -47,7 +47,7 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
 @test "C23: an invalid key is refused, and its control characters do not reach the terminal" {
     a_store
     long=$(printf 'x%.0s' {1..200})
-    for key in 'a b' $'a\nb' $'a\eb' 'а/b/c' 'a/../b' 'a//b' 'a/b' '' \
+    for key in 'a b' $'a\nb' $'a\eb' 'а/b/c' 'a/../b' 'a//b' 'a/' '' \
         "a/b/$long" "a/b/c/$long$long$long"; do
         run lockctl show -- "$key"
         [ "$status" = 64 ]

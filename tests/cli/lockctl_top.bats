@@ -24,8 +24,8 @@ top_in_shell() {
 # The shell is back, and the terminal has its old settings, cursor and line wrapping.
 restored() {
     shows_not 'q quit'
-    types "stty -a >$D/after; echo 'done'ly" Enter
-    shows donely
+    types "stty -a >$D/after; echo 'back'again" Enter
+    shows backagain
     diff "$D/before" "$D/after"
     [ "$(in_tmux display -p '#{cursor_flag} #{wrap_flag} #{alternate_on}')" = '1 1 0' ]
 }

@@ -56,6 +56,7 @@ changes_are() { [ "$(changes)" = "watching $* " ]; }
     within 15 changes_are granted queued queued left handed-over released
 }
 
+# bats test_tags=embedded:proof
 @test "the death of a holder is reported when somebody asks for the key" {
     watches --json
     holds a t/n/k
@@ -67,6 +68,7 @@ changes_are() { [ "$(changes)" = "watching $* " ]; }
     within 15 changes_are granted ended granted released
 }
 
+# bats test_tags=embedded:proof
 @test "if the job may have died, the text does not claim that the lease expired" {
     watches
     holds a t/n/k
@@ -78,6 +80,7 @@ changes_are() { [ "$(changes)" = "watching $* " ]; }
     within 15 says 'ended: expired or died  t/n/k  pid' cat "$D/seen"
 }
 
+# bats test_tags=embedded:proof
 @test "the death of a waiter is reported" {
     watches --json
     holds a t/n/k

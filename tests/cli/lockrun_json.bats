@@ -38,8 +38,6 @@ runs_on() {
     begins "$@" -- sh -c 'echo "$LOCK_STATE" >state.new; mv state.new state; while [ ! -e stop ]; do sleep 0.05; done; exit 3'
     appears state
 }
-break_store() { mv "$D/store" "$D/store.away"; }
-mend_store() { mv "$D/store.away" "$D/store"; }
 
 @test "a normal run reports all events from granted to ended, and nothing on standard output" {
     "${L[@]}" --json -- sh -c 'echo "$LOCK_TOKEN $LOCK_SESSION $$" >told' >out 2>err
@@ -164,7 +162,7 @@ END
     runs_on --ttl 15s --grace 4s --json
     break_store
     within 20 has_event doubt
-    [[ $(of doubt reason) == *store* ]]
+    [[ $(of doubt reason) =~ store|arbiter ]]
     mend_store
     within 10 has_event renewed
     break_store

@@ -106,11 +106,11 @@ END
     begins --leftover leave --ttl 5s --grace 500ms -- \
         sh -c 'setsid sh -c "trap \"\" TERM; sleep 300; :" "$1" >/dev/null 2>&1 & touch up; sleep 300' x "$mark"
     appears up
-    mv store store.away
+    break_store
     ended "$started"
     [ "$status" = 79 ]
     none_runs "$mark"
-    mv store.away store
+    mend_store
 }
 
 ends_all() {
@@ -126,6 +126,7 @@ ends_all() {
     runs ${AS-} lockrun --key t/n/k -w 10 -- true
     [ "$status" = 0 ]
 }
+# bats test_tags=embedded:proof
 @test "with leave, if lockrun is killed while the command runs, the guardian ends the whole job" {
     with_and_without ends_all
 }
@@ -154,6 +155,7 @@ lets_go_alone() {
     touch stop
     within 10 gone "$(left)"
 }
+# bats test_tags=embedded:proof
 @test "with leave, if lockrun is killed before it can release the key, the key is free and leftover processes are left alone" {
     with_and_without lets_go_alone
 }

@@ -124,6 +124,7 @@ teardown() { lockrun_teardown; }
     done
 }
 
+# bats test_tags=embedded:proof
 @test "G09: when the outer lockrun has ended the job, the key of the inner one is free at once" {
     runs timeout 60 "${L[@]}" --max-run=1s --grace=1s -- lockrun --key t/n/inner -- \
         sh -c 'trap "" TERM; touch up; sleep 99; sleep 99'

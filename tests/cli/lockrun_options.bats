@@ -116,7 +116,7 @@ refused() {
 @test "C23: an invalid key is refused, and its control characters do not reach the terminal" {
     long=$(printf 'x%.0s' {1..200})
     for key in 'a b' $'a\nb' $'a\eb' $'t/n/\u0430' t/n/.. t/./k t//k /t/n/k t/n/k/ \
-        a/b '' "t/n/$long" "t/n/$long/$long/$long"; do
+        a/ '' "t/n/$long" "t/n/$long/$long/$long"; do
         run lockrun --key "$key" -- touch ran
         [ "$status" = 64 ] || { echo "[$key] -> $status"; false; }
         [[ $output == 'lockrun: '*key* ]]
@@ -291,6 +291,7 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
     [[ ${lines[2]} == 'wait     no' ]]
 }
 
+# bats test_tags=embedded:proof
 @test "--dry-run names the holder of the key, unless it is dead" {
     holds a t/n/k
     run lockrun --key t/n/k --dry-run -- true
@@ -422,6 +423,8 @@ refused_alike() {
     [[ $output == *'acquired the key, token '* ]]
     [[ $output == *'no process of the job is left'*'released the key'* ]]
     # The rules say why.
+    # An arbiter has its decisions in its own log.
+    is_embedded || return 0
     [[ $output == *'ACQUIRE t/n/k: granted at revision '*': nobody had it'* ]]
     [[ $output == *'RELEASE t/n/k: released'* ]]
 }

@@ -11,7 +11,7 @@ has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
 @test "each run has a new token, the pause grows, nothing piles up, and a signal ends the pause" {
     begins --restart -- sh -c 'echo $LOCK_TOKEN >>tokens; exit 3'
     within 30 has_lines err 3
-    [[ $(sed -n 3p err) == 'lockrun: this run ended with 3; asking for the lock again in '[23]s* ]]
+    [[ $(sed -n 3p err) == 'lockrun: this run ended with 3; asking for the lock again in '[23]*s ]]
     sort -nu tokens | cmp - tokens
     is_bare() { [ -z "$(children_of "$started")" ] && [ "$(ls -l "/proc/$started/fd" | grep -c 'anon_inode\|cgroup\|/store\|lease')" = 1 ]; }
     within 20 is_bare

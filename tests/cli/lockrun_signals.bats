@@ -97,6 +97,7 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
     done
 }
 
+# bats test_tags=embedded:files
 @test "G26: a signal that lockrun causes itself does not reach the job" {
     begins --ttl 5s --verbose -- sh -c 'trap "touch got" XFSZ
         touch up; while [ ! -e stop ]; do sleep 0.1; done; exit 7'
@@ -111,6 +112,7 @@ has_witness() { pgrep -P "$1" -x holdfast-group; }
     [ ! -e got ]
 }
 
+# bats test_tags=embedded:files
 @test "G26: if the store may not grow, lockrun says so instead of dying" {
     status=0
     output=$(ulimit -f 4 && "${L[@]}" -- touch ran 2>&1) || status=$?

@@ -120,8 +120,8 @@ static void commands_come_first(void **state)
 {
     (void)state;
     offers("", "",
-           "help exit quit ls show queue history watch top shell release "
-           "class epoch ",
+           "help exit quit ls show held queue history watch top shell release "
+           "config class epoch cluster ",
            HF_OFFER_NOTHING, "");
     offers("", "sh", "show shell ", HF_OFFER_NOTHING, "sh");
     offers("", "comp", "", HF_OFFER_NOTHING, NULL);
