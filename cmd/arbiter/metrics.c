@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "cmd/arbiter/arbiter.h"
 #include "cmd/arbiter/store.h"
@@ -25,7 +26,7 @@ void arbiter_kind_name(enum hf_request_kind kind, char to[32])
         kind == HF_REQUEST_COUNT ? "OTHER" : hf_request_name(kind);
     size_t i = 0;
 
-    for (; i < 31 && name[i]; i++)
+    for (; i < strnlen(name, 31); i++)
         to[i] = name[i] == '_' ? '-' : (char)tolower((unsigned char)name[i]);
     to[i] = '\0';
 }

@@ -340,7 +340,9 @@ static int https_fd(struct hf_http_client *self)
 
 static struct hf_time https_wake_at(struct hf_http_client *self)
 {
-    return own(self)->first ? (struct hf_time){INT64_MIN} : own(self)->timer_at;
+    if (own(self)->first)
+        return (struct hf_time){INT64_MIN};
+    return own(self)->timer_at;
 }
 
 static void https_close(struct hf_http_client *self)

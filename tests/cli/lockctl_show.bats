@@ -84,6 +84,7 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     for n in a b; do
         starts "$n" -s --key t/n/k -- sh -c 'echo $$ >"$1.new"; mv "$1.new" "$1"; exec sleep 300' x "$D/pid.$n"
         within 10 test -e "$D/pid.$n"
+        within 10 grep -qF '(sleep) S' "/proc/$(cat "$D/pid.$n")/stat"
     done
     run lockctl show t/n/k
     for n in a b; do

@@ -116,6 +116,7 @@ END
     "${L[@]}" -- sh -c 'LISTEN_PID=$$ exec lockrun --key t/n/k --nested=join -- sh -c "[ \$LISTEN_PID = \$\$ ]"'
 }
 
+# bats test_tags=embedded:files
 @test "F02: descriptors with numbers as high as that of the session file keep them" {
     ulimit -n 1024
     exec 700>a 701>b 1000>c
@@ -147,6 +148,7 @@ END
     [ "$(awk '/\+/ { if (++n > most) most = n } /-/ { n-- } END { print most }' log)" = 2 ]
 }
 
+# bats test_tags=embedded:files
 @test "F02: the descriptors in MAKEFLAGS are open and have the same numbers" {
     command -v make >/dev/null || skip 'no make here'
     cat >Makefile <<'END'

@@ -107,10 +107,12 @@ waits_for_leftovers() {
     runs ${AS-} lockrun --key t/n/k -n -- true
     [ "$status" = 0 ]
 }
+# bats test_tags=embedded:proof
 @test "C09: processes that outlive the command keep the key, and are reported once" {
     with_and_without waits_for_leftovers
 }
 
+# bats test_tags=embedded:proof
 @test "C09: if nothing is known about leftover processes, they are not reported as running" {
     [ "$(id -u)" != 0 ] || {
         AS='setpriv --reuid 65534 --regid 65534 --clear-groups'
@@ -356,6 +358,7 @@ killed_together() {
         [ "$status" = 0 ] || { echo "try $try: $output"; false; }
     done
 }
+# bats test_tags=embedded:proof
 @test "if lockrun and its job are killed together, the next one gets the key immediately, even with -n" {
     with_and_without killed_together
 }
