@@ -280,12 +280,14 @@ opens() {
     first_epoch
     within 30 says 'epoch     1001, sealed'
     down 2
+    within 30 says '2 of 3 answered' # it may have been the leader
+    within 30 ctl put x y
     opens 1002
 }
 
 @test "etcd's alarm CORRUPT seals, and to disarm it is not enough" {
     begin
-    arbiter_stop
+    forget
     curl -fsS "$(url 0)/v3/maintenance/alarm" \
         -d '{"action":"ACTIVATE","memberID":"1","alarm":"CORRUPT"}'
     serve || :
@@ -293,7 +295,7 @@ opens() {
     arbiter_stop || :
     serve
     sealed_by corruption
-    opens 1001
+    opens 1001 --above=1000
 }
 
 @test "a state file that is in use or damaged is refused" {

@@ -177,7 +177,8 @@ static void remember_seal(struct hf_etcd *etcd, const char *failed,
 
     if (memory->identity.epoch_min < epoch_min)
         memory->identity.epoch_min = epoch_min;
-    memory->identity.epoch_min++;
+    if (memory->identity.epoch_min) /* otherwise see judge_record */
+        memory->identity.epoch_min++;
     snprintf(memory->failed, sizeof(memory->failed), "%s", failed);
     snprintf(etcd->notice, sizeof(etcd->notice),
              "sealing the store: failed check %s", failed);
@@ -284,9 +285,12 @@ static enum hf_etcd_verdict judge_record(struct hf_etcd *etcd,
                                          const struct record *record,
                                          const Hf__KeyValue *kv)
 {
-    const struct hf_etcd_memory *memory = &etcd->witness.memory;
+    struct hf_etcd_memory *memory = &etcd->witness.memory;
     const char *failed = check_record(etcd, record);
 
+    /* A check has failed before this handle had read any record. */
+    if (memory->failed[0] && !memory->identity.epoch_min)
+        memory->identity.epoch_min = record->identity.epoch_min + 1;
     etcd->round.identity = record->identity;
     etcd->round.seal = record->seal;
     if (memory->failed[0] &&
@@ -335,7 +339,7 @@ enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
         remember_seal(
             etcd,
             "empty: the cluster has lost its data and has no epoch record", 0);
-    if (memory->failed[0])
+    if (memory->identity.epoch_min)
         plan_seal(etcd);
     return HF_VERDICT_WRITE;
 }
