@@ -51,6 +51,7 @@ include tests/cli/local.mk
 include tests/arbiter/local.mk
 include tests/guardian/local.mk
 include tests/attack/local.mk
+include tests/gate/local.mk
 
 # Slow: special builds and checks of the sources (see QUALITY in Makefile.am).
 SUITES += quality

@@ -1,0 +1,355 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+// The faults of servers and links. Each returns when it is over; links are healed for it.
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+type fault struct {
+	name    string
+	strike  func(*cluster)
+	isFatal bool // sessions cannot be expected to survive it
+}
+
+var faults = slices.DeleteFunc([]fault{
+	{"leader-killed", leaderKilled, false},
+	{"leader-cut", leaderCut, false},
+	{"leader-stopped", func(c *cluster) { c.leader().daemon.pause(c.aWhile() + time.Second) }, false},
+	{"leader-clock", leaderClock, false},
+	{"member-paused", func(c *cluster) { c.follower().daemon.pause(c.aWhile()) }, false},
+	{"member-replaced", memberReplaced, false},
+	{"one-way-cut", oneWayCut, false},
+	{"bad-links", badLinks, false},
+	{"slow-fsync", slowFsync, false},
+	{"disk-full", diskFull, false},
+	{"no-space", noSpace, true},
+	{"compaction", compaction, false},
+	{"defragmentation", defragmentation, false},
+	{"rolling-upgrade", rollingUpgrade, false},
+	{"restore", restore, true},
+	{"force-new-cluster", forceNewCluster, true},
+	{"arbiter-killed", arbiterKilled, false},
+	{"arbiter-paused", func(c *cluster) { pick(c.random, c.arbiters).daemon.pause(c.aWhile()) }, false},
+	{"arbiter-clock", arbiterClock, false},
+	{"arbiter-silent", arbiterSilent, false},
+	{"answer-lost", answerLost, false},
+	{"answers-late", answersLate, false},
+	{"renewals-late", renewalsLate, false},
+	{"scans-late", scansLate, false},
+	{"holder-stopped", holderStopped, false},
+	{"holder-cut", holderCut, false},
+	{"holder-crashed", holderCrashed, false},
+	{"rivals", rivals, false},
+	{"crowd", crowd, false},
+}, func(f fault) bool { return strings.HasSuffix(f.name, "-clock") && runtime.GOARCH != "amd64" })
+
+func faultNames() (names []string) {
+	for _, f := range faults {
+		names = append(names, f.name)
+	}
+	return
+}
+
+func faultNamed(name string) fault {
+	i := slices.Index(faultNames(), name)
+	if i < 0 {
+		fail("there is no fault %q; there are: %s", name, strings.Join(faultNames(), " "))
+	}
+	return faults[i]
+}
+
+// aWhile is longer than the TTL of the load.
+func (c *cluster) aWhile() time.Duration { return shortTTL + between(c.random, 0.3, 1.5) }
+
+func (c *cluster) follower() *host {
+	return c.members[(slices.Index(c.members, c.leader())+1+c.random.IntN(2))%3]
+}
+
+func leaderKilled(c *cluster) {
+	m := c.leader()
+	m.daemon.end(unix.SIGKILL)
+	time.Sleep(c.aWhile())
+	c.startMember(m)
+}
+
+// The leader is cut off as it sends a grant to its followers. Either they do not get it,
+// or they do, and the next leader commits what nobody was told.
+func leaderCut(c *cluster) {
+	var at atomic.Int64
+	arrives := c.random.IntN(2) == 0
+	m := only(c.leader())
+	key := c.newKey("mid-grant")
+	c.when(m, "hold/"+key, func(*host) {
+		c.oneWay(c.servers(), m, cut)
+		if !arrives {
+			c.oneWay(m, c.servers(), cut)
+		}
+		at.Store(now())
+	})
+	for i := range 2 {
+		go c.client(fmt.Sprint("rival", i), c.victim, i).acquire(key, "exclusive", shortTTL, 10*time.Second)
+	}
+	for end := time.Now().Add(5 * time.Second); at.Load() == 0; time.Sleep(5 * time.Millisecond) {
+		if time.Now().After(end) { // it was the leader no longer
+			c.settle()
+			leaderCut(c)
+			return
+		}
+	}
+	time.Sleep(10 * time.Millisecond)
+	c.oneWay(m, c.servers(), cut)
+	from, last := now(), int64(0)
+	for _, a := range c.arbiters {
+		last = max(last, c.first(a.name+" grants without the old leader", func(e event) bool {
+			return e.isGrant() && e.Who == "probe-"+a.name && e.From > from
+		}).At)
+	}
+	measure(resumed, last-at.Load())
+}
+
+// The steady clock jumps too, as it does in a virtual machine that was suspended.
+func leaderClock(c *cluster) {
+	m, wall := c.leader(), pick(c.random, []time.Duration{-48 * time.Hour, 48 * time.Hour})
+	note("%s: wall clock %v, steady clock 10m", m, wall)
+	m.daemon.setClocks(wall, 10*time.Minute)
+	await(m.name+" shows the wrong date", func() bool {
+		got, err := c.admin.Head("http://" + m.ip + ":2379/version")
+		return err == nil && (time.Until(must(http.ParseTime(got.Header.Get("Date"))))-wall).Abs() < time.Hour
+	})
+	time.Sleep(c.aWhile())
+	m.daemon.setClocks(0, 0)
+}
+
+// K17: the wall clock jumps to and fro, and the steady one gains up to 0.5 %.
+func arbiterClock(c *cluster) {
+	a := pick(c.random, c.arbiters)
+	note("%s: the clocks jump and drift", a)
+	for range 15 {
+		a.daemon.setClocks(between(c.random, -1e5, 1e5), time.Millisecond)
+		time.Sleep(200 * time.Millisecond)
+	}
+	a.daemon.setClocks(0, 0)
+}
+
+func arbiterKilled(c *cluster) {
+	a := pick(c.random, c.arbiters)
+	a.daemon.end(unix.SIGKILL)
+	time.Sleep(between(c.random, 0, 3))
+	c.startArbiter(a)
+}
+
+func oneWayCut(c *cluster) {
+	from, to := only(pick(c.random, c.servers())), slices.Concat(c.servers(), c.clients)
+	if c.random.IntN(2) == 0 {
+		from, to = to, from
+	}
+	c.oneWay(from, to, cut)
+	time.Sleep(c.aWhile())
+}
+
+func badLinks(c *cluster) {
+	for _, h := range c.servers() {
+		c.bothWays(only(h), slices.Concat(c.servers(), c.clients), link{c.random.Float64() / 8, between(c.random, 0, 0.08)})
+	}
+	time.Sleep(c.aWhile())
+}
+
+func slowFsync(c *cluster) {
+	m := pick(c.random, c.members)
+	os.Remove("/run/syncs")
+	tracer := m.start("strace", "-qf", "-o/run/syncs", "-etrace=fsync,fdatasync", "-p", fmt.Sprint(m.daemon.cmd.Process.Pid),
+		fmt.Sprint("-einject=fsync,fdatasync:delay_enter=", between(c.random, 0.1, 1.2).Microseconds()))
+	await("a sync is delayed", func() bool {
+		text, _ := os.ReadFile("/run/syncs")
+		return strings.Contains(string(text), "DELAYED")
+	})
+	time.Sleep(c.aWhile())
+	tracer.name = "strace on " + m.name
+	tracer.end(unix.SIGTERM)
+}
+
+// A member whose disk is full ends as soon as its database has to grow.
+func diskFull(c *cluster) {
+	m := pick(c.random, c.members)
+	var disk unix.Statfs_t
+	resize := func(size any) error {
+		return unix.Mount("", "/run/"+m.name, "", unix.MS_REMOUNT, fmt.Sprint("size=", size))
+	}
+	await("the disk is full", func() bool {
+		check(unix.Statfs(dataOf(m), &disk))
+		return resize(int64(disk.Blocks-disk.Bfree)*int64(disk.Bsize)) == nil
+	})
+	note("the disk of %s is full", m)
+	await(m.name+" ends", func() bool {
+		c.etcd(m, "kv/put", object{"key": []byte("ballast"), "value": make([]byte, 20000)})
+		return m.daemon.ended.Load()
+	})
+	check(resize("50%"))
+	c.startMember(m)
+}
+
+// This is the alarm that etcd raises at its quota. It then refuses every put.
+func noSpace(c *cluster) {
+	m := c.leader()
+	id := c.insist(m, "maintenance/status", object{}).Header.Member
+	c.insist(m, "maintenance/alarm", object{"action": "ACTIVATE", "alarm": "NOSPACE", "memberID": id})
+	time.Sleep(c.aWhile())
+	c.insist(m, "maintenance/alarm", object{"action": "DEACTIVATE", "alarm": "NOSPACE", "memberID": id})
+}
+
+// An arbiter's watch has to continue from a revision that is gone.
+func compaction(c *cluster) {
+	a := only(pick(c.random, c.arbiters))
+	c.bothWays(a, c.members, cut)
+	time.Sleep(4500 * time.Millisecond) // until it has given up its connection
+	await("etcd compacts", func() bool {
+		_, ok := c.etcd(c.leader(), "kv/compaction", object{"revision": c.catchUp(), "physical": true})
+		return ok
+	})
+}
+
+func (c *cluster) snapshot() {
+	await("a snapshot is saved", func() bool {
+		_, err := c.observer.run(c.etcdProgram("etcdctl"), "--endpoints="+c.leader().ip+":2379", "snapshot", "save", "/run/snapshot")
+		return err == nil
+	})
+}
+
+// K18, with memberReplaced: maintenance under load.
+func defragmentation(c *cluster) {
+	c.snapshot()
+	for _, m := range c.members {
+		c.insist(m, "maintenance/defragment", object{})
+	}
+}
+
+func (c *cluster) idOf(m, via *host) string {
+	for _, member := range c.insist(via, "cluster/member/list", object{}).Members {
+		if member.PeerURLs[0] == peerURL(m) {
+			return member.ID
+		}
+	}
+	return ""
+}
+
+// join adds m, with an empty disk. `all` are the members after that.
+func (c *cluster) join(m, via *host, all []*host) {
+	check(os.RemoveAll(dataOf(m)))
+	await(m.name+" is added", func() bool {
+		c.etcd(via, "cluster/member/add", object{"peerURLs": []string{peerURL(m)}})
+		return c.idOf(m, via) != ""
+	})
+	await(m.name+" has joined", func() bool {
+		if m.daemon.ended.Load() { // also if it has asked a member that did not know it yet
+			c.startMember(m, append(identity(m, all), "--initial-cluster-state=existing")...)
+		}
+		_, ok := c.etcd(m, "kv/range", object{"key": []byte("gate")})
+		return ok
+	})
+}
+
+func memberReplaced(c *cluster) {
+	i := c.random.IntN(3)
+	m, via := c.members[i], c.members[(i+1)%3]
+	m.daemon.end(unix.SIGKILL)
+	await(m.name+" is removed", func() bool {
+		c.etcd(via, "cluster/member/remove", object{"ID": c.idOf(m, via)})
+		return c.idOf(m, via) == ""
+	})
+	c.join(m, via, c.members)
+}
+
+// To the next version of etcd, if there is one. Then the arbiters are restarted.
+func rollingUpgrade(c *cluster) {
+	for _, m := range c.members {
+		await("the cluster has the version of its members", func() bool {
+			var version struct{ Etcdcluster string }
+			exchange(c.admin, time.Second, "GET", "http://"+m.ip+":2379/version", nil, &version)
+			return strings.HasPrefix(version.Etcdcluster, c.Etcd)
+		})
+	}
+	c.Etcd = versions[min(slices.Index(versions, c.Etcd)+1, len(versions)-1)]
+	note("upgrade to etcd %s", c.Etcd)
+	for _, h := range c.servers() {
+		h.daemon.end(unix.SIGTERM)
+		if slices.Contains(c.members, h) {
+			c.startMember(h)
+		} else {
+			c.startArbiter(h)
+		}
+		c.settle()
+	}
+}
+
+// disaster ends all members. `rebuild` brings the cluster back with older data.
+func (c *cluster) disaster(rebuild func()) {
+	// The recorder must get every grant of this life before it is lost.
+	c.bothWays(c.arbiters, c.members, cut)
+	c.catchUp()
+	c.stream.cancel()
+	c.stream.running.Wait()
+	for _, m := range c.members {
+		m.daemon.end(unix.SIGKILL)
+	}
+	record(event{Who: "store", What: "missed"})
+	rebuild()
+	c.follow(c.revision(c.leader()))
+	from := now()
+	c.heal()
+	isAllowed := func(e event) bool { return e.From > from && (e.isGrant() || e.Answer == "renewed") }
+	for _, a := range c.arbiters {
+		c.first(a.name+" says that the store is sealed", func(e event) bool {
+			return isAllowed(e) || e.From > from && e.Who == "probe-"+a.name && strings.Contains(e.Text, "sealed")
+		})
+	}
+	time.Sleep(time.Second)
+	if early := c.find(isAllowed); early != nil {
+		record(event{Who: "gate", What: "violation", hold: early[0].hold, Text: "granted or renewed before the epoch was advanced"})
+		return
+	}
+	before := c.find(event.isGrant)
+	c.open("epoch", "advance", "--why=older data", "--yes")
+	next := c.first("a key is granted", func(e event) bool { return e.isGrant() && e.From > from })
+	if slices.ContainsFunc(before, func(e event) bool { return e.Token >= next.Token }) {
+		record(event{Who: "gate", What: "violation", hold: next.hold, Text: "the first new token does not exceed all earlier ones"})
+	}
+}
+
+// With the same names and addresses, and so with the same cluster id.
+func restore(c *cluster) {
+	c.snapshot()
+	time.Sleep(c.Age)
+	c.disaster(func() {
+		for _, m := range c.members {
+			check(os.RemoveAll(dataOf(m)))
+			must(m.run(append([]string{c.etcdProgram("etcdutl"), "snapshot", "restore", "/run/snapshot"}, identity(m, c.members)...)...))
+			c.startMember(m)
+		}
+	})
+}
+
+// On a member that was behind.
+func forceNewCluster(c *cluster) {
+	m := c.members[0]
+	m.daemon.end(unix.SIGKILL)
+	from := now()
+	c.first("the others go on", func(e event) bool { return e.isGrant() && e.From > from+1e6 })
+	c.disaster(func() {
+		c.startMember(m, "--force-new-cluster")
+		c.revision(m)
+		c.join(c.members[1], m, c.members[:2])
+		c.join(c.members[2], m, c.members)
+	})
+}

@@ -1,0 +1,9 @@
+module holdfast/gate
+
+go 1.26.0
+
+require (
+	github.com/anishathalye/porcupine v1.3.1
+	github.com/lib/pq v1.10.9
+	golang.org/x/sys v0.49.0
+)

@@ -1,0 +1,291 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+// Faults that are aimed at holders. Each brings its own clients, on the host "victim".
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// victimJob starts a job that never ends, with arbiter0, and waits for its first write.
+func (c *cluster) victimJob(ttl time.Duration) (p *process, job event) {
+	await("a job runs", func() bool {
+		if p == nil || p.ended.Load() {
+			job.Key = c.newKey("victim")
+			p = c.lockrun(c.victim, 0, job.Key, ttl, 0, time.Hour)
+		}
+		found := c.find(func(e event) bool { return e.Key == job.Key && e.Answer == "accepted" })
+		if found != nil {
+			job = found[0]
+		}
+		return found != nil
+	})
+	return
+}
+
+// takeOver waits for the key, writes with the new token, and returns when it was granted.
+func (c *cluster) takeOver(key string) (at int64) {
+	next := c.client("successor", c.observer, 1)
+	var l *lease
+	await(key+" is free", func() bool {
+		l = next.acquire(key, "exclusive", shortTTL, 20*time.Second)
+		return l != nil
+	})
+	at = now()
+	write(c.db, event{Who: next.name, hold: l.hold})
+	next.release(l)
+	next.http.CloseIdleConnections()
+	return
+}
+
+func isDead(pid int) bool {
+	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
+	return err != nil || strings.Contains(string(stat), ") Z ")
+}
+
+func expectLost(p *process, job event) {
+	await("lockrun ends", p.ended.Load)
+	if p.cmd.ProcessState.ExitCode() != 79 || !isDead(job.Pid) {
+		fail("lockrun should kill its job and exit with 79: %v", p.cmd.ProcessState)
+	}
+}
+
+// K02: a whole host stands still for two TTLs, and the job is the first to wake.
+func holderStopped(c *cluster) {
+	p, job := c.victimJob(c.TTL)
+	c.victim.signalAll(unix.SIGSTOP)
+	over := time.After(2 * c.TTL)
+	c.takeOver(job.Key)
+	<-over
+	from := now()
+	unix.Kill(job.Pid, unix.SIGCONT)
+	var late []event
+	await("the job writes again", func() bool {
+		late = c.find(func(e event) bool {
+			return e.hold == job.hold && e.What == "write" && e.From > from && e.Answer != "unknown"
+		})
+		return late != nil || isDead(job.Pid)
+	})
+	c.victim.signalAll(unix.SIGCONT)
+	expectLost(p, job)
+	if late == nil { // it had lost its lease before it was stopped
+		holderStopped(c)
+	} else if late[0].Answer != "stale" {
+		record(event{Who: "gate", What: "violation", hold: job.hold, Text: "PostgreSQL has accepted a late write"})
+	}
+}
+
+// K01: the holder is cut off. K02: every other time its lockrun hangs as well, so that
+// the guardian has to kill the job.
+func holderCut(c *cluster) {
+	p, job := c.victimJob(c.TTL)
+	if c.random.IntN(2) == 0 {
+		c.awaitRenewal(p, job, now()) // by then there is a guardian
+		p.signal(unix.SIGSTOP)
+	}
+	c.cutOff(p, job)
+}
+
+func (c *cluster) cutOff(p *process, job event) {
+	c.bothWays(only(c.victim), c.arbiters, cut)
+	died := make(chan int64, 1)
+	go func() {
+		for !isDead(job.Pid) {
+			time.Sleep(10 * time.Millisecond)
+		}
+		died <- now()
+	}()
+	granted := c.takeOver(job.Key)
+	await("the job is killed", func() bool { return len(died) > 0 })
+	measure(outlived, <-died-granted)
+	c.heal()
+	p.signal(unix.SIGCONT)
+	expectLost(p, job)
+}
+
+// awaitRenewal waits until the job gets a later deadline than it had at `from`. It
+// returns false if lockrun has ended instead.
+func (c *cluster) awaitRenewal(p *process, job event, from int64) (renewed bool) {
+	await("lockrun renews or ends", func() bool {
+		var until int64
+		for _, e := range c.find(func(e event) bool { return e.hold == job.hold }) {
+			if e.At <= from {
+				until = max(until, e.Until)
+			} else if e.Until > until {
+				renewed = true
+			}
+		}
+		return renewed || p.ended.Load()
+	})
+	return
+}
+
+func holderCrashed(c *cluster) {
+	_, job := c.victimJob(c.TTL)
+	time.Sleep(between(c.random, 0, c.TTL.Seconds()/3))
+	c.victim.signalAll(unix.SIGSTOP) // so that nobody lives to release the key
+	from := now()
+	c.victim.signalAll(unix.SIGKILL)
+	measure(freed, c.takeOver(job.Key)-from-c.TTL.Microseconds())
+}
+
+// K16: the connection stays open, but no answer arrives. The other arbiter works.
+func arbiterSilent(c *cluster) {
+	for range 3 { // a busy machine may cost it the lease once
+		p, job := c.victimJob(steadyTTL)
+		c.oneWay(c.arbiters[:1], only(c.victim), cut)
+		renewed := c.awaitRenewal(p, job, now())
+		at := now()
+		c.victim.signalAll(unix.SIGKILL)
+		c.heal()
+		if renewed {
+			grant := c.first("", func(e event) bool { return e.isGrant() && e.hold == job.hold })
+			measure(moved, at-(grant.Until-steadyTTL.Microseconds()*2/3))
+			return
+		}
+	}
+	fail("lockrun does not renew at the other arbiter")
+}
+
+// K17: the last answer is old when it arrives, as if the arbiter had paused before it.
+func answersLate(c *cluster) {
+	p, job := c.victimJob(2 * shortTTL)
+	c.oneWay(c.arbiters, only(c.victim), link{delay: 1300 * time.Millisecond})
+	c.awaitRenewal(p, job, now())
+	c.cutOff(p, job)
+}
+
+// An arbiter dies before it can tell of a grant. lockrun asks the other one and gets
+// that grant, of whose lease much is used up.
+func answerLost(c *cluster) {
+	key, a := c.newKey("victim"), c.arbiters[0]
+	// No other client of the gate has this TTL, which is written with the grant.
+	c.when(only(a), `"ttl_ms":3000`, func(*host) { c.oneWay(c.members, only(a), cut) })
+	p := c.lockrun(c.victim, 0, key, 3*time.Second, 0, time.Hour)
+	seen := func(is func(event) bool) (found []event) {
+		await("the key is granted", func() bool {
+			found = c.find(func(e event) bool { return e.Key == key && is(e) })
+			return found != nil || p.ended.Load()
+		})
+		return
+	}
+	seen(func(e event) bool { return e.Who == "store" })
+	time.Sleep(1200 * time.Millisecond)
+	a.daemon.end(unix.SIGKILL)
+	c.heal()
+	c.startArbiter(a)
+	if job := seen(event.isGrant); job != nil {
+		c.cutOff(p, job[0])
+	}
+}
+
+// Renewals cross the arbiters' decisions to end their leases.
+func renewalsLate(c *cluster) {
+	c.bothWays(c.arbiters, c.members, link{delay: 100 * time.Millisecond})
+	var all sync.WaitGroup
+	for i := range 24 {
+		all.Go(func() {
+			late := c.client(fmt.Sprint("late", i), c.victim, i)
+			if l := late.acquire(c.newKey("late"), "exclusive", shortTTL, 0); l != nil {
+				time.Sleep(shortTTL + time.Duration(i-12)*40*time.Millisecond)
+				if late.renew(l) == "renewed" { // then the key must be taken
+					late.acquire(l.Key, "exclusive", shortTTL, 0)
+				}
+			}
+		})
+	}
+	all.Wait()
+}
+
+// One arbiter's reads are slow on their way, and see leases that began long after they
+// were sent. When those run out, its link is fast again.
+func scansLate(c *cluster) {
+	c.oneWay(c.arbiters[1:], c.members, link{delay: 700 * time.Millisecond})
+	late := c.client("late", c.victim, 0)
+	for range 12 {
+		late.acquire(c.newKey("late"), "exclusive", shortTTL, 0)
+		time.Sleep(80 * time.Millisecond)
+	}
+	c.heal()
+	time.Sleep(shortTTL)
+}
+
+// Exclusive and shared requests for a free key arrive together, while etcd is slow enough
+// for them to meet in one batch. Then a release is overtaken by its own repetition, and
+// by the next grant.
+func rivals(c *cluster) {
+	c.oneWay(c.members, c.arbiters, link{delay: 30 * time.Millisecond})
+	var clients []*client
+	for i := range 12 {
+		clients = append(clients, c.client(fmt.Sprint("rival", i), c.victim, i/10))
+	}
+	for range 4 {
+		var all sync.WaitGroup
+		prefix := c.newKey("rivals")
+		for i, one := range clients {
+			all.Go(func() { one.acquire(fmt.Sprint(prefix, "/", i/2%5), []string{"shared", "exclusive"}[i%2], shortTTL, 0) })
+		}
+		all.Wait()
+	}
+	c.heal()
+	key := c.newKey("rivals")
+	if former := clients[0].acquire(key, "exclusive", shortTTL, 0); former != nil {
+		var slow sync.WaitGroup
+		c.oneWay(c.members, c.arbiters[1:], link{delay: 800 * time.Millisecond})
+		slow.Go(func() { clients[11].release(former) })
+		time.Sleep(150 * time.Millisecond)
+		clients[0].release(former)
+		clients[1].acquire(key, "exclusive", 2*shortTTL, 0)
+		slow.Wait()
+		clients[2].acquire(key, "exclusive", shortTTL, 0)
+	}
+}
+
+// K13: many holders, each with its own connection, are gone at once. Their successors
+// start at once, and wait until all those leases run out together.
+func crowd(c *cluster) {
+	prefix, from := c.newKey("crowd"), now()
+	for life := range 2 {
+		var all sync.WaitGroup
+		var holding atomic.Int64
+		ctx, kill := context.WithCancel(context.Background())
+		began := now()
+		for i := range c.Crowd {
+			all.Go(func() {
+				one := c.client(fmt.Sprint("crowd", i), c.victim, i)
+				one.patience = c.crowdTTL()
+				defer one.http.CloseIdleConnections()
+				for ctx.Err() == nil {
+					l := one.acquire(fmt.Sprint(prefix, "/", i), "exclusive", c.crowdTTL(), time.Minute)
+					if l != nil && one.renew(l) == "renewed" {
+						holding.Add(1)
+						one.keep(ctx, l)
+						holding.Add(-1)
+					}
+				}
+			})
+		}
+		await("the whole crowd holds its keys", func() bool { return holding.Load() == int64(c.Crowd) })
+		if life == 1 {
+			measure(settled, now()-began-c.crowdTTL().Microseconds())
+		}
+		note("%d clients are killed", c.Crowd)
+		kill()
+		all.Wait()
+	}
+	measure(refused, 1e6*int64(len(c.find(func(e event) bool {
+		return e.From > from && e.What == "renew" && (e.Answer == "refused" || e.Answer == "gone") && !strings.HasPrefix(e.Key, "gate/load/")
+	}))))
+}
+
+func (p plan) crowdTTL() time.Duration   { return max(p.TTL, 2*shortTTL) }
+func (p plan) longestTTL() time.Duration { return max(p.TTL, steadyTTL) }

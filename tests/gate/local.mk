@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+# Real clusters under faults: docs/gate.md.
+EXTRA_DIST += tests/gate
+if HAVE_ETCD
+SUITES += gate
+suite_gate = tests/gate/check
+
+# A mutant is one patched file, linked before the library that has the original.
+.PRECIOUS: tests/gate/planted/%/mutant.o
+PLANT = $(MKDIR_P) $(@D) && patch -s -r - -o $(@D)/mutant.c \
+	$(top_srcdir)/$$(sed -n 's|^+++ b/||p' $<) $< && \
+	$(COMPILE) -Isrc/store/etcd -w -c -o $@ $(@D)/mutant.c
+tests/gate/planted/%/mutant.o: tests/gate/mutants/%.patch arbiter lockrun-https
+	$(AM_V_GEN)$(PLANT)
+tests/gate/planted/%/mutant.o: tests/sim/mutants/%.patch arbiter lockrun-https
+	$(AM_V_GEN)$(PLANT)
+tests/gate/planted/%/arbiter: tests/gate/planted/%/mutant.o
+	$(AM_V_at)$(LINK) $(arbiter_OBJECTS) $< $(arbiter_LDADD) $(LIBS)
+tests/gate/planted/%/lockrun-https: tests/gate/planted/%/mutant.o
+	$(AM_V_at)$(LINK) $(lockrun_https_OBJECTS) $< $(lockrun_https_LDADD) $(LIBS)
+endif

@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"os/exec"
+	"slices"
+	"strings"
+)
+
+// A mutant is a planted fault, which shows that the gate can fail. Its patch is
+// NAME.patch, in tests/gate/mutants or tests/sim/mutants.
+type mutant struct{ name, program, fault string }
+
+var mutants = []mutant{
+	{"holds_on_etcd_leases", "arbiter", "leader-clock"},
+	{"end_without_the_revision", "arbiter", "renewals-late"},
+	{"revoke_without_the_delete", "arbiter", "renewals-late"},
+	{"end_counted_from_the_send", "arbiter", "scans-late"},
+	{"epoch_not_raised_on_restore", "arbiter", "restore"},
+	{"grant_over_a_hold", "arbiter", "rivals"},
+	{"exclusive_beside_shared", "arbiter", "rivals"},
+	{"release_without_the_token", "arbiter", "rivals"},
+	{"deadline_from_the_answer", "lockrun-https", "answers-late"},
+	{"no_fence", "", "holder-stopped"}, // see startPostgres
+}
+
+func chooseMutants(names string) (chosen []mutant) {
+	if names == "all" {
+		return slices.DeleteFunc(mutants, func(m mutant) bool { return !slices.Contains(faultNames(), m.fault) })
+	}
+	for _, name := range strings.FieldsFunc(names, func(r rune) bool { return r == ',' }) {
+		i := slices.IndexFunc(mutants, func(m mutant) bool { return m.name == name })
+		if i < 0 {
+			fail("there is no mutant %q; tests/gate/mutants.go lists them", name)
+		}
+		chosen = append(chosen, mutants[i])
+	}
+	return
+}
+
+// plant builds the faulty program, and returns its path.
+func (m mutant) plant() string {
+	if m.program == "" {
+		return ""
+	}
+	target := "tests/gate/planted/" + m.name + "/" + m.program
+	must(output(exec.Command("make", "-s", "-C", built(""), target)))
+	return built(target)
+}

@@ -1,0 +1,173 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+// Each host is a network namespace with one TUN device. The gate carries the packets
+// between them, so it can drop or delay any of them, and cut a link at a chosen packet.
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"os"
+	"os/exec"
+	"runtime"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+type host struct {
+	name, ip       string
+	namespace, tun *os.File
+	daemon         *process
+}
+
+// A link is one direction between two hosts.
+type link struct {
+	loss  float64 // 0 to 1
+	delay time.Duration
+}
+
+var cut = link{loss: 1}
+
+// A trap springs at the first packet from one of some hosts that contains a text.
+type trap struct {
+	from   []*host
+	text   []byte
+	spring func(from *host)
+}
+
+type network struct {
+	sync.Mutex
+	hosts []*host
+	links map[[2]*host]link
+	trap  *trap
+}
+
+// visit runs f on a thread that is in the gate's own namespace again afterwards.
+func visit(f func()) {
+	runtime.LockOSThread()
+	home := must(os.Open("/proc/thread-self/ns/net"))
+	defer func() {
+		check(unix.Setns(int(home.Fd()), unix.CLONE_NEWNET))
+		home.Close()
+		runtime.UnlockOSThread()
+	}()
+	f()
+}
+
+// do runs f so that the sockets and processes that it makes belong to the host.
+func (h *host) do(f func()) {
+	visit(func() {
+		check(unix.Setns(int(h.namespace.Fd()), unix.CLONE_NEWNET))
+		f()
+	})
+}
+
+func (h *host) dial(ctx context.Context, _, address string) (c net.Conn, err error) {
+	h.do(func() { c, err = (&net.Dialer{Timeout: 3 * time.Second}).DialContext(ctx, "tcp4", address) })
+	return
+}
+
+func (n *network) add(name string) *host {
+	n.Lock()
+	defer n.Unlock()
+	h := &host{name: name, ip: fmt.Sprint("192.0.2.", len(n.hosts)+1)}
+	visit(func() {
+		check(unix.Unshare(unix.CLONE_NEWNET))
+		h.namespace = must(os.Open("/proc/thread-self/ns/net"))
+		fd := must(unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0))
+		request := must(unix.NewIfreq("net0"))
+		request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
+		check(unix.IoctlIfreq(fd, unix.TUNSETIFF, request))
+		h.tun = os.NewFile(uintptr(fd), name)
+		ip := exec.Command("ip", "-batch", "-")
+		ip.Stdin = bytes.NewBufferString("link set lo up\naddress add " + h.ip +
+			"/24 dev net0\nlink set net0 mtu 9000 txqueuelen 10000 up\n")
+		must(output(ip))
+	})
+	n.hosts = append(n.hosts, h)
+	go n.carry(h)
+	return h
+}
+
+func (n *network) carry(from *host) {
+	buffer := make([]byte, 1<<16)
+	for {
+		packet := buffer[:must(from.tun.Read(buffer))]
+		if t := n.trapped(from, packet); t != nil {
+			t.spring(from)
+		}
+		to, how := n.route(from, packet)
+		switch {
+		case rand.Float64() < how.loss:
+		case how.delay > 0:
+			kept := bytes.Clone(packet)
+			time.AfterFunc(how.delay, func() { to.tun.Write(kept) })
+		default:
+			to.tun.Write(packet)
+		}
+	}
+}
+
+func (n *network) route(from *host, packet []byte) (*host, link) {
+	n.Lock()
+	defer n.Unlock()
+	if len(packet) < 20 || packet[0]>>4 != 4 || int(packet[19]-1) >= len(n.hosts) {
+		return nil, cut
+	}
+	to := n.hosts[packet[19]-1]
+	return to, n.links[[2]*host{from, to}]
+}
+
+func (n *network) trapped(from *host, packet []byte) *trap {
+	n.Lock()
+	defer n.Unlock()
+	t := n.trap
+	if t == nil || !slices.Contains(t.from, from) || !bytes.Contains(packet, t.text) {
+		return nil
+	}
+	n.trap = nil
+	return t
+}
+
+// when calls spring just before the next such packet is carried.
+func (n *network) when(from []*host, text string, spring func(from *host)) {
+	n.Lock()
+	defer n.Unlock()
+	n.trap = &trap{from, []byte(text), spring}
+}
+
+func (n *network) oneWay(from, to []*host, how link) {
+	n.Lock()
+	defer n.Unlock()
+	for _, a := range from {
+		for _, b := range to {
+			n.links[[2]*host{a, b}] = how
+		}
+	}
+	note("from %v to %v: loss %g, delay %v", from, to, how.loss, how.delay)
+}
+
+func (n *network) bothWays(a, b []*host, how link) {
+	n.oneWay(a, b, how)
+	n.oneWay(b, a, how)
+}
+
+func (n *network) heal() {
+	n.Lock()
+	defer n.Unlock()
+	if len(n.links) > 0 {
+		note("all links work")
+	}
+	clear(n.links)
+	n.trap = nil
+}
+
+func (h *host) String() string { return h.name }
+func only(h *host) []*host     { return []*host{h} }

@@ -1,0 +1,138 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+// The recorder. The gate and the jobs append to one file, one event on each line.
+
+import (
+	"bytes"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// An event is one line of history.jsonl; docs/gate.md lists the kinds. Times are
+// microseconds of CLOCK_BOOTTIME, which no fault changes for the gate or a client.
+type event struct {
+	At   int64  `json:"at"`
+	From int64  `json:"from,omitempty"` // when a call or a fault began
+	Who  string `json:"who"`
+	What string `json:"what"`
+	hold
+	Answer   string `json:"answer,omitempty"`
+	Until    int64  `json:"until,omitempty"` // the local deadline
+	Revision int64  `json:"revision,omitempty"`
+	Grant    string `json:"grant,omitempty"`
+	Value    int64  `json:"value,omitempty"`  // that a write stores
+	Before   int64  `json:"before,omitempty"` // that it replaces
+	Pid      int    `json:"pid,omitempty"`
+	Text     string `json:"text,omitempty"`
+}
+
+type hold struct {
+	Key     string `json:"key,omitempty"`
+	Mode    string `json:"mode,omitempty"`
+	Token   int64  `json:"token,omitempty,string"`
+	Session string `json:"session,omitempty"`
+}
+
+const historyFile = "history.jsonl"
+
+var recorder = sync.OnceValue(func() *os.File { return appendTo(historyFile) })
+
+func appendTo(path string) *os.File {
+	return must(os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644))
+}
+
+func now() int64 {
+	var t unix.Timespec
+	check(unix.ClockGettime(unix.CLOCK_BOOTTIME, &t))
+	return t.Nano() / 1000
+}
+
+func seconds(us int64) float64 { return float64(us) / 1e6 }
+
+func record(e event) {
+	if e.At == 0 {
+		e.At = now()
+	}
+	must(recorder().Write(append(must(json.Marshal(e)), '\n')))
+}
+
+func note(format string, args ...any) {
+	record(event{Who: "gate", What: "note", Text: fmt.Sprintf(format, args...)})
+}
+
+// A reader reads a history while it grows.
+type reader struct {
+	file   *os.File
+	rest   []byte
+	events []event
+}
+
+func (r *reader) all() []event {
+	r.rest = append(r.rest, must(io.ReadAll(r.file))...)
+	for {
+		line, rest, whole := bytes.Cut(r.rest, []byte("\n"))
+		if !whole {
+			return r.events
+		}
+		// A job that is killed in a write may leave the beginning of a line.
+		var e event
+		check(json.Unmarshal(line[bytes.LastIndex(line, []byte(`{"at":`)):], &e))
+		r.events, r.rest = append(r.events, e), rest
+	}
+}
+
+func (r *reader) find(is func(event) bool) (found []event) {
+	for _, e := range r.all() {
+		if is(e) {
+			found = append(found, e)
+		}
+	}
+	return
+}
+
+// first waits for such an event.
+func (r *reader) first(what string, is func(event) bool) event {
+	i := 0
+	await(what, func() bool {
+		for all := r.all(); i < len(all); i++ {
+			if is(all[i]) {
+				return true
+			}
+		}
+		return false
+	})
+	return r.events[i]
+}
+
+// await is how progress is judged. The limit is far beyond what a busy machine needs.
+func await(what string, is func() bool) {
+	began := time.Now()
+	for !is() {
+		if time.Since(began) > 100*time.Second {
+			fail("waited in vain until %s", what)
+		}
+		time.Sleep(min(5*time.Millisecond+time.Since(began)/8, 200*time.Millisecond))
+	}
+}
+
+// fail ends a history. What was recorded until then is still judged.
+func fail(format string, args ...any) { panic(fmt.Errorf(format, args...)) }
+
+func check(err error) {
+	if err != nil {
+		panic(err)
+	}
+}
+
+func must[T any](value T, err error) T {
+	check(err)
+	return value
+}
