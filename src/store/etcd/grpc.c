@@ -15,6 +15,10 @@ enum { OUT_SIZE = 65536, IN_SIZE = 65536, RETRY_MS = 100, RETRY_MAX_MS = 2000 };
 /* A write through a follower whose leader has died is answered after 7 s, and
  * by then another member could have executed the next one. */
 #define CALL_LIMIT hf_span_ms(4000)
+/* An election takes up to this long. If answers were quick until now, it is
+ * more likely that the member is cut off than that the cluster is slow. */
+#define QUICK_LIMIT hf_span_ms(2000)
+#define SLOW_FOR hf_span_ms(10000)
 #define CONNECT_LIMIT hf_span_ms(2000)
 /* etcd cuts clients that ping more often than every 5 s. */
 #define PING_AFTER hf_span_ms(10000)
@@ -32,11 +36,12 @@ struct hf_grpc {
     enum grpc_state state;
     struct hf_line line;
     struct hf_h2 *h2;
-    uint64_t connection;   /* the number of the newest one */
-    unsigned int failures; /* in a row */
-    struct hf_time until;  /* WAITING: try again; CONNECTING: give up */
-    struct hf_time heard;  /* when something arrived */
-    struct hf_time pinged; /* if since then */
+    uint64_t connection;       /* the number of the newest one */
+    unsigned int failures;     /* in a row */
+    struct hf_time until;      /* WAITING: try again; CONNECTING: give up */
+    struct hf_time heard;      /* when something arrived */
+    struct hf_time pinged;     /* if since then */
+    struct hf_time slow_until; /* calls get the whole CALL_LIMIT */
     bool has_pinged;
     bool can_read;
     bool can_write;
@@ -277,6 +282,7 @@ static void check_times(struct hf_grpc *grpc, struct hf_time now)
     const struct hf_rpc *call = oldest(grpc);
 
     if (call && hf_time_reached(call->until, now)) {
+        grpc->slow_until = hf_time_add(now, SLOW_FOR);
         fail(grpc, "no answer in time", now);
     } else if (grpc->state == ENDING && !call) {
         fail(grpc, "the server is going away", now);
@@ -434,8 +440,11 @@ int hf_grpc_fd(const struct hf_grpc *grpc)
 void hf_grpc_start(struct hf_grpc *grpc, struct hf_rpc *call,
                    struct hf_time now)
 {
+    bool is_quick =
+        grpc->places.count > 1 && hf_time_reached(grpc->slow_until, now);
+
     if (!call->is_stream)
-        call->until = hf_time_add(now, CALL_LIMIT);
+        call->until = hf_time_add(now, is_quick ? QUICK_LIMIT : CALL_LIMIT);
     call_append(grpc, call);
     grpc->has_new = true;
     if (grpc->state == UP && !call->out.failed &&
