@@ -87,6 +87,10 @@ func leaderKilled(c *cluster) {
 // The leader is cut off as it sends a grant to its followers. Either they do not get it,
 // or they do, and the next leader commits what nobody was told.
 func leaderCut(c *cluster) {
+	// For ten seconds after a time-out, an arbiter has more patience with etcd.
+	if before := c.find(func(e event) bool { return e.Text == resumed.name }); before != nil {
+		time.Sleep(10*time.Second - time.Duration(now()-before[len(before)-1].At)*time.Microsecond)
+	}
 	var at atomic.Int64
 	arrives := c.random.IntN(2) == 0
 	m := only(c.leader())
