@@ -51,6 +51,7 @@ var faults = slices.DeleteFunc([]fault{
 	{"holder-stopped", holderStopped, false},
 	{"holder-cut", holderCut, false},
 	{"holder-crashed", holderCrashed, false},
+	{"end-interrupted", endInterrupted, false},
 	{"rivals", rivals, false},
 	{"crowd", crowd, false},
 }, func(f fault) bool { return strings.HasSuffix(f.name, "-clock") && runtime.GOARCH != "amd64" })

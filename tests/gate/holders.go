@@ -138,6 +138,21 @@ func holderCrashed(c *cluster) {
 	measure(freed, c.takeOver(job.Key)-from-c.TTL.Microseconds())
 }
 
+// A lease is ended in two steps, and the arbiter does not learn that the first has worked.
+// The key must not have to wait for the sweep that comes once a minute.
+func endInterrupted(c *cluster) {
+	var l *lease
+	dead := c.client("dead", c.victim, 0)
+	await("a key is granted", func() bool {
+		l = dead.acquire(c.newKey("victim"), "exclusive", 2*shortTTL, 0)
+		return l != nil
+	})
+	from := now()
+	c.when(c.arbiters, "lease/"+l.Session[:16], func(a *host) { c.oneWay(c.members, only(a), cut) })
+	late := c.first(l.Key+" is free", func(e event) bool { return e.hold == l.hold && e.What == "ended" }).At - from - l.ttl.Microseconds()
+	measure(swept, late)
+}
+
 // K16: the connection stays open, but no answer arrives. The other arbiter works.
 func arbiterSilent(c *cluster) {
 	for range 3 { // a busy machine may cost it the lease once
