@@ -19,6 +19,8 @@ enum { OUT_SIZE = 65536, IN_SIZE = 65536, RETRY_MS = 100, RETRY_MAX_MS = 2000 };
  * more likely that the member is cut off than that the cluster is slow. */
 #define QUICK_LIMIT hf_span_ms(2000)
 #define SLOW_FOR hf_span_ms(10000)
+/* For the first round after a failure: the next member may be the dead one. */
+#define RECONNECT_LIMIT hf_span_ms(500)
 #define CONNECT_LIMIT hf_span_ms(2000)
 /* etcd cuts clients that ping more often than every 5 s. */
 #define PING_AFTER hf_span_ms(10000)
@@ -162,7 +164,10 @@ static void connect_next(struct hf_grpc *grpc, struct hf_time now)
         return;
     }
     grpc->state = CONNECTING;
-    grpc->until = hf_time_add(now, CONNECT_LIMIT);
+    grpc->until =
+        hf_time_add(now, grpc->failures && grpc->failures < grpc->places.count
+                             ? RECONNECT_LIMIT
+                             : CONNECT_LIMIT);
     grpc->can_read = grpc->can_write = false;
 }
 
