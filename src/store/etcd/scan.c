@@ -15,6 +15,7 @@
 
 #define SCAN_EVERY hf_span_ms(1000)
 #define SWEEP_EVERY hf_span_ms(60000)
+#define SWEEP_SOON hf_span_ms(1000)
 #define SWEEP_FIRST hf_span_ms(5000)
 #define COMPACT_EVERY hf_span_ms(5 * 60 * 1000)
 
@@ -206,6 +207,12 @@ static void forget_ended(struct hf_etcd *etcd, uint64_t revision)
     }
 }
 
+static void sweep_soon(struct hf_etcd *etcd)
+{
+    etcd->sweep_at =
+        hf_time_min(etcd->sweep_at, hf_time_add(etcd->now, SWEEP_SOON));
+}
+
 /* After an answer that has shown every record that exists. */
 static void judge_all(struct hf_etcd *etcd)
 {
@@ -217,6 +224,11 @@ static void judge_all(struct hf_etcd *etcd)
     etcd->ttl_least_ms = 0;
     while ((mark = hf_table_next(&etcd->marks, &at))) {
         if (mark->scan != etcd->scans && !mark->is_ending) {
+            /* Its renewal was overdue, so it was probably not released but
+             * ended. Whoever did that may not have got to revoke the bag. */
+            if (hf_time_since(etcd->now, mark->since).ns / 1000000 >
+                mark->ttl_ms / 2)
+                sweep_soon(etcd);
             free(hf_table_remove(&etcd->marks, mark->id));
             at = at ? at - 1 : 0;
             continue;
@@ -262,6 +274,9 @@ void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_ask *ask)
     bool is_sound = true;
 
     etcd->is_sweeping = false;
+    if (ask->call.end != HF_RPC_ANSWERED || ask->call.status != HF_RPC_OK)
+        etcd->sweep_at =
+            hf_time_min(etcd->sweep_at, hf_time_add(etcd->now, SWEEP_FIRST));
     for (size_t i = 0; answer && i < 3; i++) {
         const Hf__RangeResponse *range = answer->responses[i]->range;
 
