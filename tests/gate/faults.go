@@ -336,6 +336,10 @@ func (c *cluster) disaster(rebuild func()) {
 func restore(c *cluster) {
 	c.snapshot()
 	time.Sleep(c.Age)
+	// The snapshot knows nothing of the longest lease, which must be waited for all the same.
+	key := c.newKey("forgotten")
+	c.client("forgotten", c.victim, 1).acquire(key, "exclusive", c.longestTTL(), 0)
+	time.Sleep(time.Second)
 	c.disaster(func() {
 		for _, m := range c.members {
 			check(os.RemoveAll(dataOf(m)))
@@ -343,6 +347,7 @@ func restore(c *cluster) {
 			c.startMember(m)
 		}
 	})
+	c.takeOver(key)
 }
 
 // On a member that was behind.

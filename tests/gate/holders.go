@@ -144,13 +144,16 @@ func endInterrupted(c *cluster) {
 	var l *lease
 	dead := c.client("dead", c.victim, 0)
 	await("a key is granted", func() bool {
-		l = dead.acquire(c.newKey("victim"), "exclusive", 2*shortTTL, 0)
+		l = dead.acquire(c.newKey("victim"), "exclusive", 3*shortTTL, 0)
 		return l != nil
 	})
 	from := now()
-	c.when(c.arbiters, "lease/"+l.Session[:16], func(a *host) { c.oneWay(c.members, only(a), cut) })
+	c.oneWay(c.arbiters[1:], c.members, link{delay: 600 * time.Millisecond}) // so it comes second
+	c.when(c.arbiters[:1], "lease/"+l.Session[:16], func(a *host) { c.oneWay(c.members, only(a), cut) })
 	late := c.first(l.Key+" is free", func(e event) bool { return e.hold == l.hold && e.What == "ended" }).At - from - l.ttl.Microseconds()
-	measure(swept, late)
+	if measure(swept, late); seconds(late) > 40 {
+		fail("the key of a dead holder stayed until the regular sweep")
+	}
 }
 
 // K16: the connection stays open, but no answer arrives. The other arbiter works.
@@ -303,4 +306,4 @@ func crowd(c *cluster) {
 }
 
 func (p plan) crowdTTL() time.Duration   { return max(p.TTL, 2*shortTTL) }
-func (p plan) longestTTL() time.Duration { return max(p.TTL, steadyTTL) }
+func (p plan) longestTTL() time.Duration { return max(p.TTL, 2*steadyTTL) }
