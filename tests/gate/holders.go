@@ -148,6 +148,7 @@ func endInterrupted(c *cluster) {
 		return l != nil
 	})
 	from := now()
+	time.Sleep(l.ttl / 2) // until nothing but its end mentions the lease
 	c.oneWay(c.arbiters[1:], c.members, link{delay: 600 * time.Millisecond}) // so it comes second
 	c.when(c.arbiters[:1], "lease/"+l.Session[:16], func(a *host) { c.oneWay(c.members, only(a), cut) })
 	late := c.first(l.Key+" is free", func(e event) bool { return e.hold == l.hold && e.What == "ended" }).At - from - l.ttl.Microseconds()
