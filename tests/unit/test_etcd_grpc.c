@@ -489,7 +489,7 @@ static void silence_ends_a_call_and_another_member_is_asked(void **state)
     first = hf_grpc_connection(bench->grpc);
     bench->peers[0].way = SILENT;
     start(bench, &call, false);
-    pass(bench, 3900);
+    pass(bench, 1900);
     assert_int_equal(bench->peers[0].calls, 1);
     bench->now = hf_time_add(bench->now, hf_span_ms(200));
     wait_for(bench, &call);
@@ -502,6 +502,15 @@ static void silence_ends_a_call_and_another_member_is_asked(void **state)
     assert_int_equal(call.end, HF_RPC_ANSWERED);
     assert_int_equal(bench->peers[0].calls, 1);
     assert_int_equal(bench->peers[1].calls, 1);
+    hf_rpc_clear(&call);
+
+    /* The whole cluster may be slow: now a call gets more time. */
+    bench->peers[1].way = SILENT;
+    start(bench, &call, false);
+    pass(bench, 3900);
+    bench->now = hf_time_add(bench->now, hf_span_ms(200));
+    wait_for(bench, &call);
+    assert_int_equal(call.end, HF_RPC_LOST);
     hf_rpc_clear(&call);
 }
 
