@@ -148,9 +148,9 @@ func endInterrupted(c *cluster) {
 		return l != nil
 	})
 	from := now()
-	time.Sleep(l.ttl / 2) // until nothing but its end mentions the lease
 	c.oneWay(c.arbiters[1:], c.members, link{delay: 600 * time.Millisecond}) // so it comes second
-	c.when(c.arbiters[:1], "lease/"+l.Session[:16], func(a *host) { c.oneWay(c.members, only(a), cut) })
+	const deleteOp = "\x1a\x22\x0a\x20" // in protobuf, before a key of 32 bytes
+	c.when(c.arbiters[:1], deleteOp+"/holdfast/lease/"+l.Session[:16], func(a *host) { c.oneWay(c.members, only(a), cut) })
 	late := c.first(l.Key+" is free", func(e event) bool { return e.hold == l.hold && e.What == "ended" }).At - from - l.ttl.Microseconds()
 	if measure(swept, late); seconds(late) > 40 {
 		fail("the key of a dead holder stayed until the regular sweep")
