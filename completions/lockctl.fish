@@ -5,7 +5,7 @@ function __lockctl_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word --store -n --count --since -c --count -c --count -d --every -s --sort --token --classes --classes --classes --why --above --above
+        else if contains -- $word --store -n --count --since -c --count -c --count -d --every -s --sort --token --token --reason --session --key --digits --classes --classes --classes --why --above --above
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
@@ -49,6 +49,19 @@ complete -c lockctl -n "__lockctl_is ''" -a release -d 'Release the one hold tha
 complete -c lockctl -n "__lockctl_is 'release'" -l token -x -d 'The token of the hold, as printed by show'
 complete -c lockctl -n "__lockctl_is 'release'" -s n -l dry-run -d 'Print what would happen, and change nothing'
 complete -c lockctl -n "__lockctl_is 'release'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
+complete -c lockctl -n "__lockctl_is ''" -a force-release -d 'Ask to end a hold; another person must approve'
+complete -c lockctl -n "__lockctl_is 'force-release'" -l token -x -d 'The token of the hold, as printed by show'
+complete -c lockctl -n "__lockctl_is 'force-release'" -l reason -x -d 'The reason, for the approver and the history'
+complete -c lockctl -n "__lockctl_is 'force-release'" -l session -x -d 'The session of the hold, if shared holds have the same token'
+complete -c lockctl -n "__lockctl_is 'force-release'" -s n -l dry-run -d 'Print the request, and do not make it'
+complete -c lockctl -n "__lockctl_is 'force-release'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
+complete -c lockctl -n "__lockctl_is ''" -a approve -d 'Approve the force-release of another person'
+complete -c lockctl -n "__lockctl_is 'approve'" -l key -x -d 'The whole key, instead of typing it'
+complete -c lockctl -n "__lockctl_is 'approve'" -l digits -x -d 'The last six digits of the token, instead of typing them'
+complete -c lockctl -n "__lockctl_is 'approve'" -s n -l dry-run -d 'Print the request, and check that you could approve it'
+complete -c lockctl -n "__lockctl_is ''" -a requests -d 'List the force-releases that wait for approval'
+complete -c lockctl -n "__lockctl_is 'requests'" -s a -l all -d 'Also list those that were approved'
+complete -c lockctl -n "__lockctl_is 'requests'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
 complete -c lockctl -n "__lockctl_is ''" -a config -d 'Show the settings, and where each comes from'
 complete -c lockctl -n "__lockctl_is ''" -a class -d 'More commands of this kind'
 complete -c lockctl -n "__lockctl_is 'class'" -a ls -d 'List the lock classes'

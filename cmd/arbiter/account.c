@@ -43,6 +43,19 @@ static void print_detail(const struct hf_request *request, char *to,
         (void)snprintf(to, room, " key=%s", key);
 }
 
+/* Every force-release is in the log, with or without --verbose. */
+static void log_force(const struct hf_force *force)
+{
+    const struct hf_force_words *words = &force->words;
+
+    arbiter_log(ARBITER_NOTICE,
+                "force-release %s: key=%s token=%llu asked_by=%s%s%s reason=%s",
+                words->id, force->hold.key,
+                (unsigned long long)force->hold.token, words->asked_by,
+                words->approved_by[0] ? " approved_by=" : "",
+                words->approved_by, words->reason);
+}
+
 void arbiter_account(struct arbiter *arbiter,
                      const struct hf_exchange *exchange, int status,
                      const struct hf_request *request, const char *why)
@@ -58,6 +71,9 @@ void arbiter_account(struct arbiter *arbiter,
     arbiter_count(&arbiter->metrics, kind, status);
     if (!request || !(request->waited || request->wait_ms))
         arbiter_count_time(&arbiter->metrics, kind, took);
+    if (request && request->person && request->force_count &&
+        !request->force.dry_run)
+        log_force(request->forces);
     if (!arbiter->is_verbose)
         return;
     if (!arbiter_identify(exchange->peer, who))

@@ -28,7 +28,8 @@ struct arbiter {
     struct hf_tls *tls; /* NULL: nothing listens with TLS */
     struct arbiter_expiry expiry;
     struct hf_classes classes;
-    struct hf_time now; /* of this turn of the loop */
+    const struct hf_yaml_node *persons; /* see persons.h */
+    struct hf_time now;                 /* of this turn of the loop */
     struct hf_wall wall;
     struct hf_exchange_work *works; /* all of them, newest first */
     void *acquires;          /* those that are an ACQUIRE, for tsearch(3) */

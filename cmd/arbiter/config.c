@@ -7,10 +7,11 @@
 #include <string.h>
 
 #include "base/spelling.h"
+#include "cmd/arbiter/persons.h"
 
 enum { LISTEN_MAX = 4096 };
 
-enum kind { TEXT, LIST, NUMBER };
+enum kind { TEXT, LIST, NUMBER, PERSONS };
 
 /* One setting: "tls.key" is `key` within `tls`. */
 struct setting {
@@ -32,6 +33,7 @@ static const struct setting settings[] = {
     {.path = "listen", .kind = LIST, .offset = AT(listen)},
     {.path = "address", .offset = AT(address)},
     {.path = "classes", .offset = AT(classes)},
+    {.path = "persons", .kind = PERSONS},
     {.path = "tls.certificate", .offset = AT(certificate)},
     {.path = "tls.key", .offset = AT(key)},
     {.path = "tls.client_ca", .offset = AT(client_ca)},
@@ -114,6 +116,10 @@ static enum hf_err take(struct arbiter_config *config,
     const char *text = node->text;
     enum hf_err err;
 
+    if (setting->kind == PERSONS) {
+        options->persons = node;
+        return arbiter_persons_check(&config->yaml, node, error);
+    }
     if (setting->kind != LIST && node->kind != HF_YAML_SCALAR)
         return hf_yaml_error(&config->yaml, node->mark, error,
                              "%s takes one value", setting->path);
@@ -265,6 +271,8 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
         char *at = (char *)options + setting->offset;
         struct hf_opt_number *number = (struct hf_opt_number *)(void *)at;
 
+        if (setting->kind == PERSONS)
+            continue;
         if (setting->kind != NUMBER) {
             if (!*(const char **)(void *)at)
                 memcpy(at, &setting->standard, sizeof(setting->standard));

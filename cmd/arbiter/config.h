@@ -29,6 +29,7 @@ struct arbiter_options {
     const char *etcd_key;
     const char *etcd_user;
     const char *etcd_password_file;
+    const struct hf_yaml_node *persons; /* only from the file; may be NULL */
     struct hf_opt_number connections;
     struct hf_opt_number operations;
     bool is_check;

@@ -25,6 +25,8 @@ arbiter_SOURCES = \
 	cmd/arbiter/options.c \
 	cmd/arbiter/options.def \
 	cmd/arbiter/page.h \
+	cmd/arbiter/persons.c \
+	cmd/arbiter/persons.h \
 	cmd/arbiter/place.c \
 	cmd/arbiter/place.h \
 	cmd/arbiter/probe.c \

@@ -264,6 +264,7 @@ int arbiter_serve(const struct arbiter_options *options)
 
     hf_sys_init_real(&sys);
     arbiter.sys = &sys;
+    arbiter.persons = options->persons;
     arbiter_notify_open(&notify);
     if (start(&arbiter, options, &error)) {
         arbiter_log(ARBITER_ERROR, "%s", error.text);

@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "cmd/arbiter/arbiter.h"
+#include "cmd/arbiter/persons.h"
 
 #define ASK_AGAIN hf_span_ms(30000)
 /* The first time sooner, so that the client learns who is in its way. */
@@ -137,6 +138,7 @@ static void submit_aside(struct arbiter *arbiter,
     request->state_fd = -1;
     request->uid = from->call.request.uid;
     request->session = *session;
+    memcpy(request->secret, from->call.request.secret, sizeof(request->secret));
     memcpy(work->identity, from->identity, sizeof(work->identity));
     if (kind == HF_REQUEST_RELEASE) {
         memcpy(work->call.hold.key, from->call.request.key,
@@ -382,6 +384,8 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
 {
     const struct hf_peer *peer = work->exchange->peer;
     struct hf_request *request = &work->call.request;
+    bool is_force = request->kind == HF_REQUEST_FORCE ||
+                    request->kind == HF_REQUEST_APPROVE;
 
     if (!arbiter_identify(peer, work->identity)) {
         (void)hf_error_set(error, HF_ERR_DENIED,
@@ -400,8 +404,12 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
     if (needs_class(request->kind) &&
         hf_classes_need(&arbiter->classes, request->class_name, error))
         return 404;
-    if (peer->kind == HF_PEER_UNIX && arbiter_has_rules(&arbiter->classes))
+    if (peer->kind == HF_PEER_UNIX &&
+        (is_force || arbiter_has_rules(&arbiter->classes)))
         work->names = arbiter_names(work->exchange);
+    if (is_force)
+        request->person =
+            arbiter_person(arbiter->persons, work->identity, work->names);
     return 0;
 }
 

@@ -23,6 +23,7 @@ static const struct table_column columns[] = {
     {.title = "PROGRAM", .drop = 1},
     {.title = "TOKEN", .is_right = true, .drop = 7},
     {.title = "NOTE", .drop = 2},
+    {.title = "FORCED BY"},
     {.title = NULL}};
 
 static void print_text(struct lockctl *ctl, const struct past *past)
@@ -52,6 +53,7 @@ static void print_text(struct lockctl *ctl, const struct past *past)
         snprintf(number, sizeof(number), "%" PRIu64, run->info.token);
         table_add(&table, hold_is_hold(&run->info) ? number : "");
         table_add(&table, who->note);
+        table_add(&table, hold_force_text(&run->force).text);
     }
     if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
         ctl->out.failed = HF_ERR_NOMEM;

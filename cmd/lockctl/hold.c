@@ -132,6 +132,8 @@ void hold_json(struct hf_json *json, const struct hf_hold_info *info,
         hf_json_null(json, "lease_ttl_ms");
         hf_json_null(json, "lease_remaining_ms");
     }
+    if (info->revoked)
+        hf_json_bool(json, "revoked", true);
     if (hold_state_of(info) == HOLD_LEFT) {
         hf_json_text(json, "command_ended", hf_hold_left_at(info).text);
         hf_json_i64(json, "command_status", info->left.status);
@@ -158,12 +160,39 @@ const char *hold_notice_text(enum hf_notice_kind kind)
         return "ended: expired or died";
     case HF_NOTICE_OUTDATED:
         return "ended by a new epoch";
+    case HF_NOTICE_FORCE_ASKED:
+        return "force-release asked";
+    case HF_NOTICE_REVOKED:
+        return "revoked";
+    case HF_NOTICE_FORCED:
+        return "forced";
     case HF_NOTICE_KEPT:
         return "kept";
     case HF_NOTICE_FREED:
         break;
     }
     return "no longer kept";
+}
+
+void hold_force_json(struct hf_json *json, const struct hf_force_words *force)
+{
+    if (!force->asked_by[0])
+        return;
+    hf_json_text(json, "id", force->id);
+    hf_json_text(json, "asked_by", force->asked_by);
+    hf_json_text(json, "approved_by", force->approved_by);
+    hf_json_text(json, "reason", force->reason);
+}
+
+struct force_text hold_force_text(const struct hf_force_words *force)
+{
+    struct force_text to = {""};
+
+    if (force->asked_by[0])
+        snprintf(to.text, sizeof(to.text), "%s%s%s: %s", force->asked_by,
+                 force->approved_by[0] ? " and " : "", force->approved_by,
+                 force->reason);
+    return to;
 }
 
 void hold_record_json(struct hf_json *json, const struct hf_hold_info *info)
@@ -180,5 +209,6 @@ void hold_notice_json(struct hf_json *json, const struct hf_notice *notice)
     hf_json_text(json, "change", hf_notice_names[notice->kind]);
     hf_json_text(json, "key", notice->info.key);
     hf_json_decimal(json, "at_revision", notice->revision);
+    hold_force_json(json, &notice->force);
     hold_record_json(json, &notice->info);
 }

@@ -64,6 +64,13 @@ void hold_json(struct hf_json *json, const struct hf_hold_info *info,
 void hold_notice_json(struct hf_json *json, const struct hf_notice *notice);
 /* Add what the record of a hold or wait says: mode, token, holder and ids. */
 void hold_record_json(struct hf_json *json, const struct hf_hold_info *info);
+/* Who has forced a hold, and why: as members of the open JSON object, and as
+ * "alice and bob: REASON" (not escaped). Nothing if nobody has. */
+void hold_force_json(struct hf_json *json, const struct hf_force_words *force);
+struct force_text {
+    char text[2 * HF_PERSON_SIZE + HF_NOTE_SIZE + 8];
+};
+struct force_text hold_force_text(const struct hf_force_words *force);
 /* The kind of a change, for people: "released", "ended: expired or died". */
 const char *hold_notice_text(enum hf_notice_kind kind);
 

@@ -14,6 +14,7 @@ lockctl_SOURCES = \
 	cmd/lockctl/epoch.h \
 	cmd/lockctl/epoch_advance.c \
 	cmd/lockctl/epoch_show.c \
+	cmd/lockctl/force.c \
 	cmd/lockctl/held.c \
 	cmd/lockctl/history.c \
 	cmd/lockctl/hold.c \

@@ -19,6 +19,9 @@ struct lockctl_options {
     const char *store;
     const char *classes;
     const char *token;
+    const char *session;
+    const char *key;
+    const char *digits;
     const char *why;
     bool is_json;
     bool is_dry_run;
@@ -27,6 +30,7 @@ struct lockctl_options {
     bool is_unwitnessed;
     bool is_batch;
     bool is_once;
+    bool is_all;
     struct hf_opt_number above;
     struct hf_opt_number count;
     struct hf_opt_span every;

@@ -119,8 +119,11 @@ static void add(struct past *past, const struct hf_notice *notice)
     case HF_NOTICE_RELEASED:
     case HF_NOTICE_ENDED:
     case HF_NOTICE_OUTDATED:
+    case HF_NOTICE_FORCED:
         end(past, notice);
         break;
+    case HF_NOTICE_FORCE_ASKED:
+    case HF_NOTICE_REVOKED:
     case HF_NOTICE_KEPT:
     case HF_NOTICE_FREED:
         break;
@@ -203,6 +206,49 @@ static void add_current(struct past *past, const struct hf_hold_info *info)
     append(past, &past->runs, &run);
 }
 
+/* The store keeps a force-release for longer than the changes of its hold. */
+static void add_force(struct past *past, const struct hf_force *force)
+{
+    struct past_run run = {.info = force->hold,
+                           .force = force->words,
+                           .has_ended = true,
+                           .end = force->fenced ? HF_NOTICE_FORCED
+                                                : HF_NOTICE_REVOKED,
+                           .ended_ms = force->approved_wall_ms};
+
+    if (!force->words.approved_by[0] || !is_asked_for(past, force->hold.key))
+        return;
+    for (size_t i = 0; i < past->runs.count; i++) {
+        struct past_run *known = &past->runs.list[i];
+
+        if (known->info.token == run.info.token &&
+            strcmp(known->info.key, run.info.key) == 0 &&
+            strcmp(known->info.who.session, run.info.who.session) == 0) {
+            known->force = run.force;
+            known->end = run.end;
+            return;
+        }
+    }
+    append(past, &past->runs, &run);
+}
+
+static enum hf_err read_forces(struct lockctl *ctl, struct past *past,
+                               struct hf_error *error)
+{
+    struct hf_request list = {.kind = HF_REQUEST_FORCE_LIST, .force.all = true};
+    enum hf_err err;
+
+    memcpy(list.key, past->key, strlen(past->key) + 1);
+    err = lockctl_ask(ctl, &list, error);
+    for (size_t i = 0; i < list.force_count; i++)
+        add_force(past, &list.forces[i]);
+    if (list.more)
+        lockctl_note(
+            "there are more force-releases than are shown; ask for fewer keys");
+    hf_request_clear(&list);
+    return err;
+}
+
 enum hf_err past_read(struct lockctl *ctl, struct past *past,
                       struct hf_error *error)
 {
@@ -222,6 +268,8 @@ enum hf_err past_read(struct lockctl *ctl, struct past *past,
     for (size_t i = 0; i < list.info_count; i++)
         add_current(past, &list.infos[i]);
     hf_request_clear(&list);
+    if (!err && !ctl->transport->is_file)
+        err = read_forces(ctl, past, error);
     if (!err && past->failed)
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
     if (past->runs.count)
@@ -272,6 +320,7 @@ void past_json(struct hf_json *json, const char *name,
     hf_json_text(json, "state", past_state(run, true));
     past_time_json(json, "ended", run->ended_ms);
     hold_record_json(json, &run->info);
+    hold_force_json(json, &run->force);
     hf_json_object_end(json);
 }
 

@@ -13,8 +13,9 @@
 
 struct past_run {
     struct hf_hold_info info;
+    struct hf_force_words force; /* if it was forced or revoked */
     bool has_ended;
-    enum hf_notice_kind end; /* RELEASED, ENDED, OUTDATED, LEFT, WAIT_ENDED */
+    enum hf_notice_kind end; /* the notice that ended it */
     int64_t ended_ms;        /* wall clock; 0: not yet, or unknown */
 };
 

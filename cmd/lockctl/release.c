@@ -265,6 +265,16 @@ static int look_and_release(struct releasing *releasing)
     if (releasing->hold->lease_known &&
         releasing->hold->proof == HF_PROOF_LIVES)
         return tell(releasing, ALIVE);
+    if (!ctl->transport->is_file) {
+        (void)hf_error_set(
+            &error, HF_ERR_DENIED,
+            "the arbiter cannot tell whether the job is running: nothing was "
+            "changed; end the job, wait for its lease to expire, or ask a "
+            "second person with lockctl force-release %s --token %" PRIu64
+            " --reason TEXT",
+            releasing->show.key, releasing->token);
+        return lockctl_fail(&error);
+    }
     if (hold_state_of(releasing->hold) == HOLD_LEASE)
         lockctl_note("cannot tell whether this job is still running; if it is, "
                      "only a fence can refuse its writes");

@@ -30,6 +30,36 @@ static const struct hf_opt release_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt force_options[] = {
+    OPT(token, TEXT, .names = "token", .argument = "TOKEN",
+        .help = "The token of the hold, as printed by show. Required.")
+    OPT(why, TEXT, .names = "reason", .argument = "TEXT", .least = 1,
+        .most = 200,
+        .help = "The reason, for the approver and the history. Required.")
+    OPT(session, TEXT, .names = "session", .argument = "ID", .least = 1,
+        .most = 32,
+        .help = "The session of the hold, if shared holds have the same token.")
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .help = "Print the request, and do not make it.")
+    HF_OPT_END,
+};
+
+static const struct hf_opt approve_options[] = {
+    OPT(key, TEXT, .names = "key", .argument = "KEY",
+        .help = "The whole key, instead of typing it.")
+    OPT(digits, TEXT, .names = "digits", .argument = "DIGITS",
+        .help = "The last six digits of the token, instead of typing them.")
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .help = "Print the request, and check that you could approve it.")
+    HF_OPT_END,
+};
+
+static const struct hf_opt requests_options[] = {
+    OPT(is_all, FLAG, .names = "all", .letters = "a",
+        .help = "Also list those that were approved.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt classes_options[] = {
     OPT(classes, TEXT, .names = "classes", .argument = "DIR",
         .offer = HF_OFFER_FILE,
@@ -136,9 +166,9 @@ static const enum hf_err errors[] = {
 static const struct hf_exit exits[] = {
     {0, "Success."},
     {1,
-     "The token does not match a current hold, or somebody else advanced the "
-     "epoch at the same time, or the cluster is not empty. Nothing was "
-     "changed. held: this host does not hold the key."},
+     "The token does not match a current hold, the request is not open, "
+     "somebody else advanced the epoch at the same time, or the cluster is "
+     "not empty. Nothing was changed. held: this host does not hold the key."},
     {2, "held: cannot tell."},
     {75, "release: the job is still running. Nothing was changed."},
     {0, NULL},

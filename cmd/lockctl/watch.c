@@ -73,6 +73,8 @@ static void add_text(const struct watching *watching,
                         time_text(watching, notice->wall_ms).text, CAUSE_WIDTH,
                         hold_notice_text(notice->kind), info->key);
     if (!line.failed) {
+        add_piece(&line, 0, "request ", notice->force.id);
+        add_piece(&line, 0, "by ", hold_force_text(&notice->force).text);
         snprintf(number, sizeof(number), "%" PRIu32, info->who.pid);
         add_piece(&line, width, "pid ", number);
         snprintf(number, sizeof(number), "%" PRIu64, info->token);

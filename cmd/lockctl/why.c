@@ -159,6 +159,14 @@ static void say_held(const struct why *why, const struct sum *sum,
 {
     const struct hf_hold_info *holder = sum->holder;
 
+    if (holder->revoked && hold_stands(hold_state_of(holder))) {
+        (void)hf_buf_printf(to,
+                            "revoked by two operators: free when its job has "
+                            "stopped, or when the lease expires in %s",
+                            age_print(holder->lease_remaining_ms).text);
+        say_waiting(why, to);
+        return;
+    }
     switch (hold_state_of(holder)) {
     case HOLD_LIVE:
     case HOLD_LEFT:

@@ -227,6 +227,8 @@ static void hear(struct run *run, enum hf_news news)
         break;
     case HF_NEWS_TERM:
         left = hf_time_since(hf_deadline_kill_at(deadline), run->now);
+        if (left.ns > deadline->grace.ns) /* the hold was revoked */
+            left = deadline->grace;
         say(&run->say,
             "%s: the lease is about to expire (%s): sent SIGTERM to the job, "
             "SIGKILL follows in %s",

@@ -71,6 +71,16 @@ bool hf_lease_lose(struct hf_lease *lease)
     return is_news;
 }
 
+bool hf_lease_revoke(struct hf_lease *lease, struct hf_time now)
+{
+    lease->in_doubt = true;
+    if (lease->verdict != HF_VERDICT_RUN)
+        return false;
+    lease->verdict = HF_VERDICT_TERM;
+    lease->kill_due = hf_time_add(now, lease->deadline.grace);
+    return true;
+}
+
 /* A renewal during the grace does not make the grace longer. */
 static struct hf_time kill_at(const struct hf_lease *lease)
 {

@@ -32,7 +32,7 @@ void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
 /* Is it too old to start a job without renewing it first? */
 bool hf_lease_is_old(const struct hf_lease *lease, struct hf_time now);
 
-/* A renewal is sent. One of the next four functions follows. */
+/* A renewal is sent. One of the next five functions follows. */
 void hf_lease_sent(struct hf_lease *lease);
 /* It was cancelled, so it is due again. */
 void hf_lease_unsent(struct hf_lease *lease);
@@ -43,6 +43,9 @@ bool hf_lease_renewed(struct hf_lease *lease, struct hf_time sent_at,
 bool hf_lease_failed(struct hf_lease *lease, struct hf_time now);
 /* The hold is gone. True: that has changed the verdict, to KILL. */
 bool hf_lease_lose(struct hf_lease *lease);
+/* The hold is revoked, but ours until the deadline, so the job gets its grace.
+ * True: that has changed the verdict, to TERM. */
+bool hf_lease_revoke(struct hf_lease *lease, struct hf_time now);
 
 /* While a job runs: check the deadline. True: the verdict has changed. */
 bool hf_lease_judge(struct hf_lease *lease, struct hf_time now);

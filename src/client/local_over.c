@@ -33,6 +33,9 @@ static bool names_class(enum hf_request_kind kind)
     case HF_REQUEST_KEEP:
     case HF_REQUEST_RENEW:
     case HF_REQUEST_RELEASE:
+    case HF_REQUEST_FORCE:
+    case HF_REQUEST_APPROVE:
+    case HF_REQUEST_FORCE_LIST:
     case HF_REQUEST_LIST:
     case HF_REQUEST_SHOW:
     case HF_REQUEST_WATCH:

@@ -42,8 +42,9 @@ struct remote {
     struct hf_lease_file file; /* for LOCK_STATE; made for the first session */
     struct hf_http_client *http;
     struct trip *trips;
-    int64_t ttl_default_ms; /* of the class that was described last */
-    int64_t ttl_ms;         /* of the session that is opened with the hold */
+    uint8_t secret[HF_SECRET_SIZE]; /* of all our sessions */
+    int64_t ttl_default_ms;         /* of the class that was described last */
+    int64_t ttl_ms; /* of the session that is opened with the hold */
     /* The session that ended with the last release. */
     char ended[HF_SESSION_ID_SIZE];
     struct hf_request *first; /* answered */
@@ -140,6 +141,7 @@ static void go(struct remote *remote, struct trip *trip, struct hf_time now)
 
     if (request->kind == HF_REQUEST_ACQUIRE)
         request->wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
+    memcpy(request->secret, remote->secret, sizeof(request->secret));
     hf_buf_reset(&trip->ask.target);
     hf_buf_reset(&trip->ask.body);
     trip->ask.method = hf_wire_method(request->kind);
@@ -486,9 +488,13 @@ enum hf_err hf_remote_open(struct hf_sys *sys,
         free(remote);
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     }
-    err = strncmp(store, "https:", 6) == 0
-              ? connect_https(sys, store, &remote->http, error)
-              : connect_socket(store, &remote->http, error);
+    if (sys->random(sys, remote->secret, sizeof(remote->secret)))
+        err =
+            hf_error_set(error, HF_ERR_UNAVAILABLE, "cannot get random bytes");
+    else
+        err = strncmp(store, "https:", 6) == 0
+                  ? connect_https(sys, store, &remote->http, error)
+                  : connect_socket(store, &remote->http, error);
     if (err) {
         free(remote->place);
         free(remote);

@@ -373,6 +373,11 @@ static void hold_is_gone(struct hf_session *session)
 static void renewal_failed(struct hf_session *session, struct hf_time now)
 {
     session->error = session->renew.error;
+    if (session->renew.revoked && session->state == HELD) {
+        if (hf_lease_revoke(&session->lease, now))
+            tell(session, HF_NEWS_TERM);
+        return;
+    }
     if (hf_lease_failed(&session->lease, now) && session->state == HELD)
         tell(session, HF_NEWS_DOUBT);
 }

@@ -33,10 +33,11 @@ struct hf_class {
     int64_t wait_max_ms;
     int64_t hold_max_ms; /* 0: no limit */
     bool shared;         /* shared holds are allowed */
+    bool fenced;         /* the resource refuses outdated tokens */
     bool fleet; /* jobs without --key share locks with other hosts and users */
     bool fails_open; /* quorum_loss: jobs run even if no arbiter answers */
     char key[HF_CLASS_TEMPLATE_SIZE];
-    /* Who may acquire, and who may end the holds of others: names with a blank
+    /* Who may acquire, and who may force a release: names with a blank
      * in between, see hf_class_names. "": everybody, and nobody but root. */
     char allow[HF_CLASS_WHO_SIZE];
     char operators[HF_CLASS_WHO_SIZE];

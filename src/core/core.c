@@ -17,6 +17,9 @@ static const struct hf_op_kind *const kinds[] = {
     [HF_REQUEST_KEEP] = &hf_op_keep,
     [HF_REQUEST_RENEW] = &hf_op_renew,
     [HF_REQUEST_RELEASE] = &hf_op_release,
+    [HF_REQUEST_FORCE] = &hf_op_force,
+    [HF_REQUEST_APPROVE] = &hf_op_approve,
+    [HF_REQUEST_FORCE_LIST] = &hf_op_force_list,
     [HF_REQUEST_LIST] = &hf_op_list,
     [HF_REQUEST_SHOW] = &hf_op_show,
     [HF_REQUEST_WATCH] = &hf_op_watch,
@@ -57,6 +60,8 @@ static void op_free(struct hf_op *op)
         free_heirs(&op->u.release);
     } else if (op->kind == &hf_op_keep) {
         hf_value_clear(&op->u.keep.value);
+    } else if (op->kind == &hf_op_force || op->kind == &hf_op_approve) {
+        hf_value_clear(&op->u.force.value);
     } else if (op->kind == &hf_op_seal) {
         hf_value_clear(&op->u.seal.value);
     } else if (op->kind == &hf_op_epoch_advance ||

@@ -7,6 +7,8 @@ src_core_libhf_core_a_SOURCES = \
 	src/core/class.h \
 	src/core/core.c \
 	src/core/core.h \
+	src/core/force.c \
+	src/core/force.h \
 	src/core/key.c \
 	src/core/key.h \
 	src/core/keys.c \
@@ -15,6 +17,7 @@ src_core_libhf_core_a_SOURCES = \
 	src/core/op_acquire.c \
 	src/core/op_describe.c \
 	src/core/op_epoch.c \
+	src/core/op_force.c \
 	src/core/op_keep.c \
 	src/core/op_list.c \
 	src/core/op_release.c \

@@ -46,6 +46,9 @@ extern const struct hf_op_kind hf_op_acquire;
 extern const struct hf_op_kind hf_op_keep;
 extern const struct hf_op_kind hf_op_renew;
 extern const struct hf_op_kind hf_op_release;
+extern const struct hf_op_kind hf_op_force;
+extern const struct hf_op_kind hf_op_approve;
+extern const struct hf_op_kind hf_op_force_list;
 extern const struct hf_op_kind hf_op_list;
 extern const struct hf_op_kind hf_op_show;
 extern const struct hf_op_kind hf_op_watch;
@@ -104,6 +107,21 @@ struct hf_heir {
     struct hf_value value;
 };
 
+struct hf_forcing {
+    struct hf_force record;
+    struct hf_value value;
+    hf_lease_id lease; /* of a new request */
+    /* The epoch record and the store for which the hold was read. */
+    uint64_t epoch_revision;
+    struct hf_store_identity identity;
+    bool unsure; /* the outcome of a write was unknown */
+    unsigned retries;
+    const char *hold; /* paths */
+    char request[HF_PATH_SIZE];
+    char event[HF_PATH_SIZE];
+    char revoked[HF_PATH_SIZE];
+};
+
 struct hf_looking {
     size_t next; /* index of the info whose lease is being read */
 };
@@ -125,6 +143,7 @@ struct hf_op {
         struct hf_acquire acquire;
         struct hf_release release;
         struct hf_looking looking;
+        struct hf_forcing force;
         struct {
             struct hf_value value;
             hf_lease_id lease;
@@ -151,6 +170,7 @@ struct hf_op {
             struct hf_time sent_at;
             unsigned retries;
             char paths[HF_RENEW_HOLDS_MAX][HF_PATH_SIZE];
+            char revoked[HF_PATH_SIZE];
         } renew;
     } u;
 };
@@ -167,6 +187,8 @@ struct hf_seal {
     bool failed; /* it could not be read; see `why` */
 };
 
+enum { HF_REVOKED_MAX = 32 };
+
 struct hf_core {
     struct hf_core_options options;
     const struct hf_core_classes *classes;
@@ -177,6 +199,9 @@ struct hf_core {
     struct hf_keys keys;
     struct hf_op *graveyard; /* ended in this step; freed in the next */
     struct hf_seal seal;
+    /* The last leases that renewals have found revoked; see op_renew.c. */
+    hf_lease_id revoked[HF_REVOKED_MAX];
+    unsigned revoked_count;
     struct hf_time now;
     struct hf_wall wall;
     /* Output of this step. */
@@ -257,11 +282,15 @@ void hf_policy_name_session(const struct hf_op *op, hf_lease_id lease,
  */
 void hf_policy_name_grant(const struct hf_op *op,
                           uint8_t grant[HF_GRANT_ID_SIZE]);
-/* Was this session opened by the identity that makes the request? Always true
- * in a service that is not shared. */
+/* Was this session opened with the identity and secret of the request? Always
+ * true in a service that is not shared. */
 bool hf_policy_owns(const struct hf_op *op, const char *session);
-/* May the client end holds of this class that are not its own? */
-bool hf_policy_is_operator(const struct hf_op *op, const char *class_name);
+/* Is the client a known person? May that person ask for this force-release,
+ * or approve it? False: the operation has failed and ended. */
+bool hf_policy_allows_person(struct hf_op *op);
+bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force);
+/* False for a class that is unknown. */
+bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name);
 /* May the client use the session that its request names? If not, it gets the
  * answer for a session that is gone, and the operation has ended. */
 bool hf_policy_allows_session(struct hf_op *op);

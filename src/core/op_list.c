@@ -6,16 +6,24 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/force.h"
 #include "core/op.h"
 
 enum { START, READ, LEASES };
-enum { READ_HOLDS, READ_SHARES, READ_WAITS, READ_FLOORS };
+enum { READ_HOLDS, READ_SHARES, READ_WAITS, READ_FLOORS, READ_REVOKED };
 enum { SHOW_MAX = HF_STORE_LIST_MAX };
 
 static void read_begin(struct hf_op *op)
 {
     hf_txn_begin(&op->txn);
     op->state = READ;
+}
+
+static void read_send(struct hf_op *op)
+{
+    if (op->core->options.is_shared)
+        (void)hf_txn_list(&op->txn, HF_THEN, HF_PATH_REVOKED, SHOW_MAX);
+    hf_op_send(op, &op->txn.send);
 }
 
 static void list_start(struct hf_op *op)
@@ -36,7 +44,7 @@ static void list_start(struct hf_op *op)
     (void)hf_txn_list(&op->txn, HF_THEN, op->paths.shares, limit);
     (void)hf_txn_list(&op->txn, HF_THEN, op->paths.waits, limit);
     (void)hf_txn_list(&op->txn, HF_THEN, op->paths.floor, limit);
-    hf_op_send(op, &op->txn.send);
+    read_send(op);
 }
 
 static void show_start(struct hf_op *op)
@@ -55,7 +63,7 @@ static void show_start(struct hf_op *op)
     (void)hf_txn_list(&op->txn, HF_THEN, op->paths.shares, SHOW_MAX);
     (void)hf_txn_list(&op->txn, HF_THEN, op->paths.waits, SHOW_MAX);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.floor);
-    hf_op_send(op, &op->txn.send);
+    read_send(op);
 }
 
 static void finish(struct hf_op *op)
@@ -123,6 +131,10 @@ static void gather(struct hf_op *op)
             if (err)
                 continue;
             hf_since_age(op->core, info);
+            info->revoked =
+                op->core->options.is_shared &&
+                hf_force_has_revoked(hf_txn_list_of(&op->txn, READ_REVOKED),
+                                     info->who.session);
             request->info_count++;
         }
     }

@@ -235,12 +235,11 @@ static void blocked(struct hf_op *op)
         hand_off(op);
 }
 
-/* Did the client itself get this hold, or may it end those of others? */
+/* Did the client itself get this hold? That of another takes op_force.c. */
 static bool may_release(const struct hf_op *op, const struct hf_holder *who)
 {
     return strcmp(who->session, op->u.release.session.id) == 0 ||
-           hf_policy_owns(op, who->session) ||
-           hf_policy_is_operator(op, who->class_name);
+           hf_policy_owns(op, who->session);
 }
 
 /* Is the hold that was read the one with our token? */

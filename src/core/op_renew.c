@@ -5,13 +5,18 @@
  * being revoked. So the answer to the client depends on a later read of the
  * epoch record, the session record and the holds. The client counts its
  * deadline from before the keepalive was sent.
+ *
+ * If that read finds the session revoked, the renewal is refused. The core
+ * remembers that, and next time reads first, so that a client which goes on
+ * asking does not keep its lease alive.
  */
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/force.h"
 #include "core/op.h"
 
-enum { START, KEEPALIVE, LOOK };
+enum { START, KEEPALIVE, LOOK, LOOK_FIRST };
 enum { RETRIES_MAX = 2 };
 enum { READ_EPOCH, READ_SESSION, READ_HOLDS };
 
@@ -29,6 +34,20 @@ static void keepalive(struct hf_op *op)
     op->u.renew.sent_at = op->txn.send.sent_at;
 }
 
+/* Where the core remembers that this session is revoked, or NULL. */
+static hf_lease_id *find_revoked(const struct hf_op *op)
+{
+    for (size_t i = 0; i < HF_REVOKED_MAX; i++) {
+        hf_lease_id *lease = &op->core->revoked[i];
+
+        if (*lease && *lease == op->request->session.lease)
+            return lease;
+    }
+    return NULL;
+}
+
+static void look(struct hf_op *op, int state);
+
 static void renew_start(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
@@ -41,11 +60,15 @@ static void renew_start(struct hf_op *op)
     }
     for (i = 0; i < request->hold_count; i++)
         request->holds[i].stands = false;
-    if (hf_seal_need(op))
+    if (!hf_seal_need(op))
+        return;
+    if (find_revoked(op))
+        look(op, LOOK_FIRST);
+    else
         keepalive(op);
 }
 
-static void look(struct hf_op *op)
+static void look(struct hf_op *op, int state)
 {
     const struct hf_request *request = op->request;
     size_t i;
@@ -62,7 +85,11 @@ static void look(struct hf_op *op)
         hf_path_of_hold(op->u.renew.paths[i], hold);
         (void)hf_txn_get(&op->txn, HF_THEN, op->u.renew.paths[i]);
     }
-    op->state = LOOK;
+    if (op->core->options.is_shared) {
+        hf_path_of(op->u.renew.revoked, "revoked", request->session.id);
+        (void)hf_txn_get(&op->txn, HF_THEN, op->u.renew.revoked);
+    }
+    op->state = state;
     hf_op_send(op, &op->txn.send);
 }
 
@@ -130,6 +157,41 @@ static void looked(struct hf_op *op)
     hf_op_end(op);
 }
 
+static const struct hf_record *revocation(const struct hf_op *op)
+{
+    if (!op->core->options.is_shared)
+        return NULL;
+    return hf_txn_record(&op->txn, READ_HOLDS + op->request->hold_count);
+}
+
+static void refuse_revoked(struct hf_op *op)
+{
+    struct hf_core *core = op->core;
+    struct hf_force force;
+
+    if (!find_revoked(op))
+        core->revoked[core->revoked_count++ % HF_REVOKED_MAX] =
+            op->request->session.lease;
+    op->request->revoked = true;
+    if (hf_force_decode(revocation(op), &force, NULL))
+        hf_op_fail(op, HF_ERR_LOST, "the lock was revoked");
+    else
+        hf_op_fail(op, HF_ERR_LOST,
+                   "the lock on %s was revoked by %s and %s: %s",
+                   force.hold.key, force.words.asked_by,
+                   force.words.approved_by, force.words.reason);
+}
+
+/* The record has gone with its lease, or the store is another one. */
+static void forget_revoked(struct hf_op *op)
+{
+    hf_lease_id *known = find_revoked(op);
+
+    if (known)
+        *known = 0;
+    renew_start(op);
+}
+
 static void renew_answer(struct hf_op *op, struct hf_send *send)
 {
     struct hf_store_request *store = &send->store;
@@ -142,7 +204,11 @@ static void renew_answer(struct hf_op *op, struct hf_send *send)
     case HF_OUTCOME_COMMITTED:
         if (op->state == KEEPALIVE) {
             op->request->ttl_ms = store->ttl_ms;
-            look(op);
+            look(op, LOOK);
+        } else if (revocation(op)) {
+            refuse_revoked(op);
+        } else if (op->state == LOOK_FIRST) {
+            forget_revoked(op);
         } else {
             looked(op);
         }

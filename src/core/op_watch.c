@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/force.h"
 #include "core/op.h"
 
 /* A change in the store, with its decoded record. */
@@ -16,6 +17,9 @@ struct seen {
     bool is_epoch;
     bool is_record; /* `info` is a hold, share, waiter or floor */
     struct hf_hold_info info;
+    bool is_force; /* `info` is the hold that a force-release is about */
+    enum hf_notice_kind force_kind;
+    struct hf_force_words force;
 };
 
 /* All changes of one revision. */
@@ -96,6 +100,18 @@ static bool has_giver(const struct step *step, const struct seen *of)
     return false;
 }
 
+static bool is_forced(const struct step *step, const struct seen *of)
+{
+    for (size_t i = 0; i < step->count; i++) {
+        const struct seen *other = &step->seen[i];
+
+        if (other->is_force && other->force_kind == HF_NOTICE_FORCED &&
+            is_same_grant(&other->info, &of->info))
+            return true;
+    }
+    return false;
+}
+
 static bool advances_epoch(const struct step *step)
 {
     size_t i;
@@ -111,6 +127,10 @@ static bool advances_epoch(const struct step *step)
 static bool judge_put(const struct step *step, const struct seen *seen,
                       enum hf_notice_kind *kind)
 {
+    if (seen->is_force) {
+        *kind = seen->force_kind;
+        return true;
+    }
     switch (seen->info.kind) {
     case HF_HOLD:
     case HF_SHARE:
@@ -133,6 +153,8 @@ static bool judge_delete(const struct step *step, const struct seen *seen,
 {
     bool is_waiter = seen->info.kind == HF_WAITER;
 
+    if (is_hold(&seen->info) && is_forced(step, seen))
+        return false;
     if (is_waiter && has_other_half(step, seen))
         return false;
     if (seen->info.kind == HF_FLOOR)
@@ -165,7 +187,8 @@ static void judge_step(struct hf_request *request, const struct step *step)
             const struct seen *seen = &step->seen[i];
             struct hf_notice *notice = &request->notices[request->notice_count];
 
-            if (!seen->is_record || seen->change->is_delete == (is_put == 1) ||
+            if (!(seen->is_record || seen->is_force) ||
+                seen->change->is_delete == (is_put == 1) ||
                 !is_asked_for(request, &seen->info) ||
                 !(is_put ? judge_put(step, seen, &notice->kind)
                          : judge_delete(step, seen, &notice->kind)))
@@ -173,9 +196,26 @@ static void judge_step(struct hf_request *request, const struct step *step)
             notice->revision = seen->change->revision;
             notice->wall_ms = seen->change->wall_ms;
             notice->info = seen->info;
+            notice->force = seen->force;
             request->notice_count++;
         }
     }
+}
+
+static enum hf_err see_force(struct seen *seen)
+{
+    struct hf_force force;
+    enum hf_err err = hf_force_decode(&seen->change->record, &force, NULL);
+
+    if (err)
+        return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
+    seen->is_force = true;
+    seen->info = force.hold;
+    seen->force = force.words;
+    seen->force_kind = !force.words.approved_by[0] ? HF_NOTICE_FORCE_ASKED
+                       : force.fenced              ? HF_NOTICE_FORCED
+                                                   : HF_NOTICE_REVOKED;
+    return HF_ERR_OK;
 }
 
 /* Errors: NOMEM. */
@@ -186,6 +226,8 @@ static enum hf_err see(const struct hf_change *change, struct seen *seen)
     enum hf_err err;
 
     seen->change = change;
+    if (hf_force_is_news(change))
+        return see_force(seen);
     seen->is_epoch =
         key.size == sizeof(epoch) - 1 && memcmp(key.data, epoch, key.size) == 0;
     /* Leave out records that cannot be parsed: somebody else put them there. */

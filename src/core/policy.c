@@ -9,15 +9,21 @@
 #include "base/hex.h"
 #include "core/op.h"
 
-/* The lease, then a proof that this identity got it from us. */
+/* The lease, then a proof that this identity, with this secret, got it from us.
+ */
 void hf_policy_name_session(const struct hf_op *op, hf_lease_id lease,
                             char id[HF_SESSION_ID_SIZE])
 {
-    char text[16 + HF_IDENTITY_SIZE];
+    static const uint8_t none[HF_SECRET_SIZE];
+    char text[16 + HF_IDENTITY_SIZE + HF_SECRET_SIZE];
     int size = snprintf(text, sizeof(text), "%016llx%s",
                         (unsigned long long)lease, op->request->identity);
 
-    hf_assert(size < (int)sizeof(text));
+    hf_assert(size < 16 + HF_IDENTITY_SIZE);
+    if (memcmp(op->request->secret, none, sizeof(none)) != 0) {
+        memcpy(text + size + 1, op->request->secret, HF_SECRET_SIZE);
+        size += 1 + HF_SECRET_SIZE;
+    }
     snprintf(id, HF_SESSION_ID_SIZE, "%.16s%016llx", text,
              (unsigned long long)hf_siphash(op->core->options.session_key, text,
                                             (size_t)size));
@@ -73,6 +79,9 @@ static bool needs_session(enum hf_request_kind kind)
     case HF_REQUEST_DESCRIBE:
     case HF_REQUEST_SESSION_OPEN:
     case HF_REQUEST_RELEASE:
+    case HF_REQUEST_FORCE:
+    case HF_REQUEST_APPROVE:
+    case HF_REQUEST_FORCE_LIST:
     case HF_REQUEST_LIST:
     case HF_REQUEST_SHOW:
     case HF_REQUEST_WATCH:
@@ -130,7 +139,7 @@ static bool allows_client(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
-bool hf_policy_is_operator(const struct hf_op *op, const char *class_name)
+static bool is_operator(const struct hf_op *op, const char *class_name)
 {
     const struct hf_core_classes *classes = op->core->classes;
     const char *operators = "unix:0";
@@ -143,6 +152,55 @@ bool hf_policy_is_operator(const struct hf_op *op, const char *class_name)
     }
     return op->request && op->request->names &&
            hf_class_names(operators, op->request->names);
+}
+
+bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name)
+{
+    const struct hf_core_classes *classes = op->core->classes;
+
+    for (size_t i = 0; i < classes->count; i++) {
+        if (strcmp(classes->list[i]->name, class_name) == 0)
+            return classes->list[i]->fenced;
+    }
+    return false;
+}
+
+/* This holds for who asks, too: an unknown one could be the approver. */
+bool hf_policy_allows_person(struct hf_op *op)
+{
+    if (!op->core->options.is_shared)
+        hf_op_fail(op, HF_ERR_USAGE,
+                   "only an arbiter can force a release; on this machine, end "
+                   "the job or use lockctl release");
+    else if (!op->request->person)
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "the arbiter does not know which person %s is; list it for "
+                   "one of the persons in its configuration",
+                   op->request->identity);
+    else
+        return true;
+    return false;
+}
+
+bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force)
+{
+    const struct hf_request *request = op->request;
+
+    if (!is_operator(op, force->hold.who.class_name))
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "%s is not among the operators of class %s; ask one of them",
+                   request->identity, force->hold.who.class_name);
+    /* The identity too, because the person may have been renamed. */
+    else if (request->kind == HF_REQUEST_APPROVE &&
+             (strcmp(request->person, force->words.asked_by) == 0 ||
+              strcmp(request->identity, force->asked_as) == 0))
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "you are %s, who asked for this as %s; another person must "
+                   "approve it",
+                   force->words.asked_by, force->asked_as);
+    else
+        return true;
+    return false;
 }
 
 static bool allows_session(struct hf_op *op, const struct hf_class *class)
@@ -198,6 +256,9 @@ bool hf_policy_allows(struct hf_op *op, const struct hf_class *class)
     case HF_REQUEST_KEEP:
     case HF_REQUEST_RENEW:
     case HF_REQUEST_RELEASE:
+    case HF_REQUEST_FORCE:
+    case HF_REQUEST_APPROVE:
+    case HF_REQUEST_FORCE_LIST:
     case HF_REQUEST_LIST:
     case HF_REQUEST_SHOW:
     case HF_REQUEST_WATCH:

@@ -19,6 +19,9 @@ const char *const hf_notice_names[] = {
     [HF_NOTICE_RELEASED] = "released",
     [HF_NOTICE_ENDED] = "ended",
     [HF_NOTICE_OUTDATED] = "outdated",
+    [HF_NOTICE_FORCE_ASKED] = "force-asked",
+    [HF_NOTICE_REVOKED] = "revoked",
+    [HF_NOTICE_FORCED] = "forced",
     [HF_NOTICE_KEPT] = "kept",
     [HF_NOTICE_FREED] = "freed",
     NULL,
@@ -29,6 +32,7 @@ void hf_request_clear(struct hf_request *request)
     free((char *)(uintptr_t)request->state_path);
     free(request->infos);
     free(request->notices);
+    free(request->forces);
     memset(&request->answer, 0,
            sizeof(*request) - offsetof(struct hf_request, answer));
     request->state_fd = -1;

@@ -37,6 +37,11 @@ enum {
     HF_PROGRAM_SIZE = 129,
     HF_NOTE_SIZE = 201,
     HF_IDENTITY_SIZE = 256,
+    HF_SECRET_SIZE = 16,
+    HF_PERSON_SIZE = 65,
+    HF_FORCE_ID_SIZE = 9, /* 8 hex, NUL */
+    HF_FORCE_DIGITS_SIZE = 7,
+    HF_FORCE_OPEN_MS = 600000, /* how long a request waits for its approval */
     HF_RENEW_HOLDS_MAX = 12
 };
 
@@ -87,6 +92,7 @@ struct hf_hold_info {
     uint64_t created; /* revision; gives the order of waiters */
     int64_t age_ms;   /* how long it has held or waited, as of the answer */
     hf_lease_id lease;
+    bool revoked;     /* LIST, SHOW: its session is not renewed any more */
     bool lease_known; /* the five members below are valid */
     int64_t lease_ttl_ms;
     int64_t lease_remaining_ms;
@@ -104,6 +110,36 @@ struct hf_hold_ref {
     bool stands; /* answer of RENEW: the hold still exists */
 };
 
+/* Who wants a hold ended, and why. */
+struct hf_force_words {
+    char id[HF_FORCE_ID_SIZE];
+    char asked_by[HF_PERSON_SIZE];
+    char approved_by[HF_PERSON_SIZE]; /* "": the request is open */
+    char reason[HF_NOTE_SIZE];
+};
+
+/* A force-release, open or approved. */
+struct hf_force {
+    struct hf_force_words words;
+    struct hf_hold_info hold; /* without age and lease data */
+    bool fenced; /* the hold ends at once; otherwise it is revoked */
+    char asked_as[HF_IDENTITY_SIZE];
+    char approved_as[HF_IDENTITY_SIZE];
+    int64_t asked_wall_ms;
+    int64_t approved_wall_ms;
+    int64_t remaining_ms; /* how long it stays open, as of the answer */
+};
+
+struct hf_force_input {
+    uint64_t token;                    /* FORCE */
+    char session[HF_SESSION_ID_SIZE];  /* FORCE: of the hold; may be "" */
+    char reason[HF_NOTE_SIZE];         /* FORCE */
+    char id[HF_FORCE_ID_SIZE];         /* APPROVE */
+    char digits[HF_FORCE_DIGITS_SIZE]; /* APPROVE: the last of the token */
+    bool dry_run; /* both: check, and change nothing; needs no digits */
+    bool all;     /* FORCE_LIST: also the approved ones */
+};
+
 /* A change to a key or to its queue. */
 enum hf_notice_kind {
     HF_NOTICE_QUEUED,      /* a client waits for the key */
@@ -115,16 +151,20 @@ enum hf_notice_kind {
                            the key over */
     HF_NOTICE_ENDED,    /* the holder died, or its lease expired */
     HF_NOTICE_OUTDATED, /* an advance of the epoch ended the hold or wait */
-    HF_NOTICE_KEPT,     /* nobody else gets the key for a while */
-    HF_NOTICE_FREED     /* that time is over */
+    HF_NOTICE_FORCE_ASKED, /* an operator wants the hold ended */
+    HF_NOTICE_REVOKED,     /* approved: the holder must stop; its end follows */
+    HF_NOTICE_FORCED,      /* approved: the hold has ended */
+    HF_NOTICE_KEPT,        /* nobody else gets the key for a while */
+    HF_NOTICE_FREED        /* that time is over */
 };
 extern const char *const hf_notice_names[]; /* "queued", ..., NULL */
 
 struct hf_notice {
     enum hf_notice_kind kind;
     uint64_t revision;
-    int64_t wall_ms;          /* when it was committed; 0: unknown */
-    struct hf_hold_info info; /* the last state, if deleted; no lease data */
+    int64_t wall_ms;             /* when it was committed; 0: unknown */
+    struct hf_hold_info info;    /* the last state, if deleted; no lease data */
+    struct hf_force_words force; /* FORCE_ASKED, REVOKED, FORCED */
 };
 
 struct hf_epoch_info {
@@ -168,6 +208,11 @@ struct hf_request {
     /* All names that class rules may use for the client (hf_class_names). NULL:
      * none. Belongs to the transport. */
     const char *names;
+    /* The human being behind `identity`, or NULL. Belongs to the transport. */
+    const char *person;
+    /* A session that was opened with a secret can be used only with it, so not
+     * by other processes that have the same identity. All zero: none. */
+    uint8_t secret[HF_SECRET_SIZE];
 
     /* ---- input ---- */
     char class_name[HF_CLASS_NAME_SIZE]; /* DESCRIBE, SESSION_OPEN, ACQUIRE */
@@ -214,13 +259,15 @@ struct hf_request {
          * that the operator saw, and who advances it and why; then the answer.
          */
         struct hf_epoch_info epoch;
-        struct hf_class rules; /* DESCRIBE: the answer */
-        struct hf_error error; /* FAILED */
+        struct hf_force_input force; /* with `key`, or a prefix there */
+        struct hf_class rules;       /* DESCRIBE: the answer */
+        struct hf_error error;       /* FAILED */
     };
 
     /* ---- answer ---- */
     enum hf_answer answer;
     bool unsettled; /* FAILED: perhaps it was granted; close the session */
+    bool revoked;   /* FAILED, RENEW: stop the job, then release its key */
     uint64_t token;
     bool waited; /* GRANTED after waiting in the queue */
     /* SESSION_OPEN: `session` and `ttl_ms` as granted, and these: */
@@ -253,6 +300,10 @@ struct hf_request {
     uint64_t revision;
     bool missed;
     uint64_t compacted;
+    /* FORCE, APPROVE: one. FORCE_LIST: the approved ones, then the open ones,
+     * oldest first; see `more`. */
+    struct hf_force *forces;
+    size_t force_count;
 
     /* ---- used by the service; zero before submit ---- */
     struct hf_op *op;         /* what handles it, */

@@ -407,6 +407,11 @@ enum hf_err hf_class_parse(const char *name, const char *file,
     if (err)
         return err;
     err = read_all(&reader);
+    if (!err && reader.class.fenced && reader.class.fails_open)
+        err = hf_yaml_error(
+            &reader.yaml, hf_yaml_find(reader.yaml.root, "quorum_loss")->mark,
+            error,
+            "quorum_loss: a fence refuses a job without a token; use closed");
     hf_yaml_clear(&reader.yaml);
     if (!err)
         *class = reader.class;

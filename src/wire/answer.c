@@ -17,7 +17,8 @@ static int status_of(enum hf_err code)
     case HF_ERR_DENIED:
         return 403;
     case HF_ERR_CONFIG:
-        return 404; /* an unknown class */
+    case HF_ERR_NOT_HELD:
+        return 404; /* an unknown class; no such hold to force */
     case HF_ERR_LOST:
         return 410;
     case HF_ERR_UNAVAILABLE:
@@ -31,13 +32,15 @@ static int status_of(enum hf_err code)
     }
 }
 
-static enum hf_err add_problem(const struct hf_error *error, bool unsettled,
-                               int *status, struct hf_buf *body)
+static enum hf_err add_problem(const struct hf_error *error,
+                               const struct hf_request *request, int *status,
+                               struct hf_buf *body)
 {
     struct hf_wire_problem problem = {
         .status = (uint32_t)(*status ? *status : status_of(error->code)),
         .code = (int)error->code,
-        .unsettled = unsettled,
+        .unsettled = request && request->unsettled,
+        .revoked = request && request->revoked,
     };
 
     *status = (int)problem.status;
@@ -50,7 +53,7 @@ static enum hf_err add_problem(const struct hf_error *error, bool unsettled,
 enum hf_err hf_wire_add_problem(const struct hf_error *error, int *status,
                                 struct hf_buf *body)
 {
-    return add_problem(error, false, status, body);
+    return add_problem(error, NULL, status, body);
 }
 
 enum hf_err hf_wire_add_answer(const struct hf_call *call, int *status,
@@ -79,8 +82,7 @@ enum hf_err hf_wire_add_answer(const struct hf_call *call, int *status,
         (void)hf_error_set(&lost, HF_ERR_LOST, "there is no such session");
         return hf_wire_add_problem(&lost, status, body);
     case HF_ANSWER_FAILED:
-        return add_problem(&call->request.error, call->request.unsettled,
-                           status, body);
+        return add_problem(&call->request.error, &call->request, status, body);
     }
     return *status == 204 ? HF_ERR_OK : hf_field_encode(row->out, call, body);
 }
@@ -147,6 +149,21 @@ static bool read_members(struct hf_request *request, const char *body,
     return !err;
 }
 
+/* The session is gone, or its job must stop so that it can go. */
+static void read_lost(struct hf_request *request, const char *body, size_t size)
+{
+    struct hf_wire_problem problem;
+    struct hf_error why;
+
+    request->answer = HF_ANSWER_LOST;
+    if (hf_field_decode(hf_wire_problem_fields, body, size, &problem, &why) ||
+        !problem.revoked)
+        return;
+    request->answer = HF_ANSWER_FAILED;
+    request->revoked = true;
+    (void)hf_error_set(&request->error, HF_ERR_LOST, "%s", problem.detail);
+}
+
 static void read_answer(struct hf_request *request, int status,
                         const char *body, size_t size)
 {
@@ -168,7 +185,7 @@ static void read_answer(struct hf_request *request, int status,
         request->answer = HF_ANSWER_NOT_HELD;
         break;
     case 410:
-        request->answer = HF_ANSWER_LOST;
+        read_lost(request, body, size);
         return;
     default:
         request->answer = HF_ANSWER_FAILED;

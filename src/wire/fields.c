@@ -33,6 +33,7 @@ static const char *const error_names[] = {
         HF_FIELD_AS("grant", type, at who.grant, HEX, OPTIONAL),               \
         HF_FIELD_AS("epoch", type, at who.epoch, U32, OPTIONAL),               \
         HF_FIELD_AS("created", type, at created, U64, OPTIONAL),               \
+        HF_FIELD_AS("revoked", type, at revoked, BOOL, OPTIONAL),              \
         HF_FIELD_AS("lease_known", type, at lease_known, BOOL, OPTIONAL),      \
         HF_FIELD_AS("ttl_ms", type, at lease_ttl_ms, I64, OPTIONAL),           \
         HF_FIELD_AS("remaining_ms", type, at lease_remaining_ms, I64,          \
@@ -43,11 +44,32 @@ static const struct hf_field info_fields[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
+/* `at` is where the struct hf_force_words is. */
+#define WORDS(type, at)                                                        \
+    HF_FIELD_AS("id", type, at id, TEXT, OPTIONAL),                            \
+        HF_FIELD_AS("asked_by", type, at asked_by, TEXT, OPTIONAL),            \
+        HF_FIELD_AS("approved_by", type, at approved_by, TEXT, OPTIONAL),      \
+        HF_FIELD_AS("reason", type, at reason, TEXT, OPTIONAL)
+
+static const struct hf_field force_fields[] = {
+    WORDS(struct hf_force, words.),
+    HF_FIELD(struct hf_force, fenced, BOOL, ALWAYS),
+    HF_FIELD(struct hf_force, asked_as, TEXT, ALWAYS),
+    HF_FIELD(struct hf_force, approved_as, TEXT, OPTIONAL),
+    HF_FIELD_AS("asked_ms", struct hf_force, asked_wall_ms, I64, ALWAYS),
+    HF_FIELD_AS("approved_ms", struct hf_force, approved_wall_ms, I64,
+                OPTIONAL),
+    HF_FIELD_AS("open_for_ms", struct hf_force, remaining_ms, I64, OPTIONAL),
+    INFO(struct hf_force, hold.),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
 static const struct hf_field notice_fields[] = {
     HF_FIELD_NAMES_AS("event", struct hf_notice, kind, ALWAYS, hf_notice_names),
     HF_FIELD_AS("revision", struct hf_notice, revision, U64, ALWAYS),
     HF_FIELD_AS("at_ms", struct hf_notice, wall_ms, I64, OPTIONAL),
     INFO(struct hf_notice, info.),
+    WORDS(struct hf_notice, force.),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -57,6 +79,7 @@ const struct hf_field hf_wire_problem_fields[] = {
     HF_FIELD(struct hf_wire_problem, detail, TEXT, ALWAYS),
     HF_FIELD_NAMES(struct hf_wire_problem, code, ALWAYS, error_names),
     HF_FIELD(struct hf_wire_problem, unsettled, BOOL, OPTIONAL),
+    HF_FIELD(struct hf_wire_problem, revoked, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -68,6 +91,7 @@ const struct hf_field hf_wire_problem_fields[] = {
 #define CLASS CALL("class", request.class_name, TEXT, OPTIONAL)
 #define TTL CALL("ttl_ms", request.ttl_ms, I64, OPTIONAL)
 #define SESSION CALL("session", request.session.id, TEXT, OPTIONAL)
+#define SECRET CALL("secret", request.secret, HEX, OPTIONAL)
 #define UNSURE CALL("unsure", request.session.was_unsure, BOOL, OPTIONAL)
 #define HOLDERS                                                                \
     HF_FIELD_LIST_AS("holders", struct hf_call, request.infos,                 \
@@ -81,7 +105,6 @@ const struct hf_field hf_wire_problem_fields[] = {
 
 static const struct hf_field nothing[] = {HF_FIELD_END};
 #define DESCRIBE_in nothing
-#define SESSION_CLOSE_in nothing
 #define SESSION_CLOSE_out nothing
 #define KEEP_out nothing
 #define SHOW_in nothing
@@ -103,15 +126,20 @@ static const struct hf_field DESCRIBE_out[] = {
     CALL("hold_max_ms", request.rules.hold_max_ms, I64, OPTIONAL),
     CALL("shared", request.rules.shared, BOOL, OPTIONAL),
     CALL("fails_open", request.rules.fails_open, BOOL, OPTIONAL),
+    CALL("fenced", request.rules.fenced, BOOL, OPTIONAL),
     CALL("key", request.rules.key, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
-static const struct hf_field SESSION_OPEN_in[] = {CLASS, TTL, HF_FIELD_END};
+static const struct hf_field SESSION_OPEN_in[] = {SECRET, CLASS, TTL,
+                                                  HF_FIELD_END};
 static const struct hf_field SESSION_OPEN_out[] = {SESSION, TTL,
                                                    HF_FIELD_IGNORE_OTHERS};
 
+static const struct hf_field SESSION_CLOSE_in[] = {SECRET, HF_FIELD_END};
+
 static const struct hf_field ACQUIRE_in[] = {
+    SECRET,
     CLASS,
     SESSION,
     TTL,
@@ -136,6 +164,7 @@ static const struct hf_field ACQUIRE_out[] = {
 };
 
 static const struct hf_field KEEP_in[] = {
+    SECRET,
     SESSION,
     HOLD,
     CALL("keep_ms", request.keep_ms, I64, ALWAYS),
@@ -154,13 +183,44 @@ static const struct hf_field renewed_fields[] = {
 #define HOLDS                                                                  \
     HF_FIELD_LIST_AS("holds", struct hf_call, request.holds,                   \
                      request.hold_count, OPTIONAL, renewed_fields)
-static const struct hf_field RENEW_in[] = {HOLDS, HF_FIELD_END};
+static const struct hf_field RENEW_in[] = {SECRET, HOLDS, HF_FIELD_END};
 static const struct hf_field RENEW_out[] = {TTL, HOLDS, HF_FIELD_IGNORE_OTHERS};
 
 static const struct hf_field RELEASE_in[] = {
-    HOLD,         SESSION, UNSURE, CALL("last", request.last, BOOL, OPTIONAL),
+    SECRET,
+    HOLD,
+    SESSION,
+    UNSURE,
+    CALL("last", request.last, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
+
+static const struct hf_field FORCE_in[] = {
+    CALL("token", request.force.token, DECIMAL, ALWAYS),
+    CALL("reason", request.force.reason, TEXT, ALWAYS),
+    CALL("session", request.force.session, TEXT, OPTIONAL),
+    CALL("dry_run", request.force.dry_run, BOOL, OPTIONAL),
+    HF_FIELD_END,
+};
+static const struct hf_field APPROVE_in[] = {
+    CALL("id", request.force.id, TEXT, ALWAYS),
+    CALL("digits", request.force.digits, TEXT, OPTIONAL),
+    CALL("dry_run", request.force.dry_run, BOOL, OPTIONAL),
+    HF_FIELD_END,
+};
+static const struct hf_field FORCE_LIST_in[] = {
+    CALL("prefix", request.key, TEXT, OPTIONAL),
+    CALL("all", request.force.all, BOOL, OPTIONAL),
+    HF_FIELD_END,
+};
+static const struct hf_field FORCE_LIST_out[] = {
+    HF_FIELD_LIST_AS("requests", struct hf_call, request.forces,
+                     request.force_count, ALWAYS, force_fields),
+    CALL("more", request.more, BOOL, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+#define FORCE_out FORCE_LIST_out
+#define APPROVE_out FORCE_LIST_out
 
 static const struct hf_field LIST_in[] = {
     CALL("prefix", request.key, TEXT, OPTIONAL),

@@ -23,7 +23,8 @@ struct hf_wire_problem {
     char title[64];
     uint32_t status;
     char detail[HF_ERROR_TEXT_MAX];
-    int code;       /* enum hf_err */
+    int code; /* enum hf_err */
+    bool revoked;
     bool unsettled; /* see hf_request */
 };
 

@@ -34,7 +34,7 @@ as() {
     [ "$status" = 77 ]
 }
 
-@test "nobody but an operator ends the hold of somebody else" {
+@test "nobody releases the hold of somebody else, not even an operator" {
     echo 'operators: [unix:daemon]' >"$D/classes/payments.yaml"
     arbiter_start
     token=$(as games curl -sS --unix-socket "$socket" http://a/v1/locks/jobs/pay \
@@ -44,7 +44,8 @@ as() {
     export -f end
     export socket token
     [ "$(as nobody bash -c end)" = 412 ]
-    [ "$(as daemon bash -c end)" = 204 ]
+    [ "$(as daemon bash -c end)" = 412 ]
+    [ "$(as games bash -c end)" = 204 ]
 }
 
 @test "the embedded store obeys the same rule" {

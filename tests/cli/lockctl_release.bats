@@ -36,6 +36,7 @@ teardown() { lockctl_teardown; }
     [ "$output" = "lockctl: t/n/k: nobody holds it, with token $token or any other: nothing was changed" ]
 }
 
+# bats test_tags=embedded:alone
 @test "if it is unknown whether the holder is dead, its lock can be released, with a warning" {
     leaves_unproved t/n/k
     token=$(token_of t/n/k)
@@ -51,6 +52,7 @@ teardown() { lockctl_teardown; }
     [ "$status" = 0 ]
 }
 
+# bats test_tags=embedded:alone
 @test "--dry-run prints the same and changes nothing" {
     leaves_unproved t/n/k
     token=$(token_of t/n/k)
@@ -94,6 +96,7 @@ teardown() { lockctl_teardown; }
     [ "$output" = "" ]
 }
 
+# bats test_tags=embedded:alone
 @test "one of two shared locks is released, the other one remains" {
     holds a t/n/k -s
     leaves_unproved t/n/k -s
@@ -108,6 +111,7 @@ teardown() { lockctl_teardown; }
     [[ ${lines[1]} == *'shared by 1 job, 1 of them live'* ]]
 }
 
+# bats test_tags=embedded:alone
 @test "the next waiter gets the key" {
     leaves_unproved t/n/k
     waits b t/n/k

@@ -213,6 +213,36 @@ static void do_keep(struct story *story, struct client *client)
     hf_request_clear(&request);
 }
 
+static void do_force(struct story *story, struct client *client,
+                     enum hf_request_kind kind)
+{
+    const struct client *other = story_client_of(story, story_word(story, 2));
+    struct hf_request request;
+    char text[LINE_MAX_];
+
+    story_start_request(client, &request, kind);
+    request.person = client->identity;
+    request.names = "unix:0";
+    memcpy(request.key,
+           kind == HF_REQUEST_FORCE ? other->hold.key : other->asked.hold.key,
+           HF_KEY_SIZE);
+    request.force =
+        (struct hf_force_input){.token = other->hold.token, .reason = "stuck"};
+    if (story_has(story, "by-session"))
+        memcpy(request.force.session, other->session.id, HF_SESSION_ID_SIZE);
+    memcpy(request.force.id, other->asked.words.id, HF_FORCE_ID_SIZE);
+    snprintf(request.force.digits, HF_FORCE_DIGITS_SIZE, "%06u",
+             (unsigned)(other->asked.hold.token % 1000000));
+    if (!story_ask(story, client, &request)) {
+        compare(story, "silence");
+        return;
+    }
+    if (kind == HF_REQUEST_FORCE && request.force_count)
+        client->asked = request.forces[0];
+    compare(story, plain_answer(&request, text));
+    hf_request_clear(&request);
+}
+
 static void do_plain(struct story *story, struct client *client,
                      enum hf_request_kind kind)
 {
@@ -352,6 +382,10 @@ void story_do_client(struct story *story, struct client *client, int number)
         story_look_after(story);
     } else if (strcmp(verb, "keep") == 0) {
         do_keep(story, client);
+    } else if (strcmp(verb, "forces") == 0) {
+        do_force(story, client, HF_REQUEST_FORCE);
+    } else if (strcmp(verb, "approves") == 0) {
+        do_force(story, client, HF_REQUEST_APPROVE);
     } else if (strcmp(verb, "close") == 0) {
         do_plain(story, client, HF_REQUEST_SESSION_CLOSE);
     } else if (strcmp(verb, "job") == 0) {

@@ -7,6 +7,7 @@ tests_story_story_LDADD = src/service/libhf_service.a \
 	src/core/libhf_core.a $(HF_SIM_LIBS) $(JANSSON_LIBS)
 STORIES = \
 	tests/story/epoch.story \
+	tests/story/force.story \
 	tests/story/grant.story \
 	tests/story/keep.story \
 	tests/story/many.story \

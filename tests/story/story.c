@@ -21,6 +21,9 @@
  *   c1 acts-as c2             has its identity, and the grant id of its acquire
  *   c1 invents-session        uses a session id that nobody gave out
  *   c1 leaves -> done         cancels its acquire, without an answer
+ *   c1 forces c2 [by-session] -> done
+ *                             asks that the hold of c2 be ended
+ *   c1 approves c2 -> done    what c2 has asked for
  *   c1 close -> done
  *   c1 dies [alone]           with its job, or without
  *   c1 job started|gone -> done

@@ -17,6 +17,7 @@ struct client {
     struct hf_hold_ref hold;
     uint8_t grant[HF_GRANT_ID_SIZE]; /* of its last acquire */
     struct hf_request acquire;
+    struct hf_force asked; /* its last force-release */
     bool waiting;
     bool answered;
     struct hf_request watch;

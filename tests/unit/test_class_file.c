@@ -152,9 +152,9 @@ static void unsupported_fields_are_refused_by_name(void **state)
 static void unsupported_values_are_refused(void **state)
 {
     (void)state;
-    is_refused("enforcement: fenced\n",
-               "1:14: enforcement: this version does not support fenced; use "
-               "advisory");
+    is_refused(
+        "enforcement: fenced\nquorum_loss: open\n",
+        "2:14: quorum_loss: a fence refuses a job without a token; use closed");
     is_refused("queue: memory\n",
                "1:8: queue: this version does not support memory; use durable");
     is_refused("queue: none\n",

@@ -1,0 +1,144 @@
+# SPDX-License-Identifier: Apache-2.0
+# Force-release, on whichever store: tests/arbiter/force.bats, tests/etcd/force.bats.
+
+# as USER COMMAND...
+as() { setpriv --reuid "$1" --regid "$(id -g "$1")" --clear-groups "${@:2}"; }
+
+# alice has two accounts. root is an operator but no person, carol the reverse.
+force_setup() {
+    local operators='operators: [unix:daemon, unix:bin, group:games, unix:root]'
+    [ "$(id -u)" = 0 ] || skip 'needs other users'
+    chmod 755 "$D"
+    export HOLDFAST_STORE=unix:$socket
+    echo 'persons: {alice: [unix:daemon, unix:bin], bob: [unix:games], carol: [unix:nobody]}' \
+        >"$D/arbiter.yaml"
+    echo "$operators" >"$D/classes/advisory.yaml"
+    printf '%s\n' "$operators" 'enforcement: fenced' >"$D/classes/fenced.yaml"
+    key=team/prod/ledger
+}
+
+force_teardown() {
+    touch "$D/may-stop"
+    [ ! -S "$D/tmux" ] || tmux -S "$D/tmux" kill-server
+}
+
+# member NAME: the first text of that name in the JSON on standard input.
+member() { grep -o "\"$1\":\"[^\"]*" | sed -n '1s/.*"//p'; }
+
+# stuck CLASS [OPTION...]: start a job that ends only after SIGTERM and $D/may-stop.
+stuck() {
+    rm -f "$D/token"
+    lockrun --class="$1" --key=$key "${@:2}" -- sh -c "trap 'touch $D/termed' TERM
+        echo \$LOCK_TOKEN >$D/token
+        until [ -e $D/termed ] && [ -e $D/may-stop ]; do sleep 0.1; done" 2>"$D/job" 3>&- &
+    job=$!
+    pids+=("$job")
+    within 20 test -s "$D/token"
+    token=$(cat "$D/token")
+}
+
+# exits STATUS TEXT COMMAND...
+exits() {
+    run "${@:3}"
+    echo "$status: $output"
+    [[ $status == "$1" && $output == *"$2"* ]]
+}
+
+alice_asks() {
+    id=$(as daemon lockctl --json force-release $key --token "$token" --reason 'hangs on NFS' |
+        member id)
+    [ -n "$id" ]
+}
+approves() { as "$1" lockctl approve "$id" --key=$key --digits="${token: -6}" "${@:2}"; }
+
+terminal() {
+    tmux -S "$D/tmux" -f /dev/null new-session -d -s "$1" -x 200 -y 60 env PS1='$ ' \
+        XDG_STATE_HOME=/nonexistent HOLDFAST_STORE="$HOLDFAST_STORE" \
+        setpriv --reuid "$2" --regid "$(id -g "$2")" --clear-groups "${@:3}" 3>&-
+}
+screen() { tmux -S "$D/tmux" capture-pane -p -J -t "$1:"; }
+is_on() { [[ $(screen "$1") == *"$2"* ]]; }
+# types WHO LINE TEXT: type the line, and wait for the text.
+types() {
+    tmux -S "$D/tmux" send-keys -t "$1:" -l "$2" \; send-keys -t "$1:" Enter
+    within 20 is_on "$1" "$3" || { screen "$1"; return 1; }
+}
+
+# two_terminals [STORE OF BOB]: alice is at a prompt, bob in lockctl shell.
+two_terminals() {
+    local ended=0
+    stuck advisory --ttl=24s --grace=12s
+    terminal alice daemon sh
+    HOLDFAST_STORE=${1:-$HOLDFAST_STORE} terminal bob games lockctl shell
+    types alice "lockctl show $key" 'why       held'
+    types alice "lockctl force-release $key --token $token --reason 'hangs on NFS'" \
+        'lockctl approve'
+    id=$(screen alice | awk '$2 == "approve" { print $3 }')
+    types alice "lockctl approve $id" 'another person must approve it'
+    exits 77 'you are alice, who asked for this as unix:1;' approves bin
+    types bob requests "$id"
+    types bob "approve $id" 'type the key:'
+    is_on bob 'reason    hangs on NFS'
+    types bob "$key" 'six digits of the token:'
+    [ ! -e "$D/termed" ]
+    types bob "${token: -6}" 'revoked by alice and bob'
+
+    # The job has been told, and has not stopped yet.
+    within 40 test -e "$D/termed"
+    exits 75 '' lockrun -n --key=$key -- true
+    exits 0 'revoked by two operators' lockctl show $key
+    touch "$D/may-stop"
+    wait "$job" || ended=$?
+    [ "$ended" = 79 ]
+    grep -F 'revoked by alice and bob: hangs on NFS' "$D/job"
+    lockrun -n --key=$key -- true
+    types alice "lockctl history $key" 'alice and bob: hangs on NFS'
+    screen alice
+    screen bob
+}
+
+fenced_at_once() {
+    local after
+    stuck fenced --hold-min=1h
+    after=$((token & (1 << 48) - 1))
+    alice_asks
+    exits 0 'the hold has ended' approves games
+    answers 201 POST /v1/locks/$key
+    [ "$(member token <"$D/body")" -gt "$token" ]
+    exits 1 'bob has approved this request already' approves games
+    [ -z "$(lockctl requests)" ]
+    exits 0 'approved by bob' lockctl requests --all
+    within 10 is_in_events '"event":"forced"[^}]*"asked_by":"alice","approved_by":"bob","reason":"hangs on NFS"'
+    lacks "$D/body" '"released"'
+    exits 0 '"approved_by":"bob"' lockctl --json history $key
+    [ "$(grep -o '"state":"forced"' <<<"$output" | wc -l)" = 1 ]
+    logged 'asked_by=alice approved_by=bob reason=hangs on NFS'
+}
+is_in_events() { ask GET "/v1/events?after=$after" | grep -- "$1"; }
+
+late_approval() {
+    token=$(answers 201 POST /v1/locks/$key '{"class":"fenced"}' | member token)
+    alice_asks
+    answers 204 DELETE "/v1/locks/$key?token=$token"
+    answers 201 POST /v1/locks/$key '{"class":"fenced"}'
+    exits 1 "not held with token $token any more" approves games
+    answers 409 POST /v1/locks/$key
+}
+
+# It does not even name its hold when it renews.
+stubborn_holder() {
+    local session
+    token=$(answers 201 POST /v1/locks/$key '{"class":"advisory","ttl_ms":6000}' | member token)
+    session=$(member session <"$D/body")
+    alice_asks
+    answers 200 PUT "/v1/sessions/$session"
+    approves games
+    answers 410 PUT "/v1/sessions/$session"
+    grep -F '"revoked":true' "$D/body"
+    answers 409 POST /v1/locks/$key
+    renews_in_vain() {
+        sleep 0.4
+        answers 410 PUT "/v1/sessions/$session" && answers 201 POST /v1/locks/$key
+    }
+    within 3 renews_in_vain
+}

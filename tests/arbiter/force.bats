@@ -1,0 +1,94 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# It takes two persons to end the hold of somebody else.
+load arbiter
+load force
+
+setup() {
+    arbiter_setup
+    force_setup
+    arbiter_start --config="$D/arbiter.yaml"
+}
+teardown() {
+    force_teardown
+    arbiter_teardown
+}
+
+@test "two persons in two terminals free the key of a stuck job" {
+    two_terminals
+}
+
+@test "nobody frees a running job's key alone: no operator, nor its own user" {
+    stuck fenced
+    session=$(answers 200 GET /v1/locks/$key | member session)
+    answers 412 DELETE "/v1/locks/$key?token=$token"
+    answers 412 DELETE "/v1/locks/$key?token=$token&session=$session"
+    answers 410 DELETE "/v1/sessions/$session"
+    answers 409 POST /v1/locks/$key
+    token=$(answers 201 POST /v1/locks/t/n/far '{"class":"fenced"}' | member token)
+    exits 77 force-release as daemon lockctl release t/n/far --token "$token"
+    exits 77 force-release lockctl release t/n/far --token "$token"
+}
+
+@test "refusals and dry runs change nothing" {
+    stuck fenced
+    asks() { as "$1" lockctl force-release $key --token "${2:-$token}" --reason "${3:-x}" "${@:4}"; }
+    exits 77 'which person unix:0 is' asks root
+    exits 77 'not among the operators' asks nobody
+    exits 1 'not held with token' asks daemon $((token - 1))
+    exits 1 'not held with token' asks daemon $((token + (1 << 48)))
+    exits 64 'needs a reason' asks daemon '' ' '
+    exits 0 'reason    a\nkey \x1b[2J' asks daemon '' $'a\nkey \e[2J' --dry-run
+    [ -z "$(lockctl requests)" ]
+    alice_asks
+    exits 77 'which person unix:0 is' approves root
+    exits 77 'not among the operators' approves nobody
+    bob() { as games lockctl approve "$@" </dev/null; }
+    exits 1 'no request' bob 123
+    exits 64 'needs --key and --digits' bob "$id"
+    exits 64 'is for the key' bob "$id" --key=team/prod/lеdger --digits="${token: -6}"
+    exits 64 'not the last six' bob "$id" --key=$key --digits=xxxxxx
+    exits 0 'not the last six' as games curl -s --unix-socket "$socket" -X PUT \
+        http://a/v1/force/$key -d "{\"id\":\"$id\"}"
+    exits 0 'could approve' bob "$id" --dry-run
+    exits 0 'could approve' approves games --dry-run
+    answers 409 POST /v1/locks/$key
+    exits 64 'only an arbiter' lockctl --store="$D/local" force-release k --token "$token" --reason x
+}
+
+@test "a request survives a restart; new names and rules do not weaken it" {
+    stuck advisory
+    alice_asks
+    arbiter_stop
+    echo 'persons: {ally: [unix:daemon], bob: [unix:games], a: [unix:bin], b: [unix:2]}' \
+        >"$D/arbiter.yaml"
+    echo 'enforcement: fenced' >>"$D/classes/advisory.yaml"
+    arbiter_start --config="$D/arbiter.yaml"
+    exits 77 'another person' approves daemon
+    exits 77 'which person' approves bin
+    exits 0 'revoked by' approves games
+}
+
+@test "an identity belongs to one person, and is no group or pattern" {
+    checks() {
+        echo "persons: $1" >"$D/bad.yaml"
+        arbiter --check --config="$D/bad.yaml"
+    }
+    exits 78 'bad.yaml:1:28: persons: unix:a belongs to a already' checks '{a: [unix:a], b: [unix:a]}'
+    exits 78 'no group or pattern' checks '{a: [group:ops]}'
+    exits 78 'no group or pattern' checks '{a: [cert:a*]}'
+    exits 78 'a list of identities' checks '{a: []}'
+    exits 78 'takes a mapping' checks '[a]'
+}
+
+@test "a fenced key is free at once, and events, history and log say why" {
+    fenced_at_once
+}
+
+@test "an approval that comes after the hold has changed is refused" {
+    late_approval
+}
+
+@test "a revoked holder that goes on renewing loses the key with its lease" {
+    stubborn_holder
+}
