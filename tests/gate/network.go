@@ -16,6 +16,7 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
@@ -69,9 +70,20 @@ func (h *host) do(f func()) {
 	})
 }
 
-func (h *host) dial(ctx context.Context, _, address string) (c net.Conn, err error) {
-	h.do(func() { c, err = (&net.Dialer{Timeout: 3 * time.Second}).DialContext(ctx, "tcp4", address) })
-	return
+var makingSocket sync.Mutex
+
+// dial puts a socket of the host in the place of Go's own. To connect inside of `do`
+// would take a thread for each client of a crowd.
+func (h *host) dial(ctx context.Context, _, address string) (net.Conn, error) {
+	dialer := net.Dialer{Timeout: 3 * time.Second, Control: func(_, _ string, c syscall.RawConn) error {
+		makingSocket.Lock()
+		defer makingSocket.Unlock()
+		var own int
+		h.do(func() { own = must(unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)) })
+		defer unix.Close(own)
+		return c.Control(func(fd uintptr) { check(unix.Dup3(own, int(fd), unix.O_CLOEXEC)) })
+	}}
+	return dialer.DialContext(ctx, "tcp4", address)
 }
 
 func (n *network) add(name string) *host {
