@@ -57,6 +57,8 @@ extern const struct hf_op_kind hf_op_epoch_advance;
 extern const struct hf_op_kind hf_op_seal; /* internal, without a request */
 
 enum { HF_HANDOFF_MAX = 6 };
+/* Holds that one read of a renewal checks, beside three other records. */
+enum { HF_RENEW_PAGE = HF_STORE_ACTIONS_MAX - 3 };
 
 struct hf_acquire {
     struct hf_waiter *waiter; /* NULL until the client has to wait */
@@ -78,8 +80,10 @@ struct hf_acquire {
     uint64_t looked_at;     /* revision of the last read; watch from here */
     size_t reads_at[2];     /* index of the first read on each side */
     struct hf_time until;
-    bool deep; /* more rows are ahead of ours than fit into `ahead` */
-    bool deaf; /* the last look failed: wait without a watch */
+    bool deep;       /* more rows are ahead of ours than fit into `ahead` */
+    bool saw_free;   /* the last read found nothing in our way */
+    bool only_reads; /* the look that was sent cannot take the key */
+    bool deaf;       /* the last look failed: wait without a watch */
     unsigned retries;
     uint8_t early_polls;                           /* made so far */
     uint8_t ahead_count;                           /* rows ahead of ours */
@@ -169,7 +173,8 @@ struct hf_op {
         struct {
             struct hf_time sent_at;
             unsigned retries;
-            char paths[HF_RENEW_HOLDS_MAX][HF_PATH_SIZE];
+            size_t first; /* of the holds that are being read */
+            char paths[HF_RENEW_PAGE][HF_PATH_SIZE];
             char revoked[HF_PATH_SIZE];
         } renew;
     } u;

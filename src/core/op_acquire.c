@@ -243,7 +243,7 @@ static const char *why_granted(const struct hf_op *op)
     case HF_ACQUIRE_TRY:
         return "nobody had it";
     case HF_ACQUIRE_LOOK:
-        if (op->txn.branch.held)
+        if (op->txn.branch.held && !op->u.acquire.only_reads)
             return "it was free, and nobody was ahead in the queue";
         return "its holder passed it on";
     case HF_ACQUIRE_LEAVE:
@@ -560,6 +560,14 @@ static void settled(struct hf_op *op)
 
     if (store->outcome == HF_OUTCOME_REFUSED) {
         hf_acquire_lost(op);
+        return;
+    }
+    if (store->outcome == HF_OUTCOME_FAILED &&
+        store->error.code == HF_ERR_NOSPACE) {
+        /* Asking again will not help, and the client should know why. */
+        if (op->request)
+            op->request->unsettled = true;
+        hf_op_fail_with(op, &store->error);
         return;
     }
     if (store->outcome != HF_OUTCOME_COMMITTED) {

@@ -200,7 +200,7 @@ static void not_held(struct hf_op *op)
     hf_op_end(op);
 }
 
-/* The conditions of the transaction failed. Find out why, and continue. */
+/* The hold cannot simply be deleted. Find out why, and continue. */
 static void blocked(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
@@ -258,7 +258,11 @@ static void looked(struct hf_op *op)
     } else if (!err && who.epoch == hf_token_epoch(release->hold.token) &&
                may_release(op, &who)) {
         release->expect = op->txn.send.store.identity;
-        release_alone(op, false);
+        /* A plain release would fail, and that may cost a commit. */
+        if (hf_txn_list_of(&op->txn, READ_WAITS)->count > 0)
+            blocked(op);
+        else
+            release_alone(op, false);
     } else if (release->unsure) {
         released(op);
     } else {

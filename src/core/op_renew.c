@@ -32,6 +32,7 @@ static void keepalive(struct hf_op *op)
     op->state = KEEPALIVE;
     hf_op_send(op, &op->txn.send);
     op->u.renew.sent_at = op->txn.send.sent_at;
+    op->u.renew.first = 0;
 }
 
 /* Where the core remembers that this session is revoked, or NULL. */
@@ -68,6 +69,14 @@ static void renew_start(struct hf_op *op)
         keepalive(op);
 }
 
+/* The first hold that the current read does not cover. */
+static size_t page_end(const struct hf_op *op)
+{
+    size_t end = op->u.renew.first + HF_RENEW_PAGE;
+
+    return end < op->request->hold_count ? end : op->request->hold_count;
+}
+
 static void look(struct hf_op *op, int state)
 {
     const struct hf_request *request = op->request;
@@ -79,11 +88,11 @@ static void look(struct hf_op *op, int state)
     op->txn.send.store.stand_until = request->stand_until;
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.epoch);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.session);
-    for (i = 0; i < request->hold_count; i++) {
-        const struct hf_hold_ref *hold = &request->holds[i];
+    for (i = op->u.renew.first; i < page_end(op); i++) {
+        char *path = op->u.renew.paths[i % HF_RENEW_PAGE];
 
-        hf_path_of_hold(op->u.renew.paths[i], hold);
-        (void)hf_txn_get(&op->txn, HF_THEN, op->u.renew.paths[i]);
+        hf_path_of_hold(path, &request->holds[i]);
+        (void)hf_txn_get(&op->txn, HF_THEN, path);
     }
     if (op->core->options.is_shared) {
         hf_path_of(op->u.renew.revoked, "revoked", request->session.id);
@@ -140,9 +149,10 @@ static void looked(struct hf_op *op)
     }
     if (session)
         request->session.revision = session->changed;
-    for (i = 0; i < request->hold_count; i++) {
+    for (i = op->u.renew.first; i < page_end(op); i++) {
         const struct hf_record *hold =
-            session ? hf_txn_record(&op->txn, READ_HOLDS + i) : NULL;
+            session ? hf_txn_record(&op->txn, READ_HOLDS + i % HF_RENEW_PAGE)
+                    : NULL;
         struct hf_error error;
 
         if (judge_hold(hold, &request->holds[i], &error)) {
@@ -151,6 +161,11 @@ static void looked(struct hf_op *op)
         }
         if (!request->holds[i].stands)
             hf_trace(op, "%s is no longer held", request->holds[i].key);
+    }
+    if (i < request->hold_count) {
+        op->u.renew.first = i;
+        look(op, op->state);
+        return;
     }
     request->sent_at = op->u.renew.sent_at;
     hf_op_reply(op, HF_ANSWER_DONE);
@@ -161,7 +176,7 @@ static const struct hf_record *revocation(const struct hf_op *op)
 {
     if (!op->core->options.is_shared)
         return NULL;
-    return hf_txn_record(&op->txn, READ_HOLDS + op->request->hold_count);
+    return hf_txn_record(&op->txn, op->txn.branch.then_count - 1);
 }
 
 static void refuse_revoked(struct hf_op *op)

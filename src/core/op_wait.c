@@ -7,7 +7,8 @@
  * If nobody passes the key on, because the holder died, the waiter gets it by
  * polling: one transaction that takes the key if nobody holds it and nobody is
  * ahead in the queue. Since its conditions name the rows ahead, the store
- * removes those whose owners are dead. A poll that fails costs no commit.
+ * removes those whose owners are dead. A poll that fails costs no commit: where
+ * it would, the poll only reads until it finds the key free.
  *
  * If several clients of this service wait for a key, only the first of them
  * watches and polls. The others sleep: nothing can happen to them before it
@@ -41,6 +42,16 @@ static struct hf_span poll_after(struct hf_waiter *waiter)
     return hf_span_ms(waiter->deep ? DEEP_FACTOR * ms : ms);
 }
 
+/*
+ * Where commits are expensive, a waiter joins the queue without reading it, and
+ * looks afterwards. A crowd can then join in one group commit, since none of
+ * them reads what the others write.
+ */
+static bool joins_blindly(const struct hf_op *op)
+{
+    return !op->core->options.traits.cheap_conflict;
+}
+
 void hf_wait_enqueue(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
@@ -55,11 +66,17 @@ void hf_wait_enqueue(struct hf_op *op)
         return;
     hf_txn_begin(&op->txn);
     hf_acquire_guard(op);
+    if (joins_blindly(op)) {
+        (void)hf_txn_get(&op->txn, HF_THEN, op->paths.wait);
+        (void)hf_txn_get(&op->txn, HF_OTHERWISE, op->paths.epoch);
+        (void)hf_txn_get(&op->txn, HF_OTHERWISE, op->paths.session);
+    } else {
+        hf_acquire_reads(op, HF_THEN);
+        hf_acquire_reads(op, HF_OTHERWISE);
+    }
     hf_acquire_put_session(op, HF_THEN);
     hf_txn_put(&op->txn, HF_THEN, op->paths.wait, acquire->holder_value.text,
                acquire->holder_value.size, acquire->session.lease);
-    hf_acquire_reads(op, HF_THEN);
-    hf_acquire_reads(op, HF_OTHERWISE);
     op->state = HF_ACQUIRE_ENQUEUE;
     hf_op_send(op, &op->txn.send);
 }
@@ -86,7 +103,13 @@ void hf_wait_enqueued(struct hf_op *op)
         hf_op_fail_with(op, &store->error);
         return;
     }
-    hf_acquire_see(op, &seen);
+    if (!joins_blindly(op))
+        hf_acquire_see(op, &seen);
+    else if (op->txn.branch.held)
+        seen = (struct hf_acquire_seen){.wait = hf_txn_record(&op->txn, 0)};
+    else
+        seen = (struct hf_acquire_seen){.epoch = hf_txn_record(&op->txn, 0),
+                                        .session = hf_txn_record(&op->txn, 1)};
     if (!op->txn.branch.held) {
         /* The epoch or session record has changed; anything else is a bug. */
         if (!hf_acquire_stale(op, &seen))
@@ -98,10 +121,16 @@ void hf_wait_enqueued(struct hf_op *op)
     acquire->looked_at = store->revision;
     if (acquire->session.revision == 0)
         acquire->session.revision = store->revision;
+    if (!seen.waits) {
+        acquire->saw_free = false;
+        hf_acquire_go(op);
+        return;
+    }
     hf_queue_ahead(acquire, op->paths.wait, acquire->mode, seen.waits);
     if (op->request && op->request->tell_early)
         hf_acquire_tell_who(op, &seen);
-    if (may_go(op, &seen))
+    acquire->saw_free = may_go(op, &seen);
+    if (acquire->saw_free)
         hf_acquire_go(op); /* checks first whether the store is sealed */
     else
         hf_wait_stay(op);
@@ -311,6 +340,12 @@ static void look_from_afar(struct hf_op *op)
     hf_acquire_reads(op, HF_OTHERWISE);
 }
 
+static void only_read(struct hf_op *op)
+{
+    op->txn.send.store.expect = op->core->seal.identity;
+    hf_acquire_reads(op, HF_THEN);
+}
+
 static void take_if_free(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
@@ -333,10 +368,16 @@ static void take_if_free(struct hf_op *op)
 
 void hf_wait_look(struct hf_op *op)
 {
+    struct hf_acquire *acquire = &op->u.acquire;
+
     if (!hf_acquire_encode(op))
         return;
     hf_txn_begin(&op->txn);
-    if (op->u.acquire.deep)
+    acquire->only_reads =
+        !op->core->options.traits.cheap_conflict && !acquire->saw_free;
+    if (acquire->only_reads)
+        only_read(op);
+    else if (acquire->deep)
         look_from_afar(op);
     else
         take_if_free(op);
@@ -357,19 +398,23 @@ static void judge_look(struct hf_op *op, const struct hf_acquire_seen *seen)
         hf_acquire_retry(op);
         return;
     }
+    if (op->request && op->request->tell_early && !op->request->infos)
+        hf_acquire_tell_who(op, seen);
     again = seen->wait->changed != acquire->wait_revision;
     acquire->wait_revision = seen->wait->changed;
     acquire->wait_created = seen->wait->created;
     /* All rows that we knew ahead of us are gone. If their owners were killed,
      * many more may be dead, so poll again immediately. This loop ends, because
      * no row is ever added ahead of ours. */
-    moved = op->txn.branch.held && acquire->ahead_count > 0;
+    moved =
+        !acquire->only_reads && op->txn.branch.held && acquire->ahead_count > 0;
     hf_queue_ahead(acquire, op->paths.wait, acquire->mode, seen->waits);
+    acquire->saw_free = may_go(op, seen);
     if (moved) {
         hf_acquire_go(op);
         return;
     }
-    if ((again || may_go(op, seen)) && ++acquire->retries <= RETRIES_MAX) {
+    if ((again || acquire->saw_free) && ++acquire->retries <= RETRIES_MAX) {
         hf_acquire_go(op);
         return;
     }
@@ -380,11 +425,12 @@ static void judge_look(struct hf_op *op, const struct hf_acquire_seen *seen)
 void hf_wait_looked(struct hf_op *op)
 {
     struct hf_store_request *store = &op->txn.send.store;
-    bool deep = op->u.acquire.deep;
+    bool takes = !op->u.acquire.deep && !op->u.acquire.only_reads;
     struct hf_acquire_seen seen;
     uint64_t revision;
 
-    if (store->outcome == HF_OUTCOME_FAILED) {
+    if (store->outcome == HF_OUTCOME_FAILED ||
+        (store->outcome == HF_OUTCOME_UNKNOWN && op->u.acquire.only_reads)) {
         /* The store is unavailable: keep waiting until the limit, but without a
          * watch, which might wake us again and again for nothing. */
         op->u.acquire.deaf = true;
@@ -393,7 +439,7 @@ void hf_wait_looked(struct hf_op *op)
     }
     if (hf_acquire_refused(op, store))
         return;
-    if (op->txn.branch.held && !deep) {
+    if (op->txn.branch.held && takes) {
         hf_acquire_granted(op, store->revision);
         return;
     }

@@ -42,7 +42,7 @@ enum {
     HF_FORCE_ID_SIZE = 9, /* 8 hex, NUL */
     HF_FORCE_DIGITS_SIZE = 7,
     HF_FORCE_OPEN_MS = 600000, /* how long a request waits for its approval */
-    HF_RENEW_HOLDS_MAX = 12
+    HF_RENEW_HOLDS_MAX = 500
 };
 
 /*

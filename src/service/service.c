@@ -117,7 +117,10 @@ struct hf_request *hf_service_next(struct hf_service *service,
 {
     struct hf_request *request;
 
-    pump(service, now, wall);
+    /* All answers first: the requests that they lead to then reach the store
+     * together. */
+    if (!service->first)
+        pump(service, now, wall);
     request = service->first;
     if (!request)
         return NULL;

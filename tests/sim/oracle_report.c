@@ -89,6 +89,11 @@ void sim_oracle_granted(struct sim_run *run, struct sim_process *process)
         sim_broken(run, "once: the grant of %s was reported twice",
                    sim_process_name(process));
     grant->acknowledged = true;
+    if (!run->plan.faults &&
+        hf_time_since(run->now, grant->put_at).ns > hf_span_ms(2000).ns)
+        sim_broken(run,
+                   "liveness: %s learns of its grant late, without any fault",
+                   sim_process_name(process));
     if (grant->life != run->oracle->life)
         return; /* restored meanwhile: its next renewal reports it */
     if (grant->token != process->token || grant->key != process->key ||
