@@ -32,6 +32,7 @@ struct arbiter_options {
     const struct hf_yaml_node *persons; /* only from the file; may be NULL */
     struct hf_opt_number connections;
     struct hf_opt_number operations;
+    struct hf_opt_number etcd_quota; /* MiB */
     bool is_check;
     bool is_verbose;
     bool is_unsafe_allowed;

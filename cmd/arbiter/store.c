@@ -8,6 +8,7 @@
 
 #include "cmd/arbiter/log.h"
 #include "cmd/arbiter/place.h"
+#include "store/batch/batch.h"
 #include "store/etcd/etcd.h"
 #include "store/owner/owner.h"
 
@@ -66,6 +67,7 @@ static enum hf_err open_cluster(struct hf_sys *sys,
         .key = options->etcd_key,
         .user = options->etcd_user,
         .password = password,
+        .quota_bytes = options->etcd_quota.number * 1024 * 1024,
         .allow_unsafe = options->is_unsafe_allowed,
     };
     enum hf_err err = HF_ERR_OK;
@@ -79,7 +81,11 @@ static enum hf_err open_cluster(struct hf_sys *sys,
     if (!err)
         err = hf_etcd_open(sys, &etcd, store, error);
     explicit_bzero(password, sizeof(password));
-    return err;
+    if (err)
+        return err;
+    *store = hf_batch_wrap(*store);
+    return *store ? HF_ERR_OK
+                  : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
 }
 #else
 static enum hf_err open_cluster(struct hf_sys *sys,
@@ -118,7 +124,7 @@ void arbiter_store_notice(bool is_cluster, struct hf_store *store)
 
 #ifdef ARBITER_HAS_ETCD
     if (is_cluster)
-        notice = hf_etcd_notice(store);
+        notice = hf_etcd_notice(hf_batch_inner(store));
 #endif
     if (!is_cluster)
         notice = hf_owner_notice(store);
@@ -130,7 +136,7 @@ uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store)
 {
 #ifdef ARBITER_HAS_ETCD
     if (is_cluster)
-        return hf_etcd_commits(store);
+        return hf_etcd_commits(hf_batch_inner(store));
 #endif
     return is_cluster ? 0 : hf_owner_commits(store);
 }

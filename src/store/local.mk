@@ -6,6 +6,10 @@
 noinst_LIBRARIES += src/store/libhf_store.a src/store/libhf_sqlite.a \
 	src/store/libhf_owner.a
 src_store_libhf_store_a_SOURCES = \
+	src/store/batch/batch.c \
+	src/store/batch/batch.h \
+	src/store/batch/merge.c \
+	src/store/batch/merge.h \
 	src/store/check.c \
 	src/store/check.h \
 	src/store/request.c \
@@ -92,6 +96,7 @@ src_store_libhf_etcd_a_SOURCES = \
 	src/store/etcd/rpc.h \
 	src/store/etcd/scan.c \
 	src/store/etcd/seal.c \
+	src/store/etcd/space.c \
 	src/store/etcd/state.h \
 	src/store/etcd/table.c \
 	src/store/etcd/table.h \

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "store/batch/batch.h"
 #include "tests/sim/door.h"
 
 /* A client has at most one request of each kind outstanding. */
@@ -35,9 +36,11 @@ void sim_arbiter_init(struct sim_run *run)
     store = hf_sim_open(run->world);
     hf_assert(run->arbiter && store);
     hf_sim_set_clock(store, run->plan.clocks[SIM_CLIENTS_MAX]);
-    run->arbiter->service =
-        hf_service_new(sim_door_new(run, store, "arbiter", SIM_DOOR_OPEN),
-                       &run->classes, &run->core);
+    store = sim_door_new(run, store, "arbiter", SIM_DOOR_OPEN);
+    if (run->plan.has_groups)
+        store = hf_batch_wrap(store);
+    hf_assert(store);
+    run->arbiter->service = hf_service_new(store, &run->classes, &run->core);
     hf_assert(run->arbiter->service);
 }
 

@@ -178,6 +178,8 @@ void sim_plan_draw(struct sim_plan *plan, const struct sim_wish *wish)
         plan->advances = number(&random, 1, 2);
     plan->has_arbiter =
         plan->kind == SIM_SERVER && hf_sim_random_below(&random, 2) == 0;
+    plan->has_groups =
+        plan->has_arbiter && hf_sim_random_below(&random, 4) != 0;
 }
 
 static bool add_word(const char *word, size_t size, uint32_t *faults)

@@ -43,6 +43,7 @@ struct sim_plan {
     enum sim_kind kind;
     uint32_t faults;  /* those that this seed uses */
     bool has_arbiter; /* its clients share one service; only for SERVER */
+    bool has_groups;  /* the arbiter uses group commit */
     int client_count;
     int key_count;
     int rounds; /* how often each client wants a key, at most */

@@ -1,15 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Runs the conformance tests with a real etcd cluster, whose members are in
- * HF_ETCD; tests/store/etcd starts them. Each store is a prefix of its own in
- * that cluster. The time of the handles is the test's, so that a lease lapses
- * in milliseconds: with etcd, nobody but the handles looks at a clock.
+ * HF_ETCD; tests/etcd/conform starts them. HF_ETCD_CA, HF_ETCD_CERTIFICATE and
+ * HF_ETCD_KEY name the files for https; HF_ETCD_GROUPED adds group commit. Each
+ * store is a prefix of its own in that cluster. The time of the handles is the
+ * test's, so that a lease lapses in milliseconds: with etcd, nobody but the
+ * handles looks at a clock.
  */
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/batch/batch.h"
 #include "store/etcd/state.h"
 #include "tests/store/kit.h"
 
@@ -19,6 +22,7 @@ struct handle {
     struct hf_store store;
     struct bench *bench;
     struct hf_store *real;
+    const struct hf_etcd *etcd;            /* the same, or what it wraps */
     struct hf_store_request *answered[64]; /* the oldest first */
     size_t count;
 };
@@ -119,6 +123,10 @@ static struct hf_store *open_handle(struct bench *bench)
 {
     const struct hf_etcd_options options = {.endpoints = getenv("HF_ETCD"),
                                             .prefix = bench->prefix,
+                                            .ca = getenv("HF_ETCD_CA"),
+                                            .certificate =
+                                                getenv("HF_ETCD_CERTIFICATE"),
+                                            .key = getenv("HF_ETCD_KEY"),
                                             .allow_unsafe = true};
     struct handle *handle = calloc(1, sizeof(*handle));
     struct hf_error error;
@@ -127,6 +135,10 @@ static struct hf_store *open_handle(struct bench *bench)
     assert_non_null(handle);
     if (hf_etcd_open(&bench->sys, &options, &handle->real, &error))
         fail_msg("%s", error.text);
+    handle->etcd = (const struct hf_etcd *)handle->real;
+    if (getenv("HF_ETCD_GROUPED"))
+        handle->real = hf_batch_wrap(handle->real);
+    assert_non_null(handle->real);
     handle->store =
         (struct hf_store){.ops = &ops, .traits = handle->real->traits};
     handle->bench = bench;
@@ -166,7 +178,7 @@ static struct hf_time now(struct bench *bench)
 
 static bool is_busy(const struct handle *handle)
 {
-    const struct hf_etcd *etcd = (const struct hf_etcd *)handle->real;
+    const struct hf_etcd *etcd = handle->etcd;
 
     return !etcd->is_ready || etcd->calls || etcd->waiting.first;
 }

@@ -2,6 +2,7 @@
 /* Runs the conformance tests with the simulated store, in each of its modes. */
 #include <stdlib.h>
 
+#include "store/batch/batch.h"
 #include "store/sim/sim.h"
 #include "tests/store/kit.h"
 
@@ -66,6 +67,11 @@ static struct hf_store *open_handle(struct bench *bench)
     return hf_sim_open(bench->world);
 }
 
+static struct hf_store *open_grouped(struct bench *bench)
+{
+    return hf_batch_wrap(hf_sim_open(bench->world));
+}
+
 static struct hf_time now(struct bench *bench)
 {
     return bench->now;
@@ -123,5 +129,10 @@ static void die(struct bench *bench, victim_fn *script, void *shared,
 
 int main(void)
 {
-    return kit_main(&embedded) + kit_main(&server) + kit_main(&plain);
+    struct adapter grouped = server;
+
+    grouped.name = "group commit over a slow server";
+    grouped.open = open_grouped;
+    return kit_main(&embedded) + kit_main(&server) + kit_main(&plain) +
+           kit_main(&grouped);
 }

@@ -457,6 +457,7 @@ int kit_main(const struct adapter *adapter)
         {"lapse", suite_lapse, suite_lapse_count},
         {"watches", suite_watch, suite_watch_count},
         {"requests", suite_request, suite_request_count},
+        {"together", suite_together, suite_together_count},
     };
     const struct suite takers = {"takers", suite_takers, suite_takers_count};
     int failed = 0;

@@ -162,10 +162,10 @@ void expect_change(const struct hf_store_request *watch, size_t index,
 
 extern const struct CMUnitTest suite_txn[], suite_list[], suite_identity[],
     suite_lease[], suite_lapse[], suite_takers[], suite_watch[],
-    suite_request[];
+    suite_request[], suite_together[];
 extern const size_t suite_txn_count, suite_list_count, suite_identity_count,
     suite_lease_count, suite_lapse_count, suite_takers_count, suite_watch_count,
-    suite_request_count;
+    suite_request_count, suite_together_count;
 
 #define KIT_TEST(name)                                                         \
     cmocka_unit_test_setup_teardown(name, kit_setup, kit_teardown)

@@ -15,6 +15,7 @@ tests_store_libhf_conformance_a_SOURCES = \
 	tests/store/suite_lease.c \
 	tests/store/suite_list.c \
 	tests/store/suite_request.c \
+	tests/store/suite_together.c \
 	tests/store/suite_txn.c \
 	tests/store/suite_watch.c
 

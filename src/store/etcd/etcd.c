@@ -209,6 +209,8 @@ static bool begin(struct hf_etcd *etcd, struct hf_ask *ask)
         hf_etcd_probe(etcd, ask, ask->probe ? ask->probe : HF_PROBE_AGAIN);
         return true;
     }
+    if (hf_etcd_space_refuses(etcd, ask))
+        return true;
     switch (request->kind) {
     case HF_STORE_TXN:
         return hf_etcd_txn_send(etcd, ask);
@@ -253,10 +255,10 @@ static void begin_all(struct hf_etcd *etcd)
     struct hf_ask_list old = etcd->waiting;
     struct hf_ask *ask;
 
+    etcd->has_news = false;
     if (!old.first)
         return;
     etcd->waiting = (struct hf_ask_list){.end = &etcd->waiting.first};
-    etcd->has_news = false;
     while ((ask = hf_ask_take(&old))) {
         if (!ask->request)
             hf_ask_free(ask);
@@ -310,6 +312,7 @@ static void take_answer(struct hf_etcd *etcd, struct hf_ask *ask)
     if (ask->call.end == HF_RPC_OPEN)
         return; /* the status follows */
     etcd->calls--;
+    hf_etcd_space_hear(etcd, &ask->call);
     if (ask->call.end == HF_RPC_ANSWERED && ask->call.status == HF_RPC_OK)
         etcd->commits += has_committed(ask);
     switch (ask->kind) {
@@ -336,6 +339,9 @@ static void take_answer(struct hf_etcd *etcd, struct hf_ask *ask)
         break;
     case HF_ASK_SCAN:
         hf_etcd_scan_answer(etcd, ask);
+        break;
+    case HF_ASK_SPACE:
+        hf_etcd_space_answer(etcd, ask);
         break;
     case HF_ASK_SWEEP:
         hf_etcd_sweep_answer(etcd, ask);
@@ -367,7 +373,7 @@ static void work(struct hf_etcd *etcd)
     etcd->wake_at = HF_TIME_NEVER;
     if (etcd->is_ready) {
         etcd->wake_at = hf_time_min(
-            hf_etcd_leases_tend(etcd),
+            hf_time_min(hf_etcd_space_tend(etcd), hf_etcd_leases_tend(etcd)),
             hf_time_min(hf_etcd_scan_tend(etcd), hf_etcd_watch_tend(etcd)));
     }
     etcd->wake_at = hf_time_min(etcd->wake_at, check_at);
@@ -626,6 +632,7 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->store.traits.lost_leases_end = &etcd->lost_leases_end;
     etcd->sys = sys;
     etcd->allow_unsafe = options->allow_unsafe;
+    etcd->quota_bytes = options->quota_bytes;
     etcd->bag_goal = HF_ETCD_BAGS_FIRST;
     etcd->waiting.end = &etcd->waiting.first;
     etcd->renewals.end = &etcd->renewals.first;

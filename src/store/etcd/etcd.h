@@ -31,6 +31,8 @@ struct hf_etcd_options {
     /* The file that remembers the cluster between runs. It is created, and
      * locked while the handle is open. */
     const char *state;
+    /* The quota of a cluster that does not report it; 0: etcd's default. */
+    int64_t quota_bytes;
     /* Use versions of etcd that are known to break locks. */
     bool allow_unsafe;
 };

@@ -33,6 +33,7 @@ enum hf_ask_kind {
     HF_ASK_KEEP,    /* keep bags alive */
     HF_ASK_SCAN,    /* read all lease records */
     HF_ASK_SWEEP,   /* look for keys without a lease record */
+    HF_ASK_SPACE,   /* how full is the database? */
     HF_ASK_WATCH,   /* the stream of all watches */
     HF_ASK_COMPACT, /* forget old changes */
     HF_ASK_CHECK,   /* a question of cluster.c */
@@ -249,6 +250,11 @@ struct hf_etcd {
     bool is_sweeping;
     int64_t ttl_least_ms; /* of all leases; 0: there is none */
 
+    /* space.c */
+    int64_t quota_bytes;
+    struct hf_time space_at; /* ask again */
+    char no_space[200];      /* why not, as a sentence; "": there is room */
+
     struct hf_feeds *feeds; /* watch.c */
 };
 
@@ -403,6 +409,16 @@ bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_ask *ask);
 void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
                          struct hf_ask *ask);
 void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_ask *ask);
+
+/* ---- space.c: the quota -------------------------------------------------- */
+
+/* Ask for the size if that is due, and return when to call this again. */
+struct hf_time hf_etcd_space_tend(struct hf_etcd *etcd);
+void hf_etcd_space_answer(struct hf_etcd *etcd, struct hf_ask *ask);
+/* Any call has ended, perhaps for lack of space. */
+void hf_etcd_space_hear(struct hf_etcd *etcd, const struct hf_rpc *call);
+/* True: there is no room for the request, and it was answered as FAILED. */
+bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_ask *ask);
 
 /* ---- scan.c: ending the leases of clients that are gone ------------------ */
 

@@ -25,9 +25,9 @@
 #include "store/check.h"
 #include "store/etcd/state.h"
 
-/* More keys than one transaction of ours can create for one queue: see
+/* As many keys as one transaction of ours can create for one queue: see
  * HF_DO_LIST in txn_read.c. */
-enum { SLACK = 32, SLACK_WIDE = 2048 };
+enum { SLACK = HF_STORE_BRANCHES_MAX, SLACK_WIDE = 2048 };
 /* No bag has this id. */
 #define NO_BAG (UINT64_C(0x7fffffffffff) << 16)
 
