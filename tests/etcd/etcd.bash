@@ -74,6 +74,11 @@ etcd_kill() {
     }
 }
 
+# etcd_metric URL NAME: one of etcd's own numbers.
+etcd_metric() {
+    curl -sS --max-time 10 "$1/metrics" | awk -v name="$2" '$1 == name { printf "%d\n", $2 }'
+}
+
 etcd_end() {
     local pid
     for pid in "${etcd_pid[@]}"; do

@@ -353,9 +353,11 @@ never_sealed() {
     never_sealed
 }
 
-# Only a round that requests wait for asks for the status twice.
+# Only a round that requests wait for asks for the status twice. The arbiter also asks
+# for it every two seconds, to learn the size of the database.
 full_rounds() {
-    curl -sS "$(url 0)/metrics" | awk '/^grpc_server_started_total.*"Status"/ { n += $2 }
+    curl -sS "$(url 0)/metrics" | awk -v n=-$((SECONDS / 2)) '
+        /^grpc_server_started_total.*"Status"/ { n += $2 }
         /^grpc_server_started_total.*"MemberList"/ { n -= $2 } END { print n }'
 }
 

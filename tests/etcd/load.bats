@@ -1,0 +1,183 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Many clients on etcd: what they cost by etcd's own count, and what becomes of them when
+# its leader sleeps or its space runs out.
+load ../arbiter/arbiter
+load etcd
+
+setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    export HOLDFAST_STORE=unix:$socket
+}
+teardown() {
+    arbiter_teardown
+    etcd_end
+}
+
+serve() {
+    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" \
+        --classes="$D/classes" "$@"
+    first_epoch
+}
+
+# costs SCENE COMMITS
+costs() {
+    [ -n "$arbiter_pid" ] || { etcd_cluster one 1 --unsafe-no-fsync; serve; }
+    "$HF_SRC/tests/etcd/crowd" "$socket" "$arbiter_pid" "$etcd_urls" "$@"
+}
+
+@test "64 jobs at once cost a tenth of a commit each, at most" {
+    costs jobs 6
+}
+
+@test "32 contenders for one key cost 34 commits" {
+    costs contenders 34
+}
+
+@test "a losing try costs no commit, even if the key was free when it came" {
+    costs loser 0
+    costs race 2
+}
+
+@test "one commit renews 100 sessions, or a session with 500 holds" {
+    costs sessions 1
+    costs many_holds 1
+}
+
+@test "after a grant the arbiter sleeps" {
+    etcd_cluster one 1
+    serve
+    answers 201 POST /v1/locks/t/n/k '{}'
+    # In ticks of 10 ms. A busy machine only makes it less.
+    cpu() { awk '{ print $14 + $15 }' "/proc/$arbiter_pid/stat"; }
+    local before=$(cpu)
+    sleep 1
+    (($(cpu) - before < 50))
+}
+
+# start_jobs COUNT OPTION...: jobs with the keys t/n/1 and so on, that run until end_jobs.
+start_jobs() {
+    local i count=$1
+    shift
+    mkdir "$D/began"
+    exec {gate}>"$D/gate"
+    flock "$gate"
+    running=()
+    for ((i = 1; i <= count; i++)); do
+        lockrun --key=t/n/$i "$@" -- \
+            sh -c ": >$D/began/$i; exec flock -s $D/gate true" 3>&- {gate}>&- &
+        running+=($!) pids+=($!)
+    done
+    within 60 eval "[ \$(ls $D/began | wc -l) = $count ]"
+}
+
+# Fails if one of them has lost its lock.
+end_jobs() {
+    local pid
+    flock -u "$gate"
+    for pid in "${running[@]}"; do wait "$pid"; done
+}
+
+holds() { ask GET '/v1/locks?prefix=t/n/&limit=1000' | grep -o '"token":"[0-9]*"' | sort; }
+
+# Sets $leader to the number of the one member that takes itself for the leader.
+find_leader() {
+    local url i=0
+    leader=
+    for url in ${etcd_urls//,/ }; do
+        [ "$(etcd_metric "$url" etcd_server_is_leader)" = 0 ] || leader+=$i
+        i=$((i + 1))
+    done
+    [ ${#leader} = 1 ]
+}
+
+# The full size takes ten minutes: HF_ETCD_STOPS=20 HF_ETCD_JOBS=300.
+@test "K03: a leader that sleeps for longer than the TTL costs no job its lock" {
+    local count=${HF_ETCD_JOBS:-30} ttl=21 stop before
+    # rob SECONDS: try all the while to get keys of the jobs.
+    rob() {
+        local until=$((SECONDS + $1))
+        while ((SECONDS < until)); do
+            run lockrun -n --key=t/n/$((1 + RANDOM % count)) -- true
+            [[ $status == 75 || $status == 69 ]]
+            sleep 0.2
+        done
+    }
+    etcd_cluster three 3
+    serve
+    start_jobs "$count" --ttl=${ttl}s --grace=1s
+    before=$(holds)
+    [ "$(wc -l <<<"$before")" = "$count" ]
+    for ((stop = 0; stop < ${HF_ETCD_STOPS:-1}; stop++)); do
+        within 30 find_leader
+        etcd_kill three "$leader" STOP
+        rob $((ttl + 2))
+        etcd_kill three "$leader" CONT
+        rob 3
+        within 30 eval '[ "$(holds)" = "$before" ]'
+    done
+    end_jobs
+}
+
+ctl() { "$etcdctl" --endpoints="$etcd_urls" --command-timeout=60s "$@"; }
+
+# Writes the key /ballast/ 70 times, with 24 KiB.
+fill() {
+    printf '{"key":"L2JhbGxhc3Qv","value":"%032768d"}' 0 |
+        curl -fsS -d @- "$etcd_urls/v3/kv/put?[1-70]" >/dev/null
+}
+
+make_room() {
+    ctl compact --physical \
+        "$(ctl del --prefix /ballast/ -w fields | sed -n 's/^"Revision" : //p')"
+    ctl defrag
+}
+
+is_refused() {
+    run lockrun -n --key=t/new/k -- true
+    [[ $status == 69 && $output == *"$1"* ]]
+}
+
+# nearly_full QUOTA-OF-ETCD [OPTION...]: the arbiter is to know of a quota of 8 MiB.
+nearly_full() {
+    local session
+    etcd_cluster one 1 --quota-backend-bytes=$(($1 << 20)) --unsafe-no-fsync
+    serve "${@:2}"
+    session=$(ask POST /v1/locks/t/n/k '{"ttl_ms":600000}' | grep -o '"session":"[^"]*')
+    for _ in 1 2 3 4; do
+        lockrun -n --key=t/new/k -- true
+        fill
+        ctl defrag # large values leave holes in the file
+    done
+    within 20 is_refused 'has used 80 % of its quota of 8 MiB'
+    logged 'has used 80 %'
+    answers 200 PUT "/v1/sessions/${session##*\"}"
+    make_room
+    within 20 lockrun -n --key=t/new/k -- true
+}
+
+@test "from 80 % of the quota new locks are refused, and renewals go on" {
+    etcd_find 3.6
+    nearly_full 8
+}
+
+@test "the arbiter can be told the quota of an etcd that does not report it" {
+    etcd_find 3.5
+    nearly_full 64 --etcd-quota=8
+}
+
+@test "K05: without space 100 holders release, and grants resume after the alarm" {
+    etcd_cluster one 1 --quota-backend-bytes=$((2 << 20))
+    serve
+    start_jobs 100 --ttl=10m
+    while fill; do :; done
+    ctl alarm list | grep NOSPACE
+    within 20 is_refused 'alarm NOSPACE'
+    end_jobs
+    [ -z "$(ctl get --prefix --keys-only /holdfast/kv/ | grep /hold/)" ]
+    make_room
+    ctl alarm disarm
+    within 20 lockrun -n --key=t/n/1 -- true
+    logged 'etcd has space again'
+}
