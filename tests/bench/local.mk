@@ -8,3 +8,10 @@ EXTRA_DIST += tests/bench/layout tests/bench/run tests/bench/pg_guard
 EXTRA_PROGRAMS += tests/bench/core
 tests_bench_core_SOURCES = tests/bench/core.c tests/lib/load.c tests/lib/load.h
 tests_bench_core_LDADD = src/core/libhf_core.a $(HF_SIM_LIBS) $(JANSSON_LIBS)
+# Arbiters beside raw etcd, etcdctl lock and flock: `./dev bench cluster`.
+EXTRA_DIST += tests/bench/cluster tests/bench/cluster.py
+if HAVE_ETCD
+EXTRA_PROGRAMS += tests/bench/cycles
+tests_bench_cycles_CPPFLAGS = $(AM_CPPFLAGS) -Isrc/store/etcd
+tests_bench_cycles_LDADD = $(HF_ETCD_LIBS)
+endif

@@ -1,0 +1,170 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Measures arbiters beside raw etcd transactions, etcdctl lock and flock, in interleaved
+rounds, and prints Markdown. tests/bench/cluster starts the servers and calls this."""
+import argparse
+import os
+import signal
+import statistics
+import subprocess
+import time
+
+from client import Client, commits, metric
+
+parser = argparse.ArgumentParser(description=__doc__)
+parser.add_argument("--rounds", type=int, default=5)
+parser.add_argument("--size", type=int, default=1000,
+                    help="wrappers at once; the other scenes scale with it")
+for name in "folder", "etcdctl", "urls":
+    parser.add_argument(name)
+parser.add_argument("pids", type=int, nargs=3)
+args = parser.parse_args()
+urls, arbiter = args.urls.split(","), f"{args.folder}/etcd"
+rounds, few = range(args.rounds), max(args.size // 10, 1)
+
+
+def head(title, *columns):
+    print(f"\n{title}\n\n|", " | ".join(columns), "|\n" + "| --- " * len(columns) + "|")
+
+
+def spread(values):
+    def show(value):
+        return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
+
+    text = show(statistics.median(values))
+    return text if len(values) == 1 else f"{text} [{show(min(values))}, {show(max(values))}]"
+
+
+def row(what, ours, theirs=None, most=None, least=None):
+    """With `theirs`, the target is for the ratio."""
+    judged = [a / b for a, b in zip(ours, theirs)] if theirs else ours
+    met = [value <= most if least is None else value >= least for value in judged]
+    print("|", " | ".join([
+        what, spread(ours), *((spread(theirs), spread(judged)) if theirs else ("", "")),
+        f"<= {most}" if least is None else f">= {least}",
+        "met" if all(met) else "within the spread" if any(met) else "**missed**"]),
+        "|", flush=True)
+
+
+def interleaved(measure, subjects):
+    """The results of each subject, after a round to warm up."""
+    results = {subject: [] for subject in subjects}
+    for n in range(args.rounds + 1):
+        for subject in subjects if n % 2 else reversed(subjects):
+            results[subject].append(measure(subject))
+    return {subject: values[1:] for subject, values in results.items()}
+
+
+def ms(function, *arguments, **members):
+    start = time.monotonic()
+    function(*arguments, **members)
+    return 1000 * (time.monotonic() - start)
+
+
+def p99(measure):
+    return [sorted(measure() for _ in range(few))[few * 99 // 100] for _ in rounds]
+
+
+def etcd_cpu():
+    return sum(metric(url, "process_cpu_seconds_total") for url in urls)
+
+
+def cycles(clients, grants):
+    """For each figure: the rounds through the arbiter, and those with raw etcd."""
+    def measure(place):
+        cpu, count = etcd_cpu(), commits(urls[0])
+        figures = subprocess.check_output([os.environ["HF_BUILD"] + "/tests/bench/cycles",
+                                           place, str(clients), str(grants)]).split()
+        return (*map(float, figures), 1e6 * (etcd_cpu() - cpu) / grants,
+                (commits(urls[0]) - count) / grants)
+
+    results = interleaved(measure, [arbiter, urls[0]]).values()
+    return {name: [[figures[n] for figures in result] for result in results]
+            for n, name in enumerate(["rate", "p50", "p99", "cpu", "commits"])}
+
+
+def spawn(tool, n):
+    environment = {"PATH": os.environ["PATH"]}
+    words = ["lockrun", f"--key=bench/jobs/{n}", "--"]
+    if tool == "flock":
+        words = ["flock", f"{args.folder}/flock.{n}"]
+    elif tool == "etcdctl lock":
+        words = [args.etcdctl, f"--endpoints={urls[0]}", "--dial-timeout=5m", "lock", f"k{n}"]
+    elif tool.endswith("mTLS"):
+        environment["HOLDFAST_CONFIG"] = f"{args.folder}/{tool.split(',')[0]}.yaml"
+    else:
+        environment["HOLDFAST_STORE"] = f"unix:{args.folder}/{tool.split(',')[0]}"
+    return os.posix_spawnp(words[0], words + ["/bin/true"], environment)
+
+
+def run_jobs(tool, count):
+    statuses = [os.waitpid(pid, 0)[1] for pid in [spawn(tool, n) for n in range(count)]]
+    assert not any(statuses), f"jobs under {tool} have failed"
+
+
+def notice():
+    hold = client.acquire("bench/watch/k")
+    watcher.send("GET", f"events?prefix=bench/watch/&after={int(hold['token']) % 2**48}")
+    client.ask(200, "GET", "epoch")  # the watch has begun
+    client.send_release("bench/watch/k", hold)
+    took = ms(watcher.receive, 200)
+    client.receive(204)
+    return took
+
+
+def insist(key):
+    while True:
+        client.send_acquire(key)
+        if "token" in client.receive(201, 409, 410, 503):
+            return
+        time.sleep(0.01)
+
+
+def beyond_ttl(key):
+    client.ask(201, "POST", f"locks/{key}", ttl_ms=5000)
+    return ms(insist, key) / 1000 - 5
+
+
+head(f"Median [lowest, highest] of {args.rounds} rounds. A job is a grant and its release.",
+     "what", "Holdfast", "the other", "ratio", "target", "verdict")
+one, many = cycles(1, args.size), cycles(64, 20 * args.size)
+row("commits for a job, one client", [round(n, 1) for n in one["commits"][0]], most=2)
+row("commits for a job, 64 clients", many["commits"][0], most=0.1)
+row("ms for a grant, p50, beside a raw transaction", *one["p50"], most=1.25)
+row("jobs/s of 64 clients, beside pairs of raw transactions", *many["rate"], least=3)
+row("µs of etcd's CPU for a job, beside a pair of raw transactions", *many["cpu"], most=0.3)
+
+wall = interleaved(lambda tool: statistics.median(ms(run_jobs, tool, 1) for _ in range(few)),
+                   ["flock", "sqlite, Unix socket", "sqlite, mTLS",
+                    "etcd, Unix socket", "etcd, mTLS", "etcdctl lock"])
+for way, target in ("Unix socket", 0.15), ("mTLS", 0.6):
+    row(f"ms for lockrun, {way}, beside etcdctl lock without TLS",
+        wall[f"etcd, {way}"], wall["etcdctl lock"], most=target)
+row(f"jobs/s of {args.size:,} wrappers at once, beside etcdctl lock",
+    *interleaved(lambda tool: 1000 * args.size / ms(run_jobs, tool, args.size),
+                 ["etcd, Unix socket", "etcdctl lock"]).values(), least=5)
+
+client = Client(arbiter)
+session, holds = client.hold_many(f"bench/held/{n}" for n in range(500))
+row("ms to renew and check 500 holds, p99",
+    p99(lambda: ms(client.ask, 200, "PUT", f"sessions/{session}", holds=holds)), most=25)
+watcher = Client(arbiter)
+row("ms from a release to its notice, p99", p99(notice), most=50)
+row("s beyond the TTL until the key of a dead holder is free",
+    [beyond_ttl(f"bench/dead/{n}") for n in rounds], most=3)
+os.kill(next(pid for pid, url in zip(args.pids, urls) if metric(url, "etcd_server_is_leader")),
+        signal.SIGKILL)
+row("leader killed (once): s until the first grant", [ms(insist, "bench/new/k") / 1000], most=3)
+holds = client.ask(200, "PUT", f"sessions/{session}", holds=holds)["holds"]
+row("leader killed (once): holds lost", [sum(not hold.get("stands") for hold in holds)], most=0)
+
+head("One job under lockrun, by the store of the arbiter and the way to it.",
+     "tool", "ms", "ratio to flock")
+for tool, times in wall.items():
+    print(f"| {tool} | {spread(times)} | {spread([a / b for a, b in zip(times, wall['flock'])])} |")
+
+head("The targets for real hardware, with a machine for each member. They gate nothing.",
+     "what", "target", "here, with 64 clients")
+print(f"| transactions/s in a burst | 30,000 | {spread([2 * n for n in many['rate'][0]])} |\n"
+      f"| ms for a grant, p50 | 8 | {spread(many['p50'][0])} |\n"
+      f"| ms for a grant, p99 | 40 | {spread(many['p99'][0])} |\n"
+      "| held leases | 250,000 | not measured |")

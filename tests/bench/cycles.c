@@ -1,0 +1,196 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Clients that take a key of their own and release it, as fast as they can:
+ * through an arbiter, or with the least that etcd needs for it ("if absent:
+ * put", then "delete"). Prints grants per second, and p50 and p99 of the time
+ * for a grant in ms. tests/bench/cluster runs it.
+ *
+ * usage: cycles SOCKET|ETCD-URL CLIENTS GRANTS
+ */
+#include <err.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "store/etcd/state.h"
+
+enum { CLIENTS_MAX = 64, GRANTS_MAX = 1000000 };
+
+static struct client {
+    struct hf_rpc call; /* first */
+    char key[40];
+    bool holds;
+    struct hf_time asked_at;
+    char answer[2048];
+} clients[CLIENTS_MAX];
+
+static struct pollfd sockets[CLIENTS_MAX];
+static struct hf_grpc *grpc; /* NULL: through the arbiter */
+static struct hf_sys sys;
+static int64_t times[GRANTS_MAX];
+static size_t wanted, asked, granted, released;
+
+static void ask_etcd(struct client *client)
+{
+    _Alignas(max_align_t) char memory[8 * HF_BUILD_OP] = "";
+    struct hf_build build = {.at = memory, .left = sizeof(memory)};
+    ProtobufCBinaryData key = {strlen(client->key), (uint8_t *)client->key};
+    Hf__TxnRequest *txn = hf_build_txn(&build, 1, 1, 0);
+
+    hf_build_if(&build, txn, key, HF__COMPARE_TARGET__COMPARE_CREATE,
+                client->holds ? HF__COMPARE_RESULT__COMPARE_GREATER
+                              : HF__COMPARE_RESULT__COMPARE_EQUAL,
+                0);
+    txn->success[txn->n_success++] = client->holds
+                                         ? hf_build_delete(&build, key)
+                                         : hf_build_put(&build, key, key, 0);
+    hf_rpc_init(&client->call, "/etcdserverpb.KV/Txn", false);
+    (void)hf_etcd_pack(&client->call, &txn->base);
+    client->call.is_out_over = true;
+    hf_grpc_start(grpc, &client->call, sys.steady(&sys));
+}
+
+/* What follows `text` in the last answer. */
+static const char *after(const struct client *client, const char *text)
+{
+    const char *found = strstr(client->answer, text);
+
+    if (!found)
+        errx(1, "the arbiter says: %s", client->answer);
+    return found + strlen(text);
+}
+
+static void ask(struct client *client)
+{
+    int fd = sockets[client - clients].fd;
+
+    if (!client->holds && asked++ >= wanted)
+        return;
+    client->asked_at = sys.steady(&sys);
+    if (grpc)
+        ask_etcd(client);
+    else if (client->holds)
+        dprintf(fd,
+                "DELETE /v1/locks/%s?token=%llu&session=%.32s&last=true "
+                "HTTP/1.1\r\nHost: a\r\n\r\n",
+                client->key, strtoull(after(client, "\"token\":\""), NULL, 10),
+                after(client, "\"session\":\""));
+    else
+        dprintf(fd,
+                "POST /v1/locks/%s HTTP/1.1\r\nHost: a\r\nContent-Length: "
+                "2\r\n\r\n{}",
+                client->key);
+}
+
+static void answered(struct client *client)
+{
+    if (client->holds)
+        released++;
+    else
+        times[granted++] = hf_time_since(sys.steady(&sys), client->asked_at).ns;
+    client->holds = !client->holds;
+    ask(client);
+}
+
+static void hear_etcd(void)
+{
+    struct pollfd ready = {.fd = hf_grpc_fd(grpc), .events = POLLIN};
+    struct hf_rpc *call = hf_grpc_next(grpc, sys.steady(&sys));
+
+    if (hf_grpc_why(grpc)[0])
+        errx(1, "%s", hf_grpc_why(grpc));
+    if (!call) {
+        (void)poll(&ready, 1, 10);
+    } else if (call->end != HF_RPC_OPEN) {
+        if (call->end != HF_RPC_ANSWERED || call->status != HF_RPC_OK)
+            errx(1, "etcd says: %s", call->why);
+        hf_rpc_clear(call);
+        answered((struct client *)call);
+    }
+}
+
+/* The arbiter writes these short answers in one piece. */
+static void hear_arbiter(size_t count)
+{
+    (void)poll(sockets, count, -1);
+    for (size_t i = 0; i < count; i++) {
+        struct client *client = &clients[i];
+        ssize_t size;
+
+        if (!sockets[i].revents)
+            continue;
+        size = read(sockets[i].fd, client->answer, sizeof(client->answer) - 1);
+        client->answer[size > 0 ? size : 0] = '\0';
+        (void)after(client, client->holds ? "HTTP/1.1 204" : "HTTP/1.1 201");
+        answered(client);
+    }
+}
+
+static void connect_etcd(const char *url)
+{
+    struct hf_places places;
+    struct hf_error error;
+
+    if (hf_places_read(url, &places, &error))
+        errx(1, "%s", error.text);
+    grpc = hf_grpc_new(&places, NULL);
+    hf_assert(grpc);
+    while (!hf_grpc_connection(grpc))
+        hear_etcd();
+}
+
+static void connect_arbiter(const char *path, struct pollfd *to)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+
+    snprintf(address.sun_path, sizeof(address.sun_path), "%s", path);
+    to->events = POLLIN;
+    to->fd = socket(AF_UNIX, SOCK_STREAM, 0);
+    if (connect(to->fd, (struct sockaddr *)&address, sizeof(address)))
+        err(1, "%s", path);
+}
+
+static int by_time(const void *left, const void *right)
+{
+    const int64_t *a = left;
+    const int64_t *b = right;
+
+    return (*a > *b) - (*a < *b);
+}
+
+int main(int argc, char **argv)
+{
+    size_t count = argc == 4 ? strtoul(argv[2], NULL, 10) : 0;
+    struct hf_time from;
+    double seconds;
+
+    wanted = count ? strtoul(argv[3], NULL, 10) : 0;
+    if (count > CLIENTS_MAX || !wanted || wanted > GRANTS_MAX)
+        errx(64, "usage: cycles SOCKET|ETCD-URL CLIENTS GRANTS");
+    hf_sys_init_real(&sys);
+    if (strstr(argv[1], "://"))
+        connect_etcd(argv[1]);
+    for (size_t i = 0; !grpc && i < count; i++)
+        connect_arbiter(argv[1], &sockets[i]);
+    from = sys.steady(&sys);
+    for (size_t i = 0; i < count; i++) {
+        snprintf(clients[i].key, sizeof(clients[i].key), "bench/cycle/%zu", i);
+        ask(&clients[i]);
+    }
+    while (released < wanted) {
+        if (grpc)
+            hear_etcd();
+        else
+            hear_arbiter(count);
+    }
+    seconds = (double)hf_time_since(sys.steady(&sys), from).ns / 1e9;
+    qsort(times, wanted, sizeof(*times), by_time);
+    printf("%f %f %f\n", (double)wanted / seconds,
+           (double)times[wanted / 2] / 1e6,
+           (double)times[wanted * 99 / 100] / 1e6);
+    return 0;
+}
