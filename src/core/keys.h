@@ -38,6 +38,7 @@ struct hf_waiter {
     bool deep;
     uint8_t ahead_count;
     uint8_t early_polls;
+    uint8_t crowd;
     enum hf_mode mode;
     struct hf_request *request; /* NULL: its client has gone */
     struct hf_session_ref session;

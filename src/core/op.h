@@ -84,6 +84,7 @@ struct hf_acquire {
     bool saw_free;   /* the last read found nothing in our way */
     bool only_reads; /* the look that was sent cannot take the key */
     bool deaf;       /* the last look failed: wait without a watch */
+    uint8_t crowd;   /* further seconds between polls, if the queue is long */
     unsigned retries;
     uint8_t early_polls;                           /* made so far */
     uint8_t ahead_count;                           /* rows ahead of ours */

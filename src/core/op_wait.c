@@ -23,6 +23,9 @@
 enum { RETRIES_MAX = 12 };
 /* Waiters far back poll less often; others notice if the head is dead. */
 enum { DEEP_FACTOR = 4 };
+/* On a local store each waiter is a process that polls by itself. A crowd of
+ * them shares this many polls a second. */
+enum { CROWD_POLLS = 64, CROWD_MAX_S = 120 };
 
 /* The next in line polls after 25 ms first, then after 50 and so on. */
 enum { FIRST_POLL_MS = 25, EARLY_POLLS = 5 };
@@ -39,7 +42,16 @@ static struct hf_span poll_after(struct hf_waiter *waiter)
     if (waiter->ahead_count == 0 && !waiter->deep &&
         waiter->early_polls < EARLY_POLLS)
         return hf_span_ms(FIRST_POLL_MS << waiter->early_polls++);
-    return hf_span_ms(waiter->deep ? DEEP_FACTOR * ms : ms);
+    return hf_span_ms(waiter->deep ? (DEEP_FACTOR + waiter->crowd) * ms : ms);
+}
+
+static void count_crowd(struct hf_op *op, const struct hf_acquire_seen *seen)
+{
+    uint64_t seconds = seen->waits ? seen->waits->count / CROWD_POLLS : 0;
+
+    if (op->core->options.traits.local)
+        op->u.acquire.crowd =
+            (uint8_t)(seconds < CROWD_MAX_S ? seconds : CROWD_MAX_S);
 }
 
 /*
@@ -110,6 +122,7 @@ void hf_wait_enqueued(struct hf_op *op)
     else
         seen = (struct hf_acquire_seen){.epoch = hf_txn_record(&op->txn, 0),
                                         .session = hf_txn_record(&op->txn, 1)};
+    count_crowd(op, &seen);
     if (!op->txn.branch.held) {
         /* The epoch or session record has changed; anything else is a bug. */
         if (!hf_acquire_stale(op, &seen))
@@ -160,6 +173,7 @@ static struct hf_waiter *fall_asleep(struct hf_op *op)
     waiter->looked_at = acquire->looked_at;
     waiter->mode = acquire->mode;
     waiter->early_polls = acquire->early_polls;
+    waiter->crowd = acquire->crowd;
     waiter->deep = acquire->deep;
     waiter->ahead_count = acquire->ahead_count;
     memcpy(waiter->grant, acquire->grant, sizeof(waiter->grant));
@@ -194,6 +208,7 @@ static struct hf_op *wake_up(struct hf_core *core, struct hf_waiter *waiter)
     acquire->looked_at = waiter->looked_at;
     acquire->mode = waiter->mode;
     acquire->early_polls = waiter->early_polls;
+    acquire->crowd = waiter->crowd;
     acquire->deep = waiter->deep;
     acquire->ahead_count = waiter->ahead_count;
     memcpy(acquire->grant, waiter->grant, sizeof(acquire->grant));
@@ -444,6 +459,7 @@ void hf_wait_looked(struct hf_op *op)
         return;
     }
     hf_acquire_see(op, &seen);
+    count_crowd(op, &seen);
     op->u.acquire.looked_at = store->revision;
     revision = hf_acquire_granted_at(op, &seen);
     if (revision && hf_seal_agrees(op->core, seen.epoch)) {
