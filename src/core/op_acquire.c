@@ -352,10 +352,17 @@ static const char *why_busy(const struct hf_acquire_seen *seen)
 
 void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen)
 {
+    struct hf_error error;
+
     hf_trace(op, "busy: %s", why_busy(seen));
     if (op->request) {
         op->request->session = op->u.acquire.session;
         hf_acquire_tell_who(op, seen);
+        if (!op->request->info_count && seen->hold &&
+            hf_record_check_version(seen->hold, &error)) {
+            hf_op_fail_with(op, &error);
+            return;
+        }
         hf_op_reply(op, HF_ANSWER_BUSY);
     }
     hf_op_end(op);

@@ -124,7 +124,8 @@ static void gather(struct hf_op *op)
             enum hf_err err = hf_record_info(&list->records[i], info, &error);
 
             /* Fail, because a list must not omit a valid record. */
-            if (err == HF_ERR_NOMEM) {
+            if (err == HF_ERR_NOMEM ||
+                (err && hf_record_check_version(&list->records[i], &error))) {
                 hf_op_fail_with(op, &error);
                 return;
             }

@@ -185,6 +185,25 @@ static enum hf_err decode(const struct hf_field *fields, struct hf_bytes value,
     return HF_ERR_OK;
 }
 
+enum hf_err hf_record_check_version(const struct hf_record *record,
+                                    struct hf_error *error)
+{
+    static const struct hf_field fields[] = {
+        HF_FIELD(struct hf_session_record, version, U32, ALWAYS),
+        HF_FIELD_IGNORE_OTHERS,
+    };
+    struct hf_session_record any;
+
+    if (hf_field_decode(fields, record->value.data, record->value.size, &any,
+                        error) ||
+        any.version <= HF_RECORD_VERSION)
+        return HF_ERR_OK;
+    return hf_error_set(error, HF_ERR_DAMAGED,
+                        "the record of a lock cannot be read: it has version "
+                        "%u, and this program supports %d; upgrade Holdfast",
+                        (unsigned)any.version, HF_RECORD_VERSION);
+}
+
 enum hf_err hf_record_decode_holder(struct hf_bytes value,
                                     struct hf_holder *holder,
                                     struct hf_error *error)

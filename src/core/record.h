@@ -102,4 +102,9 @@ enum hf_err hf_record_decode_epoch(struct hf_bytes value,
 enum hf_err hf_record_info(const struct hf_record *record,
                            struct hf_hold_info *info, struct hf_error *error);
 
+/* DAMAGED, with both versions, if a newer program wrote this record; otherwise
+ * OK, whatever is in it. */
+enum hf_err hf_record_check_version(const struct hf_record *record,
+                                    struct hf_error *error);
+
 #endif

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "core/record.h"
 #include "store/sim/sim.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
@@ -406,10 +407,51 @@ static void without_memory_no_hold_is_lost(void **state)
     hf_request_clear(&open);
 }
 
+/* G10 */
+static void a_record_of_a_newer_version_is_neither_free_nor_busy(void **state)
+{
+    static const char path[] = HF_PATH_ROOT "hold/" KEY;
+    static const char value[] = "{\"version\":2,\"new\":true}";
+    static const enum hf_request_kind kinds[] = {HF_REQUEST_ACQUIRE,
+                                                 HF_REQUEST_SHOW};
+    struct bed *bed = *state;
+    struct hf_store *store = hf_sim_open(bed->world);
+    struct hf_action put = {.kind = HF_DO_PUT,
+                            .key = {path, sizeof(path) - 1},
+                            .value = {value, sizeof(value) - 1}};
+    struct hf_branch branch = {.then = &put, .then_count = 1};
+    struct hf_store_request plant = {.branches = &branch, .branch_count = 1};
+    struct hf_request open = {.kind = HF_REQUEST_SESSION_OPEN,
+                              .class_name = "batch"};
+
+    hf_store_submit(store, &plant, bed->fake.steady);
+    hf_sim_world_advance(bed->world, bed->fake.steady);
+    assert_ptr_equal(hf_store_next(store, bed->fake.steady), &plant);
+    hf_store_request_clear(&plant);
+    store->ops->close(store);
+    ask(bed, bed->transport, &open);
+    for (size_t i = 0; i < 2; i++) {
+        struct hf_request request = {.kind = kinds[i],
+                                     .class_name = "batch",
+                                     .key = KEY,
+                                     .session = open.session};
+
+        ask(bed, bed->transport, &request);
+        assert_int_equal(request.answer, HF_ANSWER_FAILED);
+        assert_non_null(
+            strstr(request.error.text, "cannot be read: it has version 2"));
+        hf_request_clear(&request);
+    }
+    hf_request_clear(&open);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup_teardown(
+            a_record_of_a_newer_version_is_neither_free_nor_busy, set_up,
+            tear_down),
         T(the_uid_of_a_holder_comes_from_the_process),
         T(an_age_needs_no_clock_of_another_host),
         T(a_class_is_learned_when_a_request_names_it),
