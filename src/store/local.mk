@@ -32,15 +32,14 @@ src_store_libhf_sqlite_a_SOURCES = \
 	src/store/sqlite/mark.h \
 	src/store/sqlite/note.c \
 	src/store/sqlite/note.h \
+	src/store/sqlite/pin.c \
+	src/store/sqlite/pin.h \
 	src/store/sqlite/place.c \
 	src/store/sqlite/place.h \
 	src/store/sqlite/rebuild.c \
 	src/store/sqlite/rebuild.h \
 	src/store/sqlite/recover.c \
 	src/store/sqlite/recover.h \
-	src/store/sqlite/salvage.c \
-	src/store/sqlite/scan.c \
-	src/store/sqlite/scan.h \
 	src/store/sqlite/session.c \
 	src/store/sqlite/session.h \
 	src/store/sqlite/sqlite.c \

@@ -219,3 +219,23 @@ END
         [ "$(grep -cx "$line" <<<"$output")" = 2 ] || { echo "$output"; false; }
     done
 }
+
+@test "G08: a unit with PrivateTmp and a crontab share their locks, and say nothing about it" {
+    chmod 777 .
+    cat >both <<'END'
+as="setpriv --reuid 65534 --regid 65534 --clear-groups $1"
+mkdir -m 1777 private
+cron() { $as "$@"; }
+unit() { unshare -m sh -c 'mount --bind private /var/tmp; exec "$@"' x $as "$@"; }
+cron --key t/n/k -- sh -c 'touch up; until [ -e stop ]; do sleep 0.05; done' &
+trap 'touch stop; wait $!' EXIT
+until [ -e up ]; do sleep 0.02; done
+for way in unit cron unit cron; do
+    $way -n --key t/n/other -- sh -c 'echo $LOCK_TOKEN' >>tokens
+    $way -n --skip --key t/n/k -- echo BAD
+done
+sort -c -n -u tokens
+END
+    runs inside '. ./both' "$command"
+    [ "$status:$output" = 0: ] || { echo "$status $output"; false; }
+}

@@ -105,7 +105,8 @@ teardown() { lockrun_teardown; }
 }
 
 @test "C14: if the store and all session files are lost, nothing is granted until it is safe, and the message says when" {
-    "${L[@]}" -- true
+    begins --ttl 600s -- sh -c 'touch up; exec sleep 300'
+    appears up
     rm -r store/db store/db.run
     runs "${L[@]}" -n -- touch ran
     [ "$status" = 69 ]

@@ -160,7 +160,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     run lockctl show t/n/k
     [ "${lines[1]}" = 'why       free: nobody holds it or waits for it' ]
     [[ ${lines[2]} =~ ^last\ held\ from\ $time\ to\ $time\ by\ $(id -un)\'s\ /[^\ ]*/true\ \(pid\ [0-9]+\ on\ $(hostname)\)\;\ released$ ]]
-    # After the loss of this directory, revisions continue far above.
+    # After the loss of this directory, revisions may jump.
     ! is_embedded || rm -r "$D/store/db.run"
     lockrun --key t/n/other -- true
     run lockctl show t/n/k

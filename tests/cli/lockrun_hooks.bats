@@ -150,6 +150,9 @@ value() { sed -n "s/^$2=//p" "$1"; }
     flock --no-fork "$D/store/db" sleep 300 3>&- &
     pids+=("$!")
     echo "$!" >stray
+    # A renewal needs the lock only if there is something to repair.
+    while flock -n "$D/store/db" true; do sleep 0.02; done
+    rm "$D/store/db.mark"
     appears doubt
     [[ $(value doubt LOCK_REASON) == *"$D/store/db could not be locked within "*": another process holds the lock; "* ]]
     [ ! -e lost ]

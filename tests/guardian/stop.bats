@@ -319,6 +319,9 @@ gate_is_taken() {
     job=$(cat "$D/up.gate")
     flock "$D/store/gate" sh -c 'while [ -e "$1" ]; do sleep 0.05; done' x "$D/gate" 3>&- &
     pids+=("$!")
+    # A renewal needs the lock only if there is something to repair.
+    while flock -n "$D/store/gate" true; do sleep 0.02; done
+    rm "$D/store/gate.mark"
     within 20 gone "$job"
     # Long enough to be reported as a stall, but shorter than the limit for this lock.
     sleep 2.5

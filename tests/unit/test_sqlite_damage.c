@@ -87,6 +87,7 @@ static void check_damage(struct lab *lab, damage_fn *damage, bool in_use)
         lab_close(other);
     } else {
         assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
+        (void)lab_revision(lab, holder);
         lab_expect_notice(holder, "1 running session");
     }
     assert_int_equal(lab_count_files(lab, "db.damaged-20260601T"), 1);
@@ -102,12 +103,14 @@ static void one_handle_mends_the_store_again_and_again(void **state)
 
     damage_first_page(lab);
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
+    (void)lab_revision(lab, holder);
     lab_expect_notice(holder, "was damaged");
     assert_int_equal(unlink(lab->path), 0);
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
     lab_expect_notice(holder, "had been deleted");
     damage_first_page(lab);
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
+    (void)lab_revision(lab, holder);
     lab_expect_notice(holder, "was damaged");
     lab_check_goes_on(lab, holder, lease, 0);
     lab_close(holder);
@@ -194,32 +197,6 @@ static void a_flipped_bit_in_a_record_is_found(void **state)
     lab_close(holder);
 }
 
-static void history_and_lone_records_are_saved_from_a_damaged_file(void **state)
-{
-    struct lab *lab = *state;
-    struct hf_store *store = lab_open(lab);
-    struct hf_store_request watch = {.kind = HF_STORE_WATCH};
-    char rubbish[4096];
-    struct stat about;
-
-    fill(lab, store, 300);
-    lab_close(store);
-    assert_int_equal(stat(lab->path, &about), 0);
-    assert_true(about.st_size >= 5 * 4096);
-    /* The newest page of history. */
-    memset(rubbish, 0xff, sizeof(rubbish));
-    lab_scribble(lab->path, -4096, rubbish, sizeof(rubbish));
-    store = lab_open(lab);
-    assert_true(lab_take(lab, store, "another", 0));
-    lab_expect_notice(store, "history entries");
-    assert_true(lab_exists(lab, store, "plain"));
-    /* No changes are reported across the gap. */
-    assert_int_equal(lab_run(lab, store, &watch), HF_OUTCOME_REFUSED);
-    assert_int_equal(watch.refusal, HF_REFUSED_COMPACTED);
-    hf_store_request_clear(&watch);
-    lab_close(store);
-}
-
 /* Put the first leaf of the history in the place of the last one, and perhaps
  * the last one in its place. Every page is intact. */
 static void mix_up_history(struct lab *lab, bool both)
@@ -259,8 +236,8 @@ static void check_history(struct lab *lab, bool both)
     store = lab_open(lab);
     assert_int_equal(lab_run(lab, store, &watch), HF_OUTCOME_FAILED);
     hf_store_request_clear(&watch);
-    assert_true(lab_exists(lab, store, "plain"));
-    lab_expect_notice(store, "history entries");
+    assert_false(lab_exists(lab, store, "plain"));
+    lab_expect_notice(store, "was damaged");
     assert_true(lab_take(lab, store, "another", 0));
     assert_int_equal(lab_count_files(lab, "db.damaged-"), 1);
     lab_close(store);
@@ -389,7 +366,6 @@ int main(void)
         LAB_TEST(a_handle_in_use_finds_a_truncated_file),
         LAB_TEST(a_file_of_zeros_is_kept_aside),
         LAB_TEST(a_flipped_bit_in_a_record_is_found),
-        LAB_TEST(history_and_lone_records_are_saved_from_a_damaged_file),
         LAB_TEST(a_history_out_of_order_is_damage),
         LAB_TEST(a_history_with_a_page_twice_is_damage),
         LAB_TEST(two_damaged_files_are_both_kept),

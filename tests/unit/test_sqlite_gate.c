@@ -684,6 +684,33 @@ static void a_reader_reports_an_interrupted_commit(void **state)
     lab_close(store);
 }
 
+/* G06 */
+static void a_renewal_and_its_read_need_no_gate_but_miss_nothing(void **state)
+{
+    static const char *const keys[] = {"plain", "held"};
+    struct lab *lab = *state;
+    struct hf_store *holder = lab_open(lab);
+    struct hf_store *other = lab_open(lab);
+    hf_lease_id lease = lab_hold(lab, holder, "held");
+
+    (void)lab_put(lab, other, "plain", 0);
+    for (size_t i = 0; i < 2; i++) {
+        uint64_t changed = lab_changed(lab, holder, keys[i]);
+
+        (void)lab_hold(lab, other, i ? "one" : "two");
+        sys_fake_fail(&lab->fake, FAKE_ANY, 0, 0);
+        assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
+        assert_int_equal(lab_changed(lab, holder, keys[i]), changed);
+        assert_int_equal(lab->fake.count[FAKE_LOCK], 0);
+        assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
+        assert_int_equal(lab_release(lab, other, keys[i]),
+                         HF_OUTCOME_COMMITTED);
+        assert_false(lab_exists(lab, holder, keys[i]));
+    }
+    lab_close(other);
+    lab_close(holder);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -709,6 +736,7 @@ int main(void)
         LAB_TEST(a_reader_changes_nothing),
         LAB_TEST(a_reader_reports_a_damaged_store_and_keeps_it),
         LAB_TEST(a_reader_reports_an_interrupted_commit),
+        LAB_TEST(a_renewal_and_its_read_need_no_gate_but_miss_nothing),
     };
 
     return cmocka_run_group_tests_name("embedded store, gate", tests, NULL,

@@ -178,8 +178,8 @@ static void the_cgroup_of_the_job_is_killed(void **state)
     struct group group;
 
     make_group(lab, &group, "holdfast-one");
-    assert_true(
-        hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head, getuid()));
+    assert_true(hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+                                      &(struct stat){.st_uid = getuid()}));
     assert_true(was_killed(&group));
 }
 
@@ -189,7 +189,8 @@ static void a_cgroup_of_another_owner_is_not_killed(void **state)
     struct group group;
 
     make_group(lab, &group, "holdfast-one");
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head, getuid() + 1);
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+                          &(struct stat){.st_uid = getuid() + 1});
     assert_false(was_killed(&group));
 }
 
@@ -199,7 +200,8 @@ static void a_cgroup_that_lockrun_did_not_create_is_not_killed(void **state)
     struct group group;
 
     make_group(lab, &group, "system.slice");
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head, getuid());
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+                          &(struct stat){.st_uid = getuid()});
     assert_false(was_killed(&group));
 }
 
@@ -210,14 +212,17 @@ static void a_cgroup_with_another_inode_is_not_killed(void **state)
 
     make_group(lab, &group, "holdfast-one");
     group.head.cgroup_ino++;
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head, getuid());
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+                          &(struct stat){.st_uid = getuid()});
     assert_false(was_killed(&group));
     group.head.cgroup_ino--;
     group.head.cgroup_parent_ino++;
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head, getuid());
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+                          &(struct stat){.st_uid = getuid()});
     assert_false(was_killed(&group));
     group.head.cgroup_parent_ino = 0;
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head, getuid());
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+                          &(struct stat){.st_uid = getuid()});
     assert_false(was_killed(&group));
 }
 
@@ -228,7 +233,8 @@ static void without_a_cgroup_nothing_is_killed(void **state)
 
     make_group(lab, &group, "holdfast-one");
     group.head.cgroup_size = 0;
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head, getuid());
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+                          &(struct stat){.st_uid = getuid()});
     assert_false(was_killed(&group));
 }
 
@@ -252,8 +258,8 @@ static void a_removed_cgroup_counts_as_empty(void **state)
     make_group(lab, &group, "holdfast-one");
     lab->fake.sys.pread = reads_no_device;
     lab->fake.tick = hf_span_ms(500);
-    assert_true(
-        hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head, getuid()));
+    assert_true(hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+                                      &(struct stat){.st_uid = getuid()}));
     assert_true(was_killed(&group));
 }
 
@@ -266,9 +272,20 @@ static void the_wait_for_an_empty_cgroup_is_limited(void **state)
     write_file(&group, "cgroup.events", "populated 1\nfrozen 0\n");
     /* Each reading of the clock takes half of the limit. */
     lab->fake.tick = hf_span_ms(500);
-    assert_false(
-        hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head, getuid()));
+    assert_false(hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+                                       &(struct stat){.st_uid = getuid()}));
     assert_true(was_killed(&group));
+}
+
+/* G04 */
+static void a_file_that_others_can_write_gets_nothing_killed(void **state)
+{
+    struct stat file = {.st_uid = getuid(), .st_mode = 0660};
+    struct group group;
+
+    make_group(*state, &group, "holdfast-one");
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head, &file);
+    assert_false(was_killed(&group));
 }
 
 int main(void)
@@ -284,6 +301,7 @@ int main(void)
         LAB_TEST(without_a_cgroup_nothing_is_killed),
         LAB_TEST(a_removed_cgroup_counts_as_empty),
         LAB_TEST(the_wait_for_an_empty_cgroup_is_limited),
+        LAB_TEST(a_file_that_others_can_write_gets_nothing_killed),
     };
 
     return cmocka_run_group_tests_name("embedded store, job", tests, NULL,

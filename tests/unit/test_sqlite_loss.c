@@ -346,7 +346,7 @@ static void a_long_session_is_put_back_whole(void **state)
 }
 
 /* Session file and database are lost, but head and mark show it. */
-static void lost_rows_and_files_mean_quarantine(void **state)
+static void lost_rows_and_files_mean_a_grace_period(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *holder = lab_open(lab);
@@ -365,11 +365,7 @@ static void lost_rows_and_files_mean_quarantine(void **state)
     /* The holder restores itself, and keeps its key. */
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
     assert_false(lab_take(lab, other, "held", 0));
-    sys_fake_pass(&lab->fake, hf_span_ms(59000));
-    assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
-    assert_int_equal(lab_try_take(lab, other, "free", 0, NULL, NULL),
-                     HF_OUTCOME_FAILED);
-    sys_fake_pass(&lab->fake, hf_span_ms(1001));
+    /* Nobody else has anything to claim. */
     assert_true(lab_take(lab, other, "free", 0));
     assert_false(lab_take(lab, other, "held", 0));
     assert_int_equal(lab_release(lab, holder, "held"), HF_OUTCOME_COMMITTED);
@@ -379,12 +375,14 @@ static void lost_rows_and_files_mean_quarantine(void **state)
 }
 
 /* Without the record of the epoch, no running job could renew its lease. */
-static void an_epoch_can_be_put_into_use_in_a_quarantine(void **state)
+static void an_epoch_can_be_put_into_use_in_a_grace_period(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *holder = lab_open(lab);
     hf_lease_id lease = lab_hold(lab, holder, "held");
+    struct hf_store *slow = lab_open(lab);
 
+    (void)lab_hold(lab, slow, "unclaimed");
     assert_int_equal(lab_bring_epoch(lab, holder, 7), HF_OUTCOME_COMMITTED);
     assert_int_equal(unlink(lab->path), 0);
     lab_remove_tree(lab_file(lab, ".run"));
@@ -394,6 +392,7 @@ static void an_epoch_can_be_put_into_use_in_a_quarantine(void **state)
     assert_false(lab_exists(lab, holder, "epoch"));
     assert_int_equal(lab_bring_epoch(lab, holder, 7), HF_OUTCOME_COMMITTED);
     assert_true(lab_exists(lab, holder, "epoch"));
+    lab_close(slow);
     lab_close(holder);
 }
 
@@ -414,6 +413,7 @@ static void check_epoch_after_all_is_lost(struct lab *lab, bool holder_is_first)
     struct hf_store *other;
 
     assert_int_equal(lab_bring_epoch(lab, holder, 7), HF_OUTCOME_COMMITTED);
+    sys_fake_pass(&lab->fake, hf_span_ms(10));
     wipe_state(lab);
     lab_remove_tree(lab_file(lab, ".run"));
     if (!holder_is_first)
@@ -446,7 +446,7 @@ static void hold_and_wait(struct lab *lab, void *argument)
     lab_ready(lab);
 }
 
-/* Everything is deleted. Only open files of running processes show it. */
+/* Everything is deleted. Only the pins of running processes show it. */
 static void a_store_wiped_wholly_is_found_in_living_processes(void **state)
 {
     struct lab *lab = *state;
@@ -456,18 +456,16 @@ static void a_store_wiped_wholly_is_found_in_living_processes(void **state)
     wipe_state(lab);
     lab_remove_tree(lab_file(lab, ".run"));
     other = lab_open(lab);
-    assert_false(lab_take(lab, other, "held", 0));
-    assert_int_equal(lab_try_take(lab, other, "free", 0, NULL, NULL),
+    assert_int_equal(lab_try_take(lab, other, "held", 0, NULL, NULL),
                      HF_OUTCOME_FAILED);
     lab_end(pid);
-    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
     assert_true(lab_take(lab, other, "free", 0));
     assert_true(lab_take(lab, other, "held", 0));
     lab_close(other);
 }
 
-/* The same, but the mark still exists. */
-static void a_store_wiped_but_for_its_mark_is_in_quarantine(void **state)
+/* G07 */
+static void there_is_no_grace_period_if_nothing_runs(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *store = lab_open(lab);
@@ -477,9 +475,6 @@ static void a_store_wiped_but_for_its_mark_is_in_quarantine(void **state)
     assert_int_equal(unlink(lab->path), 0);
     lab_remove_tree(lab_file(lab, ".run"));
     store = lab_open(lab);
-    assert_int_equal(lab_try_take(lab, store, "held", 0, NULL, NULL),
-                     HF_OUTCOME_FAILED);
-    sys_fake_pass(&lab->fake, hf_span_ms(60001));
     assert_true(lab_put(lab, store, "held", 0) > before);
     lab_close(store);
 }
@@ -494,6 +489,59 @@ static void a_store_that_nobody_knows_of_is_simply_new(void **state)
     assert_null(hf_sqlite_notice(store));
     lab_close(store);
 }
+
+static void nobody_claims_after_the_end_of_the_lease(void **state)
+{
+    struct lab *lab = *state;
+    struct hf_store *holder = lab_open(lab);
+    struct hf_store *other = lab_open(lab);
+
+    (void)lab_hold(lab, holder, "held");
+    wipe_state(lab);
+    lab_remove_tree(lab_file(lab, ".run"));
+    (void)lab_revision(lab, other);
+    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS - 1));
+    assert_int_equal(lab_try_take(lab, other, "free", 0, NULL, NULL),
+                     HF_OUTCOME_FAILED);
+    sys_fake_pass(&lab->fake, hf_span_ms(1));
+    assert_true(lab_take(lab, other, "free", 0));
+    assert_false(lab_exists(lab, holder, "held"));
+    lab_close(other);
+    lab_close(holder);
+}
+
+/* Only the session file knows of a renewal. It is overwritten by an older copy,
+ * replaced by one, or deleted. */
+static void a_renewal_outlasts_its_session_file(void **state)
+{
+    struct lab *lab = *state;
+    struct hf_store *holder = lab_open(lab);
+    struct hf_store *other = lab_open(lab);
+
+    for (int way = 0; way < 3; way++) {
+        hf_lease_id lease = lab_hold(lab, holder, "held");
+        char name[64];
+
+        snprintf(name, sizeof(name), ".run/s-%016llx",
+                 (unsigned long long)lease);
+        lab_copy(lab_file(lab, name), lab_file(lab, "-copy"));
+        sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS - 1));
+        assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
+        if (way > 0)
+            assert_int_equal(unlink(lab_file(lab, name)), 0);
+        if (way < 2)
+            lab_copy(lab_file(lab, "-copy"), lab_file(lab, name));
+        sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS - 1));
+        assert_false(lab_take(lab, other, "held", 0));
+        sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS));
+        assert_true(lab_take(lab, other, "held", 0));
+        assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_REFUSED);
+        assert_int_equal(lab_release(lab, other, "held"), HF_OUTCOME_COMMITTED);
+    }
+    lab_close(other);
+    lab_close(holder);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -513,13 +561,15 @@ int main(void)
         LAB_TEST(the_holder_puts_its_session_file_back),
         LAB_TEST(a_removed_session_file_frees_no_key),
         LAB_TEST(a_long_session_is_put_back_whole),
-        LAB_TEST(lost_rows_and_files_mean_quarantine),
-        LAB_TEST(an_epoch_can_be_put_into_use_in_a_quarantine),
+        LAB_TEST(lost_rows_and_files_mean_a_grace_period),
+        LAB_TEST(an_epoch_can_be_put_into_use_in_a_grace_period),
         LAB_TEST(a_holder_that_finds_all_lost_keeps_the_epoch),
         LAB_TEST(a_holder_brings_the_epoch_back_to_a_new_store),
         LAB_TEST(a_store_wiped_wholly_is_found_in_living_processes),
-        LAB_TEST(a_store_wiped_but_for_its_mark_is_in_quarantine),
+        LAB_TEST(there_is_no_grace_period_if_nothing_runs),
         LAB_TEST(a_store_that_nobody_knows_of_is_simply_new),
+        LAB_TEST(nobody_claims_after_the_end_of_the_lease),
+        LAB_TEST(a_renewal_outlasts_its_session_file),
     };
 
     return cmocka_run_group_tests_name("embedded store, losses", tests, NULL,

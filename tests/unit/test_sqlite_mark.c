@@ -13,7 +13,6 @@ enum { TTL_MS = 60000, SLOT_BYTES = 4096 };
 
 #define S INT64_C(1000000000)
 #define HOUR (3600 * S)
-#define TWO_HOURS (UINT64_C(2 * 3600) << 14)
 #define YEAR (365 * 24 * HOUR)
 
 static void set_clock(struct lab *lab, int64_t by_ns)
@@ -99,7 +98,6 @@ static void the_bound_is_raised_once_an_hour(void **state)
         revision = job_alone(lab);
         assert_true(revision <= read_mark(lab).bound);
     }
-    /* A new mark is already two hours ahead. */
     assert_in_range(lab->fake.count[FAKE_FSYNC], 8, 10);
 }
 
@@ -149,9 +147,8 @@ static void a_clock_before_2026_is_no_clock(void **state)
 
     lab->fake.wall.ns = 0;
     lab->fake.wall_is_trusted = false;
-    /* Like every new store, it starts two hours ahead of the clock. */
-    assert_in_range(job_alone(lab), TWO_HOURS + 1, TWO_HOURS + 10);
-    assert_in_range(job_alone(lab), TWO_HOURS + 3, TWO_HOURS + 20);
+    assert_in_range(job_alone(lab), 1, 10);
+    assert_in_range(job_alone(lab), 3, 20);
 }
 
 static void a_clock_centuries_ahead_is_refused(void **state)
@@ -361,8 +358,8 @@ static void a_mark_that_cannot_be_raised_stops_no_job(void **state)
     lab_close(store);
 }
 
-/* Nothing is left, not even a process. Because of many reboots the store was
- * far ahead of the clock. */
+/* Nothing is left, not even a process. Reboots have not taken the store ahead
+ * of the clock. */
 static void after_the_loss_of_everything_tokens_still_rise(void **state)
 {
     struct lab *lab = *state;
@@ -373,6 +370,7 @@ static void after_the_loss_of_everything_tokens_still_rise(void **state)
     for (int i = 0; i < 30; i++) {
         reboot(lab);
         before = job_alone(lab);
+        set_clock(lab, S);
     }
     folder_free(lab->folder);
     lab->folder = folder_new();
@@ -453,6 +451,32 @@ static void a_state_from_before_a_raise_raises_it_again(void **state)
     lab_close(store);
 }
 
+/* G02: all files are put back, soon after a boot. */
+static void revisions_never_stand_still(void **state)
+{
+    static const char *const files[][2] = {
+        {"", "-1"}, {".mark", "-2"}, {".run/head", "-3"}};
+    struct lab *lab = *state;
+
+    (void)job_alone(lab);
+    for (int is_trusted = 1; is_trusted >= 0; is_trusted--) {
+        uint64_t before;
+
+        set_clock(lab, S);
+        reboot(lab);
+        lab->fake.wall_is_trusted = is_trusted;
+        (void)job_alone(lab);
+        for (size_t i = 0; i < 3; i++)
+            lab_copy(lab_file(lab, files[i][0]), lab_file(lab, files[i][1]));
+        (void)job_alone(lab);
+        before = job_alone(lab);
+        for (size_t i = 0; i < 3; i++)
+            lab_copy(lab_file(lab, files[i][1]), lab_file(lab, files[i][0]));
+        sys_fake_pass(&lab->fake, hf_span_ms(10));
+        assert_true(job_alone(lab) > before);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -478,6 +502,7 @@ int main(void)
         LAB_TEST(an_epoch_in_use_is_remembered_when_all_else_is_lost),
         LAB_TEST(an_epoch_is_durable_before_the_transaction),
         LAB_TEST(a_state_from_before_a_raise_raises_it_again),
+        LAB_TEST(revisions_never_stand_still),
     };
 
     return cmocka_run_group_tests_name("embedded store, mark and clocks", tests,

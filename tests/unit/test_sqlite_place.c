@@ -210,7 +210,8 @@ a_folder_open_to_all_is_refused_but_a_sticky_one_is_not(void **state)
     }
 }
 
-static void a_folder_above_that_is_open_to_all_is_refused(void **state)
+/* G31 */
+static void in_a_folder_open_to_all_only_a_private_one_is_used(void **state)
 {
     struct lab *lab = *state;
     char inner[300];
@@ -219,6 +220,8 @@ static void a_folder_above_that_is_open_to_all_is_refused(void **state)
     assert_int_equal(mkdir(inner, 0700), 0);
     snprintf(lab->path, sizeof(lab->path), "%s/db", inner);
     assert_int_equal(chmod(lab->folder, 0777), 0);
+    lab_close(lab_open(lab));
+    assert_int_equal(chmod(inner, 0770), 0);
     expect_no_open(lab, HF_ERR_DENIED, "is writable by everybody");
     assert_int_equal(chmod(lab->folder, 0755), 0);
     lab_close(lab_open(lab));
@@ -359,7 +362,7 @@ int main(void)
         LAB_TEST(a_file_with_a_second_name_is_refused),
         LAB_TEST(a_planted_log_is_not_looked_at),
         LAB_TEST(a_folder_open_to_all_is_refused_but_a_sticky_one_is_not),
-        LAB_TEST(a_folder_above_that_is_open_to_all_is_refused),
+        LAB_TEST(in_a_folder_open_to_all_only_a_private_one_is_used),
         LAB_TEST(a_link_on_the_way_is_followed_if_it_is_ours),
         LAB_TEST(what_a_stranger_made_is_refused),
         LAB_TEST(a_hung_mount_is_refused_untouched),

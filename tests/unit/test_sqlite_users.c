@@ -235,14 +235,14 @@ static bool hands_over(struct lab *lab)
     return true;
 }
 
-static bool sees_it_held_in_the_note(struct lab *lab)
+static bool finds_the_waiter_in_its_note(struct lab *lab)
 {
     struct hf_store *store;
     bool held;
 
     must(unlink(lab->path) == 0);
     store = lab_open(lab);
-    held = lab_exists(lab, store, "held");
+    held = lab_exists(lab, store, "waits");
     lab_close(store);
     return held;
 }
@@ -259,7 +259,8 @@ static void wait_as_first(struct lab *lab, void *argument)
     lab_ready(lab);
 }
 
-/* The second user updates the session file of the first one. */
+/* The second user writes to the session file of the first one, who has not seen
+ * the key yet and so still waits after a loss. */
 static void a_hand_over_between_users_is_noted(void **state)
 {
     struct lab *lab = *state;
@@ -269,7 +270,7 @@ static void a_hand_over_between_users_is_noted(void **state)
     make_group_folder(lab, 0, 03770);
     pid = lab_start(lab, wait_as_first, NULL);
     assert_true(does(lab, SECOND, 077, hands_over));
-    assert_true(does(lab, 0, 077, sees_it_held_in_the_note));
+    assert_true(does(lab, 0, 077, finds_the_waiter_in_its_note));
     lab_end(pid);
 }
 

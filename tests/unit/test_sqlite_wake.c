@@ -127,7 +127,6 @@ static int lock_times_out(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
     return -ETIMEDOUT;
 }
 
-/* A handle that was kept out closes all its files, including its FIFO. */
 static void a_watcher_that_was_kept_out_is_woken_again(void **state)
 {
     struct lab *lab = *state;
@@ -142,7 +141,8 @@ static void a_watcher_that_was_kept_out_is_woken_again(void **state)
     watch(lab, waiter, &request, "hold/a", lab_revision(lab, waiter));
     assert_null(next(lab, waiter));
     lab->fake.sys.lock = lock_times_out;
-    assert_int_equal(lab_renew(lab, waiter, lease), HF_OUTCOME_FAILED);
+    assert_int_equal(lab_release(lab, waiter, "x"), HF_OUTCOME_FAILED);
+    assert_int_equal(lab_renew(lab, waiter, lease), HF_OUTCOME_COMMITTED);
     lab->fake.sys.lock = lock;
     assert_int_equal(lab_renew(lab, waiter, lease), HF_OUTCOME_COMMITTED);
     /* The check about once a second. */

@@ -137,18 +137,21 @@ static bool wait_until_empty(struct hf_sqlite *sq, int events)
 }
 
 bool hf_sqlite_cgroup_kill(struct hf_sqlite *sq, const char *path,
-                           const struct hf_sqlite_session_head *head, uid_t uid)
+                           const struct hf_sqlite_session_head *head,
+                           const struct stat *file)
 {
     struct hf_sys *sys = sq->sys;
     bool is_empty = true;
     ssize_t put = -1;
     int events;
-    int fd;
+    int fd = -1;
 
-    if (!may_be_killed(sq, path, head, uid))
+    if (!may_be_killed(sq, path, head, file->st_uid))
         return true;
     events = open_file(sq, path, "cgroup.events", O_RDONLY);
-    fd = open_file(sq, path, "cgroup.kill", O_WRONLY);
+    /* Whoever can write the file could have named any job of its owner. */
+    if (!(file->st_mode & (S_IWGRP | S_IWOTH)))
+        fd = open_file(sq, path, "cgroup.kill", O_WRONLY);
     if (fd >= 0) {
         put = sys->pwrite(sys, fd, "1", 1, 0);
         sys->close(sys, fd);

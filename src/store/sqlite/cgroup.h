@@ -21,11 +21,11 @@ bool hf_sqlite_cgroup_is_empty(struct hf_sqlite *sq, const char *path,
 /*
  * Kill everything in the cgroup and wait up to a second until it is empty.
  * Leaves the directory alone unless it is the one in `head`, has a name that
- * lockrun gives, and belongs to the owner of the session file, `uid`. Returns
- * false if processes are still running in it.
+ * lockrun gives, and belongs to the owner of the session `file`, which nobody
+ * else can write. Returns false if processes are still running in it.
  */
 bool hf_sqlite_cgroup_kill(struct hf_sqlite *sq, const char *path,
                            const struct hf_sqlite_session_head *head,
-                           uid_t uid);
+                           const struct stat *file);
 
 #endif

@@ -5,6 +5,7 @@
 
 #include "store/sqlite/gate.h"
 #include "store/sqlite/lease.h"
+#include "store/sqlite/pin.h"
 #include "store/sqlite/wake.h"
 
 static enum hf_err no_memory(struct hf_error *error)
@@ -32,6 +33,18 @@ void hf_sqlite_edit_begin(struct hf_sqlite_edit *edit, struct hf_sqlite *sq,
 
 /* ---- revisions ---- */
 
+/* After a jump ahead of the clock, revisions must not stand still until it
+ * catches up. They go on at half its speed: 2^17 ns are about two ticks. */
+static uint64_t since_jump(const struct hf_sqlite_edit *edit)
+{
+    const struct hf_sqlite_mark *mark = &edit->sq->mark;
+
+    if (!mark->jumped_to || edit->now.ns < mark->jumped_at)
+        return 0;
+    return mark->jumped_to +
+           (((uint64_t)edit->now.ns - (uint64_t)mark->jumped_at) >> 17);
+}
+
 /*
  * Revisions follow the clock, so they keep rising even if the files are lost.
  * The bound in the mark keeps them rising even if the clock is wrong. An epoch
@@ -43,7 +56,8 @@ enum hf_err hf_sqlite_edit_revision(struct hf_sqlite_edit *edit,
 {
     struct hf_sqlite *sq = edit->sq;
     uint64_t least = edit->last + 1;
-    uint64_t next = max_u64(least, hf_sqlite_clock(sq));
+    uint64_t clock = hf_sqlite_clock(sq);
+    uint64_t next = max_u64(least, max_u64(clock, since_jump(edit)));
 
     if (edit->is_new)
         return HF_ERR_OK;
@@ -61,6 +75,8 @@ enum hf_err hf_sqlite_edit_revision(struct hf_sqlite_edit *edit,
             mark.epoch_min = edit->arena->epoch;
         if (next > mark.bound)
             mark.bound = hf_sqlite_bound(sq, next);
+        if (next == clock)
+            mark.jumped_to = 0;
         err = hf_sqlite_mark_write(sq, &mark, error);
         /* The disk is full. There may be numbers left below the old bound. */
         if (err && (raises || least > sq->mark.bound))
@@ -101,8 +117,6 @@ static enum hf_err touch(struct hf_sqlite_edit *edit, hf_lease_id lease,
     if (!one)
         return no_memory(error);
     one->id = lease;
-    one->fd = -1;
-    one->undo = -1;
     one->own = hf_sqlite_lease_find(edit->sq, lease);
     hf_sqlite_key_lease(&key, lease);
     err = hf_sqlite_get(edit->sq, &key, &one->has_row, &cell, error);
@@ -130,9 +144,8 @@ enum hf_err hf_sqlite_edit_lease_row(struct hf_sqlite *sq, hf_lease_id lease,
 /* Attach a key to a lease. The lease must exist, and gets its row if it has
  * none. */
 static enum hf_err attach(struct hf_sqlite_edit *edit,
-                          struct hf_sqlite_touched *lease,
-                          const struct hf_sqlite_noted *noted, bool *is_refused,
-                          struct hf_error *error)
+                          struct hf_sqlite_touched *lease, struct hf_bytes name,
+                          bool *is_refused, struct hf_error *error)
 {
     struct hf_sqlite *sq = edit->sq;
     struct hf_sqlite_cell cell = {.lease = lease->id};
@@ -153,16 +166,13 @@ static enum hf_err attach(struct hf_sqlite_edit *edit,
         lease->has_row = true;
         sq->meta.leases++;
     }
-    if (!hf_sqlite_note_add(edit->arena, &lease->puts, false, noted))
-        return no_memory(error);
-    hf_sqlite_key_attached(&key, lease->id, noted->key);
+    hf_sqlite_key_attached(&key, lease->id, name);
     return hf_sqlite_put(sq, &key, &cell, error);
 }
 
 static enum hf_err detach(struct hf_sqlite_edit *edit, hf_lease_id id,
                           struct hf_bytes name, struct hf_error *error)
 {
-    struct hf_sqlite_noted noted = {.key = name};
     struct hf_sqlite_touched *lease;
     struct hf_sqlite_key key;
     enum hf_err err = touch(edit, id, &lease, error);
@@ -170,8 +180,6 @@ static enum hf_err detach(struct hf_sqlite_edit *edit, hf_lease_id id,
     if (err)
         return err;
     lease->lost_key = true;
-    if (!hf_sqlite_note_add(edit->arena, &lease->deletes, true, &noted))
-        return no_memory(error);
     hf_sqlite_key_attached(&key, id, name);
     return hf_sqlite_delete(edit->sq, &key, error);
 }
@@ -208,19 +216,27 @@ static enum hf_err keep(struct hf_sqlite_edit *edit,
 }
 
 /* An epoch grants nothing, and without its record nobody can renew a lease. */
-static enum hf_err check_quarantine(struct hf_sqlite_edit *edit,
-                                    struct hf_error *error)
+static enum hf_err check_grace(struct hf_sqlite_edit *edit,
+                               struct hf_error *error)
 {
     struct hf_sqlite *sq = edit->sq;
-    int64_t left = sq->head.quarantine_until - edit->now.ns;
+    int64_t left = sq->meta.grace_until - edit->now.ns;
 
     if (left <= 0 || edit->arena->epoch)
         return HF_ERR_OK;
-    return hf_error_set(error, HF_ERR_UNAVAILABLE,
-                        "%s and its session files were lost: earlier jobs may "
-                        "still be running; new locks are granted in %lld s",
-                        sq->place.path,
-                        (long long)((left + 999999999) / 1000000000));
+    /* Has everybody claimed their keys, or ended? */
+    if (sq->meta.grace_from &&
+        !hf_sqlite_pinned(sq, true, sq->meta.grace_from) &&
+        hf_sqlite_pinned(sq, true, HF_SQLITE_REVISION_END) <=
+            sq->head.highest) {
+        sq->meta.grace_until = sq->head.grace_until = 0;
+        return HF_ERR_OK;
+    }
+    return hf_error_set(
+        error, HF_ERR_UNAVAILABLE,
+        "%s and its session files were lost or replaced: earlier jobs may "
+        "still be running; new locks are granted in %lld s at the latest",
+        sq->place.path, (long long)((left + 999999999) / 1000000000));
 }
 
 enum hf_err hf_sqlite_edit_put(struct hf_sqlite_edit *edit,
@@ -229,8 +245,7 @@ enum hf_err hf_sqlite_edit_put(struct hf_sqlite_edit *edit,
                                struct hf_error *error)
 {
     struct hf_sqlite *sq = edit->sq;
-    struct hf_sqlite_noted noted = {name, value, edit->revision,
-                                    edit->revision};
+    uint64_t created = edit->revision;
     struct hf_sqlite_change change = {.revision = edit->revision,
                                       .key = name,
                                       .value = value,
@@ -246,17 +261,18 @@ enum hf_err hf_sqlite_edit_put(struct hf_sqlite_edit *edit,
     hf_sqlite_key_record(&key, name);
     err = hf_sqlite_get(sq, &key, &found, &cell, error);
     if (!err && !found)
-        err = check_quarantine(edit, error);
+        err = check_grace(edit, error);
     if (err)
         return err;
     if (found) {
-        noted.created = cell.created;
+        created = cell.created;
         former = cell.lease;
+        edit->has_plain |= !former;
     }
     if (lease) {
         err = touch(edit, lease, &touched, error);
         if (!err)
-            err = attach(edit, touched, &noted, is_refused, error);
+            err = attach(edit, touched, name, is_refused, error);
         if (err || *is_refused)
             return err;
     }
@@ -265,10 +281,10 @@ enum hf_err hf_sqlite_edit_put(struct hf_sqlite_edit *edit,
         if (err)
             return err;
     }
-    change.created = noted.created;
+    change.created = created;
     cell = (struct hf_sqlite_cell){.value = value.data,
                                    .value_size = value.size,
-                                   .created = noted.created,
+                                   .created = created,
                                    .changed = edit->revision,
                                    .lease = lease};
     err = hf_sqlite_put(sq, &key, &cell, error);
@@ -292,6 +308,7 @@ static enum hf_err delete_cell(struct hf_sqlite_edit *edit,
     err = hf_sqlite_get(edit->sq, &key, &found, &cell, error);
     if (err || !found)
         return err;
+    edit->has_plain |= !cell.lease;
     err = keep(edit, &cell, error);
     if (!err && cell.lease)
         err = detach(edit, cell.lease, name, error);
@@ -401,26 +418,56 @@ enum hf_err hf_sqlite_edit_remove_lease(struct hf_sqlite_edit *edit,
     return HF_ERR_OK;
 }
 
-enum hf_err hf_sqlite_edit_restore(struct hf_sqlite_edit *edit,
-                                   hf_lease_id lease,
-                                   const struct hf_sqlite_noted *key,
-                                   struct hf_error *error)
+static enum hf_err claim_key(struct hf_sqlite_edit *edit, hf_lease_id lease,
+                             const struct hf_record *record, uint64_t *newest,
+                             struct hf_error *error)
 {
-    struct hf_sqlite_cell cell = {.value = key->value.data,
-                                  .value_size = key->value.size,
-                                  .created = key->created,
-                                  .changed = key->changed,
-                                  .lease = lease};
     struct hf_sqlite_cell attached = {.lease = lease};
-    struct hf_sqlite_key name;
+    struct hf_sqlite_cell cell;
+    struct hf_sqlite_key key;
+    enum hf_err err;
+    bool found;
+
+    hf_sqlite_key_record(&key, record->key);
+    err = hf_sqlite_get(edit->sq, &key, &found, &cell, error);
+    if (err || (found && (!cell.lease || cell.changed >= record->changed)))
+        return err;
+    if (found)
+        err = detach(edit, cell.lease, record->key, error);
+    cell = (struct hf_sqlite_cell){.value = record->value.data,
+                                   .value_size = record->value.size,
+                                   .created = record->created,
+                                   .changed = record->changed,
+                                   .lease = lease};
+    if (!err)
+        err = hf_sqlite_put(edit->sq, &key, &cell, error);
+    *newest = max_u64(*newest, record->changed);
+    hf_sqlite_key_attached(&key, lease, record->key);
+    return err ? err : hf_sqlite_put(edit->sq, &key, &attached, error);
+}
+
+enum hf_err hf_sqlite_edit_claim(struct hf_sqlite_edit *edit,
+                                 const struct hf_sqlite_lease *lease,
+                                 uint64_t *newest, struct hf_error *error)
+{
+    struct hf_sqlite_touched *touched;
+    struct hf_record record;
     enum hf_err err;
 
-    hf_sqlite_key_record(&name, key->key);
-    err = hf_sqlite_put(edit->sq, &name, &cell, error);
-    if (err)
+    *newest = 0;
+    /* Others may have been granted what conflicts with its keys. */
+    if (hf_time_reached(lease->expires, edit->now))
+        return HF_ERR_OK;
+    err = touch(edit, lease->id, &touched, error);
+    for (size_t at = 0;
+         !err && hf_sqlite_note_next(&lease->note, &at, &record);)
+        err = claim_key(edit, lease->id, &record, newest, error);
+    if (err || !*newest)
         return err;
-    hf_sqlite_key_attached(&name, lease, key->key);
-    return hf_sqlite_put(edit->sq, &name, &attached, error);
+    edit->sq->meta.leases += !touched->has_row;
+    touched->has_row = true;
+    return hf_sqlite_edit_lease_row(edit->sq, lease->id, lease->ttl_ms,
+                                    lease->expires, error);
 }
 
 /* ---- commit ---- */
@@ -456,80 +503,32 @@ static enum hf_err drop_empty_leases(struct hf_sqlite_edit *edit,
     return HF_ERR_OK;
 }
 
-static enum hf_err write_notes(struct hf_sqlite_edit *edit,
+/* Before the commit, because owners renew without the gate. */
+static enum hf_err tell_owners(struct hf_sqlite_edit *edit,
                                struct hf_error *error)
 {
-    struct hf_sqlite *sq = edit->sq;
+    enum hf_err err = HF_ERR_OK;
 
-    for (struct hf_sqlite_touched *lease = edit->touched; lease;
+    for (struct hf_sqlite_touched *lease = edit->touched; !err && lease;
          lease = lease->next) {
-        enum hf_err err = HF_ERR_OK;
-
-        if (!lease->puts.size || !lease->has_row)
-            continue;
-        if (lease->own)
-            lease->fd = lease->own->fd;
-        else
-            err = hf_sqlite_session_open(sq, lease->id, &lease->fd, error);
-        /* If somebody removed the file, its owner will create it again, with a
-         * note made from the database. */
-        if (!err && lease->fd >= 0)
-            err = hf_sqlite_note_append(sq, lease->fd, lease->own, &lease->puts,
-                                        &lease->undo, error);
-        if (err)
-            return err;
+        if (!lease->own)
+            err = hf_sqlite_session_tell(edit->sq, lease->id, edit->written,
+                                         error);
     }
-    return HF_ERR_OK;
+    /* A claim must be committed before the pin moves. */
+    if (err || edit->sq->returned != edit->sq->generation)
+        return err;
+    return hf_sqlite_note_update(edit->sq, error);
 }
 
-static void close_notes(struct hf_sqlite_edit *edit)
-{
-    for (struct hf_sqlite_touched *lease = edit->touched; lease;
-         lease = lease->next) {
-        if (lease->fd >= 0 && !lease->own)
-            edit->sq->sys->close(edit->sq->sys, lease->fd);
-        lease->fd = -1;
-    }
-}
-
-static void undo_notes(struct hf_sqlite_edit *edit)
-{
-    for (struct hf_sqlite_touched *lease = edit->touched; lease;
-         lease = lease->next) {
-        if (lease->undo >= 0 && lease->fd >= 0)
-            hf_sqlite_note_cut(edit->sq, lease->fd, lease->own, lease->undo);
-    }
-}
-
-/* Deletes are noted only after the commit: until then the keys are not free. */
 static void finish_leases(struct hf_sqlite_edit *edit)
 {
-    struct hf_sqlite *sq = edit->sq;
-    struct hf_error ignored;
-    off_t undo;
-
     for (struct hf_sqlite_touched *lease = edit->touched; lease;
          lease = lease->next) {
         if (lease->own)
             lease->own->has_row = lease->has_row;
-        if (lease->removed) {
-            hf_sqlite_session_end(sq, lease->id);
-            continue;
-        }
-        if (!lease->deletes.size)
-            continue;
-        if (lease->own)
-            lease->fd = lease->own->fd;
-        else if (lease->fd < 0 &&
-                 hf_sqlite_session_open(sq, lease->id, &lease->fd, &ignored))
-            continue;
-        if (lease->fd < 0)
-            continue;
-        if (lease->has_row)
-            (void)hf_sqlite_note_append(sq, lease->fd, lease->own,
-                                        &lease->deletes, &undo, &ignored);
-        else
-            hf_sqlite_note_cut(sq, lease->fd, lease->own, -1);
+        if (lease->removed)
+            hf_sqlite_session_end(edit->sq, lease->id);
     }
 }
 
@@ -558,12 +557,17 @@ static enum hf_err settle(struct hf_sqlite_edit *edit, enum hf_err err,
  * revision, which is never used again. */
 static void take_back(struct hf_sqlite_edit *edit)
 {
+    struct hf_sqlite *sq = edit->sq;
     struct hf_error ignored;
 
-    undo_notes(edit);
-    close_notes(edit);
-    edit->sq->head.committing = 0;
-    (void)hf_sqlite_head_write(edit->sq, &ignored);
+    hf_sqlite_rollback(sq);
+    /* After a claim that failed, the notes are all that we have. */
+    if (sq->returned == sq->generation &&
+        !hf_sqlite_begin(sq, false, &ignored) && sq->meta_is_there &&
+        sq->meta.revision == sq->head.revision)
+        (void)hf_sqlite_note_update(sq, &ignored);
+    sq->head.committing = 0;
+    (void)hf_sqlite_head_write(sq, &ignored);
 }
 
 static enum hf_err prepare(struct hf_sqlite_edit *edit, struct hf_error *error)
@@ -598,24 +602,25 @@ enum hf_err hf_sqlite_edit_commit(struct hf_sqlite_edit *edit, bool *is_unknown,
     }
     sq->head.highest = edit->written;
     sq->head.committing = 1;
+    if (edit->has_plain)
+        sq->head.plain = edit->written;
     sq->head.mark_sequence = sq->mark.sequence;
     err = hf_sqlite_head_write(sq, error);
     if (!err)
-        err = write_notes(edit, error);
+        err = tell_owners(edit, error);
     if (!err) {
         err = hf_sqlite_commit(sq, error);
         if (err)
             err = settle(edit, err, is_unknown, error);
     }
     if (err) {
+        sq->noted = 0;
         if (!*is_unknown)
             take_back(edit);
-        close_notes(edit);
         hf_sqlite_edit_abort(edit);
         return err;
     }
     if (!hf_sqlite_is_in_place(sq)) {
-        close_notes(edit);
         hf_sqlite_edit_abort(edit);
         *is_unknown = true;
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
@@ -624,11 +629,11 @@ enum hf_err hf_sqlite_edit_commit(struct hf_sqlite_edit *edit, bool *is_unknown,
     }
     sq->head.committing = 0;
     sq->head.revision = edit->written;
+    sq->head.stamp = sq->stamp;
     sq->head.leases = sq->meta.leases;
     /* If this fails, the next process to enter sees that the commit is done. */
     (void)hf_sqlite_head_write(sq, error);
     finish_leases(edit);
-    close_notes(edit);
     hf_sqlite_wake_all(edit);
     return HF_ERR_OK;
 }

@@ -20,10 +20,6 @@ struct hf_sqlite_touched {
     bool has_row;
     bool lost_key;
     bool removed; /* by this edit, with all its keys */
-    struct hf_sqlite_note puts;
-    struct hf_sqlite_note deletes;
-    int fd; /* open while the note is written; borrowed if the lease is ours */
-    off_t undo;
 };
 
 /* A key that changed; those who watch it are woken. */
@@ -48,8 +44,9 @@ struct hf_sqlite_edit {
     uint64_t written; /* the newest revision with a change in it; 0: none yet */
     uint64_t revision; /* the revision of the next change */
     uint32_t sequence;
-    bool is_new;  /* `revision` has no change yet */
-    bool is_lean; /* the disk is full: write no history, mark it compacted */
+    bool is_new;    /* `revision` has no change yet */
+    bool is_lean;   /* the disk is full: write no history, mark it compacted */
+    bool has_plain; /* a key without a lease has changed */
     struct hf_sqlite_touched *touched;
     struct hf_sqlite_changed *changed;
     struct hf_sqlite_wake *wakes;
@@ -65,8 +62,8 @@ enum hf_err hf_sqlite_edit_revision(struct hf_sqlite_edit *edit,
                                     struct hf_error *error);
 
 /*
- * Put one key. *is_refused: the lease does not exist. Also UNAVAILABLE while
- * the store is in quarantine (see embedded-store.md).
+ * Put one key. *is_refused: the lease does not exist. Also UNAVAILABLE for a
+ * new key in a grace period (see embedded-store.md).
  */
 enum hf_err hf_sqlite_edit_put(struct hf_sqlite_edit *edit,
                                struct hf_bytes name, struct hf_bytes value,
@@ -82,12 +79,12 @@ enum hf_err hf_sqlite_edit_delete_prefix(struct hf_sqlite_edit *edit,
 enum hf_err hf_sqlite_edit_remove_lease(struct hf_sqlite_edit *edit,
                                         hf_lease_id lease,
                                         struct hf_error *error);
-/* Restore a key from a note: `created` and `changed` keep their values, and no
- * history is written. */
-enum hf_err hf_sqlite_edit_restore(struct hf_sqlite_edit *edit,
-                                   hf_lease_id lease,
-                                   const struct hf_sqlite_noted *key,
-                                   struct hf_error *error);
+/* Restore a lease and the keys of its note, with their old revisions and
+ * without history. Of two claims to a key the later revision wins. *newest is
+ * the highest revision restored; 0: none. */
+enum hf_err hf_sqlite_edit_claim(struct hf_sqlite_edit *edit,
+                                 const struct hf_sqlite_lease *lease,
+                                 uint64_t *newest, struct hf_error *error);
 /* Write the row of a lease. */
 enum hf_err hf_sqlite_edit_lease_row(struct hf_sqlite *sq, hf_lease_id lease,
                                      int64_t ttl_ms, struct hf_time expires,

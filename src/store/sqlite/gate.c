@@ -121,9 +121,8 @@ static enum hf_err lock_file(struct hf_sqlite *sq, int fd, const char *path,
 }
 
 /*
- * A process that is stopped inside the gate keeps everybody out, and running
- * jobs lose their leases. So ^Z takes effect when we have left. SIGSTOP cannot
- * be blocked.
+ * A process that is stopped inside the gate keeps everybody out. So ^Z takes
+ * effect when we have left. SIGSTOP cannot be blocked.
  */
 static void block_stops(struct hf_sqlite *sq)
 {
@@ -232,8 +231,27 @@ bool hf_sqlite_is_in_place(struct hf_sqlite *sq)
 {
     struct stat about;
 
-    return !sq->sys->lstat(sq->sys, AT_FDCWD, sq->place.path, &about) &&
-           about.st_ino == sq->gate_ino && about.st_dev == sq->gate_dev;
+    if (sq->sys->lstat(sq->sys, AT_FDCWD, sq->place.path, &about))
+        return false;
+    sq->stamp =
+        hf_sqlite_sum(&about.st_ctim, sizeof(about.st_ctim), about.st_ino);
+    sq->written_s = about.st_mtime;
+    return about.st_ino == sq->gate_ino && about.st_dev == sq->gate_dev;
+}
+
+enum hf_err hf_sqlite_commit_quietly(struct hf_sqlite *sq,
+                                     struct hf_error *error)
+{
+    enum hf_err err = hf_sqlite_commit(sq, error);
+
+    if (err)
+        return err;
+    if (!hf_sqlite_is_in_place(sq))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "%s was replaced by another file during a write",
+                            sq->place.path);
+    sq->head.stamp = sq->stamp;
+    return hf_sqlite_head_write(sq, error);
 }
 
 static enum hf_err open_gate(struct hf_sqlite *sq, enum hf_sqlite_open_how how,
@@ -490,6 +508,27 @@ bool hf_sqlite_witnesses_agree(const struct hf_sqlite *sq)
            !memcmp(head->boot, sq->boot, sizeof(sq->boot));
 }
 
+bool hf_sqlite_is_undisturbed(struct hf_sqlite *sq)
+{
+    const struct hf_sqlite_head *head = &sq->head;
+    struct hf_error ignored;
+    int tries = 0;
+
+    if (!sq->is_attached || sq->returned != sq->generation ||
+        !hf_sqlite_is_in_place(sq) || !hf_sqlite_head_is_in_place(sq))
+        return false;
+    /* Somebody may be writing it just now. */
+    do {
+        if (hf_sqlite_head_read(sq, &ignored))
+            return false;
+    } while (sq->head_found != HF_SQLITE_FOUND && ++tries < TRIES_MAX);
+    return sq->head_found == HF_SQLITE_FOUND &&
+           head->generation == sq->generation && head->highest >= sq->seen &&
+           !hf_sqlite_mark_read(sq, &ignored) &&
+           sq->mark_found == HF_SQLITE_FOUND &&
+           !memcmp(sq->mark.census, head->census, sizeof(head->census));
+}
+
 /* The mark, the head and the database agree, and no commit was interrupted. */
 static bool is_in_order(const struct hf_sqlite *sq)
 {
@@ -500,7 +539,8 @@ static bool is_in_order(const struct hf_sqlite *sq)
            !memcmp(meta->boot, sq->boot, sizeof(sq->boot)) &&
            meta->epoch_min == sq->mark.epoch_min &&
            meta->revision == sq->head.revision && !sq->head.committing &&
-           sq->seen <= sq->head.highest && sq->seen_epoch <= meta->epoch_min;
+           sq->head.stamp == sq->stamp && sq->seen <= sq->head.highest &&
+           sq->seen_epoch <= meta->epoch_min;
 }
 
 /* Take the gate with a handle that is attached. *is_same false: attach anew. */
@@ -545,8 +585,11 @@ static enum hf_err take(struct hf_sqlite *sq, bool *is_missing,
     *is_missing = false;
     if (sq->is_attached && !sq->is_locked) {
         err = take_again(sq, &is_same, error);
-        if (err || !is_same)
+        /* If we were only kept out, renewals still need the files. */
+        if (err ? sq->head_is_locked : !is_same)
             hf_sqlite_detach(sq);
+        else if (err)
+            hf_sqlite_leave(sq);
     }
     if (!err && !sq->is_attached)
         err = hf_sqlite_attach(sq, is_missing, error);
@@ -590,12 +633,16 @@ static enum hf_err enter_once(struct hf_sqlite *sq, bool writing, bool *is_in,
     if (!err)
         err = hf_sqlite_begin(sq, writing, error);
     if (!err && is_in_order(sq)) {
+        if (sq->returned != sq->generation)
+            sq->plain.size = 0;
         *is_in = sq->returned == sq->generation || !sq->leases;
-        sq->returned = sq->generation;
-        if (*is_in)
-            return HF_ERR_OK;
-        hf_sqlite_rollback(sq);
-        return hf_sqlite_lease_return(sq, error);
+        if (!*is_in) {
+            hf_sqlite_rollback(sq);
+            err = hf_sqlite_lease_return(sq, error);
+        }
+        if (!err)
+            sq->returned = sq->generation;
+        return sq->is_damaged ? HF_ERR_OK : err;
     }
     hf_sqlite_rollback(sq);
     if (!err)

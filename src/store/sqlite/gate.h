@@ -47,7 +47,15 @@ void hf_sqlite_leave(struct hf_sqlite *sq);
  * transaction that has not written yet. */
 void hf_sqlite_stay(struct hf_sqlite *sq);
 
-/* Does the path still name the database file that we have open? */
+/* Commit changes that have no revision, and note the stamp in the head. */
+enum hf_err hf_sqlite_commit_quietly(struct hf_sqlite *sq,
+                                     struct hf_error *error);
+/* Without the gate: are the files still those that we last entered, and has
+ * nobody repaired them? Reads the head and the mark. */
+bool hf_sqlite_is_undisturbed(struct hf_sqlite *sq);
+
+/* Does the path still name the database file that we have open? Sets `stamp`.
+ */
 bool hf_sqlite_is_in_place(struct hf_sqlite *sq);
 /* The same for the head. */
 bool hf_sqlite_head_is_in_place(struct hf_sqlite *sq);

@@ -28,7 +28,6 @@ enum hf_sqlite_statement {
     HF_SQLITE_HISTORY_ADD,
     HF_SQLITE_HISTORY_AFTER,
     HF_SQLITE_HISTORY_OLDEST,
-    HF_SQLITE_HISTORY_COUNT,
     HF_SQLITE_HISTORY_PRUNE,
     HF_SQLITE_STATEMENTS
 };
@@ -49,6 +48,8 @@ struct hf_sqlite_meta {
     uint64_t watches;   /* number of registrations */
     uint64_t history;   /* number of rows; tells when to prune */
     uint64_t sweep_at;  /* number of registrations at which to drop dead ones */
+    int64_t grace_until; /* steady clock; 0: no grace period */
+    uint64_t grace_from; /* it ends when no pin is below this; 0: never early */
 };
 
 /* Adjacent pieces that are to be written to the journal. */
@@ -58,16 +59,23 @@ struct hf_sqlite_buffer {
     uint8_t bytes[24 * 1024];
 };
 
+/* Packed records; see sqlite/note.h. All zero: none. */
+struct hf_sqlite_note {
+    char *bytes;
+    size_t size;
+    size_t capacity;
+};
+
 /* A lease that this handle granted. */
 struct hf_sqlite_lease {
     struct hf_sqlite_lease *next;
     hf_lease_id id;
     int64_t ttl_ms;
     struct hf_time expires;
-    int fd;         /* its session file, locked; the number never changes */
-    bool has_row;   /* it had keys when we last looked */
-    off_t note_at;  /* where its note begins and ends, as we left it; */
-    off_t note_end; /* 0: unknown */
+    int fd;       /* its session file, locked; the number never changes */
+    bool has_row; /* it had keys when we last looked */
+    ino_t ino;    /* of that file */
+    struct hf_sqlite_note note;
     enum hf_lease_phase phase;
     struct hf_lease_left left; /* of the phase */
     char *cgroup;              /* of the phase, or NULL */
@@ -102,6 +110,10 @@ struct hf_sqlite {
     sigset_t signals;
     dev_t gate_dev;
     ino_t gate_ino;
+    uint64_t stamp;   /* inode and ctime of the database at the last check */
+    time_t written_s; /* and its mtime */
+    dev_t folder_dev;
+    ino_t folder_ino;
     dev_t head_dev;
     ino_t head_ino;
     bool group; /* the store is shared by the members of group `gid` */
@@ -136,8 +148,15 @@ struct hf_sqlite {
     uint64_t seen;       /* the highest revision in any of our answers */
     uint64_t seen_epoch; /* and the highest epoch_min */
     struct hf_sqlite_lease *leases;
-    const char *kept_why; /* why a file was set aside; NULL: none was */
-    char *kept;           /* its new path */
+    uint64_t noted;  /* their notes are current up to this revision */
+    uint64_t pinned; /* see sqlite/pin.h; 0: no pin, and no pin_fds */
+    int pin_fds[2];
+    bool pin_is_old;  /* a note or the store has changed since */
+    bool has_renewed; /* the last request was a renewal without the gate */
+    struct hf_sqlite_note plain; /* the last record read that has no lease */
+    uint64_t plain_at;           /* head.plain at that time */
+    const char *kept_why;        /* why a file was set aside; NULL: none was */
+    char *kept;                  /* its new path */
     char notice[HF_ERROR_TEXT_MAX];
     char told[HF_ERROR_TEXT_MAX]; /* the notice that was returned last */
 

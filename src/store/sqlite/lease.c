@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "store/sqlite/lease.h"
 
-#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "store/sqlite/edit.h"
 #include "store/sqlite/gate.h"
+#include "store/sqlite/pin.h"
 #include "store/sqlite/rebuild.h"
 
 /* How a request ended; the other answer fields are set by then. */
@@ -38,6 +39,7 @@ static void lease_free(struct hf_sqlite *sq, struct hf_sqlite_lease *lease)
 {
     if (lease->fd >= 0)
         sq->sys->close(sq->sys, lease->fd);
+    free(lease->note.bytes);
     free(lease->cgroup);
     free(lease->path);
     free(lease);
@@ -51,16 +53,14 @@ static void forget(struct hf_sqlite *sq, struct hf_sqlite_lease *lease)
         place = &(*place)->next;
     *place = lease->next;
     lease_free(sq, lease);
+    if (!sq->leases)
+        hf_sqlite_unpin(sq);
 }
 
 void hf_sqlite_lease_forget_all(struct hf_sqlite *sq)
 {
-    while (sq->leases) {
-        struct hf_sqlite_lease *lease = sq->leases;
-
-        sq->leases = lease->next;
-        lease_free(sq, lease);
-    }
+    while (sq->leases)
+        forget(sq, sq->leases);
 }
 
 /* ---- GRANT ---- */
@@ -188,13 +188,11 @@ static enum hf_err read_row(struct hf_sqlite *sq, hf_lease_id lease,
     return err;
 }
 
-/* Take the later expiry of the row and the session file: an older copy of the
- * database does not know about later renewals. */
+/* The row does not know about renewals without the gate. */
 static void latest(struct row *row, const struct hf_sqlite_session *session)
 {
-    if (session->is_whole && !session->term.ended &&
-        session->term.expires > row->expires.ns)
-        row->expires.ns = session->term.expires;
+    if (session->expires > row->expires.ns)
+        row->expires.ns = session->expires;
 }
 
 /* After a boot the session files are gone and all leases are dead. The first
@@ -222,6 +220,8 @@ enum hf_err hf_sqlite_lease_is_over(struct hf_sqlite *sq, hf_lease_id lease,
     if (err || *is_over)
         return err;
     prove(sq, lease, &session);
+    if (!session.expires)
+        return hf_sqlite_session_stand_in(sq, lease, row.ttl_ms, error);
     latest(&row, &session);
     *is_over =
         hf_time_reached(row.expires, now) || session.proof == HF_PROOF_DEAD;
@@ -235,56 +235,38 @@ enum hf_err hf_sqlite_lease_was_ended(struct hf_sqlite *sq,
     struct hf_sqlite_session session;
 
     hf_sqlite_session_read(sq, lease->fd, &session);
-    *was_ended = session.is_whole && session.term.ended;
+    *was_ended = session.changed == HF_SQLITE_ENDED;
     if (*was_ended)
         return HF_ERR_OK;
     /* The file may have been deleted before that: search the history. */
     return hf_sqlite_history_ended(sq, lease->id, was_ended, error);
 }
 
-/* ---- a lease whose session file was deleted ---- */
-
-/* Write the note of a new session file from the rows in the database. */
-static enum hf_err note_from_rows(struct hf_sqlite *sq,
-                                  struct hf_sqlite_lease *lease,
-                                  struct hf_error *error)
+bool hf_sqlite_lease_is_untouched(struct hf_sqlite *sq,
+                                  const struct hf_sqlite_lease *own)
 {
-    struct hf_store_request arena = {.kind = HF_STORE_TXN};
-    struct hf_sqlite_note note = {.size = 0};
-    struct hf_bytes none = {NULL, 0};
-    struct hf_sqlite_cell cell;
-    struct hf_sqlite_key key;
+    struct hf_sqlite_session session;
+
+    hf_sqlite_session_read(sq, own->fd, &session);
+    return session.is_whole && (sq->noted || !own->has_row) &&
+           session.changed <= sq->noted && !hf_sqlite_session_is_lost(sq, own);
+}
+
+enum hf_err hf_sqlite_lease_catch_up(struct hf_sqlite *sq,
+                                     struct hf_error *error)
+{
+    uint64_t before = sq->pinned;
     enum hf_err err;
-    bool found = true;
-    off_t undo;
 
-    hf_sqlite_key_attached(&key, lease->id, none);
-    err = hf_sqlite_walk(sq, &key, error);
-    while (!err) {
-        struct hf_bytes name;
-        struct hf_sqlite_noted noted;
-        struct hf_sqlite_key record;
-
-        err = hf_sqlite_walk_next(sq, &found, &cell, error);
-        if (err || !found)
-            break;
-        name = (struct hf_bytes){(const char *)cell.key + key.size,
-                                 cell.key_size - key.size};
-        noted = (struct hf_sqlite_noted){.key = name};
-        hf_sqlite_key_record(&record, name);
-        err = hf_sqlite_get(sq, &record, &found, &cell, error);
-        if (err || !found)
-            continue;
-        noted.value = (struct hf_bytes){cell.value, cell.value_size};
-        noted.created = cell.created;
-        noted.changed = cell.changed;
-        if (!hf_sqlite_note_add(&arena, &note, false, &noted))
-            err = hf_error_set(error, HF_ERR_NOMEM, "no memory for a note");
-    }
-    hf_sqlite_walk_end(sq);
-    if (!err && note.size)
-        err = hf_sqlite_note_append(sq, lease->fd, lease, &note, &undo, error);
-    hf_store_request_clear(&arena);
+    /* Without keys our leases are known to nobody else. */
+    if (!before || sq->noted == sq->head.highest)
+        return HF_ERR_OK;
+    err = hf_sqlite_note_update(sq, error);
+    /* Whoever repaired the store meanwhile has not seen the new pin. */
+    if (!err && sq->pinned != before && !hf_sqlite_is_in_place(sq))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "%s was replaced by another file during a read",
+                            sq->place.path);
     return err;
 }
 
@@ -292,12 +274,11 @@ static enum hf_err find_again(struct hf_sqlite *sq,
                               struct hf_sqlite_lease *lease,
                               struct hf_error *error)
 {
-    enum hf_err err;
-
     if (!hf_sqlite_session_is_lost(sq, lease))
         return HF_ERR_OK;
-    err = hf_sqlite_session_make(sq, lease, error);
-    return err ? err : note_from_rows(sq, lease, error);
+    /* Nobody could tell us about changes. */
+    sq->noted = 0;
+    return hf_sqlite_session_make(sq, lease, error);
 }
 
 /* ---- RENEW ---- */
@@ -323,17 +304,39 @@ static enum hf_err write_term(struct hf_sqlite *sq, hf_lease_id id,
     return HF_ERR_OK;
 }
 
-/* No other process knows the lease, so no gate is needed. False:
- * use renew(). */
+/* Once an hour, so that no cleaner of old files removes them. */
+static void touch_files(struct hf_sqlite *sq)
+{
+    char mark[256];
+
+    if (sq->written_s > sq->sys->wall(sq->sys).ns / 1000000000 - 3600)
+        return;
+    snprintf(mark, sizeof(mark), "%s.mark", sq->place.name);
+    (void)utimensat(sq->folder_fd, mark, NULL, AT_SYMLINK_NOFOLLOW);
+    (void)futimens(sq->gate_fd, NULL);
+    (void)futimens(sq->journal_fd, NULL);
+    (void)futimens(sq->head_fd, NULL);
+}
+
+/*
+ * Renew without the gate. We write the expiry and then read the clock; whoever
+ * wants our keys reads the clock and then the expiry. So if the old expiry has
+ * not passed yet, nobody can act on it any more. False: use renew().
+ */
 static bool renew_quietly(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
 {
-    struct hf_time expires =
-        hf_time_add(sq->sys->steady(sq->sys), hf_span_ms(own->ttl_ms));
+    struct hf_sys *sys = sq->sys;
+    struct hf_time now = sys->steady(sys);
+    struct hf_time expires = hf_time_add(now, hf_span_ms(own->ttl_ms));
+    struct hf_time until = own->has_row ? own->expires : HF_TIME_NEVER;
 
-    if (!sq->is_attached || hf_sqlite_session_is_lost(sq, own) ||
-        hf_sqlite_session_renew(sq, own->fd, own->ttl_ms, expires))
+    if (hf_time_reached(until, now) || !hf_sqlite_is_undisturbed(sq) ||
+        !hf_sqlite_lease_is_untouched(sq, own) ||
+        hf_sqlite_session_renew(sq, own->fd, own->ttl_ms, expires) ||
+        hf_time_reached(until, sys->steady(sys)))
         return false;
     own->expires = expires;
+    touch_files(sq);
     return true;
 }
 
@@ -350,19 +353,18 @@ static struct end renew_row(struct hf_sqlite *sq,
         hf_time_add(sq->sys->steady(sq->sys), hf_span_ms(row->ttl_ms));
     err = own ? find_again(sq, own, error) : HF_ERR_OK;
     if (!err)
+        err = hf_sqlite_lease_catch_up(sq, error);
+    if (!err)
         err = write_term(sq, request->lease, own, row, error);
     if (!err)
         err = hf_sqlite_edit_lease_row(sq, request->lease, row->ttl_ms,
                                        row->expires, error);
     if (err)
         return failed;
-    if (hf_sqlite_commit(sq, error) || !hf_sqlite_is_in_place(sq))
+    if (hf_sqlite_commit_quietly(sq, error))
         return unknown;
     if (own)
         own->expires = row->expires;
-    /* Touch all files, so that no cleaner of old files removes them. */
-    (void)hf_sqlite_head_write(sq, error);
-    hf_sqlite_mark_touch(sq);
     return done;
 }
 
@@ -576,8 +578,11 @@ static struct end submit(struct hf_sqlite *sq, struct hf_store_request *request)
             return no_store;
         return phase(sq, request, own);
     case HF_STORE_LEASE_RENEW:
-        if (is_quiet && hf_sqlite_is_expected(sq, request) &&
-            renew_quietly(sq, own)) {
+        /* The renewal reads the identity again. */
+        sq->has_renewed = own && hf_sqlite_is_expected(sq, request) &&
+                          renew_quietly(sq, own) &&
+                          hf_sqlite_is_expected(sq, request);
+        if (sq->has_renewed) {
             request->ttl_ms = own->ttl_ms;
             return done;
         }
@@ -613,65 +618,29 @@ void hf_sqlite_lease_submit(struct hf_sqlite *sq,
 
 /* ---- restoring leases after a repair ---- */
 
-/* Restore the keys of a note that nobody else has taken. */
-static enum hf_err restore_keys(struct hf_sqlite_edit *edit,
-                                struct hf_sqlite_lease *lease,
-                                const struct hf_sqlite_noted *keys,
-                                size_t count, size_t *restored,
-                                struct hf_error *error)
-{
-    struct hf_sqlite *sq = edit->sq;
-
-    *restored = 0;
-    for (size_t i = 0; i < count; i++) {
-        struct hf_sqlite_cell cell;
-        struct hf_sqlite_key key;
-        enum hf_err err;
-        bool found;
-
-        hf_sqlite_key_record(&key, keys[i].key);
-        err = hf_sqlite_get(sq, &key, &found, &cell, error);
-        if (!err && !found) {
-            (*restored)++;
-            err = hf_sqlite_edit_restore(edit, lease->id, &keys[i], error);
-        }
-        if (err)
-            return err;
-    }
-    if (!*restored)
-        return HF_ERR_OK;
-    sq->meta.leases++;
-    return hf_sqlite_edit_lease_row(sq, lease->id, lease->ttl_ms,
-                                    lease->expires, error);
-}
-
 static enum hf_err return_lease(struct hf_sqlite_edit *edit,
                                 struct hf_sqlite_lease *lease,
                                 struct hf_error *error)
 {
     struct hf_sqlite *sq = edit->sq;
-    struct hf_sqlite_noted *keys;
     bool was_ended = false;
+    uint64_t newest = 0;
     struct row row;
-    size_t restored = 0;
-    size_t count = 0;
     enum hf_err err = read_row(sq, lease->id, &row, error);
 
     if (!err && !row.is_there && lease->has_row)
         err = hf_sqlite_lease_was_ended(sq, lease, &was_ended, error);
     if (err || was_ended)
         return err;
-    /* Read the note first: creating the file again replaces the old one. */
-    if (!row.is_there && lease->has_row)
-        err = hf_sqlite_note_read(sq, lease->fd, edit->arena, &keys, &count,
-                                  error);
-    if (!err && count)
-        err = restore_keys(edit, lease, keys, count, &restored, error);
-    if (!err && restored)
+    /* In a grace period the row may come from an older copy of our note. */
+    if (row.is_there ? sq->meta.grace_until > edit->now.ns : lease->has_row)
+        err = hf_sqlite_edit_claim(edit, lease, &newest, error);
+    if (err)
+        return err;
+    if (newest)
         edit->written = edit->revision;
-    if (!err && !row.is_there)
-        lease->has_row = restored > 0;
-    return err ? err : find_again(sq, lease, error);
+    lease->has_row = row.is_there || newest;
+    return find_again(sq, lease, error);
 }
 
 enum hf_err hf_sqlite_lease_return(struct hf_sqlite *sq, struct hf_error *error)
@@ -681,6 +650,7 @@ enum hf_err hf_sqlite_lease_return(struct hf_sqlite *sq, struct hf_error *error)
     bool is_unknown;
     enum hf_err err = hf_sqlite_begin(sq, true, error);
 
+    sq->pin_is_old = true;
     hf_sqlite_edit_begin(&edit, sq, &arena);
     if (!err)
         err = hf_sqlite_edit_revision(&edit, error);
@@ -691,9 +661,12 @@ enum hf_err hf_sqlite_lease_return(struct hf_sqlite *sq, struct hf_error *error)
         /* This is not in the history: watches are told to read afresh. */
         edit.is_lean = true;
         err = hf_sqlite_edit_commit(&edit, &is_unknown, error);
-    } else {
-        hf_sqlite_edit_abort(&edit);
+        if (!err)
+            err = hf_sqlite_begin(sq, false, error);
     }
+    if (!err)
+        err = hf_sqlite_note_update(sq, error);
+    hf_sqlite_edit_abort(&edit);
     hf_store_request_clear(&arena);
     return err;
 }

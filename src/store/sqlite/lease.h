@@ -17,6 +17,13 @@ void hf_sqlite_lease_submit(struct hf_sqlite *sq,
 /* Forget all leases because the handle is closing; those with keys continue. */
 void hf_sqlite_lease_forget_all(struct hf_sqlite *sq);
 
+/* Without the gate: is the note of our lease still true? */
+bool hf_sqlite_lease_is_untouched(struct hf_sqlite *sq,
+                                  const struct hf_sqlite_lease *own);
+/* In an open transaction: note what others have done to our leases. */
+enum hf_err hf_sqlite_lease_catch_up(struct hf_sqlite *sq,
+                                     struct hf_error *error);
+
 /* Our lease has no row. Was it removed, or did it just lose its last key? */
 enum hf_err hf_sqlite_lease_was_ended(struct hf_sqlite *sq,
                                       const struct hf_sqlite_lease *lease,
@@ -32,7 +39,7 @@ enum hf_err hf_sqlite_lease_return(struct hf_sqlite *sq,
 
 /*
  * Has a lease of another handle, which has a row, lapsed, or are all its
- * processes dead? Costs system calls.
+ * processes dead? `now` must have been read before the call.
  */
 enum hf_err hf_sqlite_lease_is_over(struct hf_sqlite *sq, hf_lease_id lease,
                                     struct hf_time now, bool *is_over,

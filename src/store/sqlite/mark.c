@@ -184,20 +184,6 @@ enum hf_err hf_sqlite_mark_write(struct hf_sqlite *sq,
     return HF_ERR_OK;
 }
 
-void hf_sqlite_mark_touch(struct hf_sqlite *sq)
-{
-    struct hf_error ignored;
-    off_t place = (off_t)(sq->mark.sequence % SLOTS) * SLOT_BYTES;
-    int fd;
-
-    if (sq->mark_found != HF_SQLITE_FOUND ||
-        mark_open(sq, HF_SQLITE_OPEN_IF_THERE, &fd, NULL, &ignored) || fd < 0)
-        return;
-    /* Write the same bytes again: tearing does no harm. */
-    (void)sq->sys->pwrite(sq->sys, fd, &sq->mark, sizeof(sq->mark), place);
-    sq->sys->close(sq->sys, fd);
-}
-
 /* ---- head ---- */
 
 static uint64_t head_sum(const struct hf_sqlite_head *head)

@@ -32,7 +32,11 @@ struct hf_sqlite_mark {
     uint8_t census[16];            /* of the session directory of that boot */
     uint64_t bound;                /* no higher revision was ever issued */
     uint64_t epoch_min;
-    int64_t ttl_max_ms; /* no lease with a longer TTL was ever granted */
+    int64_t ttl_max_ms;  /* no lease with a longer TTL was ever granted */
+    uint64_t folder_ino; /* of the directory in which it was written */
+    uint64_t parent_ino; /* of the one above; 0: unknown */
+    uint64_t jumped_to;  /* a revision ahead of the clock; 0: none, or passed */
+    int64_t jumped_at;   /* when; steady clock */
     uint64_t sum;
 };
 
@@ -49,7 +53,11 @@ struct hf_sqlite_head {
     uint64_t highest;    /* highest revision that may have been issued */
     uint64_t committing; /* 1: a commit of `highest` has begun */
     uint64_t leases;     /* number of lease rows after that commit */
-    int64_t quarantine_until; /* steady clock; 0: none */
+    uint64_t plain;      /* last revision that changed a key without a lease */
+    uint64_t stamp;  /* inode and ctime of the database after the last commit */
+    uint64_t folder; /* device and inode of the directory of that database */
+    int64_t grace_until; /* as in the database, in case that is lost */
+    uint64_t grace_from;
     uint64_t sum;
 };
 
@@ -65,8 +73,6 @@ enum hf_err hf_sqlite_mark_read(struct hf_sqlite *sq, struct hf_error *error);
 enum hf_err hf_sqlite_mark_write(struct hf_sqlite *sq,
                                  const struct hf_sqlite_mark *mark,
                                  struct hf_error *error);
-/* Touch the file, so that no cleaner of old files removes it. */
-void hf_sqlite_mark_touch(struct hf_sqlite *sq);
 
 /* Read RUN/head through head_fd to sq->head and sq->head_found. */
 enum hf_err hf_sqlite_head_read(struct hf_sqlite *sq, struct hf_error *error);
@@ -78,7 +84,7 @@ uint64_t hf_sqlite_clock(struct hf_sqlite *sq);
 /*
  * The new bound when `next` is about to be issued. Normally it is an hour ahead
  * of the clock, so that it is written once an hour. If revisions are ahead of
- * the clock, which happens each time the head is lost, it is only a minute
+ * the clock, which may happen when the head is lost, it is only a minute
  * ahead of them, so that many losses do not use them up.
  */
 uint64_t hf_sqlite_bound(struct hf_sqlite *sq, uint64_t next);

@@ -276,8 +276,8 @@ static enum hf_err judge_folder(struct hf_sqlite *sq, const char *path,
     if (sq->trusts)
         return HF_ERR_OK;
     if (is_open_to_all(about) && !(about->st_mode & S_ISVTX))
-        return hf_sqlite_place_refuse(error, path, "", about,
-                                      "is writable by everybody");
+        return refuse(error, path, "", about, "is writable by everybody",
+                      "use a directory of mode 0700 inside it");
     if (!hf_sqlite_place_is_ours(about->st_uid) &&
         !is_members_folder(sq, path, about))
         return refuse_owner(sq, error, path, "", about);
@@ -355,6 +355,8 @@ enum hf_err hf_sqlite_place_folder(struct hf_sqlite *sq, bool *is_missing,
     }
     sq->group = (about.st_mode & S_IWGRP) && !is_open_to_all(&about);
     sq->gid = about.st_gid;
+    sq->folder_dev = about.st_dev;
+    sq->folder_ino = about.st_ino;
     if (!set_run(&sq->place, !sq->group && is_usual_store(sq, &about),
                  about.st_uid))
         return hf_error_set(error, HF_ERR_NOMEM, "no memory for a path");

@@ -50,27 +50,6 @@ static hf_lease_id next_session(DIR *folder)
     return 0;
 }
 
-enum hf_err hf_sqlite_rebuild_undo(struct hf_sqlite *sq, uint64_t revision,
-                                   struct hf_error *error)
-{
-    DIR *folder = list(sq);
-    hf_lease_id lease;
-
-    if (!folder)
-        return hf_sqlite_place_error(error, errno, "list", sq->place.run, "");
-    while ((lease = next_session(folder))) {
-        struct hf_error ignored;
-        int fd;
-
-        if (hf_sqlite_session_open(sq, lease, &fd, &ignored) || fd < 0)
-            continue;
-        hf_sqlite_note_undo(sq, fd, revision);
-        sq->sys->close(sq->sys, fd);
-    }
-    closedir(folder);
-    return HF_ERR_OK;
-}
-
 bool hf_sqlite_rebuild_any_lives(struct hf_sqlite *sq)
 {
     DIR *folder = list(sq);
@@ -88,39 +67,7 @@ bool hf_sqlite_rebuild_any_lives(struct hf_sqlite *sq)
     return lives;
 }
 
-static bool is_of_this_boot(struct hf_sqlite *sq, int fd, uint8_t id[16])
-{
-    uint8_t boot[HF_BOOT_ID_SIZE];
-
-    return hf_sqlite_session_origin(sq, fd, id, boot) &&
-           !memcmp(boot, sq->boot, sizeof(boot));
-}
-
-bool hf_sqlite_rebuild_find_id(struct hf_sqlite *sq,
-                               const struct hf_sqlite_scan *scan,
-                               uint8_t id[16])
-{
-    DIR *folder = list(sq);
-    hf_lease_id lease;
-    bool found = false;
-
-    while (!found && (lease = next_session(folder))) {
-        struct hf_error ignored;
-        int fd;
-
-        if (hf_sqlite_session_open(sq, lease, &fd, &ignored) || fd < 0)
-            continue;
-        found = is_of_this_boot(sq, fd, id);
-        sq->sys->close(sq->sys, fd);
-    }
-    if (folder)
-        closedir(folder);
-    for (size_t i = 0; !found && i < scan->count; i++)
-        found = is_of_this_boot(sq, scan->fds[i], id);
-    return found;
-}
-
-void hf_sqlite_rebuild_tidy(struct hf_sqlite *sq)
+void hf_sqlite_rebuild_tidy(struct hf_sqlite *sq, bool stand_ins)
 {
     DIR *folder = list(sq);
     hf_lease_id lease;
@@ -131,7 +78,8 @@ void hf_sqlite_rebuild_tidy(struct hf_sqlite *sq)
 
         hf_sqlite_session_prove(sq, lease, &session);
         if (!session.is_there || session.proof == HF_PROOF_LIVES ||
-            !memcmp(session.head.boot, sq->boot, sizeof(sq->boot)))
+            (!memcmp(session.head.boot, sq->boot, sizeof(sq->boot)) &&
+             !(stand_ins && session.term.is_stand_in)))
             continue;
         hf_sqlite_session_name(lease, name);
         (void)sq->sys->unlink(sq->sys, sq->run_fd, name);
@@ -233,79 +181,38 @@ enum hf_err hf_sqlite_rebuild_clear(struct hf_sqlite_edit *edit,
     return err ? err : clear_watches(edit, error);
 }
 
-/* Restore a key from a note, unless a later note or a key without a lease has
- * the same name. */
-static enum hf_err put_back(struct hf_sqlite_edit *edit, hf_lease_id lease,
-                            const struct hf_sqlite_noted *key, bool *is_ours,
-                            struct hf_error *error)
-{
-    struct hf_sqlite_cell cell;
-    struct hf_sqlite_key name;
-    hf_lease_id former = 0;
-    enum hf_err err;
-    bool found;
-
-    hf_sqlite_key_record(&name, key->key);
-    err = hf_sqlite_get(edit->sq, &name, &found, &cell, error);
-    if (err)
-        return err;
-    *is_ours = !found || (cell.lease && cell.changed < key->changed);
-    if (!*is_ours)
-        return HF_ERR_OK;
-    if (found)
-        former = cell.lease;
-    if (former) {
-        hf_sqlite_key_attached(&name, former, key->key);
-        err = hf_sqlite_delete(edit->sq, &name, error);
-        if (err)
-            return err;
-    }
-    return hf_sqlite_edit_restore(edit, lease, key, error);
-}
-
 static enum hf_err rebuild_one(struct hf_sqlite_edit *edit, int fd,
                                struct hf_sqlite_rebuilt *rebuilt,
                                struct hf_error *error)
 {
     struct hf_sqlite *sq = edit->sq;
     struct hf_sqlite_session session;
-    struct hf_sqlite_noted *keys;
-    bool has_keys = false;
-    size_t count = 0;
-    hf_lease_id lease;
-    enum hf_err err;
+    struct hf_sqlite_lease lease;
+    enum hf_err err = HF_ERR_OK;
+    uint64_t newest = 0;
 
     hf_sqlite_session_prove_open(sq, fd, &session);
-    if (!session.is_whole || session.term.ended)
+    if (!session.is_whole || session.changed == HF_SQLITE_ENDED)
         return HF_ERR_OK;
-    lease = session.head.lease;
-    err = hf_sqlite_note_read(sq, fd, edit->arena, &keys, &count, error);
-    if (err || !count)
-        return err;
-    rebuilt->files++;
-    if (session.proof == HF_PROOF_DEAD || session.term.expires <= edit->now.ns)
-        return HF_ERR_OK;
-    if (session.term.ttl_ms > rebuilt->ttl_max_ms)
-        rebuilt->ttl_max_ms = session.term.ttl_ms;
-    for (size_t i = 0; !err && i < count; i++) {
-        bool is_ours;
-
-        err = put_back(edit, lease, &keys[i], &is_ours, error);
-        if (keys[i].changed > rebuilt->newest)
-            rebuilt->newest = keys[i].changed;
-        has_keys = has_keys || is_ours;
-    }
-    if (err || !has_keys)
-        return err;
-    rebuilt->sessions++;
-    sq->meta.leases++;
-    return hf_sqlite_edit_lease_row(sq, lease, session.term.ttl_ms,
-                                    (struct hf_time){session.term.expires},
-                                    error);
+    lease = (struct hf_sqlite_lease){.id = session.head.lease,
+                                     .ttl_ms = session.term.ttl_ms,
+                                     .expires = {session.expires}};
+    hf_sqlite_note_read(sq, fd, &lease.note);
+    rebuilt->files += lease.note.size > 0;
+    if (session.proof != HF_PROOF_DEAD)
+        err = hf_sqlite_edit_claim(edit, &lease, &newest, error);
+    free(lease.note.bytes);
+    rebuilt->sessions += newest > 0;
+    if (newest > rebuilt->newest)
+        rebuilt->newest = newest;
+    /* The next repair must not count it for a file that is missing. */
+    if (!err && !newest && lease.note.size)
+        hf_sqlite_session_end(sq, lease.id);
+    return err;
 }
 
 enum hf_err hf_sqlite_rebuild_rows(struct hf_sqlite_edit *edit,
-                                   const struct hf_sqlite_scan *scan,
+
                                    struct hf_sqlite_rebuilt *rebuilt,
                                    struct hf_error *error)
 {
@@ -327,7 +234,5 @@ enum hf_err hf_sqlite_rebuild_rows(struct hf_sqlite_edit *edit,
         edit->sq->sys->close(edit->sq->sys, fd);
     }
     closedir(folder);
-    for (size_t i = 0; !err && i < scan->count; i++)
-        err = rebuild_one(edit, scan->fds[i], rebuilt, error);
     return err;
 }

@@ -5,8 +5,8 @@
 
 #include "store/sqlite/edit.h"
 #include "store/sqlite/gate.h"
+#include "store/sqlite/pin.h"
 #include "store/sqlite/rebuild.h"
-#include "store/sqlite/scan.h"
 #include "store/sqlite/table.h"
 
 enum {
@@ -15,8 +15,6 @@ enum {
     TTL_UNKNOWN_MS = 600000,
     TTL_FIRST_MS = 60000
 };
-
-static const struct hf_span salvage_limit = {INT64_C(1000000000)};
 
 /* What the mark, the head and the database say, and what follows from it. */
 struct plan {
@@ -28,7 +26,7 @@ struct plan {
     bool is_current;   /* the database has everything that was committed */
     bool is_this_boot; /* something was issued since the machine was booted */
     bool is_first;     /* the store is new: nothing existed before */
-    bool jumps;        /* revisions continue above the bound */
+    bool jumps;        /* the head cannot say where revisions continue */
     bool raises;       /* the epoch is raised */
     bool is_before;    /* because the store is from before a raise */
     uint8_t id[16];
@@ -36,14 +34,13 @@ struct plan {
     uint64_t known; /* the highest revision that we know of */
     uint64_t floor; /* the next revisions are above it */
     uint64_t epoch_min;
-    int64_t ttl_max_ms;
+    uint64_t pinned; /* the highest revision that a running process relies on */
+    bool is_blind;   /* their pins may be on directories that we cannot reach */
+    bool is_twin;    /* the head was last used with another directory */
     struct hf_sqlite_rebuilt rebuilt;
-    struct hf_sqlite_scan scan;
-    uint64_t salvaged;
-    uint64_t ended;
 };
 
-#define FIRST_AHEAD (UINT64_C(2 * 3600) << 14)
+#define HOUR (UINT64_C(3600) << 14)
 
 static uint64_t max_u64(uint64_t a, uint64_t b)
 {
@@ -55,17 +52,25 @@ static bool is_same(const uint8_t *a, const uint8_t *b)
     return memcmp(a, b, 16) == 0;
 }
 
+static uint64_t folder_of(const struct hf_sqlite *sq)
+{
+    return hf_sqlite_sum(&sq->folder_ino, sizeof(sq->folder_ino),
+                         sq->folder_dev);
+}
+
 /* ---- an interrupted commit ---- */
 
-/* Everything agrees, except that a process was killed during a commit. */
+/* Everything agrees, except that a process was killed during a commit, or
+ * somebody has touched the database. */
 static bool only_cut_short(const struct hf_sqlite *sq)
 {
     const struct hf_sqlite_meta *meta = &sq->meta;
     const struct hf_sqlite_head *head = &sq->head;
 
     return sq->meta_is_there && hf_sqlite_witnesses_agree(sq) &&
-           head->committing && is_same(meta->id, sq->mark.id) &&
-           is_same(meta->boot, sq->boot) &&
+           sq->mark.folder_ino == sq->folder_ino &&
+           head->folder == folder_of(sq) && sq->seen_epoch <= meta->epoch_min &&
+           is_same(meta->id, sq->mark.id) && is_same(meta->boot, sq->boot) &&
            meta->epoch_min == sq->mark.epoch_min &&
            (meta->revision == head->revision ||
             meta->revision == head->highest) &&
@@ -75,12 +80,7 @@ static bool only_cut_short(const struct hf_sqlite *sq)
 static enum hf_err finish_cut_short(struct hf_sqlite *sq,
                                     struct hf_error *error)
 {
-    enum hf_err err = HF_ERR_OK;
-
-    if (sq->meta.revision != sq->head.highest)
-        err = hf_sqlite_rebuild_undo(sq, sq->head.highest, error);
-    if (err)
-        return err;
+    sq->head.stamp = sq->stamp;
     sq->head.revision = sq->meta.revision;
     sq->head.leases = sq->meta.leases;
     sq->head.committing = 0;
@@ -116,7 +116,9 @@ static void find_known(struct hf_sqlite *sq, struct plan *plan)
 {
     plan->known = sq->seen;
     plan->epoch_min = 1;
-    plan->ttl_max_ms = TTL_UNKNOWN_MS;
+    /* Strangers may be able to set pins, and must not use up the revisions. */
+    if (plan->pinned < hf_sqlite_clock(sq) + 24 * HOUR)
+        plan->known = max_u64(plan->known, plan->pinned);
     if (plan->db_ok) {
         plan->known = max_u64(plan->known, sq->meta.revision);
         plan->epoch_min = max_u64(plan->epoch_min, sq->meta.epoch_min);
@@ -125,12 +127,27 @@ static void find_known(struct hf_sqlite *sq, struct plan *plan)
         plan->known = max_u64(plan->known, sq->head.highest);
         plan->epoch_min = max_u64(plan->epoch_min, sq->head.epoch_min);
     }
-    if (plan->mark_ok) {
+    if (plan->mark_ok)
         plan->epoch_min = max_u64(plan->epoch_min, sq->mark.epoch_min);
-        plan->ttl_max_ms = sq->mark.ttl_max_ms;
-    }
     plan->is_before = sq->seen_epoch > plan->epoch_min;
     plan->epoch_min = max_u64(plan->epoch_min, sq->seen_epoch);
+}
+
+/* A pin keeps its directory open, so no new one gets that inode number. */
+static void find_pins(struct hf_sqlite *sq, struct plan *plan)
+{
+    bool has_moved = !plan->mark_ok || sq->mark.folder_ino != sq->folder_ino;
+
+    plan->pinned = hf_sqlite_pinned(sq, has_moved, HF_SQLITE_REVISION_END);
+    /* Our own pin of a commit that failed: we rely on `seen` alone. */
+    if (!sq->noted && plan->pinned == sq->pinned && sq->pinned > sq->seen)
+        plan->pinned = hf_sqlite_pinned(sq, has_moved, sq->pinned);
+    plan->is_blind = has_moved && plan->mark_ok &&
+                     is_same(sq->mark.boot, sq->boot) &&
+                     (!sq->mark.parent_ino ||
+                      sq->mark.parent_ino != hf_sqlite_pin_parent(sq));
+    plan->is_twin = plan->head_now && sq->head.folder != folder_of(sq) &&
+                    !(has_moved && plan->mark_ok);
 }
 
 static void look(struct hf_sqlite *sq, struct plan *plan)
@@ -145,17 +162,19 @@ static void look(struct hf_sqlite *sq, struct plan *plan)
                        is_same(sq->mark.boot, sq->boot) &&
                        !is_same(sq->mark.census, sq->head.census));
     find_id(sq, plan);
+    find_pins(sq, plan);
     find_known(sq, plan);
-    plan->is_this_boot = plan->head_now || sq->seen ||
+    plan->is_this_boot = plan->head_now || sq->seen || plan->pinned ||
                          (plan->mark_ok && is_same(sq->mark.boot, sq->boot)) ||
                          (plan->db_ok && is_same(sq->meta.boot, sq->boot));
     plan->is_current =
         plan->db_ok && sq->meta.revision >= sq->seen &&
+        sq->meta.revision >= plan->pinned && !plan->is_blind &&
         (!plan->head_now || sq->meta.revision >= sq->head.revision);
     /* There may be remains of a creation that was interrupted before its last
      * step, which writes the mark. */
-    plan->is_first =
-        sq->mark_found == HF_SQLITE_MISSING && !plan->known && !sq->kept_why;
+    plan->is_first = sq->mark_found == HF_SQLITE_MISSING && !plan->known &&
+                     !plan->pinned && !sq->kept_why;
 }
 
 /*
@@ -164,10 +183,9 @@ static void look(struct hf_sqlite *sq, struct plan *plan)
  * says what cannot have been issued. Without both, the clock must certainly be
  * ahead, or the epoch is raised.
  *
- * If nothing at all is found, there may still have been a store, all of whose
- * files were deleted, and its revisions may have been ahead of the clock: by
- * the hour of the bound after a boot, and by a minute for each head lost since.
- * So a new store begins two hours ahead.
+ * A jump to the bound takes revisions ahead of the clock, where a copy from
+ * before the jump would not follow. So it is made only if the clock is in
+ * doubt.
  *
  * A database from before a raise of the epoch causes another raise: its
  * contents at some revision may differ from what was issued under that number
@@ -178,21 +196,24 @@ static enum hf_err find_floor(struct hf_sqlite *sq, struct plan *plan,
                               struct hf_error *error)
 {
     uint64_t clock = hf_sqlite_clock(sq);
+    bool is_clock_good =
+        !plan->is_first && clock > plan->known &&
+        (plan->is_this_boot || sq->sys->wall_is_trusted(sq->sys));
 
     plan->floor = plan->known;
     plan->jumps =
         !(plan->head_now && plan->mark_ok && is_same(sq->mark.boot, sq->boot));
-    if (plan->jumps)
+    if (plan->jumps || !plan->is_current)
         plan->floor = max_u64(plan->floor, clock);
-    if (plan->is_first)
-        plan->floor = clock + FIRST_AHEAD;
     /* Above everything that was ever answered, so that all watches end. */
     if (!plan->is_current && !plan->is_first)
         plan->floor = max_u64(plan->floor, plan->known + 1);
-    if (plan->jumps && plan->mark_ok)
+    if (plan->jumps && plan->mark_ok &&
+        !(is_clock_good && !sq->mark.jumped_to &&
+          clock + HOUR > sq->mark.bound))
         plan->floor = max_u64(plan->floor, sq->mark.bound);
-    plan->raises = !plan->mark_ok && !plan->is_first && !plan->head_now &&
-                   !(sq->sys->wall_is_trusted(sq->sys) && clock > plan->known);
+    plan->raises =
+        !plan->mark_ok && !plan->is_first && !plan->head_now && !is_clock_good;
     plan->is_before = plan->is_before ||
                       (plan->db_ok && sq->meta.epoch_min < plan->epoch_min &&
                        !(plan->head_now && plan->is_current));
@@ -236,8 +257,21 @@ static enum hf_err renew_mark(struct hf_sqlite *sq, const struct plan *plan,
     if (plan->mark_ok) {
         mark.ttl_max_ms = old->ttl_max_ms;
         mark.bound = old->bound;
+        mark.folder_ino = old->folder_ino;
+        mark.parent_ino = old->parent_ino;
     } else if (!plan->is_first) {
         mark.ttl_max_ms = TTL_UNKNOWN_MS;
+        mark.parent_ino = hf_sqlite_pin_parent(sq);
+    } else {
+        mark.folder_ino = sq->folder_ino;
+        mark.parent_ino = hf_sqlite_pin_parent(sq);
+    }
+    if (!plan->jumps) {
+        mark.jumped_to = old->jumped_to;
+        mark.jumped_at = old->jumped_at;
+    } else if (plan->floor > hf_sqlite_clock(sq)) {
+        mark.jumped_to = plan->floor;
+        mark.jumped_at = sq->sys->steady(sq->sys).ns;
     }
     if (plan->floor >= mark.bound || plan->jumps)
         mark.bound = max_u64(mark.bound, hf_sqlite_bound(sq, plan->floor + 1));
@@ -254,10 +288,29 @@ static enum hf_err renew_mark(struct hf_sqlite *sq, const struct plan *plan,
 
 /* ---- database ---- */
 
-/* Was a file set aside just now whose rows may still be readable? */
-static bool has_kept_damaged(const struct hf_sqlite *sq)
+/*
+ * Unless the session files are all there and up to date, grant nothing new
+ * until every holder has claimed its keys or its lease has run out.
+ */
+static void begin_grace(struct hf_sqlite *sq, const struct plan *plan)
 {
-    return sq->kept_why && !strcmp(sq->kept_why, "damaged");
+    struct hf_sqlite_meta *meta = &sq->meta;
+    struct hf_time now = sq->sys->steady(sq->sys);
+    bool is_blind = plan->is_blind || plan->is_twin;
+    int64_t ttl_ms;
+
+    if (plan->is_first || (plan->head_now && !plan->is_blind &&
+                           plan->pinned <= sq->head.highest &&
+                           plan->rebuilt.files >= sq->head.leases))
+        return;
+    ttl_ms = hf_sqlite_pinned_ttl_ms(sq);
+    if (is_blind && sq->mark.ttl_max_ms > ttl_ms)
+        ttl_ms = sq->mark.ttl_max_ms;
+    is_blind |= meta->grace_until > now.ns && !meta->grace_from;
+    meta->grace_from = is_blind ? 0 : plan->floor;
+    now = hf_time_add(now, hf_span_ms(ttl_ms));
+    if (now.ns > meta->grace_until)
+        meta->grace_until = now.ns;
 }
 
 /* Restore leases from the session files and keep everything else. */
@@ -265,23 +318,17 @@ static enum hf_err rebuild(struct hf_sqlite_edit *edit, struct plan *plan,
                            struct hf_error *error)
 {
     struct hf_sqlite *sq = edit->sq;
-    uint64_t newest = 0;
     enum hf_err err = HF_ERR_OK;
 
     if (plan->db_ok)
         err = hf_sqlite_rebuild_clear(edit, error);
     else
         err = hf_sqlite_make_tables(sq, error);
-    if (!err && sq->kept && has_kept_damaged(sq))
-        err = hf_sqlite_salvage(sq, sq->kept, salvage_limit, &plan->salvaged,
-                                &newest, error);
     if (!err)
-        err = hf_sqlite_rebuild_rows(edit, &plan->scan, &plan->rebuilt, error);
-    newest = max_u64(newest, plan->rebuilt.newest);
-    if (!err)
-        err = hf_sqlite_history_recount(sq, error);
-    sq->meta.compacted = max_u64(plan->floor, newest);
-    edit->last = max_u64(edit->last, newest);
+        err = hf_sqlite_rebuild_rows(edit, &plan->rebuilt, error);
+    begin_grace(sq, plan);
+    sq->meta.compacted = max_u64(plan->floor, plan->rebuilt.newest);
+    edit->last = max_u64(edit->last, plan->rebuilt.newest);
     if (plan->is_first)
         sq->meta.compacted = 0;
     return err;
@@ -300,7 +347,6 @@ static enum hf_err mend_rows(struct hf_sqlite_edit *edit, struct plan *plan,
      * running: a container on the same kernel that has a boot id of its own. */
     if (hf_sqlite_rebuild_any_lives(sq))
         return HF_ERR_OK;
-    plan->ended = sq->meta.leases;
     return hf_sqlite_rebuild_end_all(edit, error);
 }
 
@@ -317,6 +363,13 @@ static enum hf_err mend_database(struct hf_sqlite *sq, struct plan *plan,
         sq->meta = (struct hf_sqlite_meta){.version = 0};
     hf_sqlite_edit_begin(&edit, sq, &arena);
     edit.last = max_u64(edit.last, plan->floor);
+    if (!is_same(sq->meta.boot, sq->boot) && !plan->pinned)
+        sq->meta.grace_until = 0;
+    /* A grace period outlasts a second loss. */
+    if (plan->head_now && sq->head.grace_until > sq->meta.grace_until) {
+        sq->meta.grace_until = sq->head.grace_until;
+        sq->meta.grace_from = sq->head.grace_from;
+    }
     err = mend_rows(&edit, plan, error);
     memcpy(sq->meta.id, plan->id, sizeof(plan->id));
     memcpy(sq->meta.boot, sq->boot, sizeof(sq->boot));
@@ -338,34 +391,14 @@ static enum hf_err mend_database(struct hf_sqlite *sq, struct plan *plan,
 
 /* ---- head ---- */
 
-/*
- * Rows were lost, and so were the session files that could restore them: grant
- * nothing new until the longest lease has expired.
- */
-static int64_t quarantine(struct hf_sqlite *sq, const struct plan *plan)
-{
-    bool has_all = plan->head_now && plan->rebuilt.files >= sq->head.leases;
-    struct hf_time now = sq->sys->steady(sq->sys);
-    int64_t ttl_ms = plan->ttl_max_ms;
-    int64_t until = plan->head_now ? sq->head.quarantine_until : 0;
-
-    if (plan->is_first || plan->is_current || has_all || !plan->is_this_boot)
-        return until;
-    if (plan->scan.found && plan->scan.is_complete && !plan->mark_ok)
-        ttl_ms = plan->rebuilt.ttl_max_ms;
-    now = hf_time_add(now, hf_span_ms(ttl_ms));
-    return now.ns > until ? now.ns : until;
-}
-
 static enum hf_err renew_head(struct hf_sqlite *sq, const struct plan *plan,
                               struct hf_error *error)
 {
     struct hf_sqlite_head *head = &sq->head;
-    int64_t until = quarantine(sq, plan);
 
     /* A number that no earlier head had. */
-    if (!plan->head_ok)
-        head->generation = plan->floor;
+    head->generation =
+        max_u64(plan->head_ok ? head->generation : 0, plan->floor);
     memcpy(head->id, plan->id, sizeof(head->id));
     memcpy(head->boot, sq->boot, sizeof(head->boot));
     memcpy(head->census, plan->census, sizeof(head->census));
@@ -376,18 +409,28 @@ static enum hf_err renew_head(struct hf_sqlite *sq, const struct plan *plan,
     head->highest = max_u64(sq->meta.revision, plan->known);
     head->committing = 0;
     head->leases = sq->meta.leases;
-    head->quarantine_until = until;
+    head->grace_until = sq->meta.grace_until;
+    head->grace_from = sq->meta.grace_from;
+    head->folder = folder_of(sq);
+    (void)hf_sqlite_is_in_place(sq);
+    head->stamp = sq->stamp;
     sq->generation = head->generation;
     return hf_sqlite_head_write(sq, error);
 }
 
 /* Write the mark of a new store, as the last step. A store that was only partly
- * created then has no mark, and is not mistaken for one that was lost. */
+ * created then has no mark, and is not mistaken for one that was lost. A new
+ * directory is recorded last, too: until then pins on its parent count. */
 static enum hf_err make_mark(struct hf_sqlite *sq, const struct plan *plan,
                              struct hf_error *error)
 {
-    enum hf_err err = renew_mark(sq, plan, error);
+    struct hf_sqlite_mark mark = sq->mark;
+    enum hf_err err;
 
+    mark.folder_ino = sq->folder_ino;
+    mark.parent_ino = hf_sqlite_pin_parent(sq);
+    err = plan->is_first ? renew_mark(sq, plan, error)
+                         : hf_sqlite_mark_write(sq, &mark, error);
     sq->head.mark_sequence = sq->mark.sequence;
     return err ? err : hf_sqlite_head_write(sq, error);
 }
@@ -397,30 +440,29 @@ static enum hf_err make_mark(struct hf_sqlite *sq, const struct plan *plan,
 static void tell(struct hf_sqlite *sq, const struct plan *plan)
 {
     unsigned long long sessions = plan->rebuilt.sessions;
-    unsigned long long entries = plan->salvaged;
     const char *s = sessions == 1 ? "" : "s";
     const char *path = sq->place.path;
     const char *kept = sq->kept ? sq->kept : "another file";
 
-    if (has_kept_damaged(sq))
+    if (sq->kept_why && !strcmp(sq->kept_why, "damaged"))
         hf_sqlite_note(sq,
                        "%s was damaged and has been replaced; the old file is "
-                       "kept as %s; recovered %llu history %s and %llu running "
+                       "kept as %s; recovered %llu running "
                        "session%s",
-                       path, kept, entries, entries == 1 ? "entry" : "entries",
-                       sessions, s);
+                       path, kept, sessions, s);
     else if (sq->kept_why)
         hf_sqlite_note(sq,
                        "%s belonged to another store and has been replaced; "
                        "the old file is kept as %s; recovered %llu running "
                        "session%s",
                        path, kept, sessions, s);
-    else if (plan->db_ok && !plan->is_current)
+    else if (plan->db_ok && !plan->is_current && !plan->is_twin)
         hf_sqlite_note(sq,
                        "%s was replaced by an older copy; recovered %llu "
                        "running session%s",
                        path, sessions, s);
-    else if (!plan->db_ok && plan->is_this_boot && !plan->is_first)
+    else if (!plan->db_ok && plan->is_this_boot && !plan->is_first &&
+             !plan->is_twin)
         hf_sqlite_note(sq,
                        "%s had been deleted and was created again; recovered "
                        "%llu running session%s",
@@ -436,38 +478,20 @@ static void tell(struct hf_sqlite *sq, const struct plan *plan)
     sq->kept_why = NULL;
 }
 
-/* The mark, the head and the database are all lost or useless. Do session
- * files, or deleted ones that are still open, show that there was a store? */
-static void look_at_sessions(struct hf_sqlite *sq, struct plan *plan)
-{
-    static const uint8_t none[16];
-    uint8_t id[16];
-    bool found = hf_sqlite_rebuild_find_id(sq, &plan->scan, id);
-
-    if (found && is_same(plan->id, none))
-        memcpy(plan->id, id, sizeof(id));
-    if (found || plan->scan.found) {
-        plan->is_first = false;
-        plan->is_this_boot = true;
-    }
-}
-
 /* ---- the whole repair ---- */
 
 static enum hf_err mend(struct hf_sqlite *sq, struct plan *plan,
                         struct hf_error *error)
 {
-    enum hf_err err = HF_ERR_OK;
+    enum hf_err err = find_floor(sq, plan, error);
 
-    if (plan->head_now && sq->head.committing &&
-        sq->meta.revision < sq->head.highest)
-        err = hf_sqlite_rebuild_undo(sq, sq->head.highest, error);
-    if (!err && !plan->head_now && !plan->is_current) {
-        hf_sqlite_scan(sq, &plan->scan);
-        look_at_sessions(sq, plan);
+    /* From here on no renewal succeeds without the gate, so none outlasts the
+     * grace period. Nobody has stamp 0: if we die, the next one repairs. */
+    if (!err && plan->head_ok) {
+        sq->head.generation++;
+        sq->head.stamp = 0;
+        err = hf_sqlite_head_write(sq, error);
     }
-    if (!err)
-        err = find_floor(sq, plan, error);
     if (!err)
         err = find_random(sq, plan, error);
     if (!err && !plan->is_first)
@@ -476,12 +500,12 @@ static enum hf_err mend(struct hf_sqlite *sq, struct plan *plan,
         err = mend_database(sq, plan, error);
     if (!err)
         err = renew_head(sq, plan, error);
-    hf_sqlite_scan_clear(sq, &plan->scan);
-    if (!err && plan->is_first)
+    if (!err && (plan->is_first || sq->mark.folder_ino != sq->folder_ino))
         err = make_mark(sq, plan, error);
     if (err)
         return err;
-    hf_sqlite_rebuild_tidy(sq);
+    /* Their owners may have renewed in another session directory. */
+    hf_sqlite_rebuild_tidy(sq, !plan->head_now);
     tell(sq, plan);
     return HF_ERR_OK;
 }
@@ -489,10 +513,13 @@ static enum hf_err mend(struct hf_sqlite *sq, struct plan *plan,
 enum hf_err hf_sqlite_recover(struct hf_sqlite *sq, struct hf_error *error)
 {
     struct plan plan;
+    enum hf_err err = hf_sqlite_mark_read(sq, error);
 
-    if (only_cut_short(sq))
-        return finish_cut_short(sq, error);
+    if (err)
+        return err;
     look(sq, &plan);
+    if (plan.is_current && only_cut_short(sq))
+        return finish_cut_short(sq, error);
     if (plan.db_ok && !is_same(plan.id, sq->meta.id))
         return hf_sqlite_set_aside(sq, "foreign", error);
     return mend(sq, &plan, error);

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "store/sqlite/cgroup.h"
+#include "store/sqlite/note.h"
 #include "store/sqlite/place.h"
 
 #define HEAD_MAGIC UINT64_C(0x4846534553530001)
@@ -16,13 +17,14 @@
 /* Offsets in the file. The first bytes belong to the client. */
 enum {
     HEAD_AT = HF_STORE_STATE_BYTES,
+    CHANGED_AT = HEAD_AT + 184,
     TERM_AT = HEAD_AT + 192,
     CGROUP_AT = HEAD_AT + 256,
     NOTE_AT = HF_SQLITE_NOTE_AT
 };
 
-_Static_assert(sizeof(struct hf_sqlite_session_head) <= TERM_AT - HEAD_AT,
-               "the head reaches into the term");
+_Static_assert(sizeof(struct hf_sqlite_session_head) <= CHANGED_AT - HEAD_AT,
+               "the head is too long");
 _Static_assert(sizeof(struct hf_sqlite_session_term) <= CGROUP_AT - TERM_AT,
                "the term reaches into the path");
 
@@ -78,26 +80,13 @@ static void parse_page(const struct page *page,
 
     memcpy(head, page->bytes, sizeof(*head));
     memcpy(term, page->bytes + TERM_AT - HEAD_AT, sizeof(*term));
-    session->is_whole =
-        head->magic == HEAD_MAGIC && head->cgroup_size < HF_SQLITE_CGROUP_MAX &&
-        head->sum == head_sum(head, page_cgroup(page)) &&
-        term->sum == term_sum(term) && term->note_at >= NOTE_AT &&
-        head->lease != 0 && head->phase <= HF_PHASE_GONE;
-}
-
-bool hf_sqlite_session_origin(struct hf_sqlite *sq, int fd, uint8_t id[16],
-                              uint8_t boot[HF_BOOT_ID_SIZE])
-{
-    struct hf_sqlite_session session = {.is_there = true};
-    struct page page;
-
-    if (read_page(sq->sys, fd, &page))
-        parse_page(&page, &session);
-    if (!session.is_whole)
-        return false;
-    memcpy(id, session.head.id, sizeof(session.head.id));
-    memcpy(boot, session.head.boot, sizeof(session.head.boot));
-    return true;
+    memcpy(&session->changed, page->bytes + CHANGED_AT - HEAD_AT,
+           sizeof(session->changed));
+    session->is_whole = head->magic == HEAD_MAGIC &&
+                        head->cgroup_size < HF_SQLITE_CGROUP_MAX &&
+                        head->sum == head_sum(head, page_cgroup(page)) &&
+                        term->sum == term_sum(term) && head->lease != 0 &&
+                        head->phase <= HF_PHASE_GONE;
 }
 
 /* The same, and it must belong to this store. */
@@ -118,25 +107,24 @@ void hf_sqlite_session_read(struct hf_sqlite *sq, int fd,
     *session = (struct hf_sqlite_session){.is_there = true};
     if (read_page(sq->sys, fd, &page))
         parse_ours(sq, &page, session);
-    if (session->term.sum != term_sum(&session->term))
-        session->term.note_at = NOTE_AT;
 }
 
-static int write_term(struct hf_sqlite *sq, int fd,
-                      struct hf_sqlite_session_term *term)
+enum hf_err hf_sqlite_session_tell(struct hf_sqlite *sq, hf_lease_id lease,
+                                   uint64_t revision, struct hf_error *error)
 {
     ssize_t put;
+    int fd;
+    enum hf_err err = hf_sqlite_session_open(sq, lease, &fd, error);
 
-    term->sum = term_sum(term);
-    put = sq->sys->pwrite(sq->sys, fd, term, sizeof(*term), TERM_AT);
-    return put < 0 ? (int)put : 0;
-}
-
-int hf_sqlite_session_move_note(struct hf_sqlite *sq, int fd,
-                                struct hf_sqlite_session *session, uint64_t at)
-{
-    session->term.note_at = at;
-    return write_term(sq, fd, &session->term);
+    /* The owner notices by itself that its file is gone. */
+    if (err || fd < 0)
+        return err;
+    put = sq->sys->pwrite(sq->sys, fd, &revision, sizeof(revision), CHANGED_AT);
+    sq->sys->close(sq->sys, fd);
+    if (put < 0)
+        return hf_sqlite_place_error(
+            error, (int)-put, "write a session file in", sq->place.run, "");
+    return HF_ERR_OK;
 }
 
 /* ---- proof ---- */
@@ -146,13 +134,23 @@ static enum hf_lease_proof prove(struct hf_sqlite *sq, int fd,
 {
     int locked = sq->sys->try_lock(sq->sys, fd, HF_LOCK_SHARED);
     const struct hf_sqlite_session_head *head = &session->head;
+    struct flock term = {.l_type = F_WRLCK};
+    struct stat about;
     struct page page;
 
     /* Read after locking: whoever held the lock no longer writes. */
     if (read_page(sq->sys, fd, &page))
         parse_ours(sq, &page, session);
-    if (locked == -EWOULDBLOCK)
+    if (sq->sys->fstat(sq->sys, fd, &about) ||
+        about.st_ino != session->term.ino)
+        session->is_whole = false;
+    if (session->is_whole)
+        session->expires = session->term.expires;
+    if (locked == -EWOULDBLOCK) {
+        if (!fcntl(fd, F_OFD_GETLK, &term) && term.l_len > session->expires)
+            session->expires = term.l_len;
         return HF_PROOF_LIVES;
+    }
     if (locked || !session->is_whole)
         return HF_PROOF_NONE;
     if (memcmp(head->boot, sq->boot, sizeof(head->boot)) != 0)
@@ -256,20 +254,29 @@ enum hf_err hf_sqlite_session_phase(struct hf_sqlite *sq,
     return HF_ERR_OK;
 }
 
+/* The expiry is also the length of a lock on the file. That cannot be read half
+ * written, and stays if an older copy is written over the file. */
 int hf_sqlite_session_renew(struct hf_sqlite *sq, int fd, int64_t ttl_ms,
                             struct hf_time expires)
 {
-    struct hf_sqlite_session session;
+    struct hf_sqlite_session_term term = {.ttl_ms = ttl_ms,
+                                          .expires = expires.ns};
+    struct flock lock = {.l_type = F_RDLCK, .l_len = expires.ns};
+    struct stat about;
+    ssize_t put = sq->sys->fstat(sq->sys, fd, &about);
 
-    hf_sqlite_session_read(sq, fd, &session);
-    session.term.ttl_ms = ttl_ms;
-    session.term.expires = expires.ns;
-    return write_term(sq, fd, &session.term);
+    if (put)
+        return (int)put;
+    (void)fcntl(fd, F_OFD_SETLK, &lock);
+    term.ino = about.st_ino;
+    term.sum = term_sum(&term);
+    put = sq->sys->pwrite(sq->sys, fd, &term, sizeof(term), TERM_AT);
+    return put < 0 ? (int)put : 0;
 }
 
 /* Write a new file in one call. */
 static int write_new(struct hf_sqlite *sq, int fd,
-                     const struct hf_sqlite_lease *lease, int old_fd)
+                     const struct hf_sqlite_lease *lease, ino_t ino)
 {
     struct {
         uint8_t client[HF_STORE_STATE_BYTES];
@@ -278,13 +285,14 @@ static int write_new(struct hf_sqlite *sq, int fd,
     struct hf_sqlite_session_term term = {
         .ttl_ms = lease->ttl_ms,
         .expires = lease->expires.ns,
-        .note_at = NOTE_AT,
+        .ino = ino,
+        .is_stand_in = !lease->path,
     };
     size_t size = fill_head(sq, lease, &all.page);
     ssize_t put;
 
-    if (old_fd >= 0)
-        (void)sq->sys->pread(sq->sys, old_fd, all.client, sizeof(all.client),
+    if (lease->fd >= 0)
+        (void)sq->sys->pread(sq->sys, lease->fd, all.client, sizeof(all.client),
                              0);
     term.sum = term_sum(&term);
     memcpy(all.page.bytes + TERM_AT - HEAD_AT, &term, sizeof(term));
@@ -308,13 +316,16 @@ enum hf_err hf_sqlite_session_make(struct hf_sqlite *sq,
 {
     struct hf_sys *sys = sq->sys;
     char name[HF_SQLITE_SESSION_NAME];
+    struct stat about;
     enum hf_err err;
     int got;
     int fd;
 
     hf_sqlite_session_name(lease->id, name);
+    if (lease->has_row || lease->fd >= 0)
+        (void)sys->unlink(sys, sq->run_fd, name);
     err = hf_sqlite_place_open(sq, sq->run_fd, sq->place.run, name,
-                               HF_SQLITE_OPEN_NEW, &fd, NULL, error);
+                               HF_SQLITE_OPEN_NEW, &fd, &about, error);
     if (err)
         return err;
     if (fd < 0)
@@ -322,14 +333,16 @@ enum hf_err hf_sqlite_session_make(struct hf_sqlite *sq,
                                      name);
     got = sys->try_lock(sys, fd, HF_LOCK_EXCLUSIVE);
     if (!got)
-        got = write_new(sq, fd, lease, lease->fd);
+        got = write_new(sq, fd, lease, about.st_ino);
+    if (!got && lease->note.size)
+        got = hf_sqlite_note_write(sq, fd, &lease->note);
     if (!got && lease->fd >= 0) {
         got = take_place_of(sq, fd, lease->fd);
         fd = lease->fd;
     }
     if (!got) {
         lease->fd = fd;
-        lease->note_at = lease->note_end = NOTE_AT;
+        lease->ino = about.st_ino;
         return HF_ERR_OK;
     }
     (void)sys->unlink(sys, sq->run_fd, name);
@@ -338,17 +351,35 @@ enum hf_err hf_sqlite_session_make(struct hf_sqlite *sq,
     return hf_sqlite_place_error(error, -got, "make", sq->place.run, name);
 }
 
+enum hf_err hf_sqlite_session_stand_in(struct hf_sqlite *sq, hf_lease_id id,
+                                       int64_t ttl_ms, struct hf_error *error)
+{
+    struct hf_sqlite_lease lease = {
+        .id = id,
+        .ttl_ms = ttl_ms,
+        .expires = hf_time_add(sq->sys->steady(sq->sys), hf_span_ms(ttl_ms)),
+        .fd = -1,
+        .has_row = true,
+        .phase = HF_PHASE_STARTED};
+    enum hf_err err = hf_sqlite_session_make(sq, &lease, error);
+
+    if (!err)
+        sq->sys->close(sq->sys, lease.fd);
+    return err;
+}
+
 bool hf_sqlite_session_is_lost(struct hf_sqlite *sq,
                                const struct hf_sqlite_lease *lease)
 {
     char name[HF_SQLITE_SESSION_NAME];
+    struct hf_sqlite_session session;
     struct stat named;
-    struct stat ours;
 
     hf_sqlite_session_name(lease->id, name);
-    return sq->run_fd >= 0 && !sq->sys->fstat(sq->sys, lease->fd, &ours) &&
-           (sq->sys->lstat(sq->sys, sq->run_fd, name, &named) ||
-            named.st_ino != ours.st_ino || named.st_dev != ours.st_dev);
+    hf_sqlite_session_read(sq, lease->fd, &session);
+    return !session.is_whole || session.head.phase < lease->phase ||
+           sq->sys->lstat(sq->sys, sq->run_fd, name, &named) ||
+           named.st_ino != lease->ino;
 }
 
 void hf_sqlite_session_stop(struct hf_sqlite *sq, hf_lease_id lease)
@@ -368,8 +399,7 @@ void hf_sqlite_session_stop(struct hf_sqlite *sq, hf_lease_id lease)
          session.head.phase == HF_PHASE_LEFT) &&
         !memcmp(session.head.boot, sq->boot, sizeof(session.head.boot)) &&
         !sq->sys->fstat(sq->sys, fd, &about) &&
-        !hf_sqlite_cgroup_kill(sq, page_cgroup(&page), &session.head,
-                               about.st_uid))
+        !hf_sqlite_cgroup_kill(sq, page_cgroup(&page), &session.head, &about))
         hf_sqlite_note(sq,
                        "the lease of the previous holder has expired, but its "
                        "job could not be killed: processes are still running, "
@@ -381,18 +411,11 @@ void hf_sqlite_session_stop(struct hf_sqlite *sq, hf_lease_id lease)
 void hf_sqlite_session_end(struct hf_sqlite *sq, hf_lease_id lease)
 {
     char name[HF_SQLITE_SESSION_NAME];
-    struct hf_sqlite_session session;
     struct hf_error ignored;
-    int fd;
 
     hf_sqlite_session_name(lease, name);
-    if (hf_sqlite_session_open(sq, lease, &fd, &ignored) || fd < 0)
-        return;
-    hf_sqlite_session_read(sq, fd, &session);
-    session.term.ended = 1;
-    (void)write_term(sq, fd, &session.term);
+    (void)hf_sqlite_session_tell(sq, lease, HF_SQLITE_ENDED, &ignored);
     (void)sq->sys->unlink(sq->sys, sq->run_fd, name);
-    sq->sys->close(sq->sys, fd);
 }
 
 /* ---- functions that need no handle ---- */
@@ -416,7 +439,7 @@ int hf_sqlite_lease_has_ended(struct hf_sys *sys, int state_fd, bool *has_ended)
 
     if (!read_any(sys, state_fd, &page, &session))
         return -EBADMSG;
-    *has_ended = session.term.ended != 0;
+    *has_ended = session.changed == HF_SQLITE_ENDED;
     if (*has_ended)
         return 0;
     got = sys->fstat(sys, state_fd, &about);

@@ -4,7 +4,7 @@
  * state (LOCK_STATE), what the kernel can prove about the lease's processes,
  * and a note of its keys, from which a lost database is restored. Only for
  * src/store/sqlite. All functions require the gate, except for creating a
- * file and writing its phase.
+ * file, reading it, and writing its phase and expiry.
  */
 #ifndef HF_STORE_SQLITE_SESSION_H
 #define HF_STORE_SQLITE_SESSION_H
@@ -13,7 +13,7 @@
 
 enum {
     HF_SQLITE_CGROUP_MAX = 1024,
-    /* Offset of the first note. */
+    /* Offset of the note. */
     HF_SQLITE_NOTE_AT = HF_STORE_STATE_BYTES + 256 + HF_SQLITE_CGROUP_MAX,
     /* "s-" and 16 digits. */
     HF_SQLITE_SESSION_NAME = 20
@@ -36,14 +36,17 @@ struct hf_sqlite_session_head {
     uint64_t sum; /* of everything above and of the path */
 };
 
-/* Written by anybody who holds the gate. */
+/* Written by each renewal. */
 struct hf_sqlite_session_term {
     int64_t ttl_ms;
-    int64_t expires;  /* steady clock */
-    uint64_t ended;   /* 1: revoked or removed */
-    uint64_t note_at; /* offset of the current note */
+    int64_t expires;      /* steady clock */
+    uint64_t ino;         /* of the file: a copy of it proves nothing */
+    uint64_t is_stand_in; /* see hf_sqlite_session_stand_in */
     uint64_t sum;
 };
+
+/* `changed` of a lease that was revoked or removed. */
+#define HF_SQLITE_ENDED UINT64_C(0xffffffff454e4445)
 
 /* The contents of a session file. */
 struct hf_sqlite_session {
@@ -52,6 +55,8 @@ struct hf_sqlite_session {
     enum hf_lease_proof proof;
     struct hf_sqlite_session_head head;
     struct hf_sqlite_session_term term;
+    uint64_t changed; /* revision at which others last changed its keys */
+    int64_t expires;  /* as proven, on the steady clock; 0: unknown */
 };
 
 void hf_sqlite_session_name(hf_lease_id lease,
@@ -65,7 +70,7 @@ void hf_sqlite_session_name(hf_lease_id lease,
 enum hf_err hf_sqlite_session_make(struct hf_sqlite *sq,
                                    struct hf_sqlite_lease *lease,
                                    struct hf_error *error);
-/* Has somebody deleted the file of our lease? */
+/* Has somebody deleted, replaced or damaged the file of our lease? */
 bool hf_sqlite_session_is_lost(struct hf_sqlite *sq,
                                const struct hf_sqlite_lease *lease);
 /* Write the phase and the cgroup of our lease. Does not need the gate. */
@@ -76,17 +81,16 @@ enum hf_err hf_sqlite_session_phase(struct hf_sqlite *sq,
 /* Open the file of another handle's lease; *fd is -1 if it does not exist. */
 enum hf_err hf_sqlite_session_open(struct hf_sqlite *sq, hf_lease_id lease,
                                    int *fd, struct hf_error *error);
-/* Read an open file. `proof` is NONE. If the file is damaged, note_at is the
- * offset of the first note. */
+/* Read an open file. `proof` is NONE. */
 void hf_sqlite_session_read(struct hf_sqlite *sq, int fd,
                             struct hf_sqlite_session *session);
-/* Write the offset at which the note begins; returns 0 or -errno. */
-int hf_sqlite_session_move_note(struct hf_sqlite *sq, int fd,
-                                struct hf_sqlite_session *session, uint64_t at);
-/* Store id and boot id in a session file of any store; false if it
- * is damaged. */
-bool hf_sqlite_session_origin(struct hf_sqlite *sq, int fd, uint8_t id[16],
-                              uint8_t boot[HF_BOOT_ID_SIZE]);
+/* Tell the owner of a lease that `revision` is about to change its keys. */
+enum hf_err hf_sqlite_session_tell(struct hf_sqlite *sq, hf_lease_id lease,
+                                   uint64_t revision, struct hf_error *error);
+/* The file of a lease is lost, and with it the last renewal. Put one in its
+ * place that expires a TTL from now. An owner who is alive replaces it. */
+enum hf_err hf_sqlite_session_stand_in(struct hf_sqlite *sq, hf_lease_id id,
+                                       int64_t ttl_ms, struct hf_error *error);
 /* Write a new expiry to an open file; returns 0 or -errno. */
 int hf_sqlite_session_renew(struct hf_sqlite *sq, int fd, int64_t ttl_ms,
                             struct hf_time expires);

@@ -147,6 +147,8 @@ static void sqlite_submit(struct hf_store *store,
     reset_answer(request);
     sq->stand_until = request->stand_until;
     submit(sq, request, now);
+    if (request->kind != HF_STORE_LEASE_RENEW)
+        sq->has_renewed = false;
     sq->stand_until = (struct hf_time){0};
 }
 
@@ -224,6 +226,7 @@ static void sqlite_close(struct hf_store *store)
     free(sq->scratch);
     free(sq->journal_buffer);
     free(sq->kept);
+    free(sq->plain.bytes);
     hf_sqlite_place_clear(&sq->place);
     free(sq);
 }

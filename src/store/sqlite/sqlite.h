@@ -26,7 +26,7 @@ struct hf_sqlite_options {
  * Open a store, and create it if it does not exist (unless read_only). The
  * caller owns *store and closes it with ops->close. Blocks for up to
  * gate_limit. Errors: UNAVAILABLE (the place cannot be used, its locks do not
- * work, another process held the gate too long, the store is in quarantine),
+ * work, another process held the gate too long),
  * DENIED (owner, mode), NOSPACE, DAMAGED, NOMEM, USAGE (invalid path).
  */
 enum hf_err hf_sqlite_open(struct hf_sys *sys,

@@ -24,7 +24,6 @@ static const char *const texts[] = {
         "SELECT r,v FROM history WHERE r>=?1 ORDER BY r",
     [HF_SQLITE_HISTORY_OLDEST] =
         "SELECT r FROM history ORDER BY r LIMIT 1 OFFSET ?1",
-    [HF_SQLITE_HISTORY_COUNT] = "SELECT count(*) FROM history",
     [HF_SQLITE_HISTORY_PRUNE] = "DELETE FROM history WHERE r<?1",
 };
 
@@ -253,8 +252,8 @@ static uint64_t cell_sum(const struct hf_sqlite_cell *cell)
     return hf_sqlite_sum(numbers, sizeof(numbers), sum);
 }
 
-bool hf_sqlite_cell_parse(struct hf_sqlite_cell *cell, const void *bytes,
-                          size_t size)
+static bool parse_cell(struct hf_sqlite_cell *cell, const void *bytes,
+                       size_t size)
 {
     struct cell_head head;
 
@@ -279,7 +278,7 @@ static enum hf_err read_cell(struct hf_sqlite *sq, sqlite3_stmt *statement,
 
     if (size && !bytes)
         return fail(sq, SQLITE_NOMEM, error);
-    if (!hf_sqlite_cell_parse(cell, bytes, size))
+    if (!parse_cell(cell, bytes, size))
         return fail(sq, SQLITE_CORRUPT, error);
     return HF_ERR_OK;
 }
@@ -604,8 +603,8 @@ static uint64_t change_sum(const struct change_head *head, const void *behind,
         hf_sqlite_sum(head, offsetof(struct change_head, sum), 2));
 }
 
-bool hf_sqlite_change_parse(struct hf_sqlite_change *change, uint64_t number,
-                            const void *bytes, size_t size)
+static bool parse_change(struct hf_sqlite_change *change, uint64_t number,
+                         const void *bytes, size_t size)
 {
     const char *behind;
     struct change_head head;
@@ -710,7 +709,7 @@ enum hf_err hf_sqlite_history_next(struct hf_sqlite *sq, bool *found,
         bool rises = row >= sq->next_row;
 
         sq->next_row = row + 1;
-        if (rises && hf_sqlite_change_parse(change, row, bytes, size))
+        if (rises && parse_change(change, row, bytes, size))
             return HF_ERR_OK;
         rc = SQLITE_CORRUPT;
     }
@@ -732,8 +731,7 @@ static int ask(struct hf_sqlite *sq, enum hf_sqlite_statement which,
 
     if (rc)
         return rc;
-    if (sqlite3_bind_parameter_count(statement))
-        sqlite3_bind_int64(statement, 1, argument);
+    sqlite3_bind_int64(statement, 1, argument);
     rc = sqlite3_step(statement);
     if (rc == SQLITE_ROW)
         *value = column_u64(statement, 0);
@@ -786,12 +784,4 @@ enum hf_err hf_sqlite_history_ended(struct hf_sqlite *sq, hf_lease_id lease,
     }
     hf_sqlite_history_end(sq);
     return err;
-}
-
-enum hf_err hf_sqlite_history_recount(struct hf_sqlite *sq,
-                                      struct hf_error *error)
-{
-    int rc = ask(sq, HF_SQLITE_HISTORY_COUNT, 0, &sq->meta.history);
-
-    return rc ? fail(sq, rc, error) : HF_ERR_OK;
 }

@@ -163,26 +163,5 @@ enum hf_err hf_sqlite_history_prune(struct hf_sqlite *sq,
 /* Does the history have the removal of this lease? Reads all of it. */
 enum hf_err hf_sqlite_history_ended(struct hf_sqlite *sq, hf_lease_id lease,
                                     bool *was_ended, struct hf_error *error);
-/* Count the rows and store the number in `meta`. */
-enum hf_err hf_sqlite_history_recount(struct hf_sqlite *sq,
-                                      struct hf_error *error);
-
-/* ---- for repair ---- */
-
-/* Parse the value of a row; false if it is damaged. The key of the cell must be
- * set; `number` is the row number of the change. */
-bool hf_sqlite_cell_parse(struct hf_sqlite_cell *cell, const void *bytes,
-                          size_t size);
-bool hf_sqlite_change_parse(struct hf_sqlite_change *change, uint64_t number,
-                            const void *bytes, size_t size);
-
-/*
- * Copy what can be read of the file `path` into the open transaction: history,
- * and records without a lease. Takes at most `limit`. Counts the rows of
- * history. Unreadable parts are not an error.
- */
-enum hf_err hf_sqlite_salvage(struct hf_sqlite *sq, const char *path,
-                              struct hf_span limit, uint64_t *rows,
-                              uint64_t *newest, struct hf_error *error);
 
 #endif

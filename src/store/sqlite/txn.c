@@ -218,7 +218,13 @@ static enum hf_err read_one(struct hf_sqlite *sq,
     result->records = record;
     result->record_count = 1;
     result->count = 1;
-    return copy_record(request, &cell, record, error);
+    err = copy_record(request, &cell, record, error);
+    if (!err && !cell.lease) {
+        sq->plain.size = 0;
+        sq->plain_at = sq->head.plain;
+        (void)hf_sqlite_note_add(&sq->plain, record);
+    }
+    return err;
 }
 
 /* Oldest first; keys created by the same transaction are in byte order. */
@@ -326,6 +332,62 @@ static enum hf_err read_side(struct hf_sqlite *sq,
     }
     branch->results = results;
     return err;
+}
+
+/* ---- reads without the gate ---- */
+
+static bool find_noted(const struct hf_sqlite_note *note, struct hf_bytes name,
+                       struct hf_record *record)
+{
+    for (size_t at = 0; hf_sqlite_note_next(note, &at, record);) {
+        if (record->key.size == name.size &&
+            !memcmp(record->key.data, name.data, name.size))
+            return true;
+    }
+    return false;
+}
+
+static bool recall(struct hf_sqlite *sq, struct hf_bytes name,
+                   struct hf_record *record)
+{
+    for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next) {
+        if (find_noted(&own->note, name, record)) {
+            record->lease = own->id;
+            return hf_sqlite_lease_is_untouched(sq, own);
+        }
+    }
+    return sq->plain_at == sq->head.plain &&
+           find_noted(&sq->plain, name, record);
+}
+
+/* After a renewal the core reads the epoch and the keys of the lease, and that
+ * must not wait for the gate either. False: we do not know them all. */
+static bool read_noted(struct hf_sqlite *sq, struct hf_store_request *request)
+{
+    struct hf_branch *branch = request->branches;
+    struct hf_action_result *results;
+
+    if (request->branch_count != 1 || branch->condition_count ||
+        !branch->then_count || !hf_sqlite_is_undisturbed(sq) ||
+        !hf_sqlite_is_expected(sq, request))
+        return false;
+    results = hf_store_alloc(request, branch->then_count * sizeof(*results));
+    for (size_t i = 0; i < branch->then_count; i++) {
+        struct hf_record *one = hf_store_alloc(request, sizeof(*one));
+
+        if (!results || !one || branch->then[i].kind != HF_DO_GET ||
+            !recall(sq, branch->then[i].key, one))
+            return false;
+        one->key.data = hf_store_copy(request, one->key.data, one->key.size);
+        one->value.data =
+            hf_store_copy(request, one->value.data, one->value.size);
+        if (!one->key.data || !one->value.data)
+            return false;
+        results[i] = (struct hf_action_result){one, 1, 1};
+    }
+    branch->held = true;
+    branch->results = results;
+    return true;
 }
 
 /* ---- writes ---- */
@@ -476,7 +538,9 @@ static void run(struct hf_sqlite *sq, struct hf_store_request *request,
     }
     if (!err && hf_sqlite_edit_has_changes(&edit))
         err = hf_sqlite_edit_commit(&edit, &is_unknown, error);
-    else if (err)
+    else if (!err)
+        err = hf_sqlite_lease_catch_up(sq, error);
+    if (err)
         hf_sqlite_edit_abort(&edit);
     /* If nothing has changed there is nothing to undo. */
     if (!err) {
@@ -508,6 +572,10 @@ void hf_sqlite_txn_submit(struct hf_sqlite *sq,
         hf_error_set(&request->error, HF_ERR_DENIED, "%s was opened read-only",
                      sq->place.path);
         hf_sqlite_answer(sq, request, HF_OUTCOME_FAILED);
+        return;
+    }
+    if (sq->has_renewed && !writing && read_noted(sq, request)) {
+        hf_sqlite_answer(sq, request, HF_OUTCOME_COMMITTED);
         return;
     }
     for (int tries = 0; tries < 3; tries++) {

@@ -364,7 +364,7 @@ static void forget_rows(struct hf_sqlite *sq)
     }
     if (dead && !delete_dead(sq, dead, &ignored) &&
         !hf_sqlite_meta_put(sq, &ignored))
-        (void)hf_sqlite_commit(sq, &ignored);
+        (void)hf_sqlite_commit_quietly(sq, &ignored);
     hf_sqlite_leave(sq);
     hf_store_request_clear(&arena);
 }

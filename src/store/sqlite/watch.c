@@ -15,6 +15,8 @@ enum { CHANGES_MAX = 1024 };
 /* Look every 0.75 to 1.25 s, at random, so that many watchers do
  * not collide. */
 enum { LOOK_MS = 750, LOOK_JITTER_MS = 500 };
+/* A crowd looks less often: all of it together about 30 times a second. */
+enum { CROWD = 32, CROWD_MAX = 4096 };
 
 struct hf_sqlite_watch {
     struct hf_sqlite_watch *next;
@@ -135,7 +137,7 @@ static enum hf_err stay(struct hf_sqlite *sq, struct hf_sqlite_watch *watch,
     err = hf_sqlite_wake_register(sq, watch->request, watch->request->prefix,
                                   &added, error);
     if (!err && added)
-        err = hf_sqlite_commit(sq, error);
+        err = hf_sqlite_commit_quietly(sq, error);
     /* A failure here is not fatal, because we look about once a
      * second anyway. */
     if (!err)
@@ -192,14 +194,17 @@ static bool look(struct hf_sqlite *sq, struct hf_sqlite_watch *watch)
 
 static void schedule(struct hf_sqlite *sq, struct hf_time now)
 {
+    int64_t crowd =
+        sq->meta.watches < CROWD_MAX ? (int64_t)sq->meta.watches : CROWD_MAX;
+    int64_t factor = sq->fifo_fd < 0 ? 1 : 1 + crowd / CROWD;
     uint16_t jitter = 0;
 
     sq->watch_at = HF_TIME_NEVER;
     if (!sq->watches)
         return;
     (void)sq->sys->random(sq->sys, &jitter, sizeof(jitter));
-    sq->watch_at =
-        hf_time_add(now, hf_span_ms(LOOK_MS + jitter % LOOK_JITTER_MS));
+    sq->watch_at = hf_time_add(
+        now, hf_span_ms(factor * (LOOK_MS + jitter % LOOK_JITTER_MS)));
 }
 
 static void look_at_all(struct hf_sqlite *sq)

@@ -51,23 +51,26 @@ static bool is_surely_local(const struct seen *seen, const struct seen *root)
            (root->major == seen->major && root->minor == seen->minor);
 }
 
-/* Could another user replace this part of the path? */
+/*
+ * Could another user put something else in the place of this part of the path?
+ * Where everybody may rename it (an emptyDir of Kubernetes), it must be a
+ * private directory of ours, which nobody else can make.
+ */
 static enum hf_err judge(const char *path, const struct stat *about,
-                         bool *above_is_open, struct hf_error *error)
+                         mode_t *above, struct hf_error *error)
 {
-    bool is_open = about->st_mode & S_IWOTH;
+    bool is_ours = hf_sqlite_place_is_ours(about->st_uid);
+    bool is_link = S_ISLNK(about->st_mode);
 
-    if (S_ISLNK(about->st_mode)) {
-        if (*above_is_open && !hf_sqlite_place_is_ours(about->st_uid))
-            return hf_sqlite_place_refuse(error, path, "", about,
-                                          "is another user's symbolic link");
-        *above_is_open = false;
-        return HF_ERR_OK;
-    }
-    if (is_open && !(about->st_mode & S_ISVTX))
+    if ((*above & S_IWOTH) && is_link && !is_ours)
         return hf_sqlite_place_refuse(error, path, "", about,
-                                      "is writable by everybody");
-    *above_is_open = is_open;
+                                      "is another user's symbolic link");
+    if ((*above & S_IWOTH) && !(*above & S_ISVTX) &&
+        (!is_ours || (about->st_mode & 077)))
+        return hf_sqlite_place_refuse(error, path, "", about,
+                                      "must be yours with mode 0700, because "
+                                      "its parent is writable by everybody");
+    *above = is_link ? 0 : about->st_mode;
     return HF_ERR_OK;
 }
 
@@ -77,7 +80,7 @@ enum hf_err hf_sqlite_place_way(const struct hf_sqlite *sq,
     const char *whole = sq->place.path;
     size_t folder_size = strlen(sq->place.folder);
     char path[HF_SQLITE_PATH_MAX] = "/";
-    bool above_is_open = false;
+    mode_t above = 0;
     bool is_named = false; /* we have looked in the table of mounts */
     struct seen root;
     struct seen seen;
@@ -100,7 +103,7 @@ enum hf_err hf_sqlite_place_way(const struct hf_sqlite *sq,
         }
         if (sq->trusts || size > folder_size)
             continue;
-        err = judge(path, &seen.about, &above_is_open, error);
+        err = judge(path, &seen.about, &above, error);
         if (err)
             return err;
     }

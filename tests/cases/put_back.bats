@@ -1,0 +1,78 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# The files of a store are put back from a copy, deleted or blocked, while jobs run.
+load ../cli/lockrun
+
+setup() { lockrun_setup; }
+teardown() { lockrun_teardown; }
+
+JOB=(sh -c 'echo $LOCK_TOKEN >up.new; mv up.new up; until [ -e stop ]; do sleep 0.05; done; exit 3')
+WAYS=('cp -a old/. store' 'cp -a old/db old/db.run store' 'rm -r store/db.run; cp old/db store'
+    'rm -r store/*; cp -a old/. store' 'rm -r store; cp -a old store'
+    'rm -r store/*' 'rm -r store; mkdir -m 700 store')
+token() { "$@" "${L[@]}" -n -- sh -c 'echo $LOCK_TOKEN'; }
+is_kept_out() {
+    runs "$@" "${L[@]}" -n -- true
+    [[ $status == 69 || $status == 75 ]] || { echo "$status $output"; false; }
+}
+job_ends_well() {
+    touch stop
+    ended "$started"
+    [ "$status" = 3 ] || { echo "$status"; cat err; false; }
+}
+
+@test "G01, G07: whatever is put back or deleted, a job keeps its key, and the next one follows at once" {
+    for way in "${WAYS[@]}"; do
+        echo "$way"
+        rm -rf old up stop
+        token
+        cp -a store old
+        begins --ttl 600s -- "${JOB[@]}"
+        appears up
+        sh -c "$way"
+        is_kept_out
+        job_ends_well
+        [ "$(token)" -gt "$(cat up)" ]
+    done
+}
+
+@test "G02: tokens rise when a new store is put back" {
+    for way in "${WAYS[@]}"; do
+        echo "$way"
+        rm -rf old store/*
+        token
+        cp -a store old
+        token
+        last=$(token)
+        sh -c "$way"
+        [ "$(token)" -gt "$last" ]
+    done
+}
+
+@test "G03, G07: another user in another container waits until the holder has claimed its key" {
+    [ "$(id -u)" = 0 ] || skip 'only root can change users'
+    unshare -pf --mount-proc true 2>/dev/null || skip 'no namespaces here'
+    other=(unshare -pf --mount-proc setpriv --reuid 65534 --regid 65534 --clear-groups)
+    chmod 755 .
+    chgrp 65534 store
+    chmod 2770 store
+    begins --ttl 9s -- "${JOB[@]}"
+    appears up
+    rm -r store/*
+    is_kept_out "${other[@]}"
+    within 30 "${other[@]}" lockrun -n --key t/n/other -- true
+    is_kept_out "${other[@]}"
+    job_ends_well
+}
+
+@test "G05, G06: a job lives while nobody can get into the store, also after it has waited" {
+    holds a t/n/k
+    holder=$started
+    begins --ttl 5s -w 60 -- "${JOB[@]}"
+    within 20 says '"waiting":1,' lockctl show t/n/k --json
+    ends a "$holder"
+    appears up
+    flock store/db sleep 7
+    is_kept_out
+    job_ends_well
+}
