@@ -174,7 +174,7 @@ END
     runs as_nobody lockctl ls
     [ "$status" = 77 ]
     [[ $output != *t/n/k* ]]
-    [ "$(lockctl show t/n/k --json | sed 's/"token".*//')" = "${before%%\"token\"*}" ]
+    [[ $(lockctl show t/n/k --json) == *'"state":"live","mode":"exclusive","token":"'$token\"* ]]
     ends one "$started"
 }
 
