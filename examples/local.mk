@@ -3,6 +3,7 @@
 exampledir = $(docdir)/examples
 nobase_dist_doc_DATA = \
 	examples/README.md \
+	examples/envoy.yaml \
 	examples/fenced.crontab \
 	examples/holdfast-arbiter.service \
 	examples/holdfast.tmpfiles.conf \

@@ -64,6 +64,7 @@ void arbiter_account(struct arbiter *arbiter,
     struct hf_span took =
         hf_time_since(arbiter->sys->steady(arbiter->sys), exchange->asked_at);
     char detail[HF_KEY_SIZE + 128] = "";
+    struct hf_error ignored;
     char name[32];
     char who[HF_IDENTITY_SIZE];
 
@@ -76,7 +77,7 @@ void arbiter_account(struct arbiter *arbiter,
         log_force(request->forces);
     if (!arbiter->is_verbose)
         return;
-    if (!arbiter_identify(exchange->peer, who))
+    if (arbiter_authenticate(arbiter, exchange, who, &ignored))
         memcpy(who, "nobody", sizeof("nobody"));
     arbiter_kind_name(kind, name);
     if (request)

@@ -27,6 +27,7 @@ struct arbiter {
     struct hf_service *service;
     struct hf_tls *tls; /* NULL: nothing listens with TLS */
     struct arbiter_expiry expiry;
+    const char *proxies; /* names, separated by commas; or NULL */
     struct hf_classes classes;
     const struct hf_yaml_node *persons; /* see persons.h */
     struct hf_time now;                 /* of this turn of the loop */
@@ -75,10 +76,17 @@ void arbiter_account(struct arbiter *arbiter,
 /* ---- identity.c ---- */
 
 /*
- * Who is this? "unix:1000", "spiffe://...", "cert:NAME". False: nobody that we
- * know, so nothing is allowed.
+ * Who is this? "unix:1000", "spiffe://...", "cert:NAME". Behind a listed proxy
+ * it is the proxy's client. Returns 0, or the HTTP status of the refusal in
+ * `error`.
  */
+int arbiter_authenticate(const struct arbiter *arbiter,
+                         const struct hf_exchange *exchange,
+                         char to[HF_IDENTITY_SIZE], struct hf_error *error);
+/* The name of the peer itself. False: it has none. */
 bool arbiter_identify(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE]);
+/* Check the setting "proxies", which may be NULL. Errors: CONFIG. */
+enum hf_err arbiter_check_proxies(const char *list, struct hf_error *error);
 /* Does a class say who may use it? */
 bool arbiter_has_rules(const struct hf_classes *classes);
 /* The names of a user of this machine, for such rules; free them. NULL: out of

@@ -9,7 +9,7 @@
 #include "base/spelling.h"
 #include "cmd/arbiter/persons.h"
 
-enum { LISTEN_MAX = 4096 };
+enum { LIST_BYTES_MAX = 4096 };
 
 enum kind { TEXT, LIST, NUMBER, PERSONS };
 
@@ -19,6 +19,8 @@ struct setting {
     enum kind kind;
     size_t offset;
     const char *standard; /* TEXT, LIST */
+    const char *item;     /* LIST: what it is a list of, */
+    size_t list;          /* and its buffer in struct arbiter_config */
     int64_t least;        /* NUMBER */
     int64_t most;
     int64_t standard_number;
@@ -30,7 +32,16 @@ static const struct setting settings[] = {
     {.path = "store",
      .offset = AT(store),
      .standard = "sqlite:" ARBITER_DATABASE},
-    {.path = "listen", .kind = LIST, .offset = AT(listen)},
+    {.path = "listen",
+     .kind = LIST,
+     .offset = AT(listen),
+     .item = "an address",
+     .list = offsetof(struct arbiter_config, listen)},
+    {.path = "proxies",
+     .kind = LIST,
+     .offset = AT(proxies),
+     .item = "a name",
+     .list = offsetof(struct arbiter_config, proxies)},
     {.path = "address", .offset = AT(address)},
     {.path = "classes", .offset = AT(classes)},
     {.path = "persons", .kind = PERSONS},
@@ -68,10 +79,12 @@ enum { SETTINGS = sizeof(settings) / sizeof(settings[0]) };
 /* ---- values -------------------------------------------------------------- */
 
 static enum hf_err take_list(struct arbiter_config *config,
+                             const struct setting *setting,
                              const struct hf_yaml_node *node, const char **to,
                              struct hf_error *error)
 {
     const struct hf_yaml_node *item = node->first;
+    struct hf_buf *list = (void *)((char *)config + setting->list);
 
     if (node->kind == HF_YAML_SCALAR) {
         *to = node->text;
@@ -80,15 +93,15 @@ static enum hf_err take_list(struct arbiter_config *config,
     for (; node->kind == HF_YAML_LIST && item; item = item->next) {
         if (item->kind != HF_YAML_SCALAR)
             return hf_yaml_error(&config->yaml, item->mark, error,
-                                 "%s: each item is one address", node->name);
-        (void)hf_buf_printf(&config->listen, "%s%s",
-                            config->listen.size ? "," : "", item->text);
+                                 "%s: each item is %s", node->name,
+                                 setting->item);
+        (void)hf_buf_printf(list, "%s%s", list->size ? "," : "", item->text);
     }
-    if (config->listen.failed || !config->listen.size)
+    if (list->failed || !list->size)
         return hf_yaml_error(&config->yaml, node->mark, error,
-                             "%s takes an address, or a list of them",
-                             node->name);
-    *to = config->listen.data;
+                             "%s takes %s, or a list of them", node->name,
+                             setting->item);
+    *to = list->data;
     return HF_ERR_OK;
 }
 
@@ -135,7 +148,7 @@ static enum hf_err take(struct arbiter_config *config,
             memcpy(at, &number, sizeof(number));
         return err;
     }
-    err = setting->kind == LIST ? take_list(config, node, &text, error)
+    err = setting->kind == LIST ? take_list(config, setting, node, &text, error)
                                 : HF_ERR_OK;
     if (err)
         return err;
@@ -270,7 +283,8 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
     enum hf_err err;
 
     memset(config, 0, sizeof(*config));
-    hf_buf_init(&config->listen, LISTEN_MAX);
+    hf_buf_init(&config->listen, LIST_BYTES_MAX);
+    hf_buf_init(&config->proxies, LIST_BYTES_MAX);
     err = read_file(config, path, options->config != NULL, options, error);
     for (size_t i = 0; i < SETTINGS && !err; i++) {
         const struct setting *setting = &settings[i];
@@ -293,6 +307,7 @@ void arbiter_config_clear(struct arbiter_config *config)
 {
     hf_yaml_clear(&config->yaml);
     hf_buf_clear(&config->listen);
+    hf_buf_clear(&config->proxies);
     free(config->bytes);
     config->bytes = NULL;
 }

@@ -22,6 +22,7 @@ struct arbiter_options {
     const char *certificate;
     const char *key;
     const char *client_ca;
+    const char *proxies; /* separated by commas */
     const char *etcd_prefix;
     const char *etcd_state;
     const char *etcd_ca;
@@ -43,6 +44,7 @@ struct arbiter_config {
     char *bytes;
     struct hf_yaml yaml;
     struct hf_buf listen;
+    struct hf_buf proxies;
 };
 
 /*

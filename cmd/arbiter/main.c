@@ -95,7 +95,8 @@ int main(int argc, char **argv)
         return fail(&error);
     if (opts.action != HF_OPTS_RUN)
         return answer(&opts);
-    status = arbiter_config_read(&config, &options, &error)
+    status = arbiter_config_read(&config, &options, &error) ||
+                     arbiter_check_proxies(options.proxies, &error)
                  ? fail(&error)
                  : run(&options, &opts);
     arbiter_config_clear(&config);

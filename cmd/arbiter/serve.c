@@ -254,6 +254,7 @@ static void stop(struct arbiter *arbiter)
 int arbiter_serve(const struct arbiter_options *options)
 {
     struct arbiter arbiter = {.is_verbose = options->is_verbose,
+                              .proxies = options->proxies,
                               .has_cluster = arbiter_cluster(options) != NULL,
                               .work_max = (size_t)options->operations.number};
     struct arbiter_notify notify;

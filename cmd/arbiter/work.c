@@ -386,13 +386,11 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
     struct hf_request *request = &work->call.request;
     bool is_force = request->kind == HF_REQUEST_FORCE ||
                     request->kind == HF_REQUEST_APPROVE;
+    int status =
+        arbiter_authenticate(arbiter, work->exchange, work->identity, error);
 
-    if (!arbiter_identify(peer, work->identity)) {
-        (void)hf_error_set(error, HF_ERR_DENIED,
-                           "who are you? The arbiter needs a client "
-                           "certificate, or a connection to its Unix socket");
-        return 401;
-    }
+    if (status)
+        return status;
     request->uid = peer->kind == HF_PEER_UNIX ? peer->uid : request->holder.uid;
     if (request->kind == HF_REQUEST_EPOCH_ADVANCE &&
         !arbiter_is_operator(peer)) {

@@ -6,6 +6,8 @@
 #include <string.h>
 
 #include <openssl/bio.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
 #include <openssl/x509v3.h>
 
 #define SCHEME "spiffe://"
@@ -152,5 +154,69 @@ enum hf_err hf_tls_names_read(X509 *certificate, struct hf_tls_names *names)
         err = read_issuer(certificate, &names->issuer);
     if (err)
         hf_tls_names_clear(names);
+    return err;
+}
+
+/* Skip the field that begins with `name`, if it is there. */
+static const char *skip_field(const char *at, const char *name)
+{
+    size_t size = strcspn(at, ";,\"");
+
+    return strncmp(at, name, strlen(name)) == 0 && at[size] == ';'
+               ? at + size + 1
+               : at;
+}
+
+/* Decode %XX up to the closing quote, which must end the text. Returns the
+ * size, or 0. */
+static int unquote(const char *at, char *to)
+{
+    int size = 0;
+
+    for (; *at && *at != '"'; at++) {
+        int byte = *at;
+
+        if (*at == '%') {
+            int high = OPENSSL_hexchar2int((unsigned char)at[1]);
+            int low = high < 0 ? -1 : OPENSSL_hexchar2int((unsigned char)at[2]);
+
+            if (low < 0)
+                return 0;
+            byte = high * 16 + low;
+            at += 2;
+        }
+        /* PEM has a colon only if it is encrypted, and OpenSSL would then ask
+         * for a password. */
+        if (byte == ':')
+            return 0;
+        to[size++] = (char)byte;
+    }
+    return strcmp(at, "\"") == 0 ? size : 0;
+}
+
+enum hf_err hf_tls_names_forwarded(const char *header,
+                                   struct hf_tls_names *names)
+{
+    static const char field[] = "Cert=\"";
+    const char *at = skip_field(skip_field(header, "By="), "Hash=");
+    enum hf_err err = HF_ERR_NOMEM;
+    BIO *memory;
+    char *pem;
+
+    if (strncmp(at, field, strlen(field)) != 0)
+        return HF_ERR_USAGE;
+    pem = calloc(1, strlen(at));
+    memory =
+        pem ? BIO_new_mem_buf(pem, unquote(at + strlen(field), pem)) : NULL;
+    if (memory) {
+        X509 *certificate = PEM_read_bio_X509(memory, NULL, NULL, NULL);
+
+        err =
+            certificate ? hf_tls_names_read(certificate, names) : HF_ERR_USAGE;
+        X509_free(certificate);
+    }
+    BIO_free(memory);
+    free(pem);
+    ERR_clear_error();
     return err;
 }

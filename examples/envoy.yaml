@@ -1,0 +1,114 @@
+# SPDX-License-Identifier: Apache-2.0
+# Envoy in front of two arbiters that share an etcd cluster: envoy -c envoy.yaml
+#
+# Change the addresses, the name arbiter.example.org and the files in /etc/envoy/holdfast.
+# Each arbiter needs the name in envoy.pem in its setting "proxies"; see arbiter(8).
+static_resources:
+  listeners:
+    - name: holdfast
+      address:
+        socket_address: {address: 0.0.0.0, port_value: 7420}
+      filter_chains:
+        - transport_socket:
+            name: envoy.transport_sockets.tls
+            typed_config:
+              "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.DownstreamTlsContext
+              require_client_certificate: true
+              common_tls_context:
+                tls_certificates:
+                  - certificate_chain: {filename: /etc/envoy/holdfast/envoy.pem}
+                    private_key: {filename: /etc/envoy/holdfast/key.pem}
+                validation_context:
+                  trusted_ca: {filename: /etc/envoy/holdfast/ca.pem}
+          filters:
+            - name: envoy.filters.network.http_connection_manager
+              typed_config:
+                "@type": type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager
+                stat_prefix: holdfast
+                codec_type: HTTP1
+                use_remote_address: true
+                request_timeout: 10s
+                # Drop what the client says about itself, and send its certificate.
+                forward_client_cert_details: SANITIZE_SET
+                set_current_client_cert_details: {cert: true}
+                http_filters:
+                  - name: envoy.filters.http.router
+                    typed_config:
+                      "@type": type.googleapis.com/envoy.extensions.filters.http.router.v3.Router
+                route_config:
+                  virtual_hosts:
+                    - name: holdfast
+                      domains: ["*"]
+                      routes:
+                        # A renewal can go to any arbiter, and may be repeated. lockrun
+                        # waits two seconds for it, so ask a second arbiter after one.
+                        - match:
+                            prefix: /v1/sessions/
+                            headers: [{name: ":method", string_match: {exact: PUT}}]
+                          route:
+                            cluster: arbiters
+                            priority: HIGH
+                            hedge_policy: {hedge_on_per_try_timeout: true}
+                            retry_policy:
+                              retry_on: 5xx
+                              per_try_timeout: 1s
+                              host_selection_retry_max_attempts: 20
+                              retry_host_predicate: &another_arbiter
+                                - name: envoy.retry_host_predicates.previous_hosts
+                                  typed_config:
+                                    "@type": type.googleapis.com/envoy.extensions.retry.host.previous_hosts.v3.PreviousHostsPredicate
+                        - match: {prefix: /}
+                          route:
+                            cluster: arbiters
+                            timeout: 0s # waits and watches take long
+                            # The path without the query: all requests for one key meet
+                            # at one arbiter, which knows who waits for it.
+                            hash_policy:
+                              - header:
+                                  header_name: ":path"
+                                  regex_rewrite: {pattern: {regex: "[?].*"}, substitution: ""}
+                            # Repeat only what no arbiter has seen.
+                            retry_policy:
+                              retry_on: connect-failure
+                              host_selection_retry_max_attempts: 20
+                              retry_host_predicate: *another_arbiter
+  clusters:
+    - name: arbiters
+      connect_timeout: 2s
+      lb_policy: MAGLEV
+      load_assignment:
+        cluster_name: arbiters
+        endpoints:
+          - lb_endpoints:
+              - endpoint: {address: {socket_address: {address: 192.0.2.1, port_value: 7420}}}
+              - endpoint: {address: {socket_address: {address: 192.0.2.2, port_value: 7420}}}
+      health_checks:
+        - http_health_check: {path: /readyz}
+          interval: 2s
+          no_traffic_interval: 2s
+          timeout: 5s
+          unhealthy_threshold: 2
+          healthy_threshold: 1
+      # Each waiting client needs a connection. Renewals have their own.
+      circuit_breakers:
+        thresholds:
+          - {priority: DEFAULT, max_connections: 12000, max_requests: 12000, max_pending_requests: 12000, max_retries: 1000}
+          - {priority: HIGH, max_connections: 2000, max_requests: 12000, max_pending_requests: 12000, max_retries: 1000}
+      typed_extension_protocol_options:
+        envoy.extensions.upstreams.http.v3.HttpProtocolOptions:
+          "@type": type.googleapis.com/envoy.extensions.upstreams.http.v3.HttpProtocolOptions
+          explicit_http_config: {http_protocol_options: {}}
+          # An arbiter closes idle connections after 120 seconds.
+          common_http_protocol_options: {idle_timeout: 90s}
+      transport_socket:
+        name: envoy.transport_sockets.tls
+        typed_config:
+          "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext
+          common_tls_context:
+            tls_certificates:
+              - certificate_chain: {filename: /etc/envoy/holdfast/envoy.pem}
+                private_key: {filename: /etc/envoy/holdfast/key.pem}
+            validation_context:
+              trusted_ca: {filename: /etc/envoy/holdfast/ca.pem}
+              match_typed_subject_alt_names:
+                - {san_type: DNS, matcher: {exact: arbiter.example.org}}

@@ -1,0 +1,136 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# A real Envoy with examples/envoy.yaml, in front of two arbiters on one cluster.
+load ../arbiter/arbiter
+load etcd
+
+setup_file() { "$HF_SRC/tests/lib/certificates" "$BATS_FILE_TMPDIR"; }
+
+setup() {
+    local n
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    peers=$("$HF_SRC/tests/peers/build" --where) || skip 'there is no Envoy; ./dev deps --peers gets it'
+    tls=$BATS_FILE_TMPDIR
+    etcd_cluster one 1
+    for n in 1 2; do
+        ports[n]=$(free_port)
+        arbiter -v --store="etcd:$etcd_urls" --classes="$D/classes" --proxies=cert:other,cert:localhost \
+            --listen="unix:$D/$n,https:127.0.0.1:${ports[n]}" --tls-certificate="$tls/server.pem" \
+            --tls-key="$tls/key.pem" --tls-client-ca="$tls/ca.pem" 2>"$D/$n.log" 3>&- &
+        pids[n]=$!
+        within 30 grep -q 'ready on' "$D/$n.log"
+    done
+    HOLDFAST_STORE=unix:$D/1 first_epoch
+}
+teardown() {
+    touch "$D/end"
+    arbiter_teardown
+    etcd_end
+}
+
+free_port() {
+    local port
+    until port=$((20000 + RANDOM % 12000)) && port_is_free $port; do :; done
+    echo $port
+}
+
+# as CERTIFICATE PATH [CURL-OPTION...]: ask at $port and print the status. The answer is
+# in $D/body.
+as() {
+    curl -s --max-time 60 --cacert "$tls/ca.pem" --cert "$tls/$1.pem" --key "$tls/key.pem" \
+        -o "$D/body" -w '%{http_code}' "https://127.0.0.1:$port$2" "${@:3}"
+}
+is_ready() { [ "$(as host /readyz)" = 200 ]; }
+member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
+forwarded() { printf 'Cert="%s"' "$(sed 's/ /%20/g; s/$/%0A/' "$tls/$1.pem" | tr -d '\n')"; }
+
+# envoy_start [SED-COMMAND]
+envoy_start() {
+    for port in "${ports[@]}"; do within 30 is_ready; done
+    port=$(free_port)
+    sed -e "s/0.0.0.0, port_value: 7420/127.0.0.1, port_value: $port/" \
+        -e "s/192.0.2.1, port_value: 7420/127.0.0.1, port_value: ${ports[1]}/" \
+        -e "s/192.0.2.2, port_value: 7420/127.0.0.1, port_value: ${ports[2]}/" \
+        -e "s|/etc/envoy/holdfast|$tls|; s/envoy.pem/server.pem/; s/arbiter.example.org/localhost/" \
+        -e "${1-}" "$HF_SRC/examples/envoy.yaml" >"$D/envoy.yaml"
+    "$peers/bin/envoy" -c "$D/envoy.yaml" --concurrency 1 --disable-hot-restart -l error 3>&- &
+    pids+=($!)
+    within 30 is_ready
+    export HOLDFAST_CONFIG=$D/holdfast.yaml
+    printf '%s\n' "store: https://127.0.0.1:$port" "ca: $tls/ca.pem" \
+        "certificate: $tls/host.pem" "key: $tls/key.pem" >"$HOLDFAST_CONFIG"
+}
+
+@test "only a listed proxy may forward a certificate, and only one" {
+    local header=X-Forwarded-Client-Cert bad
+    port=${ports[1]}
+    [ "$(as server /v1/locks -H "$header: By=spiffe://a/b;Hash=00;$(forwarded spiffe)")" = 200 ]
+    grep -F by=spiffe://example.org/host/a "$D/1.log"
+    [ "$(as host /v1/locks -H "$header: $(forwarded spiffe)")" = 400 ]
+    grep -F 'cert:host may not send' "$D/body"
+    socket=$D/1 answers 400 GET /v1/locks '' -H "$header: $(forwarded spiffe)"
+    [ "$(as server /v1/locks)" = 401 ]
+    for bad in expired two-names dots authority; do
+        [ "$(as server /v1/locks -H "$header: $(forwarded $bad)")" = 401 ]
+    done
+    for bad in "$(forwarded spiffe),$(forwarded host)" "By=a,Hash=0;$(forwarded host)" \
+        "Subject=\"CN=x;$(forwarded host)" "URI=x;$(forwarded host)" 'Cert="' 'Cert="%' 'Cert="%4"' 'Cert="x"'; do
+        [ "$(as server /v1/locks -H "$header: $bad")" = 400 ]
+    done
+    run arbiter --check --proxies=unix:0
+    [ "$status" = 78 ]
+}
+
+@test "through Envoy a client keeps its name, a key its arbiter, and a job its lock" {
+    local i session granter
+    envoy_start
+    [ "$(as host /v1/locks/t/n/mine -d '{}' -H "X-Forwarded-Client-Cert: $(forwarded spiffe)")" = 201 ]
+    session=$(member session)
+    [ "$(as spiffe "/v1/sessions/$session" -X PUT -d '{}')" = 410 ]
+    [ "$(port=${ports[2]} as host "/v1/sessions/$session" -X PUT -d '{}')" = 200 ]
+    [ "$(as stranger /v1/locks)" = 000 ]
+    for i in {10..33}; do
+        lockrun --key=t/n/k$i -- true
+        [ "$(grep -l "key=t/n/k$i" "$D"/[12].log | wc -l)" = 1 ]
+    done
+    [ "$(grep -l key=t/n/k "$D"/[12].log | wc -l)" = 2 ]
+
+    lockrun --key=t/n/long --ttl=9s -- sh -c "touch $D/began; until [ -e $D/end ]; do sleep 0.1; done" 3>&- &
+    pids+=($!)
+    within 30 test -e "$D/began"
+    granter=$(basename "$(grep -l key=t/n/long "$D"/[12].log)" .log)
+    kill -9 "${pids[granter]}"
+    within 30 grep -q 'renew done.*key=t/n/long' "$D/$((3 - granter)).log"
+    run lockrun -n --key=t/n/long -- true
+    [ "$status" = 75 ]
+    touch "$D/end"
+    wait "${pids[-1]}"
+    lockrun -n --key=t/n/long -- true
+}
+
+is_busy() { [ "$(socket=$D/$1 ask GET /metrics | sed -n 's/^holdfast_operations //p')" != 0 ]; }
+
+@test "K07: a request that Envoy sends to both arbiters is granted once, and stays granted" {
+    local i
+    local -a tokens
+    envoy_start 's/^\( *\)retry_on: connect-failure/\1retry_on: 5xx\n\1per_try_timeout: 0.02s/
+        s/^\( *\)timeout: 0s.*/&\n\1hedge_policy: {hedge_on_per_try_timeout: true}/'
+    for i in {1..10}; do
+        # Neither can answer before both have the request.
+        etcd_kill one 0 STOP
+        as host /v1/locks/t/n/k$i -d "{\"ttl_ms\":600000,\"grant\":\"$(printf %032d $i)\"}" >"$D/got$i" 3>&- &
+        within 30 is_busy 1
+        within 30 is_busy 2
+        etcd_kill one 0 CONT
+        wait $!
+        [ "$(cat "$D/got$i")" = 201 ]
+        tokens[i]=$(member token)
+    done
+    # The arbiter that lost a race gives up on its client after a while.
+    within 30 eval '! is_busy 1 && ! is_busy 2'
+    for i in {1..10}; do
+        [ "$(as host /v1/locks/t/n/k$i)" = 200 ]
+        [ "$(member token)" = "${tokens[i]}" ]
+    done
+}
