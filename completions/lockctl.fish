@@ -5,7 +5,7 @@ function __lockctl_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word --store -n --count --since -c --count -c --count -d --every -s --sort --token --token --reason --session --key --digits --classes --classes --classes --why --above --above
+        else if contains -- $word --store --cluster -n --count --since -c --count -c --count -d --every -s --sort --token --token --reason --session --key --digits --classes --classes --classes --why --above --above
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
@@ -87,7 +87,12 @@ complete -c lockctl -n "__lockctl_is 'cluster'" -a init -d 'Name an empty etcd c
 complete -c lockctl -n "__lockctl_is 'cluster init'" -s n -l dry-run -d 'Print what would happen, and change nothing'
 complete -c lockctl -n "__lockctl_is 'cluster init'" -s y -l yes -d 'Do not ask for the name again'
 complete -c lockctl -n "__lockctl_is 'cluster init'" -l above -x -d 'Choose an epoch above EPOCH, the highest that you know was used'
+complete -c lockctl -n "__lockctl_is 'cluster'" -a move -d 'Bring all clusters to the shard map of the arbiter'
+complete -c lockctl -n "__lockctl_is 'cluster move'" -s n -l dry-run -d 'Print the maps and what must be drained, and change nothing'
+complete -c lockctl -n "__lockctl_is 'cluster move'" -s y -l yes -d 'Do not ask for confirmation'
+complete -c lockctl -n "__lockctl_is 'cluster move'" -l rebuilt -d 'Accept a new cluster under the name of a lost one'
 complete -c lockctl -l store -r -F -d 'The store to use: a path or sqlite:PATH, or an arbiter at unix:PATH or https://HOST:PORT'
+complete -c lockctl -l cluster -x -d 'Use only this cluster, of an arbiter that has several'
 complete -c lockctl -l json -d 'Print one JSON document instead of text'
 complete -c lockctl -s h -l help -d 'Show this help and exit'
 complete -c lockctl -s V -l version -d 'Show the version and exit'

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The arbiter: serves the locks of one store to many machines. One process, one
+ * The arbiter: serves locks to many machines. One process, one
  * loop (serve.c): requests arrive through src/net, src/wire translates them,
  * and src/service decides. Nothing that matters is in memory only.
  */
@@ -10,6 +10,7 @@
 #include "base/sys.h"
 #include "base/timers.h"
 #include "cmd/arbiter/config.h"
+#include "cmd/arbiter/drift.h"
 #include "cmd/arbiter/expiry.h"
 #include "cmd/arbiter/log.h"
 #include "cmd/arbiter/metrics.h"
@@ -21,10 +22,20 @@
 
 struct hf_tls;
 
+/* A store, and the lock service on it. */
+struct arbiter_shard {
+    struct hf_service *service;
+    struct hf_map_config config;
+    struct arbiter_probe probe;
+    char label[HF_CLUSTER_NAME_SIZE +
+               16]; /* for messages: "cluster NAME: " or "" */
+};
+
 struct arbiter {
     struct hf_sys *sys;
     struct hf_server *server;
-    struct hf_service *service;
+    struct arbiter_shard *shards; /* one, unless "clusters" names more */
+    size_t shard_count;
     struct hf_tls *tls; /* NULL: nothing listens with TLS */
     struct arbiter_expiry expiry;
     const char *proxies; /* names, separated by commas; or NULL */
@@ -37,7 +48,7 @@ struct arbiter {
     struct hf_timers timers; /* of works */
     size_t work_count;
     size_t work_max; /* more refuses new locks; see front.c */
-    struct arbiter_probe probe;
+    struct arbiter_drift drift;
     struct arbiter_metrics metrics;
     bool has_cluster; /* the store is on etcd */
     bool is_verbose;
@@ -55,6 +66,21 @@ struct hf_time arbiter_tick(struct arbiter *arbiter);
 /* The arbiter is about to stop: tell everybody who waits to ask again. */
 void arbiter_dismiss(struct arbiter *arbiter);
 void arbiter_forget_all(struct arbiter *arbiter);
+
+/* ---- route.c: several clusters ---- */
+
+/* The shard for a request whose identity is set. NULL: `error` says why (USAGE,
+ * UNAVAILABLE). */
+struct arbiter_shard *arbiter_route(const struct arbiter *arbiter,
+                                    const struct hf_request *request,
+                                    struct hf_error *error);
+/* `shard` has answered a LIST. Returns the next shard to ask, or NULL if the
+ * request now has the whole answer. *sum starts as NULL; the caller clears and
+ * frees it. */
+struct arbiter_shard *arbiter_list_on(const struct arbiter *arbiter,
+                                      struct arbiter_shard *shard,
+                                      struct hf_request *request,
+                                      struct hf_request **sum);
 
 /* ---- front.c: what needs no lock service ---- */
 

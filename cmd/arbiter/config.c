@@ -208,6 +208,9 @@ static enum hf_err read_group(struct arbiter_config *config, const char *group,
         size_t i = 0;
         bool is_group = false;
 
+        if (!*group && (strcmp(node->name, "clusters") == 0 ||
+                        strcmp(node->name, "tiers") == 0))
+            continue;
         for (; i < SETTINGS; i++) {
             const char *rest = within(&settings[i], group);
 
@@ -272,7 +275,8 @@ static enum hf_err read_file(struct arbiter_config *config, const char *path,
         return hf_yaml_error(&config->yaml, config->yaml.root->mark, error,
                              "expected a mapping of settings, such as "
                              "\"listen: unix:/run/holdfast-arbiter/socket\"");
-    return read_group(config, "", config->yaml.root, options, error);
+    err = read_group(config, "", config->yaml.root, options, error);
+    return err ? err : arbiter_config_map(&config->yaml, options, error);
 }
 
 enum hf_err arbiter_config_read(struct arbiter_config *config,

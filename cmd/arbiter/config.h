@@ -8,6 +8,7 @@
 
 #include "base/opts.h"
 #include "base/yaml.h"
+#include "core/map.h"
 
 #define ARBITER_CONFIG "/etc/holdfast/arbiter.yaml"
 #define ARBITER_DATABASE "/var/lib/holdfast-arbiter/lock.db"
@@ -34,6 +35,9 @@ struct arbiter_options {
     struct hf_opt_number connections;
     struct hf_opt_number operations;
     struct hf_opt_number etcd_quota; /* MiB */
+    /* "clusters" and "tiers"; `store` is then the first of `stores`. */
+    struct hf_map_config shards;
+    const char *stores[HF_CLUSTERS_MAX]; /* in the order of shards.clusters */
     bool is_check;
     bool is_verbose;
     bool is_unsafe_allowed;
@@ -57,5 +61,9 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
                                 struct arbiter_options *options,
                                 struct hf_error *error);
 void arbiter_config_clear(struct arbiter_config *config);
+/* The part of arbiter_config_read that is in config_map.c. */
+enum hf_err arbiter_config_map(const struct hf_yaml *yaml,
+                               struct arbiter_options *options,
+                               struct hf_error *error);
 
 #endif

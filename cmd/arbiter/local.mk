@@ -7,6 +7,9 @@ arbiter_SOURCES = \
 	cmd/arbiter/arbiter.h \
 	cmd/arbiter/config.c \
 	cmd/arbiter/config.h \
+	cmd/arbiter/config_map.c \
+	cmd/arbiter/drift.c \
+	cmd/arbiter/drift.h \
 	cmd/arbiter/enroll.c \
 	cmd/arbiter/enroll.h \
 	cmd/arbiter/expiry.c \
@@ -31,6 +34,7 @@ arbiter_SOURCES = \
 	cmd/arbiter/place.h \
 	cmd/arbiter/probe.c \
 	cmd/arbiter/probe.h \
+	cmd/arbiter/route.c \
 	cmd/arbiter/serve.c \
 	cmd/arbiter/store.c \
 	cmd/arbiter/store.h \

@@ -146,10 +146,51 @@ static void print_connections(const struct arbiter *arbiter, struct hf_buf *to)
         arbiter->metrics.full, count.refused, count.late, count.shed);
 }
 
+/* One value for each shard, with the label "cluster" if they have names. */
+static void each(const struct arbiter *arbiter, struct hf_buf *to,
+                 const char *name, const char *type, const char *help,
+                 const uint64_t *values)
+{
+    head(to, name, type, help);
+    for (size_t i = 0; i < arbiter->shard_count; i++) {
+        const char *cluster = arbiter->shards[i].config.name;
+
+        (void)hf_buf_printf(to, "holdfast_%s", name);
+        if (*cluster)
+            (void)hf_buf_printf(to, "{cluster=\"%s\"}", cluster);
+        (void)hf_buf_printf(to, " %" PRIu64 "\n", values[i]);
+    }
+}
+
+static void print_stores(const struct arbiter *arbiter, struct hf_buf *to)
+{
+    enum { SEALED, EPOCH, HOLDS, WAITERS, COMMITS, ROWS };
+    uint64_t values[ROWS][HF_CLUSTERS_MAX] = {{0}};
+
+    for (size_t i = 0; i < arbiter->shard_count; i++) {
+        const struct arbiter_shard *shard = &arbiter->shards[i];
+
+        values[SEALED][i] = shard->probe.is_sealed;
+        values[EPOCH][i] = shard->probe.epoch;
+        values[HOLDS][i] = shard->probe.held;
+        values[WAITERS][i] = shard->probe.waiting;
+        values[COMMITS][i] = arbiter_store_commits(
+            arbiter->has_cluster, hf_service_store(shard->service));
+    }
+    each(arbiter, to, "sealed", "gauge", "1 if the store is sealed.",
+         values[SEALED]);
+    each(arbiter, to, "epoch", "gauge", "The epoch of the store.",
+         values[EPOCH]);
+    each(arbiter, to, "holds", "gauge", "Locks that are held.", values[HOLDS]);
+    each(arbiter, to, "waiters", "gauge", "Clients in the queues of keys.",
+         values[WAITERS]);
+    each(arbiter, to, "store_commits_total", "counter",
+         "Transactions that were written to the store.", values[COMMITS]);
+}
+
 enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
                                   struct hf_buf *to)
 {
-    const struct arbiter_probe *probe = &arbiter->probe;
     const struct arbiter_metrics *metrics = &arbiter->metrics;
     struct hf_error why;
 
@@ -159,20 +200,12 @@ enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
     one(to, "ready", "gauge",
         "1 if locks can be granted; /readyz says why not.",
         arbiter_is_ready(arbiter, &why));
-    one(to, "sealed", "gauge", "1 if the store is sealed.", probe->is_sealed);
-    one(to, "epoch", "gauge", "The epoch of the store.", probe->epoch);
-    one(to, "holds", "gauge", "Locks that are held.", probe->held);
-    one(to, "waiters", "gauge", "Clients in the queues of keys.",
-        probe->waiting);
+    print_stores(arbiter, to);
     one(to, "operations", "gauge", "Requests in progress.",
         arbiter->work_count);
     print_requests(metrics, to);
     print_times(metrics, to);
     print_connections(arbiter, to);
-    one(to, "store_commits_total", "counter",
-        "Transactions that were written to the store.",
-        arbiter_store_commits(arbiter->has_cluster,
-                              hf_service_store(arbiter->service)));
     one(to, "reloads_total", "counter", "Reloads of classes and certificates.",
         metrics->reloads);
     one(to, "reload_failures_total", "counter",

@@ -10,6 +10,7 @@
 #include "core/request.h"
 
 struct arbiter;
+struct arbiter_shard;
 
 struct arbiter_probe {
     struct hf_request request;
@@ -17,7 +18,10 @@ struct arbiter_probe {
     struct hf_time asked_at;
     struct hf_time next_at;
     /* What the last answers said. */
-    struct hf_error trouble; /* code OK: none */
+    struct hf_error trouble;  /* code OK: none */
+    struct hf_error mismatch; /* of the shard maps; code OK: none */
+    bool has_map;             /* the cluster has a map record */
+    bool is_settled;          /* it has our map, and no move is going on */
     bool has_answer;
     struct hf_store_checks checks;
     bool is_sealed;
@@ -26,10 +30,11 @@ struct arbiter_probe {
     uint64_t waiting;
 };
 
-/* Ask if it is time to. Returns when to call this again. */
-struct hf_time arbiter_probe_tick(struct arbiter *arbiter);
+/* Ask if it is time to. */
+void arbiter_probe_tick(struct arbiter *arbiter, struct arbiter_shard *shard);
 /* Is this answer the probe's? Then it is used up. */
 bool arbiter_probe_answered(struct arbiter *arbiter,
+                            struct arbiter_shard *shard,
                             const struct hf_request *request);
 /* Can locks be granted? If not, `why` says why. */
 bool arbiter_is_ready(const struct arbiter *arbiter, struct hf_error *why);

@@ -28,6 +28,7 @@ enum { OPS_MAX = 1000000, FILES_RESERVE = 64 };
 /* ---- start --------------------------------------------------------------- */
 
 static enum hf_err start_service(struct arbiter *arbiter,
+                                 struct arbiter_shard *shard,
                                  struct hf_store *store, struct hf_error *error)
 {
     struct hf_core_options options = {
@@ -35,19 +36,51 @@ static enum hf_err start_service(struct arbiter *arbiter,
         .answer_limit = ANSWER_LIMIT,
         .ops_max = OPS_MAX,
         .is_shared = true,
+        .map = arbiter->has_cluster ? &shard->config : NULL,
     };
     enum hf_err err =
         hf_secret_need(store, arbiter->sys, options.session_key, error);
 
     if (!err) {
-        arbiter->service =
+        shard->service =
             hf_service_new(store, &arbiter->classes.known, &options);
-        if (arbiter->service)
+        if (shard->service)
             return HF_ERR_OK;
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     }
     store->ops->close(store);
     return err;
+}
+
+static enum hf_err start_shards(struct arbiter *arbiter,
+                                const struct arbiter_options *options,
+                                struct hf_error *error)
+{
+    const char *names = options->shards.clusters;
+
+    arbiter->shards =
+        calloc(*names ? HF_CLUSTERS_MAX : 1, sizeof(*arbiter->shards));
+    if (!arbiter->shards)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    do {
+        struct arbiter_shard *shard = &arbiter->shards[arbiter->shard_count];
+        struct arbiter_options own = *options;
+        char *name = own.shards.name;
+        struct hf_store *store;
+
+        if (hf_map_next(&names, name, HF_CLUSTER_NAME_SIZE)) {
+            own.store = options->stores[arbiter->shard_count];
+            (void)snprintf(shard->label, sizeof(shard->label),
+                           "cluster %s: ", name);
+        }
+        shard->config = own.shards;
+        if (arbiter_store_open(arbiter->sys, &own, &store, error) ||
+            start_service(arbiter, shard, store, error))
+            return *name ? hf_error_wrap(error, "cluster %s", name)
+                         : error->code;
+        arbiter->shard_count++;
+    } while (*names);
+    return HF_ERR_OK;
 }
 
 /* Each connection needs a descriptor. Returns how many there may be. */
@@ -80,15 +113,12 @@ static enum hf_err start(struct arbiter *arbiter,
                          struct hf_error *error)
 {
     struct hf_server_options limits;
-    struct hf_store *store;
     enum hf_err err;
 
     hf_classes_init(&arbiter->classes, arbiter->sys, options->classes);
     err = hf_classes_read_all(&arbiter->classes, NULL, error);
     if (!err)
-        err = arbiter_store_open(arbiter->sys, options, &store, error);
-    if (!err)
-        err = start_service(arbiter, store, error);
+        err = start_shards(arbiter, options, error);
     if (err)
         return err;
     hf_server_options_init(&limits);
@@ -168,23 +198,40 @@ static void obey(struct arbiter *arbiter, int signals,
 /* ---- the loop ------------------------------------------------------------ */
 
 /* With --verbose: what the lock service has decided, and why. */
-static void log_trace(const struct arbiter *arbiter)
+static void log_trace(const struct arbiter *arbiter,
+                      const struct arbiter_shard *shard)
 {
     const char *line =
-        arbiter->is_verbose ? hf_service_trace(arbiter->service) : NULL;
+        arbiter->is_verbose ? hf_service_trace(shard->service) : NULL;
 
     while (line && *line) {
         int size = (int)strcspn(line, "\n");
 
-        arbiter_log(ARBITER_INFO, "%.*s", size, line);
+        arbiter_log(ARBITER_INFO, "%s%.*s", shard->label, size, line);
         line += size + 1;
     }
+}
+
+/* Returns when its probe is due. */
+static struct hf_time turn_shard(struct arbiter *arbiter,
+                                 struct arbiter_shard *shard)
+{
+    struct hf_request *request;
+
+    arbiter_probe_tick(arbiter, shard);
+    while ((request =
+                hf_service_next(shard->service, arbiter->now, arbiter->wall)))
+        if (!arbiter_probe_answered(arbiter, shard, request))
+            arbiter_answered(arbiter, request);
+    log_trace(arbiter, shard);
+    arbiter_store_notice(arbiter->has_cluster, shard->label,
+                         hf_service_store(shard->service));
+    return shard->probe.is_asked ? HF_TIME_NEVER : shard->probe.next_at;
 }
 
 static void turn(struct arbiter *arbiter, struct hf_time *wake_at)
 {
     struct hf_exchange *exchange;
-    struct hf_request *request;
 
     arbiter->now = arbiter->sys->steady(arbiter->sys);
     arbiter->wall = arbiter->sys->wall(arbiter->sys);
@@ -194,30 +241,30 @@ static void turn(struct arbiter *arbiter, struct hf_time *wake_at)
             !arbiter_front(arbiter, exchange))
             arbiter_take(arbiter, exchange);
     *wake_at = arbiter_tick(arbiter);
-    *wake_at = hf_time_min(*wake_at, arbiter_probe_tick(arbiter));
-    while ((request =
-                hf_service_next(arbiter->service, arbiter->now, arbiter->wall)))
-        if (!arbiter_probe_answered(arbiter, request))
-            arbiter_answered(arbiter, request);
-    log_trace(arbiter);
+    for (size_t i = 0; i < arbiter->shard_count; i++)
+        *wake_at =
+            hf_time_min(*wake_at, turn_shard(arbiter, &arbiter->shards[i]));
+    *wake_at = hf_time_min(*wake_at, arbiter_drift_tick(arbiter));
     if (arbiter->is_draining)
         arbiter_dismiss(arbiter);
-    *wake_at = hf_time_min(*wake_at, hf_service_wake_at(arbiter->service));
+    for (size_t i = 0; i < arbiter->shard_count; i++)
+        *wake_at = hf_time_min(*wake_at,
+                               hf_service_wake_at(arbiter->shards[i].service));
     *wake_at = hf_time_min(*wake_at, hf_server_wake_at(arbiter->server));
-    arbiter_store_notice(arbiter->has_cluster,
-                         hf_service_store(arbiter->service));
 }
 
 static int run(struct arbiter *arbiter, int signals,
                struct arbiter_notify *notify)
 {
-    struct pollfd ready[] = {
+    struct pollfd ready[2 + HF_CLUSTERS_MAX] = {
         {.fd = signals, .events = POLLIN},
         {.fd = hf_server_fd(arbiter->server), .events = POLLIN},
-        {.fd = hf_service_fd(arbiter->service), .events = POLLIN},
     };
     struct hf_time give_up = HF_TIME_NEVER;
 
+    for (size_t i = 0; i < arbiter->shard_count; i++)
+        ready[2 + i] = (struct pollfd){
+            .fd = hf_service_fd(arbiter->shards[i].service), .events = POLLIN};
     while (!hf_server_is_drained(arbiter->server)) {
         struct hf_time wake_at;
         struct timespec wait;
@@ -228,7 +275,8 @@ static int run(struct arbiter *arbiter, int signals,
         wake_at = hf_time_min(wake_at, give_up);
         wait = hf_span_to_timespec(
             hf_time_since(wake_at, arbiter->sys->steady(arbiter->sys)));
-        if (ppoll(ready, 3, &wait, NULL) < 0 && errno != EINTR)
+        if (ppoll(ready, 2 + arbiter->shard_count, &wait, NULL) < 0 &&
+            errno != EINTR)
             return EXIT_FAILURE;
         obey(arbiter, signals, notify);
         if (arbiter->is_draining && give_up.ns == HF_TIME_NEVER.ns)
@@ -243,10 +291,13 @@ static void stop(struct arbiter *arbiter)
 {
     if (arbiter->server)
         hf_server_close(arbiter->server);
-    if (arbiter->service)
-        hf_service_close(arbiter->service);
+    for (size_t i = 0; i < arbiter->shard_count; i++) {
+        hf_service_close(arbiter->shards[i].service);
+        hf_request_clear(&arbiter->shards[i].probe.request);
+    }
     arbiter_forget_all(arbiter);
-    hf_request_clear(&arbiter->probe.request);
+    arbiter_drift_clear(&arbiter->drift);
+    free(arbiter->shards);
     hf_classes_clear(&arbiter->classes);
     hf_tls_free(arbiter->tls);
 }
@@ -255,6 +306,7 @@ int arbiter_serve(const struct arbiter_options *options)
 {
     struct arbiter arbiter = {.is_verbose = options->is_verbose,
                               .proxies = options->proxies,
+                              .drift.listen = options->listen,
                               .has_cluster = arbiter_cluster(options) != NULL,
                               .work_max = (size_t)options->operations.number};
     struct arbiter_notify notify;

@@ -48,7 +48,8 @@ static const char *state_file(const struct arbiter_options *options,
                     "that etcd loses while the arbiter is stopped");
         return NULL;
     }
-    snprintf(to, PATH_MAX, "%s/etcd.json", folder);
+    snprintf(to, PATH_MAX, "%s/etcd%s%s.json", folder,
+             options->shards.name[0] ? "-" : "", options->shards.name);
     return to;
 }
 
@@ -114,11 +115,12 @@ enum hf_err arbiter_store_open(struct hf_sys *sys,
     if (!err)
         err = hf_owner_open(sys, &owner, store, error);
     if (!err)
-        arbiter_store_notice(false, *store);
+        arbiter_store_notice(false, "", *store);
     return err;
 }
 
-void arbiter_store_notice(bool is_cluster, struct hf_store *store)
+void arbiter_store_notice(bool is_cluster, const char *label,
+                          struct hf_store *store)
 {
     const char *notice = NULL;
 
@@ -129,7 +131,7 @@ void arbiter_store_notice(bool is_cluster, struct hf_store *store)
     if (!is_cluster)
         notice = hf_owner_notice(store);
     if (notice)
-        arbiter_log(ARBITER_WARNING, "%s", notice);
+        arbiter_log(ARBITER_WARNING, "%s%s", label, notice);
 }
 
 uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store)

@@ -11,8 +11,9 @@
 enum hf_err arbiter_store_open(struct hf_sys *sys,
                                const struct arbiter_options *options,
                                struct hf_store **store, struct hf_error *error);
-/* Log what the store has to say. `is_cluster`: it is on etcd. */
-void arbiter_store_notice(bool is_cluster, struct hf_store *store);
+/* Log what the store has to say, after `label`. `is_cluster`: it is on etcd. */
+void arbiter_store_notice(bool is_cluster, const char *label,
+                          struct hf_store *store);
 /* How many commits have written something since the store was opened. */
 uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store);
 

@@ -33,6 +33,8 @@ enum stage {
 struct hf_exchange_work {
     struct hf_call call;          /* first: the service returns its request */
     struct hf_exchange *exchange; /* NULL: nobody waits for the answer */
+    struct arbiter_shard *shard;
+    struct hf_request *listed; /* LIST: the answers of earlier shards */
     enum stage stage;
     char identity[HF_IDENTITY_SIZE];
     char *names;          /* if a class has rules about names */
@@ -109,6 +111,9 @@ static void work_free(struct arbiter *arbiter, struct hf_exchange_work *work)
     if (work->next)
         work->next->link = work->link;
     hf_call_clear(&work->call);
+    if (work->listed)
+        hf_request_clear(work->listed);
+    free(work->listed);
     free(work->names);
     free(work);
 }
@@ -117,7 +122,7 @@ static void submit(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
     work->call.request.identity = work->identity;
     work->call.request.names = work->names ? work->names : work->identity;
-    hf_service_submit(arbiter->service, &work->call.request, arbiter->now,
+    hf_service_submit(work->shard->service, &work->call.request, arbiter->now,
                       arbiter->wall);
 }
 
@@ -133,6 +138,7 @@ static void submit_aside(struct arbiter *arbiter,
 
     if (!work)
         return;
+    work->shard = from->shard;
     request = &work->call.request;
     request->kind = kind;
     request->state_fd = -1;
@@ -392,11 +398,13 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
     if (status)
         return status;
     request->uid = peer->kind == HF_PEER_UNIX ? peer->uid : request->holder.uid;
-    if (request->kind == HF_REQUEST_EPOCH_ADVANCE &&
+    if ((request->kind == HF_REQUEST_EPOCH_ADVANCE ||
+         request->kind == HF_REQUEST_MAP_MOVE) &&
         !arbiter_is_operator(peer)) {
-        (void)hf_error_set(error, HF_ERR_DENIED,
-                           "only root on the arbiter's machine may advance the "
-                           "epoch");
+        (void)hf_error_set(
+            error, HF_ERR_DENIED, "only root on the arbiter's machine may %s",
+            request->kind == HF_REQUEST_MAP_MOVE ? "move keys"
+                                                 : "advance the epoch");
         return 403;
     }
     if (needs_class(request->kind) &&
@@ -408,6 +416,14 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
     if (is_force)
         request->person =
             arbiter_person(arbiter->persons, work->identity, work->names);
+    request->identity = work->identity;
+    work->shard = arbiter_route(arbiter, request, error);
+    if (!work->shard)
+        return error->code == HF_ERR_USAGE ? 400 : 503;
+    /* Say whose revision it is, for a WATCH that starts there. */
+    if (request->kind == HF_REQUEST_EPOCH_SHOW)
+        memcpy(request->cluster, work->shard->config.name,
+               sizeof(request->cluster));
     return 0;
 }
 
@@ -462,8 +478,8 @@ static void take_request(struct arbiter *arbiter, struct hf_exchange *exchange)
 static void give_up(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
     if (work->stage != GRANTED)
-        hf_service_cancel(arbiter->service, &work->call.request, arbiter->now,
-                          arbiter->wall);
+        hf_service_cancel(work->shard->service, &work->call.request,
+                          arbiter->now, arbiter->wall);
     abandon_opened(arbiter, work);
     work_free(arbiter, work);
 }
@@ -525,6 +541,19 @@ void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
         opened(arbiter, work);
         return;
     }
+    if (request->kind == HF_REQUEST_LIST ||
+        request->kind == HF_REQUEST_FORCE_LIST) {
+        struct arbiter_shard *next =
+            arbiter_list_on(arbiter, work->shard, request, &work->listed);
+
+        if (next) {
+            work->shard = next;
+            submit(arbiter, work);
+            return;
+        }
+    }
+    if (request->kind == HF_REQUEST_MAP_MOVE)
+        work->shard->probe.next_at = arbiter->now;
     /* The key had been granted to an earlier session, whose answer got lost. */
     if (is_granted && strcmp(request->session.id, work->opened.id) != 0)
         close_opened(arbiter, work);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
+#include <stdio.h>
 #include <unistd.h>
 
 #include "client/ask.h"
@@ -38,6 +39,10 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
     if (err)
         return err;
     tell_notices(ctl);
+    if (ctl->options.cluster && ctl->transport->is_file)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "--cluster needs an arbiter, but the store is %s",
+                            ctl->transport->place);
     /* A misspelled path would otherwise look like a store without locks. */
     if (read_only && !ctl->is_quiet && ctl->transport->is_file &&
         access(ctl->transport->place, F_OK) && errno == ENOENT)
@@ -68,11 +73,20 @@ static void look_at_processes(struct hf_request *request)
     }
 }
 
+void lockctl_address(const struct lockctl *ctl, struct hf_request *request)
+{
+    if (ctl->options.cluster)
+        (void)snprintf(request->cluster, sizeof(request->cluster), "%s",
+                       ctl->options.cluster);
+}
+
 enum hf_err lockctl_ask(struct lockctl *ctl, struct hf_request *request,
                         struct hf_error *error)
 {
-    enum hf_err err = hf_ask(&ctl->sys, ctl->transport, request, error);
+    enum hf_err err;
 
+    lockctl_address(ctl, request);
+    err = hf_ask(&ctl->sys, ctl->transport, request, error);
     if (!err && !ctl->transport->is_file)
         look_at_processes(request);
     tell_notices(ctl);

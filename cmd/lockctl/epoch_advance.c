@@ -181,8 +181,7 @@ static enum hf_err confirm(const struct advancing *advancing,
     return HF_ERR_OK;
 }
 
-/* "UID (NAME) on HOST", as far as known. */
-static void who_asks(char to[HF_HOST_SIZE])
+void epoch_who_asks(char to[HF_HOST_SIZE])
 {
     char host[HF_HOST_SIZE] = "";
     struct user_text user = user_print(geteuid());
@@ -208,7 +207,7 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
     if (advancing->name)
         snprintf(request->epoch.name, sizeof(request->epoch.name), "%s",
                  advancing->name);
-    who_asks(request->epoch.by);
+    epoch_who_asks(request->epoch.by);
     snprintf(request->epoch.why, sizeof(request->epoch.why), "%s",
              ctl->options.why);
     if (!request->now && waits_ms > 0)
@@ -216,6 +215,7 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
                      "If this is interrupted, the store stays sealed: run it "
                      "again",
                      age_print(waits_ms).text);
+    lockctl_address(ctl, request);
     hf_ask_begin(&ctl->sys, ctl->transport, request);
     next = ctl->sys.steady(&ctl->sys);
     end = hf_time_add(next, hf_span_ms(waits_ms));
@@ -239,9 +239,15 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
 static enum hf_err look(struct advancing *advancing, struct hf_error *error)
 {
     struct lockctl *ctl = advancing->ctl;
+    struct hf_map_info info;
 
-    if (lockctl_open(ctl, true, error) ||
-        lockctl_ask(ctl, &advancing->show, error) ||
+    if (lockctl_open(ctl, true, error))
+        return error->code;
+    /* If the arbiter has several clusters, the name says which one. */
+    if (advancing->name && !ctl->options.cluster &&
+        !lockctl_map(ctl, "", &info, error) && info.config.clusters[0])
+        ctl->options.cluster = advancing->name;
+    if (lockctl_ask(ctl, &advancing->show, error) ||
         lockctl_ask(ctl, &advancing->list, error))
         return error->code;
     count(advancing);

@@ -8,6 +8,7 @@ lockctl_SOURCES = \
 	cmd/lockctl/class_show.c \
 	cmd/lockctl/class_text.c \
 	cmd/lockctl/class_text.h \
+	cmd/lockctl/cluster_move.c \
 	cmd/lockctl/commands.def \
 	cmd/lockctl/complete.c \
 	cmd/lockctl/config.c \

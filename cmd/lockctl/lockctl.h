@@ -17,6 +17,7 @@
 
 struct lockctl_options {
     const char *store;
+    const char *cluster;
     const char *classes;
     const char *token;
     const char *session;
@@ -31,6 +32,7 @@ struct lockctl_options {
     bool is_batch;
     bool is_once;
     bool is_all;
+    bool is_rebuilt;
     struct hf_opt_number above;
     struct hf_opt_number count;
     struct hf_opt_span every;
@@ -74,6 +76,12 @@ void lockctl_close(struct lockctl *ctl);
 /* hf_ask (client/ask.h). Notes about repairs go to standard error. */
 enum hf_err lockctl_ask(struct lockctl *ctl, struct hf_request *request,
                         struct hf_error *error);
+/* Address the request to the cluster of --cluster. lockctl_ask does that
+ * itself. */
+void lockctl_address(const struct lockctl *ctl, struct hf_request *request);
+/* Read the shard map of a cluster; "" is the first one (cluster_move.c). */
+enum hf_err lockctl_map(struct lockctl *ctl, const char *cluster,
+                        struct hf_map_info *info, struct hf_error *error);
 
 /* ---- complete.c -----------------------------------------------------------
  */

@@ -158,8 +158,12 @@ static enum hf_err read_changes(struct lockctl *ctl, struct past *past,
     struct hf_span quiet = {0};
 
     if (!ctl->transport->is_file) {
+        /* Of several clusters, the one that has these keys. */
+        memcpy(epoch.key, past->key, strlen(past->key) + 1);
+        epoch.whole = past->is_whole;
         if (lockctl_ask(ctl, &epoch, error))
             return error->code;
+        memcpy(request.cluster, epoch.cluster, sizeof(request.cluster));
         request.until = epoch.epoch.store_revision;
         quiet = QUIET;
         /* Only history says how far back the store remembers any key. */

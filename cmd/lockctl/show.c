@@ -412,6 +412,14 @@ static void judge(struct shown *shown)
         shown->ctl->out.failed = HF_ERR_NOMEM;
 }
 
+/* The epoch of the cluster that has the key. */
+static enum hf_err ask_epoch(struct shown *shown, struct hf_error *error)
+{
+    memcpy(shown->epoch.key, shown->show.key, sizeof(shown->epoch.key));
+    shown->epoch.whole = true;
+    return lockctl_ask(shown->ctl, &shown->epoch, error);
+}
+
 int lockctl_show(struct lockctl *ctl)
 {
     struct shown shown = {.ctl = ctl,
@@ -421,9 +429,8 @@ int lockctl_show(struct lockctl *ctl)
 
     if (operand_key(ctl, ctl->opts.operands[0], shown.show.key, &error) ||
         lockctl_open(ctl, true, &error) ||
-        lockctl_ask(ctl, &shown.epoch, &error) ||
         list_find_line(ctl, ctl->opts.operands[0], shown.show.key, &error) ||
-        lockctl_ask(ctl, &shown.show, &error) ||
+        ask_epoch(&shown, &error) || lockctl_ask(ctl, &shown.show, &error) ||
         (shown.show.info_count == 0 && look_around(&shown, &error)))
         return lockctl_fail(&error);
     shown.wall = ctl->sys.wall(&ctl->sys);

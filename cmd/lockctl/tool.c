@@ -104,6 +104,17 @@ static const struct hf_opt init_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt move_options[] = {
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .help = "Print the maps and what must be drained, and change nothing.")
+    OPT(is_yes, FLAG, .names = "yes", .letters = "y",
+        .help = "Do not ask for confirmation.")
+    OPT(is_rebuilt, FLAG, .names = "rebuilt",
+        .help = "Accept a new cluster under the name of a lost one. If the "
+                "old one still runs, keys can be granted twice.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt watch_options[] = {
     OPT(count, NUMBER, .names = "count", .letters = "c", .argument = "N",
         .least = 1, .most = INT64_MAX, .help = "Exit after N changes.")

@@ -132,8 +132,13 @@ static void add_state_json(const struct watching *watching, const char *state)
 static enum hf_err begin(struct watching *watching, struct hf_error *error)
 {
     struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW};
-    enum hf_err err = lockctl_ask(watching->ctl, &epoch, error);
+    enum hf_err err;
 
+    /* Each cluster has its own revisions. */
+    memcpy(epoch.key, watching->request.key, sizeof(epoch.key));
+    epoch.whole = watching->request.whole;
+    lockctl_address(watching->ctl, &watching->request);
+    err = lockctl_ask(watching->ctl, &epoch, error);
     watching->request.after = epoch.epoch.store_revision;
     hf_request_clear(&epoch);
     return err;

@@ -41,6 +41,8 @@ static bool names_class(enum hf_request_kind kind)
     case HF_REQUEST_WATCH:
     case HF_REQUEST_EPOCH_SHOW:
     case HF_REQUEST_EPOCH_ADVANCE:
+    case HF_REQUEST_MAP_SHOW:
+    case HF_REQUEST_MAP_MOVE:
     case HF_REQUEST_COUNT:
         break;
     }

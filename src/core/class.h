@@ -32,6 +32,7 @@ struct hf_class {
     int64_t wait_default_ms;
     int64_t wait_max_ms;
     int64_t hold_max_ms; /* 0: no limit */
+    bool entity;         /* tier: it may lock only keys of the entity tier */
     bool shared;         /* shared holds are allowed */
     bool fenced;         /* the resource refuses outdated tokens */
     bool fleet; /* jobs without --key share locks with other hosts and users */

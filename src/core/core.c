@@ -25,6 +25,8 @@ static const struct hf_op_kind *const kinds[] = {
     [HF_REQUEST_WATCH] = &hf_op_watch,
     [HF_REQUEST_EPOCH_SHOW] = &hf_op_epoch_show,
     [HF_REQUEST_EPOCH_ADVANCE] = &hf_op_epoch_advance,
+    [HF_REQUEST_MAP_SHOW] = &hf_op_map,
+    [HF_REQUEST_MAP_MOVE] = &hf_op_map,
 };
 
 /* An operation sends at most three requests in a step: its own, a read of the
@@ -62,6 +64,9 @@ static void op_free(struct hf_op *op)
         hf_value_clear(&op->u.keep.value);
     } else if (op->kind == &hf_op_force || op->kind == &hf_op_approve) {
         hf_value_clear(&op->u.force.value);
+    } else if (op->kind == &hf_op_map) {
+        hf_value_clear(&op->u.map.value);
+        hf_value_clear(&op->u.map.epoch);
     } else if (op->kind == &hf_op_seal) {
         hf_value_clear(&op->u.seal.value);
     } else if (op->kind == &hf_op_epoch_advance ||

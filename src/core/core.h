@@ -39,6 +39,8 @@ struct hf_core_options {
      */
     bool is_shared;
     uint8_t session_key[HF_SIPHASH_KEY_SIZE];
+    /* NULL unless the store is a cluster. Must outlive the core. */
+    const struct hf_map_config *map;
 };
 
 /*
@@ -98,6 +100,10 @@ enum hf_err hf_core_step(struct hf_core *core, const struct hf_event *event,
  * it.
  */
 const char *hf_core_trace(struct hf_core *core);
+/* Did a shared service on this store open the session of the request, for its
+ * identity? */
+bool hf_core_has_session(const struct hf_core *core,
+                         const struct hf_request *request);
 /* True while an operation is running, even if its client has gone. */
 bool hf_core_is_busy(const struct hf_core *core);
 

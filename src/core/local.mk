@@ -13,6 +13,8 @@ src_core_libhf_core_a_SOURCES = \
 	src/core/key.h \
 	src/core/keys.c \
 	src/core/keys.h \
+	src/core/map.c \
+	src/core/map.h \
 	src/core/op.h \
 	src/core/op_acquire.c \
 	src/core/op_describe.c \
@@ -20,6 +22,7 @@ src_core_libhf_core_a_SOURCES = \
 	src/core/op_force.c \
 	src/core/op_keep.c \
 	src/core/op_list.c \
+	src/core/op_map.c \
 	src/core/op_release.c \
 	src/core/op_renew.c \
 	src/core/op_session.c \

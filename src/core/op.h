@@ -54,6 +54,7 @@ extern const struct hf_op_kind hf_op_show;
 extern const struct hf_op_kind hf_op_watch;
 extern const struct hf_op_kind hf_op_epoch_show;
 extern const struct hf_op_kind hf_op_epoch_advance;
+extern const struct hf_op_kind hf_op_map;
 extern const struct hf_op_kind hf_op_seal; /* internal, without a request */
 
 enum { HF_HANDOFF_MAX = 6 };
@@ -156,6 +157,10 @@ struct hf_op {
         } keep;
         struct {
             struct hf_value value;
+            struct hf_value epoch;
+        } map;
+        struct {
+            struct hf_value value;
             unsigned retries;
             struct hf_store_identity identity;
         } seal;
@@ -190,7 +195,8 @@ struct hf_seal {
     uint64_t revision; /* of the record */
     struct hf_store_identity identity;
     struct hf_op *reading;
-    bool failed; /* it could not be read; see `why` */
+    bool failed;              /* it could not be read; see `why` */
+    struct hf_map_record map; /* read together with the epoch */
 };
 
 enum { HF_REVOKED_MAX = 32 };
@@ -302,6 +308,9 @@ bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name);
 bool hf_policy_allows_session(struct hf_op *op);
 /* The class of the request. NULL: the operation has failed and ended. */
 const struct hf_class *hf_policy_class(struct hf_op *op);
+/* Does the shard map let the key have a new holder or waiter in this store? The
+ * epoch must be known. False: the operation has failed and ended. */
+bool hf_policy_allows_here(struct hf_op *op);
 /* Is the request allowed? False: the operation has failed and ended. */
 bool hf_policy_allows(struct hf_op *op, const struct hf_class *class);
 

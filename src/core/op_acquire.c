@@ -163,7 +163,7 @@ static void try_it(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
-    if (!hf_acquire_encode(op))
+    if (!hf_policy_allows_here(op) || !hf_acquire_encode(op))
         return;
     hf_txn_begin(&op->txn);
     hf_acquire_guard(op);

@@ -68,6 +68,8 @@ void hf_wait_enqueue(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
+    if (!hf_policy_allows_here(op))
+        return;
     if (!acquire->waiter)
         acquire->waiter = hf_keys_add(&op->core->keys, op->request->key);
     if (!acquire->waiter) {

@@ -11,22 +11,38 @@
 
 /* The lease, then a proof that this identity, with this secret, got it from us.
  */
-void hf_policy_name_session(const struct hf_op *op, hf_lease_id lease,
-                            char id[HF_SESSION_ID_SIZE])
+static void name_session(const struct hf_core *core,
+                         const struct hf_request *request, hf_lease_id lease,
+                         char id[HF_SESSION_ID_SIZE])
 {
     static const uint8_t none[HF_SECRET_SIZE];
     char text[16 + HF_IDENTITY_SIZE + HF_SECRET_SIZE];
     int size = snprintf(text, sizeof(text), "%016llx%s",
-                        (unsigned long long)lease, op->request->identity);
+                        (unsigned long long)lease, request->identity);
 
     hf_assert(size < 16 + HF_IDENTITY_SIZE);
-    if (memcmp(op->request->secret, none, sizeof(none)) != 0) {
-        memcpy(text + size + 1, op->request->secret, HF_SECRET_SIZE);
+    if (memcmp(request->secret, none, sizeof(none)) != 0) {
+        memcpy(text + size + 1, request->secret, HF_SECRET_SIZE);
         size += 1 + HF_SECRET_SIZE;
     }
     snprintf(id, HF_SESSION_ID_SIZE, "%.16s%016llx", text,
-             (unsigned long long)hf_siphash(op->core->options.session_key, text,
+             (unsigned long long)hf_siphash(core->options.session_key, text,
                                             (size_t)size));
+}
+
+void hf_policy_name_session(const struct hf_op *op, hf_lease_id lease,
+                            char id[HF_SESSION_ID_SIZE])
+{
+    name_session(op->core, op->request, lease, id);
+}
+
+bool hf_core_has_session(const struct hf_core *core,
+                         const struct hf_request *request)
+{
+    char id[HF_SESSION_ID_SIZE];
+
+    name_session(core, request, request->session.lease, id);
+    return strcmp(id, request->session.id) == 0;
 }
 
 void hf_policy_name_grant(const struct hf_op *op,
@@ -87,6 +103,8 @@ static bool needs_session(enum hf_request_kind kind)
     case HF_REQUEST_WATCH:
     case HF_REQUEST_EPOCH_SHOW:
     case HF_REQUEST_EPOCH_ADVANCE:
+    case HF_REQUEST_MAP_SHOW:
+    case HF_REQUEST_MAP_MOVE:
     case HF_REQUEST_COUNT:
         break;
     }
@@ -217,6 +235,21 @@ static bool allows_session(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
+/* Keep the load of an entity class away from the coord tier. */
+static bool allows_tier(struct hf_op *op, const struct hf_class *class)
+{
+    const struct hf_map_config *config = op->core->options.map;
+
+    if (!class->entity || !config || !config->map.entity[0] ||
+        hf_map_is_entity(&config->map, op->request->key))
+        return true;
+    hf_op_fail(
+        op, HF_ERR_DENIED,
+        "class %s is in the entity tier: its keys must begin with one of %s",
+        class->name, config->map.entity_keys);
+    return false;
+}
+
 static bool allows_acquire(struct hf_op *op, const struct hf_class *class)
 {
     const struct hf_request *request = op->request;
@@ -249,7 +282,8 @@ bool hf_policy_allows(struct hf_op *op, const struct hf_class *class)
     case HF_REQUEST_SESSION_OPEN:
         return allows_client(op, class) && allows_session(op, class);
     case HF_REQUEST_ACQUIRE:
-        return allows_client(op, class) && allows_acquire(op, class);
+        return allows_client(op, class) && allows_acquire(op, class) &&
+               allows_tier(op, class);
     case HF_REQUEST_DESCRIBE:
     case HF_REQUEST_SESSION_CLOSE:
     case HF_REQUEST_JOB:
@@ -264,8 +298,30 @@ bool hf_policy_allows(struct hf_op *op, const struct hf_class *class)
     case HF_REQUEST_WATCH:
     case HF_REQUEST_EPOCH_SHOW:
     case HF_REQUEST_EPOCH_ADVANCE:
+    case HF_REQUEST_MAP_SHOW:
+    case HF_REQUEST_MAP_MOVE:
     case HF_REQUEST_COUNT:
         break;
     }
     return true;
+}
+
+bool hf_policy_allows_here(struct hf_op *op)
+{
+    const struct hf_map_config *config = op->core->options.map;
+    const struct hf_map_record *record = &op->core->seal.map;
+    struct hf_error error;
+
+    if (!config)
+        return true;
+    if (hf_map_check(config, record, &error))
+        hf_op_fail_with(op, &error);
+    else if (!hf_map_admits(record, op->request->key))
+        hf_op_fail(op, HF_ERR_UNAVAILABLE,
+                   "cluster %s does not grant this key until lockctl cluster "
+                   "move has finished",
+                   record->name);
+    else
+        return true;
+    return false;
 }

@@ -47,6 +47,11 @@ static const struct hf_field epoch_fields[] = {
     HF_FIELD_END,
 };
 
+static const struct hf_field map_fields[] = {
+    HF_MAP_RECORD_FIELDS(struct hf_map_record, ),
+    HF_FIELD_END,
+};
+
 void hf_path_of(char to[HF_PATH_SIZE], const char *noun, const char *rest)
 {
     snprintf(to, HF_PATH_SIZE, HF_PATH_ROOT "%s/%s", noun, rest);
@@ -161,6 +166,12 @@ enum hf_err hf_record_encode_epoch(const struct hf_epoch_record *epoch,
     return encode(epoch_fields, epoch, to);
 }
 
+enum hf_err hf_record_encode_map(const struct hf_map_record *map,
+                                 struct hf_value *to)
+{
+    return encode(map_fields, map, to);
+}
+
 static enum hf_err decode(const struct hf_field *fields, struct hf_bytes value,
                           void *record, const uint32_t *version,
                           const char *what, struct hf_error *error)
@@ -217,6 +228,16 @@ enum hf_err hf_record_decode_epoch(struct hf_bytes value,
                                    struct hf_error *error)
 {
     return decode(epoch_fields, value, epoch, &epoch->version, "epoch", error);
+}
+
+enum hf_err hf_record_decode_map(const struct hf_record *found,
+                                 struct hf_map_record *map,
+                                 struct hf_error *error)
+{
+    memset(map, 0, sizeof(*map));
+    return found ? decode(map_fields, found->value, map, &map->version, "map",
+                          error)
+                 : HF_ERR_OK;
 }
 
 /* The path of a share or waiter ends with "//" and the grant id. */

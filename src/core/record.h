@@ -5,6 +5,7 @@
  * so only paths that belong to KEY start with "KEY//".
  *
  *   epoch              epoch, store id, who advanced it and why
+ *   map                which keys this cluster serves, if there are several
  *   session/ID         user, host, start                      (session's lease)
  *   hold/KEY           the exclusive holder                   (session's lease)
  *   share/KEY//GRANT   a shared holder                        (session's lease)
@@ -18,6 +19,7 @@
 #include "core/request.h"
 
 #define HF_PATH_ROOT "holdfast/"
+#define HF_PATH_MAP HF_PATH_ROOT "map"
 enum { HF_PATH_SIZE = 9 + 6 + HF_KEY_BYTES_MAX + 2 + 32 + 1 };
 enum { HF_RECORD_VERSION = 1, HF_RECORD_SIZE = 4096 };
 
@@ -81,7 +83,7 @@ struct hf_value {
 };
 
 void hf_value_clear(struct hf_value *value);
-/* Errors of all three: NOMEM, and USAGE if it is too long, which cannot happen
+/* Errors of all four: NOMEM, and USAGE if it is too long, which cannot happen
  * with valid fields. */
 enum hf_err hf_record_encode_holder(const struct hf_holder *holder,
                                     struct hf_value *to);
@@ -89,6 +91,8 @@ enum hf_err hf_record_encode_session(const struct hf_session_record *session,
                                      struct hf_value *to);
 enum hf_err hf_record_encode_epoch(const struct hf_epoch_record *epoch,
                                    struct hf_value *to);
+enum hf_err hf_record_encode_map(const struct hf_map_record *map,
+                                 struct hf_value *to);
 /* Errors: DAMAGED (the record is not valid), NOMEM. */
 enum hf_err hf_record_decode_holder(struct hf_bytes value,
                                     struct hf_holder *holder,
@@ -96,6 +100,10 @@ enum hf_err hf_record_decode_holder(struct hf_bytes value,
 enum hf_err hf_record_decode_epoch(struct hf_bytes value,
                                    struct hf_epoch_record *epoch,
                                    struct hf_error *error);
+/* `found` may be NULL: there is no map. */
+enum hf_err hf_record_decode_map(const struct hf_record *found,
+                                 struct hf_map_record *map,
+                                 struct hf_error *error);
 
 /* Decode a hold, share, waiter or floor, and check that its path is right.
  * Errors: DAMAGED, NOMEM. */

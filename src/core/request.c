@@ -33,6 +33,7 @@ void hf_request_clear(struct hf_request *request)
     free(request->infos);
     free(request->notices);
     free(request->forces);
+    free(request->maps);
     memset(&request->answer, 0,
            sizeof(*request) - offsetof(struct hf_request, answer));
     request->state_fd = -1;

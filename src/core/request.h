@@ -17,6 +17,7 @@
 #include "base/time.h"
 #include "core/class.h"
 #include "core/key.h"
+#include "core/map.h"
 #include "core/token.h"
 #include "store/store.h"
 
@@ -215,6 +216,9 @@ struct hf_request {
     uint8_t secret[HF_SECRET_SIZE];
 
     /* ---- input ---- */
+    /* Which cluster of an arbiter that has several. "": the session decides, or
+     * `key` (also for SESSION_OPEN and EPOCH_SHOW). */
+    char cluster[HF_CLUSTER_NAME_SIZE];
     char class_name[HF_CLASS_NAME_SIZE]; /* DESCRIBE, SESSION_OPEN, ACQUIRE */
     struct hf_session_ref
         session;           /* all but DESCRIBE, LIST, SHOW, WATCH, EPOCH */
@@ -259,6 +263,7 @@ struct hf_request {
          * that the operator saw, and who advances it and why; then the answer.
          */
         struct hf_epoch_info epoch;
+        struct hf_map_step step;     /* MAP_MOVE; NOT_HELD if it is outdated */
         struct hf_force_input force; /* with `key`, or a prefix there */
         struct hf_class rules;       /* DESCRIBE: the answer */
         struct hf_error error;       /* FAILED */
@@ -304,6 +309,8 @@ struct hf_request {
      * oldest first; see `more`. */
     struct hf_force *forces;
     size_t force_count;
+    struct hf_map_info *maps; /* MAP_SHOW: one */
+    size_t map_count;
 
     /* ---- used by the service; zero before submit ---- */
     struct hf_op *op;         /* what handles it, */

@@ -15,6 +15,8 @@ static void read_record(struct hf_op *op)
 {
     hf_txn_begin(&op->txn);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.epoch);
+    if (op->core->options.map)
+        (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_MAP);
     /* A write usually follows immediately; see struct hf_store_request. */
     op->txn.send.store.more = true;
     op->state = READING;
@@ -114,7 +116,9 @@ static void judge(struct hf_op *op, const struct hf_record *found)
                   "sealed: the store has no epoch record");
         return;
     }
-    if (hf_record_decode_epoch(found->value, &record, &error)) {
+    if (hf_record_decode_epoch(found->value, &record, &error) ||
+        (options->map && hf_record_decode_map(hf_txn_record(&op->txn, 1),
+                                              &op->core->seal.map, &error))) {
         give_up(op, &error);
         return;
     }

@@ -6,7 +6,8 @@
 struct hf_service {
     struct hf_core *core;
     struct hf_store *store;
-    struct hf_time wake_at; /* the core's */
+    const struct hf_store_request *aside; /* outstanding, or NULL */
+    struct hf_time wake_at;               /* the core's */
     /* Answered requests, oldest first. */
     struct hf_request *first;
     struct hf_request **end;
@@ -68,6 +69,10 @@ static void pump(struct hf_service *service, struct hf_time now,
 
     for (;;) {
         event.answer = service->store->ops->next(service->store, now);
+        if (event.answer && event.answer == service->aside) {
+            service->aside = NULL;
+            continue;
+        }
         if (event.answer)
             event.kind = HF_EVENT_ANSWER;
         else if (hf_time_reached(service->wake_at, now))
@@ -134,6 +139,25 @@ struct hf_request *hf_service_next(struct hf_service *service,
 const char *hf_service_trace(struct hf_service *service)
 {
     return hf_core_trace(service->core);
+}
+
+bool hf_service_has_session(const struct hf_service *service,
+                            const struct hf_request *request)
+{
+    return hf_core_has_session(service->core, request);
+}
+
+void hf_service_aside(struct hf_service *service,
+                      struct hf_store_request *request, struct hf_time now)
+{
+    hf_assert(!service->aside);
+    service->aside = request;
+    hf_store_submit(service->store, request, now);
+}
+
+bool hf_service_has_aside(const struct hf_service *service)
+{
+    return service->aside != NULL;
 }
 
 int hf_service_fd(const struct hf_service *service)

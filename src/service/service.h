@@ -31,6 +31,14 @@ struct hf_request *hf_service_next(struct hf_service *service,
                                    struct hf_time now, struct hf_wall wall);
 /* What was decided since the last call, and why; see hf_core_trace. */
 const char *hf_service_trace(struct hf_service *service);
+/* See hf_core_has_session. */
+bool hf_service_has_session(const struct hf_service *service,
+                            const struct hf_request *request);
+/* Submit a store request of the caller's own, one at a time. It is answered
+ * within hf_service_next; hf_service_has_aside is true until then. */
+void hf_service_aside(struct hf_service *service,
+                      struct hf_store_request *request, struct hf_time now);
+bool hf_service_has_aside(const struct hf_service *service);
 int hf_service_fd(const struct hf_service *service);
 struct hf_time hf_service_wake_at(const struct hf_service *service);
 /* Are operations in progress? Includes cancelled ones that still clean up. */

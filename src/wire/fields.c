@@ -89,6 +89,7 @@ const struct hf_field hf_wire_problem_fields[] = {
     HF_FIELD_AS(name, struct hf_call, member, kind, need)
 
 #define CLASS CALL("class", request.class_name, TEXT, OPTIONAL)
+#define CLUSTER CALL("cluster", request.cluster, TEXT, OPTIONAL)
 #define TTL CALL("ttl_ms", request.ttl_ms, I64, OPTIONAL)
 #define SESSION CALL("session", request.session.id, TEXT, OPTIONAL)
 #define SECRET CALL("secret", request.secret, HEX, OPTIONAL)
@@ -107,10 +108,10 @@ static const struct hf_field nothing[] = {HF_FIELD_END};
 #define DESCRIBE_in nothing
 #define SESSION_CLOSE_out nothing
 #define KEEP_out nothing
-#define SHOW_in nothing
+#define MAP_SHOW_in SHOW_in
 #define SHOW_out LIST_out
 #define RELEASE_out LIST_out
-#define EPOCH_SHOW_in nothing
+#define MAP_MOVE_out nothing
 #define EPOCH_ADVANCE_out EPOCH_SHOW_out
 /* Never on the wire: it is only for a store on the same machine. */
 #define JOB_in nothing
@@ -131,8 +132,9 @@ static const struct hf_field DESCRIBE_out[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
-static const struct hf_field SESSION_OPEN_in[] = {SECRET, CLASS, TTL,
-                                                  HF_FIELD_END};
+static const struct hf_field SESSION_OPEN_in[] = {
+    SECRET, CLASS, TTL, CALL("for_key", request.key, TEXT, OPTIONAL),
+    HF_FIELD_END};
 static const struct hf_field SESSION_OPEN_out[] = {SESSION, TTL,
                                                    HF_FIELD_IGNORE_OTHERS};
 
@@ -187,15 +189,13 @@ static const struct hf_field RENEW_in[] = {SECRET, HOLDS, HF_FIELD_END};
 static const struct hf_field RENEW_out[] = {TTL, HOLDS, HF_FIELD_IGNORE_OTHERS};
 
 static const struct hf_field RELEASE_in[] = {
-    SECRET,
-    HOLD,
-    SESSION,
-    UNSURE,
-    CALL("last", request.last, BOOL, OPTIONAL),
+    SECRET,       CLUSTER, HOLD,
+    SESSION,      UNSURE,  CALL("last", request.last, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 
 static const struct hf_field FORCE_in[] = {
+    CLUSTER,
     CALL("token", request.force.token, DECIMAL, ALWAYS),
     CALL("reason", request.force.reason, TEXT, ALWAYS),
     CALL("session", request.force.session, TEXT, OPTIONAL),
@@ -203,12 +203,14 @@ static const struct hf_field FORCE_in[] = {
     HF_FIELD_END,
 };
 static const struct hf_field APPROVE_in[] = {
+    CLUSTER,
     CALL("id", request.force.id, TEXT, ALWAYS),
     CALL("digits", request.force.digits, TEXT, OPTIONAL),
     CALL("dry_run", request.force.dry_run, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field FORCE_LIST_in[] = {
+    CLUSTER,
     CALL("prefix", request.key, TEXT, OPTIONAL),
     CALL("all", request.force.all, BOOL, OPTIONAL),
     HF_FIELD_END,
@@ -222,7 +224,9 @@ static const struct hf_field FORCE_LIST_out[] = {
 #define FORCE_out FORCE_LIST_out
 #define APPROVE_out FORCE_LIST_out
 
+static const struct hf_field SHOW_in[] = {CLUSTER, HF_FIELD_END};
 static const struct hf_field LIST_in[] = {
+    CLUSTER,
     CALL("prefix", request.key, TEXT, OPTIONAL),
     CALL("limit", request.limit, U32, OPTIONAL),
     HF_FIELD_END,
@@ -236,6 +240,7 @@ static const struct hf_field LIST_out[] = {
 };
 
 static const struct hf_field WATCH_in[] = {
+    CLUSTER,
     CALL("prefix", request.key, TEXT, OPTIONAL),
     CALL("whole", request.whole, BOOL, OPTIONAL),
     CALL("after", request.after, U64, ALWAYS),
@@ -251,7 +256,14 @@ static const struct hf_field WATCH_out[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
+static const struct hf_field EPOCH_SHOW_in[] = {
+    CLUSTER,
+    CALL("prefix", request.key, TEXT, OPTIONAL),
+    CALL("whole", request.whole, BOOL, OPTIONAL),
+    HF_FIELD_END,
+};
 static const struct hf_field EPOCH_SHOW_out[] = {
+    CLUSTER,
     CALL("exists", request.epoch.exists, BOOL, ALWAYS),
     CALL("epoch", request.epoch.epoch, U32, ALWAYS),
     CALL("sealed", request.epoch.sealed, BOOL, OPTIONAL),
@@ -273,6 +285,7 @@ static const struct hf_field EPOCH_SHOW_out[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field EPOCH_ADVANCE_in[] = {
+    CLUSTER,
     CALL("record_revision", request.epoch.revision, U64, OPTIONAL),
     CALL("by", request.epoch.by, TEXT, OPTIONAL),
     CALL("why", request.epoch.why, TEXT, OPTIONAL),
@@ -280,6 +293,29 @@ static const struct hf_field EPOCH_ADVANCE_in[] = {
     CALL("above", request.epoch.above, U32, OPTIONAL),
     CALL("unwitnessed", request.epoch.unwitnessed, BOOL, OPTIONAL),
     CALL("now", request.now, BOOL, OPTIONAL),
+    HF_FIELD_END,
+};
+
+static const struct hf_field map_fields[] = {
+    HF_FIELD_AS("cluster", struct hf_map_info, config.name, TEXT, OPTIONAL),
+    HF_FIELD_AS("clusters", struct hf_map_info, config.clusters, TEXT,
+                OPTIONAL),
+    HF_MAP_FIELDS("arbiter_", struct hf_map_info, config.map.),
+    HF_MAP_RECORD_FIELDS(struct hf_map_info, record.),
+    HF_FIELD_AS("record_revision", struct hf_map_info, revision, U64, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+static const struct hf_field MAP_SHOW_out[] = {
+    HF_FIELD_LIST_AS("maps", struct hf_call, request.maps, request.map_count,
+                     ALWAYS, map_fields),
+    HF_FIELD_IGNORE_OTHERS,
+};
+static const struct hf_field MAP_MOVE_in[] = {
+    CLUSTER,
+    CALL("record_revision", request.step.revision, U64, ALWAYS),
+    CALL("finish", request.step.finish, BOOL, OPTIONAL),
+    CALL("gains", request.step.gains, BOOL, OPTIONAL),
+    CALL("ids", request.step.ids, HEX, ALWAYS),
     HF_FIELD_END,
 };
 

@@ -252,6 +252,9 @@ static enum hf_err complete(struct hf_call *call, struct hf_error *error)
         return hf_error_set(
             error, HF_ERR_USAGE,
             "\"token\" is missing: which grant do you release?");
+    if (request->kind == HF_REQUEST_SESSION_OPEN && request->key[0] &&
+        hf_key_check(request->key, error))
+        return HF_ERR_USAGE;
     if (request->session.id[0] &&
         (strlen(request->session.id) != HF_SESSION_ID_SIZE - 1 ||
          !hf_hex_u64(request->session.id, &request->session.lease)))

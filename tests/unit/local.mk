@@ -22,6 +22,7 @@ unit_programs = \
 	tests/unit/test_json \
 	tests/unit/test_key \
 	tests/unit/test_keys \
+	tests/unit/test_map \
 	tests/unit/test_local \
 	tests/unit/test_lockctl_shell \
 	tests/unit/test_lockctl_table \
@@ -192,6 +193,7 @@ tests_unit_test_core_load_LDADD = $(HF_UNIT_LIBS) src/core/libhf_core.a \
 	$(HF_SIM_LIBS) $(JANSSON_LIBS)
 tests_unit_test_core_load_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_key_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
+tests_unit_test_map_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_keys_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_keys_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_timers_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)

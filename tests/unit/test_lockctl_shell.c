@@ -152,7 +152,7 @@ static void options_are_offered_after_a_dash(void **state)
 {
     (void)state;
     offers("release", "--",
-           "--token --dry-run --store --json --help --version ",
+           "--token --dry-run --store --cluster --json --help --version ",
            HF_OFFER_NOTHING, NULL);
     offers("", "--s", "--store ", HF_OFFER_NOTHING, NULL);
     offers("ls", "--token", "", HF_OFFER_NOTHING, NULL);

@@ -1,0 +1,247 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Arbiters on several real clusters, and lockctl cluster move. Each test has its own
+# prefix in the clusters a, b and c.
+load ../arbiter/arbiter
+load etcd
+
+setup_file() {
+    local name D=$BATS_FILE_TMPDIR
+    etcd_find || return 0
+    for name in a b c; do
+        etcd_cluster $name 1
+        export "url_$name=$etcd_urls"
+    done
+}
+teardown_file() { etcd_end; }
+
+setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+}
+teardown() { arbiter_teardown; }
+
+use() { export socket=$D/$1 HOLDFAST_STORE=unix:$D/$1; }
+
+# start NAME OPTION...: start an arbiter and use it.
+start() {
+    use "$1"
+    mkdir -p "$D/$1.classes" "$D/$1.state"
+    STATE_DIRECTORY=$D/$1.state arbiter --listen="unix:$socket" --classes="$D/$1.classes" \
+        --etcd-prefix="/$BATS_TEST_NUMBER/" "${@:2}" 2>"$D/$1.log" 3>&- &
+    pids+=($!)
+    within 30 grep -q 'ready on' "$D/$1.log"
+}
+
+# serve NAME CLUSTERS TIERS. The cluster "b=c" has the name b and the address of c.
+serve() {
+    local name url
+    {
+        printf 'tiers: {%s}\nclusters:\n' "$3"
+        for name in $2; do
+            url=url_${name#*=}
+            echo "  ${name%=*}: etcd:${!url}"
+        done
+    } >"$D/$1.yaml"
+    start "$1" --config="$D/$1.yaml"
+}
+
+is_ready() { answers 200 GET /readyz >/dev/null; }
+
+# move [NEW-CLUSTER...]
+move() {
+    local name
+    for name; do first_epoch "$name"; done
+    lockctl cluster move --yes
+    within 30 is_ready
+}
+
+# fails STATUS TEXT COMMAND...
+fails() {
+    run "${@:3}"
+    echo "$output"
+    [[ $status == "$1" && $output == *"$2"* ]]
+}
+
+member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
+# take STATUS KEY
+take() { answers "$1" POST "/v1/locks/$2" '{"ttl_ms":600000}'; }
+token() { lockrun --key="$1" -- printenv LOCK_TOKEN; }
+keys() { lockctl ls "$@" | grep -oE '[te]/n/[a-z0-9]+' | sort | xargs; }
+ENTITY_B='coord: [a], entity: [b], entity_keys: [e/]'
+
+@test "a key has one cluster, whichever class names it, and lockctl finds it" {
+    local i session
+    mkdir "$D/one.classes"
+    echo 'tier: entity' >"$D/one.classes/orders.yaml"
+    serve one 'c a b' 'coord: [a], entity: [c, b], entity_keys: [e/]'
+    fails 69 'cluster init a' lockctl cluster move --yes
+    move a b c
+    for i in {1..8}; do take 201 e/n/$i; done
+    session=$(member session)
+    take 201 t/n/k
+    # The hash is part of the format: these must never change.
+    [ "$(keys --cluster=a)" = t/n/k ]
+    [ "$(keys --cluster=c)" = 'e/n/2 e/n/5' ]
+    [ "$(keys)" = "$(echo e/n/{1..8} t/n/k)" ]
+    ask GET '/v1/locks?limit=7' | grep -F '"held":9,"more":true'
+    fails 75 e/n/1 lockrun -n --class=orders --key=e/n/1 -- true
+    fails 77 'must begin with one of e/' lockrun --class=orders --key=t/n/free -- true
+
+    answers 200 PUT "/v1/sessions/$session"
+    answers 400 POST /v1/locks/t/n/other "{\"session\":\"$session\"}"
+    answers 400 POST /v1/sessions '{}'
+    answers 200 POST /v1/sessions '{"for_key":"e/n/9"}'
+    answers 201 POST /v1/locks/e/n/9 "{\"session\":\"$(member session)\"}"
+
+    lockctl watch -c 1 e/n/past >"$D/seen" 2>&1 3>&- &
+    pids+=($!)
+    within 30 grep -q watching "$D/seen"
+    i=$(token e/n/past)
+    within 30 grep -q granted "$D/seen"
+    lockctl history --json e/n/past | grep -F "$i"
+    lockctl show e/n/past
+    answers 200 GET /v1/force
+    lockctl epoch show --cluster=c | grep -E '^name +c$'
+    fails 64 'choose one with --cluster' lockctl watch e/
+    fails 64 'choose one with --cluster' lockctl history
+    fails 64 'choose one with --cluster' lockctl epoch advance --why=x --yes
+    fails 64 'it has a,b,c' lockctl ls --cluster=d
+    ask GET /metrics | grep -F 'holdfast_epoch{cluster="b"}'
+}
+
+@test "K19: arbiters with different classes both warn; one with another map does not serve" {
+    mkdir "$D"/{one,two}.classes
+    echo 'hold_max: 1h' | tee "$D"/{one,two}.classes/same.yaml >"$D/one.classes/pay.yaml"
+    echo 'hold_max: 2h' | tee "$D/two.classes/extra.yaml" >"$D/two.classes/pay.yaml"
+    serve one 'a b' 'coord: [a, b]'
+    move a b
+    serve two 'b a' 'coord: [b, a]'
+    within 30 grep 'class pay has other rules.*/two' "$D/one.log"
+    within 30 grep 'class pay has other rules.*/one' "$D/two.log"
+    within 30 grep 'class extra is unknown here' "$D/one.log"
+    lacks "$D/two.log" 'class same'
+    take 201 t/n/k
+
+    serve other 'a b' "$ENTITY_B"
+    take 503 t/n/free
+    grep 'another shard map' "$D/body"
+    within 30 eval 'ask GET /readyz | grep "another shard map"'
+    start plain --store="etcd:$url_a"
+    take 503 t/n/free
+    serve swapped 'a=b b=a' 'coord: [a, b]'
+    take 503 t/n/free
+    fails 69 'addresses of cluster a lead to cluster b' lockctl cluster move --yes
+}
+
+@test "a move that could give a key two clusters is refused" {
+    serve twice 'a b=a' 'coord: [a, b]'
+    first_epoch a
+    fails 78 'the same cluster' lockctl cluster move --yes
+    serve one 'a b' 'coord: [a, b]'
+    move b
+    serve without a 'coord: [a]'
+    fails 78 'cluster b has keys' lockctl cluster move --yes
+    serve wrong 'a b=c' 'coord: [a, b]'
+    first_epoch b
+    fails 78 'another store' lockctl cluster move --yes
+    fails 64 'needs --yes' lockctl cluster move --rebuilt </dev/null
+    lockctl cluster move --yes --rebuilt | grep 'cluster b: done, epoch 1002'
+}
+
+@test "a move waits for the keys that move and for no others; old arbiters grant nothing" {
+    local before stays moves old
+    start plain --store="etcd:$url_a"
+    first_epoch
+    lockctl epoch advance --why=higher --above=2000 --yes
+    take 201 t/n/stays
+    stays=$(member session)
+    # More than one list can show, and older than the key that moves.
+    curl -fsS --unix-socket "$socket" 'http://arbiter/v1/locks/{x,y,z}/n/[1-34]' -d "{\"session\":\"$stays\"}" >/dev/null
+    take 201 e/n/moves
+    moves=$(member session) before=$(member token)
+    serve old a 'coord: [a]'
+    old=${pids[-1]}
+    move
+
+    serve new 'a b' "$ENTITY_B"
+    first_epoch b
+    lockctl cluster move -n --json | grep -F '"waits_for":"e/n/moves"'
+    lockctl cluster move --yes 2>"$D/said" 3>&- &
+    pids+=($!)
+    within 60 grep 'waiting until e/n/moves is free in cluster a' "$D/said"
+    kill -9 $!
+    for name in old new; do
+        use $name
+        take 503 e/n/free
+        answers 503 POST /v1/locks/e/n/moves '{"wait_ms":1000}'
+        token t/n/free
+        answers 200 PUT "/v1/sessions/$moves"
+        [ "$(keys e/)" = e/n/moves ]
+    done
+    serve rival 'a b' 'coord: [a, b]'
+    fails 78 'finish that move first' lockctl cluster move --yes
+
+    use new
+    answers 204 DELETE "/v1/sessions/$moves"
+    kill -STOP "$old"
+    move
+    kill -CONT "$old"
+    take 201 e/n/moves
+    [ "$(member token)" -gt "$before" ]
+    moves=$(member session)
+    take 409 t/n/stays
+    for name in old plain; do
+        use $name
+        take 503 e/n/moves
+        take 503 t/n/free
+        answers 200 PUT "/v1/sessions/$stays"
+        within 30 answers 503 PUT "/v1/sessions/$moves"
+    done
+}
+
+# Try the key at both arbiters: at most one grants it, with a higher token than $last.
+at_most_one() {
+    local name holder='' session
+    for name in there back; do
+        socket=$D/$name take 201 e/n/k >/dev/null || continue
+        [ -z "$holder" ]
+        [ "$(member token)" -gt "$last" ]
+        holder=$name last=$(member token) session=$(member session)
+    done
+    [ -z "$holder" ] || socket=$D/$holder answers 204 DELETE "/v1/sessions/$session"
+}
+
+@test "a move can be cut off after each of its writes" {
+    local last=0 target cuts
+    serve there 'a b' "$ENTITY_B"
+    serve back 'a b' 'coord: [a]'
+    move a b
+    for target in there back; do
+        at_most_one
+        use $target
+        "$BATS_TEST_DIRNAME/cut" "$D/$target.cut" "$socket" 3>&- &
+        pids+=($!)
+        within 30 test -S "$D/$target.cut"
+        cuts=0
+        until lockctl --store="unix:$D/$target.cut" cluster move --yes; do
+            [ $((++cuts)) -le 5 ]
+            at_most_one
+        done
+        # Two begin, one advances, two finish.
+        [ $cuts = 5 ]
+        [ "$(token e/n/k)" -gt "$last" ]
+    done
+}
+
+@test "a wrong map is reported with its line" {
+    wrong() {
+        printf '%s\n' 'clusters: {a: "etcd:http://127.0.0.1:1"}' "$1" >"$D/c.yaml"
+        fails 78 "$2" arbiter --check --config="$D/c.yaml"
+    }
+    wrong '' 'c.yaml:1:1: use either'
+    wrong 'tiers: {coord: [b]}' 'c.yaml:2:17: tiers.coord takes only names'
+    wrong 'tiers: {coord: [a, a]}' 'has a twice'
+    wrong 'tiers: {coord: [a], entity: [a]}' 'both or neither'
+    wrong 'tiers: {coord: [a], entity: [a], entity_keys: [shop]}' 'end with a slash'
+}
