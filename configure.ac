@@ -223,6 +223,14 @@ AS_IF([test "$with_etcd" != no], [
 AC_SUBST([ETCD_LIBS])
 AM_CONDITIONAL([HAVE_ETCD], [test "$with_etcd" != no])
 
+# The arbiter checks the tokens of logins with libjose. It passes objects of jansson to
+# it, so both must use the same, shared jansson.
+JOSE_LIBS=
+AS_IF([test "$with_openssl" != no], [
+    AC_CHECK_LIB([jose], [jose_jws_ver], [JOSE_LIBS="-ljose -ljansson"],
+        [AC_MSG_ERROR([cannot link -ljose (on Debian: apt-get install libjose-dev; without the arbiter: --without-openssl --without-etcd)])])])
+AC_SUBST([JOSE_LIBS])
+
 # The line editor of "lockctl shell", a shared library that only lockctl uses: GNU
 # readline (licence: GPL 3), libedit, or none.
 LINE_EDITOR_LIBS=

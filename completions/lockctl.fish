@@ -63,6 +63,8 @@ complete -c lockctl -n "__lockctl_is ''" -a requests -d 'List the force-releases
 complete -c lockctl -n "__lockctl_is 'requests'" -s a -l all -d 'Also list those that were approved'
 complete -c lockctl -n "__lockctl_is 'requests'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
 complete -c lockctl -n "__lockctl_is ''" -a config -d 'Show the settings, and where each comes from'
+complete -c lockctl -n "__lockctl_is ''" -a login -d 'Log in at the arbiter\'s OpenID Connect provider'
+complete -c lockctl -n "__lockctl_is ''" -a logout -d 'Forget the login, and revoke it at the provider'
 complete -c lockctl -n "__lockctl_is ''" -a class -d 'More commands of this kind'
 complete -c lockctl -n "__lockctl_is 'class'" -a ls -d 'List the lock classes'
 complete -c lockctl -n "__lockctl_is 'class ls'" -l classes -r -F -d 'Read class files from DIR, for example to review new ones'

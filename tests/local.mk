@@ -49,6 +49,7 @@ include tests/fuzz/local.mk
 include tests/etcd/local.mk
 include tests/cli/local.mk
 include tests/arbiter/local.mk
+include tests/oidc/local.mk
 include tests/guardian/local.mk
 include tests/attack/local.mk
 include tests/gate/local.mk

@@ -14,6 +14,7 @@
 #include "cmd/arbiter/expiry.h"
 #include "cmd/arbiter/log.h"
 #include "cmd/arbiter/metrics.h"
+#include "cmd/arbiter/oidc.h"
 #include "cmd/arbiter/probe.h"
 #include "net/server.h"
 #include "service/classes.h"
@@ -41,7 +42,8 @@ struct arbiter {
     const char *proxies; /* names, separated by commas; or NULL */
     struct hf_classes classes;
     const struct hf_yaml_node *persons; /* see persons.h */
-    struct hf_time now;                 /* of this turn of the loop */
+    struct arbiter_oidc oidc;
+    struct hf_time now; /* of this turn of the loop */
     struct hf_wall wall;
     struct hf_exchange_work *works; /* all of them, newest first */
     void *acquires;          /* those that are an ACQUIRE, for tsearch(3) */

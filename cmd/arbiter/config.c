@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/spelling.h"
+#include "cmd/arbiter/oidc.h"
 #include "cmd/arbiter/persons.h"
 
 enum { LIST_BYTES_MAX = 4096 };
@@ -45,6 +46,15 @@ static const struct setting settings[] = {
     {.path = "address", .offset = AT(address)},
     {.path = "classes", .offset = AT(classes)},
     {.path = "persons", .kind = PERSONS},
+    {.path = "oidc.issuer", .offset = AT(oidc.issuer)},
+    {.path = "oidc.client", .offset = AT(oidc.client)},
+    {.path = "oidc.algorithm",
+     .offset = AT(oidc.algorithm),
+     .standard = "RS256"},
+    {.path = "oidc.claim", .offset = AT(oidc.claim), .standard = "sub"},
+    {.path = "oidc.scope",
+     .offset = AT(oidc.scope),
+     .standard = "openid profile email"},
     {.path = "tls.certificate", .offset = AT(certificate)},
     {.path = "tls.key", .offset = AT(key)},
     {.path = "tls.client_ca", .offset = AT(client_ca)},
@@ -303,6 +313,14 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
         } else if (!number->is_given) {
             number->number = setting->standard_number;
         }
+    }
+    if (!err && config->yaml.root) {
+        const struct hf_yaml_node *oidc =
+            hf_yaml_find(config->yaml.root, "oidc");
+
+        if (oidc)
+            err = arbiter_oidc_check(&options->oidc, &config->yaml,
+                                     oidc->name_mark, error);
     }
     return err;
 }

@@ -13,6 +13,15 @@
 #define ARBITER_CONFIG "/etc/holdfast/arbiter.yaml"
 #define ARBITER_DATABASE "/var/lib/holdfast-arbiter/lock.db"
 
+/* Only from the file. Without an issuer nobody can log in. */
+struct arbiter_oidc_options {
+    const char *issuer;
+    const char *client;
+    const char *algorithm;
+    const char *claim; /* that has the name of the user */
+    const char *scope;
+};
+
 /* The members are those of options.def and of the table in config.c. */
 struct arbiter_options {
     const char *config;
@@ -32,6 +41,7 @@ struct arbiter_options {
     const char *etcd_user;
     const char *etcd_password_file;
     const struct hf_yaml_node *persons; /* only from the file; may be NULL */
+    struct arbiter_oidc_options oidc;
     struct hf_opt_number connections;
     struct hf_opt_number operations;
     struct hf_opt_number etcd_quota; /* MiB */

@@ -209,6 +209,15 @@ bool arbiter_front(struct arbiter *arbiter, struct hf_exchange *exchange)
                    "this page can only be read");
         return true;
     }
+    if (strcmp(request->path, "/login") == 0 &&
+        strcmp(request->method, "GET") == 0) {
+        struct hf_error error;
+        int status = arbiter_oidc_welcome(arbiter, exchange, &error);
+
+        if (status)
+            refuse(arbiter, exchange, status, error.code, error.text);
+        return true;
+    }
     /* Whoever opens a session wants a lock. */
     return hf_wire_kind(request) == HF_REQUEST_SESSION_OPEN &&
            arbiter_is_full(arbiter, exchange);

@@ -16,6 +16,8 @@ arbiter_SOURCES = \
 	cmd/arbiter/expiry.h \
 	cmd/arbiter/front.c \
 	cmd/arbiter/identity.c \
+	cmd/arbiter/jwt.c \
+	cmd/arbiter/jwt.h \
 	cmd/arbiter/listen.c \
 	cmd/arbiter/listen.h \
 	cmd/arbiter/log.c \
@@ -25,6 +27,8 @@ arbiter_SOURCES = \
 	cmd/arbiter/metrics.h \
 	cmd/arbiter/notify.c \
 	cmd/arbiter/notify.h \
+	cmd/arbiter/oidc.c \
+	cmd/arbiter/oidc.h \
 	cmd/arbiter/options.c \
 	cmd/arbiter/options.def \
 	cmd/arbiter/page.h \
@@ -45,8 +49,14 @@ arbiter_LDADD = src/wire/libhf_wire.a src/net/libhf_net.a \
 	src/net/libhf_http.a src/service/libhf_service.a \
 	src/core/libhf_core.a src/store/libhf_owner.a $(ARBITER_ETCD_LIBS) \
 	src/store/libhf_store.a src/base/libhf_base.a \
-	$(ETCD_LIBS) $(OPENSSL_LIBS) $(HF_EXTERN_LIBS)
-arbiter_CPPFLAGS = $(AM_CPPFLAGS)
+	$(ETCD_LIBS) $(OPENSSL_LIBS) $(JOSE_LIBS) $(SQLITE_LIBS) $(YAML_LIBS)
+arbiter_CPPFLAGS = $(AM_CPPFLAGS) $(HELPER_CPPFLAGS)
+if HAVE_CURL
+helper_PROGRAMS += arbiter-keys
+arbiter_keys_SOURCES = cmd/arbiter/keys_main.c
+arbiter_keys_LDADD = src/client/libhf_https.a $(HF_BASE_LIBS) $(CURL_LIBS) \
+	$(JANSSON_LIBS)
+endif
 if HAVE_ETCD
 ARBITER_ETCD_LIBS = src/store/libhf_etcd.a
 arbiter_CPPFLAGS += -DARBITER_HAS_ETCD

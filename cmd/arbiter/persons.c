@@ -16,7 +16,7 @@ static bool is_name(const char *name)
 /* A group or a pattern could be anybody. */
 static bool is_identity(const struct hf_yaml_node *node)
 {
-    static const char *const kinds[] = {"unix:", "cert:", "spiffe://"};
+    static const char *const kinds[] = {"unix:", "cert:", "oidc:", "spiffe://"};
 
     if (node->kind != HF_YAML_SCALAR || node->size >= HF_IDENTITY_SIZE ||
         strpbrk(node->text, "* \t\n"))
@@ -55,9 +55,10 @@ static enum hf_err check_person(const struct hf_yaml *yaml,
                              person->name);
     for (const struct hf_yaml_node *at = person->first; at; at = at->next) {
         if (!is_identity(at))
-            return hf_yaml_error(yaml, at->mark, error,
-                                 "persons: an identity is unix:USER, cert:NAME "
-                                 "or spiffe://..., and no group or pattern");
+            return hf_yaml_error(
+                yaml, at->mark, error,
+                "persons: an identity is unix:USER, oidc:NAME, cert:NAME "
+                "or spiffe://..., and no group or pattern");
         for (const struct hf_yaml_node *other = persons->first; other != person;
              other = other->next) {
             if (has(other, at->text, NULL))

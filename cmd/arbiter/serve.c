@@ -245,6 +245,8 @@ static void turn(struct arbiter *arbiter, struct hf_time *wake_at)
         *wake_at =
             hf_time_min(*wake_at, turn_shard(arbiter, &arbiter->shards[i]));
     *wake_at = hf_time_min(*wake_at, arbiter_drift_tick(arbiter));
+    *wake_at =
+        hf_time_min(*wake_at, arbiter_oidc_tick(&arbiter->oidc, arbiter->now));
     if (arbiter->is_draining)
         arbiter_dismiss(arbiter);
     for (size_t i = 0; i < arbiter->shard_count; i++)
@@ -299,6 +301,7 @@ static void stop(struct arbiter *arbiter)
     arbiter_drift_clear(&arbiter->drift);
     free(arbiter->shards);
     hf_classes_clear(&arbiter->classes);
+    arbiter_oidc_clear(&arbiter->oidc);
     hf_tls_free(arbiter->tls);
 }
 
@@ -318,6 +321,7 @@ int arbiter_serve(const struct arbiter_options *options)
     hf_sys_init_real(&sys);
     arbiter.sys = &sys;
     arbiter.persons = options->persons;
+    arbiter.oidc.options = &options->oidc;
     arbiter_notify_open(&notify);
     if (start(&arbiter, options, &error)) {
         arbiter_log(ARBITER_ERROR, "%s", error.text);

@@ -413,9 +413,15 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
     if (peer->kind == HF_PEER_UNIX &&
         (is_force || arbiter_has_rules(&arbiter->classes)))
         work->names = arbiter_names(work->exchange);
-    if (is_force)
+    if (is_force) {
+        int refusal = arbiter_oidc_identify(
+            arbiter, work->exchange, work->identity, &work->names, error);
+
+        if (refusal)
+            return refusal;
         request->person =
             arbiter_person(arbiter->persons, work->identity, work->names);
+    }
     request->identity = work->identity;
     work->shard = arbiter_route(arbiter, request, error);
     if (!work->shard)

@@ -25,6 +25,7 @@ lockctl_SOURCES = \
 	cmd/lockctl/list.c \
 	cmd/lockctl/list.h \
 	cmd/lockctl/lockctl.h \
+	cmd/lockctl/login.c \
 	cmd/lockctl/ls.c \
 	cmd/lockctl/main.c \
 	cmd/lockctl/operand.c \

@@ -19,6 +19,9 @@ struct hf_ask {
     const char *method;
     struct hf_buf target;
     struct hf_buf body;
+    /* https: send the token of lockctl login, if there is one. `submit` then
+     * blocks while that is refreshed. */
+    bool as_person;
     bool is_overdue; /* for `cancel`: the arbiter has not answered in time */
 
     /* The answer: a status, or 0 and the reason in `error`. */

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "client/https.h"
+#include "client/login.h"
 
 enum { ADDRESSES_MAX = 16, CONNECT_MS = 3000, TELL_MS = 1000, READ_MS = 1000 };
 
@@ -22,7 +23,8 @@ struct https_client {
     int epoll;
     struct hf_time now;
     struct hf_time timer_at; /* when libcurl wants to be called */
-    char *addresses;         /* "https://a:1", NUL, "https://b:2", NUL */
+    char *store;
+    char *addresses; /* "https://a:1", NUL, "https://b:2", NUL */
     const char *list[ADDRESSES_MAX];
     size_t count;
     size_t current;
@@ -196,6 +198,20 @@ static void answered(struct https_client *client, struct hf_ask *ask)
     client->end = &ask->link;
 }
 
+static enum hf_err add_login(const struct https_client *client,
+                             struct transfer *transfer)
+{
+    char token[HF_LOGIN_TOKEN_SIZE];
+    enum hf_err err =
+        hf_login_token(client->store, token, &transfer->ask->error);
+
+    if (!err && token[0]) {
+        curl_easy_setopt(transfer->easy, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
+        curl_easy_setopt(transfer->easy, CURLOPT_XOAUTH2_BEARER, token);
+    }
+    return err;
+}
+
 static void https_submit(struct hf_http_client *self, struct hf_ask *ask,
                          struct hf_time now)
 {
@@ -208,6 +224,11 @@ static void https_submit(struct hf_http_client *self, struct hf_ask *ask,
     ask->sent_at = now;
     hf_buf_reset(&ask->answer);
     transfer = transfer_new(client, ask);
+    if (transfer && ask->as_person && add_login(client, transfer)) {
+        transfer_free(transfer);
+        answered(client, ask);
+        return;
+    }
     ask->conn = transfer;
     if (transfer &&
         curl_multi_add_handle(client->multi, transfer->easy) == CURLM_OK)
@@ -354,6 +375,7 @@ static void https_close(struct hf_http_client *self)
     if (client->epoll >= 0)
         close(client->epoll);
     hf_config_clear(&client->config);
+    free(client->store);
     free(client->addresses);
     free(client);
 }
@@ -376,7 +398,8 @@ static enum hf_err split(struct https_client *client, const char *store,
     char *save = NULL;
 
     client->addresses = strdup(store);
-    if (!client->addresses)
+    client->store = strdup(store);
+    if (!client->addresses || !client->store)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     for (char *address = strtok_r(client->addresses, ", ", &save); address;
          address = strtok_r(NULL, ", ", &save)) {

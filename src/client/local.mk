@@ -39,9 +39,11 @@ src_client_libhf_client_a_SOURCES = \
 
 # https is in programs of their own (src/client/https.h).
 noinst_LIBRARIES += src/client/libhf_https_other.a
-src_client_libhf_https_other_a_SOURCES = src/client/https_other.c
+src_client_libhf_https_other_a_SOURCES = src/client/https_other.c \
+	src/client/login.h src/client/login_none.c
 src_client_libhf_https_other_a_CPPFLAGS = $(AM_CPPFLAGS) $(HELPER_CPPFLAGS)
 if HAVE_CURL
 noinst_LIBRARIES += src/client/libhf_https.a
-src_client_libhf_https_a_SOURCES = src/client/https.c
+src_client_libhf_https_a_SOURCES = src/client/https.c src/client/login.c \
+	src/client/provider.c src/client/provider.h
 endif

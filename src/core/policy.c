@@ -192,7 +192,8 @@ bool hf_policy_allows_person(struct hf_op *op)
                    "the job or use lockctl release");
     else if (!op->request->person)
         hf_op_fail(op, HF_ERR_DENIED,
-                   "the arbiter does not know which person %s is; list it for "
+                   "the arbiter does not know which person %s is; use lockctl "
+                   "login, or list it for "
                    "one of the persons in its configuration",
                    op->request->identity);
     else

@@ -137,11 +137,14 @@ static enum hf_err read_template(struct reader *reader,
     return HF_ERR_OK;
 }
 
-static bool is_who(const char *name)
+/* A login counts only for a force-release. */
+static bool is_who(const struct hf_class_field *field, const char *name)
 {
     static const char *const kinds[] = {
-        "unix:", "group:", "cert:", "spiffe://"};
+        "unix:", "group:", "cert:", "spiffe://", "oidc:", "oidc-group:"};
 
+    if (strncmp(name, "oidc", 4) == 0 && strcmp(field->path, "operators") != 0)
+        return false;
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         size_t size = strlen(kinds[i]);
 
@@ -167,7 +170,7 @@ static enum hf_err read_who(struct reader *reader,
                              field->path);
     to[0] = '\0';
     for (; name; name = node->kind == HF_YAML_LIST ? name->next : NULL) {
-        if (name->kind != HF_YAML_SCALAR || !is_who(name->text))
+        if (name->kind != HF_YAML_SCALAR || !is_who(field, name->text))
             return hf_yaml_error(&reader->yaml, name->mark, reader->error,
                                  "%s: a name is unix:USER, group:GROUP, "
                                  "cert:NAME or spiffe://ID, and may end with *",

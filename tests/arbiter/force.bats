@@ -30,7 +30,7 @@ teardown() {
     exits 77 force-release lockctl release t/n/far --token "$token"
 }
 
-@test "refusals and dry runs change nothing" {
+@test "F23: refusals and dry runs change nothing" {
     stuck fenced
     asks() { as "$1" lockctl force-release $key --token "${2:-$token}" --reason "${3:-x}" "${@:4}"; }
     exits 77 'which person unix:0 is' asks root

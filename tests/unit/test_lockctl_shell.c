@@ -121,7 +121,8 @@ static void commands_come_first(void **state)
     (void)state;
     offers("", "",
            "help exit quit ls show held queue history watch top shell release "
-           "force-release approve requests config class epoch cluster ",
+           "force-release approve requests config login logout class epoch "
+           "cluster ",
            HF_OFFER_NOTHING, "");
     offers("", "sh", "show shell ", HF_OFFER_NOTHING, "sh");
     offers("", "comp", "", HF_OFFER_NOTHING, NULL);

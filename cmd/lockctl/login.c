@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl login and logout. */
+#include <string.h>
+
+#include "base/json.h"
+#include "client/login.h"
+#include "cmd/lockctl/lockctl.h"
+
+static enum hf_err open_https(struct lockctl *ctl, struct hf_error *error)
+{
+    if (lockctl_open(ctl, true, error))
+        return error->code;
+    if (strncmp(ctl->transport->place, "https:", strlen("https:")) != 0)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "a login is for an arbiter at https://; %s knows "
+                            "you as a user of this machine",
+                            ctl->transport->place);
+    return HF_ERR_OK;
+}
+
+static void invite(const char *url, const char *code)
+{
+    struct hf_error safe;
+
+    (void)hf_error_set(&safe, HF_ERR_OK,
+                       "in a browser, confirm the code %s at %s", code, url);
+    lockctl_note("%s", safe.text);
+}
+
+static void print_json(struct lockctl *ctl, const struct hf_login_who *who)
+{
+    struct hf_json json;
+
+    hf_json_begin(&json, &ctl->out);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_text(&json, "identity", who->identity);
+    hf_json_text(&json, "person", who->person);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(&ctl->out, "\n", 1);
+}
+
+int lockctl_login(struct lockctl *ctl)
+{
+    struct hf_login_who who;
+    struct hf_error error;
+
+    if (open_https(ctl, &error) ||
+        hf_login(&ctl->sys, ctl->transport->place, invite, &who, &error))
+        return lockctl_fail(&error);
+    if (ctl->options.is_json) {
+        print_json(ctl, &who);
+        return 0;
+    }
+    (void)hf_error_set(
+        &error, HF_ERR_OK, "logged in as %s, who is %s", who.identity,
+        who.person[0] ? who.person
+                      : "not among the persons of the arbiter yet");
+    (void)hf_buf_printf(&ctl->out, "%s\n", error.text);
+    return 0;
+}
+
+int lockctl_logout(struct lockctl *ctl)
+{
+    const struct hf_login_who nobody = {.identity = ""};
+    struct hf_error error;
+
+    if (open_https(ctl, &error) || hf_logout(ctl->transport->place, &error))
+        return lockctl_fail(&error);
+    if (ctl->options.is_json)
+        print_json(ctl, &nobody);
+    return 0;
+}

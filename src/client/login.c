@@ -1,0 +1,392 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/login.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/siphash.h"
+#include "client/https.h"
+#include "client/provider.h"
+#include "wire/wire.h"
+
+enum { WORD_SIZE = 256, FILE_MAX = 3 * HF_LOGIN_TOKEN_SIZE };
+/* Between two polls, as RFC 8628 says; and the most that we agree to. */
+enum { INTERVAL_S = 5, INTERVAL_MAX_S = 60 };
+/* Long enough for an arbiter to fetch a new key of the provider. */
+#define ARBITER_LIMIT hf_span_ms(20000)
+
+/* What the file has. */
+struct login {
+    char client[WORD_SIZE];
+    char token_url[HF_URL_SIZE];
+    char revoke_url[HF_URL_SIZE];
+    char id_token[HF_LOGIN_TOKEN_SIZE];
+    char refresh_token[HF_LOGIN_TOKEN_SIZE];
+};
+
+static const struct hf_field login_fields[] = {
+    HF_FIELD(struct login, client, TEXT, ALWAYS),
+    HF_FIELD(struct login, token_url, TEXT, ALWAYS),
+    HF_FIELD(struct login, revoke_url, TEXT, OPTIONAL),
+    HF_FIELD(struct login, id_token, TEXT, ALWAYS),
+    HF_FIELD(struct login, refresh_token, TEXT, OPTIONAL),
+    HF_FIELD_END,
+};
+
+/* Any answer of the provider to a form. */
+struct reply {
+    char error[WORD_SIZE];
+    char error_description[HF_URL_SIZE];
+    char device_code[4 * HF_URL_SIZE];
+    char user_code[WORD_SIZE];
+    char verification_uri[HF_URL_SIZE];
+    char verification_uri_complete[HF_URL_SIZE];
+    uint32_t expires_in;
+    uint32_t interval;
+    char id_token[HF_LOGIN_TOKEN_SIZE];
+    char refresh_token[HF_LOGIN_TOKEN_SIZE];
+};
+
+static const struct hf_field reply_fields[] = {
+    HF_FIELD(struct reply, error, TEXT, OPTIONAL),
+    HF_FIELD(struct reply, error_description, TEXT, OPTIONAL),
+    HF_FIELD(struct reply, device_code, TEXT, OPTIONAL),
+    HF_FIELD(struct reply, user_code, TEXT, OPTIONAL),
+    HF_FIELD(struct reply, verification_uri, TEXT, OPTIONAL),
+    HF_FIELD(struct reply, verification_uri_complete, TEXT, OPTIONAL),
+    HF_FIELD(struct reply, expires_in, U32, OPTIONAL),
+    HF_FIELD(struct reply, interval, U32, OPTIONAL),
+    HF_FIELD(struct reply, id_token, TEXT, OPTIONAL),
+    HF_FIELD(struct reply, refresh_token, TEXT, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
+/* The arbiter's answer to GET /login. */
+struct welcome {
+    char issuer[HF_URL_SIZE];
+    char client[WORD_SIZE];
+    char scope[HF_URL_SIZE];
+    struct hf_login_who who;
+};
+
+static const struct hf_field welcome_fields[] = {
+    HF_FIELD(struct welcome, issuer, TEXT, ALWAYS),
+    HF_FIELD(struct welcome, client, TEXT, ALWAYS),
+    HF_FIELD(struct welcome, scope, TEXT, ALWAYS),
+    HF_FIELD_AS("identity", struct welcome, who.identity, TEXT, OPTIONAL),
+    HF_FIELD_AS("person", struct welcome, who.person, TEXT, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
+/* ---- the file ------------------------------------------------------------ */
+
+/* The name depends on the store, so that no other arbiter gets the token.
+ * False: the user has no home. */
+static bool path_of(const char *store, char to[PATH_MAX])
+{
+    static const uint8_t key[HF_SIPHASH_KEY_SIZE];
+    const char *state = getenv("XDG_STATE_HOME");
+    bool has_state = state && *state == '/';
+    const char *top = has_state ? state : getenv("HOME");
+
+    return top && *top == '/' &&
+           snprintf(to, PATH_MAX, "%s%s/holdfast/login-%016" PRIx64, top,
+                    has_state ? "" : "/.local/state",
+                    hf_siphash(key, store, strlen(store))) < PATH_MAX;
+}
+
+/* Without a file, *login is all zero. */
+static enum hf_err load(const char *path, struct login *login,
+                        struct hf_error *error)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    char text[FILE_MAX];
+    struct stat about;
+    ssize_t size = -1;
+
+    memset(login, 0, sizeof(*login));
+    /* EACCES: HOME is that of another user. */
+    if (fd < 0 && (errno == ENOENT || errno == ENOTDIR || errno == EACCES))
+        return HF_ERR_OK;
+    if (fd < 0)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot read %s", path);
+    if (fstat(fd, &about) == 0 && about.st_uid == geteuid() &&
+        !(about.st_mode & (S_IRWXG | S_IRWXO)))
+        size = read(fd, text, sizeof(text));
+    (void)close(fd);
+    if (size < 0 ||
+        hf_field_decode(login_fields, text, (size_t)size, login, error))
+        return hf_error_set(
+            error, HF_ERR_DENIED,
+            "%s is damaged, or not yours alone; run lockctl login again", path);
+    return HF_ERR_OK;
+}
+
+static enum hf_err save(const char *path, const struct login *login,
+                        struct hf_error *error)
+{
+    char draft[PATH_MAX + 8];
+    struct hf_buf text;
+    enum hf_err err = HF_ERR_OK;
+    int fd;
+
+    snprintf(draft, sizeof(draft), "%s.XXXXXX", path);
+    for (char *at = strchr(draft + 1, '/'); at; at = strchr(at + 1, '/')) {
+        *at = '\0';
+        (void)mkdir(draft, 0700);
+        *at = '/';
+    }
+    fd = mkostemp(draft, O_CLOEXEC);
+    if (fd < 0)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot create %s", path);
+    hf_buf_init(&text, FILE_MAX);
+    errno = ENOSPC; /* a short write sets none */
+    if (hf_field_encode(login_fields, login, &text) ||
+        write(fd, text.data, text.size) != (ssize_t)text.size ||
+        rename(draft, path) != 0) {
+        err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                 "cannot write %s", path);
+        (void)unlink(draft);
+    }
+    (void)close(fd);
+    hf_buf_clear(&text);
+    return err;
+}
+
+/* ---- the provider -------------------------------------------------------- */
+
+/* DENIED: it has refused, see reply->error. */
+static enum hf_err post(const char *url, const char *const *form,
+                        struct reply *reply, struct hf_error *error)
+{
+    reply->error[0] = '\0';
+    if (hf_provider_ask(url, form, reply_fields, reply, error))
+        return error->code;
+    if (reply->error[0])
+        return hf_error_set(
+            error, HF_ERR_DENIED, "the provider says %s%s%s", reply->error,
+            reply->error_description[0] ? ": " : "", reply->error_description);
+    return HF_ERR_OK;
+}
+
+/* What a refresh leaves out stays. The ID token goes into a header. */
+static void take_tokens(struct login *login, const struct reply *reply)
+{
+    if (reply->id_token[0] && !strpbrk(reply->id_token, "\r\n"))
+        memcpy(login->id_token, reply->id_token, HF_LOGIN_TOKEN_SIZE);
+    if (reply->refresh_token[0])
+        memcpy(login->refresh_token, reply->refresh_token, HF_LOGIN_TOKEN_SIZE);
+}
+
+static enum hf_err await_user(struct hf_sys *sys, const struct reply *device,
+                              struct login *login, struct hf_error *error)
+{
+    const char *const form[] = {
+        "grant_type",  "urn:ietf:params:oauth:grant-type:device_code",
+        "client_id",   login->client,
+        "device_code", device->device_code,
+        NULL};
+    struct hf_time until = hf_time_add(
+        sys->steady(sys), hf_span_ms(device->expires_in * INT64_C(1000)));
+    int64_t interval_s = device->interval ? device->interval : INTERVAL_S;
+    struct reply reply;
+
+    do {
+        if (interval_s > INTERVAL_MAX_S)
+            interval_s = INTERVAL_MAX_S;
+        if (poll(NULL, 0, (int)interval_s * 1000) < 0)
+            break;
+        if (!post(login->token_url, form, &reply, error)) {
+            take_tokens(login, &reply);
+            return login->id_token[0]
+                       ? HF_ERR_OK
+                       : hf_error_set(error, HF_ERR_CONFIG,
+                                      "the provider sent no ID token; "
+                                      "oidc.scope must include openid");
+        }
+        if (strcmp(reply.error, "slow_down") == 0)
+            interval_s += INTERVAL_S;
+        else if (strcmp(reply.error, "authorization_pending") != 0)
+            return error->code;
+    } while (!hf_time_reached(until, sys->steady(sys)));
+    return hf_error_set(error, HF_ERR_DENIED,
+                        "the code was not confirmed; run lockctl login again");
+}
+
+static enum hf_err device_flow(struct hf_sys *sys,
+                               const struct welcome *welcome,
+                               hf_login_invite_fn *invite, struct login *login,
+                               struct hf_error *error)
+{
+    const char *const form[] = {"client_id", welcome->client, "scope",
+                                welcome->scope, NULL};
+    struct hf_provider provider;
+    struct reply device;
+
+    if (hf_provider_discover(welcome->issuer, &provider, error))
+        return error->code;
+    if (!provider.device_authorization_endpoint[0])
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s does not offer the device flow",
+                            welcome->issuer);
+    if (post(provider.device_authorization_endpoint, form, &device, error))
+        return error->code;
+    if (!device.device_code[0] || !device.verification_uri[0])
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "%s sent no code, or no address to enter it",
+                            welcome->issuer);
+    memcpy(login->client, welcome->client, WORD_SIZE);
+    memcpy(login->token_url, provider.token_endpoint, HF_URL_SIZE);
+    memcpy(login->revoke_url, provider.revocation_endpoint, HF_URL_SIZE);
+    invite(device.verification_uri_complete[0]
+               ? device.verification_uri_complete
+               : device.verification_uri,
+           device.user_code);
+    return await_user(sys, &device, login, error);
+}
+
+/* ---- the arbiter --------------------------------------------------------- */
+
+/* Ask until an arbiter has answered with anything but 503, or time is up. */
+static void insist(struct hf_sys *sys, struct hf_http_client *http,
+                   struct hf_ask *ask)
+{
+    struct hf_time until = hf_time_add(sys->steady(sys), ARBITER_LIMIT);
+    struct pollfd ready = {.fd = http->ops->fd(http), .events = POLLIN};
+
+    (void)hf_error_set(&ask->error, HF_ERR_UNAVAILABLE,
+                       "the arbiter does not answer");
+    do {
+        http->ops->submit(http, ask, sys->steady(sys));
+        while (!http->ops->next(http, sys->steady(sys))) {
+            if (hf_time_reached(until, sys->steady(sys))) {
+                http->ops->cancel(http, ask);
+                return;
+            }
+            (void)poll(&ready, 1, 20);
+        }
+    } while ((ask->status == 0 || ask->status == 503) &&
+             poll(NULL, 0, 1000) == 0 &&
+             !hf_time_reached(until, sys->steady(sys)));
+}
+
+static enum hf_err greet(struct hf_sys *sys, struct hf_http_client *http,
+                         bool as_person, struct welcome *welcome,
+                         struct hf_error *error)
+{
+    struct hf_ask ask = {.method = "GET", .as_person = as_person};
+
+    hf_buf_init(&ask.target, WORD_SIZE);
+    hf_buf_init(&ask.answer, HF_WIRE_ANSWER_MAX);
+    if (hf_buf_add_str(&ask.target, "/login"))
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    insist(sys, http, &ask);
+    if (ask.status == 0)
+        *error = ask.error;
+    else if (ask.status != 200)
+        (void)hf_wire_read_problem(ask.status, ask.answer.data, ask.answer.size,
+                                   error);
+    else
+        error->code = hf_field_decode(welcome_fields, ask.answer.data,
+                                      ask.answer.size, welcome, error);
+    hf_buf_clear(&ask.target);
+    hf_buf_clear(&ask.answer);
+    return error->code;
+}
+
+enum hf_err hf_login(struct hf_sys *sys, const char *store,
+                     hf_login_invite_fn *invite, struct hf_login_who *who,
+                     struct hf_error *error)
+{
+    struct welcome welcome = {.issuer = ""};
+    struct login login = {.client = ""};
+    struct hf_http_client *http;
+    struct hf_config config;
+    char path[PATH_MAX];
+    enum hf_err err;
+
+    if (!path_of(store, path))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "there is no place to keep the login; set HOME");
+    if (hf_config_read(sys, hf_config_file(), &config, error))
+        return error->code;
+    err = hf_https_client_new(store, &config, &http, error);
+    hf_config_clear(&config);
+    if (err)
+        return err;
+    if (greet(sys, http, false, &welcome, error) ||
+        device_flow(sys, &welcome, invite, &login, error) ||
+        save(path, &login, error)) {
+        err = error->code;
+    } else if (greet(sys, http, true, &welcome, error)) {
+        err = error->code;
+        (void)unlink(path);
+    } else {
+        *who = welcome.who;
+    }
+    http->ops->close(http);
+    return err;
+}
+
+enum hf_err hf_logout(const char *store, struct hf_error *error)
+{
+    struct login login;
+    const char *const form[] = {"client_id", login.client, "token",
+                                login.refresh_token, NULL};
+    char path[PATH_MAX];
+    struct reply reply;
+
+    if (!path_of(store, path))
+        return HF_ERR_OK;
+    (void)load(path, &login, error);
+    if (unlink(path) != 0 && errno != ENOENT)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot remove %s", path);
+    if (login.revoke_url[0] && login.refresh_token[0] &&
+        post(login.revoke_url, form, &reply, error))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "logged out here, but not at the provider: %s",
+                            error->text);
+    return HF_ERR_OK;
+}
+
+/* A token is needed so rarely that it is refreshed each time. */
+enum hf_err hf_login_token(const char *store, char to[HF_LOGIN_TOKEN_SIZE],
+                           struct hf_error *error)
+{
+    struct login login = {.client = ""};
+    const char *const form[] = {
+        "grant_type",    "refresh_token",     "client_id", login.client,
+        "refresh_token", login.refresh_token, NULL};
+    char path[PATH_MAX];
+    struct reply reply;
+
+    if (path_of(store, path) && load(path, &login, error))
+        return error->code;
+    if (login.refresh_token[0]) {
+        enum hf_err err = post(login.token_url, form, &reply, error);
+
+        if (err == HF_ERR_DENIED)
+            return hf_error_set(error, err,
+                                "your login has ended (%s); run lockctl login",
+                                error->text);
+        /* If the provider is away, the old token may still be good. */
+        if (!err) {
+            take_tokens(&login, &reply);
+            if (save(path, &login, error))
+                return error->code;
+        }
+    }
+    memcpy(to, login.id_token, HF_LOGIN_TOKEN_SIZE);
+    return HF_ERR_OK;
+}

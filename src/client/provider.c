@@ -1,0 +1,116 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/provider.h"
+
+#include <curl/curl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum { LIMIT_MS = 20000 };
+
+static size_t take_bytes(char *from, size_t size, size_t count, void *to)
+{
+    return hf_buf_add(to, from, size * count) ? 0 : size * count;
+}
+
+/* False: out of memory. */
+static bool set_form(CURL *easy, const char *const *form)
+{
+    struct hf_buf body;
+    bool is_set;
+
+    hf_buf_init(&body, HF_PROVIDER_ANSWER_MAX);
+    for (; *form; form += 2) {
+        char *value = curl_easy_escape(easy, form[1], 0);
+
+        if (!value)
+            break;
+        (void)hf_buf_printf(&body, "%s%s=%s", body.size ? "&" : "", *form,
+                            value);
+        curl_free(value);
+    }
+    is_set =
+        !*form && !body.failed &&
+        curl_easy_setopt(easy, CURLOPT_COPYPOSTFIELDS, body.data) == CURLE_OK;
+    hf_buf_clear(&body);
+    return is_set;
+}
+
+enum hf_err hf_provider_fetch(const char *url, const char *const *form,
+                              struct hf_buf *to, struct hf_error *error)
+{
+    const char *ca = getenv("SSL_CERT_FILE");
+    char why[CURL_ERROR_SIZE] = "";
+    CURL *easy = curl_easy_init();
+    CURLcode result;
+    long status = 0;
+
+    if (!easy || (form && !set_form(easy, form))) {
+        curl_easy_cleanup(easy);
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    }
+    curl_easy_setopt(easy, CURLOPT_URL, url);
+    curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "https");
+    curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
+    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)LIMIT_MS);
+    curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, why);
+    curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_bytes);
+    curl_easy_setopt(easy, CURLOPT_WRITEDATA, to);
+    if (ca && *ca)
+        curl_easy_setopt(easy, CURLOPT_CAINFO, ca);
+    result = curl_easy_perform(easy);
+    curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
+    curl_easy_cleanup(easy);
+    if (result != CURLE_OK)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE, "cannot read %s: %s",
+                            url, why[0] ? why : curl_easy_strerror(result));
+    if (status != 200 && !(form && status / 100 == 4))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "%s answers with status %ld", url, status);
+    return HF_ERR_OK;
+}
+
+enum hf_err hf_provider_ask(const char *url, const char *const *form,
+                            const struct hf_field *fields, void *record,
+                            struct hf_error *error)
+{
+    struct hf_buf body;
+    enum hf_err err;
+
+    hf_buf_init(&body, HF_PROVIDER_ANSWER_MAX);
+    err = hf_provider_fetch(url, form, &body, error);
+    if (!err && hf_field_decode(fields, body.size ? body.data : "{}",
+                                body.size ? body.size : 2, record, error))
+        err = hf_error_set(error, HF_ERR_UNAVAILABLE, "the answer of %s: %s",
+                           url, error->text);
+    hf_buf_clear(&body);
+    return err;
+}
+
+enum hf_err hf_provider_discover(const char *issuer,
+                                 struct hf_provider *provider,
+                                 struct hf_error *error)
+{
+    static const struct hf_field fields[] = {
+        HF_FIELD(struct hf_provider, issuer, TEXT, ALWAYS),
+        HF_FIELD(struct hf_provider, jwks_uri, TEXT, ALWAYS),
+        HF_FIELD(struct hf_provider, token_endpoint, TEXT, OPTIONAL),
+        HF_FIELD(struct hf_provider, device_authorization_endpoint, TEXT,
+                 OPTIONAL),
+        HF_FIELD(struct hf_provider, revocation_endpoint, TEXT, OPTIONAL),
+        HF_FIELD_IGNORE_OTHERS,
+    };
+    size_t size = strlen(issuer);
+    char url[2 * HF_URL_SIZE];
+
+    snprintf(url, sizeof(url), "%.1024s%s.well-known/openid-configuration",
+             issuer, size && issuer[size - 1] == '/' ? "" : "/");
+    if (hf_provider_ask(url, NULL, fields, provider, error))
+        return error->code;
+    if (strcmp(provider->issuer, issuer) != 0)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "the provider at %s calls itself %s; oidc.issuer "
+                            "must be exactly its name",
+                            issuer, provider->issuer);
+    return HF_ERR_OK;
+}
