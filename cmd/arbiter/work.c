@@ -472,7 +472,7 @@ static void take_request(struct arbiter *arbiter, struct hf_exchange *exchange)
     if (work->call.request.kind == HF_REQUEST_ACQUIRE)
         take_acquire(arbiter, work);
     else if (work->call.request.kind == HF_REQUEST_RELEASE &&
-             !work->call.hold.token)
+             !work->call.hold.token && !hf_key_check(work->call.hold.key, NULL))
         take_leave(arbiter, work);
     else
         submit(arbiter, work);

@@ -15,9 +15,11 @@ teardown() { arbiter_teardown; }
     pids+=("$!")
     within 10 test -s "$D/port"
     cd "$D"
-    # With the same seed it sends the same requests.
+    # With the same seed it sends the same requests. The health checks are about how
+    # quickly it makes them up, not about the answers.
     "$peers/bin/schemathesis" --config-file="$BATS_TEST_DIRNAME/schemathesis.toml" run \
         "http://localhost:$(cat "$D/port")/v1/openapi.json" --phases=coverage,fuzzing \
+        --suppress-health-check=filter_too_much,too_slow \
         --max-examples=25 --seed=1 --request-timeout=20 --generation-database=none 3>&-
     # It is the same process that has answered all of them.
     answers 200 GET /healthz

@@ -15,6 +15,7 @@ teardown() { arbiter_teardown; }
     [ -n "$token" ]
     answers 409 POST /v1/locks/team/prod/k | grep -F '"note":"first"'
     answers 200 GET /v1/locks | grep -F "\"token\":\"$token\""
+    answers 400 DELETE "/v1/locks/no%20key?grant=$id"
     answers 204 DELETE "/v1/locks/team/prod/k?token=$token&grant=$id"
     answers 200 GET /v1/locks/team/prod/k
     lacks "$D/body" "$token"
