@@ -19,6 +19,7 @@ force_setup() {
 
 force_teardown() {
     touch "$D/may-stop"
+    [ -z "$job" ] || gone "$job" || { kill "$job"; within 20 gone "$job"; } || :
     [ ! -S "$D/tmux" ] || tmux -S "$D/tmux" kill-server
 }
 
