@@ -54,6 +54,7 @@ struct hf_session {
 
     struct hf_session_ref ref;
     struct hf_hold_ref hold;
+    struct hf_result result;
     struct hf_lease lease;
     bool kept; /* hold_min is recorded */
 
@@ -630,6 +631,12 @@ enum hf_err hf_session_left(struct hf_session *session, int status,
     return tell_job(session, now, wall);
 }
 
+void hf_session_set_result(struct hf_session *session,
+                           const struct hf_result *result)
+{
+    session->result = *result;
+}
+
 void hf_session_release(struct hf_session *session, struct hf_time now,
                         struct hf_wall wall)
 {
@@ -645,6 +652,8 @@ void hf_session_release(struct hf_session *session, struct hf_time now,
     session->main.holds = &session->hold;
     session->main.hold_count = 1;
     session->main.last = true;
+    session->main.result = session->result;
+    session->main.holder = session->options.holder;
     move(session, RELEASING);
     submit(session, &session->main, &session->main_out, now, wall);
 }

@@ -97,6 +97,9 @@ enum hf_err hf_session_job(struct hf_session *session,
 enum hf_err hf_session_left(struct hf_session *session, int status,
                             struct hf_time now, struct hf_wall wall)
     __attribute__((warn_unused_result));
+/* Before hf_session_release: have it record how the job ended. */
+void hf_session_set_result(struct hf_session *session,
+                           const struct hf_result *result);
 /* The job is gone: release the key. Leads to HF_NEWS_RELEASED even if the store
  * cannot be reached; hf_session_error then has the reason. */
 void hf_session_release(struct hf_session *session, struct hf_time now,

@@ -60,6 +60,8 @@ static void op_free(struct hf_op *op)
         hf_value_clear(&op->u.acquire.session_value);
     } else if (op->kind == &hf_op_release) {
         free_heirs(&op->u.release);
+        hf_value_clear(&op->u.release.ran);
+        free(op->u.release.stale);
     } else if (op->kind == &hf_op_keep) {
         hf_value_clear(&op->u.keep.value);
     } else if (op->kind == &hf_op_force || op->kind == &hf_op_approve) {

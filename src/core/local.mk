@@ -30,6 +30,8 @@ src_core_libhf_core_a_SOURCES = \
 	src/core/op_watch.c \
 	src/core/policy.c \
 	src/core/queue.c \
+	src/core/ran.c \
+	src/core/ran.h \
 	src/core/record.c \
 	src/core/record.h \
 	src/core/request.c \

@@ -102,6 +102,10 @@ struct hf_release {
     unsigned retries;
     size_t heir_count;
     struct hf_heir *heirs; /* HF_HANDOFF_MAX of them; allocated when needed */
+    struct hf_result result;
+    struct hf_value ran; /* see core/ran.h; without text: none is written */
+    char ran_path[HF_PATH_SIZE];
+    char (*stale)[HF_PATH_SIZE]; /* paths to sweep; allocated when needed */
 };
 
 /* A waiter that gets the key next. */
@@ -129,7 +133,8 @@ struct hf_forcing {
 };
 
 struct hf_looking {
-    size_t next; /* index of the info whose lease is being read */
+    size_t next;               /* index of the info whose lease is being read */
+    char ran[2][HF_PATH_SIZE]; /* prefixes in two periods */
 };
 
 struct hf_op {

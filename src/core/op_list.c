@@ -8,6 +8,7 @@
 
 #include "core/force.h"
 #include "core/op.h"
+#include "core/ran.h"
 
 enum { START, READ, LEASES };
 enum { READ_HOLDS, READ_SHARES, READ_WAITS, READ_FLOORS, READ_REVOKED };
@@ -26,6 +27,21 @@ static void read_send(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
+static void list_ended(struct hf_op *op)
+{
+    static const enum hf_period periods[] = {HF_PERIOD_PREVIOUS,
+                                             HF_PERIOD_CURRENT};
+
+    read_begin(op);
+    for (size_t i = 0; i < 2; i++) {
+        char *prefix = op->u.looking.ran[i];
+
+        hf_ran_path(prefix, op->core->wall, periods[i], op->request->key);
+        (void)hf_txn_list(&op->txn, HF_THEN, prefix, op->request->limit);
+    }
+    hf_op_send(op, &op->txn.send);
+}
+
 static void list_start(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
@@ -38,6 +54,10 @@ static void list_start(struct hf_op *op)
     }
     if (!hf_seal_known(op))
         return;
+    if (request->ended) {
+        list_ended(op);
+        return;
+    }
     hf_op_prefixes(op, request->key);
     read_begin(op);
     (void)hf_txn_list(&op->txn, HF_THEN, op->paths.hold, limit);
@@ -98,30 +118,37 @@ static void gather(struct hf_op *op)
     struct hf_request *request = op->request;
     size_t place;
     size_t total = 0;
+    size_t lists = request->ended ? 2 : READ_REVOKED;
 
-    for (place = READ_HOLDS; place <= READ_FLOORS; place++) {
+    for (place = READ_HOLDS; place < lists; place++) {
         const struct hf_action_result *list = hf_txn_list_of(&op->txn, place);
 
         total += list->record_count;
         request->more = request->more || list->count > list->record_count;
     }
-    request->waiting = hf_txn_list_of(&op->txn, READ_WAITS)->count;
-    request->held = hf_txn_list_of(&op->txn, READ_HOLDS)->count +
-                    hf_txn_list_of(&op->txn, READ_SHARES)->count;
+    if (!request->ended) {
+        request->waiting = hf_txn_list_of(&op->txn, READ_WAITS)->count;
+        request->held = hf_txn_list_of(&op->txn, READ_HOLDS)->count +
+                        hf_txn_list_of(&op->txn, READ_SHARES)->count;
+    }
     free(request->infos);
     request->infos = total ? calloc(total, sizeof(*request->infos)) : NULL;
     if (total && !request->infos) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
         return;
     }
-    for (place = READ_HOLDS; place <= READ_FLOORS; place++) {
+    for (place = READ_HOLDS; place < lists; place++) {
         const struct hf_action_result *list = hf_txn_list_of(&op->txn, place);
         size_t i;
 
         for (i = 0; i < list->record_count; i++) {
             struct hf_hold_info *info = &request->infos[request->info_count];
-            struct hf_error error;
-            enum hf_err err = hf_record_info(&list->records[i], info, &error);
+            struct hf_error error = {.code = HF_ERR_NOMEM,
+                                     .text = "out of memory for the list"};
+            enum hf_err err =
+                request->ended
+                    ? hf_ran_info(&list->records[i], info)
+                    : hf_record_info(&list->records[i], info, &error);
 
             /* Fail, because a list must not omit a valid record. */
             if (err == HF_ERR_NOMEM ||
@@ -133,7 +160,7 @@ static void gather(struct hf_op *op)
                 continue;
             hf_since_age(op->core, info);
             info->revoked =
-                op->core->options.is_shared &&
+                op->core->options.is_shared && !request->ended &&
                 hf_force_has_revoked(hf_txn_list_of(&op->txn, READ_REVOKED),
                                      info->who.session);
             request->info_count++;

@@ -6,15 +6,21 @@
  * is a hand-off: the same transaction puts the hold of the next waiter. The
  * waiter's row is attached to its lease, so an unchanged row proves that the
  * lease exists.
+ *
+ * If the client says how its job ended, that is put as well (core/ran.h). A
+ * store that does not take it is asked again without: a full one can delete.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/op.h"
+#include "core/ran.h"
 
-enum { START, LOOK, TRY, HANDOFF, PLAIN, SHARED_HANDOFF };
+enum { START, LOOK, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP };
 enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_FLOOR };
 enum { RETRIES_MAX = 6 };
+/* One release in eight removes up to 16 old results: more than they add. */
+enum { SWEEP_EVERY = 8, SWEEP_MAX = HF_STORE_ACTIONS_MAX };
 
 static const char *mine(const struct hf_op *op)
 {
@@ -34,6 +40,84 @@ static void reads(struct hf_op *op, enum hf_side side)
     (void)hf_txn_list(&op->txn, side, op->paths.waits, HF_HANDOFF_MAX);
     (void)hf_txn_get(&op->txn, side, op->paths.hold);
     (void)hf_txn_get(&op->txn, side, op->paths.floor);
+}
+
+/* Without memory for it, the key is released all the same. */
+static void note_result(struct hf_op *op, const struct hf_holder *who)
+{
+    struct hf_release *release = &op->u.release;
+    const struct hf_hold_info info = {
+        .who = *who, .token = release->hold.token, .result = release->result};
+
+    if (!info.result.ending || !hf_result_is_valid(&info.result))
+        return;
+    hf_ran_path(release->ran_path, op->core->wall, HF_PERIOD_CURRENT,
+                release->hold.key);
+    (void)hf_ran_encode(&info, &release->ran);
+}
+
+/* For a release that does not read the hold: the client says who it is. */
+static void note_own_result(struct hf_op *op)
+{
+    const struct hf_request *request = op->request;
+    struct hf_holder who = request->holder;
+
+    op->u.release.result = request->result;
+    if (op->core->options.is_shared || !hf_result_is_valid(&request->result))
+        return;
+    who.version = HF_RECORD_VERSION;
+    who.mode = (int)request->holds[0].mode;
+    who.uid = request->uid;
+    who.since_wall_ms = op->core->wall.ns / 1000000 - request->result.ran_ms;
+    memcpy(who.grant, request->holds[0].grant, sizeof(who.grant));
+    memcpy(who.class_name, request->class_name, sizeof(who.class_name));
+    note_result(op, &who);
+}
+
+static bool sweeps(const struct hf_op *op)
+{
+    return op->u.release.ran.text &&
+           op->u.release.hold.grant[0] % SWEEP_EVERY == 0;
+}
+
+/* These must be the last actions of their side. */
+static void put_result(struct hf_op *op)
+{
+    const struct hf_release *release = &op->u.release;
+
+    if (release->ran.text)
+        hf_txn_put(&op->txn, HF_THEN, release->ran_path, release->ran.text,
+                   release->ran.size, 0);
+    if (sweeps(op))
+        (void)hf_txn_list(&op->txn, HF_THEN,
+                          hf_ran_prefix(op->core->wall, HF_PERIOD_STALE),
+                          SWEEP_MAX);
+}
+
+/* Delete what put_result has listed. False: there is nothing to do. */
+static bool sweep(struct hf_op *op)
+{
+    struct hf_release *release = &op->u.release;
+    const struct hf_action_result *list =
+        hf_txn_list_of(&op->txn, op->txn.branch.then_count - 1);
+    size_t count = 0;
+
+    if (list->record_count)
+        release->stale = calloc(list->record_count, sizeof(*release->stale));
+    for (size_t i = 0; release->stale && i < list->record_count; i++) {
+        struct hf_bytes path = list->records[i].key;
+
+        if (path.size < HF_PATH_SIZE)
+            memcpy(release->stale[count++], path.data, path.size);
+    }
+    if (count == 0)
+        return false;
+    hf_txn_begin(&op->txn);
+    for (size_t i = 0; i < count; i++)
+        hf_txn_delete(&op->txn, HF_THEN, release->stale[i]);
+    op->state = SWEEP;
+    hf_op_send(op, &op->txn.send);
+    return true;
 }
 
 /*
@@ -60,7 +144,7 @@ static void delete_session(struct hf_op *op)
         hf_txn_delete(&op->txn, HF_THEN, op->paths.session);
 }
 
-/* Only delete. With `even_if_awaited`, waiters find the free key when they
+/* No hand-off. With `even_if_awaited`, waiters find the free key when they
  * poll. */
 static void release_alone(struct hf_op *op, bool even_if_awaited)
 {
@@ -72,6 +156,7 @@ static void release_alone(struct hf_op *op, bool even_if_awaited)
     hf_txn_delete(&op->txn, HF_THEN, mine(op));
     delete_session(op);
     reads(op, HF_OTHERWISE);
+    put_result(op);
     op->state = even_if_awaited ? PLAIN : TRY;
     hf_op_send(op, &op->txn.send);
 }
@@ -107,6 +192,7 @@ static void hand_off(struct hf_op *op)
         hf_txn_delete(&op->txn, HF_THEN, mine(op));
     delete_session(op);
     reads(op, HF_OTHERWISE);
+    put_result(op);
     op->state = HANDOFF;
     hf_op_send(op, &op->txn.send);
 }
@@ -153,6 +239,7 @@ static void release_start(struct hf_op *op)
         hf_op_fail_with(op, &error);
         return;
     }
+    note_own_result(op);
     hf_op_paths(op, release->hold.key,
                 release->session.id[0] ? release->session.id : NULL,
                 release->hold.grant);
@@ -258,6 +345,7 @@ static void looked(struct hf_op *op)
     } else if (!err && who.epoch == hf_token_epoch(release->hold.token) &&
                may_release(op, &who)) {
         release->expect = op->txn.send.store.identity;
+        note_result(op, &who);
         /* A plain release would fail, and that may cost a commit. */
         if (hf_txn_list_of(&op->txn, READ_WAITS)->count > 0)
             blocked(op);
@@ -281,7 +369,8 @@ static void went(struct hf_op *op)
         pass_on_shared(op);
         return;
     }
-    released(op);
+    if (!sweeps(op) || !sweep(op))
+        released(op);
 }
 
 static void release_answer(struct hf_op *op, struct hf_send *send)
@@ -289,7 +378,7 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
     struct hf_release *release = &op->u.release;
     struct hf_store_request *store = &send->store;
 
-    if (op->state == SHARED_HANDOFF) {
+    if (op->state == SHARED_HANDOFF || op->state == SWEEP) {
         /* Our hold is released already. If this failed, the waiters poll. */
         released(op);
         return;
@@ -318,6 +407,7 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
         return;
     case HF_OUTCOME_UNKNOWN:
         /* Harmless to repeat, because it compares our own revision. */
+        hf_value_clear(&release->ran); /* "no space" can end like this */
         release->unsure = release->unsure || op->state != LOOK;
         if (++release->retries <= RETRIES_MAX) {
             if (op->state == LOOK)
@@ -328,6 +418,12 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
         }
         break;
     case HF_OUTCOME_FAILED:
+        if (release->ran.text && op->state != LOOK &&
+            store->error.code != HF_ERR_UNAVAILABLE) {
+            hf_value_clear(&release->ran);
+            release_alone(op, op->state != TRY);
+            return;
+        }
         if (op->state == HANDOFF && ++release->retries <= RETRIES_MAX) {
             release_alone(op, true);
             return;

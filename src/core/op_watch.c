@@ -10,11 +10,13 @@
 
 #include "core/force.h"
 #include "core/op.h"
+#include "core/ran.h"
 
 /* A change in the store, with its decoded record. */
 struct seen {
     const struct hf_change *change;
     bool is_epoch;
+    bool is_result; /* `info` says how a job ended */
     bool is_record; /* `info` is a hold, share, waiter or floor */
     struct hf_hold_info info;
     bool is_force; /* `info` is the hold that a force-release is about */
@@ -176,6 +178,20 @@ static bool is_asked_for(const struct hf_request *request,
     return strncmp(info->key, request->key, strlen(request->key)) == 0;
 }
 
+/* A step writes at most one result for a key. */
+static void add_result(const struct step *step, struct hf_notice *notice)
+{
+    for (size_t i = 0; i < step->count; i++) {
+        const struct hf_hold_info *ran = &step->seen[i].info;
+
+        if (step->seen[i].is_result &&
+            (notice->kind == HF_NOTICE_HANDED_OVER
+                 ? strcmp(ran->key, notice->info.key) == 0
+                 : is_same_grant(ran, &notice->info)))
+            notice->result = ran->result;
+    }
+}
+
 /* Report first what has ended, then what has started. */
 static void judge_step(struct hf_request *request, const struct step *step)
 {
@@ -197,6 +213,7 @@ static void judge_step(struct hf_request *request, const struct step *step)
             notice->wall_ms = seen->change->wall_ms;
             notice->info = seen->info;
             notice->force = seen->force;
+            add_result(step, notice);
             request->notice_count++;
         }
     }
@@ -233,6 +250,10 @@ static enum hf_err see(const struct hf_change *change, struct seen *seen)
     /* Leave out records that cannot be parsed: somebody else put them there. */
     err = hf_record_info(&change->record, &seen->info, NULL);
     seen->is_record = !err;
+    if (err == HF_ERR_DAMAGED && !change->is_delete) {
+        err = hf_ran_info(&change->record, &seen->info);
+        seen->is_result = !err;
+    }
     return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
 }
 

@@ -11,6 +11,7 @@
  *   share/KEY//GRANT   a shared holder                        (session's lease)
  *   wait/KEY//GRANT    a waiter; ordered by creation revision (waiter's lease)
  *   floor/KEY          nobody gets the key while this exists  (its own lease)
+ *   ran/PERIOD/KEY     how the last job ended, see core/ran.h
  */
 #ifndef HF_CORE_RECORD_H
 #define HF_CORE_RECORD_H

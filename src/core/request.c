@@ -27,6 +27,25 @@ const char *const hf_notice_names[] = {
     NULL,
 };
 
+const char *const hf_ending_names[] = {
+    [HF_ENDING_UNKNOWN] = "unknown",
+    [HF_ENDING_EXIT] = "exit",
+    [HF_ENDING_SIGNAL] = "signal",
+    [HF_ENDING_MAX_RUN] = "max-run",
+    [HF_ENDING_LOST] = "lost",
+    [HF_ENDING_NOT_STARTED] = "not-started",
+    NULL,
+};
+
+bool hf_result_is_valid(const struct hf_result *result)
+{
+    const uint64_t most_ms = UINT64_C(1) << 40;
+
+    return (unsigned)result->ending <= HF_ENDING_NOT_STARTED &&
+           result->status <= 255 && (uint64_t)result->ran_ms <= most_ms &&
+           (uint64_t)result->waited_ms <= most_ms;
+}
+
 void hf_request_clear(struct hf_request *request)
 {
     free((char *)(uintptr_t)request->state_path);

@@ -84,6 +84,27 @@ struct hf_holder {
  * (--hold-min). */
 enum hf_hold_kind { HF_HOLD, HF_SHARE, HF_WAITER, HF_FLOOR };
 
+/* How a job ended, as its client says when it releases the key. */
+enum hf_ending {
+    HF_ENDING_UNKNOWN,
+    HF_ENDING_EXIT,
+    HF_ENDING_SIGNAL, /* the status is 128 plus its number */
+    HF_ENDING_MAX_RUN,
+    HF_ENDING_LOST, /* stopped because the lease could not be renewed */
+    HF_ENDING_NOT_STARTED
+};
+extern const char *const hf_ending_names[]; /* "unknown", ..., NULL */
+
+struct hf_result {
+    int ending;      /* enum hf_ending */
+    uint32_t status; /* 0 to 255 */
+    /* From the grant to the release, and before the grant: 0 to 2^40. */
+    int64_t ran_ms;
+    int64_t waited_ms;
+};
+/* Are all members in their ranges? */
+bool hf_result_is_valid(const struct hf_result *result);
+
 /* A record, as LIST, SHOW and the answer BUSY return it. */
 struct hf_hold_info {
     enum hf_hold_kind kind;
@@ -100,6 +121,7 @@ struct hf_hold_info {
     enum hf_lease_proof proof;
     enum hf_lease_phase phase;
     struct hf_lease_left left;
+    struct hf_result result; /* only from a LIST with `ended` */
 };
 
 /* Identifies a hold in KEEP, RENEW and RELEASE. */
@@ -166,6 +188,7 @@ struct hf_notice {
     int64_t wall_ms;             /* when it was committed; 0: unknown */
     struct hf_hold_info info;    /* the last state, if deleted; no lease data */
     struct hf_force_words force; /* FORCE_ASKED, REVOKED, FORCED */
+    struct hf_result result; /* RELEASED, HANDED_OVER: of the job that ended */
 };
 
 struct hf_epoch_info {
@@ -225,8 +248,9 @@ struct hf_request {
     int64_t ttl_ms;        /* SESSION_OPEN; 0: the class's default */
     char key[HF_KEY_SIZE]; /* ACQUIRE, SHOW; LIST, WATCH: a prefix */
     bool whole;            /* WATCH: `key` is one key, not a prefix */
-    bool last;             /* RELEASE: this is the last hold of the session */
-    bool now;              /* EPOCH_ADVANCE: do not wait for leases to expire */
+    bool ended; /* LIST: the last runs (core/ran.h) instead of holds */
+    bool last;  /* RELEASE: this is the last hold of the session */
+    bool now;   /* EPOCH_ADVANCE: do not wait for leases to expire */
     /* ACQUIRE: set infos, place and waiting as for BUSY also when the wait
      * begins, for whoever reads them then. */
     bool tell_early;
@@ -250,6 +274,8 @@ struct hf_request {
     enum hf_lease_phase phase; /* JOB */
     struct hf_lease_left left; /* JOB, with the phase LEFT */
     const char *cgroup;        /* JOB */
+    /* RELEASE: recorded unless its ending is UNKNOWN. Set `holder` with it. */
+    struct hf_result result;
 
     /* ---- input or answer ----
      * One place for the texts of all kinds, because a service may keep ten

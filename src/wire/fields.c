@@ -39,8 +39,16 @@ static const char *const error_names[] = {
         HF_FIELD_AS("remaining_ms", type, at lease_remaining_ms, I64,          \
                     OPTIONAL)
 
+/* How a job ended. `at` is where the struct hf_result is. */
+#define RESULT(type, at)                                                       \
+    HF_FIELD_NAMES_AS("outcome", type, at ending, OPTIONAL, hf_ending_names),  \
+        HF_FIELD_AS("status", type, at status, U32, OPTIONAL),                 \
+        HF_FIELD_AS("ran_ms", type, at ran_ms, I64, OPTIONAL),                 \
+        HF_FIELD_AS("waited_ms", type, at waited_ms, I64, OPTIONAL)
+
 static const struct hf_field info_fields[] = {
     INFO(struct hf_hold_info, ),
+    RESULT(struct hf_hold_info, result.),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -70,6 +78,7 @@ static const struct hf_field notice_fields[] = {
     HF_FIELD_AS("at_ms", struct hf_notice, wall_ms, I64, OPTIONAL),
     INFO(struct hf_notice, info.),
     WORDS(struct hf_notice, force.),
+    RESULT(struct hf_notice, result.),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -189,8 +198,13 @@ static const struct hf_field RENEW_in[] = {SECRET, HOLDS, HF_FIELD_END};
 static const struct hf_field RENEW_out[] = {TTL, HOLDS, HF_FIELD_IGNORE_OTHERS};
 
 static const struct hf_field RELEASE_in[] = {
-    SECRET,       CLUSTER, HOLD,
-    SESSION,      UNSURE,  CALL("last", request.last, BOOL, OPTIONAL),
+    SECRET,
+    CLUSTER,
+    HOLD,
+    SESSION,
+    UNSURE,
+    CALL("last", request.last, BOOL, OPTIONAL),
+    RESULT(struct hf_call, request.result.),
     HF_FIELD_END,
 };
 
@@ -229,6 +243,7 @@ static const struct hf_field LIST_in[] = {
     CLUSTER,
     CALL("prefix", request.key, TEXT, OPTIONAL),
     CALL("limit", request.limit, U32, OPTIONAL),
+    CALL("ended", request.ended, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field LIST_out[] = {

@@ -276,6 +276,10 @@ static void give_back(struct sim_run *run, struct sim_process *process,
                        sim_wall(run)))
         sim_say(run, "%s could not report that its job is gone",
                 sim_process_name(process));
+    /* Half of the jobs say how they ended. */
+    if (hf_session_token(process->session) % 2)
+        hf_session_set_result(process->session,
+                              &(struct hf_result){.ending = HF_ENDING_EXIT});
     hf_session_release(process->session, now, sim_wall(run));
 }
 
