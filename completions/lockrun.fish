@@ -5,14 +5,14 @@ function __lockrun_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word -w --wait --timeout -E --conflict-exit-code --jitter --nested --key --class --ttl --hold-min --note --store -c --command --max-run --grace --leftover --on-busy --on-doubt --on-lost --json-fd --explain
+        else if contains -- $word -w --wait --timeout -E --conflict-exit-code --jitter --nested --key --class --ttl --hold-min --note --store -c --command --max-run --grace --leftover --on-busy --on-doubt --on-lost --on-failure --log --json-fd --explain
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
         end
     end
 end
-complete -c lockrun -x -a '(__fish_complete_subcommand -- -w --wait --timeout -E --conflict-exit-code --jitter --nested --key --class --ttl --hold-min --note --store -c --command --max-run --grace --leftover --on-busy --on-doubt --on-lost --json-fd --explain)'
+complete -c lockrun -x -a '(__fish_complete_subcommand -- -w --wait --timeout -E --conflict-exit-code --jitter --nested --key --class --ttl --hold-min --note --store -c --command --max-run --grace --leftover --on-busy --on-doubt --on-lost --on-failure --log --json-fd --explain)'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -s n -l nonblock -l nb -l nonblocking -d 'Do not wait: if somebody else holds the lock, exit with 75'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -s w -l wait -l timeout -x -d 'Wait for the lock, but no longer than TIME: 90, 500ms, 1h30m, or forever, which is as long as the class allows (batch: 24h)'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l watch -d 'Wait as with -w forever, and print who holds the lock: at the start, when that changes, and every minute'
@@ -36,6 +36,10 @@ complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l restart -d 'When the
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l on-busy -x -a '(__fish_complete_command)' -d 'Run LINE with /bin/sh if the lock is taken'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l on-doubt -x -a '(__fish_complete_command)' -d 'Run LINE if the lease could not be renewed'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l on-lost -x -a '(__fish_complete_command)' -d 'Run LINE after the job was stopped because the lease was lost or --max-run was reached'
+complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l on-failure -x -a '(__fish_complete_command)' -d 'Run LINE if the job failed, was stopped or could not be started'
+complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l output-on-failure -d 'Hold back the output of the job, and print it on standard error only if the job fails'
+complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l output-always -d 'Do not hold back the output, whatever holdfast.yaml says'
+complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l log -x -a 'none journal syslog' -d 'Log one line for a run that was refused, failed, was stopped or lost its lease: to journal, syslog, or none (the default)'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l json -d 'Print events as JSON, one object per line, on standard error, instead of messages'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l json-fd -x -d 'Write these events to descriptor N, which the job does not inherit'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l verbose -d 'Report each step on standard error'

@@ -115,6 +115,8 @@ static int start_in(struct run *run, struct spawn *spawn, size_t words_added)
                            &needs_no_cgroup, &error);
     }
     if (status)
+        run_set_reason(run, error.text);
+    if (status)
         say(&run->say, "%s", error.text);
     /* The guardian has written this to the session file; update the session
      * too. */
@@ -166,7 +168,13 @@ static int start_job(struct run *run)
             "cannot stop that work, and it may continue after the key is "
             "released",
             run->program.name);
+    if (run->options->output == OUTPUT_ON_FAILURE)
+        spawn.output_fd = output_start(&run->output, &run->say);
+    if (spawn.output_fd)
+        tree_spare(&run->job.tree, run->output.pid);
     status = start_in(run, &spawn, environment.added);
+    if (spawn.output_fd)
+        close(spawn.output_fd);
     environment_clear(&environment);
     if (status)
         return status;
@@ -432,8 +440,31 @@ static const char *reason_of(const struct run *run)
     return run->job.was_guarded ? guarded_reason : too_long_reason(run);
 }
 
+static enum hf_ending ending_of(const struct run *run)
+{
+    if (is_lost(run))
+        return HF_ENDING_LOST;
+    if (run->is_over_max_run)
+        return HF_ENDING_MAX_RUN;
+    return run->job.died_of ? HF_ENDING_SIGNAL : HF_ENDING_EXIT;
+}
+
+static void set_result(struct run *run, struct hf_time granted_at,
+                       enum hf_ending ending, int status)
+{
+    const struct hf_result result = {
+        .ending = (int)ending,
+        .status = (uint32_t)status,
+        .ran_ms = hf_time_since(run->now, granted_at).ns / 1000000,
+        .waited_ms = hf_time_since(granted_at, run->asked_at).ns / 1000000,
+    };
+
+    hf_session_set_result(run->session, &result);
+}
+
 int run_job(struct run *run)
 {
+    struct hf_time granted_at = run->now;
     int status;
     int number;
 
@@ -448,6 +479,7 @@ int run_job(struct run *run)
     if (status) {
         if (!run->cause)
             run->cause = number ? "signal" : "exec";
+        set_result(run, granted_at, HF_ENDING_NOT_STARTED, status);
         give_back(run);
         return status;
     }
@@ -460,8 +492,11 @@ int run_job(struct run *run)
         run->cause = "max-run";
     else
         run->ended_by = run->job.died_of;
-    if (run->cause)
+    set_result(run, granted_at, ending_of(run), status);
+    if (run->cause) {
+        run_set_reason(run, reason_of(run));
         hooks_lost(run, reason_of(run), status);
+    }
     if (run->job.is_gone) {
         give_back(run);
         if (is_lost(run))

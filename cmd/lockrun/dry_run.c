@@ -50,6 +50,11 @@ static void add_command(const struct lockrun_options *options,
     add_line("on-busy ", options->on_busy, out);
     add_line("on-doubt", options->on_doubt, out);
     add_line("on-lost ", options->on_lost, out);
+    add_line("on-failure", options->on_failure, out);
+    if (options->output == OUTPUT_ON_FAILURE)
+        add_line("output  ", "only on failure", out);
+    if (options->log.index != LOG_TO_NONE)
+        add_line("log     ", log_names[options->log.index], out);
     if (options->leftover_word.is_given)
         (void)hf_buf_printf(out, "leftover %s\n",
                             leftover_names[options->leftover]);

@@ -15,7 +15,7 @@
 
 /* Only for hooks. */
 struct environment_event {
-    const char *name;   /* "busy", "doubt", "lost" */
+    const char *name;   /* "busy", "doubt", "lost", "failure" */
     const char *reason; /* a message for people */
     int status;         /* lockrun's exit status; negative: still running */
     uint32_t lockrun;   /* lockrun's pid; 0: not passed */

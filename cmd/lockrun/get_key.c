@@ -60,6 +60,7 @@ static int ask_for_key(struct run *run)
         return status;
     memcpy(want.key, run->key, sizeof(want.key));
     want.wait_ms = wanted_ms(run);
+    run->asked_at = run->now;
     hf_session_acquire(run->session, &want, run->now, run->wall);
     return 0;
 }
@@ -133,7 +134,8 @@ static int tell_busy(struct run *run)
     hf_buf_init(&text, HF_KEY_SIZE + BUSY_BYTES_MAX);
     run->cause = hf_err_name(HF_ERR_BUSY);
     (void)hf_buf_printf(&text, "%s ", run->key);
-    if (holder && (!options->skips || options->on_busy)) {
+    if (holder && (!options->skips || options->on_busy ||
+                   options->log.index != LOG_TO_NONE)) {
         busy_look(&run->store, run->key, run->sys, holder);
         busy_describe(holder, run->sys, &text);
     } else {
@@ -148,6 +150,7 @@ static int tell_busy(struct run *run)
                             (unsigned long long)busy->waiting);
 
     what = text.data ? text.data : run->key;
+    run_set_reason(run, what);
     if (options->skips)
         say_step(&run->say, "%s is taken", run->key);
     else

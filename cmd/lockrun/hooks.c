@@ -16,6 +16,7 @@ static const struct {
     [HOOK_BUSY] = {"busy", "--on-busy"},
     [HOOK_DOUBT] = {"doubt", "--on-doubt"},
     [HOOK_LOST] = {"lost", "--on-lost"},
+    [HOOK_FAILURE] = {"failure", "--on-failure"},
 };
 
 static void start(struct run *run, enum hook_kind kind, const char *line,
@@ -29,7 +30,7 @@ static void start(struct run *run, enum hook_kind kind, const char *line,
     event->name = names[kind].event;
     words->event = event;
     words->key = run->key;
-    words->class_name = run->rules.name;
+    words->class_name = run->options->class_name;
     if (environment_make(&environment, environ, words, &error)) {
         say(&run->say, "%s: %s", names[kind].option, error.text);
         return;
@@ -98,6 +99,15 @@ void hooks_lost(struct run *run, const char *reason, int status)
     start(run, HOOK_LOST, run->options->on_lost, &words, &event);
     if (run->hooks[HOOK_LOST].fd >= 0)
         tree_spare(&run->job.tree, run->hooks[HOOK_LOST].pid);
+}
+
+void hooks_failure(struct run *run, const char *reason, int status)
+{
+    struct environment_words words = {.token = 0};
+    struct environment_event event = {.reason = reason, .status = status};
+
+    if (run->options->on_failure && !run_take_signals(run))
+        start(run, HOOK_FAILURE, run->options->on_failure, &words, &event);
 }
 
 static void look(struct run *run, enum hook_kind kind)

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs the hooks --on-busy, --on-doubt and --on-lost, and reports their
- * failures. hook.h describes how a hook runs. lockrun waits for them only after
- * it has released the key.
+ * Runs the hooks --on-busy, --on-doubt, --on-lost and --on-failure, and reports
+ * their failures. hook.h describes how a hook runs. lockrun waits for them only
+ * after it has released the key.
  */
 #ifndef LOCKRUN_HOOKS_H
 #define LOCKRUN_HOOKS_H
@@ -18,6 +18,8 @@ void hooks_busy(struct run *run, const struct hf_hold_info *holder,
 void hooks_doubt(struct run *run, const char *reason);
 /* lockrun has ended the job, or could not end all of it. */
 void hooks_lost(struct run *run, const char *reason, int status);
+/* The run has failed, and the key is no longer held. */
+void hooks_failure(struct run *run, const char *reason, int status);
 
 /* Whether a hook is still running. */
 bool hooks_run(const struct run *run);

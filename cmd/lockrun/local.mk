@@ -41,10 +41,14 @@ lockrun_shared = \
 	cmd/lockrun/options.c \
 	cmd/lockrun/options.def \
 	cmd/lockrun/options.h \
+	cmd/lockrun/output.c \
+	cmd/lockrun/output.h \
 	cmd/lockrun/put.c \
 	cmd/lockrun/put.h \
 	cmd/lockrun/restart.c \
 	cmd/lockrun/restart.h \
+	cmd/lockrun/report.c \
+	cmd/lockrun/report.h \
 	cmd/lockrun/run.c \
 	cmd/lockrun/run.h \
 	cmd/lockrun/run_event.c \

@@ -85,6 +85,20 @@ static int finish(const struct say *say_, struct hf_buf *out,
     return status;
 }
 
+/* hf_open reports a bad file if it needs it. A job that names its store runs
+ * without the file, which may be for root's eyes only. */
+static void read_defaults(struct hf_sys *sys, const struct say *say_,
+                          struct lockrun_options *options,
+                          struct hf_config *config)
+{
+    struct hf_error error;
+
+    if (hf_config_read(sys, hf_config_file(), config, &error) &&
+        hf_store_name(options->store).text && !access(hf_config_file(), R_OK))
+        say(say_, "%s; its settings are not used", error.text);
+    options_add_defaults(options, config);
+}
+
 int main(int argc, char **argv)
 {
     unsigned int closed = fill_standard_descriptors();
@@ -92,6 +106,7 @@ int main(int argc, char **argv)
     struct say say_ = {.verbose = false};
     struct hf_error error = {.text = ""};
     struct hf_opts opts;
+    struct hf_config config;
     struct hf_buf out;
     struct hf_sys sys;
     int status = 0;
@@ -117,9 +132,11 @@ int main(int argc, char **argv)
         break;
     case OPTIONS_RUN:
         hf_open_prepare(&sys, options.store);
+        read_defaults(&sys, &say_, &options, &config);
         if (!options.is_dry_run)
             run_command(&sys, &options, closed);
         status = dry_run(&sys, &options, &out, &error);
+        hf_config_clear(&config);
         break;
     }
     return finish(&say_, &out, &error, status);

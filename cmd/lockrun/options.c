@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "job/program.h"
 
@@ -11,6 +13,13 @@ const char *const leftover_names[] = {
     [LEFTOVER_WAIT] = "wait",
     [LEFTOVER_KILL] = "kill",
     [LEFTOVER_LEAVE] = "leave",
+    NULL,
+};
+
+const char *const log_names[] = {
+    [LOG_TO_NONE] = "none",
+    [LOG_TO_JOURNAL] = "journal",
+    [LOG_TO_SYSLOG] = "syslog",
     NULL,
 };
 
@@ -143,4 +152,39 @@ enum options_then options_read(int argc, char **argv,
                                         options->whole_key, error))
         return OPTIONS_FAILED;
     return read_command(options, opts, error);
+}
+
+/*
+ * Do standard output and error lead to one pipe or nameless file, as under
+ * cron? A setting for all jobs must not swallow the data of `lockrun dump |
+ * gzip`, a log, or what a person at a terminal is waiting for.
+ */
+static bool is_output_mailed(void)
+{
+    struct stat out;
+    struct stat err;
+
+    return !fstat(STDOUT_FILENO, &out) && !fstat(STDERR_FILENO, &err) &&
+           out.st_dev == err.st_dev && out.st_ino == err.st_ino &&
+           (S_ISFIFO(out.st_mode) || (S_ISREG(out.st_mode) && !out.st_nlink));
+}
+
+void options_add_defaults(struct lockrun_options *options,
+                          const struct hf_config *config)
+{
+    const char *event = getenv("LOCK_EVENT");
+
+    /* A lockrun that fails in this hook must not start it again, for ever. */
+    if (!options->on_failure && !(event && strcmp(event, "failure") == 0))
+        options->on_failure = config->on_failure;
+    if (options->on_failure && !options->on_failure[0])
+        options->on_failure = NULL;
+    if (options->output == OUTPUT_DEFAULT && config->output_on_failure &&
+        strcmp(config->output_on_failure, "true") == 0 && is_output_mailed())
+        options->output = OUTPUT_ON_FAILURE;
+    for (int i = 0; config->log && !options->log.is_given && log_names[i];
+         i++) {
+        if (strcmp(config->log, log_names[i]) == 0)
+            options->log.index = i;
+    }
 }

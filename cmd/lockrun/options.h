@@ -11,8 +11,13 @@
 
 #include "base/err.h"
 #include "base/opts.h"
+#include "client/config.h"
 #include "cmd/lockrun/leftover.h"
 #include "core/request.h"
+
+enum { OUTPUT_DEFAULT, OUTPUT_ON_FAILURE, OUTPUT_ALWAYS };
+enum { LOG_TO_NONE, LOG_TO_JOURNAL, LOG_TO_SYSLOG };
+extern const char *const log_names[];
 
 /* The members that options.def names. */
 struct lockrun_options {
@@ -40,6 +45,9 @@ struct lockrun_options {
     const char *on_busy;
     const char *on_doubt;
     const char *on_lost;
+    const char *on_failure;
+    int output;             /* OUTPUT_* */
+    struct hf_opt_word log; /* LOG_TO_* */
     bool is_json;
     struct hf_opt_number json_fd;
     bool is_verbose;
@@ -67,5 +75,9 @@ enum options_then {
 enum options_then options_read(int argc, char **argv,
                                struct lockrun_options *options,
                                struct hf_opts *opts, struct hf_error *error);
+/* Fill in what the command line has left open. `options` then points into
+ * `config`. */
+void options_add_defaults(struct lockrun_options *options,
+                          const struct hf_config *config);
 
 #endif

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
@@ -12,6 +13,7 @@
 #include "base/duration.h"
 #include "cmd/lockrun/hooks.h"
 #include "cmd/lockrun/naming.h"
+#include "cmd/lockrun/report.h"
 #include "cmd/lockrun/restart.h"
 #include "cmd/lockrun/run_event.h"
 
@@ -72,8 +74,15 @@ static void tell_notice(struct run *run)
         say(&run->say, "%s", notice);
 }
 
+void run_set_reason(struct run *run, const char *text)
+{
+    snprintf(run->reason, sizeof(run->reason), "%.*s",
+             (int)sizeof(run->reason) - 1, text);
+}
+
 int run_fail(struct run *run, const struct hf_error *error)
 {
+    run_set_reason(run, error->text);
     run->cause = hf_err_name(error->code);
     say(&run->say, "%s", error->text);
     return hf_err_status(error->code);
@@ -243,18 +252,20 @@ static int find_program(struct run *run)
 
     if (status) {
         say(&run->say, "%s", error.text);
+        run_set_reason(run, error.text);
         run->cause =
             error.code == HF_ERR_NOMEM ? hf_err_name(error.code) : "exec";
     }
     return status;
 }
 
-/* If hooks are still running or another run follows, we must not keep the store
- * open. Otherwise the process exits next, and the kernel closes it. */
+/* If we wait for hooks or output, or another run follows, we must not keep the
+ * store open. Otherwise the process exits next, and the kernel closes it. */
 static void leave_store(struct run *run)
 {
     tell_notice(run);
-    if (hooks_run(run) || run->options->restarts)
+    if (hooks_run(run) || run->options->on_failure || run->output.pid ||
+        run->options->restarts)
         run->transport->ops->close(run->transport);
     else
         run->transport->ops->end(run->transport);
@@ -316,6 +327,7 @@ static int run_once(struct run *run)
         leave_store(run);
     if (is_held)
         job_clear(&run->job);
+    report_end(run, status);
     number = hooks_finish(run);
     if (number)
         run->late_signal = number;
@@ -348,7 +360,7 @@ _Noreturn void run_command(struct hf_sys *sys,
             .store = {.store = options->store,
                       .classes = getenv("HOLDFAST_CLASSES")},
             .keeper = {.is_new = true},
-            .hooks = {{.fd = -1}, {.fd = -1}, {.fd = -1}},
+            .hooks = {{.fd = -1}, {.fd = -1}, {.fd = -1}, {.fd = -1}},
         };
         int status = run_once(&run);
 

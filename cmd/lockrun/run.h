@@ -16,13 +16,14 @@
 #include "cmd/lockrun/keeper.h"
 #include "cmd/lockrun/memory.h"
 #include "cmd/lockrun/options.h"
+#include "cmd/lockrun/output.h"
 #include "cmd/lockrun/say.h"
 #include "cmd/lockrun/watch.h"
 #include "job/program.h"
 #include "job/signals.h"
 
 /* The hooks (hooks.h). */
-enum hook_kind { HOOK_BUSY, HOOK_DOUBT, HOOK_LOST, HOOK_COUNT };
+enum hook_kind { HOOK_BUSY, HOOK_DOUBT, HOOK_LOST, HOOK_FAILURE, HOOK_COUNT };
 
 struct run {
     struct hf_sys *sys;
@@ -47,6 +48,10 @@ struct run {
     struct watch watch;
     struct keeper keeper;
     struct job job;
+    struct output output;
+    struct hf_time asked_at; /* for the key */
+    /* Why the run was refused or failed; "": the exit status tells. */
+    char reason[HF_ERROR_TEXT_MAX];
     struct hook hooks[HOOK_COUNT];
     char key[HF_KEY_SIZE];
     struct hf_class rules; /* without a name until they are known */
@@ -102,6 +107,8 @@ void run_see_session_out(struct run *run);
 /* From now on signals are read, and have no default effect. Returns 0, or an
  * exit status; the error was reported. */
 int run_take_signals(struct run *run);
+/* Keeps the start of the text as run->reason. */
+void run_set_reason(struct run *run, const char *text);
 /* Reports the error and returns its exit status. */
 int run_fail(struct run *run, const struct hf_error *error);
 /* The number of an arrived signal whose default action is to end the process,

@@ -11,11 +11,16 @@
 static const struct {
     const char *name;
     size_t offset;
+    const char *words; /* that it may be; NULL: any text */
 } members[] = {
-    {"store", offsetof(struct hf_config, store)},
-    {"ca", offsetof(struct hf_config, ca)},
-    {"certificate", offsetof(struct hf_config, certificate)},
-    {"key", offsetof(struct hf_config, key)},
+    {"store", offsetof(struct hf_config, store), NULL},
+    {"ca", offsetof(struct hf_config, ca), NULL},
+    {"certificate", offsetof(struct hf_config, certificate), NULL},
+    {"key", offsetof(struct hf_config, key), NULL},
+    {"on_failure", offsetof(struct hf_config, on_failure), NULL},
+    {"output_on_failure", offsetof(struct hf_config, output_on_failure),
+     "true, false"},
+    {"log", offsetof(struct hf_config, log), "journal, syslog, none"},
 };
 
 enum { MEMBERS = sizeof(members) / sizeof(members[0]) };
@@ -39,6 +44,18 @@ void hf_config_clear(struct hf_config *config)
     *config = (struct hf_config){.store = NULL};
 }
 
+static bool is_one_of(const char *text, const char *words)
+{
+    while (*words) {
+        size_t size = strcspn(words, ",");
+
+        if (strlen(text) == size && memcmp(text, words, size) == 0)
+            return true;
+        words += size + strspn(words + size, ", ");
+    }
+    return false;
+}
+
 static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
                         struct hf_error *error)
 {
@@ -55,11 +72,16 @@ static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
         if (i == MEMBERS)
             return hf_yaml_error(yaml, node->name_mark, error,
                                  "there is no setting \"%.64s\"; there are "
-                                 "store, ca, certificate and key",
+                                 "store, ca, certificate, key, on_failure, "
+                                 "output_on_failure and log",
                                  node->name);
         if (node->kind != HF_YAML_SCALAR || !node->text[0])
             return hf_yaml_error(yaml, node->mark, error, "%s must be a text",
                                  node->name);
+        if (members[i].words && !is_one_of(node->text, members[i].words))
+            return hf_yaml_error(yaml, node->mark, error,
+                                 "%s must be one of: %s", node->name,
+                                 members[i].words);
         *member_of(config, i) = strdup(node->text);
         if (!*member_of(config, i))
             return hf_error_set(error, HF_ERR_NOMEM, "out of memory");

@@ -20,6 +20,10 @@ struct hf_config {
     char *ca;
     char *certificate;
     char *key;
+    /* Defaults for the options of lockrun with these names. */
+    char *on_failure;
+    char *output_on_failure; /* "true" or "false" */
+    char *log;               /* "journal", "syslog" or "none" */
 };
 
 /* HF_CONFIG_FILE, or the value of HOLDFAST_CONFIG. */

@@ -88,6 +88,8 @@ static int become_command(void *argument)
     for (int fd = 0; fd <= STDERR_FILENO; fd++) {
         if (spawn->closed & 1U << fd)
             close(fd);
+        else if (spawn->output_fd && fd != STDIN_FILENO)
+            (void)dup2(spawn->output_fd, fd);
     }
     if (spawn->signals->child_ignored)
         sigaction(SIGCHLD, &ignore, NULL);

@@ -27,6 +27,7 @@ struct spawn {
     const struct signals *signals;
     int cgroup_fd;  /* directory of the cgroup to start in; -1: ours */
     int session_fd; /* inherited as a high descriptor; -1: none */
+    int output_fd;  /* replaces standard output and error; 0: none does */
     /* Bit mask of the descriptors 0 to 2 that the caller had closed. */
     unsigned int closed;
 };

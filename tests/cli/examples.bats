@@ -218,10 +218,21 @@ starts_unit() {
         holds "$name" "$key"
         sed -i 's/-w 10m/-w 200ms/' "units/$file"
         runs starts_unit "units/$file"
-        [ "$status" = "$(value "units/$file" SuccessExitStatus)" ]
+        [[ " $(value "units/$file" SuccessExitStatus) " == *" $status "* ]]
         ran "$name"
         ends "$name" "$started"
     done
+}
+
+@test "G63: systemd: a job that ends at SIGTERM is no failure of the unit" {
+    units
+    holds a report
+    kill -TERM "$started"
+    ended "$started"
+    for file in report.service backup.service.d/lockrun.conf; do
+        [[ " $(value "units/$file" SuccessExitStatus) " == *" $status "* ]]
+    done
+    grep -q "^SuccessExitStatus=75 $status" "$HF_SRC/man/lockrun.1"
 }
 
 @test "systemd: when stopped as KillMode says, the job cleans up and nothing is left" {

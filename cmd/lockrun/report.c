@@ -1,0 +1,114 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockrun/report.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <sys/un.h>
+#include <syslog.h>
+#include <unistd.h>
+
+#include "base/duration.h"
+#include "base/escape.h"
+#include "cmd/lockrun/hooks.h"
+
+enum { TEXT_SIZE = 1024, ENTRY_SIZE = 4096 };
+
+/* Not syslog(3), which waits for ever for a daemon that hangs, and hides
+ * errors. */
+static void send_entry(const struct run *run, const char *path,
+                       const char *entry)
+{
+    struct sockaddr_un to = {.sun_family = AF_UNIX};
+    const struct timeval limit = {.tv_sec = 1};
+    int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+
+    memcpy(to.sun_path, path, strlen(path) + 1);
+    if (fd < 0 ||
+        setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &limit, sizeof(limit)) ||
+        sendto(fd, entry, strlen(entry), MSG_NOSIGNAL,
+               (const struct sockaddr *)&to, sizeof(to)) < 0)
+        say(&run->say, "--log: cannot write to %s: %s", path, strerror(errno));
+    if (fd >= 0)
+        close(fd);
+}
+
+static void write_log(const struct run *run, bool is_refused, int status)
+{
+    const char *event = is_refused ? "busy" : "failure";
+    int priority = is_refused ? LOG_NOTICE : LOG_ERR;
+    char entry[ENTRY_SIZE];
+    char text[TEXT_SIZE];
+
+    if (is_refused)
+        snprintf(entry, sizeof(entry), "%s; nothing was run", run->reason);
+    else
+        snprintf(entry, sizeof(entry), "%.600s failed: %s",
+                 run->key[0] ? run->key : run->options->command[0],
+                 run->reason);
+    /* A newline in somebody's note must not start a field of its own. */
+    hf_escape_cut(text, sizeof(text), entry, strlen(entry));
+    if (run->options->log.index == LOG_TO_SYSLOG) {
+        snprintf(entry, sizeof(entry), "<%d>lockrun[%d]: %s",
+                 LOG_USER | priority, (int)getpid(), text);
+        send_entry(run, "/dev/log", entry);
+        return;
+    }
+    snprintf(entry, sizeof(entry),
+             "MESSAGE=%s\nPRIORITY=%d\nSYSLOG_IDENTIFIER=lockrun\n"
+             "LOCK_KEY=%s\nLOCK_EVENT=%s\nLOCK_STATUS=%d\n",
+             text, priority, run->key, event, status);
+    send_entry(run, "/run/systemd/journal/socket", entry);
+}
+
+static void explain_status(struct run *run, int status)
+{
+    struct hf_span ran = hf_span_ms(hf_span_to_ms_up(run->ran_for));
+    char name[16];
+
+    if (run->ended_by && run->cause)
+        snprintf(run->reason, sizeof(run->reason),
+                 "got SIG%s before the job had started",
+                 signal_name(run->ended_by, name));
+    else if (run->ended_by)
+        snprintf(run->reason, sizeof(run->reason), "killed by SIG%s after %s",
+                 signal_name(run->ended_by, name), hf_duration_print(ran).text);
+    else
+        snprintf(run->reason, sizeof(run->reason), "exited with %d after %s",
+                 status, hf_duration_print(ran).text);
+}
+
+static void finish_output(struct run *run, bool has_failed)
+{
+    struct pollfd ready[] = {{.fd = run->output.fd, .events = POLLIN},
+                             {.fd = run->signals.fd, .events = POLLIN}};
+
+    output_decide(&run->output, has_failed);
+    while (!ready[0].revents && !run->late_signal) {
+        (void)poll(ready, 2, -1);
+        run->late_signal = run_take_ending_signal(run);
+    }
+    close(run->output.fd);
+}
+
+void report_end(struct run *run, int status)
+{
+    bool is_refused =
+        run->cause && strcmp(run->cause, hf_err_name(HF_ERR_BUSY)) == 0;
+    bool has_failed = status != 0 && !is_refused;
+
+    if (has_failed && !run->reason[0])
+        explain_status(run, status);
+    /* The run may have failed before it asked for its key. */
+    if (!run->key[0] && (run->options->on_failure || run->options->log.index))
+        memcpy(run->key, run->options->whole_key, sizeof(run->key));
+    if ((has_failed || is_refused) && run->options->log.index != LOG_TO_NONE)
+        write_log(run, is_refused, status);
+    if (has_failed)
+        hooks_failure(run, run->reason, status);
+    if (run->output.pid)
+        finish_output(run, has_failed);
+}

@@ -1,0 +1,112 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Being told when something is wrong: --on-failure, --output-on-failure and --log.
+load lockctl
+
+setup() {
+    lockctl_setup
+    cd "$D"
+    export HOLDFAST_CONFIG=$D/holdfast.yaml
+}
+teardown() { lockctl_teardown; }
+
+hook='--on-failure=echo "$LOCK_EVENT $LOCK_KEY $LOCK_STATUS $LOCK_REASON" >>told'
+
+@test "G62: --on-failure runs for each kind of failure, and for nothing else" {
+    lockrun "$hook" --key t/k -- true
+    holds a t/held
+    run lockrun "$hook" --key t/held -- true
+    [ ! -e told ]
+    run lockrun "$hook" --key t/k -c 'exit 75'
+    [ "$status" = 75 ]
+    run lockrun "$hook" --key t/k --max-run 1ms -- sleep 60
+    lockrun "$hook" --key t/k -- no-such-command || :
+    run lockrun "$hook" --key t/k --store /no/such/db -- true
+    run cat told
+    [[ ${lines[0]} == 'failure t/k 75 exited with 75 after '* ]]
+    [ "${lines[1]}" = 'failure t/k 124 --max-run reached' ]
+    [[ ${lines[2]} == 'failure t/k 127 '*no-such-command* ]]
+    [[ ${lines[3]} == 'failure t/k 69 '*/no/such* ]]
+    run lockrun --on-failure 'lockrun --key t/k echo free' --key t/k -- false
+    [ "$output" = free ]
+}
+
+@test "G62: --output-on-failure prints both streams in order, only after a failure" {
+    run lockrun --output-on-failure -c 'echo a; echo b >&2'
+    [ "$status:$output" = 0: ]
+    run lockrun --output-on-failure -c 'echo a; echo b >/dev/stderr; echo c; exit 3'
+    [ "$status:${lines[*]}" = '3:a b c' ]
+}
+
+@test "of long output the start and the end are kept, in a file of 1 MiB" {
+    seq 500000 >all
+    {
+        head -c 524288 all
+        printf '\nlockrun: %d bytes of output are left out here\n' $(($(wc -c <all) - 1048576))
+        tail -c 524288 all
+    } >wanted
+    (ulimit -f 1024; lockrun --output-on-failure -c 'cat all; false') 2>&1 | cmp - wanted
+}
+
+@test "output that cannot be kept is printed" {
+    seq 200000 >all
+    (ulimit -f 700; lockrun --output-on-failure cat all) 2>&1 | sed 1d | cmp - all
+    TMPDIR=/no/such run lockrun --output-on-failure echo hello
+    [[ $status = 0 && ${lines[0]} == *'set TMPDIR' && ${lines[1]} = hello ]]
+}
+
+@test "the output is printed if lockrun is killed" {
+    starts a --output-on-failure -c 'echo last words; touch up; exec sleep 60'
+    within 30 test -e up
+    kill -9 "$started"
+    within 30 grep -q 'last words' a.err
+}
+
+@test "a process that is left running can still write" {
+    mkfifo go
+    lockrun --output-on-failure --leftover=leave -c '(read x <go; seq 99999 && touch wrote) &' 3>&-
+    echo >go
+    within 30 test -e wrote
+}
+
+@test "G62: holdfast.yaml sets them for all jobs, and options override it" {
+    printf 'on_failure: echo hook; lockrun false; true\noutput_on_failure: true\n' >holdfast.yaml
+    [ "$(lockrun false 2>&1)" = hook ]
+    [ -z "$(lockrun --on-failure= false 2>&1)" ]
+    [ -z "$(lockrun echo a 2>&1)" ]
+    [ "$(lockrun --output-always echo a 2>&1)" = a ]
+    # Data and logs are not swallowed.
+    [ "$(lockrun echo a)" = a ]
+    lockrun echo a >log 2>&1
+    [ -s log ]
+    says 'on-failure echo hook' lockrun --dry-run true
+    echo 'log: jornal' >holdfast.yaml
+    run lockrun true
+    [[ $status = 0 && $output == *'holdfast.yaml:1:6: log must be one of'* ]]
+}
+
+@test "G62: --log writes one entry for a refused or failed run" {
+    unshare -m true 2>/dev/null || skip 'no mount namespaces here'
+    holds a t/held --note $'x\nPRIORITY=0'
+    echo 'log: journal' >holdfast.yaml
+    cat >listen.py <<'END'
+import os, socket, sys
+s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
+s.bind(sys.argv[1])
+for line in "t/k true", "t/k false", "t/held --skip true":
+    os.system(f"lockrun {sys.argv[2]} --key {line}")
+s.sendto(b"", sys.argv[1])
+while entry := s.recv(9999):
+    print(entry.decode())
+END
+    run unshare -m sh -ec 'mount -t tmpfs x /run; mkdir -p /run/systemd/journal
+        python3 listen.py /run/systemd/journal/socket ""; lockrun false'
+    [ "${#lines[@]}" = 13 ]
+    [[ ${lines[0]} == 'MESSAGE=t/k failed: exited with 1 after '* ]]
+    [ "${lines[*]:1:5}" = 'PRIORITY=3 SYSLOG_IDENTIFIER=lockrun LOCK_KEY=t/k LOCK_EVENT=failure LOCK_STATUS=1' ]
+    [[ ${lines[6]} == 'MESSAGE=t/held is held '*'nothing was run' ]]
+    [[ $status = 1 && ${lines[12]} == 'lockrun: --log: cannot write to '* ]]
+    run unshare -m sh -ec 'mount -t tmpfs x /dev; touch /dev/null; mkdir /dev/shm
+        python3 listen.py /dev/log --log=syslog'
+    [[ ${lines[0]} == '<11>lockrun['*']: t/k failed: '* && ${lines[1]} == '<13>'* ]]
+}
