@@ -97,7 +97,7 @@ void epoch_text(struct hf_buf *to, const char *place,
         add_line(to, "name", info->name);
     add_line(to, "by", info->by);
     add_line(to, "why", info->why);
-    add_line(to, "at", epoch_at(info).text);
+    add_line(to, "at", time_print(info->at_wall_ms).text);
     (void)hf_buf_printf(to, "%-9s %" PRIu64 "\n", "revision",
                         info->store_revision);
     add_line(to, "id", info->store_id);

@@ -12,17 +12,18 @@
 
 /* On a narrow terminal, those with the highest `drop` are left out first. */
 static const struct table_column columns[] = {
-    {.title = "KEY"},
+    {.title = "KEY", .folds = true},
     {.title = "SINCE"},
-    {.title = "ENDED"},
-    {.title = "STATE"},
-    {.title = "MODE", .drop = 6},
-    {.title = "HOST", .drop = 4},
-    {.title = "PID", .is_right = true, .drop = 3},
-    {.title = "USER", .drop = 5},
-    {.title = "PROGRAM", .drop = 1},
-    {.title = "TOKEN", .is_right = true, .drop = 7},
-    {.title = "NOTE", .drop = 2},
+    {.title = "RAN", .is_right = true},
+    {.title = "WAITED", .is_right = true, .drop = 2},
+    {.title = "OUTCOME"},
+    {.title = "MODE", .drop = 7},
+    {.title = "HOST", .drop = 3},
+    {.title = "PID", .is_right = true, .drop = 6},
+    {.title = "USER", .drop = 1},
+    {.title = "PROGRAM", .drop = 4},
+    {.title = "TOKEN", .is_right = true, .drop = 8},
+    {.title = "NOTE", .drop = 5},
     {.title = "FORCED BY"},
     {.title = NULL}};
 
@@ -38,9 +39,10 @@ static void print_text(struct lockctl *ctl, const struct past *past)
         char number[32];
 
         table_add(&table, past->is_whole ? "" : run->info.key);
-        table_add(&table, hf_hold_since(&run->info).text);
-        table_add(&table, past_time(run->ended_ms).text);
-        table_add(&table, past_state(run, false));
+        table_add(&table, time_print(who->since_wall_ms).text);
+        table_add(&table, past_ran(run).text);
+        table_add(&table, past_waited(run).text);
+        table_add(&table, past_outcome(run).text);
         table_add(&table, hf_mode_names[who->mode]);
         table_add(&table, who->host);
         snprintf(number, sizeof(number), "%" PRIu32, who->pid);
@@ -77,7 +79,7 @@ static void print_json(struct lockctl *ctl, const struct past *past)
     (void)hf_buf_add(&ctl->out, "\n", 1);
 }
 
-/* Keep the runs that --since and --count ask for. */
+/* Keep the runs that --failed, --since and --count ask for. */
 static void choose(const struct lockctl_options *options, int64_t now_ms,
                    struct past_runs *runs)
 {
@@ -87,6 +89,8 @@ static void choose(const struct lockctl_options *options, int64_t now_ms,
     for (size_t i = 0; i < runs->count; i++) {
         int64_t ended_ms = runs->list[i].ended_ms;
 
+        if (options->is_failed && !past_has_failed(&runs->list[i]))
+            continue;
         if (!options->since.is_given || ended_ms == 0 || ended_ms >= from_ms)
             runs->list[kept++] = runs->list[i];
     }
@@ -108,7 +112,7 @@ int lockctl_history(struct lockctl *ctl)
     if (operand_keys(ctl, what, key, &past.is_whole, &error) ||
         lockctl_open(ctl, true, &error))
         return lockctl_fail(&error);
-    if (past_read(ctl, &past, &error)) {
+    if (past_read_all(ctl, &past, &error)) {
         past_clear(&past);
         return lockctl_fail(&error);
     }
@@ -117,10 +121,10 @@ int lockctl_history(struct lockctl *ctl)
         print_json(ctl, &past);
     else if (past.runs.count)
         print_text(ctl, &past);
-    if (past.runs.count == 0 && past.first_ms)
+    if (past.runs.count == 0 && past.first_ms && !ctl->options.is_failed)
         lockctl_note("nothing found since %s, when the history of %s starts; "
                      "jobs that were refused immediately are not recorded",
-                     past_time(past.first_ms).text, ctl->transport->place);
+                     time_print(past.first_ms).text, ctl->transport->place);
     past_clear(&past);
     return 0;
 }

@@ -3,7 +3,9 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "base/duration.h"
 #include "client/user.h"
@@ -74,6 +76,28 @@ struct age_text age_print(int64_t ms)
     return age;
 }
 
+struct hf_utc_text time_print(int64_t wall_ms)
+{
+    struct hf_wall wall = {hf_span_ms(wall_ms).ns};
+    time_t seconds = (time_t)(wall.ns / 1000000000);
+    struct hf_utc_text out = {""};
+    struct tm local;
+    long minutes;
+    size_t at;
+
+    if (wall_ms == 0)
+        return out;
+    minutes = localtime_r(&seconds, &local) ? local.tm_gmtoff / 60 : 0;
+    wall.ns = hf_sum_ns(wall.ns, hf_span_ms(minutes * 60000).ns);
+    out = hf_utc_print(wall, 0);
+    at = strcspn(out.text, "Z");
+    if (minutes)
+        snprintf(out.text + at, sizeof(out.text) - at, "%c%02ld:%02ld",
+                 minutes < 0 ? '-' : '+', labs(minutes) / 60 % 100,
+                 labs(minutes) % 60);
+    return out;
+}
+
 struct user_text user_print(uint32_t uid)
 {
     struct hf_user_name name = hf_user_name(uid);
@@ -94,7 +118,7 @@ struct hf_utc_text hold_kept_until(const struct hf_hold_info *info,
     struct hf_wall until = {
         hf_sum_ns(now.ns, hf_span_ms(info->lease_remaining_ms).ns)};
 
-    return hf_utc_print(until, 0);
+    return time_print(until.ns / 1000000);
 }
 
 struct lease_text lease_print(const struct hf_hold_info *info)

@@ -74,4 +74,8 @@ struct force_text hold_force_text(const struct hf_force_words *force);
 /* The kind of a change, for people: "released", "ended: expired or died". */
 const char *hold_notice_text(enum hf_notice_kind kind);
 
+/* For people: local time with its offset, as in RFC 3339; "" for 0. JSON has
+ * UTC. */
+struct hf_utc_text time_print(int64_t wall_ms);
+
 #endif

@@ -8,6 +8,7 @@
 
 #include "client/user.h"
 #include "cmd/lockctl/hold.h"
+#include "cmd/lockctl/others.h"
 #include "cmd/lockctl/table.h"
 
 /* On a narrow terminal, those with the highest `drop` are left out first. */
@@ -52,6 +53,16 @@ static int compare(const void *a, const void *b)
     return memcmp(left->who.grant, right->who.grant, sizeof(left->who.grant));
 }
 
+static int compare_of_all(const void *a, const void *b)
+{
+    const struct hf_hold_info *left = a;
+    const struct hf_hold_info *right = b;
+
+    if (left->who.uid != right->who.uid && strcmp(left->key, right->key) == 0)
+        return left->who.uid < right->who.uid ? -1 : 1;
+    return compare(a, b);
+}
+
 /* Build the lines from the sorted answer. */
 static enum hf_err make_lines(struct list *list, struct hf_error *error)
 {
@@ -66,7 +77,8 @@ static enum hf_err make_lines(struct list *list, struct hf_error *error)
         const struct hf_hold_info *info = &from->infos[i];
         size_t at;
 
-        if (i == 0 || strcmp(info->key, from->infos[i - 1].key) != 0)
+        if (i == 0 || strcmp(info->key, from->infos[i - 1].key) != 0 ||
+            (list->is_of_all && info->who.uid != from->infos[i - 1].who.uid))
             of_key = list->count;
         /* Its time is over, so it no longer blocks anybody. */
         if (info->kind == HF_FLOOR && hold_state_of(info) != HOLD_KEPT)
@@ -116,7 +128,7 @@ static void add_line(struct table *table, const struct list_line *line)
     table_add(table, hf_user_name(who->uid).text);
     table_add(table, who->program);
     table_add(table, who->class_name);
-    table_add(table, hf_hold_since(info).text);
+    table_add(table, time_print(info->who.since_wall_ms).text);
     table_add(table, age_print(info->age_ms).text);
     if (!info->lease_known)
         table_add(table, "");
@@ -162,12 +174,18 @@ void list_json(struct lockctl *ctl, const struct list *list)
 
 void list_text(struct lockctl *ctl, const struct list *list, size_t width)
 {
+    struct table_column shown[sizeof(columns) / sizeof(columns[0])];
     struct table table;
     size_t i;
 
     if (list->count == 0)
         return;
-    table_init(&table, columns);
+    memcpy(shown, columns, sizeof(shown));
+    for (i = 0; list->is_of_all && shown[i].title; i++) {
+        if (strcmp(shown[i].title, "USER") == 0)
+            shown[i].drop = 1;
+    }
+    table_init(&table, shown);
     for (i = 0; i < list->count; i++)
         add_line(&table, &list->lines[i]);
     if (table_print(&table, width, terminal_is_styled(), &ctl->out))
@@ -190,6 +208,61 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
               sizeof(*list->request.infos), compare);
     if (!err)
         err = make_lines(list, error);
+    if (err)
+        list_clear(list);
+    return err;
+}
+
+static enum hf_err read_other(struct lockctl *ctl, struct past *past,
+                              struct hf_error *error)
+{
+    struct list list;
+    enum hf_err err = list_read(ctl, past->key, &list, error);
+
+    for (size_t i = 0; i < list.request.info_count; i++)
+        past_add(past, &(struct past_run){.info = list.request.infos[i]});
+    past->more = list.request.more || past->failed;
+    list_clear(&list);
+    return err;
+}
+
+static enum hf_err merge(struct list *list, const struct past *others,
+                         struct hf_error *error)
+{
+    struct hf_request *to = &list->request;
+    struct hf_hold_info *infos =
+        others->failed
+            ? NULL
+            : reallocarray(to->infos, to->info_count + others->runs.count,
+                           sizeof(*infos));
+
+    if (!infos)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
+    to->infos = infos;
+    to->more = to->more || others->more;
+    for (size_t i = 0; i < others->runs.count; i++) {
+        infos[to->info_count++] = others->runs.list[i].info;
+        to->waiting += others->runs.list[i].info.kind == HF_WAITER;
+    }
+    qsort(infos, to->info_count, sizeof(*infos), compare_of_all);
+    free(list->lines);
+    list->count = 0;
+    list->is_of_all = true;
+    return make_lines(list, error);
+}
+
+enum hf_err list_read_all(struct lockctl *ctl, const char *prefix,
+                          struct list *list, struct hf_error *error)
+{
+    struct past others = {.key = prefix};
+    enum hf_err err = list_read(ctl, prefix, list, error);
+
+    if (err)
+        return err;
+    others_read(ctl, read_other, &others);
+    if (others.runs.count || others.failed)
+        err = merge(list, &others, error);
+    past_clear(&others);
     if (err)
         list_clear(list);
     return err;

@@ -18,6 +18,7 @@ struct list {
     struct hf_request request;
     struct list_line *lines;
     size_t count;
+    bool is_of_all; /* from several stores: keys of different users differ */
 };
 
 enum list_order {
@@ -33,6 +34,9 @@ extern const char *const list_order_names[];
  * unless this failed. */
 enum hf_err list_read(struct lockctl *ctl, const char *prefix,
                       struct list *list, struct hf_error *error);
+/* The same, and for root the locks of all other users (others.h). */
+enum hf_err list_read_all(struct lockctl *ctl, const char *prefix,
+                          struct list *list, struct hf_error *error);
 void list_clear(struct list *list);
 /*
  * `key` is that of the operand. If this is the path of a command, nobody holds

@@ -20,6 +20,7 @@ lockctl_SOURCES = \
 	cmd/lockctl/history.c \
 	cmd/lockctl/hold.c \
 	cmd/lockctl/hold.h \
+	cmd/lockctl/jobs.c \
 	cmd/lockctl/line.h \
 	cmd/lockctl/line_plain.c \
 	cmd/lockctl/list.c \
@@ -31,6 +32,8 @@ lockctl_SOURCES = \
 	cmd/lockctl/operand.c \
 	cmd/lockctl/operand.h \
 	cmd/lockctl/options.def \
+	cmd/lockctl/others.c \
+	cmd/lockctl/others.h \
 	cmd/lockctl/past.c \
 	cmd/lockctl/past.h \
 	cmd/lockctl/process.c \

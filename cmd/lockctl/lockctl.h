@@ -34,6 +34,7 @@ struct lockctl_options {
     bool is_all;
     bool is_rebuilt;
     struct hf_opt_number above;
+    bool is_failed;
     struct hf_opt_number count;
     struct hf_opt_span every;
     struct hf_opt_span since;

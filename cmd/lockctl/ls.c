@@ -4,6 +4,7 @@
 
 #include "cmd/lockctl/list.h"
 #include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/others.h"
 #include "cmd/lockctl/table.h"
 
 /* Say where we looked: the lock may be in another user's store. */
@@ -16,6 +17,8 @@ static void say_empty(const struct lockctl *ctl, const char *prefix)
     if (!isatty(STDOUT_FILENO) || ctl->options.is_json ||
         access(ctl->transport->place, F_OK))
         return;
+    if (others_are_seen(ctl))
+        others = "the default stores of other users were read, too";
     if (prefix[0])
         lockctl_note("no key that starts with %s is held in %s; %s", prefix,
                      ctl->transport->place, others);
@@ -33,7 +36,7 @@ int lockctl_ls(struct lockctl *ctl)
 
     if (operand_prefix(ctl, what, prefix, &error) ||
         lockctl_open(ctl, true, &error) ||
-        list_read(ctl, prefix, &list, &error))
+        list_read_all(ctl, prefix, &list, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json)
         list_json(ctl, &list);

@@ -2,12 +2,14 @@
 #include "cmd/lockctl/past.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "client/ask.h"
 #include "client/user.h"
 #include "cmd/lockctl/hold.h"
+#include "cmd/lockctl/others.h"
 
 /* How long an arbiter may take to report changes that it already has. It stays
  * silent if the last revisions changed no record of a lock. */
@@ -28,6 +30,21 @@ static void append(struct past *past, struct past_runs *to,
         to->capacity = capacity;
     }
     to->list[to->count++] = *run;
+}
+
+void past_add(struct past *past, const struct past_run *run)
+{
+    append(past, &past->runs, run);
+}
+
+/* etcd does not know when a change was made. */
+static void set_result(struct past_run *run, struct hf_result result)
+{
+    if (!hf_result_is_valid(&result))
+        result = (struct hf_result){.ending = HF_ENDING_UNKNOWN};
+    run->info.result = result;
+    if (result.ending && !run->ended_ms)
+        run->ended_ms = hf_sum_ns(run->info.who.since_wall_ms, result.ran_ms);
 }
 
 static void drop(struct past_runs *from, struct past_run *run)
@@ -60,6 +77,7 @@ static void end(struct past *past, const struct hf_notice *notice)
 
     if (open)
         drop(&past->open, open);
+    set_result(&run, notice->result);
     append(past, &past->runs, &run);
 }
 
@@ -76,6 +94,7 @@ static void end_giver(struct past *past, const struct hf_notice *heir)
         run.has_ended = true;
         run.end = HF_NOTICE_RELEASED;
         run.ended_ms = heir->wall_ms;
+        set_result(&run, heir->result);
         append(past, &past->runs, &run);
         return;
     }
@@ -189,13 +208,19 @@ static enum hf_err read_changes(struct lockctl *ctl, struct past *past,
 }
 
 /* Add what exists now. Its start may be older than the changes, and only this
- * tells whether its holder is alive. */
+ * tells whether its holder is alive. The last run of a key may be older, too.
+ */
 static void add_current(struct past *past, const struct hf_hold_info *info)
 {
     struct past_run run = {.info = *info};
 
     if (info->kind == HF_FLOOR || !is_asked_for(past, info->key))
         return;
+    if (info->result.ending) {
+        run.has_ended = true;
+        run.end = HF_NOTICE_RELEASED;
+        set_result(&run, info->result);
+    }
     for (size_t i = 0; i < past->runs.count; i++) {
         struct past_run *known = &past->runs.list[i];
 
@@ -204,7 +229,7 @@ static void add_current(struct past *past, const struct hf_hold_info *info)
                    sizeof(info->who.grant)) != 0)
             continue;
         if (!known->has_ended)
-            known->info = *info;
+            *known = run;
         return;
     }
     append(past, &past->runs, &run);
@@ -253,6 +278,33 @@ static enum hf_err read_forces(struct lockctl *ctl, struct past *past,
     return err;
 }
 
+static enum hf_err read_last_runs(struct lockctl *ctl, struct past *past,
+                                  struct hf_error *error)
+{
+    struct hf_request list = {
+        .kind = HF_REQUEST_LIST, .limit = HF_STORE_LIST_MAX, .ended = true};
+    enum hf_err err;
+
+    memcpy(list.key, past->key, strlen(past->key) + 1);
+    lockctl_address(ctl, &list);
+    err = hf_ask(&ctl->sys, ctl->transport, &list, error);
+    for (size_t i = 0; i < list.info_count; i++)
+        add_current(past, &list.infos[i]);
+    past->more = list.more;
+    hf_request_clear(&list);
+    return err;
+}
+
+static enum hf_err sort(struct past *past, struct hf_error *error)
+{
+    if (past->failed)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
+    if (past->runs.count)
+        qsort(past->runs.list, past->runs.count, sizeof(*past->runs.list),
+              by_start);
+    return HF_ERR_OK;
+}
+
 enum hf_err past_read(struct lockctl *ctl, struct past *past,
                       struct hf_error *error)
 {
@@ -274,12 +326,20 @@ enum hf_err past_read(struct lockctl *ctl, struct past *past,
     hf_request_clear(&list);
     if (!err && !ctl->transport->is_file)
         err = read_forces(ctl, past, error);
-    if (!err && past->failed)
-        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
-    if (past->runs.count)
-        qsort(past->runs.list, past->runs.count, sizeof(*past->runs.list),
-              by_start);
-    return err;
+    if (!err)
+        err = read_last_runs(ctl, past, error);
+    return err ? err : sort(past, error);
+}
+
+enum hf_err past_read_all(struct lockctl *ctl, struct past *past,
+                          struct hf_error *error)
+{
+    enum hf_err err = past_read(ctl, past, error);
+
+    if (err)
+        return err;
+    others_read(ctl, past_read, past);
+    return sort(past, error);
 }
 
 void past_clear(struct past *past)
@@ -289,11 +349,81 @@ void past_clear(struct past *past)
     memset(past, 0, sizeof(*past));
 }
 
-struct hf_utc_text past_time(int64_t wall_ms)
+bool past_has_failed(const struct past_run *run)
 {
-    struct hf_wall wall = {hf_span_ms(wall_ms).ns};
+    const struct hf_result *result = &run->info.result;
 
-    return wall_ms ? hf_utc_print(wall, 0) : (struct hf_utc_text){""};
+    if (!hold_is_hold(&run->info))
+        return false;
+    if (!run->has_ended)
+        return !hold_stands(hold_state_of(&run->info));
+    return run->end != HF_NOTICE_RELEASED || result->status ||
+           result->ending > HF_ENDING_EXIT;
+}
+
+struct past_text past_outcome(const struct past_run *run)
+{
+    static const char *const words[] = {
+        [HF_ENDING_EXIT] = "ok",
+        [HF_ENDING_SIGNAL] = "killed",
+        [HF_ENDING_MAX_RUN] = "ran too long",
+        [HF_ENDING_LOST] = "lease lost",
+        [HF_ENDING_NOT_STARTED] = "not started",
+    };
+    const struct hf_result *result = &run->info.result;
+    const char *name = sigabbrev_np((int)(result->status % 128));
+    struct past_text out;
+
+    if (run->force.approved_by[0])
+        snprintf(out.text, sizeof(out.text), "%s", past_state(run, false));
+    else if (result->ending == HF_ENDING_EXIT && result->status)
+        snprintf(out.text, sizeof(out.text), "exit %" PRIu32, result->status);
+    else if (result->ending == HF_ENDING_SIGNAL && name)
+        snprintf(out.text, sizeof(out.text), "SIG%s", name);
+    else
+        snprintf(out.text, sizeof(out.text), "%s",
+                 result->ending ? words[result->ending]
+                                : past_state(run, false));
+    return out;
+}
+
+static struct past_text span_print(int64_t ms)
+{
+    struct past_text out;
+
+    if (ms >= 100 && ms < 10000)
+        snprintf(out.text, sizeof(out.text), "%d.%ds", (int)(ms / 1000),
+                 (int)(ms / 100 % 10));
+    else
+        snprintf(out.text, sizeof(out.text), "%s", age_print(ms).text);
+    return out;
+}
+
+/* Without a result. Nobody knows when a job died, only when it was noticed. */
+static struct past_text lasted(const struct past_run *run)
+{
+    int64_t since_ms = run->info.who.since_wall_ms;
+
+    if (!run->has_ended && hold_stands(hold_state_of(&run->info)))
+        return span_print(run->info.age_ms);
+    if (since_ms > 0 && run->ended_ms >= since_ms &&
+        run->end != HF_NOTICE_ENDED && run->end != HF_NOTICE_WAIT_ENDED)
+        return span_print(run->ended_ms - since_ms);
+    return (struct past_text){""};
+}
+
+struct past_text past_ran(const struct past_run *run)
+{
+    if (run->info.result.ending)
+        return span_print(run->info.result.ran_ms);
+    return hold_is_hold(&run->info) ? lasted(run) : (struct past_text){""};
+}
+
+struct past_text past_waited(const struct past_run *run)
+{
+    if (run->info.result.ending)
+        return span_print(run->info.result.waited_ms);
+    return hold_is_hold(&run->info) ? (struct past_text){""} : lasted(run);
 }
 
 /* How it ended, or its state now. */
@@ -311,7 +441,9 @@ const char *past_state(const struct past_run *run, bool is_json)
 void past_time_json(struct hf_json *json, const char *name, int64_t wall_ms)
 {
     if (wall_ms)
-        hf_json_text(json, name, past_time(wall_ms).text);
+        hf_json_text(
+            json, name,
+            hf_utc_print((struct hf_wall){hf_span_ms(wall_ms).ns}, 0).text);
     else
         hf_json_null(json, name);
 }
@@ -324,6 +456,13 @@ void past_json(struct hf_json *json, const char *name,
     hf_json_text(json, "state", past_state(run, true));
     past_time_json(json, "ended", run->ended_ms);
     hold_record_json(json, &run->info);
+    hf_json_bool(json, "failed", past_has_failed(run));
+    hf_json_text(json, "outcome", hf_ending_names[run->info.result.ending]);
+    if (run->info.result.ending) {
+        hf_json_u64(json, "status", run->info.result.status);
+        hf_json_i64(json, "ran_ms", run->info.result.ran_ms);
+        hf_json_i64(json, "waited_ms", run->info.result.waited_ms);
+    }
     hold_force_json(json, &run->force);
     hf_json_object_end(json);
 }
@@ -332,10 +471,14 @@ void past_describe(const struct past_run *run, struct hf_buf *to)
 {
     const struct hf_hold_info *info = &run->info;
 
-    (void)hf_buf_printf(to, "from %s", hf_hold_since(info).text);
+    (void)hf_buf_printf(to, "from %s",
+                        time_print(info->who.since_wall_ms).text);
     if (run->ended_ms)
-        (void)hf_buf_printf(to, " to %s", past_time(run->ended_ms).text);
+        (void)hf_buf_printf(to, " to %s", time_print(run->ended_ms).text);
     (void)hf_buf_printf(to, " by %s's %s (pid %" PRIu32 " on %s); %s",
                         hf_user_name(info->who.uid).text, info->who.program,
-                        info->who.pid, info->who.host, past_state(run, false));
+                        info->who.pid, info->who.host, past_outcome(run).text);
+    if (info->result.ending)
+        (void)hf_buf_printf(to, ", ran %s, waited %s", past_ran(run).text,
+                            past_waited(run).text);
 }

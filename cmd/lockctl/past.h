@@ -17,6 +17,7 @@ struct past_run {
     bool has_ended;
     enum hf_notice_kind end; /* the notice that ended it */
     int64_t ended_ms;        /* wall clock; 0: not yet, or unknown */
+    uint32_t owner; /* of the store, if it is that of another user; else 0 */
 };
 
 struct past_runs {
@@ -32,6 +33,7 @@ struct past {
     struct past_runs runs; /* those that have ended; after past_read, all */
     struct past_runs open;
     int64_t first_ms; /* time of the first change, or 0 */
+    bool more;        /* there were too many keys to read all last runs */
     bool failed;      /* out of memory */
 };
 
@@ -39,10 +41,24 @@ struct past {
  * runs by their start. Call past_clear afterwards. */
 enum hf_err past_read(struct lockctl *ctl, struct past *past,
                       struct hf_error *error);
+/* The same, and for root the runs of all other users (others.h). */
+enum hf_err past_read_all(struct lockctl *ctl, struct past *past,
+                          struct hf_error *error);
+/* Add a copy to past->runs, or set past->failed. */
+void past_add(struct past *past, const struct past_run *run);
 void past_clear(struct past *past);
 
-/* Wall clock time as in RFC 3339, or "" for 0. */
-struct hf_utc_text past_time(int64_t wall_ms);
+struct past_text {
+    char text[48];
+};
+
+/* Is it a hold whose job is known to have failed, died or lost its lease? */
+bool past_has_failed(const struct past_run *run);
+/* "ok", "exit 3", "SIGKILL" and so on; past_state if no outcome is known. */
+struct past_text past_outcome(const struct past_run *run);
+/* How long it has held the key, and how long it waited; "" if unknown. */
+struct past_text past_ran(const struct past_run *run);
+struct past_text past_waited(const struct past_run *run);
 /* How it ended, or its state now. The words for JSON never change. */
 const char *past_state(const struct past_run *run, bool is_json);
 /* Append a sentence without a full stop: when, by whom, how it ended. */

@@ -58,7 +58,7 @@ static void describe(const struct hf_hold_info *info, char *to, size_t size)
     snprintf(to, size,
              "%s, pid %" PRIu32 " (%s), since %s, with token %" PRIu64,
              info->who.host, info->who.pid, info->who.program,
-             hf_hold_since(info).text, info->token);
+             time_print(info->who.since_wall_ms).text, info->token);
 }
 
 /* How to end the job: by a signal to its lockrun, or if that is gone, to the

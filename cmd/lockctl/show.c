@@ -7,10 +7,12 @@
 
 #include "base/escape.h"
 #include "client/deadline.h"
+#include "client/user.h"
 #include "cmd/lockctl/hold.h"
 #include "cmd/lockctl/list.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/others.h"
 #include "cmd/lockctl/past.h"
 #include "cmd/lockctl/process.h"
 #include "cmd/lockctl/table.h"
@@ -25,6 +27,7 @@ struct shown {
     struct hf_request epoch;
     struct list list; /* all keys, if this one has no records */
     struct past past; /* the same: its last holds */
+    struct list all;  /* for root: keys that begin like it, of all users */
     struct hf_wall wall;
     struct hf_buf why;
     struct process_tree tree; /* of the exclusive holder */
@@ -126,7 +129,8 @@ static void add_holder(const struct shown *shown,
     snprintf(text, sizeof(text), "%s, %s", who->class_name,
              hf_mode_names[who->mode]);
     add_line(to, "class", text);
-    snprintf(text, sizeof(text), "%s, %s ago", hf_hold_since(info).text,
+    snprintf(text, sizeof(text), "%s, %s ago",
+             time_print(info->who.since_wall_ms).text,
              age_print(info->age_ms).text);
     add_line(to, "since", text);
     snprintf(text, sizeof(text), "%s (%s)", lease_print(info).text,
@@ -245,7 +249,8 @@ static const struct past_run *last_of(const struct shown *shown)
     size_t i = shown->past.runs.count;
 
     while (i-- > 0) {
-        if (hold_is_hold(&shown->past.runs.list[i].info))
+        if (hold_is_hold(&shown->past.runs.list[i].info) &&
+            shown->past.runs.list[i].has_ended)
             return &shown->past.runs.list[i];
     }
     return NULL;
@@ -267,6 +272,59 @@ static void add_last(const struct shown *shown)
     hf_buf_clear(&text);
 }
 
+/* Line i of `all`, if another user holds a lock of this name; or NULL. */
+static const struct hf_hold_info *other_of(const struct shown *shown, size_t i)
+{
+    const struct hf_hold_info *info = shown->all.lines[i].info;
+    size_t size = strlen(shown->show.key);
+
+    return info->who.uid != 0 && hold_is_hold(info) &&
+                   (!info->key[size] || hf_key_command_size(info->key) == size)
+               ? info
+               : NULL;
+}
+
+static void add_others(const struct shown *shown)
+{
+    char text[2 * HF_KEY_SIZE];
+
+    for (size_t i = 0; i < shown->all.count; i++) {
+        const struct hf_hold_info *info = other_of(shown, i);
+
+        if (!info)
+            continue;
+        (void)hf_buf_add(&shown->ctl->out, "\n", 1);
+        snprintf(text, sizeof(text),
+                 "%s holds a separate lock of this name (%s)",
+                 hf_user_name(info->who.uid).text,
+                 hold_state_name(hold_state_of(info)));
+        add_line(&shown->ctl->out, "user", text);
+        snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", for %s",
+                 info->who.program, info->who.pid,
+                 age_print(info->age_ms).text);
+        add_line(&shown->ctl->out, "program", text);
+        snprintf(text, sizeof(text), "sudo -u '#%" PRIu32 "' lockctl show %s",
+                 info->who.uid, info->key);
+        add_line(&shown->ctl->out, "details", text);
+    }
+}
+
+static void others_json(const struct shown *shown, struct hf_json *json)
+{
+    hf_json_array(json, "other_users");
+    for (size_t i = 0; i < shown->all.count; i++) {
+        const struct hf_hold_info *info = other_of(shown, i);
+
+        if (!info)
+            continue;
+        hf_json_object(json, NULL);
+        hf_json_text(json, "key", info->key);
+        hold_json(json, info, 0);
+        hf_json_object_end(json);
+    }
+    hf_json_array_end(json);
+}
+
 static void print_text(const struct shown *shown)
 {
     struct hf_buf *to = &shown->ctl->out;
@@ -285,6 +343,7 @@ static void print_text(const struct shown *shown)
     add_queue(shown);
     add_last(shown);
     add_alike(shown);
+    add_others(shown);
 }
 
 static void processes_json(struct hf_json *json,
@@ -355,6 +414,8 @@ static void print_json(const struct shown *shown)
     else
         hf_json_null(&json, "last");
     alike_json(shown, &json);
+    if (others_are_seen(shown->ctl))
+        others_json(shown, &json);
     hf_json_object_end(&json);
     (void)hf_json_end(&json);
     (void)hf_buf_add(to, "\n", 1);
@@ -370,7 +431,7 @@ static enum hf_err look_around(struct shown *shown, struct hf_error *error)
         return err;
     shown->past.key = shown->show.key;
     shown->past.is_whole = true;
-    return past_read(shown->ctl, &shown->past, error);
+    return past_read_all(shown->ctl, &shown->past, error);
 }
 
 /* Look at the holder's processes, and write the "why" sentence. */
@@ -408,6 +469,11 @@ static void judge(struct shown *shown)
         why.alike_key = info->key;
     }
     hf_buf_init(&shown->why, 4096);
+    for (i = 0; i < shown->all.count && !shown->why.size; i++) {
+        if (other_of(shown, i))
+            (void)hf_buf_add_str(&shown->why,
+                                 "held by another user; root's own lock is ");
+    }
     if (why_print(&why, &shown->why))
         shown->ctl->out.failed = HF_ERR_NOMEM;
 }
@@ -431,6 +497,8 @@ int lockctl_show(struct lockctl *ctl)
         lockctl_open(ctl, true, &error) ||
         list_find_line(ctl, ctl->opts.operands[0], shown.show.key, &error) ||
         ask_epoch(&shown, &error) || lockctl_ask(ctl, &shown.show, &error) ||
+        (others_are_seen(ctl) &&
+         list_read_all(ctl, shown.show.key, &shown.all, &error)) ||
         (shown.show.info_count == 0 && look_around(&shown, &error)))
         return lockctl_fail(&error);
     shown.wall = ctl->sys.wall(&ctl->sys);
@@ -445,6 +513,7 @@ int lockctl_show(struct lockctl *ctl)
     hf_request_clear(&shown.show);
     hf_request_clear(&shown.epoch);
     list_clear(&shown.list);
+    list_clear(&shown.all);
     past_clear(&shown.past);
     return 0;
 }

@@ -105,6 +105,18 @@ static size_t total_of(const struct table *table, const struct layout *layout)
     return total;
 }
 
+/* Make room for the columns that are always shown. */
+static void fold(const struct table *table, size_t width, struct layout *layout)
+{
+    size_t most = width / 4;
+
+    for (size_t i = 0; i < table->column_count; i++)
+        layout->is_shown[i] = !table->columns[i].drop && !layout->is_empty[i];
+    if (table->columns[0].folds && total_of(table, layout) > width &&
+        layout->widths[0] > most && most >= text_width(table->columns[0].title))
+        layout->widths[0] = most;
+}
+
 /* Show the columns that fit, the most important first. */
 static void choose(const struct table *table, size_t width,
                    struct layout *layout)
@@ -140,6 +152,7 @@ static void lay_out(const struct table *table, size_t rows, size_t width,
         if (text_width(table->columns[i].title) > widest)
             layout->widths[i] = text_width(table->columns[i].title);
     }
+    fold(table, width, layout);
     choose(table, width, layout);
     layout->last = 0;
     for (i = 0; i < table->column_count; i++) {
@@ -157,8 +170,13 @@ static void pad(struct hf_buf *to, size_t count)
 static void print_cell(const struct table *table, const struct layout *layout,
                        size_t column, const char *text, struct hf_buf *to)
 {
-    size_t missing = layout->widths[column] - text_width(text);
+    size_t missing;
 
+    if (text_width(text) > layout->widths[column]) {
+        (void)hf_buf_printf(to, "%s\n", text);
+        text = "";
+    }
+    missing = layout->widths[column] - text_width(text);
     if (table->columns[column].is_right)
         pad(to, missing);
     (void)hf_buf_add_str(to, text);

@@ -20,6 +20,9 @@ struct table_column {
     /* 0: always shown. Otherwise it is left out if the table, with all columns
      * that have lower numbers, would be too wide. At most TABLE_COLUMNS_MAX. */
     int drop;
+    /* For the first column: a cell that is wider than a quarter of a table that
+     * does not fit gets a line of its own. */
+    bool folds;
 };
 
 struct table {

@@ -121,7 +121,18 @@ static const struct hf_opt watch_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt jobs_options[] = {
+    OPT(is_failed, FLAG, .names = "failed",
+        .help = "Show only jobs whose last run failed.")
+    OPT(since, SPAN, .names = "since", .argument = "TIME", .least = 1,
+        .help = "Count the runs of the last TIME; the default is 24h.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt history_options[] = {
+    OPT(is_failed, FLAG, .names = "failed",
+        .help = "Show only runs that failed, were stopped, died or lost "
+                "their lease.")
     OPT(count, NUMBER, .names = "count", .letters = "n", .argument = "N",
         .least = 1, .most = INT64_MAX, .help = "Show only the last N.")
     OPT(since, SPAN, .names = "since", .argument = "TIME", .least = 1,

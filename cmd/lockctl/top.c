@@ -55,7 +55,7 @@ static void add_head(const struct top *top, const struct list *list,
     const char *place = ctl->transport->place;
 
     (void)hf_buf_printf(to, "%s  %s%zu held, %" PRIu64 " waiting%s  ",
-                        hf_utc_print(ctl->sys.wall(&ctl->sys), 0).text,
+                        time_print(ctl->sys.wall(&ctl->sys).ns / 1000000).text,
                         no_color_bold(true), count_held(list),
                         list->request.waiting, no_color_bold(false));
     (void)hf_escape_add(to, place, strlen(place));
@@ -111,7 +111,7 @@ static void draw(struct top *top)
 
     hf_buf_init(&picture, 16 << 20);
     hf_buf_reset(&top->ctl->out);
-    if (list_read(top->ctl, top->prefix, &list, &error)) {
+    if (list_read_all(top->ctl, top->prefix, &list, &error)) {
         (void)hf_buf_printf(&picture, "%s\n", error.text);
     } else {
         list_sort(&list, top->order);
@@ -162,16 +162,17 @@ static int print_once(struct top *top, bool is_first)
     struct hf_error error;
     struct list list;
 
-    if (list_read(ctl, top->prefix, &list, &error))
+    if (list_read_all(ctl, top->prefix, &list, &error))
         return lockctl_fail(&error);
     list_sort(&list, top->order);
     if (ctl->options.is_json) {
         list_json(ctl, &list);
     } else {
-        (void)hf_buf_printf(&ctl->out, "%s%s  %zu held, %" PRIu64 " waiting\n",
-                            is_first ? "" : "\n",
-                            hf_utc_print(ctl->sys.wall(&ctl->sys), 0).text,
-                            count_held(&list), list.request.waiting);
+        (void)hf_buf_printf(
+            &ctl->out, "%s%s  %zu held, %" PRIu64 " waiting\n",
+            is_first ? "" : "\n",
+            time_print(ctl->sys.wall(&ctl->sys).ns / 1000000).text,
+            count_held(&list), list.request.waiting);
         list_text(ctl, &list, terminal_width());
     }
     list_clear(&list);

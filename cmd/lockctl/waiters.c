@@ -43,7 +43,7 @@ void waiters_add(struct table *table, const struct hf_hold_info *info,
     add_number(table, who->pid);
     table_add(table, hf_user_name(who->uid).text);
     table_add(table, who->program);
-    table_add(table, hf_hold_since(info).text);
+    table_add(table, time_print(info->who.since_wall_ms).text);
     table_add(table, age_print(info->age_ms).text);
     if (!info->lease_known)
         table_add(table, "");

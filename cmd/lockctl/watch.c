@@ -32,8 +32,10 @@ static struct hf_utc_text time_text(const struct watching *watching,
     struct lockctl *ctl = watching->ctl;
     struct hf_wall wall = {hf_span_ms(wall_ms).ns};
 
-    return hf_utc_print(wall_ms ? wall : ctl->sys.wall(&ctl->sys),
-                        ctl->options.is_json ? 3 : 0);
+    if (wall_ms == 0)
+        wall = ctl->sys.wall(&ctl->sys);
+    return ctl->options.is_json ? hf_utc_print(wall, 3)
+                                : time_print(wall.ns / 1000000);
 }
 
 /* ---- as text --------------------------------------------------------------

@@ -137,7 +137,7 @@ static void say_live(const struct why *why, const struct sum *sum,
                             "its command ended at %s with status %d, but "
                             "processes that it started are still running; "
                             "held for %s",
-                            hf_hold_left_at(sum->holder).text,
+                            time_print(sum->holder->left.wall_ms).text,
                             (int)sum->holder->left.status, age.text);
     else
         (void)hf_buf_printf(to, "held by a live job for %s", age.text);

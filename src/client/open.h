@@ -49,6 +49,12 @@ void hf_open_prepare(struct hf_sys *sys, const char *given);
 enum hf_err hf_open(struct hf_sys *sys, const struct hf_open_options *options,
                     struct hf_transport **transport, struct hf_error *error);
 
+/* The path of the default store of a user. Except for root, its directory is
+ * in HF_USER_STORES, with a name that ends with the user id. */
+#define HF_USER_STORES "/var/tmp"
+enum { HF_USER_STORE_SIZE = 64 };
+void hf_store_of_user(uid_t uid, char path[HF_USER_STORE_SIZE]);
+
 /* What the store found and repaired, for people: one notice for each call, or
  * NULL. */
 const char *hf_open_notice(struct hf_transport *transport);

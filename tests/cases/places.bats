@@ -239,3 +239,51 @@ END
     runs inside '. ./both' "$command"
     [ "$status:$output" = 0: ] || { echo "$status $output"; false; }
 }
+
+# with_users: run standard input while user 65534 holds t/k and 4242 has failed at it.
+with_users() {
+    cp "$command" lockrun
+    cat - /dev/fd/4 4<&0 >script <<'END'
+as() { setpriv --reuid "$1" --regid "$1" --clear-groups "${@:2}"; }
+as 4242 ./lockrun --key t/k false || :
+exec 7> >(as 65534 ./lockrun --key t/k --ttl 10m cat)
+trap 'exec 7>&-; wait $!' EXIT
+for _ in {1..600}; do lockctl ls 2>&1 | grep -q live && break; sleep 0.05; done
+set -x
+END
+    inside '. ./script'
+}
+
+@test "G61: root sees the locks and runs of all users, and creates nothing" {
+    with_users <<'END'
+find /var/tmp /var/lib /dev/shm /run >before
+COLUMNS=60 lockctl ls | grep '^t/k  live .* nobody '
+lockctl top --once | grep ' 1 held'
+lockctl show t/k | grep '^why  *held by another user'
+lockctl show t/k | grep 'nobody holds a separate lock of this name'
+lockctl show t/k --json | grep '"other_users":.{"key":"t/k".*"uid":65534'
+lockctl history --failed | grep ' exit 1 .* 4242 '
+[ "$(lockctl jobs | grep -c ^t/k)" = 2 ]
+[ -z "$(lockctl ls --store /var/lib/holdfast/lock.db)" ]
+find /var/tmp /var/lib /dev/shm /run | cmp - before
+[ "$(lockrun --key t/k lockctl ls | grep -c ^t/k)" = 2 ]
+END
+}
+
+@test "G61: a user's store is read with that user's rights, and cannot hide the others" {
+    with_users <<'END'
+lockrun --key t/secret true
+cd /var/tmp
+for uid in 1 2 3 4; do as $uid mkdir holdfast-$uid; done
+as 1 mkfifo holdfast-1/lock.db
+as 2 ln -s /var/lib/holdfast/lock.db holdfast-2/lock.db
+as 3 sh -c 'seq 9999 >holdfast-3/lock.db'
+cp -p /var/lib/holdfast/lock.db* holdfast-4/
+as 1 ln -s holdfast-65534 holdfast-5
+as 1 mkdir holdfast-065534
+lockctl jobs >out 2>err
+cat out err
+[ "$(grep -c ^t/ out)" = 3 ]
+grep 'user 4 .*is left out: .*Permission denied' err
+END
+}

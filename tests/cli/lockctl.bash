@@ -7,6 +7,7 @@ lockctl_setup() {
     export HOLDFAST_STORE=$D/store/db HOLDFAST_CLASSES=$D/classes
     mkdir "$D/store" "$D/classes"
     unset NO_COLOR COLUMNS LOCK_KEY LOCK_SESSION
+    export TZ=UTC
     pids=()
     # What the tools print: the store, its first epoch, the start of unnamed keys.
     PLACE=$D/store/db EPOCH=1 OWN=local/batch

@@ -29,8 +29,8 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     run lockctl history t/n/k
     [ "$status" = 0 ]
     [ "${#lines[@]}" = 2 ]
-    [[ ${lines[0]} =~ ^SINCE\ +ENDED\ +STATE\ +MODE\ +HOST\ +PID\ +USER\ +PROGRAM\ +TOKEN\ +NOTE$ ]]
-    [[ ${lines[1]} =~ ^$time\ \ $time\ \ released\ +exclusive\ +$(hostname)\ +$pid\ .*/true\ +[0-9]+\ +a\ note$ ]]
+    [[ ${lines[0]} =~ ^SINCE\ +RAN\ +WAITED\ +OUTCOME\ +MODE\ +HOST\ +PID\ +USER\ +PROGRAM\ +TOKEN\ +NOTE$ ]]
+    [[ ${lines[1]} =~ ^$time\ +[0-9.]+s\ +[0-9.]+s\ +ok\ +exclusive\ +$(hostname)\ +$pid\ .*/true\ +[0-9]+\ +a\ note$ ]]
 }
 
 @test "a hold ended when it was released, whatever changed before and after" {
@@ -159,7 +159,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     lockrun --key t/n/k -- true
     run lockctl show t/n/k
     [ "${lines[1]}" = 'why       free: nobody holds it or waits for it' ]
-    [[ ${lines[2]} =~ ^last\ held\ from\ $time\ to\ $time\ by\ $(id -un)\'s\ /[^\ ]*/true\ \(pid\ [0-9]+\ on\ $(hostname)\)\;\ released$ ]]
+    [[ ${lines[2]} =~ ^last\ held\ from\ $time\ to\ $time\ by\ $(id -un)\'s\ /[^\ ]*/true\ \(pid\ [0-9]+\ on\ $(hostname)\)\;\ ok,\ ran\ [0-9.]+s,\ waited\ [0-9.]+s$ ]]
     # After the loss of this directory, revisions may jump.
     ! is_embedded || rm -r "$D/store/db.run"
     lockrun --key t/n/other -- true

@@ -185,3 +185,38 @@ api() { curl -fsS "$etcd_urls/v3/auth/$1" -d "$2" >/dev/null; }
     kill -CONT "$arbiter_pid"
     lockrun --key=t/n/k -- true
 }
+
+ctl() { "$etcdctl" --endpoints="$etcd_urls" "$@"; }
+results() { ctl get --prefix '' --keys-only | grep -a /ran/; }
+
+@test "the last outcome survives a compaction, and old ones are removed" {
+    local path stale i
+    etcd_cluster one 1
+    serve
+    first_epoch
+    run lockrun --key=t/n/k -c 'exit 3'
+    lockrun --key=t/n/other -- true
+    ctl compact "$(ctl get x -w fields | sed -n 's/^"Revision" : //p')"
+    [[ $(lockctl jobs --failed) == *'t/n/k  exit 3 '* ]]
+    path=$(results | grep -a /t/n/k)
+    path=${path%/t/n/k}
+    stale=${path%?}$(((${path: -1} + 1) % 3))/t/n/old
+    ctl put "$stale" x
+    for i in {1..200}; do
+        lockrun --key=t/n/other -- true
+        results | grep -q /old || break
+    done
+    [ "$(results | wc -l)" = 2 ]
+}
+
+@test "a full cluster releases a key without the outcome" {
+    etcd_cluster one 1
+    serve
+    first_epoch
+    run lockrun --key=t/n/k --ttl=10m -- curl -sSf -o /dev/null \
+        -d '{"action":"ACTIVATE","alarm":"NOSPACE","memberID":"1"}' \
+        "$etcd_urls/v3/maintenance/alarm"
+    [ "$status:$output" = 0: ]
+    [ -z "$(results)" ]
+    [[ $(lockctl history t/n/k) == *' released '* ]]
+}

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl jobs [PREFIX]: the last run of each job, failures first. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/user.h"
+#include "cmd/lockctl/hold.h"
+#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/past.h"
+#include "cmd/lockctl/table.h"
+
+enum { DAY_MS = 86400000 };
+
+static const struct table_column columns[] = {
+    {.title = "KEY", .folds = true},
+    {.title = "OUTCOME"},
+    {.title = "AGO", .is_right = true},
+    {.title = "RAN", .is_right = true},
+    {.title = "RUNS", .is_right = true, .drop = 5},
+    {.title = "FAILED", .is_right = true},
+    {.title = "GAVE-UP", .is_right = true, .drop = 4},
+    {.title = "NOW", .drop = 3},
+    {.title = "STARTED", .drop = 6},
+    {.title = "HOST", .drop = 2},
+    {.title = "USER", .drop = 1},
+    {.title = NULL}};
+
+struct job {
+    const struct past_run *last;
+    bool is_running;
+    size_t runs;
+    size_t failures;
+    size_t gave_up;
+};
+
+static int by_job(const struct past_run *a, const struct past_run *b)
+{
+    int order = strcmp(a->info.key, b->info.key);
+
+    return order ? order : (a->owner > b->owner) - (a->owner < b->owner);
+}
+
+/* Tokens give the order of runs, whatever the clocks did. */
+static int by_job_and_token(const void *left, const void *right)
+{
+    const struct past_run *a = left, *b = right;
+    int order = by_job(a, b);
+
+    return order ? order
+                 : (a->info.token > b->info.token) -
+                       (a->info.token < b->info.token);
+}
+
+static int failures_first(const void *left, const void *right)
+{
+    const struct job *a = left, *b = right;
+    int order = past_has_failed(b->last) - past_has_failed(a->last);
+
+    if (!order)
+        order = (b->failures > 0) - (a->failures > 0);
+    return order ? order : by_job(a->last, b->last);
+}
+
+static void add_run(struct job *job, const struct past_run *run,
+                    int64_t from_ms)
+{
+    bool is_over = run->has_ended || past_has_failed(run);
+    bool counts = !run->has_ended || run->ended_ms >= from_ms ||
+                  run->info.who.since_wall_ms >= from_ms;
+
+    if (!hold_is_hold(&run->info)) {
+        job->gave_up += counts && is_over;
+        return;
+    }
+    if (is_over || !hold_is_hold(&job->last->info))
+        job->last = run;
+    job->is_running = job->is_running || !is_over;
+    job->runs += counts;
+    job->failures += counts && past_has_failed(run);
+}
+
+/* `jobs` has room for one for each run. Returns how many there are. */
+static size_t gather(struct past_runs *runs, int64_t from_ms, struct job *jobs)
+{
+    size_t count = 0;
+
+    if (runs->count == 0)
+        return 0;
+    qsort(runs->list, runs->count, sizeof(*runs->list), by_job_and_token);
+    for (size_t i = 0; i < runs->count; i++) {
+        if (count == 0 || by_job(&runs->list[i - 1], &runs->list[i]))
+            jobs[count++].last = &runs->list[i];
+        add_run(&jobs[count - 1], &runs->list[i], from_ms);
+    }
+    qsort(jobs, count, sizeof(*jobs), failures_first);
+    return count;
+}
+
+/* Zero is left blank, so that trouble stands out. */
+static void add_count(struct table *table, size_t count)
+{
+    char text[32];
+
+    snprintf(text, sizeof(text), "%zu", count);
+    table_add(table, count ? text : "");
+}
+
+static void print_text(struct lockctl *ctl, const struct job *jobs,
+                       size_t count, int64_t now_ms)
+{
+    struct table table;
+
+    table_init(&table, columns);
+    for (size_t i = 0; i < count; i++) {
+        const struct past_run *last = jobs[i].last;
+        int64_t since_ms = last->info.who.since_wall_ms;
+
+        table_add(&table, last->info.key);
+        table_add(&table, past_outcome(last).text);
+        table_add(
+            &table,
+            since_ms > 0
+                ? age_print(since_ms < now_ms ? now_ms - since_ms : 0).text
+                : "");
+        table_add(&table, past_ran(last).text);
+        add_count(&table, jobs[i].runs);
+        add_count(&table, jobs[i].failures);
+        add_count(&table, jobs[i].gave_up);
+        table_add(&table, jobs[i].is_running ? "running" : "");
+        table_add(&table, time_print(since_ms).text);
+        table_add(&table, ctl->transport->is_file ? "" : last->info.who.host);
+        table_add(&table, hf_user_name(last->info.who.uid).text);
+    }
+    if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
+        ctl->out.failed = HF_ERR_NOMEM;
+    table_clear(&table);
+}
+
+static void print_json(struct lockctl *ctl, const struct job *jobs,
+                       size_t count, bool more)
+{
+    struct hf_json json;
+
+    hf_json_begin(&json, &ctl->out);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_array(&json, "jobs");
+    for (size_t i = 0; i < count; i++) {
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "key", jobs[i].last->info.key);
+        hf_json_bool(&json, "running", jobs[i].is_running);
+        hf_json_u64(&json, "runs", jobs[i].runs);
+        hf_json_u64(&json, "failures", jobs[i].failures);
+        hf_json_u64(&json, "gave_up", jobs[i].gave_up);
+        past_json(&json, "last", jobs[i].last);
+        hf_json_object_end(&json);
+    }
+    hf_json_array_end(&json);
+    hf_json_bool(&json, "more", more);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(&ctl->out, "\n", 1);
+}
+
+static void print(struct lockctl *ctl, struct past *past)
+{
+    const struct hf_opt_span *since = &ctl->options.since;
+    int64_t span_ms = since->is_given ? hf_span_to_ms_up(since->span) : DAY_MS;
+    int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
+    struct job *jobs = calloc(past->runs.count + 1, sizeof(*jobs));
+    size_t count;
+
+    if (!jobs) {
+        ctl->out.failed = HF_ERR_NOMEM;
+        return;
+    }
+    count = gather(&past->runs, now_ms - span_ms, jobs);
+    while (ctl->options.is_failed && count &&
+           !past_has_failed(jobs[count - 1].last))
+        count--;
+    if (ctl->options.is_json)
+        print_json(ctl, jobs, count, past->more);
+    else if (count)
+        print_text(ctl, jobs, count, now_ms);
+    if (past->more)
+        lockctl_note(
+            "the list may be incomplete (limit %d): use a longer PREFIX",
+            HF_STORE_LIST_MAX);
+    free(jobs);
+}
+
+int lockctl_jobs(struct lockctl *ctl)
+{
+    const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
+    char prefix[HF_KEY_SIZE];
+    struct past past = {.key = prefix};
+    struct hf_error error;
+    int status = 0;
+
+    if (operand_prefix(ctl, what, prefix, &error) ||
+        lockctl_open(ctl, true, &error) || past_read_all(ctl, &past, &error))
+        status = lockctl_fail(&error);
+    else
+        print(ctl, &past);
+    past_clear(&past);
+    return status;
+}

@@ -1,0 +1,82 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# How runs ended: lockctl jobs, history and show.
+load lockctl
+
+setup() { lockctl_setup; }
+teardown() { lockctl_teardown; }
+
+# values NAME: all values of a JSON member on standard input, in one line.
+values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' '; }
+
+@test "G60: history and show tell how each run ended" {
+    lockrun --key k -- true
+    run lockrun --key k -c 'exit 137'
+    run lockrun --key k -c 'kill -9 $$'
+    echo '#!/no/such' >"$D/bad"
+    chmod +x "$D/bad"
+    lockrun --key k -- "$D/bad" || :
+    run lockrun --key k --max-run 200ms -- sleep 60
+    [ "$(lockctl history --json | values outcome)" = 'exit exit signal not-started max-run' ]
+    [ "$(lockctl history --failed --json | values status)" = '137 137 127 124' ]
+    [ "$(lockctl history -n 1 --json | values ran_ms)" -ge 200 ]
+    run lockctl history k
+    [[ $output == *' ok '*' exit 137 '*' SIGKILL '*' not started '*' ran too long '* ]]
+    says '; ran too long, ran ' lockctl show k
+}
+
+@test "a hand-off keeps the outcome of the holder, and the wait of the next job" {
+    holds a k
+    first=$started
+    waits b k
+    sleep 0.3
+    kill "$first"
+    within 30 gone "$started"
+    [ "$(lockctl history --json | values status)" = '143 0' ]
+    [ "$(lockctl history -n 1 --json | values waited_ms)" -ge 300 ]
+}
+
+@test "jobs has one line for each key, failures first" {
+    lockrun --key t/a -- true
+    run lockrun --key t/b -- false
+    lockrun --key t/b -- true
+    run lockrun --key t/c -- false
+    holds c t/c
+    waits w t/c
+    kill "$started"
+    within 30 says '"gave_up":1' lockctl jobs --json
+    run lockctl jobs
+    [ "${#lines[@]}" = 4 ]
+    [[ ${lines[1]} == 't/c  exit 1 '*' running '* ]]
+    [[ ${lines[2]} == 't/b  ok '* && ${lines[3]} == 't/a  ok '* ]]
+    [ "$(lockctl jobs --json | values runs)" = '2 2 1' ]
+    [ "$(lockctl jobs --json | values failures)" = '1 1 0' ]
+    [ "$(lockctl jobs --since 1ms --json | values runs)" = '1 0 0' ]
+    [ "$(lockctl jobs --failed --json | values status)" = 1 ]
+    [ -z "$(lockctl jobs --failed t/b)" ]
+}
+
+@test "a job whose lockrun was killed has failed" {
+    lockrun --key k -- true
+    holds a k --ttl 5s
+    kill -9 "$started"
+    within 30 says local/default/k lockctl jobs --failed
+}
+
+@test "G65: lists fit 80 columns, and times are local" {
+    key=jobs/a-name-that-is-as-long-as-the-path-of-a-command/fetch-mail
+    run lockrun --key $key --max-run 1ms -- sleep 60
+    holds a $key
+    export TZ=NST3:30
+    for command in ls jobs history; do
+        COLUMNS=80 lockctl $command >"$D/out"
+        grep -q $key "$D/out"
+        [ "$(wc -L <"$D/out")" -le 80 ]
+    done
+    since=$(lockctl ls --json | values since)
+    [[ $since == *Z ]]
+    for command in ls show history; do
+        says "$(date -d "$since" +%FT%T)-03:30" lockctl $command $key
+    done
+    says 'free: ' lockctl show jobs/fetch-mail
+}
