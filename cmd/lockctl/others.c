@@ -54,7 +54,7 @@ static bool become(uid_t uid, int pipe_fd)
 }
 
 static _Noreturn void serve(const struct lockctl *root, uid_t uid, int pipe_fd,
-                            others_read_fn reader, const struct past *wanted)
+                            others_read_fn *reader, const struct past *wanted)
 {
     struct past past = {.key = wanted->key, .is_whole = wanted->is_whole};
     struct lockctl ctl = {.opts = root->opts, .is_quiet = true};
@@ -186,7 +186,7 @@ static const char *take(struct hf_sys *sys, int fd, uid_t uid,
     return NULL;
 }
 
-static void visit(struct lockctl *ctl, uid_t uid, others_read_fn reader,
+static void visit(struct lockctl *ctl, uid_t uid, others_read_fn *reader,
                   struct past *past)
 {
     const char *why = "cannot create a process";
@@ -246,7 +246,7 @@ bool others_are_seen(const struct lockctl *ctl)
            strcmp(ctl->transport->place, path) == 0;
 }
 
-void others_read(struct lockctl *ctl, others_read_fn reader, struct past *past)
+void others_read(struct lockctl *ctl, others_read_fn *reader, struct past *past)
 {
     const struct sigaction usual = {.sa_handler = SIG_DFL};
     DIR *folder = others_are_seen(ctl) ? opendir(HF_USER_STORES) : NULL;

@@ -11,8 +11,8 @@
 #include "cmd/lockctl/past.h"
 
 /* Add what the open store has about past->key to past->runs. */
-typedef enum hf_err (*others_read_fn)(struct lockctl *ctl, struct past *past,
-                                      struct hf_error *error);
+typedef enum hf_err others_read_fn(struct lockctl *ctl, struct past *past,
+                                   struct hf_error *error);
 
 /* Is this root, with its default store open and no store named? */
 bool others_are_seen(const struct lockctl *ctl);
@@ -21,6 +21,7 @@ bool others_are_seen(const struct lockctl *ctl);
  * A store that cannot be read gets a note on standard error. Blocks for up to
  * 10 s for each store.
  */
-void others_read(struct lockctl *ctl, others_read_fn reader, struct past *past);
+void others_read(struct lockctl *ctl, others_read_fn *reader,
+                 struct past *past);
 
 #endif
