@@ -423,7 +423,9 @@ struct past_text past_waited(const struct past_run *run)
 {
     if (run->info.result.ending)
         return span_print(run->info.result.waited_ms);
-    return hold_is_hold(&run->info) ? (struct past_text){""} : lasted(run);
+    if (hold_is_hold(&run->info))
+        return (struct past_text){""};
+    return lasted(run);
 }
 
 /* How it ended, or its state now. */
