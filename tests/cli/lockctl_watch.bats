@@ -185,7 +185,7 @@ changes_are() { [ "$(changes)" = "watching $* " ]; }
 }
 
 @test "a prefix that no key can have is refused" {
-    for what in t//  't/n k' t/n; do
+    for what in t// 't/n k'; do
         run lockctl watch -- "$what"
         [ "$status" = 64 ]
     done

@@ -67,10 +67,10 @@ static int transport_fd(struct hf_transport *transport)
 
 static struct hf_time transport_wake_at(struct hf_transport *transport)
 {
+    const struct hf_time at_once = {INT64_MIN};
+
     if (own(transport)->run)
-        return sim_arbiter_has_answer(own(transport))
-                   ? (struct hf_time){INT64_MIN}
-                   : HF_TIME_NEVER;
+        return sim_arbiter_has_answer(own(transport)) ? at_once : HF_TIME_NEVER;
     return hf_service_wake_at(own(transport)->service);
 }
 
