@@ -87,7 +87,7 @@ static void describe(struct lockctl *ctl, const struct hf_force *force,
              who->host, who->pid, who->program, who->uid);
     add_line(to, "holder", text);
     add_line(to, "note", who->note);
-    add_line(to, "since", hf_hold_since(&force->hold).text);
+    add_line(to, "since", time_print(force->hold.who.since_wall_ms).text);
     add_lease(ctl, &force->hold, to);
     snprintf(text, sizeof(text), "%s (%s)", who->class_name,
              force->fenced ? "fenced" : "advisory");
@@ -99,7 +99,7 @@ static void describe(struct lockctl *ctl, const struct hf_force *force,
             : "the job is told to stop; the hold ends when it has, or with its "
               "lease");
     snprintf(text, sizeof(text), "%s (%s) at %s", force->words.asked_by,
-             force->asked_as, past_time(force->asked_wall_ms).text);
+             force->asked_as, time_print(force->asked_wall_ms).text);
     add_line(to, "asked by", text);
     add_line(to, "reason", force->words.reason);
 }
@@ -320,7 +320,7 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
 
         table_add(&table, force->words.id);
         table_add(&table, force->hold.key);
-        table_add(&table, past_time(force->asked_wall_ms).text);
+        table_add(&table, time_print(force->asked_wall_ms).text);
         table_add(&table, force->words.asked_by);
         if (force->words.approved_by[0])
             snprintf(text, sizeof(text), "approved by %s",
