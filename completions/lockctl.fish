@@ -5,7 +5,7 @@ function __lockctl_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word --store --cluster -n --count --since -c --count -c --count -d --every -s --sort --token --token --reason --session --key --digits --classes --classes --classes --why --above --above
+        else if contains -- $word --store --cluster --since -n --count --since -c --count -c --count -d --every -s --sort --token --token --reason --session --key --digits --classes --classes --classes --why --above --above
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
@@ -30,7 +30,12 @@ complete -c lockctl -n "__lockctl_is ''" -a held -d 'Check whether a job on this
 complete -c lockctl -n "__lockctl_is 'held'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
 complete -c lockctl -n "__lockctl_is ''" -a queue -d 'List the waiting jobs, in order'
 complete -c lockctl -n "__lockctl_is 'queue'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
-complete -c lockctl -n "__lockctl_is ''" -a history -d 'Show who held a key in the past'
+complete -c lockctl -n "__lockctl_is ''" -a jobs -d 'List each job with its last run, failures first'
+complete -c lockctl -n "__lockctl_is 'jobs'" -l failed -d 'Show only jobs whose last run failed'
+complete -c lockctl -n "__lockctl_is 'jobs'" -l since -x -d 'Count the runs of the last TIME; the default is 24h'
+complete -c lockctl -n "__lockctl_is 'jobs'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
+complete -c lockctl -n "__lockctl_is ''" -a history -d 'Show past runs, and how each one ended'
+complete -c lockctl -n "__lockctl_is 'history'" -l failed -d 'Show only runs that failed, were stopped, died or lost their lease'
 complete -c lockctl -n "__lockctl_is 'history'" -s n -l count -x -d 'Show only the last N'
 complete -c lockctl -n "__lockctl_is 'history'" -l since -x -d 'Show only those that were held in the last TIME, such as 12h or 7d'
 complete -c lockctl -n "__lockctl_is 'history'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
