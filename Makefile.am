@@ -39,6 +39,7 @@ include src/core/local.mk
 include src/wire/local.mk
 include src/service/local.mk
 include src/client/local.mk
+include src/lib/local.mk
 include src/fence/local.mk
 include src/job/local.mk
 include src/audit/local.mk

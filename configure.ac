@@ -92,7 +92,7 @@ AC_DEFUN([HF_TRY_LDFLAG], [
         [AC_MSG_RESULT([no])])
     LDFLAGS=$hf_saved])
 
-HF_CFLAGS="-std=gnu11 -fPIE -fvisibility=hidden -fno-common"
+HF_CFLAGS="-std=gnu11 -fPIC -fvisibility=hidden -fno-common"
 m4_foreach_w([hf_flag],
     [-Wall -Wextra -Wshadow -Wstrict-prototypes -Wold-style-definition
      -Wmissing-prototypes -Wmissing-declarations -Wmissing-include-dirs

@@ -12,7 +12,8 @@ nobase_dist_doc_DATA = \
 	examples/systemd/backup.service.d/lockrun.conf \
 	examples/systemd/report.service \
 	examples/systemd/report.timer \
-	examples/systemd/scheduler.service
+	examples/systemd/scheduler.service \
+	examples/worker.c
 dist_example_SCRIPTS = \
 	examples/backup.sh \
 	examples/cluster.sh \

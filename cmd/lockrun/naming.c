@@ -110,25 +110,6 @@ enum hf_err naming_key(const struct lockrun_options *options,
     return hf_key_expand(class->key, &words, key, error);
 }
 
-/*
- * Records are UTF-8 text. Invalid bytes, from a program's name or from
- * truncation, become '?': escaped, they might exceed the size limit when read
- * back.
- */
-static void make_utf8(char *text)
-{
-    size_t size = strlen(text);
-    uint32_t code;
-
-    for (size_t at = 0; at < size;) {
-        size_t length = hf_utf8_read(text + at, size - at, &code);
-
-        if (length == 0)
-            text[at] = '?';
-        at += length > 0 ? length : 1;
-    }
-}
-
 void naming_holder(const struct lockrun_options *options,
                    const struct program *program, struct hf_holder *holder)
 {
@@ -139,7 +120,7 @@ void naming_holder(const struct lockrun_options *options,
     program_describe(program, options->command, holder->program);
     if (options->note)
         snprintf(holder->note, sizeof(holder->note), "%s", options->note);
-    make_utf8(holder->host);
-    make_utf8(holder->program);
-    make_utf8(holder->note);
+    hf_utf8_mend(holder->host);
+    hf_utf8_mend(holder->program);
+    hf_utf8_mend(holder->note);
 }

@@ -246,16 +246,16 @@ static void seed_parser(void)
 /*
  * If an allocation fails, the parser (jansson 2.14) may report that, or a
  * syntax error, or nothing and return a string or number that lacks a
- * character. So note it here. There is only one thread.
+ * character. So count the failures, of all threads.
  */
-static bool memory_ran_out;
+static _Atomic uint8_t failed_allocations;
 
 static void *note_malloc(size_t size)
 {
     void *memory = malloc(size);
 
     if (!memory)
-        memory_ran_out = true;
+        failed_allocations++;
     return memory;
 }
 
@@ -263,9 +263,15 @@ static enum hf_err parse(const char *text, size_t size, json_t **root,
                          struct hf_error *error)
 {
     json_error_t why = {.text = ""};
+    json_malloc_t allocator;
+    json_free_t deallocator;
+    uint8_t failed_before;
 
     seed_parser();
-    json_set_alloc_funcs(note_malloc, free);
+    /* A program that uses libholdfast may have chosen an allocator. */
+    json_get_alloc_funcs(&allocator, &deallocator);
+    if (allocator == malloc)
+        json_set_alloc_funcs(note_malloc, deallocator);
     if (size > HF_FIELD_BYTES_MAX)
         return hf_error_set(error, HF_ERR_USAGE,
                             "too long: %zu bytes, at most %d are allowed", size,
@@ -274,9 +280,9 @@ static enum hf_err parse(const char *text, size_t size, json_t **root,
         return hf_error_set(error, HF_ERR_USAGE,
                             "nested more than %d levels deep",
                             HF_FIELD_DEPTH_MAX);
-    memory_ran_out = false;
+    failed_before = failed_allocations;
     *root = json_loadb(text, size, JSON_REJECT_DUPLICATES, &why);
-    if (memory_ran_out) {
+    if (failed_allocations != failed_before) {
         json_decref(*root);
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     }

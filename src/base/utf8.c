@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/utf8.h"
 
+#include <string.h>
+
 size_t hf_utf8_read(const char *text, size_t size, uint32_t *code)
 {
     static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
@@ -49,4 +51,18 @@ bool hf_utf8_is_unsafe(uint32_t code)
         return true;
     return (code >= 0x2028 && code <= 0x202E) ||
            (code >= 0x2066 && code <= 0x2069);
+}
+
+void hf_utf8_mend(char *text)
+{
+    size_t size = strlen(text);
+    uint32_t code;
+
+    for (size_t at = 0; at < size;) {
+        size_t length = hf_utf8_read(text + at, size - at, &code);
+
+        if (length == 0)
+            text[at] = '?';
+        at += length > 0 ? length : 1;
+    }
 }

@@ -25,4 +25,7 @@ size_t hf_utf8_read(const char *text, size_t size, uint32_t *code);
  */
 bool hf_utf8_is_unsafe(uint32_t code);
 
+/* Replace each byte that is not valid UTF-8 by '?'; JSON takes nothing else. */
+void hf_utf8_mend(char *text);
+
 #endif

@@ -1,0 +1,56 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Works in steps of a second while it holds a key. Start it on two hosts: one
+ * works, and the other one waits for its turn.
+ *
+ *     cc -o worker worker.c $(pkg-config --cflags --libs holdfast)
+ *     ./worker jobs/import 30
+ */
+#include <holdfast.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+/* With time left, the loop below ends after its step. If it has not by the
+ * deadline, it hangs, and must not wake up beside the next holder. */
+static void fence(void *context, int64_t left_ms)
+{
+    (void)context;
+    if (left_ms == 0)
+        _exit(HOLDFAST_LOST);
+}
+
+static void work(struct holdfast_session *session, long steps)
+{
+    for (long i = 1; i <= steps && holdfast_status(session) == HOLDFAST_OK;
+         i++) {
+        /* Send the token with each write, so that a late one is refused. */
+        printf("step %ld with token %" PRId64 "\n", i, holdfast_token(session));
+        fflush(stdout);
+        sleep(1);
+    }
+}
+
+int main(int argc, char **argv)
+{
+    const struct holdfast_options options = {.fence = fence};
+    struct holdfast_session *session;
+    enum holdfast_status status;
+
+    if (argc != 3) {
+        fputs("usage: worker KEY STEPS\n", stderr);
+        return HOLDFAST_INVALID;
+    }
+    status = holdfast_open(&options, &session);
+    if (status == HOLDFAST_OK)
+        status = holdfast_wait(session, argv[1], HOLDFAST_EXCLUSIVE, 600000);
+    if (status == HOLDFAST_OK) {
+        work(session, strtol(argv[2], NULL, 10));
+        status = holdfast_release(session);
+    }
+    if (status != HOLDFAST_OK)
+        fprintf(stderr, "worker: %s\n", holdfast_error(session));
+    holdfast_close(session);
+    return (int)status;
+}

@@ -1,0 +1,55 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# libholdfast, installed and used as holdfast(3) says.
+load arbiter
+
+setup_file() {
+    local root=$BATS_FILE_TMPDIR flags
+    make -s -j1 -C "$HF_BUILD" libdir="$root/lib" includedir="$root/include" \
+        install-sharedexecPROGRAMS install-includeHEADERS install-exec-hook
+    flags="$(PKG_CONFIG_PATH=$root/lib/pkgconfig pkg-config --cflags --libs holdfast)"
+    flags+=" -Wall -Wextra -Werror -Wl,-rpath,$root/lib"
+    cc -o "$root/worker" "$HF_SRC/examples/worker.c" $flags
+    cc -o "$root/library" "$HF_SRC/tests/arbiter/library.c" -fsanitize=address $flags
+    export PATH=$root:$PATH
+}
+setup() {
+    arbiter_setup
+    arbiter_start
+    export HOLDFAST_STORE=unix:$socket
+}
+teardown() { arbiter_teardown; }
+
+@test "the library exports what its header declares, and nothing else" {
+    diff <(nm -D --defined-only "$HF_BUILD/libholdfast.so.0" | cut -d' ' -f3 | sort) \
+        <(grep -v typedef "$HF_SRC/src/lib/holdfast.h" | grep -o 'holdfast_[a-z_]*(' | tr -d '(' | sort)
+}
+
+@test "the example shares its key with lockrun, and needs an arbiter" {
+    worker jobs/import 600 >"$D/out" 3>&- &
+    pids+=($!)
+    within 20 grep -q '^step 1 with token [1-9]' "$D/out"
+    run lockrun -n --key=jobs/import -- true
+    [ "$status" = 75 ]
+    worker jobs/other 0
+    lockrun -n --key=jobs/other -- true
+    HOLDFAST_STORE=$D/file.db run worker jobs/import 1
+    [ "$status" = 78 ]
+    [[ $output == *'needs an arbiter'* ]]
+}
+
+@test "blocking calls, a poll loop and eight threads take turns" {
+    library turns
+}
+
+@test "a program that blocks keeps its key; without an arbiter its fence is called" {
+    library silence "$arbiter_pid"
+}
+
+@test "a program that was stopped knows at once that its key is gone" {
+    library stopped 3>&- &
+    pids+=($!)
+    within 20 grep -q '^State:.T' "/proc/$!/status"
+    lockrun -w 60 --key=t/n/k -- kill -CONT $!
+    wait $!
+}

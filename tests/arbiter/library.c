@@ -1,0 +1,158 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A user of libholdfast for library.bats. usage: library SCENE [ARBITER-PID] */
+#include <assert.h>
+#include <holdfast.h>
+#include <poll.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define KEY "t/n/k", HOLDFAST_EXCLUSIVE
+
+static _Atomic int warnings, deadlines;
+
+static void fence(void *context, int64_t left_ms)
+{
+    (void)context;
+    ++*(left_ms ? &warnings : &deadlines);
+}
+
+static struct holdfast_session *opened(int64_t ttl_ms)
+{
+    const struct holdfast_options options = {.fence = fence, .ttl_ms = ttl_ms};
+    struct holdfast_session *session;
+
+    assert(holdfast_open(&options, &session) == HOLDFAST_OK);
+    return session;
+}
+
+/* As a poll loop learns it: only when the descriptor says so. */
+static enum holdfast_status after(struct holdfast_session *session,
+                                  enum holdfast_status before)
+{
+    struct pollfd news = {.fd = holdfast_fd(session), .events = POLLIN};
+    enum holdfast_status status;
+
+    do
+        assert(poll(&news, 1, 60000) == 1);
+    while ((status = holdfast_status(session)) == before);
+    return status;
+}
+
+static void mistakes(void)
+{
+    struct holdfast_options options = {.class_name = "missing"};
+    struct holdfast_session *session;
+
+    assert(holdfast_open(&options, &session) == HOLDFAST_INVALID);
+    assert(holdfast_try(session, KEY) == HOLDFAST_INVALID);
+    assert(strstr(holdfast_error(session), "fence callback"));
+    holdfast_close(session);
+    options.fence = fence;
+    assert(holdfast_open(&options, &session) == HOLDFAST_OK);
+    assert(holdfast_try(session, "a//b", HOLDFAST_SHARED) == HOLDFAST_INVALID);
+    assert(holdfast_try(session, KEY) == HOLDFAST_CONFIG);
+    holdfast_close(session);
+}
+
+static void turns(void)
+{
+    struct holdfast_session *a = opened(0), *b = opened(0);
+
+    assert(holdfast_try(a, KEY) == HOLDFAST_OK);
+    assert(strlen(holdfast_grant(a)) >= 32);
+    assert(holdfast_try(a, KEY) == HOLDFAST_INVALID);
+    assert(holdfast_status(a) == HOLDFAST_OK && holdfast_left_ms(a) > 0);
+    assert(holdfast_wait(b, KEY, 100) == HOLDFAST_BUSY);
+    assert(strstr(holdfast_error(b), "library") && holdfast_left_ms(b) == 0);
+    assert(holdfast_begin_wait(b, KEY, 60000) == HOLDFAST_PENDING);
+    usleep(100000);
+    assert(holdfast_release(b) == HOLDFAST_OK);
+    assert(holdfast_begin_wait(b, KEY, 60000) == HOLDFAST_PENDING);
+    assert(holdfast_begin_release(a) == HOLDFAST_PENDING);
+    assert(after(a, HOLDFAST_PENDING) == HOLDFAST_OK);
+    assert(after(b, HOLDFAST_PENDING) == HOLDFAST_OK);
+    assert(holdfast_token(b) > holdfast_token(a) && holdfast_left_ms(a) == 0);
+    holdfast_close(b);
+    assert(holdfast_try(a, KEY) == HOLDFAST_OK);
+    holdfast_close(a);
+    assert(warnings + deadlines == 0);
+}
+
+static void *contend(void *unused)
+{
+    static _Atomic int64_t inside, last;
+    struct holdfast_session *session = opened(0);
+
+    for (int i = 0; i < 20; i++) {
+        assert(holdfast_wait(session, KEY, 60000) == HOLDFAST_OK);
+        inside++;
+        usleep(500);
+        assert(inside == 1 && holdfast_token(session) > last);
+        last = holdfast_token(session);
+        inside--;
+        assert(holdfast_release(session) == HOLDFAST_OK);
+    }
+    holdfast_close(session);
+    return unused;
+}
+
+static void threads(void)
+{
+    pthread_t all[8];
+
+    for (int i = 0; i < 8; i++)
+        assert(pthread_create(&all[i], NULL, contend, NULL) == 0);
+    for (int i = 0; i < 8; i++)
+        pthread_join(all[i], NULL);
+}
+
+static void silence(pid_t arbiter)
+{
+    struct holdfast_session *session = opened(5000);
+
+    assert(holdfast_try(session, KEY) == HOLDFAST_OK);
+    sleep(6);
+    assert(holdfast_status(session) == HOLDFAST_OK);
+    kill(arbiter, SIGSTOP);
+    assert(after(session, HOLDFAST_OK) == HOLDFAST_LOST);
+    while (!deadlines)
+        usleep(10000);
+    assert(warnings == 1 && holdfast_left_ms(session) == 0);
+    kill(arbiter, SIGCONT);
+    assert(holdfast_release(session) == HOLDFAST_LOST && deadlines == 1);
+    assert(holdfast_wait(session, KEY, 60000) == HOLDFAST_OK);
+    holdfast_close(session);
+}
+
+static void stopped(void)
+{
+    struct holdfast_session *session = opened(5000);
+
+    assert(holdfast_try(session, KEY) == HOLDFAST_OK);
+    raise(SIGSTOP);
+    assert(holdfast_left_ms(session) == 0);
+    assert(holdfast_status(session) == HOLDFAST_LOST);
+    while (!deadlines)
+        usleep(10000);
+    assert(holdfast_release(session) == HOLDFAST_LOST);
+    holdfast_close(session);
+}
+
+int main(int argc, char **argv)
+{
+    alarm(120);
+    if (argc == 3) {
+        silence((pid_t)strtol(argv[2], NULL, 10));
+    } else if (strcmp(argv[1], "stopped") == 0) {
+        stopped();
+    } else {
+        mistakes();
+        turns();
+        threads();
+    }
+    return 0;
+}
