@@ -32,7 +32,7 @@ static bool is_key(const char *text)
         segments++;
         at += size;
         if (*at == '\0')
-            return segments >= 3;
+            return segments >= 2;
         if (*at++ != '/')
             return false;
     }

@@ -343,10 +343,11 @@ static void all_files_are_read_or_none(void **state)
     assert_non_null(strstr(findings.data, "/three.yml: "));
     hf_buf_clear(&findings);
     assert_int_equal(ttl_of(bed, "one"), 30000);
-    /* A file that has not been read counts as missing. */
-    put(bed, "two.yaml", "ttl: {default: 50s}\n");
+    /* A new class is read when it is needed, unless it has an error. */
     assert_int_equal(hf_classes_need(classes, "two", &bed->error),
                      HF_ERR_CONFIG);
+    put(bed, "two.yaml", "ttl: {default: 50s}\n");
+    assert_int_equal(hf_classes_need(classes, "two", &bed->error), HF_ERR_OK);
 }
 
 static void a_reload_without_memory_changes_nothing(void **state)
