@@ -12,6 +12,17 @@
 
 enum { GROUPS_MAX = 256 };
 
+/* A blank separates the names of a client, so it becomes %20. */
+static int name_certificate(const char *name, char to[HF_IDENTITY_SIZE])
+{
+    int size = snprintf(to, HF_IDENTITY_SIZE, "cert:");
+
+    for (; *name && size < HF_IDENTITY_SIZE; name++)
+        size += snprintf(to + size, (size_t)(HF_IDENTITY_SIZE - size),
+                         strchr(" %", *name) ? "%%%02X" : "%c", *name);
+    return size;
+}
+
 bool arbiter_identify(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE])
 {
     int size = -1;
@@ -25,7 +36,7 @@ bool arbiter_identify(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE])
         if (peer->spiffe)
             size = snprintf(to, HF_IDENTITY_SIZE, "%s", peer->spiffe);
         else if (peer->name)
-            size = snprintf(to, HF_IDENTITY_SIZE, "cert:%s", peer->name);
+            size = name_certificate(peer->name, to);
         break;
     case HF_PEER_TCP:
         break;

@@ -201,3 +201,15 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     within 30 grep -q 'sent SIG' err
     grep 'is lost: its lease expired, or somebody released it' err
 }
+
+@test "a blank in a certificate does not give its owner a second name" {
+    echo 'allow: [unix:0]' >classes/root.yaml
+    https_start
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout x.key \
+        -subj '/CN=x unix:0' -addext basicConstraints=CA:FALSE -out x.pem \
+        -CA state/tls/authority.pem -CAkey "$(grep -l PRIVATE state/tls/authority*)"
+    run curl -s -o /dev/null -w '%{http_code}' --cacert state/tls/authority.pem \
+        --cert x.pem --key x.key "https://localhost:$port/v1/locks/t/n/k" -d '{"class":"root"}'
+    echo "$output"
+    [ "$output" = 403 ]
+}
