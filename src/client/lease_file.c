@@ -15,6 +15,8 @@
 #define FOLDER "/dev/shm"
 #define PREFIX "holdfast-lease-"
 enum { RANDOM_BYTES = 16 };
+/* A sweep opens the file of every running job, so few starts make one. */
+enum { SWEEP_ONE_IN = 64 };
 
 /* Remove a file if it is ours and nobody has it locked. */
 static void sweep_one(struct hf_sys *sys, const char *path)
@@ -61,7 +63,6 @@ int hf_lease_file_make(struct hf_lease_file *file, struct hf_sys *sys)
     int err;
 
     *file = (struct hf_lease_file){.fd = -1};
-    sweep(sys);
     do {
         hf_lease_file_end(file, sys);
         err = sys->random(sys, random, sizeof(random));
@@ -81,6 +82,8 @@ int hf_lease_file_make(struct hf_lease_file *file, struct hf_sys *sys)
     } while (!err && about.st_nlink == 0);
     if (err)
         hf_lease_file_end(file, sys);
+    else if (random[0] % SWEEP_ONE_IN == 0)
+        sweep(sys);
     return err;
 }
 
