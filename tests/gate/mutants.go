@@ -20,6 +20,7 @@ var mutants = []mutant{
 	{"epoch_not_raised_on_restore", "arbiter", "restore"},
 	{"grant_over_a_hold", "arbiter", "rivals"},
 	{"exclusive_beside_shared", "arbiter", "rivals"},
+	{"group_of_rivals", "arbiter", "rivals"},
 	{"release_without_the_token", "arbiter", "rivals"},
 	{"deadline_from_the_answer", "lockrun-https", "answers-late"},
 	{"no_fence", "", "holder-stopped"}, // see startPostgres
