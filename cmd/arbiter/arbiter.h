@@ -63,8 +63,8 @@ struct arbiter {
 void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange);
 /* The service has answered a request. */
 void arbiter_answered(struct arbiter *arbiter, struct hf_request *request);
-/* Do what is due, and return when to call this again. */
-struct hf_time arbiter_tick(struct arbiter *arbiter);
+/* Do what is due according to arbiter->timers. */
+void arbiter_tick(struct arbiter *arbiter);
 /* The arbiter is about to stop: tell everybody who waits to ask again. */
 void arbiter_dismiss(struct arbiter *arbiter);
 void arbiter_forget_all(struct arbiter *arbiter);

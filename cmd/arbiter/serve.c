@@ -236,11 +236,16 @@ static void turn(struct arbiter *arbiter, struct hf_time *wake_at)
     arbiter->now = arbiter->sys->steady(arbiter->sys);
     arbiter->wall = arbiter->sys->wall(arbiter->sys);
     arbiter_expiry_tick(arbiter);
-    while ((exchange = hf_server_next(arbiter->server, arbiter->now)))
+    while ((exchange = hf_server_next(arbiter->server, arbiter->now))) {
+        /* We may have been paused. A lease that counts from before its request
+         * was sent would end before the deadline of its holder. */
+        arbiter->now = arbiter->sys->steady(arbiter->sys);
         if (exchange->news != HF_EXCHANGE_REQUEST ||
             !arbiter_front(arbiter, exchange))
             arbiter_take(arbiter, exchange);
-    *wake_at = arbiter_tick(arbiter);
+    }
+    arbiter_tick(arbiter);
+    *wake_at = HF_TIME_NEVER;
     for (size_t i = 0; i < arbiter->shard_count; i++)
         *wake_at =
             hf_time_min(*wake_at, turn_shard(arbiter, &arbiter->shards[i]));
@@ -252,6 +257,7 @@ static void turn(struct arbiter *arbiter, struct hf_time *wake_at)
     for (size_t i = 0; i < arbiter->shard_count; i++)
         *wake_at = hf_time_min(*wake_at,
                                hf_service_wake_at(arbiter->shards[i].service));
+    *wake_at = hf_time_min(*wake_at, hf_timers_next(&arbiter->timers));
     *wake_at = hf_time_min(*wake_at, hf_server_wake_at(arbiter->server));
 }
 

@@ -592,7 +592,7 @@ static void due(struct arbiter *arbiter, struct hf_exchange_work *work)
     }
 }
 
-struct hf_time arbiter_tick(struct arbiter *arbiter)
+void arbiter_tick(struct arbiter *arbiter)
 {
     struct hf_timer *timer;
 
@@ -609,7 +609,6 @@ struct hf_time arbiter_tick(struct arbiter *arbiter)
                      &work->call.request.session);
         plan_renewal(arbiter, work);
     }
-    return hf_timers_next(&arbiter->timers);
 }
 
 void arbiter_dismiss(struct arbiter *arbiter)

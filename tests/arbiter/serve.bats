@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # An arbiter that is started, used with curl, and ended.
 load arbiter
+load paused
 
 setup() { arbiter_setup; }
 teardown() { arbiter_teardown; }
@@ -28,4 +29,9 @@ teardown() { arbiter_teardown; }
     [ ! -e "$socket" ]
     arbiter_start
     answers 409 POST /v1/locks/team/prod/k
+}
+
+@test "a pause of the arbiter does not shorten a lease" {
+    arbiter_start
+    lease_outlasts_pause "$arbiter_pid" '/^epoll_p?wait' 900
 }

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The arbiter with its store on a real etcd cluster.
 load ../arbiter/arbiter
+load ../arbiter/paused
 load etcd
 
 setup() {
@@ -219,4 +220,12 @@ results() { ctl get --prefix '' --keys-only | grep -a /ran/; }
     [ "$status:$output" = 0: ]
     [ -z "$(results)" ]
     [[ $(lockctl history t/n/k) == *' released '* ]]
+}
+
+@test "a pause of one arbiter does not shorten a lease that another one renews" {
+    etcd_cluster one 1
+    serve
+    first_epoch
+    another second
+    lease_outlasts_pause "$other" sendto 2000
 }

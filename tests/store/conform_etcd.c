@@ -151,6 +151,11 @@ static struct hf_store *open_handle(struct bench *bench)
 
 /* ---- the adapter --------------------------------------------------------- */
 
+static struct hf_time steady(struct hf_sys *sys)
+{
+    return ((struct bench *)sys)->now;
+}
+
 static struct bench *make(void)
 {
     struct bench *bench = calloc(1, sizeof(*bench));
@@ -158,6 +163,7 @@ static struct bench *make(void)
 
     assert_non_null(bench);
     hf_sys_init_real(&bench->sys);
+    bench->sys.steady = steady;
     assert_int_equal(bench->sys.random(&bench->sys, &random, sizeof(random)),
                      0);
     snprintf(bench->prefix, sizeof(bench->prefix), "/test/%016llx/",

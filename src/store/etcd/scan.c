@@ -42,6 +42,13 @@ static int64_t ttl_of(const Hf__KeyValue *kv)
     return record.ttl_ms;
 }
 
+/* A time after the answer that is being handled. etcd->now is none: the process
+ * may have been paused between reading the clock and reading the socket. */
+static struct hf_time answered_at(const struct hf_etcd *etcd)
+{
+    return etcd->sys->steady(etcd->sys);
+}
+
 static struct hf_etcd_mark *new_mark(struct hf_etcd *etcd, hf_lease_id id,
                                      const Hf__KeyValue *kv)
 {
@@ -77,7 +84,7 @@ struct hf_etcd_mark *hf_etcd_mark(struct hf_etcd *etcd, const Hf__KeyValue *kv)
     /* Answers may come in another order than that of the commits. */
     if ((uint64_t)kv->mod_revision > mark->changed) {
         mark->changed = (uint64_t)kv->mod_revision;
-        mark->since = etcd->now;
+        mark->since = answered_at(etcd);
     }
     return mark;
 }
@@ -237,7 +244,7 @@ static void judge_all(struct hf_etcd *etcd)
             etcd->ttl_least_ms = mark->ttl_ms;
         /* If this arbiter was cut off, so were the clients perhaps. */
         if (gap.ns / 1000000 > mark->ttl_ms / 2)
-            mark->since = etcd->now;
+            mark->since = answered_at(etcd);
         if (!mark->is_ending && has_lapsed(etcd, mark))
             ask = end_soon(etcd, ask, mark);
     }
