@@ -61,7 +61,7 @@ static enum hf_err write_file(const char *path, const struct hf_buf *text,
 
     if (fd < 0 && errnum == EEXIST)
         return hf_error_set(error, HF_ERR_CONFIG,
-                            "%s exists already; move it away to make a new one",
+                            "%s already exists; move it away to make a new one",
                             path);
     if (fd < 0)
         return hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
@@ -92,7 +92,7 @@ static enum hf_err become_owner(const char *folder, struct hf_error *error)
     *strrchr(parent, '/') = '\0';
     if (stat(*parent ? parent : "/", &about) != 0)
         return hf_error_set_errno(error, HF_ERR_CONFIG, errno,
-                                  "there is no folder %s; start the arbiter "
+                                  "there is no directory %s; start the arbiter "
                                   "once, or create it",
                                   parent);
     if (geteuid() == 0 && about.st_uid != 0 &&
@@ -140,7 +140,7 @@ static enum hf_err check(const struct arbiter_options *options,
                             "in " ARBITER_CONFIG);
     if (access(path, F_OK) == 0)
         return hf_error_set(error, HF_ERR_CONFIG,
-                            "%s exists already; move it away to make a new one",
+                            "%s already exists; move it away to make a new one",
                             path);
     return HF_ERR_OK;
 }

@@ -98,9 +98,9 @@ static int name_forwarded(const char *header, char to[HF_IDENTITY_SIZE],
                       "Envoy use SANITIZE_SET with \"cert: true\" alone");
         return 400;
     }
-    (void)hf_error_set(
-        error, HF_ERR_DENIED,
-        "who are you? The proxy has forwarded no valid client certificate");
+    (void)hf_error_set(error, HF_ERR_DENIED,
+                       "not authenticated: the proxy has forwarded no valid "
+                       "client certificate");
     return 401;
 }
 
@@ -124,9 +124,10 @@ int arbiter_authenticate(const struct arbiter *arbiter,
     }
     if (is_named)
         return 0;
-    (void)hf_error_set(error, HF_ERR_DENIED,
-                       "who are you? The arbiter needs a client certificate, "
-                       "or a connection to its Unix socket");
+    (void)hf_error_set(
+        error, HF_ERR_DENIED,
+        "not authenticated: the arbiter needs a client certificate, "
+        "or a connection to its Unix socket");
     return 401;
 }
 

@@ -90,7 +90,7 @@ static enum hf_err listen_at(struct hf_server *server, const char *place,
         }
     }
     return hf_error_set(error, HF_ERR_USAGE,
-                        "listen: \"%.200s\" is none of unix:PATH, "
+                        "listen: \"%.200s\" must be one of unix:PATH, "
                         "https:IP:PORT and http:IP:PORT",
                         place);
 }

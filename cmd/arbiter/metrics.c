@@ -136,7 +136,7 @@ static void print_connections(const struct arbiter *arbiter, struct hf_buf *to)
     one(to, "connections_accepted_total", "counter",
         "Clients that have connected.", count.accepted);
     head(to, "refused_total", "counter",
-         "Requests that were refused before anybody looked at them.");
+         "Requests that were refused without being processed.");
     (void)hf_buf_printf(
         to,
         "holdfast_refused_total{reason=\"full\"} %" PRIu64 "\n"

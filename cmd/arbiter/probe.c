@@ -127,7 +127,8 @@ static bool is_ready(const struct arbiter *arbiter,
                            probe->checks.failed);
     else if (probe->is_sealed && !probe->epoch)
         (void)hf_error_set(why, HF_ERR_SEALED,
-                           "sealed: the store has no epoch record");
+                           "sealed: the store has no epoch record; "
+                           "if it is new, run lockctl cluster init");
     else if (probe->is_sealed)
         (void)hf_error_set(why, HF_ERR_SEALED,
                            "the store is sealed until its epoch is advanced");

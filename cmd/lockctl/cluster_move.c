@@ -146,7 +146,7 @@ static enum hf_err check_record(struct move *move,
     if (!has_same_ids(move, record) && !move->ctl->options.is_rebuilt)
         return hf_error_set(
             &move->error, HF_ERR_CONFIG,
-            "a name in \"clusters\" leads to another store than the one that "
+            "a name in \"clusters\" points to a different store from the one "
             "cluster %s knows; correct the addresses, or use --rebuilt if the "
             "old store is gone for good",
             cluster->name);

@@ -261,10 +261,14 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
                             ctl->transport->place);
     if (advancing->name &&
         (advancing->show.epoch.epoch || !advancing->show.epoch.sealed))
-        return hf_error_set(error, HF_ERR_NOT_HELD,
-                            "%s is not an empty cluster: nothing was changed; "
-                            "see lockctl epoch show",
-                            ctl->transport->place);
+        return hf_error_set(
+            error, HF_ERR_NOT_HELD,
+            "%s is not an empty cluster: nothing was changed; "
+            "%s",
+            ctl->transport->place,
+            ctl->transport->is_file
+                ? "give the arbiter's socket with --store=unix:PATH"
+                : "see lockctl epoch show");
     if (!advancing->show.epoch.exists && !advancing->show.epoch.sealed)
         return hf_error_set(error, HF_ERR_NOT_HELD,
                             "%s: nothing has been locked here, so there is no "

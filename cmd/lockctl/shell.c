@@ -134,7 +134,7 @@ static void run_words(struct shell *shell, struct shell_words *words)
     }
     if (strcmp(first, "shell") == 0) {
         (void)hf_error_set(&error, HF_ERR_USAGE,
-                           "this already is the lockctl shell");
+                           "you are already in the lockctl shell");
         shell->status = lockctl_fail(&error);
         return;
     }

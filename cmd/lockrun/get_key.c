@@ -142,8 +142,10 @@ static int tell_busy(struct run *run)
         (void)hf_buf_add_str(&text, "is taken");
     }
     /* Without waiting there is no place in the queue. */
-    if (busy->waiting > 0 && has_waited(run))
-        (void)hf_buf_printf(&text, "; gave up at place %llu in the queue",
+    if (busy->waiting > 0 && has_waited(run) && busy->place == 1)
+        (void)hf_buf_add_str(&text, "; gave up waiting (next in line)");
+    else if (busy->waiting > 0 && has_waited(run))
+        (void)hf_buf_printf(&text, "; gave up waiting (number %llu in line)",
                             (unsigned long long)busy->place);
     else if (busy->waiting > 0)
         (void)hf_buf_printf(&text, "; %llu waiting",

@@ -194,7 +194,7 @@ enum hf_err nested_judge(const struct lockrun_options *options, const char *key,
             "%s is held by the lockrun (pid %u) of the job that LOCK_SESSION "
             "names; this command is not inside that job, or it cannot be seen "
             "here, so it cannot join it, and if the job waits for it, waiting "
-            "would never end; to wait all the same, unset LOCK_SESSION",
+            "would never end; to wait anyway, unset LOCK_SESSION",
             key, (unsigned int)outer->who.pid);
     if ((options->joins && is_enough) || both_share)
         return HF_ERR_OK;

@@ -57,8 +57,7 @@ static void print_kept(const struct collector *from)
         if (at == PART && from->size > 2 * PART) {
             at = from->size - PART;
             snprintf(piece, sizeof(piece),
-                     "\nlockrun: %" PRIu64
-                     " bytes of output are left out here\n",
+                     "\nlockrun: %" PRIu64 " bytes of output omitted\n",
                      at - PART);
             print(piece, strlen(piece));
         }

@@ -76,7 +76,7 @@ static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
                                  "output_on_failure and log",
                                  node->name);
         if (node->kind != HF_YAML_SCALAR || !node->text[0])
-            return hf_yaml_error(yaml, node->mark, error, "%s must be a text",
+            return hf_yaml_error(yaml, node->mark, error, "%s must be a string",
                                  node->name);
         if (members[i].words && !is_one_of(node->text, members[i].words))
             return hf_yaml_error(yaml, node->mark, error,

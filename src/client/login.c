@@ -127,7 +127,8 @@ static enum hf_err load(const char *path, struct login *login,
         hf_field_decode(login_fields, text, (size_t)size, login, error))
         return hf_error_set(
             error, HF_ERR_DENIED,
-            "%s is damaged, or not yours alone; run lockctl login again", path);
+            "%s is damaged, or not private to you; run lockctl login again",
+            path);
     return HF_ERR_OK;
 }
 

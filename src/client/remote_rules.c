@@ -97,7 +97,7 @@ static enum hf_err outcome(int err, struct hf_error *error)
     hf_rules_folder(path);
     return hf_error_set_errno(error, HF_ERR_CONFIG, -err,
                               "cannot write to %.200s (HOLDFAST_RULES), which "
-                              "must be a directory of this user alone",
+                              "must be a private directory of this user",
                               path);
 }
 

@@ -113,7 +113,8 @@ static void judge(struct hf_op *op, const struct hf_record *found)
             write_record(op, identity->epoch_min, 0, "first use");
         else
             learn(op, NULL, 0, HF_ERR_SEALED,
-                  "sealed: the store has no epoch record");
+                  "sealed: the store has no epoch record; "
+                  "if it is new, run lockctl cluster init");
         return;
     }
     if (hf_record_decode_epoch(found->value, &record, &error) ||

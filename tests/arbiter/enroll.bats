@@ -109,7 +109,7 @@ from() {
     before=$(cat web1.yaml state/tls/*)
     run enroll web1
     [ "$status" = 78 ]
-    [[ $output == *"web1.yaml exists already"* ]]
+    [[ $output == *"web1.yaml already exists"* ]]
     [ "$before" = "$(cat web1.yaml state/tls/*)" ]
     for name in ../web a/b '' 'a b' "$(printf 'x%.0s' {1..65})"; do
         run enroll "$name"

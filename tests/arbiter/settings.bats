@@ -56,7 +56,7 @@ check() { run arbiter --config="$D/arbiter.yaml" --check "$@"; }
     [[ $output == *"$D/classes/worse.yaml:1:1: "* ]]
     rm "$D/classes/bad.yaml" "$D/classes/worse.yaml"
     check --listen=tcp:1
-    [[ $output == *'listen: "tcp:1" is none of'* ]]
+    [[ $output == *'listen: "tcp:1" must be one of'* ]]
     # It creates nothing.
     [ ! -e "$D/lock.db" ]
 }

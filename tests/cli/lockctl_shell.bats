@@ -47,7 +47,7 @@ needs_editor() {
     [ "$status" = 0 ]
     [ "${lines[0]}" = 'lockctl: unterminated quote or backslash' ]
     [[ ${lines[1]} == 'lockctl: "nonsense"'* ]]
-    [ "${lines[2]}" = 'lockctl: this already is the lockctl shell' ]
+    [ "${lines[2]}" = 'lockctl: you are already in the lockctl shell' ]
     [[ ${lines[3]} == '{"store":'* ]]
 }
 

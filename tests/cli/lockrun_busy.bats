@@ -193,7 +193,7 @@ teardown() { lockrun_teardown; }
     holds a t/n/k
     runs "${L[@]}" --watch -w 4 -- touch ran
     [ "$status" = 75 ]
-    [[ $output == 'lockrun: waiting: t/n/k is held by '*'place 1 in the queue'* ]]
+    [[ $output == 'lockrun: waiting: t/n/k is held by '*'gave up waiting (next in line)'* ]]
     runs "${L[@]}" --watch -n -- touch ran
     [ "$status" = 75 ]
     [[ $output != *waiting:* ]]
@@ -205,7 +205,7 @@ teardown() { lockrun_teardown; }
     waits b t/n/k
     runs "${L[@]}" -w 0.3 -- true
     [ "$status" = 75 ]
-    [[ $output == *'place 2 in the queue'* ]]
+    [[ $output == *'(number 2 in line)'* ]]
     # Without a wait there is no place.
     runs "${L[@]}" -n -- true
     [ "$status" = 75 ]

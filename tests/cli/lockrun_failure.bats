@@ -42,7 +42,7 @@ hook='--on-failure=echo "$LOCK_EVENT $LOCK_KEY $LOCK_STATUS $LOCK_REASON" >>told
     seq 500000 >all
     {
         head -c 524288 all
-        printf '\nlockrun: %d bytes of output are left out here\n' $(($(wc -c <all) - 1048576))
+        printf '\nlockrun: %d bytes of output omitted\n' $(($(wc -c <all) - 1048576))
         tail -c 524288 all
     } >wanted
     (ulimit -f 1024; lockrun --output-on-failure -c 'cat all; false') 2>&1 | cmp - wanted

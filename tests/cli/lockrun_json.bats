@@ -251,6 +251,6 @@ END
 @test "the manual lists exactly the events that exist" {
     sed -n 's/^EVENT([A-Z_]*, "\(.*\)")/\1/p' "${HF_SRC:-$BATS_TEST_DIRNAME/../..}/cmd/lockrun/event.def" | sort >known
     [ -s known ]
-    sed -n '/^\.Ss Events/,/^\.S[sh] [^E]/s/^\.It Cm //p' "${HF_SRC:-$BATS_TEST_DIRNAME/../..}/man/lockrun.1" | tr -d ' ' | tr ',' '\n' | sort >told
+    sed -n '/^\.Ss Events/,/^\.S[sh] [^E]/s/^\.It Cm //p' "${HF_SRC:-$BATS_TEST_DIRNAME/../..}/man/lockrun-details.7" | tr -d ' ' | tr ',' '\n' | sort >told
     diff known told
 }

@@ -94,7 +94,7 @@ END
     exits 77 'your login has ended' by copy "${force[@]}"
     exits 0 t/n/k by copy ls
     chmod 644 copy/holdfast/*
-    exits 77 'not yours alone' by copy "${force[@]}"
+    exits 77 'not private to you' by copy "${force[@]}"
 
     exits 0 'forced by alice and bob' by bob "${approve[@]}"
     answers 201 POST /v1/locks/t/n/k
