@@ -71,7 +71,9 @@ src_store_libhf_owner_a_SOURCES = \
 # tarball, so that only those who change etcd.proto need protoc-c.
 if HAVE_ETCD
 noinst_LIBRARIES += src/store/libhf_etcd.a
-src_store_libhf_etcd_a_CPPFLAGS = $(AM_CPPFLAGS) -Isrc/store/etcd
+# etcd.pb-c.h is in the build directory or, in a tarball, among the sources.
+ETCD_INCLUDES = -Isrc/store/etcd -idirafter $(top_srcdir)/src/store/etcd
+src_store_libhf_etcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
 src_store_libhf_etcd_a_SOURCES = \
 	src/store/etcd/agree.c \
 	src/store/etcd/cluster.c \

@@ -12,6 +12,6 @@ tests_bench_core_LDADD = src/core/libhf_core.a $(HF_SIM_LIBS) $(JANSSON_LIBS)
 EXTRA_DIST += tests/bench/cluster tests/bench/cluster.py
 if HAVE_ETCD
 EXTRA_PROGRAMS += tests/bench/cycles
-tests_bench_cycles_CPPFLAGS = $(AM_CPPFLAGS) -Isrc/store/etcd
+tests_bench_cycles_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
 tests_bench_cycles_LDADD = $(HF_ETCD_LIBS)
 endif

@@ -9,7 +9,7 @@ suite_gate = tests/gate/check
 .PRECIOUS: tests/gate/planted/%/mutant.o
 PLANT = $(MKDIR_P) $(@D) && patch -s -r - -o $(@D)/mutant.c \
 	$(top_srcdir)/$$(sed -n 's|^+++ b/||p' $<) $< && \
-	$(COMPILE) -Isrc/store/etcd -w -c -o $@ $(@D)/mutant.c
+	$(COMPILE) $(ETCD_INCLUDES) -w -c -o $@ $(@D)/mutant.c
 tests/gate/planted/%/mutant.o: tests/gate/mutants/%.patch arbiter lockrun-https
 	$(AM_V_GEN)$(PLANT)
 tests/gate/planted/%/mutant.o: tests/sim/mutants/%.patch arbiter lockrun-https

@@ -27,6 +27,6 @@ tests_store_conform_sqlite_LDADD = $(HF_CONFORMANCE_LIBS) $(HF_SQLITE_LIBS)
 
 if HAVE_ETCD
 check_PROGRAMS += tests/store/conform_etcd
-tests_store_conform_etcd_CPPFLAGS = $(AM_CPPFLAGS) -Isrc/store/etcd
+tests_store_conform_etcd_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
 tests_store_conform_etcd_LDADD = $(HF_CONFORMANCE_LIBS) $(HF_ETCD_LIBS)
 endif
