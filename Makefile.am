@@ -25,6 +25,7 @@ EXTRA_DIST = \
 	LICENSE \
 	NEWS \
 	README.md \
+	debian \
 	dev \
 	docs \
 	src/LAYERS
@@ -52,6 +53,10 @@ include tests/local.mk
 include tests/bench/local.mk
 include man/local.mk
 include examples/local.mk
+
+# These are compiled with HELPER_FOLDER, which changes with --prefix.
+$(arbiter_OBJECTS) $(lockfence_OBJECTS) \
+    $(src_client_libhf_https_other_a_OBJECTS): config.status
 
 # --- tests -----------------------------------------------------------------
 

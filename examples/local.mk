@@ -21,4 +21,5 @@ dist_example_SCRIPTS = \
 	examples/fleet.sh \
 	examples/job.sh \
 	examples/loop.sh \
-	examples/s3-publish.sh
+	examples/s3-publish.sh \
+	examples/tour.sh

@@ -53,6 +53,7 @@ include tests/oidc/local.mk
 include tests/guardian/local.mk
 include tests/attack/local.mk
 include tests/gate/local.mk
+include tests/package/local.mk
 
 # Slow: special builds and checks of the sources (see QUALITY in Makefile.am).
 SUITES += quality

@@ -1,0 +1,70 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Builds the files of a release, and installs them in a bare Debian. It needs root and a
+# Debian mirror. HF_PACKAGES names a directory with files that are already built.
+
+setup_file() {
+    export root=$BATS_FILE_TMPDIR/root packages=${HF_PACKAGES:-$HF_BUILD/package}
+    [ -n "${HF_PACKAGES-}" ] || "$HF_SRC/debian/build-release" "$HF_BUILD"
+}
+
+# inside LINE: run it in the root. Its processes and mounts end with it.
+inside() {
+    unshare --mount --net --pid --fork --kill-child sh -ec '
+        ip link set lo up
+        mount --bind "$root" "$root"
+        mount -t proc proc "$root/proc"
+        mount -t tmpfs tmpfs "$root/run"
+        mount --rbind /dev "$root/dev"
+        mount -t tmpfs tmpfs "$root/dev/shm"
+        env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot "$root" sh -ec "$1"' - "$1"
+}
+
+@test "lintian finds no errors and no warnings" {
+    lintian --allow-root --fail-on error,warning \
+        "$packages"/{holdfast,holdfast-arbiter,libholdfast0,libholdfast-dev}_*.deb
+}
+
+@test "the packages work in a bare Debian, and a purge leaves only the locks" {
+    [ "$(id -u)" = 0 ] || skip 'not root'
+    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | head -n 1)
+    apt-config dump Acquire::http Acquire::https >"$BATS_TEST_TMPDIR/proxy"
+    unshare --mount mmdebstrap --variant=apt --include=cron,man-db \
+        --include=systemd-standalone-sysusers --aptopt="$BATS_TEST_TMPDIR/proxy" \
+        --hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount \
+        --include="$(echo "$packages"/holdfast_*.deb)" \
+        --include="$(echo "$packages"/holdfast-arbiter_*.deb)" \
+        bookworm "$root" ${mirror:+"$mirror"} </dev/null
+    cp "$HF_SRC/debian/tests/installed" "$root/tmp/"
+    inside 'AUTOPKGTEST_TMP=$(mktemp -d) /tmp/installed'
+    inside 'apt-get -y purge holdfast holdfast-arbiter'
+    cd "$root"
+    run find etc lib/ usr var/lib -name '*holdfast*' -o -name '*lockrun*' -o -name '*arbiter*'
+    echo "$output"
+    [ "$output" = var/lib/holdfast ]
+}
+
+@test "the static tools work in a root without any library" {
+    [ "$(id -u)" = 0 ] || skip 'not root'
+    cd "$BATS_TEST_TMPDIR"
+    mkdir -p opt proc run dev var/lib
+    tar -C opt --strip-components=1 -xf "$packages"/holdfast-*-linux-*.tar.gz
+    alone() { unshare --pid --fork --root=. --mount-proc "$@"; }
+    alone /opt/bin/lockrun --key=a -- /opt/bin/lockfence held
+    # Its helper answers that this token does not hold the key.
+    run alone /opt/bin/lockfence check local/default/a 28148004499616268
+    echo "$status $output"
+    [ "$status" = 80 ]
+    alone /opt/bin/lockctl jobs | grep 'local/default/a  *ok'
+    alone /opt/bin/lockaudit --version
+}
+
+# The static tools come from the packages' build directory, with another prefix.
+@test "G64: configuring another prefix leaves no old path in the programs" {
+    cd "$BATS_TEST_TMPDIR"
+    tar --strip-components=1 -xf "$packages"/holdfast-*-linux-*.tar.gz
+    for tool in lockrun lockctl lockfence; do
+        [ "$(grep -ao '/usr[a-z/]*/libexec/holdfast' bin/$tool | sort -u)" = \
+            /usr/local/libexec/holdfast ]
+    done
+}
