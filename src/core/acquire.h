@@ -39,6 +39,9 @@ void hf_acquire_reads(struct hf_op *op, enum hf_side side);
 void hf_acquire_see(const struct hf_op *op, struct hf_acquire_seen *seen);
 /* Add the conditions that the epoch and session records are unchanged. */
 void hf_acquire_guard(struct hf_op *op);
+/* A condition for every grant. A copy of the request may have got the share
+ * already; putting it again would take it off the lease of a running job. */
+void hf_acquire_spare_share(struct hf_op *op);
 /* Also put the session record, if it does not exist yet. */
 void hf_acquire_put_session(struct hf_op *op, enum hf_side side);
 /* Encode our holder record with the current time, and our session record if we

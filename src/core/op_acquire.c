@@ -79,6 +79,12 @@ void hf_acquire_guard(struct hf_op *op)
         hf_txn_if_absent(&op->txn, op->paths.session);
 }
 
+void hf_acquire_spare_share(struct hf_op *op)
+{
+    if (op->u.acquire.mode == HF_SHARED)
+        hf_txn_if_absent(&op->txn, op->paths.share);
+}
+
 static void put_session(struct hf_op *op, enum hf_side side)
 {
     const struct hf_acquire *acquire = &op->u.acquire;
@@ -176,6 +182,7 @@ static void try_it(struct hf_op *op)
     hf_txn_put(&op->txn, HF_THEN, hf_acquire_mine(op),
                acquire->holder_value.text, acquire->holder_value.size,
                acquire->session.lease);
+    hf_acquire_spare_share(op);
     hf_acquire_reads(op, HF_OTHERWISE);
     op->state = HF_ACQUIRE_TRY;
     hf_op_send(op, &op->txn.send);

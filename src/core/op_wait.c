@@ -101,7 +101,7 @@ static bool may_go(const struct hf_op *op, const struct hf_acquire_seen *seen)
     const struct hf_acquire *acquire = &op->u.acquire;
 
     return !seen->hold && !seen->floor && acquire->ahead_count == 0 &&
-           !acquire->deep &&
+           !acquire->deep && !seen->share &&
            (acquire->mode == HF_SHARED || seen->shares->count == 0);
 }
 
@@ -380,6 +380,7 @@ static void take_if_free(struct hf_op *op)
     hf_txn_put(&op->txn, HF_THEN, hf_acquire_mine(op),
                acquire->holder_value.text, acquire->holder_value.size,
                acquire->session.lease);
+    hf_acquire_spare_share(op);
     hf_acquire_reads(op, HF_OTHERWISE);
 }
 

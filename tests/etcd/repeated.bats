@@ -52,3 +52,34 @@ is_held_later() {
     etcd_kill one 0 CONT
     is_held_later
 }
+
+@test "a repeated request for a shared hold finds that hold, and does not replace it" {
+    local first
+    arbiter_start
+    request='{"mode":"shared","grant":"00000000000000000000000000000007"}'
+    answers 201 POST /v1/locks/t/n/k "$request"
+    first=$(token)
+    answers 201 POST /v1/locks/t/n/k "$request"
+    [ "$(token)" = "$first" ]
+}
+
+@test "a copy that still waits at another arbiter does not replace a shared hold" {
+    local at held
+    etcd_cluster one 1
+    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$D/first" --classes="$D/classes"
+    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes"
+    HOLDFAST_STORE=unix:$socket first_epoch
+    answers 201 POST /v1/locks/t/n/k '{}'
+    held=$(token)
+    for at in "$D/first" "$socket"; do
+        socket=$at waits_for t/n/k 7 '"mode":"shared"'
+        pids+=($!)
+    done
+    sleep 1
+    answers 204 DELETE "/v1/locks/t/n/k?token=$held"
+    sleep 2
+    # etcd counts the puts of a key.
+    within 20 eval '"$etcdctl" --endpoints="$etcd_urls" get --prefix /holdfast/kv/ -w fields |
+        grep -A3 /share/ | grep Version >"$D/puts"'
+    [ "$(cat "$D/puts")" = '"Version" : 1' ]
+}
