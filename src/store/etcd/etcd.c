@@ -209,6 +209,7 @@ static bool begin(struct hf_etcd *etcd, struct hf_ask *ask)
         hf_etcd_probe(etcd, ask, ask->probe ? ask->probe : HF_PROBE_AGAIN);
         return true;
     }
+    ask->is_reading = false; /* a probe may have come before */
     if (hf_etcd_space_refuses(etcd, ask))
         return true;
     switch (request->kind) {
@@ -302,9 +303,22 @@ static void log_in_again(struct hf_etcd *etcd, struct hf_rpc *call)
     hf_etcd_doubt(etcd);
 }
 
+/* "Leader changed", for example. Check the member, and let a read be repeated.
+ */
+static void read_again(struct hf_etcd *etcd, struct hf_ask *ask)
+{
+    if (!ask->is_reading || ask->call.end != HF_RPC_ANSWERED ||
+        ask->call.status != HF_RPC_UNAVAILABLE)
+        return;
+    ask->call.end = HF_RPC_LOST;
+    if (etcd->is_ready)
+        hf_etcd_doubt(etcd);
+}
+
 static void take_answer(struct hf_etcd *etcd, struct hf_ask *ask)
 {
     log_in_again(etcd, &ask->call);
+    read_again(etcd, ask);
     if (ask->kind == HF_ASK_WATCH) {
         hf_etcd_watch_answer(etcd, ask);
         return;

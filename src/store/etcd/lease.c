@@ -235,6 +235,9 @@ struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd)
         etcd->look_at = hf_time_add(etcd->now, LOOK_EVERY);
         look_for_unused(etcd);
     }
+    /* Only a scan tells which bags are in use. Its answer will wake us. */
+    if (!etcd->scanned_at.ns)
+        return etcd->look_at;
     if (hf_time_reached(etcd->keep_at, etcd->now)) {
         etcd->keep_at = hf_time_add(etcd->now, KEEP_EVERY);
         keep_all(etcd);

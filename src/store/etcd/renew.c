@@ -83,7 +83,9 @@ static void add_renewal(struct common *common, hf_lease_id id)
 {
     struct hf_build *build = &common->build;
     const struct hf_etcd_lease *lease = hf_table_find(&build->etcd->leases, id);
-    bool is_known = lease && !lease->is_unsure;
+    /* Its record may have gone while the renewal waited. To put a key again
+     * that does not exist would fail the renewals of all the others. */
+    bool is_known = lease && !lease->is_unsure && lease->created;
     ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", id);
     Hf__TxnRequest *txn = hf_build_txn(build, 1, 2, 0);
     Hf__Op *put = hf_build_put(build, key, (ProtobufCBinaryData){0, NULL}, 0);
@@ -188,7 +190,8 @@ static void renewed(struct hf_etcd *etcd, struct hf_ask *member,
         range && range->n_kvs ? hf_etcd_mark(etcd, range->kvs[0]) : NULL;
     const struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, member->lease);
 
-    if (!child->succeeded && lease && (lease->is_moving || !lease->created)) {
+    if (!child->succeeded && lease &&
+        (lease->is_moving || (!lease->created && !lease->is_unsure))) {
         hf_ask_again(etcd, member); /* its last key was just deleted */
         return;
     }

@@ -143,8 +143,10 @@ bool hf_etcd_uses_find(struct hf_etcd *etcd, struct hf_ask *ask)
 
         for (size_t j = 0; j < side.count; j++) {
             if (side.actions[j].kind == HF_DO_PUT && side.actions[j].lease &&
-                !use_for_put(etcd, ask, &side, side.actions[j].lease))
+                !use_for_put(etcd, ask, &side, side.actions[j].lease)) {
+                ask->use_count = 0; /* none has begun, so none may be ended */
                 return false;
+            }
         }
     }
     for (size_t i = 0; i < 2 * request->branch_count; i++) {
