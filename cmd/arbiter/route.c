@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "cmd/arbiter/arbiter.h"
+#include "cmd/arbiter/store.h"
 
 /* The answers of all clusters are joined. */
 static bool is_list(const struct hf_request *request)
@@ -83,6 +84,15 @@ static bool knows_all(const struct arbiter *arbiter, struct hf_error *error)
     for (size_t i = 0; i < arbiter->shard_count; i++) {
         const struct arbiter_probe *probe = &arbiter->shards[i].probe;
 
+        if (!arbiter_store_is_connected(
+                arbiter->has_cluster,
+                hf_service_store(arbiter->shards[i].service))) {
+            (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
+                               "%sthis arbiter cannot reach etcd to check the "
+                               "session; ask another one",
+                               arbiter->shards[i].label);
+            return false;
+        }
         if (probe->has_map && !probe->is_settled) {
             (void)hf_error_set(
                 error, HF_ERR_UNAVAILABLE,

@@ -17,7 +17,6 @@
 #include "cmd/arbiter/place.h"
 #include "cmd/arbiter/store.h"
 #include "net/tls.h"
-#include "service/secret.h"
 
 /* OPS_MAX: beyond --operations, room for renewals and releases. */
 enum { OPS_MAX = 1000000, FILES_RESERVE = 64 };
@@ -38,8 +37,8 @@ static enum hf_err start_service(struct arbiter *arbiter,
         .is_shared = true,
         .map = arbiter->has_cluster ? &shard->config : NULL,
     };
-    enum hf_err err =
-        hf_secret_need(store, arbiter->sys, options.session_key, error);
+    enum hf_err err = arbiter_store_secret(arbiter->has_cluster, store,
+                                           arbiter->sys, &options, error);
 
     if (!err) {
         shard->service =

@@ -8,6 +8,7 @@
 
 #include "cmd/arbiter/log.h"
 #include "cmd/arbiter/place.h"
+#include "service/secret.h"
 #include "store/batch/batch.h"
 #include "store/etcd/etcd.h"
 #include "store/owner/owner.h"
@@ -132,6 +133,35 @@ void arbiter_store_notice(bool is_cluster, const char *label,
         notice = hf_owner_notice(store);
     if (notice)
         arbiter_log(ARBITER_WARNING, "%s%s", label, notice);
+}
+
+enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
+                                 struct hf_sys *sys, struct hf_core_options *to,
+                                 struct hf_error *error)
+{
+    if (!is_cluster)
+        return hf_secret_need(store, sys, to->session_key, error);
+#ifdef ARBITER_HAS_ETCD
+    _Static_assert(sizeof(to->session_key) == HF_ETCD_SECRET_SIZE, "key size");
+    to->session_key_at = hf_etcd_secret(hf_batch_inner(store));
+    if (!hf_secret_wait(store, sys, error))
+        return HF_ERR_OK;
+    if (hf_etcd_is_unusable(hf_batch_inner(store)))
+        return error->code;
+    arbiter_log(ARBITER_ERROR, "%s; starting anyway, and trying again",
+                error->text);
+#endif
+    return HF_ERR_OK;
+}
+
+bool arbiter_store_is_connected(bool is_cluster, const struct hf_store *store)
+{
+#ifdef ARBITER_HAS_ETCD
+    if (is_cluster)
+        return hf_etcd_is_connected(hf_batch_inner(store));
+#endif
+    (void)store;
+    return !is_cluster;
 }
 
 uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store)

@@ -41,6 +41,8 @@ struct hf_core *hf_core_new(const struct hf_core_options *options,
     if (!core)
         return NULL;
     core->options = *options;
+    if (!options->session_key_at)
+        core->options.session_key_at = core->options.session_key;
     core->classes = classes;
     return core;
 }

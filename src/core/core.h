@@ -39,6 +39,8 @@ struct hf_core_options {
      */
     bool is_shared;
     uint8_t session_key[HF_SIPHASH_KEY_SIZE];
+    /* Unless NULL, the key is here instead, and may change between steps. */
+    const uint8_t *session_key_at;
     /* NULL unless the store is a cluster. Must outlive the core. */
     const struct hf_map_config *map;
 };

@@ -196,7 +196,7 @@ static void leased(struct hf_op *op)
 
     forcing->lease = op->txn.send.store.lease;
     snprintf(forcing->record.words.id, HF_FORCE_ID_SIZE, "%08" PRIx32,
-             (uint32_t)hf_siphash(op->core->options.session_key,
+             (uint32_t)hf_siphash(op->core->options.session_key_at,
                                   &forcing->lease, sizeof(forcing->lease)));
     name_records(op, forcing->record.words.id);
     put_request(op);

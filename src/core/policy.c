@@ -26,7 +26,7 @@ static void name_session(const struct hf_core *core,
         size += 1 + HF_SECRET_SIZE;
     }
     snprintf(id, HF_SESSION_ID_SIZE, "%.16s%016llx", text,
-             (unsigned long long)hf_siphash(core->options.session_key, text,
+             (unsigned long long)hf_siphash(core->options.session_key_at, text,
                                             (size_t)size));
 }
 
@@ -63,7 +63,7 @@ void hf_policy_name_grant(const struct hf_op *op,
 
         /* No id of a session is made from such a text. */
         text[0] = half ? 'H' : 'G';
-        made = hf_siphash(op->core->options.session_key, text,
+        made = hf_siphash(op->core->options.session_key_at, text,
                           1 + HF_GRANT_ID_SIZE + size);
         memcpy(grant + 8 * half, &made, sizeof(made));
     }

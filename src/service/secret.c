@@ -76,3 +76,22 @@ enum hf_err hf_secret_need(struct hf_store *store, struct hf_sys *sys,
     hf_store_request_clear(&request);
     return err;
 }
+
+enum hf_err hf_secret_wait(struct hf_store *store, struct hf_sys *sys,
+                           struct hf_error *error)
+{
+    struct hf_action get = {.kind = HF_DO_GET,
+                            .key = hf_bytes_of(HF_PATH_ROOT "epoch")};
+    struct hf_branch branch = {.then = &get, .then_count = 1};
+    struct hf_store_request request = {
+        .kind = HF_STORE_TXN, .branches = &branch, .branch_count = 1};
+    enum hf_err err = HF_ERR_OK;
+
+    if (!is_answered(store, sys, &request))
+        err = hf_error_set(error, HF_ERR_UNAVAILABLE,
+                           "the store does not answer");
+    else if (request.outcome != HF_OUTCOME_COMMITTED)
+        err = hf_error_set(error, request.error.code, "%s", request.error.text);
+    hf_store_request_clear(&request);
+    return err;
+}

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The secret key of a store's sessions (hf_core_options.session_key). It is a
- * record in the store, so that all arbiters of one store share it, and sessions
- * outlive them. Whoever can read the store can do everything anyway.
+ * record in the store, so that sessions outlive their arbiter. A cluster keeps
+ * it by itself (hf_etcd_secret). Whoever can read the store can do everything
+ * anyway.
  */
 #ifndef HF_SERVICE_SECRET_H
 #define HF_SERVICE_SECRET_H
@@ -17,6 +18,10 @@
  */
 enum hf_err hf_secret_need(struct hf_store *store, struct hf_sys *sys,
                            uint8_t key[HF_SIPHASH_KEY_SIZE],
+                           struct hf_error *error);
+
+/* The same for a cluster: only wait for its first answer. */
+enum hf_err hf_secret_wait(struct hf_store *store, struct hf_sys *sys,
                            struct hf_error *error);
 
 #endif

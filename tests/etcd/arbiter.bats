@@ -144,13 +144,13 @@ commits() {
     etcd_scheme=https etcd_cluster one 1 --client-cert-auth \
         --cert-file="$D/tls/server.pem" --key-file="$D/tls/key.pem" \
         --trusted-ca-file="$D/tls/ca.pem"
-    run arbiter --store="etcd:$etcd_urls" --listen="unix:$socket" \
-        --classes="$D/classes" --etcd-ca="$D/tls/other-ca.pem"
-    [ "$status" = 69 ]
-    [[ $output == *'certificate is not accepted'* ]]
-    run arbiter --store="etcd:$etcd_urls" --listen="unix:$socket" \
-        --classes="$D/classes" --etcd-ca="$D/tls/ca.pem"
-    [ "$status" = 69 ]
+    serve --etcd-ca="$D/tls/other-ca.pem"
+    logged 'certificate is not accepted'
+    arbiter_stop
+    serve --etcd-ca="$D/tls/ca.pem"
+    logged 'starting anyway'
+    answers 503 GET /readyz
+    arbiter_stop
     serve --etcd-ca="$D/tls/ca.pem" --etcd-certificate="$D/tls/host.pem" \
         --etcd-key="$D/tls/key.pem"
     first_epoch

@@ -208,6 +208,7 @@ static void check_version(struct hf_etcd *etcd,
                  "etcd %.40s can grant a lock twice; use 3.5.33, 3.6.14, 3.7.1 "
                  "or later, or --allow-unsafe-etcd for a trial",
                  answer->version);
+        etcd->is_unusable = true;
         give_up(etcd, text);
         return;
     }
@@ -382,6 +383,8 @@ static void go_on(struct hf_etcd *etcd, struct hf_rpc *call, void **memory)
 {
     enum hf_etcd_step step = etcd->round.step;
 
+    etcd->is_unusable |= call->status == HF_RPC_INVALID_ARGUMENT ||
+                         call->status == HF_RPC_PERMISSION_DENIED;
     if (call->end != HF_RPC_ANSWERED)
         give_up(etcd, "it does not answer");
     else if (step == HF_STEP_COMMIT && call->status == HF_RPC_OUT_OF_RANGE)

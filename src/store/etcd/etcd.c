@@ -614,6 +614,9 @@ static enum hf_err set_up(struct hf_etcd *etcd,
     int errnum =
         -etcd->sys->random(etcd->sys, etcd->hash_key, sizeof(etcd->hash_key));
 
+    if (!errnum)
+        errnum =
+            -etcd->sys->random(etcd->sys, etcd->secret, sizeof(etcd->secret));
     if (errnum)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
                                   "cannot get random bytes from the kernel");
@@ -671,4 +674,19 @@ const char *hf_etcd_notice(struct hf_store *store)
 uint64_t hf_etcd_commits(const struct hf_store *store)
 {
     return ((const struct hf_etcd *)store)->commits;
+}
+
+const uint8_t *hf_etcd_secret(const struct hf_store *store)
+{
+    return ((const struct hf_etcd *)store)->secret;
+}
+
+bool hf_etcd_is_connected(const struct hf_store *store)
+{
+    return ((const struct hf_etcd *)store)->is_ready;
+}
+
+bool hf_etcd_is_unusable(const struct hf_store *store)
+{
+    return ((const struct hf_etcd *)store)->is_unusable;
 }

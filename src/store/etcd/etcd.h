@@ -54,6 +54,17 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
  */
 const char *hf_etcd_notice(struct hf_store *store);
 
+/*
+ * Random bytes that all handles of one store share. They change in place when
+ * the cluster turns out to have other data, before any request is answered from
+ * it. They may be outdated unless hf_etcd_is_connected.
+ */
+enum { HF_ETCD_SECRET_SIZE = 16 };
+const uint8_t *hf_etcd_secret(const struct hf_store *store);
+bool hf_etcd_is_connected(const struct hf_store *store);
+/* Has a member had an unsafe version, or refused the user or the password? */
+bool hf_etcd_is_unusable(const struct hf_store *store);
+
 /* How many commits have written something since the store was opened. */
 uint64_t hf_etcd_commits(const struct hf_store *store);
 

@@ -24,6 +24,7 @@ enum { AHEAD_MARGIN = 2 };
 struct record {
     uint32_t version;
     struct hf_store_identity identity;
+    uint8_t secret[HF_ETCD_SECRET_SIZE];
     uint64_t cluster;
     /*
      * How far the log of etcd was ahead of its revisions when this was written.
@@ -43,6 +44,7 @@ static const struct hf_field fields[] = {
     HF_FIELD(struct record, version, U32, ALWAYS),
     HF_FIELD_AS("id", struct record, identity.id, HEX, ALWAYS),
     HF_FIELD_AS("epoch_min", struct record, identity.epoch_min, U32, ALWAYS),
+    HF_FIELD(struct record, secret, HEX, ALWAYS),
     HF_FIELD(struct record, cluster, DECIMAL, ALWAYS),
     HF_FIELD(struct record, log_ahead, I64, ALWAYS),
     HF_FIELD_AS("failed", struct record, seal.failed, TEXT, OPTIONAL),
@@ -84,6 +86,7 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
     ProtobufCBinaryData value = {0, NULL};
     struct hf_buf text;
 
+    memcpy(record.secret, etcd->secret, sizeof(record.secret));
     if (epoch_min) {
         record.identity.epoch_min = epoch_min;
     } else {
@@ -291,6 +294,7 @@ static enum hf_etcd_verdict judge_record(struct hf_etcd *etcd,
     /* A check has failed before this handle had read any record. */
     if (memory->failed[0] && !memory->identity.epoch_min)
         memory->identity.epoch_min = record->identity.epoch_min + 1;
+    memcpy(etcd->secret, record->secret, sizeof(etcd->secret));
     etcd->round.identity = record->identity;
     etcd->round.seal = record->seal;
     if (memory->failed[0] &&

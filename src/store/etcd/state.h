@@ -204,6 +204,8 @@ struct hf_etcd {
     uint64_t connection; /* the one that has been greeted, or is being */
     bool is_ready;       /* requests may be sent on it */
     struct hf_store_identity identity;
+    uint8_t secret[HF_ETCD_SECRET_SIZE];
+    bool is_unusable;
     uint64_t identity_revision; /* of its record */
     int64_t log_ahead;          /* see seal.c */
     uint64_t cluster;           /* its id, and its members */
