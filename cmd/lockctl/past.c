@@ -12,7 +12,7 @@
 #include "cmd/lockctl/others.h"
 
 /* How long an arbiter may take to report changes that it already has. It stays
- * silent if the last revisions changed no record of a lock. */
+ * silent if the last revisions were made by another user of its etcd. */
 #define QUIET hf_span_ms(3000)
 
 static void append(struct past *past, struct past_runs *to,
@@ -202,6 +202,11 @@ static enum hf_err read_changes(struct lockctl *ctl, struct past *past,
             return HF_ERR_OK;
         hf_ask_begin(&ctl->sys, ctl->transport, &request);
     }
+    if (request.until)
+        lockctl_note(
+            "the history may be incomplete: the arbiter has not reported "
+            "revisions %" PRIu64 " to %" PRIu64,
+            request.after + 1, request.until);
     hf_ask_cancel(&ctl->sys, ctl->transport, &request);
     hf_request_clear(&request);
     return HF_ERR_OK;

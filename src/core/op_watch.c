@@ -38,6 +38,7 @@ static void watch_on(struct hf_op *op, uint64_t after)
     store->kind = HF_STORE_WATCH;
     store->prefix = hf_bytes_of(HF_PATH_ROOT);
     store->after = after;
+    store->until = op->request->until;
     hf_send_watch(op->core, op, &op->txn.send);
 }
 
@@ -293,7 +294,7 @@ static void changed(struct hf_op *op, const struct hf_store_request *store)
 {
     uint64_t revision = store->revision;
 
-    if (!judge(op, store)) {
+    if (store->change_count && !judge(op, store)) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the changes");
         return;
     }

@@ -333,6 +333,9 @@ struct hf_store_request {
      * yet. */
     struct hf_bytes prefix;
     uint64_t after;
+    /* WATCH: unless 0, the store may answer without a change, if there is none
+     * up to this revision. */
+    uint64_t until;
 
     /* ---- answer ---- */
     enum hf_outcome outcome;

@@ -13,6 +13,7 @@
 enum {
     CHANGES_MAX = 20000,  /* that a feed keeps */
     TOLD_TOGETHER = 2000, /* in one answer, or all of one revision */
+    FEEDS_MAX = 8,        /* etcd sends every change once for each */
     ROOM_MIN = 64
 };
 
@@ -93,6 +94,15 @@ static void feed_refuse(struct hf_etcd *etcd, struct feed *feed,
             ask->request->compacted = compacted;
         hf_ask_refuse(etcd, ask, HF_REFUSED_COMPACTED);
     }
+}
+
+static bool is_crowded(const struct hf_feeds *feeds)
+{
+    size_t count = 0;
+
+    for (const struct feed *feed = feeds->first; feed; feed = feed->next)
+        count++;
+    return count >= FEEDS_MAX;
 }
 
 static void feed_remove(struct hf_etcd *etcd, struct feed *feed)
@@ -222,6 +232,11 @@ static bool tell(struct hf_etcd *etcd, const struct feed *feed, size_t start,
             break;
         count += concerns(request, change);
     }
+    if (!count && request->until && feed->told >= request->until) {
+        ask->revision = feed->told;
+        hf_ask_refuse(etcd, ask, HF_REFUSED_NOT);
+        return true;
+    }
     if (!count)
         return false;
     changes = hf_etcd_alloc(&ask->memory, count * sizeof(*changes));
@@ -320,7 +335,9 @@ static void take_own(struct hf_etcd *etcd, const Hf__Event *event)
         hf_hex_u64(name + 6, &lease))
         (void)hf_table_add(&etcd->feeds->ended, lease,
                            (void *)(uintptr_t)kv->mod_revision);
-    if (!event->is_delete && size == 5 && memcmp(name, "store", 5) == 0)
+    /* Whoever reads the history comes across earlier records. */
+    if (!event->is_delete && size == 5 && memcmp(name, "store", 5) == 0 &&
+        (uint64_t)kv->mod_revision > etcd->identity_revision)
         (void)hf_etcd_identify(etcd, kv);
 }
 
@@ -421,7 +438,7 @@ static struct feed *feed_new(struct hf_etcd *etcd, uint64_t after)
 
     if (!feed)
         return NULL;
-    feed->from = feed->told = after;
+    feed->from = feed->told = after < etcd->revision ? after : etcd->revision;
     feed->waiting.end = &feed->waiting.first;
     feed->next = etcd->feeds->first;
     etcd->feeds->first = feed;
@@ -444,6 +461,14 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_ask *ask)
     feed = etcd->feeds->first;
     while (feed && feed->from > ask->request->after)
         feed = feed->next;
+    if (!feed && is_crowded(etcd->feeds)) {
+        hf_ask_fail(
+            etcd, ask,
+            &(struct hf_rpc){
+                .end = HF_RPC_UNSENT,
+                .why = "too many clients read old changes; try again later"});
+        return;
+    }
     if (!feed)
         feed = feed_new(etcd, ask->request->after);
     if (!feed)
@@ -463,10 +488,12 @@ no_memory:
 
 static void tend_feed(struct hf_etcd *etcd, struct feed *feed)
 {
+    struct hf_span idle = is_crowded(etcd->feeds) ? TEND_EVERY : IDLE_MAX;
+
     tell_all(etcd, feed, feed->whole); /* forget those that were cancelled */
     if (feed->waiting.first)
         feed->used_at = etcd->now;
-    else if (hf_time_reached(hf_time_add(feed->used_at, IDLE_MAX), etcd->now)) {
+    else if (hf_time_reached(hf_time_add(feed->used_at, idle), etcd->now)) {
         feed_close(etcd, feed);
         return;
     }
