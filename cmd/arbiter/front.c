@@ -185,7 +185,8 @@ static bool is_foreign(const struct hf_exchange *exchange)
             return true;
     }
     return exchange->peer->kind != HF_PEER_TLS && host && strchr(host, '.') &&
-           strncmp(host, "127.", 4) != 0;
+           (strncmp(host, "127.", 4) != 0 ||
+            host[strspn(host, "0123456789.:")]);
 }
 
 bool arbiter_front(struct arbiter *arbiter, struct hf_exchange *exchange)

@@ -56,4 +56,6 @@ says_sealed() { ask GET /readyz | grep -qx 'not ready: the store is sealed.*'; }
     answers 421 GET /v1/locks '' -H 'Origin: http://example.org'
     answers 421 POST /v1/locks/a/b/c '' -H 'Host: localhost:8080' -H 'Origin: null'
     answers 421 GET /v1/locks '' -H 'Host: example.org'
+    answers 421 GET /v1/locks '' -H 'Host: 127.example.org'
+    answers 200 GET /v1/locks '' -H 'Host: 127.0.0.1:8080'
 }
