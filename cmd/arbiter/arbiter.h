@@ -7,6 +7,8 @@
 #ifndef ARBITER_ARBITER_H
 #define ARBITER_ARBITER_H
 
+#include <sys/queue.h>
+
 #include "base/sys.h"
 #include "base/timers.h"
 #include "cmd/arbiter/config.h"
@@ -27,6 +29,8 @@ struct hf_tls;
 struct arbiter_shard {
     struct hf_service *service;
     struct hf_map_config config;
+    size_t surveys; /* that the service has; see work.c */
+    TAILQ_HEAD(arbiter_works, hf_exchange_work) deferred; /* further ones */
     struct arbiter_probe probe;
     char label[HF_CLUSTER_NAME_SIZE +
                16]; /* for messages: "cluster NAME: " or "" */

@@ -72,6 +72,7 @@ static enum hf_err start_shards(struct arbiter *arbiter,
             (void)snprintf(shard->label, sizeof(shard->label),
                            "cluster %s: ", name);
         }
+        TAILQ_INIT(&shard->deferred);
         shard->config = own.shards;
         if (arbiter_store_open(arbiter->sys, &own, &store, error) ||
             start_service(arbiter, shard, store, error))

@@ -24,10 +24,14 @@
 /* For the next request of a row, and for a client that connects again. */
 #define PATIENCE hf_span_ms(2000)
 
+/* For each shard. A survey may take megabytes, and keeps the store busy. */
+enum { SURVEYS_MAX = 4 };
+
 enum stage {
-    ASKED,   /* the service has the request */
-    OPENING, /* it opens a session for an ACQUIRE */
-    GRANTED, /* an ACQUIRE whose answer nobody has got yet */
+    ASKED,    /* the service has the request */
+    DEFERRED, /* a survey that waits for its turn */
+    OPENING,  /* it opens a session for an ACQUIRE */
+    GRANTED,  /* an ACQUIRE whose answer nobody has got yet */
 };
 
 struct hf_exchange_work {
@@ -46,6 +50,7 @@ struct hf_exchange_work {
     struct hf_time renew_at;         /* the session that was opened here */
     struct hf_timer timer;           /* the earlier one of these two */
     bool is_listed;                  /* in arbiter->acquires */
+    TAILQ_ENTRY(hf_exchange_work) turn; /* while DEFERRED */
     struct hf_exchange_work *next;
     struct hf_exchange_work **link;
 };
@@ -103,6 +108,8 @@ static void plan_renewal(struct arbiter *arbiter, struct hf_exchange_work *work)
 
 static void work_free(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
+    if (work->stage == DEFERRED)
+        TAILQ_REMOVE(&work->shard->deferred, work, turn);
     if (work->is_listed)
         (void)tdelete(work, &arbiter->acquires, by_grant);
     hf_timers_set(&arbiter->timers, &work->timer, HF_TIME_NEVER);
@@ -118,12 +125,39 @@ static void work_free(struct arbiter *arbiter, struct hf_exchange_work *work)
     free(work);
 }
 
+/* Does it read the records of many keys? */
+static bool is_survey(const struct hf_exchange_work *work)
+{
+    enum hf_request_kind kind = work->call.request.kind;
+
+    return kind == HF_REQUEST_LIST || kind == HF_REQUEST_FORCE_LIST ||
+           kind == HF_REQUEST_EPOCH_SHOW;
+}
+
 static void submit(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
+    if (is_survey(work) && work->shard->surveys == SURVEYS_MAX) {
+        work->stage = DEFERRED;
+        TAILQ_INSERT_TAIL(&work->shard->deferred, work, turn);
+        return;
+    }
+    work->shard->surveys += is_survey(work);
     work->call.request.identity = work->identity;
     work->call.request.names = work->names ? work->names : work->identity;
     hf_service_submit(work->shard->service, &work->call.request, arbiter->now,
                       arbiter->wall);
+}
+
+static void end_survey(struct arbiter *arbiter, struct arbiter_shard *shard)
+{
+    struct hf_exchange_work *next = TAILQ_FIRST(&shard->deferred);
+
+    shard->surveys--;
+    if (!next)
+        return;
+    TAILQ_REMOVE(&shard->deferred, next, turn);
+    next->stage = ASKED;
+    submit(arbiter, next);
 }
 
 /* Ask the service for something about a session of `from`, without anybody
@@ -369,6 +403,7 @@ static void take_acquire(struct arbiter *arbiter, struct hf_exchange_work *work)
     }
     work->wait_ms = request->wait_ms;
     if (request->session.id[0]) {
+        request->ttl_ms = 0; /* the session has its own; promise no other */
         start_acquire(arbiter, work);
         return;
     }
@@ -498,7 +533,12 @@ static void take_gone(struct arbiter *arbiter, struct hf_exchange *exchange)
         return;
     exchange->work = NULL;
     work->exchange = NULL;
-    if (work->call.request.kind == HF_REQUEST_WATCH)
+    /* No limit of connections bounds what clients leave behind. */
+    if (work->stage == DEFERRED)
+        work_free(arbiter, work);
+    else if (work->call.request.kind == HF_REQUEST_WATCH ||
+             work->call.request.kind == HF_REQUEST_SHOW ||
+             work->call.request.kind == HF_REQUEST_RENEW)
         give_up(arbiter, work);
     else if (is_acquire(work))
         due_after(arbiter, work, PATIENCE);
@@ -547,12 +587,14 @@ void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
         opened(arbiter, work);
         return;
     }
+    if (is_survey(work))
+        end_survey(arbiter, work->shard);
     if (request->kind == HF_REQUEST_LIST ||
         request->kind == HF_REQUEST_FORCE_LIST) {
         struct arbiter_shard *next =
             arbiter_list_on(arbiter, work->shard, request, &work->listed);
 
-        if (next) {
+        if (next && work->exchange) {
             work->shard = next;
             submit(arbiter, work);
             return;

@@ -172,7 +172,7 @@ static enum hf_err read_changes(struct lockctl *ctl, struct past *past,
                                 struct hf_error *error)
 {
     struct hf_request request = {.kind = HF_REQUEST_WATCH};
-    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW};
+    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW, .now = true};
     /* The embedded store answers immediately as long as it has changes. */
     struct hf_span quiet = {0};
 

@@ -17,12 +17,19 @@ enum { START, READ, SEAL, LEASES, WAITING, ADVANCE };
 enum { READ_EPOCH, READ_SESSIONS };
 enum { RETRIES_MAX = 5 };
 
+static bool ignores_leases(const struct hf_op *op)
+{
+    return op->kind == &hf_op_epoch_show && op->request->now;
+}
+
 static void read_all(struct hf_op *op)
 {
     hf_op_prefixes(op, "");
     hf_txn_begin(&op->txn);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.epoch);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.session, HF_STORE_LIST_MAX);
+    if (!ignores_leases(op))
+        (void)hf_txn_list(&op->txn, HF_THEN, op->paths.session,
+                          HF_STORE_LIST_MAX);
     op->state = READ;
     hf_op_send(op, &op->txn.send);
 }
@@ -278,6 +285,11 @@ static void was_read(struct hf_op *op)
     if (!tell(op) || !choose(op))
         return;
     request->epoch.store_revision = op->txn.send.store.revision;
+    if (ignores_leases(op)) {
+        hf_op_reply(op, HF_ANSWER_DONE);
+        hf_op_end(op);
+        return;
+    }
     if (op->kind == &hf_op_epoch_advance && !may_create(op, seen) &&
         (!request->epoch.exists || request->epoch.revision != seen)) {
         hf_op_fail(op, HF_ERR_NOT_HELD,

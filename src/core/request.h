@@ -250,7 +250,7 @@ struct hf_request {
     bool whole;            /* WATCH: `key` is one key, not a prefix */
     bool ended; /* LIST: the last runs (core/ran.h) instead of holds */
     bool last;  /* RELEASE: this is the last hold of the session */
-    bool now;   /* EPOCH_ADVANCE: do not wait for leases to expire */
+    bool now; /* EPOCH_ADVANCE: do not wait for leases; EPOCH_SHOW: read none */
     /* ACQUIRE: set infos, place and waiting as for BUSY also when the wait
      * begins, for whoever reads them then. */
     bool tell_early;

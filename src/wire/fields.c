@@ -273,6 +273,7 @@ static const struct hf_field WATCH_out[] = {
 
 static const struct hf_field EPOCH_SHOW_in[] = {
     CLUSTER,
+    CALL("skip_leases", request.now, BOOL, OPTIONAL),
     CALL("prefix", request.key, TEXT, OPTIONAL),
     CALL("whole", request.whole, BOOL, OPTIONAL),
     HF_FIELD_END,
