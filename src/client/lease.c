@@ -48,7 +48,8 @@ bool hf_lease_renewed(struct hf_lease *lease, struct hf_time sent_at,
     lease->renew_at = hf_deadline_renew_at(&lease->deadline);
     lease->in_doubt = false;
     if (is_news)
-        lease->stood = hf_time_since(now, lease->was_due);
+        lease->stood =
+            is_late ? hf_time_since(now, lease->was_due) : hf_span_ms(0);
     return is_news;
 }
 

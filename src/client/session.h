@@ -118,9 +118,8 @@ int hf_session_state_fd(const struct hf_session *session);
 bool hf_session_is_local(const struct hf_session *session);
 /* The current deadline; each renewal changes sent_at. */
 const struct hf_deadline *hf_session_deadline(const struct hf_session *session);
-/* After HF_NEWS_RENEWED: how late that renewal was. It is long only if this
- * process or the store was stalled, because a renewal that fails is soon due
- * again. */
+/* After HF_NEWS_RENEWED: how late that renewal was, if it came past the time to
+ * end the job; otherwise 0. */
 struct hf_span hf_session_stood(const struct hf_session *session);
 bool hf_session_in_doubt(const struct hf_session *session);
 /* True after HF_NEWS_TERM or HF_NEWS_KILL: the lease is lost, or will be. */

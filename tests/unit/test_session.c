@@ -385,8 +385,8 @@ static void doubt_is_over_when_a_renewal_succeeds(void **state)
     assert_true(hf_session_in_doubt(session));
     script.renewal = HF_ANSWER_DONE;
     assert_int_equal(at(&script, session, 3000), HF_NEWS_RENEWED);
-    /* It was not stalled, but kept trying. */
-    assert_true(hf_session_stood(session).ns < hf_span_ms(1000).ns);
+    /* It was slow, but in time. */
+    assert_int_equal(hf_session_stood(session).ns, 0);
     assert_false(hf_session_in_doubt(session));
     assert_int_equal(at(&script, session, 4900), HF_NEWS_NONE);
     hf_session_free(session, script.now, wall);
