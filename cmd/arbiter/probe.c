@@ -20,6 +20,7 @@ static void ask(struct arbiter *arbiter, struct arbiter_shard *shard,
     probe->request.state_fd = -1;
     probe->request.limit = 1; /* only the counts matter */
     probe->request.now = true;
+    probe->request.sees_all = true;
     probe->is_asked = true;
     probe->asked_at = arbiter->now;
     hf_service_submit(shard->service, &probe->request, arbiter->now,

@@ -432,6 +432,7 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
 
     if (status)
         return status;
+    request->sees_all = arbiter_is_operator(peer);
     request->uid = peer->kind == HF_PEER_UNIX ? peer->uid : request->holder.uid;
     if ((request->kind == HF_REQUEST_EPOCH_ADVANCE ||
          request->kind == HF_REQUEST_MAP_MOVE) &&

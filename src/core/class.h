@@ -42,6 +42,7 @@ struct hf_class {
      * in between, see hf_class_names. "": everybody, and nobody but root. */
     char allow[HF_CLASS_WHO_SIZE];
     char operators[HF_CLASS_WHO_SIZE];
+    char reserves[HF_CLASS_WHO_SIZE]; /* patterns of keys, in the same form */
 };
 
 /* The built-in class `batch`. */

@@ -316,6 +316,11 @@ const struct hf_class *hf_policy_class(struct hf_op *op);
 /* Does the shard map let the key have a new holder or waiter in this store? The
  * epoch must be known. False: the operation has failed and ended. */
 bool hf_policy_allows_here(struct hf_op *op);
+/* May the client learn anything about this key? NULL: about every key. */
+bool hf_policy_shows(const struct hf_op *op, const char *key);
+/* The same for the key of the request. False: the operation has failed and
+ * ended. */
+bool hf_policy_allows_look(struct hf_op *op);
 /* Is the request allowed? False: the operation has failed and ended. */
 bool hf_policy_allows(struct hf_op *op, const struct hf_class *class);
 

@@ -63,7 +63,7 @@ static void force_start(struct hf_op *op)
     } else if (request->kind == HF_REQUEST_FORCE &&
                !reason[strspn(reason, " \t\n")]) {
         hf_op_fail(op, HF_ERR_USAGE, "a force-release needs a reason");
-    } else if (hf_policy_allows_person(op)) {
+    } else if (hf_policy_allows_person(op) && hf_policy_allows_look(op)) {
         hf_op_paths(op, request->key, NULL, NULL);
         name_records(op, request->kind == HF_REQUEST_APPROVE ? request->force.id
                                                              : "");
@@ -430,6 +430,8 @@ static enum hf_err gather(struct hf_op *op, const struct hf_action_result *list,
 
         if (hf_force_decode(&list->records[i], force, error))
             return error->code;
+        if (!hf_policy_shows(op, force->hold.key))
+            continue;
         if (!force->words.approved_by[0])
             force->remaining_ms = remaining_ms(op, force);
         if (force->words.approved_by[0] || force->remaining_ms > 0)

@@ -75,7 +75,7 @@ static void show_start(struct hf_op *op)
         hf_op_fail_with(op, &error);
         return;
     }
-    if (!hf_seal_known(op))
+    if (!hf_policy_allows_look(op) || !hf_seal_known(op))
         return;
     hf_op_paths(op, op->request->key, NULL, NULL);
     read_begin(op);
@@ -110,6 +110,27 @@ static void next_lease(struct hf_op *op)
     store->lease = request->infos[*next].lease;
     op->state = LEASES;
     hf_op_send(op, &op->txn.send);
+}
+
+/* The counts of the store would tell of keys that the client may not see. */
+static void recount(const struct hf_op *op)
+{
+    struct hf_request *request = op->request;
+
+    if (request->kind != HF_REQUEST_LIST || hf_policy_shows(op, NULL))
+        return;
+    request->more = request->more && hf_policy_shows(op, request->key);
+    request->held = request->waiting = 0;
+    if (!request->info_count) {
+        free(request->infos);
+        request->infos = NULL;
+    }
+    for (size_t i = 0; !request->ended && i < request->info_count; i++) {
+        enum hf_hold_kind kind = request->infos[i].kind;
+
+        request->held += kind == HF_HOLD || kind == HF_SHARE;
+        request->waiting += kind == HF_WAITER;
+    }
 }
 
 /* Leave out records that cannot be parsed: somebody else put them there. */
@@ -156,7 +177,7 @@ static void gather(struct hf_op *op)
                 hf_op_fail_with(op, &error);
                 return;
             }
-            if (err)
+            if (err || !hf_policy_shows(op, info->key))
                 continue;
             hf_since_age(op->core, info);
             info->revoked =
@@ -166,6 +187,7 @@ static void gather(struct hf_op *op)
             request->info_count++;
         }
     }
+    recount(op);
     next_lease(op);
 }
 

@@ -276,7 +276,7 @@ static void not_held(struct hf_op *op)
                  ? "the token is older than the hold"
                  : "the token is not that of the hold");
 
-    if (request && who) {
+    if (request && who && hf_policy_shows(op, op->u.release.hold.key)) {
         request->infos = calloc(1, sizeof(*request->infos));
         if (request->infos && !hf_record_info(who, request->infos, &ignored)) {
             hf_since_age(op->core, request->infos);

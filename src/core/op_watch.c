@@ -271,6 +271,8 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
     is_whole = seen && request->notices;
     for (i = 0; is_whole && i < store->change_count; i++) {
         is_whole = !see(&store->changes[i], &seen[i]);
+        if (!hf_policy_shows(op, seen[i].info.key))
+            seen[i].is_record = seen[i].is_force = false;
         step.count++;
         if (i + 1 < store->change_count &&
             store->changes[i + 1].revision == store->changes[i].revision)

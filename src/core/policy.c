@@ -157,6 +157,59 @@ static bool allows_client(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
+/* Otherwise another class would be a way around `allow`. */
+static bool allows_key(struct hf_op *op, const struct hf_class *class)
+{
+    const struct hf_core_classes *classes = op->core->classes;
+    const char *key = op->request->key;
+
+    if (!op->core->options.is_shared || hf_class_names(class->reserves, key))
+        return true;
+    for (size_t i = 0; i < classes->count; i++) {
+        if (!hf_class_names(classes->list[i]->reserves, key))
+            continue;
+        hf_op_fail(
+            op, HF_ERR_DENIED,
+            "this key is reserved for class %s; use that class or another key",
+            classes->list[i]->name);
+        return false;
+    }
+    return true;
+}
+
+bool hf_policy_shows(const struct hf_op *op, const char *key)
+{
+    const struct hf_core_classes *classes = op->core->classes;
+    const char *names = op->request->names ? op->request->names : "";
+    bool is_hidden = false;
+
+    if (!op->core->options.is_shared || op->request->sees_all)
+        return true;
+    for (size_t i = 0; i < classes->count; i++) {
+        const struct hf_class *class = classes->list[i];
+
+        if (!class->reserves[0] ||
+            (key && !hf_class_names(class->reserves, key)))
+            continue;
+        if (class->allow[0] && !hf_class_names(class->allow, names) &&
+            !hf_class_names(class->operators, names))
+            is_hidden = true;
+        else if (key)
+            return true;
+    }
+    return !is_hidden;
+}
+
+bool hf_policy_allows_look(struct hf_op *op)
+{
+    if (hf_policy_shows(op, op->request->key))
+        return true;
+    hf_op_fail(op, HF_ERR_DENIED,
+               "this key is reserved for a class that does not name you "
+               "(allow, operators)");
+    return false;
+}
+
 static bool is_operator(const struct hf_op *op, const char *class_name)
 {
     const struct hf_core_classes *classes = op->core->classes;
@@ -284,7 +337,7 @@ bool hf_policy_allows(struct hf_op *op, const struct hf_class *class)
         return allows_client(op, class) && allows_session(op, class);
     case HF_REQUEST_ACQUIRE:
         return allows_client(op, class) && allows_acquire(op, class) &&
-               allows_tier(op, class);
+               allows_key(op, class) && allows_tier(op, class);
     case HF_REQUEST_DESCRIBE:
     case HF_REQUEST_SESSION_CLOSE:
     case HF_REQUEST_JOB:

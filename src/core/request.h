@@ -228,6 +228,7 @@ struct hf_request {
      * several identities share the service: "unix:1000", the name in a
      * certificate. It belongs to the transport. */
     uint32_t uid;
+    bool sees_all; /* also the keys that classes reserve */
     const char *identity;
     /* All names that class rules may use for the client (hf_class_names). NULL:
      * none. Belongs to the transport. */

@@ -154,6 +154,29 @@ static bool is_who(const struct hf_class_field *field, const char *name)
     return false;
 }
 
+/* A key, or the beginning of one and a star. */
+static bool is_key_pattern(const struct hf_yaml_node *node)
+{
+    char key[HF_KEY_SIZE];
+    int size;
+
+    if (node->kind != HF_YAML_SCALAR)
+        return false;
+    size = (int)strcspn(node->text, "*");
+    if (strcmp(node->text + size, "*") != 0)
+        return !hf_key_check(node->text, NULL);
+    (void)snprintf(key, sizeof(key), "%.*sx/x", size, node->text);
+    return !hf_key_check(key, NULL);
+}
+
+static enum hf_err refuse_keys(struct reader *reader,
+                               const struct hf_yaml_node *node)
+{
+    return hf_yaml_error(&reader->yaml, node->mark, reader->error,
+                         "reserves takes a list of keys that may end with *, "
+                         "such as [pay/*, jobs/backup]");
+}
+
 /* A list of names, or a single one. They are kept with blanks in between. */
 static enum hf_err read_who(struct reader *reader,
                             const struct hf_class_field *field,
@@ -161,8 +184,11 @@ static enum hf_err read_who(struct reader *reader,
 {
     const struct hf_yaml_node *name =
         node->kind == HF_YAML_LIST ? node->first : node;
+    bool has_keys = strcmp(field->path, "reserves") == 0;
     size_t size = 0;
 
+    if (has_keys && (node->kind == HF_YAML_MAP || !name))
+        return refuse_keys(reader, node);
     if (node->kind == HF_YAML_MAP || !name)
         return hf_yaml_error(&reader->yaml, node->mark, reader->error,
                              "%s takes a list of names, such as [unix:alice, "
@@ -170,7 +196,10 @@ static enum hf_err read_who(struct reader *reader,
                              field->path);
     to[0] = '\0';
     for (; name; name = node->kind == HF_YAML_LIST ? name->next : NULL) {
-        if (name->kind != HF_YAML_SCALAR || !is_who(field, name->text))
+        if (has_keys && !is_key_pattern(name))
+            return refuse_keys(reader, name);
+        if (!has_keys &&
+            (name->kind != HF_YAML_SCALAR || !is_who(field, name->text)))
             return hf_yaml_error(&reader->yaml, name->mark, reader->error,
                                  "%s: a name is unix:USER, group:GROUP, "
                                  "cert:NAME or spiffe://ID, and may end with *",

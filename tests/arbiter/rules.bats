@@ -66,3 +66,30 @@ as() {
     [[ $(lockrun --dry-run -- /bin/true) == *"local/$(hostname)/0/batch/bin/true"* ]]
     [[ $(lockrun --dry-run --class=everywhere -- /bin/true) == *" local/everywhere/bin/true"* ]]
 }
+
+@test "a reserved key cannot be locked with another class, and strangers learn nothing" {
+    local before
+    printf '%s\n' 'allow: [unix:daemon]' 'operators: [unix:games]' 'reserves: [pay/*]' \
+        >"$D/classes/payments.yaml"
+    arbiter_start
+    by() { as "$1" curl -sS -m 60 --unix-socket "$socket" "http://a/v1/$2" "${@:3}"; }
+    pry() {
+        by nobody locks/pay/out -d '{}'
+        by nobody locks/pay/out
+        by nobody 'locks/pay/out?token=1' -X DELETE
+        by nobody 'locks?prefix=pa'
+    }
+    before=$(pry)
+    [[ $before == *'reserved for class payments'* ]]
+    by daemon locks/pay/out -d '{"class":"payments"}' | grep token
+    diff <(echo "$(pry)") - <<<"$before"
+    by nobody locks/jobs/open -d '{}' | grep token
+    for path in locks 'events?after=0'; do
+        output=$(by nobody "$path")
+        [[ $output == *jobs/open* && $output != *pay/out* ]]
+        for user in daemon games root; do by $user "$path" | grep pay/out; done
+    done
+    echo 'reserves: [pay/*/x]' >"$D/classes/payments.yaml"
+    run arbiter --check --classes="$D/classes"
+    [[ $status == 78 && $output == *'payments.yaml:1:12: reserves takes'* ]]
+}
