@@ -111,7 +111,7 @@ commits() {
     [ -e "$D/got" ]
 }
 
-@test "what an arbiter left behind when it died while it ended a lease is removed" {
+sweeps() {
     # /holdfast/lease/ and its end, in base64
     local range='"key":"L2hvbGRmYXN0L2xlYXNlLw==","range_end":"L2hvbGRmYXN0L2xlYXNlMA=="'
     etcd_cluster one 1
@@ -124,6 +124,15 @@ commits() {
     run lockrun -n --key=t/n/k -- true
     [ "$status" = 75 ]
     within 30 lockrun -n --key=t/n/k -- true
+}
+
+@test "what an arbiter left behind when it died while it ended a lease is removed" {
+    sweeps
+}
+
+@test "the same on etcd 3.7, which may list keys without their leases" {
+    etcd_find 3.7
+    sweeps
 }
 
 @test "an etcd that can grant a lock twice is refused, or used with a warning" {

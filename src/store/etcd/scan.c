@@ -109,6 +109,9 @@ static void add_range(struct hf_build *build, Hf__TxnRequest *txn,
 
     op->range->range_end = hf_build_end(build, op->range->key);
     op->range->keys_only = keys_only;
+    /* Otherwise etcd 3.7 answers from its index, which has no leases. */
+    if (keys_only)
+        op->range->sort_target = HF__SORT_TARGET__SORT_VALUE;
     txn->success[txn->n_success++] = op;
 }
 
