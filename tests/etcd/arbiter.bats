@@ -169,7 +169,7 @@ sweeps() {
 # api PATH JSON: etcd's interface for curl.
 api() { curl -fsS "$etcd_urls/v3/auth/$1" -d "$2" >/dev/null; }
 
-@test "a user with a password needs no more than the keys of the store" {
+@test "K08: a user needs only the keys of the store, and logs in again; a denial is 77" {
     # Prefix and its end in base64: /holdfast/ and /holdfast0.
     local range='"key":"L2hvbGRmYXN0Lw==","range_end":"L2hvbGRmYXN0MA=="'
     etcd_cluster one 1 --auth-token-ttl=2
@@ -189,11 +189,19 @@ api() { curl -fsS "$etcd_urls/v3/auth/$1" -d "$2" >/dev/null; }
     serve --etcd-user=locks --etcd-password-file="$D/password"
     first_epoch
     lockrun --key=t/n/k -- true
+    answers 201 POST /v1/locks/t/n/long '{"ttl_ms":600000}'
+    local session=$(sed 's/.*"session":"\([^"]*\)".*/\1/' "$D/body")
     # etcd forgets the arbiter while it is stopped for longer than its token lives.
     kill -STOP "$arbiter_pid"
     sleep 5
     kill -CONT "$arbiter_pid"
     lockrun --key=t/n/k -- true
+    permit() { ctl --user=root:r role grant-permission --prefix locks "$1" /holdfast/; }
+    permit read
+    run lockrun --key=t/n/k -- true
+    [ "$status" = 77 ]
+    permit readwrite
+    answers 200 PUT "/v1/sessions/$session"
 }
 
 ctl() { "$etcdctl" --endpoints="$etcd_urls" "$@"; }

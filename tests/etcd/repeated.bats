@@ -29,7 +29,7 @@ is_held_later() {
     arbiter_run --store="etcd:$etcd_urls" --listen="unix:$D/first" --classes="$D/classes"
     first=$arbiter_pid
     arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes"
-    lockctl --store="unix:$socket" epoch advance --why new --yes
+    HOLDFAST_STORE=unix:$socket first_epoch
     answers 201 POST /v1/locks/t/n/k '{}'
     held=$(token)
     is_queued() { [[ $(socket=$D/first ask POST /v1/locks/t/n/k "$request") == *'"place":1'* ]]; }
@@ -44,7 +44,7 @@ is_held_later() {
 @test "a copy of a request that arrives late, without its sender, releases nothing" {
     etcd_cluster one 1
     arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes"
-    lockctl --store="unix:$socket" epoch advance --why new --yes
+    HOLDFAST_STORE=unix:$socket first_epoch
     within 1 answers 201 POST /v1/locks/t/n/k "$request"
     etcd_kill one 0 STOP
     ask POST /v1/locks/t/n/k "$request" --max-time 0.3 || :

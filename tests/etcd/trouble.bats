@@ -1,0 +1,147 @@
+# SPDX-License-Identifier: Apache-2.0
+# What etcd, or another client, may do to an arbiter and to the jobs that rely on it.
+load ../arbiter/arbiter
+load etcd
+
+setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    export HOLDFAST_STORE=unix:$socket
+    etcd_cluster one 1 --unsafe-no-fsync --heartbeat-interval=20 --election-timeout=200
+}
+teardown() {
+    arbiter_teardown
+    etcd_end
+}
+
+ctl() { "$etcdctl" --endpoints="$etcd_urls" --command-timeout=60s "$@"; }
+serve() { arbiter_run --store="etcd:${1:-$etcd_urls}" --listen="unix:$socket" --classes="$D/classes"; }
+begin() { serve "$@"; first_epoch; }
+pester() { "$HF_SRC/tests/etcd/pester" "$socket" "$etcd_urls" "$1"; }
+
+# Take t/n/k, and set $session.
+hold() {
+    answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
+    session=$(sed 's/.*"session":"\([^"]*\)".*/\1/' "$D/body")
+}
+renews() { answers "${1:-200}" PUT "/v1/sessions/$session"; }
+
+# begin_with FAULT: see meddle.
+begin_with() {
+    "$HF_SRC/tests/etcd/meddle" "$etcd_urls" "$1" >"$D/faults" 3>&- &
+    pids+=($!)
+    within 30 test -s "$D/faults"
+    begin "$(head -n 1 "$D/faults")"
+}
+
+@test "K04: a renewal is answered only if it was written, and not if the keys are gone" {
+    begin
+    hold
+    renews
+    renews
+    ctl get "/holdfast/lease/${session:0:16}" -w fields | grep -x '"Version" : 3'
+    ctl lease revoke "${session:0:12}"
+    renews 410
+}
+
+# With HF_ETCD_GRANTS=1000 more than 1,000 answers are lost.
+@test "K06: 'unavailable' for reads and for writes that were executed: each grant is made once" {
+    begin_with unavailable
+    pester jobs
+    [ "$(wc -l <"$D/faults")" -gt "${HF_ETCD_GRANTS:-100}" ]
+}
+
+@test "K09: GOAWAY every second costs no job its lock" {
+    begin_with goaway
+    lockrun --key=t/n/k --ttl=9s --grace=1s -- sleep 10
+    [ "$(wc -l <"$D/faults")" -gt 3 ]
+}
+
+@test "K14: a key goes to its waiter in one commit, without a gap" {
+    begin
+    hold
+    local token=$(sed 's/.*"token":"\([^"]*\)".*/\1/' "$D/body")
+    lockrun --key=t/n/k -w 60 -- "$etcdctl" --endpoints="$etcd_urls" \
+        get --prefix /holdfast/kv/ -w fields >"$D/seen" 3>&- &
+    pids+=($!)
+    within 30 eval 'ask GET /v1/locks/t/n/k | grep -q waiter'
+    answers 204 DELETE "/v1/locks/t/n/k?token=$token"
+    wait "${pids[-1]}"
+    # After a deletion etcd would count from 1 again.
+    grep -A3 /hold/ "$D/seen" | grep -x '"Version" : 2'
+}
+
+@test "after a cluster is rebuilt, old and new arbiters know each other's sessions" {
+    begin
+    etcd_kill one 0
+    rm -r "$D/one/m0"
+    etcd_member one 0
+    within 30 eval 'lockctl cluster status | grep -q empty'
+    first_epoch
+    socket=$D/second serve
+    socket=$D/second hold
+    renews
+}
+
+@test "an arbiter starts while etcd is away, and calls no session lost meanwhile" {
+    begin
+    hold
+    arbiter_stop
+    etcd_kill one 0 TERM
+    serve
+    answers 503 GET /readyz
+    renews 503
+    etcd_member one 0
+    within 30 renews
+}
+
+@test "an arbiter that starts keeps the bags of running jobs alive" {
+    begin
+    hold
+    arbiter_stop
+    left() { ctl lease timetolive "${session:0:12}" | sed 's/.*remaining(\([0-9]*\).*/\1/'; }
+    sleep 3
+    local ends=$(($(left) + $(date +%s)))
+    serve
+    within 2 eval '(($(left) + $(date +%s) > ends + 1))'
+}
+
+@test "a history that ends with a renewal is known to be whole" {
+    begin
+    hold
+    renews
+    local last=$(ctl get x -w fields | sed -n 's/^"Revision" : //p')
+    answers 200 GET "/v1/events?after=$((last - 1))&until=$last" '' --max-time 10
+    run lockctl history t/n/k
+    [[ $status == 0 && $output != *incomplete* ]]
+    ctl put /other/user x
+    [[ $(lockctl history t/n/k 2>&1) == *'may be incomplete'* ]]
+}
+
+@test "a grant does not promise a TTL that its session does not have" {
+    begin
+    hold
+    answers 201 POST /v1/locks/t/n/more "{\"session\":\"$session\",\"ttl_ms\":900000}"
+    lacks "$D/body" ttl_ms
+}
+
+@test "watches that begin further and further back are bounded" {
+    begin
+    pester watches
+    lockctl history t/n/0 | grep -v SINCE
+}
+
+@test "lists whose clients have hung up do not pile up" {
+    begin
+    pester lists
+}
+
+@test "the readiness probe does not read every lease" {
+    begin
+    pester probe
+}
+
+@test "a session that is renewed while it ends fails no renewal of another" {
+    begin
+    pester renewals
+}
