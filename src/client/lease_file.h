@@ -2,7 +2,7 @@
 /*
  * A file for LOCK_STATE (state_file.h) if the store has none on this machine.
  * It is in memory, its owner holds a lock on it, and files whose owner was
- * killed are removed by the next run of the same user.
+ * killed are removed by a later run of the same user.
  */
 #ifndef HF_CLIENT_LEASE_FILE_H
 #define HF_CLIENT_LEASE_FILE_H
