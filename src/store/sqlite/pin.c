@@ -1,9 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "store/sqlite/pin.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+#include "base/proc.h"
 
 enum level { FOLDER, PARENT };
 
@@ -117,10 +123,166 @@ uint64_t hf_sqlite_pinned(struct hf_sqlite *sq, bool above, uint64_t end)
     return folder > parent ? folder : parent;
 }
 
+/* ---- pins of strangers ---- */
+
+/* The inode number of the PID namespace in which all processes are visible. */
+#define INITIAL_PID_NAMESPACE 0xeffffffcU
+
+/* A search for the highest n < end for which our user locks byte at + n. */
+struct search {
+    uint64_t at;
+    uint64_t end;
+    uint64_t most; /* the highest that anybody locks */
+    ino_t ino;     /* of the directory */
+    uint64_t found;
+    long pid; /* that is being examined; 0: none yet */
+};
+
+/*
+ * What we cannot examine may have the pin, unless it is gone. But most machines
+ * have processes that are closed even to their user (ssh-agent, or init), so
+ * those are judged by their name.
+ */
+static void not_examined(struct search *search, int errnum)
+{
+    struct hf_proc_about about;
+
+    if (errnum == EACCES && hf_proc_about((pid_t)search->pid, &about) &&
+        !strstr(about.name, "lockrun"))
+        return;
+    if (errnum && errnum != ENOENT && errnum != ESRCH)
+        search->found = search->most;
+}
+
+/* The next entry of a directory in /proc that is a number; -1: stop. */
+static long next_number(struct search *search, DIR *folder)
+{
+    while (search->found < search->most) {
+        const struct dirent *entry;
+
+        errno = 0;
+        entry = readdir(folder);
+        if (!entry) {
+            not_examined(search, errno);
+            break;
+        }
+        if (entry->d_name[0] >= '0' && entry->d_name[0] <= '9')
+            return strtol(entry->d_name, NULL, 10);
+    }
+    return -1;
+}
+
+static bool is_our_folder(const struct search *search, long pid, long fd)
+{
+    struct stat about;
+    char path[64];
+
+    snprintf(path, sizeof(path), "/proc/%ld/fd/%ld", pid, fd);
+    return stat(path, &about) ? errno != ENOENT : about.st_ino == search->ino;
+}
+
+static void search_descriptor(struct search *search, long pid, long fd)
+{
+    char path[64];
+    char text[512];
+    const char *next;
+    ssize_t got;
+
+    snprintf(path, sizeof(path), "/proc/%ld/fdinfo/%ld", pid, fd);
+    got = hf_proc_read(path, text, sizeof(text));
+    if (got < 0) {
+        not_examined(search, (int)-got);
+        return;
+    }
+    /* A stranger can let a setuid program inherit a descriptor. */
+    next = strstr(text, "flags:");
+    if (!next || !(strtoul(next + strlen("flags:"), NULL, 8) & O_CLOEXEC))
+        return;
+    /* "lock: N: OFDLCK ADVISORY READ -1 MAJOR:MINOR:INODE START END". On
+     * overlayfs INODE may differ from what stat(2) says. */
+    while ((next = strstr(next + 1, "OFDLCK "))) {
+        const char *last = memrchr(next, ' ', strcspn(next, "\n"));
+        uint64_t n = last ? strtoull(last, NULL, 10) - search->at : 0;
+
+        if (n < search->end && n > search->found &&
+            is_our_folder(search, pid, fd))
+            search->found = n;
+    }
+}
+
+static void search_process(struct search *search, long pid)
+{
+    struct stat about;
+    char path[64];
+    DIR *folder;
+    long fd;
+
+    search->pid = pid;
+    snprintf(path, sizeof(path), "/proc/%ld", pid);
+    if (!stat(path, &about) && about.st_uid != geteuid())
+        return;
+    snprintf(path, sizeof(path), "/proc/%ld/fdinfo", pid);
+    folder = opendir(path);
+    if (!folder) {
+        not_examined(search, errno);
+        return;
+    }
+    while ((fd = next_number(search, folder)) >= 0)
+        search_descriptor(search, pid, fd);
+    closedir(folder);
+}
+
+/*
+ * Whoever can read a directory can lock it, and a lock does not tell whose it
+ * is. But a private store has one user. So a pin is a stranger's if we can see
+ * all processes of that user, and none has it.
+ */
+static uint64_t highest_of_ours(struct hf_sqlite *sq, enum level level,
+                                uint64_t at, uint64_t end)
+{
+    struct search search = {.at = base_of(sq, level) + at,
+                            .end = end,
+                            .most = highest(sq, level, at, end)};
+    struct stat about;
+    DIR *folder;
+
+    if (!search.most || sq->group || stat("/proc/self/ns/pid", &about) ||
+        about.st_ino != INITIAL_PID_NAMESPACE ||
+        sq->sys->lstat(sq->sys, sq->folder_fd, level == PARENT ? ".." : ".",
+                       &about) ||
+        !(about.st_mode & (S_IRGRP | S_IROTH)))
+        return search.most;
+    search.ino = about.st_ino;
+    folder = opendir("/proc");
+    if (!folder)
+        return search.most;
+    /* Twice, because a pin may move to another descriptor meanwhile. */
+    for (int round = 0; round < 2; round++) {
+        long pid;
+
+        rewinddir(folder);
+        while ((pid = next_number(&search, folder)) >= 0)
+            search_process(&search, pid);
+    }
+    closedir(folder);
+    return search.found;
+}
+
+uint64_t hf_sqlite_pinned_by_us(struct hf_sqlite *sq, bool above)
+{
+    uint64_t folder = highest_of_ours(sq, FOLDER, 0, HF_SQLITE_REVISION_END);
+    uint64_t parent =
+        above ? highest_of_ours(sq, PARENT, 0, HF_SQLITE_REVISION_END) : 0;
+
+    return folder > parent ? folder : parent;
+}
+
 int64_t hf_sqlite_pinned_ttl_ms(struct hf_sqlite *sq)
 {
-    uint64_t folder = highest(sq, FOLDER, TTL_AT, ttl_max_ms[FOLDER] + 1);
-    uint64_t parent = highest(sq, PARENT, TTL_AT, ttl_max_ms[PARENT] + 1);
+    uint64_t folder =
+        highest_of_ours(sq, FOLDER, TTL_AT, ttl_max_ms[FOLDER] + 1);
+    uint64_t parent =
+        highest_of_ours(sq, PARENT, TTL_AT, ttl_max_ms[PARENT] + 1);
 
     return (int64_t)(folder > parent ? folder : parent);
 }

@@ -20,7 +20,10 @@ void hf_sqlite_unpin(struct hf_sqlite *sq);
 /* The highest revision below `end` that any handle has pinned; 0: none. With
  * `above`, pins count that were set before the directory was replaced. */
 uint64_t hf_sqlite_pinned(struct hf_sqlite *sq, bool above, uint64_t end);
-/* The longest TTL of all pins; 0: there are none. */
+/* The same for all revisions, but without pins that are known to be set by
+ * strangers. If there are pins, this may have to search /proc. */
+uint64_t hf_sqlite_pinned_by_us(struct hf_sqlite *sq, bool above);
+/* The longest TTL of those pins; 0: there are none. */
 int64_t hf_sqlite_pinned_ttl_ms(struct hf_sqlite *sq);
 /* The inode number of the directory above; 0: it cannot be read. */
 uint64_t hf_sqlite_pin_parent(struct hf_sqlite *sq);
