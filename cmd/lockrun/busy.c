@@ -108,7 +108,7 @@ void busy_show(const struct hf_open_options *store, const char *key,
     struct hf_open_options looking = *store;
     struct hf_transport *transport;
 
-    *request = (struct hf_request){.kind = HF_REQUEST_SHOW};
+    *request = (struct hf_request){.kind = HF_REQUEST_SHOW, .limit = 1};
     looking.read_only = true;
     if (hf_open(sys, &looking, &transport, NULL))
         return;

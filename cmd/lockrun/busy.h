@@ -20,9 +20,9 @@ enum { BUSY_BYTES_MAX = 1500 };
 uint64_t busy_pid_namespace(void);
 
 /*
- * Puts all holders of `key` and all waiters into request->infos; none if the
- * store does not answer. Opens the store a second time, because the session
- * uses the first. The caller clears *request.
+ * Puts all holders of `key` and at least the first waiter into request->infos;
+ * none if the store does not answer. Opens the store a second time, because the
+ * session uses the first. The caller clears *request.
  */
 void busy_show(const struct hf_open_options *store, const char *key,
                struct hf_sys *sys, struct hf_request *request);

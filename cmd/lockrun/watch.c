@@ -49,7 +49,7 @@ void watch_tick(struct watch *watch, const char *key, struct hf_sys *sys,
                 const struct say *say_)
 {
     struct hf_time now = sys->steady(sys);
-    struct hf_request request = {.kind = HF_REQUEST_SHOW};
+    struct hf_request request = {.kind = HF_REQUEST_SHOW, .limit = 1};
     const struct hf_hold_info *holder;
 
     if (!watch->transport || !hf_time_reached(watch->next_at, now))

@@ -67,6 +67,14 @@ static void list_start(struct hf_op *op)
     read_send(op);
 }
 
+/* Each waiter that is shown costs a request for its lease. */
+static uint32_t waiters_to_show(const struct hf_op *op)
+{
+    uint32_t limit = op->core->options.is_shared ? 0 : op->request->limit;
+
+    return limit && limit < SHOW_MAX ? limit : SHOW_MAX;
+}
+
 static void show_start(struct hf_op *op)
 {
     struct hf_error error;
@@ -81,7 +89,7 @@ static void show_start(struct hf_op *op)
     read_begin(op);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.hold);
     (void)hf_txn_list(&op->txn, HF_THEN, op->paths.shares, SHOW_MAX);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.waits, SHOW_MAX);
+    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.waits, waiters_to_show(op));
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.floor);
     read_send(op);
 }

@@ -260,7 +260,7 @@ struct hf_request {
      * 0: never. */
     uint64_t until;
     enum hf_mode mode; /* ACQUIRE */
-    uint32_t limit;    /* LIST: most records, 1 to 1024 */
+    uint32_t limit;    /* LIST: most records, 1 to 1024; local SHOW: waiters */
     int64_t wait_ms;   /* ACQUIRE: 0 means try once */
     /* ACQUIRE: 128 random bits. A request that is repeated has the same, and
      * finds its place in the queue, or its hold. After GRANTED: the id in the
