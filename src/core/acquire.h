@@ -10,7 +10,7 @@
 #include "core/op.h"
 
 enum hf_acquire_state {
-    HF_ACQUIRE_START,   /* no request sent; waits until the epoch is known */
+    HF_ACQUIRE_START,   /* no request sent; waits for the epoch or a timer */
     HF_ACQUIRE_READ,    /* read first, if a failed try would cost a commit */
     HF_ACQUIRE_TRY,     /* put the hold if the key is free */
     HF_ACQUIRE_ENQUEUE, /* put our row into the queue; then, while we only wait,
@@ -67,6 +67,8 @@ void hf_acquire_tell_who(struct hf_op *op, const struct hf_acquire_seen *seen);
 void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen);
 void hf_acquire_lost(struct hf_op *op);
 void hf_acquire_settle(struct hf_op *op);
+/* Handle the answer FAILED, while we have no row in the queue. */
+void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store);
 /* Handle the answers REFUSED and UNKNOWN. False for any other. */
 bool hf_acquire_refused(struct hf_op *op, const struct hf_store_request *store);
 

@@ -435,6 +435,24 @@ uint64_t hf_acquire_granted_at(const struct hf_op *op,
                : 0;
 }
 
+/* In a grace period not even the queue can be joined. It may end early, so ask
+ * again about once a second. */
+void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store)
+{
+    const struct hf_acquire *acquire = &op->u.acquire;
+    struct hf_time now = op->core->now;
+    struct hf_span pause = hf_span_ms(500 + 2 * acquire->grant[0]);
+
+    if (store->remaining_ms <= 0 || !op->request ||
+        hf_time_reached(acquire->until, now)) {
+        hf_op_fail_with(op, &store->error);
+        return;
+    }
+    hf_trace(op, "has to wait: the store is in a grace period");
+    op->state = HF_ACQUIRE_START;
+    hf_op_wake_at(op, hf_time_min(acquire->until, hf_time_add(now, pause)));
+}
+
 bool hf_acquire_refused(struct hf_op *op, const struct hf_store_request *store)
 {
     switch (store->outcome) {
@@ -487,7 +505,7 @@ static void tried(struct hf_op *op)
     if (hf_acquire_refused(op, store))
         return;
     if (store->outcome == HF_OUTCOME_FAILED) {
-        hf_op_fail_with(op, &store->error);
+        hf_acquire_failed(op, store);
         return;
     }
     if (op->state == HF_ACQUIRE_TRY && op->txn.branch.held) {
@@ -662,17 +680,13 @@ static void acquire_answer(struct hf_op *op, struct hf_send *send)
     }
 }
 
-static void acquire_nothing(struct hf_op *op)
-{
-    (void)op;
-}
-
 /* What was sent may still get the key, so wait for the answer. */
 static void acquire_gone(struct hf_op *op)
 {
-    if (!op->waits_for_epoch)
+    if (op->state != HF_ACQUIRE_START && !op->waits_for_epoch)
         return;
-    hf_op_unblock(op);
+    if (op->waits_for_epoch)
+        hf_op_unblock(op);
     hf_acquire_go(op);
 }
 
@@ -682,6 +696,6 @@ const struct hf_op_kind hf_op_acquire = {
     .unset = sizeof(((struct hf_acquire *)0)->rows),
     .start = acquire_start,
     .answer = acquire_answer,
-    .timer = acquire_nothing,
+    .timer = hf_acquire_go,
     .gone = acquire_gone,
 };

@@ -419,7 +419,7 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
         break;
     case HF_OUTCOME_FAILED:
         if (release->ran.text && op->state != LOOK &&
-            store->error.code != HF_ERR_UNAVAILABLE) {
+            (store->error.code != HF_ERR_UNAVAILABLE || store->remaining_ms)) {
             hf_value_clear(&release->ran);
             release_alone(op, op->state != TRY);
             return;

@@ -114,7 +114,7 @@ void hf_wait_enqueued(struct hf_op *op)
     if (hf_acquire_refused(op, store))
         return;
     if (store->outcome == HF_OUTCOME_FAILED) {
-        hf_op_fail_with(op, &store->error);
+        hf_acquire_failed(op, store);
         return;
     }
     if (!joins_blindly(op))
@@ -229,6 +229,9 @@ static void watch(struct hf_core *core, struct hf_line *line)
     store->kind = HF_STORE_WATCH;
     store->prefix = hf_bytes_of(line->row);
     store->after = line->first->looked_at;
+    /* The head of the queue must know that it is, because it polls for all. */
+    store->wake =
+        line->first->deep ? HF_WAKE_CHANGED_OR_FIRST : HF_WAKE_CHANGED;
     hf_send_watch(core, NULL, &line->watch);
 }
 

@@ -32,6 +32,8 @@ src_store_libhf_sqlite_a_SOURCES = \
 	src/store/sqlite/mark.h \
 	src/store/sqlite/note.c \
 	src/store/sqlite/note.h \
+	src/store/sqlite/order.c \
+	src/store/sqlite/order.h \
 	src/store/sqlite/pin.c \
 	src/store/sqlite/pin.h \
 	src/store/sqlite/place.c \

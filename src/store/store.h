@@ -336,6 +336,17 @@ struct hf_store_request {
     /* WATCH: unless 0, the store may answer without a change, if there is none
      * up to this revision. */
     uint64_t until;
+    /*
+     * WATCH, a hint: `prefix` is one whole key, which existed at `after`, and
+     * the caller only wants to be woken. The store may then leave out the
+     * changes. With OR_FIRST it may also answer if that key is the oldest of
+     * those that are equal to it up to the first "//".
+     */
+    enum hf_wake {
+        HF_WAKE_NOT,
+        HF_WAKE_CHANGED,
+        HF_WAKE_CHANGED_OR_FIRST
+    } wake;
 
     /* ---- answer ---- */
     enum hf_outcome outcome;
@@ -367,6 +378,8 @@ struct hf_store_request {
      * LEASE_RENEW  `ttl_ms`.
      * LEASE_SHOW   `ttl_ms`, `remaining_ms`, `proof`, and `phase` and `left` as
      *              last reported (NOTHING_STARTED if the store ignores phases).
+     * TXN          If it FAILED only because the store takes no new keys for a
+     *              while: `remaining_ms`, for how long at most. Otherwise 0.
      */
     int64_t remaining_ms; /* below 0: lapsed, but not removed yet */
     enum hf_lease_proof {

@@ -39,6 +39,33 @@ teardown() { lockrun_teardown; }
     [ -z "$(cat err.*)" ]
 }
 
+# HF_CROWD=2000 is the full size.
+@test "G05: behind a crowd of waiters the job lives, other keys work, and all are served in order" {
+    crowd=${HF_CROWD:-150}
+    holds a t/n/k
+    holder=$started
+    children=()
+    for ((n = 0; n < crowd; n++)); do
+        sh -c 'exec lockrun --key t/n/k -w 600 -- echo $$' >>order 2>>err 3>&- &
+        children+=("$!")
+    done
+    within 120 says "\"waiting\":$crowd," lockctl show t/n/k --json
+    lockctl queue t/n/k --json | grep -o '"pid":[0-9]*' | cut -d: -f2 >queue
+    lockrun -n --key t/n/other -- true
+    # To name the holder, lockrun reads neither the queue nor the leases in it.
+    ASAN_OPTIONS=detect_leaks=0 runs strace -o calls -e flock lockrun -n --key t/n/k -- true
+    [[ $output == *"; $crowd waiting;"* ]]
+    [ "$(grep -c LOCK_UN calls)" -lt 30 ]
+    [ ! -s order ]
+    ends a "$holder"
+    for child in "$holder" "${children[@]}"; do
+        wait "$child" || { cat err a.err; false; }
+    done
+    [ "$(wc -l <order)" = "$crowd" ]
+    head -n 1024 order | cmp - queue
+    [ ! -s err ]
+}
+
 @test "32 waiters get the key in the order in which they came" {
     holds a t/n/k
     holder=$started

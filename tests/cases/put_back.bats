@@ -65,6 +65,66 @@ job_ends_well() {
     job_ends_well
 }
 
+@test "-w waits during a grace period, until its limit or a signal" {
+    holds a t/n/k --ttl 600s
+    holder=$started
+    rm -r store/*
+    runs "${L[@]}" -w 0.3 -- true
+    [[ $status == 69 && $output == *'new locks are granted in '* ]]
+    starts b --key t/n/k --verbose -w 60 -- true
+    within 20 grep -q 'waiting for' b.err
+    kill "$started"
+    ended "$started"
+    [ "$status" = 143 ]
+    begins --verbose -w 60 -- "${JOB[@]}"
+    within 20 grep -q 'waiting for' err
+    [ ! -e up ]
+    ends a "$holder"
+    job_ends_well
+}
+
+@test "a key that is released during a grace period is passed on only afterwards" {
+    holds slow t/n/slow --ttl 600s
+    slow=$started
+    holds a t/n/k --ttl 600s
+    holder=$started
+    begins -w 60 -- "${JOB[@]}"
+    within 20 says '"waiting":1,' lockctl show t/n/k --json
+    rm -r store/db store/db.run
+    within 20 says '"waiting":1,' lockctl show t/n/k --json
+    ends a "$holder"
+    says '"waiting":1,' lockctl show t/n/k --json
+    ends slow "$slow"
+    job_ends_well
+}
+
+@test "locks of another user on the directories start no grace period, and hide no holder" {
+    [ "$(id -u)" = 0 ] || skip 'only root can change users'
+    chmod 755 . store
+    python3 -c 'import fcntl, os, time
+os.setuid(65534)
+for name in ".", "store":
+    fcntl.lockf(os.open(name, os.O_RDONLY), fcntl.LOCK_SH)
+print("locked", flush=True)
+time.sleep(300)' >stranger 3>&- &
+    pids+=("$!")
+    within 20 grep -q locked stranger
+    # Without a view of all processes, nobody can tell whose they are.
+    if [ "$(readlink /proc/self/ns/pid)" != 'pid:[4026531836]' ]; then
+        is_kept_out
+        return
+    fi
+    token
+    touch store/db
+    [ -z "$(token 2>&1 >/dev/null)" ]
+    rm -r store/*
+    begins --ttl 600s -- "${JOB[@]}"
+    appears up
+    rm -r store/*
+    is_kept_out
+    job_ends_well
+}
+
 @test "G05, G06: a job lives while nobody can get into the store, also after it has waited" {
     holds a t/n/k
     holder=$started

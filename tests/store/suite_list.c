@@ -191,7 +191,30 @@ static void the_largest_list_is_told_whole(void **state)
     txn_end(&txn);
 }
 
+/* A store may have an index for prefixes that end with "//". */
+static void a_queue_is_listed_like_any_prefix(void **state)
+{
+    struct kit *kit = *state;
+    const char *const order[] = {"q//z", "q//", "q///x//", "q//a"};
+    struct txn txn;
+
+    put(kit, kit->a, "q//a", "v", 0);
+    put(kit, kit->a, "q/other//a", "v", 0);
+    for (size_t i = 0; i < 3; i++)
+        put(kit, kit->a, order[i], "v", 0);
+    delete_key(kit, kit->b, "q//a");
+    put(kit, kit->b, "q//a", "v", 0);
+    put(kit, kit->b, "q//z", "new", 0);
+    for (uint32_t gone = 0; gone <= 4; gone++) {
+        list(kit, &txn, "q//", 3);
+        expect_keys(&txn, order + gone, gone ? 4 - gone : 3, 4 - gone);
+        txn_end(&txn);
+        delete_key(kit, kit->b, order[gone % 4]);
+    }
+}
+
 const struct CMUnitTest suite_list[] = {
+    KIT_TEST(a_queue_is_listed_like_any_prefix),
     KIT_TEST(a_list_tells_the_oldest_creation_first),
     KIT_TEST(overwriting_keeps_a_keys_place_and_deleting_loses_it),
     KIT_TEST(keys_of_one_revision_come_in_the_order_of_their_bytes),

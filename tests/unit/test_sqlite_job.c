@@ -288,9 +288,30 @@ static void a_file_that_others_can_write_gets_nothing_killed(void **state)
     assert_false(was_killed(&group));
 }
 
+static void a_repair_kills_the_job_of_an_expired_lease(void **state)
+{
+    struct lab *lab = *state;
+    struct hf_store *holder = lab_open(lab);
+    struct hf_store *other = lab_open(lab);
+    hf_lease_id lease = lab_hold(lab, holder, "held");
+    struct group group;
+
+    make_group(lab, &group, "holdfast-one");
+    assert_int_equal(
+        lab_phase(lab, holder, lease, HF_PHASE_STARTED, group.path),
+        HF_OUTCOME_COMMITTED);
+    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
+    assert_int_equal(truncate(lab->path, 0), 0);
+    assert_true(lab_take(lab, other, "held", 0));
+    assert_true(was_killed(&group));
+    lab_close(other);
+    lab_close(holder);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        LAB_TEST(a_repair_kills_the_job_of_an_expired_lease),
         LAB_TEST(a_taken_lease_is_known_to_have_ended),
         LAB_TEST(a_file_that_was_removed_or_spoilt_tells_nothing),
         LAB_TEST(the_phase_of_the_job_counts_when_its_client_is_dead),

@@ -542,9 +542,73 @@ static void a_renewal_outlasts_its_session_file(void **state)
     lab_close(holder);
 }
 
+static void no_key_is_handed_off_in_a_grace_period(void **state)
+{
+    struct lab *lab = *state;
+    struct hf_store *holder = lab_open(lab);
+    struct hf_store *slow = lab_open(lab);
+    struct hf_action put = {.kind = HF_DO_PUT, .key = {"held", 4}};
+    struct hf_branch branch = {.then = &put, .then_count = 1};
+    struct hf_store_request request = {
+        .kind = HF_STORE_TXN, .branches = &branch, .branch_count = 1};
+
+    (void)lab_hold(lab, holder, "held");
+    put.lease = lab_hold(lab, holder, "waiting");
+    (void)lab_hold(lab, slow, "unclaimed");
+    assert_int_equal(unlink(lab->path), 0);
+    lab_remove_tree(lab_file(lab, ".run"));
+    hf_store_submit(holder, &request, lab->fake.steady);
+    assert_ptr_equal(hf_store_next(holder, lab->fake.steady), &request);
+    assert_int_equal(request.outcome, HF_OUTCOME_FAILED);
+    assert_int_equal(request.remaining_ms, TTL_MS);
+    hf_store_request_clear(&request);
+    lab_close(slow);
+    lab_close(holder);
+}
+
+static void the_holder_repairs_a_database_that_was_emptied(void **state)
+{
+    struct lab *lab = *state;
+    struct hf_store *holder = lab_open(lab);
+
+    (void)lab_hold(lab, holder, "held");
+    assert_int_equal(truncate(lab->path, 0), 0);
+    assert_true(lab_exists(lab, holder, "held"));
+    lab_close(holder);
+}
+
+static void a_leftover_session_file_does_not_hide_a_lost_one(void **state)
+{
+    struct lab *lab = *state;
+    struct hf_store *holder = lab_open(lab);
+    struct hf_store *other = lab_open(lab);
+    char name[64];
+
+    /* As if the writer was killed before it could delete the file. */
+    snprintf(name, sizeof(name), ".run/s-%016llx",
+             (unsigned long long)lab_hold(lab, other, "old"));
+    lab_copy(lab_file(lab, name), lab_file(lab, "-copy"));
+    assert_int_equal(lab_release(lab, other, "old"), HF_OUTCOME_COMMITTED);
+    lab_close(other);
+    lab_copy(lab_file(lab, "-copy"), lab_file(lab, name));
+
+    snprintf(name, sizeof(name), ".run/s-%016llx",
+             (unsigned long long)lab_hold(lab, holder, "held"));
+    assert_int_equal(unlink(lab_file(lab, name)), 0);
+    assert_int_equal(unlink(lab->path), 0);
+    other = lab_open(lab);
+    assert_int_equal(lab_try_take(lab, other, "held", 0, NULL, NULL),
+                     HF_OUTCOME_FAILED);
+    lab_close(other);
+    lab_close(holder);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        LAB_TEST(a_leftover_session_file_does_not_hide_a_lost_one),
+        LAB_TEST(the_holder_repairs_a_database_that_was_emptied),
+        LAB_TEST(no_key_is_handed_off_in_a_grace_period),
         LAB_TEST(an_older_copy_put_back_in_place_loses_no_hold),
         LAB_TEST(an_older_copy_moved_there_loses_no_hold),
         LAB_TEST(a_copy_of_one_commit_ago_loses_no_hold),

@@ -419,9 +419,44 @@ static void a_watch_ends_when_the_store_is_an_older_one(void **state)
     lab_close(writer);
 }
 
+static void a_waiter_is_woken_when_it_becomes_the_first(void **state)
+{
+    struct lab *lab = *state;
+    struct hf_store *waiter = lab_open(lab);
+    struct hf_store *writer = lab_open(lab);
+    struct hf_store_request request = {.kind = HF_STORE_WATCH,
+                                       .prefix = {"q//a", 4},
+                                       .wake = HF_WAKE_CHANGED_OR_FIRST};
+
+    (void)lab_hold(lab, writer, "q//c");
+    (void)lab_hold(lab, writer, "q//b");
+    (void)lab_hold(lab, writer, "q//a");
+    /* The order outlasts a repair. */
+    assert_int_equal(unlink(lab->path), 0);
+    request.after = lab_revision(lab, writer);
+    hf_store_submit(waiter, &request, lab->fake.steady);
+    assert_null(next(lab, waiter));
+    assert_int_equal(lab_release(lab, writer, "q//c"), HF_OUTCOME_COMMITTED);
+    assert_false(is_readable(waiter));
+    assert_int_equal(lab_release(lab, writer, "q//b"), HF_OUTCOME_COMMITTED);
+    assert_true(is_readable(waiter));
+    assert_ptr_equal(next(lab, waiter), &request);
+    assert_int_equal(request.outcome, HF_OUTCOME_COMMITTED);
+
+    request.wake = HF_WAKE_CHANGED;
+    hf_store_submit(waiter, &request, lab->fake.steady);
+    assert_null(next(lab, waiter));
+    assert_int_equal(lab_release(lab, writer, "q//a"), HF_OUTCOME_COMMITTED);
+    assert_ptr_equal(next(lab, waiter), &request);
+    hf_store_request_clear(&request);
+    lab_close(waiter);
+    lab_close(writer);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        LAB_TEST(a_waiter_is_woken_when_it_becomes_the_first),
         LAB_TEST(a_writer_wakes_a_watcher),
         LAB_TEST(a_watcher_that_was_kept_out_is_woken_again),
         LAB_TEST(fd_is_constant_and_may_be_asked_for_late),

@@ -5,6 +5,7 @@
 
 #include "store/sqlite/gate.h"
 #include "store/sqlite/lease.h"
+#include "store/sqlite/order.h"
 #include "store/sqlite/pin.h"
 #include "store/sqlite/wake.h"
 
@@ -164,7 +165,7 @@ static enum hf_err attach(struct hf_sqlite_edit *edit,
         if (err)
             return err;
         lease->has_row = true;
-        sq->meta.leases++;
+        sq->meta.leases += lease->id;
     }
     hf_sqlite_key_attached(&key, lease->id, name);
     return hf_sqlite_put(sq, &key, &cell, error);
@@ -195,6 +196,7 @@ static enum hf_err tell(struct hf_sqlite_edit *edit,
     if (!changed)
         return no_memory(error);
     changed->key = change->key;
+    changed->is_delete = change->is_delete;
     changed->next = edit->changed;
     edit->changed = changed;
     edit->is_new = false;
@@ -232,6 +234,7 @@ static enum hf_err check_grace(struct hf_sqlite_edit *edit,
         sq->meta.grace_until = sq->head.grace_until = 0;
         return HF_ERR_OK;
     }
+    edit->arena->remaining_ms = hf_span_to_ms_up((struct hf_span){left});
     return hf_error_set(
         error, HF_ERR_UNAVAILABLE,
         "%s and its session files were lost or replaced: earlier jobs may "
@@ -260,7 +263,8 @@ enum hf_err hf_sqlite_edit_put(struct hf_sqlite_edit *edit,
 
     hf_sqlite_key_record(&key, name);
     err = hf_sqlite_get(sq, &key, &found, &cell, error);
-    if (!err && !found)
+    /* A hand-off is a grant, too: a better claim to the key may follow. */
+    if (!err && (!found || (lease && lease != cell.lease)))
         err = check_grace(edit, error);
     if (err)
         return err;
@@ -288,6 +292,8 @@ enum hf_err hf_sqlite_edit_put(struct hf_sqlite_edit *edit,
                                    .changed = edit->revision,
                                    .lease = lease};
     err = hf_sqlite_put(sq, &key, &cell, error);
+    if (!err && !found)
+        err = hf_sqlite_order_move(sq, name, 0, created, error);
     return err ? err : tell(edit, &change, error);
 }
 
@@ -314,6 +320,8 @@ static enum hf_err delete_cell(struct hf_sqlite_edit *edit,
         err = detach(edit, cell.lease, name, error);
     if (!err)
         err = hf_sqlite_delete(edit->sq, &key, error);
+    if (!err)
+        err = hf_sqlite_order_move(edit->sq, name, cell.created, 0, error);
     if (err)
         return err;
     change.value = (struct hf_bytes){cell.value, cell.value_size};
@@ -389,8 +397,7 @@ static enum hf_err delete_lease_row(struct hf_sqlite *sq, hf_lease_id lease,
     struct hf_sqlite_key key;
 
     hf_sqlite_key_lease(&key, lease);
-    if (sq->meta.leases)
-        sq->meta.leases--;
+    sq->meta.leases -= lease;
     return hf_sqlite_delete(sq, &key, error);
 }
 
@@ -434,6 +441,10 @@ static enum hf_err claim_key(struct hf_sqlite_edit *edit, hf_lease_id lease,
         return err;
     if (found)
         err = detach(edit, cell.lease, record->key, error);
+    if (!err)
+        err = hf_sqlite_order_move(edit->sq, record->key,
+                                   found ? cell.created : 0, record->created,
+                                   error);
     cell = (struct hf_sqlite_cell){.value = record->value.data,
                                    .value_size = record->value.size,
                                    .created = record->created,
@@ -464,7 +475,8 @@ enum hf_err hf_sqlite_edit_claim(struct hf_sqlite_edit *edit,
         err = claim_key(edit, lease->id, &record, newest, error);
     if (err || !*newest)
         return err;
-    edit->sq->meta.leases += !touched->has_row;
+    if (!touched->has_row)
+        edit->sq->meta.leases += lease->id;
     touched->has_row = true;
     return hf_sqlite_edit_lease_row(edit->sq, lease->id, lease->ttl_ms,
                                     lease->expires, error);

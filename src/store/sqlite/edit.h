@@ -25,6 +25,7 @@ struct hf_sqlite_touched {
 /* A key that changed; those who watch it are woken. */
 struct hf_sqlite_changed {
     struct hf_sqlite_changed *next;
+    bool is_delete;
     struct hf_bytes key;
 };
 

@@ -44,7 +44,7 @@ struct hf_sqlite_meta {
     uint64_t revision;  /* newest; 0: none was issued yet */
     uint64_t floor;     /* all revisions issued from now on are above it */
     uint64_t compacted; /* the history up to here may have gaps */
-    uint64_t leases;    /* number of leases that have a row */
+    uint64_t leases;    /* sum of the ids of the leases that have a row */
     uint64_t watches;   /* number of registrations */
     uint64_t history;   /* number of rows; tells when to prune */
     uint64_t sweep_at;  /* number of registrations at which to drop dead ones */
@@ -82,6 +82,7 @@ struct hf_sqlite_lease {
     char *path;                /* of the session file */
 };
 
+struct hf_sqlite_registration;
 struct hf_sqlite_watch;
 
 struct hf_sqlite {
@@ -169,6 +170,7 @@ struct hf_sqlite {
     int epoll_fd;            /* -1 until fd() is first called */
     int fifo_fd;             /* -1: nothing is registered */
     char fifo_name[24];
+    struct hf_sqlite_registration *registrations; /* under that name */
 
     struct hf_sqlite_buffer *journal_buffer; /* allocated by the connection */
 };

@@ -52,7 +52,7 @@ struct hf_sqlite_head {
     uint64_t revision;   /* of the database after the last complete commit */
     uint64_t highest;    /* highest revision that may have been issued */
     uint64_t committing; /* 1: a commit of `highest` has begun */
-    uint64_t leases;     /* number of lease rows after that commit */
+    uint64_t leases;     /* sum of the ids of its lease rows */
     uint64_t plain;      /* last revision that changed a key without a lease */
     uint64_t stamp;  /* inode and ctime of the database after the last commit */
     uint64_t folder; /* device and inode of the directory of that database */

@@ -198,13 +198,19 @@ static enum hf_err rebuild_one(struct hf_sqlite_edit *edit, int fd,
                                      .ttl_ms = session.term.ttl_ms,
                                      .expires = {session.expires}};
     hf_sqlite_note_read(sq, fd, &lease.note);
-    rebuilt->files += lease.note.size > 0;
+    if (lease.note.size)
+        rebuilt->files += lease.id;
+    if (lease.note.size && session.proof != HF_PROOF_DEAD)
+        rebuilt->living += lease.id;
     if (session.proof != HF_PROOF_DEAD)
         err = hf_sqlite_edit_claim(edit, &lease, &newest, error);
     free(lease.note.bytes);
     rebuilt->sessions += newest > 0;
     if (newest > rebuilt->newest)
         rebuilt->newest = newest;
+    /* As when an expired lease is removed: its job may still be running. */
+    if (lease.note.size && hf_time_reached(lease.expires, edit->now))
+        hf_sqlite_session_stop(sq, lease.id);
     /* The next repair must not count it for a file that is missing. */
     if (!err && !newest && lease.note.size)
         hf_sqlite_session_end(sq, lease.id);
@@ -212,7 +218,6 @@ static enum hf_err rebuild_one(struct hf_sqlite_edit *edit, int fd,
 }
 
 enum hf_err hf_sqlite_rebuild_rows(struct hf_sqlite_edit *edit,
-
                                    struct hf_sqlite_rebuilt *rebuilt,
                                    struct hf_error *error)
 {

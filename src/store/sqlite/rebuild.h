@@ -11,7 +11,8 @@
 
 /* The result of reading all session files. */
 struct hf_sqlite_rebuilt {
-    uint64_t files;    /* files that note any key */
+    uint64_t files;    /* sum of the ids of the session files that note keys */
+    uint64_t living;   /* the same without those that are proved dead */
     uint64_t sessions; /* those whose lease was restored */
     uint64_t newest;   /* highest revision in a note */
 };

@@ -139,6 +139,10 @@ static void find_pins(struct hf_sqlite *sq, struct plan *plan)
     bool has_moved = !plan->mark_ok || sq->mark.folder_ino != sq->folder_ino;
 
     plan->pinned = hf_sqlite_pinned(sq, has_moved, HF_SQLITE_REVISION_END);
+    /* Ask whose they are only if they tell us something new. */
+    if (plan->pinned && !(plan->db_ok && is_same(sq->meta.boot, sq->boot) &&
+                          plan->pinned <= sq->meta.revision))
+        plan->pinned = hf_sqlite_pinned_by_us(sq, has_moved);
     /* Our own pin of a commit that failed: we rely on `seen` alone. */
     if (!sq->noted && plan->pinned == sq->pinned && sq->pinned > sq->seen)
         plan->pinned = hf_sqlite_pinned(sq, has_moved, sq->pinned);
@@ -297,11 +301,13 @@ static void begin_grace(struct hf_sqlite *sq, const struct plan *plan)
     struct hf_sqlite_meta *meta = &sq->meta;
     struct hf_time now = sq->sys->steady(sq->sys);
     bool is_blind = plan->is_blind || plan->is_twin;
+    /* Not by their number: a killed process may have left one too many. */
+    bool has_all = plan->rebuilt.files == sq->head.leases ||
+                   plan->rebuilt.living == sq->head.leases;
     int64_t ttl_ms;
 
     if (plan->is_first || (plan->head_now && !plan->is_blind &&
-                           plan->pinned <= sq->head.highest &&
-                           plan->rebuilt.files >= sq->head.leases))
+                           plan->pinned <= sq->head.highest && has_all))
         return;
     ttl_ms = hf_sqlite_pinned_ttl_ms(sq);
     if (is_blind && sq->mark.ttl_max_ms > ttl_ms)

@@ -187,7 +187,8 @@ static void key_begin(struct hf_sqlite_key *key, enum hf_sqlite_kind kind)
     key->bytes[0] = (uint8_t)kind;
 }
 
-static void key_add(struct hf_sqlite_key *key, const void *bytes, size_t size)
+void hf_sqlite_key_add(struct hf_sqlite_key *key, const void *bytes,
+                       size_t size)
 {
     hf_assert(size <= sizeof(key->bytes) - key->size);
     if (size)
@@ -201,13 +202,13 @@ static void key_add_lease(struct hf_sqlite_key *key, hf_lease_id lease)
 
     for (size_t i = 0; i < sizeof(bytes); i++)
         bytes[i] = (uint8_t)(lease >> (56 - 8 * i));
-    key_add(key, bytes, sizeof(bytes));
+    hf_sqlite_key_add(key, bytes, sizeof(bytes));
 }
 
 void hf_sqlite_key_record(struct hf_sqlite_key *key, struct hf_bytes name)
 {
     key_begin(key, HF_SQLITE_RECORD);
-    key_add(key, name.data, name.size);
+    hf_sqlite_key_add(key, name.data, name.size);
 }
 
 void hf_sqlite_key_lease(struct hf_sqlite_key *key, hf_lease_id lease)
@@ -221,7 +222,7 @@ void hf_sqlite_key_attached(struct hf_sqlite_key *key, hf_lease_id lease,
 {
     key_begin(key, HF_SQLITE_ATTACHED);
     key_add_lease(key, lease);
-    key_add(key, name.data, name.size);
+    hf_sqlite_key_add(key, name.data, name.size);
 }
 
 void hf_sqlite_key_watch(struct hf_sqlite_key *key, struct hf_bytes prefix,
@@ -230,9 +231,9 @@ void hf_sqlite_key_watch(struct hf_sqlite_key *key, struct hf_bytes prefix,
     uint8_t size[2] = {(uint8_t)(prefix.size >> 8), (uint8_t)prefix.size};
 
     key_begin(key, HF_SQLITE_WATCH);
-    key_add(key, size, sizeof(size));
-    key_add(key, prefix.data, prefix.size);
-    key_add(key, fifo, strlen(fifo));
+    hf_sqlite_key_add(key, size, sizeof(size));
+    hf_sqlite_key_add(key, prefix.data, prefix.size);
+    hf_sqlite_key_add(key, fifo, strlen(fifo));
 }
 
 /* The start of a cell's value; the caller's bytes follow. */
@@ -517,6 +518,7 @@ enum hf_err hf_sqlite_begin(struct hf_sqlite *sq, bool writing,
                             struct hf_error *error)
 {
     sqlite3_stmt *statement;
+    enum hf_err err;
     int rc = sqlite3_busy_timeout(sq->db, busy_ms(sq));
 
     if (!rc)
@@ -529,7 +531,11 @@ enum hf_err hf_sqlite_begin(struct hf_sqlite *sq, bool writing,
         return look_at_schema(sq, error);
     if (rc)
         return fail(sq, rc, error);
-    return meta_get(sq, error);
+    err = meta_get(sq, error);
+    /* The file was emptied after the statement had been prepared. */
+    if (err && sqlite3_errcode(sq->db) == SQLITE_ERROR)
+        return look_at_schema(sq, error);
+    return err;
 }
 
 /* A statement that has not returned all its rows would keep SQLite's lock. */

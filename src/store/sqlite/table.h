@@ -19,6 +19,7 @@ enum hf_sqlite_kind {
     HF_SQLITE_ATTACHED = 'a', /* + lease (8 bytes, big-endian) + key */
     HF_SQLITE_LEASE = 'l',    /* + lease; created: TTL in ms, changed: expiry */
     HF_SQLITE_WATCH = 'w',    /* + size of prefix (2) + prefix + name of FIFO */
+    HF_SQLITE_QUEUE = 'q',    /* see sqlite/order.h */
     HF_SQLITE_META = 'm'
 };
 
@@ -48,6 +49,9 @@ static inline bool hf_sqlite_is_key(const uint8_t *key, size_t size)
         return size == LEASE_SIZE;
     case HF_SQLITE_WATCH:
         return size > 3 && size <= HF_SQLITE_KEY_MAX;
+    case HF_SQLITE_QUEUE:
+        return size > 1 &&
+               size <= 1 + sizeof(uint64_t) + HF_STORE_KEY_BYTES_MAX;
     case HF_SQLITE_META:
         return size == 1;
     }
@@ -108,6 +112,9 @@ void hf_sqlite_key_attached(struct hf_sqlite_key *key, hf_lease_id lease,
  * all registrations for `prefix`. */
 void hf_sqlite_key_watch(struct hf_sqlite_key *key, struct hf_bytes prefix,
                          const char *fifo);
+/* Append bytes, which must fit. */
+void hf_sqlite_key_add(struct hf_sqlite_key *key, const void *bytes,
+                       size_t size);
 
 /* *found: the cell exists. It is valid until the next get. */
 enum hf_err hf_sqlite_get(struct hf_sqlite *sq, const struct hf_sqlite_key *key,

@@ -8,6 +8,7 @@
 #include "store/sqlite/edit.h"
 #include "store/sqlite/gate.h"
 #include "store/sqlite/lease.h"
+#include "store/sqlite/order.h"
 
 static enum hf_err no_memory(struct hf_error *error)
 {
@@ -258,6 +259,35 @@ static size_t place_of(const struct hf_sqlite_cell *cell,
     return low;
 }
 
+static enum hf_err read_queue(struct hf_sqlite *sq,
+                              struct hf_store_request *request,
+                              const struct hf_action *action,
+                              struct hf_action_result *result,
+                              struct hf_error *error)
+{
+    enum hf_err err =
+        hf_sqlite_order_walk(sq, action->key, &result->count, error);
+    size_t count =
+        result->count < action->limit ? result->count : action->limit;
+    struct hf_record *records =
+        count ? hf_store_alloc(request, count * sizeof(*records)) : NULL;
+
+    if (count && !records)
+        err = no_memory(error);
+    for (size_t i = 0; records && !err && i < count; i++) {
+        struct hf_sqlite_cell cell;
+        struct hf_sqlite_key key;
+
+        err = hf_sqlite_order_next(sq, action->key, &key, &cell, error);
+        if (!err)
+            err = copy_record(request, &cell, &records[i], error);
+    }
+    hf_sqlite_walk_end(sq);
+    result->records = records;
+    result->record_count = count;
+    return err;
+}
+
 static enum hf_err read_list(struct hf_sqlite *sq,
                              struct hf_store_request *request,
                              const struct hf_action *action,
@@ -271,6 +301,9 @@ static enum hf_err read_list(struct hf_sqlite *sq,
     enum hf_err err;
     bool found = true;
 
+    if (action->key.size &&
+        hf_sqlite_queue_of(action->key).size == action->key.size)
+        return read_queue(sq, request, action, result, error);
     hf_sqlite_key_record(&key, action->key);
     err = hf_sqlite_walk(sq, &key, error);
     while (!err) {

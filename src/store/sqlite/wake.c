@@ -4,11 +4,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
 #include "store/sqlite/gate.h"
+#include "store/sqlite/order.h"
 
 /* A registration's key has 'w' and the size of the prefix before the prefix. */
 enum { PREFIX_AT = 3 };
@@ -26,8 +28,8 @@ static bool is_found(const struct hf_sqlite_edit *edit, const char *fifo)
     return false;
 }
 
-struct dead {
-    struct dead *next;
+struct hf_sqlite_registration {
+    struct hf_sqlite_registration *next;
     struct hf_sqlite_key key;
 };
 
@@ -61,7 +63,8 @@ static int open_fifo(struct hf_sqlite *sq, const char *fifo)
 
 static enum hf_err look_at(struct hf_sqlite_edit *edit,
                            const struct hf_sqlite_cell *cell, size_t fifo_at,
-                           struct dead **dead, struct hf_error *error)
+                           struct hf_sqlite_registration **dead,
+                           struct hf_error *error)
 {
     struct hf_sqlite_wake *wake = hf_store_alloc(edit->arena, sizeof(*wake));
     size_t size = cell->key_size - fifo_at;
@@ -79,7 +82,8 @@ static enum hf_err look_at(struct hf_sqlite_edit *edit,
         wake->next = edit->wakes;
         edit->wakes = wake;
     } else if (wake->fd == -ENXIO || wake->fd == -ENOENT) {
-        struct dead *one = hf_store_alloc(edit->arena, sizeof(*one));
+        struct hf_sqlite_registration *one =
+            hf_store_alloc(edit->arena, sizeof(*one));
 
         if (!one)
             return hf_error_set(error, HF_ERR_NOMEM,
@@ -97,7 +101,8 @@ static enum hf_err look_at(struct hf_sqlite_edit *edit,
 
 /* Look at all registrations for one prefix. */
 static enum hf_err find_prefix(struct hf_sqlite_edit *edit,
-                               struct hf_bytes prefix, struct dead **dead,
+                               struct hf_bytes prefix,
+                               struct hf_sqlite_registration **dead,
                                struct hf_error *error)
 {
     struct hf_sqlite_cell cell;
@@ -122,7 +127,8 @@ static enum hf_err find_prefix(struct hf_sqlite_edit *edit,
  * size of the prefix, so this takes two queries for each size that occurs.
  */
 static enum hf_err find_key(struct hf_sqlite_edit *edit, struct hf_bytes name,
-                            struct dead **dead, struct hf_error *error)
+                            struct hf_sqlite_registration **dead,
+                            struct hf_error *error)
 {
     size_t size = 0;
 
@@ -153,15 +159,20 @@ static enum hf_err find_key(struct hf_sqlite_edit *edit, struct hf_bytes name,
     }
 }
 
-static enum hf_err delete_dead(struct hf_sqlite *sq, struct dead *dead,
+static enum hf_err delete_rows(struct hf_sqlite *sq,
+                               struct hf_sqlite_registration *dead,
                                struct hf_error *error)
 {
     for (; dead; dead = dead->next) {
-        enum hf_err err = hf_sqlite_delete(sq, &dead->key, error);
+        struct hf_sqlite_cell cell;
+        bool found;
+        enum hf_err err = hf_sqlite_get(sq, &dead->key, &found, &cell, error);
 
+        if (!err && found)
+            err = hf_sqlite_delete(sq, &dead->key, error);
         if (err)
             return err;
-        if (sq->meta.watches)
+        if (found && sq->meta.watches)
             sq->meta.watches--;
     }
     return HF_ERR_OK;
@@ -170,16 +181,23 @@ static enum hf_err delete_dead(struct hf_sqlite *sq, struct dead *dead,
 enum hf_err hf_sqlite_wake_find(struct hf_sqlite_edit *edit,
                                 struct hf_error *error)
 {
-    struct dead *dead = NULL;
+    struct hf_sqlite_registration *dead = NULL;
 
     for (const struct hf_sqlite_changed *changed = edit->changed; changed;
          changed = changed->next) {
         enum hf_err err = find_key(edit, changed->key, &dead, error);
+        struct hf_bytes first = {NULL, 0};
+        struct hf_sqlite_key room;
 
+        if (!err && changed->is_delete)
+            err = hf_sqlite_order_first(edit->sq, changed->key, &room, &first,
+                                        error);
+        if (!err && first.size)
+            err = find_prefix(edit, first, &dead, error);
         if (err)
             return err;
     }
-    return delete_dead(edit->sq, dead, error);
+    return delete_rows(edit->sq, dead, error);
 }
 
 void hf_sqlite_wake_all(struct hf_sqlite_edit *edit)
@@ -275,7 +293,7 @@ static enum hf_err sweep(struct hf_sqlite *sq, struct hf_store_request *arena,
 {
     struct hf_sqlite_edit edit = {.sq = sq, .arena = arena};
     struct hf_sqlite_key from = {.size = 1, .bytes = {HF_SQLITE_WATCH}};
-    struct dead *dead = NULL;
+    struct hf_sqlite_registration *dead = NULL;
     struct hf_sqlite_cell cell;
     enum hf_err err = hf_sqlite_walk_from(sq, &from, error);
     bool found = true;
@@ -295,9 +313,21 @@ static enum hf_err sweep(struct hf_sqlite *sq, struct hf_store_request *arena,
     }
     hf_sqlite_walk_end(sq);
     if (!err)
-        err = delete_dead(sq, dead, error);
+        err = delete_rows(sq, dead, error);
     sq->meta.sweep_at = 2 * sq->meta.watches + 64;
     return err;
+}
+
+/* Without memory for it, the row is left to the sweep. */
+static void remember(struct hf_sqlite *sq, const struct hf_sqlite_key *key)
+{
+    struct hf_sqlite_registration *one = malloc(sizeof(*one));
+
+    if (!one)
+        return;
+    one->key = *key;
+    one->next = sq->registrations;
+    sq->registrations = one;
 }
 
 enum hf_err hf_sqlite_wake_register(struct hf_sqlite *sq,
@@ -325,6 +355,8 @@ enum hf_err hf_sqlite_wake_register(struct hf_sqlite *sq,
     sq->meta.watches++;
     if (!err)
         err = hf_sqlite_meta_put(sq, error);
+    if (!err)
+        remember(sq, &key);
     *added = !err;
     return err;
 }
@@ -333,40 +365,15 @@ enum hf_err hf_sqlite_wake_register(struct hf_sqlite *sq,
  * long time. */
 static void forget_rows(struct hf_sqlite *sq)
 {
-    struct hf_store_request arena = {.kind = HF_STORE_TXN};
-    struct hf_sqlite_key from = {.size = 1, .bytes = {HF_SQLITE_WATCH}};
-    size_t length = strlen(sq->fifo_name);
-    struct dead *dead = NULL;
-    struct hf_sqlite_cell cell;
     struct hf_error ignored;
-    bool found = true;
     bool is_missing;
 
     if (hf_sqlite_enter(sq, true, &is_missing, &ignored))
         return;
-    if (!hf_sqlite_walk_from(sq, &from, &ignored)) {
-        while (!hf_sqlite_walk_next(sq, &found, &cell, &ignored) && found) {
-            struct dead *one;
-
-            if (cell.key_size < length ||
-                memcmp(cell.key + cell.key_size - length, sq->fifo_name,
-                       length) != 0)
-                continue;
-            one = hf_store_alloc(&arena, sizeof(*one));
-            if (!one)
-                break;
-            one->key.size = cell.key_size;
-            memcpy(one->key.bytes, cell.key, cell.key_size);
-            one->next = dead;
-            dead = one;
-        }
-        hf_sqlite_walk_end(sq);
-    }
-    if (dead && !delete_dead(sq, dead, &ignored) &&
+    if (sq->registrations && !delete_rows(sq, sq->registrations, &ignored) &&
         !hf_sqlite_meta_put(sq, &ignored))
         (void)hf_sqlite_commit_quietly(sq, &ignored);
     hf_sqlite_leave(sq);
-    hf_store_request_clear(&arena);
 }
 
 void hf_sqlite_wake_unregister(struct hf_sqlite *sq)
@@ -379,6 +386,12 @@ void hf_sqlite_wake_unregister(struct hf_sqlite *sq)
 
 void hf_sqlite_wake_close(struct hf_sqlite *sq)
 {
+    while (sq->registrations) {
+        struct hf_sqlite_registration *one = sq->registrations;
+
+        sq->registrations = one->next;
+        free(one);
+    }
     if (sq->fifo_fd < 0)
         return;
     if (sq->run_fd >= 0)

@@ -6,6 +6,7 @@
 #include <sys/epoll.h>
 
 #include "store/sqlite/gate.h"
+#include "store/sqlite/order.h"
 #include "store/sqlite/table.h"
 #include "store/sqlite/wake.h"
 
@@ -145,12 +146,37 @@ static enum hf_err stay(struct hf_sqlite *sq, struct hf_sqlite_watch *watch,
     return HF_ERR_OK;
 }
 
+/* A waiter needs no history. In a crowd, each would read what all others did.
+ */
+static enum hf_err is_due(struct hf_sqlite *sq,
+                          struct hf_store_request *request, bool *wakes)
+{
+    struct hf_sqlite_cell cell;
+    struct hf_sqlite_key key;
+    struct hf_bytes first;
+    enum hf_err err;
+    bool found;
+
+    hf_sqlite_key_record(&key, request->prefix);
+    err = hf_sqlite_get(sq, &key, &found, &cell, &request->error);
+    *wakes = !err && (!found || cell.changed > request->after);
+    if (err || *wakes || request->wake != HF_WAKE_CHANGED_OR_FIRST)
+        return err;
+    err = hf_sqlite_order_first(sq, request->prefix, &key, &first,
+                                &request->error);
+    *wakes = first.size == request->prefix.size &&
+             begins_with(first, request->prefix);
+    return err;
+}
+
 /* Inside the gate. Returns true if the watch was answered. */
 static bool look_inside(struct hf_sqlite *sq, struct hf_sqlite_watch *watch)
 {
     struct hf_store_request *request = watch->request;
     struct found_changes found = {.count = 0};
-    uint64_t until;
+    uint64_t until = sq->meta.revision;
+    bool wakes = false;
+    enum hf_err err;
 
     if (!hf_sqlite_is_expected(sq, request)) {
         refuse(sq, request, HF_REFUSED_IDENTITY);
@@ -160,12 +186,16 @@ static bool look_inside(struct hf_sqlite *sq, struct hf_sqlite_watch *watch)
         refuse(sq, request, HF_REFUSED_COMPACTED);
         return true;
     }
-    if (gather(sq, watch, &found, &until, &request->error) ||
-        (!found.count && stay(sq, watch, &request->error))) {
+    if (request->wake != HF_WAKE_NOT)
+        err = is_due(sq, request, &wakes);
+    else
+        err = gather(sq, watch, &found, &until, &request->error);
+    wakes = wakes || found.count;
+    if (err || (!wakes && stay(sq, watch, &request->error))) {
         hf_sqlite_answer(sq, request, HF_OUTCOME_FAILED);
         return true;
     }
-    if (!found.count)
+    if (!wakes)
         return false;
     request->changes = found.list;
     request->change_count = found.count;
