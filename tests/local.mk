@@ -2,8 +2,9 @@
 # To add a suite: SUITES += NAME, and list its items in suite_NAME.
 # An item is a test program (also listed in check_PROGRAMS; it uses cmocka, or its
 # last line is "N passed, N failed"), a script, or a directory of .bats files.
-# jobs_NAME = 1 runs the items one at a time; needs_NAME lists programs that the
-# items call. `make check-NAME` runs one suite. See also the top of tests/run.
+# jobs_NAME = 1 runs the items one at a time, and "idle" beside the other suites,
+# for those that no delay can disturb. needs_NAME lists programs that the items call.
+# `make check-NAME` runs one suite. See also the top of tests/run.
 # Unit tests are listed in tests/unit/local.mk.
 
 # The libraries that a program needs to use a directory of src, in link order.
@@ -55,11 +56,13 @@ include tests/attack/local.mk
 include tests/gate/local.mk
 include tests/package/local.mk
 
-# Slow: special builds and checks of the sources (see QUALITY in Makefile.am).
-SUITES += quality
+# Slow: checks of the sources, and special builds (see QUALITY in Makefile.am).
+SUITES += lint quality
+jobs_lint = idle
+suite_lint = tests/quality/check-format tests/quality/analyzer \
+	tests/quality/cppcheck
 suite_quality = tests/quality/valgrind tests/quality/asan \
-	tests/quality/distcheck tests/quality/analyzer tests/quality/cppcheck \
-	tests/quality/check-format
+	tests/quality/distcheck
 
 # The suites that the special builds run again: for asan and ubsan all that run our C
 # code, for valgrind only test programs, for distcheck the quick ones.

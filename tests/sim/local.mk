@@ -35,6 +35,8 @@ tests_sim_simulate_LDADD = $(HF_SIMULATE_LIBS) $(JANSSON_LIBS)
 
 EXTRA_DIST += tests/sim/check tests/sim/mutants
 SUITES += sim mutants
+jobs_sim = idle
+jobs_mutants = idle
 suite_sim = tests/sim/check
 needs_sim = tests/sim/simulate
 suite_mutants = tests/sim/mutants/run
