@@ -144,6 +144,7 @@ static void take_grant(const struct hf_buf *grant, enum claim claim)
     for (char *line = grant->data; *line != '\n';) {
         char *end = strchr(line, '\n');
 
+        hf_assert(end); /* a grant ends with an empty line */
         *end = '\0';
         putenv(line);
         line = end + 1;
