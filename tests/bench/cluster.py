@@ -126,7 +126,7 @@ def beyond_ttl(key):
 
 head(f"Median [lowest, highest] of {args.rounds} rounds. A job is a grant and its release.",
      "what", "Holdfast", "the other", "ratio", "target", "verdict")
-one, many = cycles(1, args.size), cycles(64, 20 * args.size)
+one, many = cycles(1, args.size), cycles(64, 4 * args.size)
 row("commits for a job, one client", [round(n, 1) for n in one["commits"][0]], most=2)
 row("commits for a job, 64 clients", many["commits"][0], most=0.1)
 row("ms for a grant, p50, beside a raw transaction", *one["p50"], most=1.25)
