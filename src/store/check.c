@@ -244,3 +244,24 @@ bool hf_store_txn_writes(const struct hf_store_request *request)
     }
     return false;
 }
+
+void hf_store_answer_reset(struct hf_store_request *request)
+{
+    hf_store_request_clear(request);
+    request->refusal = HF_REFUSED_NOT;
+    request->error.code = HF_ERR_OK;
+    request->error.text[0] = '\0';
+    request->revision = 0;
+    request->identity = (struct hf_store_identity){.epoch_min = 0};
+    request->remaining_ms = 0;
+    request->proof = HF_PROOF_NONE;
+    request->state_path = NULL;
+    request->state_fd = -1;
+    request->changes = NULL;
+    request->change_count = 0;
+    request->compacted = 0;
+    if (request->kind == HF_STORE_LEASE_SHOW) {
+        request->phase = HF_PHASE_NOTHING_STARTED;
+        request->left = (struct hf_lease_left){.wall_ms = 0};
+    }
+}

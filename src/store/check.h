@@ -16,6 +16,10 @@
 enum hf_err hf_store_request_check(const struct hf_store_request *request,
                                    struct hf_error *error);
 
+/* Free and reset what an earlier answer left in the request, except in its
+ * branches. The input stays. */
+void hf_store_answer_reset(struct hf_store_request *request);
+
 /* Does any side of any branch of the transaction have a put or a delete? */
 bool hf_store_txn_writes(const struct hf_store_request *request);
 

@@ -43,24 +43,6 @@ static bool list_remove(struct hf_owner_list *list,
 
 /* ---- requests ---- */
 
-/* Reset all answer fields; the input stays. */
-static void reset_answer(struct hf_store_request *request)
-{
-    hf_store_request_clear(request);
-    request->refusal = HF_REFUSED_NOT;
-    request->error.code = HF_ERR_OK;
-    request->error.text[0] = '\0';
-    request->revision = 0;
-    request->identity = (struct hf_store_identity){.epoch_min = 0};
-    request->remaining_ms = 0;
-    request->proof = HF_PROOF_NONE;
-    request->state_path = NULL;
-    request->state_fd = -1;
-    request->changes = NULL;
-    request->change_count = 0;
-    request->compacted = 0;
-}
-
 static bool is_expected(const struct hf_owner *owner,
                         struct hf_store_request *request)
 {
@@ -100,7 +82,7 @@ static bool execute(struct hf_owner *owner, struct hf_store_request *request,
     uint64_t before = owner->meta.revision;
     bool is_done = true;
 
-    reset_answer(request); /* it may be the second attempt */
+    hf_store_answer_reset(request); /* it may be the second attempt */
     request->link = behind;
     if (is_expected(owner, request))
         is_done = request->kind == HF_STORE_TXN
@@ -169,7 +151,7 @@ static void redo(struct hf_owner *owner, struct hf_store_request *request,
                  const struct hf_error *doubt, struct hf_time now)
 {
     if (doubt && request->tag) {
-        reset_answer(request);
+        hf_store_answer_reset(request);
         request->outcome = HF_OUTCOME_UNKNOWN;
         request->error = *doubt;
         return;
@@ -177,7 +159,7 @@ static void redo(struct hf_owner *owner, struct hf_store_request *request,
     if (attempt(owner, request, 1, now) ||
         (makes_room(owner) && attempt(owner, request, 1, now)))
         return;
-    reset_answer(request);
+    hf_store_answer_reset(request);
     request->outcome =
         owner->is_unknown ? HF_OUTCOME_UNKNOWN : HF_OUTCOME_FAILED;
     (void)hf_owner_failure(owner, &request->error);
@@ -233,7 +215,7 @@ static void owner_submit(struct hf_store *store,
     struct hf_owner *owner = owner_of(store);
 
     take_turn(owner, now);
-    reset_answer(request);
+    hf_store_answer_reset(request);
     if (hf_store_request_check(request, &request->error)) {
         request->outcome = HF_OUTCOME_FAILED;
     } else if (request->kind == HF_STORE_TXN ||

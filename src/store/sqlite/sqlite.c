@@ -88,19 +88,7 @@ const char *hf_sqlite_notice(struct hf_store *store)
 /* Reset all answer fields; the input stays. */
 static void reset_answer(struct hf_store_request *request)
 {
-    hf_store_request_clear(request);
-    request->refusal = HF_REFUSED_NOT;
-    request->error.code = HF_ERR_OK;
-    request->error.text[0] = '\0';
-    request->revision = 0;
-    request->identity = (struct hf_store_identity){.epoch_min = 0};
-    request->remaining_ms = 0;
-    request->proof = HF_PROOF_NONE;
-    request->state_path = NULL;
-    request->state_fd = -1;
-    request->changes = NULL;
-    request->change_count = 0;
-    request->compacted = 0;
+    hf_store_answer_reset(request);
     if (request->kind != HF_STORE_TXN)
         return;
     for (size_t i = 0; request->branches && i < request->branch_count; i++) {
