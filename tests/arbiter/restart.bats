@@ -73,6 +73,11 @@ try_all() {
         sleep 1
         try_all
     done
+    for ((i = 0; i < 60; i++)); do
+        tail -qn 1 "$D"/ran/* | grep -q begin || break
+        try_all
+        sleep 0.5
+    done
     for pid in "${pids[@]}"; do
         [ "$pid" = "$arbiter_pid" ] || ! kill -0 "$pid" 2>/dev/null || wait "$pid"
     done
