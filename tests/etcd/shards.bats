@@ -144,7 +144,7 @@ ENTITY_B='coord: [a], entity: [b], entity_keys: [e/]'
     fails 78 'cluster b has keys' lockctl cluster move --yes
     serve wrong 'a b=c' 'coord: [a, b]'
     first_epoch b
-    fails 78 'another store' lockctl cluster move --yes
+    fails 78 'a different store' lockctl cluster move --yes
     fails 64 'needs --yes' lockctl cluster move --rebuilt </dev/null
     lockctl cluster move --yes --rebuilt | grep 'cluster b: done, epoch 1002'
 }
