@@ -156,7 +156,8 @@ static void run(struct lab *lab, trouble *make_trouble, uint64_t jobs_min)
     struct board *board = board_new();
     pid_t workers[WORKERS];
     struct hf_store *store;
-    uint64_t jobs;
+    uint64_t jobs, token = 0;
+    bool held = false;
     /* Workers are much slower under valgrind. */
     int pace = getenv("HF_SANITIZED") ? 20 : 1;
 
@@ -184,10 +185,15 @@ static void run(struct lab *lab, trouble *make_trouble, uint64_t jobs_min)
     if (!make_trouble)
         assert_int_equal(board->unlucky, 0);
     /* Without its session file a holder cannot be proved dead: wait for its
-     * TTL. */
+     * TTL, which counts from when somebody first wants its key. */
     sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
     store = lab_open(lab);
-    assert_true(lab_put(lab, store, "held", 0) > board->token);
+    (void)lab_try_take(lab, store, "held", 0, &held, &token);
+    if (!held) {
+        sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
+        token = lab_put(lab, store, "held", 0);
+    }
+    assert_true(token > board->token);
     lab_close(store);
     assert_int_equal(lab_count_files(lab, "damaged"), 0);
     munmap(board, sizeof(*board));
