@@ -303,7 +303,9 @@ static int socket_fd(struct hf_http_client *client)
 
 static struct hf_time socket_wake_at(struct hf_http_client *client)
 {
-    return own(client)->first ? (struct hf_time){INT64_MIN} : HF_TIME_NEVER;
+    if (own(client)->first)
+        return (struct hf_time){INT64_MIN};
+    return HF_TIME_NEVER;
 }
 
 static void socket_close(struct hf_http_client *client)
