@@ -263,6 +263,7 @@ END
 
 @test "G30: a holder that /proc hides is not called gone" {
     [ "$(id -u)" = 0 ] || skip 'only root can hide processes'
+    unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     holds a t/n/k
     cat >"$D/there" <<'END'
 mount -t proc -o hidepid=2 proc /proc &&

@@ -200,6 +200,7 @@ END
 # bats test_tags=embedded:files
 @test "G29: where /proc shows only processes, the message names the path and the setting" {
     [ "$(id -u)" = 0 ] || skip 'only root can mount'
+    unshare -m true 2>/dev/null || skip 'no mount namespaces here'
     runs unshare --mount sh -c 'mount -t proc -o subset=pid proc /proc && exec "$@"' sh "${L[@]}" -- touch ran
     [[ $output != *mount:* ]] || skip 'no /proc with subset=pid here'
     [ "$status" = 69 ]
