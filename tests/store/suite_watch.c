@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "tests/store/kit.h"
@@ -315,19 +316,21 @@ static size_t history_max(const struct kit *kit)
     return kit->adapter->compacts ? HISTORY_MAX : HISTORY_MAX / 10;
 }
 
-/* Make as many changes as the largest transaction can. */
+/* Make as many changes as the largest transaction can. Its check compares all
+ * pairs of keys, which takes the slow builds minutes, so they use smaller ones.
+ */
 static uint64_t change_many(struct kit *kit, size_t *changes)
 {
     enum { PER_SIDE = HF_STORE_ACTIONS_MAX };
     static struct hf_branch branches[HF_STORE_BRANCHES_MAX];
     static struct hf_action actions[HF_STORE_BRANCHES_MAX][PER_SIDE];
     static char keys[HF_STORE_BRANCHES_MAX][PER_SIDE][48];
-    struct hf_store_request request = {.kind = HF_STORE_TXN,
-                                       .branches = branches,
-                                       .branch_count = HF_STORE_BRANCHES_MAX};
+    size_t count = getenv("HF_SANITIZED") ? 4 : HF_STORE_BRANCHES_MAX;
+    struct hf_store_request request = {
+        .kind = HF_STORE_TXN, .branches = branches, .branch_count = count};
     uint64_t revision;
 
-    for (size_t i = 0; i < HF_STORE_BRANCHES_MAX; i++) {
+    for (size_t i = 0; i < count; i++) {
         branches[i] =
             (struct hf_branch){.then = actions[i], .then_count = PER_SIDE};
         for (size_t j = 0; j < PER_SIDE; j++) {
@@ -340,7 +343,7 @@ static uint64_t change_many(struct kit *kit, size_t *changes)
     kit_run(kit, kit->a, &request);
     assert_int_equal(request.outcome, HF_OUTCOME_COMMITTED);
     revision = request.revision;
-    *changes += HF_STORE_BRANCHES_MAX * PER_SIDE;
+    *changes += count * PER_SIDE;
     hf_store_request_clear(&request);
     return revision;
 }
