@@ -12,7 +12,7 @@ from client import Client, commits, metric
 
 parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--rounds", type=int, default=5)
-parser.add_argument("--size", type=int, default=1000,
+parser.add_argument("--size", type=int, default=300,
                     help="wrappers at once; the other scenes scale with it")
 for name in "folder", "etcdctl", "urls":
     parser.add_argument(name)
