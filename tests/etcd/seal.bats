@@ -379,6 +379,13 @@ full_rounds() {
     [ "$(full_rounds)" -ge $((before + 3)) ]
 }
 
+# The arbiter looks every five seconds. Two members that go within that time are half or more.
+is_recorded() {
+    local id
+    id=$(member_id "$1") && [ -n "$id" ] &&
+        ctl get --prefix '' --print-value-only | grep -aF "$(printf '"%u"' "0x$id")" >/dev/null
+}
+
 @test "to replace every member, one after the other, does not seal" {
     local m
     cluster 3 --strict-reconfig-check=false
@@ -395,7 +402,7 @@ full_rounds() {
         within 30 ctl member add m$m --peer-urls="$(option $m listen-peer-urls)"
         echo --initial-cluster-state=existing >>"$D/c/m$m.options"
         up $m
-        within 30 says '3 of 3 answered'
+        within 30 is_recorded $m
     done
     arbiter_stop
     serve
