@@ -44,6 +44,7 @@ var faults = slices.DeleteFunc([]fault{
 	{"arbiter-paused", func(c *cluster) { pick(c.random, c.arbiters).daemon.pause(c.aWhile()) }, false},
 	{"arbiter-clock", arbiterClock, false},
 	{"arbiter-silent", arbiterSilent, false},
+	{"grant-lost", grantLost, false},
 	{"answer-lost", answerLost, false},
 	{"answers-late", answersLate, false},
 	{"renewals-late", renewalsLate, false},
@@ -88,9 +89,10 @@ func leaderKilled(c *cluster) {
 // The leader is cut off as it sends a grant to its followers. Either they do not get it,
 // or they do, and the next leader commits what nobody was told.
 func leaderCut(c *cluster) {
-	// For ten seconds after a time-out, an arbiter has more patience with etcd.
+	// For ten seconds after a time-out, an arbiter has more patience with etcd. A call that
+	// was lost can still time out after grants have resumed.
 	if before := c.find(func(e event) bool { return e.Text == resumed.name }); before != nil {
-		time.Sleep(10*time.Second - time.Duration(now()-before[len(before)-1].At)*time.Microsecond)
+		time.Sleep(13*time.Second - time.Duration(now()-before[len(before)-1].At)*time.Microsecond)
 	}
 	var at atomic.Int64
 	arrives := c.random.IntN(2) == 0

@@ -183,6 +183,28 @@ func answersLate(c *cluster) {
 	c.cutOff(p, job)
 }
 
+// A grant does not reach etcd, which its arbiter cannot know. The other arbiter grants the
+// key. Then the link is back, and the kernel may still deliver the first grant.
+func grantLost(c *cluster) {
+	var first sync.WaitGroup
+	key, lost := c.newKey("victim"), make(chan bool, 1)
+	// No other client of the gate has this TTL, which is written with the grant.
+	c.when(c.arbiters[:1], `"ttl_ms":7000`, func(a *host) {
+		c.oneWay(only(a), c.members, cut)
+		lost <- true
+	})
+	first.Go(func() { c.client("rival0", c.victim, 0).acquire(key, "exclusive", 7*time.Second, 5*time.Second) })
+	select {
+	case <-lost:
+	case <-time.After(5 * time.Second):
+	}
+	givenUp := time.After(2200 * time.Millisecond)
+	c.client("rival1", c.victim, 1).acquire(key, "exclusive", steadyTTL, 0)
+	<-givenUp
+	c.heal()
+	first.Wait()
+}
+
 // An arbiter dies before it can tell of a grant. lockrun asks the other one and gets
 // that grant, of whose lease much is used up.
 func answerLost(c *cluster) {

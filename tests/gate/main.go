@@ -71,7 +71,7 @@ var (
 	again     = flag.String("judge", "", "only judge the history in this folder again")
 )
 
-// dealt gives a seed three faults from a shuffled deck, so that seeds 1 to 10 have all.
+// dealt gives a seed three faults from a shuffled deck, so that seeds 1 to 11 have all.
 func dealt(seed uint64) (names []string) {
 	size := uint64(len(faults))
 	for i := range uint64(3) {
@@ -234,7 +234,7 @@ func conclude(verdicts []verdict) bool {
 
 func command() bool {
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "usage: ./dev gate [OPTION]... [SEEDS]\nSEEDS is the number of histories, by default 10.")
+		fmt.Fprintln(os.Stderr, "usage: ./dev gate [OPTION]... [SEEDS]\nSEEDS is the number of histories, by default 11.")
 		flag.PrintDefaults()
 		fmt.Fprintln(os.Stderr, "faults:", strings.Join(faultNames(), " "))
 	}
@@ -257,7 +257,7 @@ func command() bool {
 		fmt.Println(text)
 		return v.passed()
 	}
-	seeds, err := strconv.Atoi(cmp.Or(flag.Arg(0), "10"))
+	seeds, err := strconv.Atoi(cmp.Or(flag.Arg(0), "11"))
 	if err != nil || seeds < 0 || seeds == 0 && !*full && *mutate == "" || *repeat < 1 || flag.NArg() > 1 {
 		flag.Usage()
 		os.Exit(64)
