@@ -3,15 +3,26 @@
 #ifndef HF_LOCKAUDIT_H
 #define HF_LOCKAUDIT_H
 
+#include "audit/sink.h"
 #include "base/opts.h"
 
 struct lockaudit {
     struct hf_opts opts;
+    struct hf_sys sys;
+    const char *store; /* NULL: the default */
+    const char *sink;  /* --sink, or else HOLDFAST_AUDIT, or NULL */
     bool is_json;
     struct hf_buf out; /* main prints it, unless the command has failed */
     int status;        /* to exit with, unless the command has failed */
 };
 
+/* Errors: USAGE if no sink is named, and those of hf_sink_open. */
+enum hf_err lockaudit_open_sink(struct lockaudit *audit, bool read_only,
+                                struct hf_sink **sink, struct hf_error *error);
+/* Print `out` now, and empty it. Errors: NOMEM, UNAVAILABLE. */
+enum hf_err lockaudit_flush(struct lockaudit *audit, struct hf_error *error);
+
 enum hf_err lockaudit_check(struct lockaudit *audit, struct hf_error *error);
+enum hf_err lockaudit_export(struct lockaudit *audit, struct hf_error *error);
 
 #endif

@@ -2,10 +2,19 @@
 /* lockaudit: reads the command line, runs a command and prints its result. */
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "cmd/lockaudit/lockaudit.h"
 
-enum command { CHECK };
+enum command {
+    CHECK,
+    EXPORT,
+};
+
+static enum hf_err (*const runs[])(struct lockaudit *, struct hf_error *) = {
+    [CHECK] = lockaudit_check,
+    [EXPORT] = lockaudit_export,
+};
 
 static const struct hf_opt rows[] = {
 #include "cmd/lockaudit/options.def"
@@ -22,18 +31,26 @@ static const struct hf_command commands[] = {
      .operands_least = 1,
      .operands_most = 1,
      .offer = HF_OFFER_FILE},
+    {.name = "export",
+     .id = EXPORT,
+     .operands = "[PREFIX]",
+     .summary = "Print the audit trail as JSON lines, in order.",
+     .details = "With PREFIX, only the keys that begin with it. \"lockaudit "
+                "check -\" reads these lines.",
+     .operands_most = 1},
     {.name = NULL},
 };
 
 static const char *const usages[] = {"COMMAND [OPTION]... [OPERAND]...", NULL};
-static const enum hf_err errors[] = {HF_ERR_USAGE, HF_ERR_NOMEM, HF_ERR_OK};
+static const enum hf_err errors[] = {HF_ERR_USAGE, HF_ERR_UNAVAILABLE,
+                                     HF_ERR_NOMEM, HF_ERR_DENIED, HF_ERR_OK};
 static const struct hf_exit exits[] = {{1, "the history has a violation"},
                                        {0, NULL}};
 
 static const struct hf_tool tool = {
     .name = "lockaudit",
     .version = PACKAGE_VERSION,
-    .summary = "Check a history of locks.",
+    .summary = "Keep and check the history of locks.",
     .usages = usages,
     .options = rows,
     .commands = commands,
@@ -41,27 +58,49 @@ static const struct hf_tool tool = {
     .exits = exits,
 };
 
-static enum hf_err run(struct lockaudit *audit, struct hf_error *error)
+enum hf_err lockaudit_open_sink(struct lockaudit *audit, bool read_only,
+                                struct hf_sink **sink, struct hf_error *error)
+{
+    const struct hf_sink_options options = {
+        .sys = &audit->sys, .url = audit->sink, .read_only = read_only};
+
+    if (!audit->sink)
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "say where the audit trail is, with --sink or HOLDFAST_AUDIT");
+    return hf_sink_open(&options, sink, error);
+}
+
+enum hf_err lockaudit_flush(struct lockaudit *audit, struct hf_error *error)
 {
     struct hf_buf *out = &audit->out;
 
-    if (audit->opts.action != HF_OPTS_RUN)
-        out->failed = hf_opts_answer(&tool, &audit->opts, out);
-    else if (lockaudit_check(audit, error))
-        return error->code;
     if (out->failed)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    if (fwrite(out->data, 1, out->size, stdout) != out->size || fflush(stdout))
+    if (out->size && (fwrite(out->data, 1, out->size, stdout) != out->size ||
+                      fflush(stdout)))
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot write to standard output");
+    hf_buf_reset(out);
     return HF_ERR_OK;
+}
+
+static enum hf_err run(struct lockaudit *audit, struct hf_error *error)
+{
+    if (audit->opts.action != HF_OPTS_RUN)
+        audit->out.failed = hf_opts_answer(&tool, &audit->opts, &audit->out);
+    else if (runs[audit->opts.command->id](audit, error))
+        return error->code;
+    return lockaudit_flush(audit, error);
 }
 
 int main(int argc, char **argv)
 {
-    struct lockaudit audit = {.status = 0};
+    const char *sink = getenv("HOLDFAST_AUDIT");
+    struct lockaudit audit = {.sink = sink && *sink ? sink : NULL};
     struct hf_error error;
 
+    hf_sys_init_real(&audit.sys);
     hf_buf_init(&audit.out, 1 << 20);
     if (hf_opts_parse(&tool, argc, argv, &audit, &audit.opts, &error) ||
         run(&audit, &error)) {

@@ -22,13 +22,24 @@ static const struct {
     enum hf_audit_effect effect;
     bool needs_token;
 } kinds[] = {
-    {"granted", HF_AUDIT_BEGIN, true}, {"handed-over", HF_AUDIT_REPLACE, true},
-    {"released", HF_AUDIT_END, true},  {"ended", HF_AUDIT_END, true},
+    {"granted", HF_AUDIT_BEGIN, true},
+    {"handed-over", HF_AUDIT_REPLACE, true},
+    {"released", HF_AUDIT_END, true},
+    {"ended", HF_AUDIT_END, true},
     {"outdated", HF_AUDIT_END, false}, /* also of waiters */
-    {"written", HF_AUDIT_WRITE, true}, {"watching", HF_AUDIT_START, false},
-    {"missed", HF_AUDIT_GAP, false},   {"queued", HF_AUDIT_NOTHING, false},
-    {"left", HF_AUDIT_NOTHING, false}, {"wait-ended", HF_AUDIT_NOTHING, false},
-    {"kept", HF_AUDIT_NOTHING, false}, {"freed", HF_AUDIT_NOTHING, false},
+    {"written", HF_AUDIT_WRITE, true},
+    {"watching", HF_AUDIT_START, false},
+    {"missed", HF_AUDIT_GAP, false},
+    {"queued", HF_AUDIT_NOTHING, false},
+    {"left", HF_AUDIT_NOTHING, false},
+    {"wait-ended", HF_AUDIT_NOTHING, false},
+    {"kept", HF_AUDIT_NOTHING, false},
+    {"freed", HF_AUDIT_NOTHING, false},
+    {"forced", HF_AUDIT_END, true},
+    {"force-asked", HF_AUDIT_NOTHING, false},
+    {"revoked", HF_AUDIT_NOTHING, false},
+    {"epoch", HF_AUDIT_NOTHING, false},
+    {"checkpoint", HF_AUDIT_NOTHING, false},
 };
 
 enum hf_err hf_audit_change_read(const char *line, size_t size,

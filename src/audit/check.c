@@ -215,7 +215,9 @@ enum hf_err hf_audit_check_step(struct hf_audit_check *check,
         key->exclusive.token = key->revision = 0;
         key->gaps = check->gaps;
     }
-    if (change->at_revision && change->at_revision < key->revision)
+    /* In a new epoch the key may be in another cluster. */
+    if (change->at_revision && change->at_revision < key->revision &&
+        hf_token_epoch(change->token) <= hf_token_epoch(key->token))
         find(finding, "order", "revision %" PRIu64 " comes after %" PRIu64,
              change->at_revision, key->revision);
     key->revision = change->at_revision;

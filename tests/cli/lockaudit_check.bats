@@ -72,3 +72,10 @@ share() { printf '"mode":"shared","grant":"%032d"' "$1"; }
     run lockaudit check --json changes
     [ "$output" = '{"changes":6,"holds":3,"keys":2,"gaps":0,"violation":null}' ]
 }
+
+@test "a forced hold has ended, a revoked one has not; a new epoch has its own revisions" {
+    is 'no violation' 'granted 1' 'force-asked 1' 'forced 1' 'granted 2'
+    is 'line 3: overlap' 'granted 1' 'revoked 1' 'granted 2'
+    is 'no violation' 'released 1 "at_revision":"9"' epoch checkpoint \
+        "granted $((1 << 48 | 2)) \"at_revision\":\"2\""
+}

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "audit/row.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/utc.h"
+
+#define ROW(name, member, kind, need)                                          \
+    HF_FIELD_AS(name, struct hf_audit_row, member, kind, need)
+
+/* Names and hex digits are always written: a column would have "" instead. */
+const struct hf_field hf_audit_row_fields[] = {
+    ROW("change", change, TEXT, ALWAYS),
+    ROW("cause", cause, TEXT, OPTIONAL),
+    ROW("key", key, TEXT, OPTIONAL),
+    ROW("token", token, DECIMAL, OPTIONAL),
+    ROW("at_epoch", at.epoch, U32, ALWAYS),
+    ROW("lineage", at.lineage, TEXT, ALWAYS),
+    ROW("at_revision", at.revision, DECIMAL, ALWAYS),
+    ROW("at_index", at.index, U32, ALWAYS),
+    ROW("cluster", cluster, TEXT, OPTIONAL),
+    ROW("time_ms", time_ms, I64, ALWAYS),
+    ROW("seen_ms", seen_ms, I64, ALWAYS),
+    HF_FIELD_NAMES_AS("mode", struct hf_audit_row, who.mode, ALWAYS,
+                      hf_mode_names),
+    ROW("class", who.class_name, TEXT, OPTIONAL),
+    ROW("host", who.host, TEXT, OPTIONAL),
+    ROW("pid", who.pid, U32, OPTIONAL),
+    ROW("uid", who.uid, U32, ALWAYS),
+    ROW("program", who.program, TEXT, OPTIONAL),
+    ROW("note", who.note, TEXT, OPTIONAL),
+    ROW("since_ms", who.since_wall_ms, I64, OPTIONAL),
+    ROW("session", who.session, TEXT, OPTIONAL),
+    ROW("grant", who.grant, HEX, ALWAYS),
+    ROW("id", force.id, TEXT, OPTIONAL),
+    ROW("asked_by", force.asked_by, TEXT, OPTIONAL),
+    ROW("approved_by", force.approved_by, TEXT, OPTIONAL),
+    ROW("reason", force.reason, TEXT, OPTIONAL),
+    HF_FIELD_NAMES_AS("outcome", struct hf_audit_row, result.ending, ALWAYS,
+                      hf_ending_names),
+    ROW("status", result.status, U32, OPTIONAL),
+    ROW("ran_ms", result.ran_ms, I64, OPTIONAL),
+    ROW("waited_ms", result.waited_ms, I64, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
+int hf_audit_position_compare(const struct hf_audit_position *a,
+                              const struct hf_audit_position *b)
+{
+    int order = strcmp(a->lineage, b->lineage);
+
+    if (a->epoch != b->epoch)
+        return a->epoch < b->epoch ? -1 : 1;
+    if (order)
+        return order;
+    if (a->revision != b->revision)
+        return a->revision < b->revision ? -1 : 1;
+    return (a->index > b->index) - (a->index < b->index);
+}
+
+static const char *cause_of(enum hf_notice_kind kind)
+{
+    switch (kind) {
+    case HF_NOTICE_RELEASED:
+    case HF_NOTICE_LEFT:
+        return "released";
+    case HF_NOTICE_ENDED:
+    case HF_NOTICE_WAIT_ENDED:
+        return "expired";
+    case HF_NOTICE_HANDED_OVER:
+        return "handed-on";
+    case HF_NOTICE_FORCED:
+    case HF_NOTICE_REVOKED:
+        return "forced";
+    case HF_NOTICE_OUTDATED:
+        return "epoch";
+    case HF_NOTICE_QUEUED:
+    case HF_NOTICE_GRANTED:
+    case HF_NOTICE_FORCE_ASKED:
+    case HF_NOTICE_KEPT:
+    case HF_NOTICE_FREED:
+        break;
+    }
+    return "";
+}
+
+/* etcd records no times, but most records have one. 0: unknown. */
+static int64_t time_of(const struct hf_notice *notice)
+{
+    int64_t since_ms = notice->info.who.since_wall_ms;
+
+    if (notice->wall_ms)
+        return notice->wall_ms;
+    if (notice->kind == HF_NOTICE_GRANTED || notice->kind == HF_NOTICE_QUEUED ||
+        notice->kind == HF_NOTICE_HANDED_OVER)
+        return since_ms;
+    if (notice->kind == HF_NOTICE_RELEASED && since_ms && notice->result.ending)
+        return hf_sum_ns(since_ms, notice->result.ran_ms);
+    return 0;
+}
+
+void hf_audit_row_of(const struct hf_notice *notice, int64_t seen_ms,
+                     struct hf_audit_row *row)
+{
+    int64_t time_ms = time_of(notice);
+
+    *row = (struct hf_audit_row){.at.revision = notice->revision,
+                                 .time_ms = time_ms ? time_ms : seen_ms,
+                                 .seen_ms = seen_ms,
+                                 .token = notice->info.token,
+                                 .who = notice->info.who,
+                                 .force = notice->force,
+                                 .result = notice->result};
+    row->who.version = row->who.epoch = 0;
+    row->who.pid_namespace = 0;
+    row->who.since_steady_ms = 0;
+    snprintf(row->change, sizeof(row->change), "%s",
+             hf_notice_names[notice->kind]);
+    snprintf(row->cause, sizeof(row->cause), "%s", cause_of(notice->kind));
+    memcpy(row->key, notice->info.key, sizeof(row->key));
+}
+
+enum hf_err hf_audit_row_write(const struct hf_audit_row *row,
+                               struct hf_buf *to)
+{
+    struct hf_wall wall = {hf_span_ms(row->time_ms).ns};
+    enum hf_err err;
+    size_t brace;
+
+    (void)hf_buf_printf(to, "{\"time\":\"%s\"", hf_utc_print(wall, 3).text);
+    brace = to->size;
+    err = hf_field_encode(hf_audit_row_fields, row, to);
+    if (err)
+        return err;
+    to->data[brace] = ','; /* one object */
+    return hf_buf_add_str(to, "\n");
+}
+
+enum hf_err hf_audit_row_read(const char *line, size_t size,
+                              struct hf_audit_row *row, struct hf_error *error)
+{
+    memset(row, 0, sizeof(*row));
+    return hf_field_decode(hf_audit_row_fields, line, size, row, error);
+}

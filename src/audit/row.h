@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * One row of an audit trail: a change to a key, or a fact about the trail. As a
+ * JSON line it uses the names of `lockctl watch --json`, so audit/change.h
+ * reads it too. lockaudit(1), "Rows", describes the members. Pure.
+ */
+#ifndef HF_AUDIT_ROW_H
+#define HF_AUDIT_ROW_H
+
+#include "base/field.h"
+#include "core/request.h"
+
+enum {
+    HF_AUDIT_LINEAGE_SIZE = 33,
+    HF_AUDIT_LINE_MAX = 16384 /* bytes of a row as JSON, with its newline */
+};
+
+/*
+ * The identity of a row. Rows are ordered by these members, from the first to
+ * the last. The epoch comes first, because a key that moves to another cluster
+ * gets a higher epoch there.
+ */
+struct hf_audit_position {
+    uint32_t epoch;                      /* of the store; 0: before all rows */
+    char lineage[HF_AUDIT_LINEAGE_SIZE]; /* the id of the store, in hex */
+    uint64_t revision;
+    uint32_t index; /* within the revision; ends come before beginnings */
+};
+
+/* Members that do not apply are zero or empty. */
+struct hf_audit_row {
+    struct hf_audit_position at;
+    char cluster[HF_CLUSTER_NAME_SIZE];
+    /*
+     * One of hf_notice_names, or, without a key: "watching" (the trail begins),
+     * "missed" (changes before this row are lost), "epoch" (a new epoch: no
+     * earlier hold of this lineage exists any more), "checkpoint" (nothing has
+     * happened since the row before).
+     */
+    char change[32];
+    /* Why a hold or wait ended: "released", "expired", "handed-on", "forced",
+     * "epoch". Of "missed": "compacted" or "restored". */
+    char cause[16];
+    char key[HF_KEY_SIZE];
+    /* Wall clock, in ms since 1970: when it happened, and when it was read. If
+     * the store cannot tell the first, it equals the second. */
+    int64_t time_ms;
+    int64_t seen_ms;
+    uint64_t token; /* of holds and shares */
+    /* Without version, epoch, pid_namespace and since_steady_ms. */
+    struct hf_holder who;
+    struct hf_force_words force;
+    struct hf_result result; /* as in struct hf_notice */
+};
+
+/* The members of a line except `time`, and the columns of a table. */
+extern const struct hf_field hf_audit_row_fields[];
+
+/* Below, equal to or above 0, like strcmp. */
+int hf_audit_position_compare(const struct hf_audit_position *a,
+                              const struct hf_audit_position *b);
+/* Fill all of `row`. Of its position, only the revision is set. */
+void hf_audit_row_of(const struct hf_notice *notice, int64_t seen_ms,
+                     struct hf_audit_row *row);
+/* Append one line with its newline. Errors: those of hf_field_encode. */
+enum hf_err hf_audit_row_write(const struct hf_audit_row *row,
+                               struct hf_buf *to);
+/* Read one line. Unknown members are ignored. Errors: USAGE, NOMEM. */
+enum hf_err hf_audit_row_read(const char *line, size_t size,
+                              struct hf_audit_row *row, struct hf_error *error);
+
+#endif
