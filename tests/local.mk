@@ -2,7 +2,8 @@
 # To add a suite: SUITES += NAME, and list its items in suite_NAME.
 # An item is a test program (also listed in check_PROGRAMS; it uses cmocka, or its
 # last line is "N passed, N failed"), a script, or a directory of .bats files.
-# jobs_NAME = 1 runs the items one at a time, and "idle" beside the other suites,
+# jobs_NAME = 1 runs the items one at a time, "waits" two for each processor, and
+# "idle" beside the other suites,
 # for those that no delay can disturb. needs_NAME lists programs that the items call.
 # `make check-NAME` runs one suite. See also the top of tests/run.
 # Unit tests are listed in tests/unit/local.mk.
@@ -33,7 +34,8 @@ HF_HTTPS_LIBS = src/client/libhf_client.a src/client/libhf_https.a \
 	src/client/libhf_client.a $(HF_BELOW_CLIENT_LIBS) $(CURL_LIBS)
 HF_EXTERN_LIBS = $(SQLITE_LIBS) $(JANSSON_LIBS) $(YAML_LIBS)
 
-EXTRA_DIST += tests/run tests/bats tests/arch tests/fence tests/peers tests/quality
+EXTRA_DIST += tests/run tests/bats tests/BUDGET \
+	tests/arch tests/fence tests/peers tests/quality
 
 # Rules for the sources that no compiler checks.
 SUITES += arch
@@ -60,7 +62,7 @@ include tests/package/local.mk
 SUITES += lint quality
 jobs_lint = idle
 suite_lint = tests/quality/check-format tests/quality/analyzer \
-	tests/quality/cppcheck
+	tests/quality/cppcheck tests/quality/builds
 suite_quality = tests/quality/valgrind tests/quality/asan \
 	tests/quality/distcheck
 

@@ -63,9 +63,10 @@ END
     answers 201 POST /v1/locks/a/b/c
     answers 202 POST /v1/locks/a/b/c '{"wait_ms":60000,"grant":"00000000000000000000000000000001"}' &
     waiter=$!
-    curl -s --unix-socket "$socket" -o "$D/watched" -w '%{http_code}' \
-        'http://x/v1/events?after=9000000000000000' >"$D/watch" 3>&- &
+    curl -sv --unix-socket "$socket" -o "$D/watched" -w '%{http_code}' \
+        'http://x/v1/events?after=9000000000000000' >"$D/watch" 2>"$D/sent" 3>&- &
     watcher=$!
+    within 10 grep -qs '^> GET' "$D/sent"
     within 10 has_metric 'holdfast_waiters 1'
     arbiter_stop
     wait "$waiter"

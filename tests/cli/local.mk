@@ -3,5 +3,6 @@
 # that users had with similar tools, numbered as in docs/internals/cases.md.
 EXTRA_DIST += tests/cli tests/cases
 SUITES += cli
+jobs_cli = waits
 suite_cli = tests/cli tests/cases
 needs_cli = tests/guardian/in_vfork

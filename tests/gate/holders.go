@@ -149,7 +149,7 @@ func endInterrupted(c *cluster) {
 	})
 	from := now()
 	c.oneWay(c.arbiters[1:], c.members, link{delay: 600 * time.Millisecond}) // so it comes second
-	const deleteOp = "\x1a\x22\x0a\x20" // in protobuf, before a key of 32 bytes
+	const deleteOp = "\x1a\x22\x0a\x20"                                      // in protobuf, before a key of 32 bytes
 	c.when(c.arbiters[:1], deleteOp+"/holdfast/lease/"+l.Session[:16], func(a *host) { c.oneWay(c.members, only(a), cut) })
 	late := c.first(l.Key+" is free", func(e event) bool { return e.hold == l.hold && e.What == "ended" }).At - from - l.ttl.Microseconds()
 	if measure(swept, late); seconds(late) > 40 {

@@ -79,7 +79,9 @@ func (h *host) dial(ctx context.Context, _, address string) (net.Conn, error) {
 		makingSocket.Lock()
 		defer makingSocket.Unlock()
 		var own int
-		h.do(func() { own = must(unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0)) })
+		h.do(func() {
+			own = must(unix.Socket(unix.AF_INET, unix.SOCK_STREAM|unix.SOCK_NONBLOCK|unix.SOCK_CLOEXEC, 0))
+		})
 		defer unix.Close(own)
 		return c.Control(func(fd uintptr) { check(unix.Dup3(own, int(fd), unix.O_CLOEXEC)) })
 	}}

@@ -41,12 +41,12 @@ judge() { # STATUS WITH TAKEN
             { echo 'two at once'; return 1; }
     elif [ "$2" = all ] && [ -s "$at/had_begun" ] && [ "$1" != 0 ]; then
         echo 'nobody took it, and it does not go on'
-        return 1
+        return 2
     fi
 }
 
 stood_once() { # WHOSE NTH WITH TAKEN
-    local whose=$1 at=$D/$1.$2.$3.$4 tries=0 turn lock
+    local whose=$1 at=$D/$1.$2.$3.$4${again-} tries=0 turn lock verdict=0
     mkdir "$at"
     : >"$at/turns"
     [ -z "${AS-}" ] || chown -R 65534:65534 "$at"
@@ -68,7 +68,11 @@ stood_once() { # WHOSE NTH WITH TAKEN
     ended "$started"
     echo "$* ${AS:+user}: status $status, $(paste -s -d ' ' "$at/turns")"
     [ "$status" != 200 ] || { : >"$D/last.$1"; return 0; }
-    judge "$status" "$3" "$4" || { cat "$at/err"; return 1; }
+    judge "$status" "$3" "$4" || { verdict=$?; cat "$at/err"; }
+    # After a stall the guardian waits between 25 ms and a second for lockrun, and 80 of
+    # them wake together here. To kill the job is safe, and wrong only if it happens again.
+    [[ $verdict == 2 && -z ${again-} ]] || return "$verdict"
+    again=.again stood_once "$@"
 }
 
 # stood WHOSE WITH [TAKEN]

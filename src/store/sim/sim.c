@@ -308,24 +308,6 @@ static enum sim_fate draw_fate(struct sim_state *state, enum hf_store_kind kind)
     return SIM_ANSWERED;
 }
 
-static void answer_zero(struct hf_store_request *request)
-{
-    hf_store_request_clear(request);
-    request->outcome = HF_OUTCOME_FAILED;
-    request->refusal = HF_REFUSED_NOT;
-    request->error.code = HF_ERR_OK;
-    request->error.text[0] = '\0';
-    request->revision = 0;
-    request->identity = (struct hf_store_identity){.epoch_min = 0};
-    request->remaining_ms = 0;
-    request->proof = HF_PROOF_NONE;
-    request->state_path = NULL;
-    request->state_fd = -1;
-    request->changes = NULL;
-    request->change_count = 0;
-    request->compacted = 0;
-}
-
 static void submit(struct hf_store *store, struct hf_store_request *request,
                    struct hf_time now)
 {
@@ -337,7 +319,8 @@ static void submit(struct hf_store *store, struct hf_store_request *request,
 
     (void)now; /* the world has its own clock */
     hf_assert(!handle->killed);
-    answer_zero(request);
+    hf_store_answer_reset(request);
+    request->outcome = HF_OUTCOME_FAILED;
     op->handle = handle;
     op->request = request;
     op->process = handle->process;
