@@ -5,7 +5,7 @@ function __lockctl_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word --store --cluster --since -n --count --since -c --count -c --count -d --every -s --sort --token --token --reason --session --key --digits --classes --classes --classes --why --above --above
+        else if contains -- $word --store --cluster --since -n --count --since --classes --since -n --count --since -n --count --keys --since -n --count --keys -c --count -c --count -d --every -s --sort --token --token --reason --session --key --digits --classes --classes --classes --why --above --above
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
@@ -16,7 +16,7 @@ function __lockctl_is
     set -l words (__lockctl_operands)
     set -l group $argv[2]
     set -l command "$words[1]"
-    if contains -- "$command" class epoch cluster; and set -q words[2]
+    if contains -- "$command" report class epoch cluster; and set -q words[2]
         set command "$words[1] $words[2]"
     end
     test "$command" = "$argv[1]"
@@ -39,6 +39,27 @@ complete -c lockctl -n "__lockctl_is 'history'" -l failed -d 'Show only runs tha
 complete -c lockctl -n "__lockctl_is 'history'" -s n -l count -x -d 'Show only the last N'
 complete -c lockctl -n "__lockctl_is 'history'" -l since -x -d 'Show only those that were held in the last TIME, such as 12h or 7d'
 complete -c lockctl -n "__lockctl_is 'history'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
+complete -c lockctl -n "__lockctl_is ''" -a risk -d 'List the classes that need a fence and have none'
+complete -c lockctl -n "__lockctl_is 'risk'" -l html -d 'Print a web page that needs no other file'
+complete -c lockctl -n "__lockctl_is 'risk'" -l classes -r -F -d 'Read the class files in DIR, and ask no arbiter'
+complete -c lockctl -n "__lockctl_is ''" -a report -d 'More commands of this kind'
+complete -c lockctl -n "__lockctl_is 'report'" -a contention -d 'Show who waits for what, and what it costs'
+complete -c lockctl -n "__lockctl_is 'report contention'" -l html -d 'Print a web page that needs no other file'
+complete -c lockctl -n "__lockctl_is 'report contention'" -l since -x -d 'Cover the last TIME; the default is 24h'
+complete -c lockctl -n "__lockctl_is 'report contention'" -s n -l count -x -d 'List only the worst N; the default is 20'
+complete -c lockctl -n "__lockctl_is 'report contention'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
+complete -c lockctl -n "__lockctl_is 'report'" -a per-record -d 'Find namespaces that take one lock per record'
+complete -c lockctl -n "__lockctl_is 'report per-record'" -l html -d 'Print a web page that needs no other file'
+complete -c lockctl -n "__lockctl_is 'report per-record'" -l since -x -d 'Cover the last TIME; the default is 24h'
+complete -c lockctl -n "__lockctl_is 'report per-record'" -s n -l count -x -d 'List only the worst N; the default is 20'
+complete -c lockctl -n "__lockctl_is 'report per-record'" -l keys -x -d 'List namespaces with N keys or more; the default is 100'
+complete -c lockctl -n "__lockctl_is 'report per-record'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
+complete -c lockctl -n "__lockctl_is 'report'" -a all -d 'Show risk, contention and per-record together'
+complete -c lockctl -n "__lockctl_is 'report all'" -l html -d 'Print a web page that needs no other file'
+complete -c lockctl -n "__lockctl_is 'report all'" -l since -x -d 'Cover the last TIME; the default is 24h'
+complete -c lockctl -n "__lockctl_is 'report all'" -s n -l count -x -d 'List only the worst N; the default is 20'
+complete -c lockctl -n "__lockctl_is 'report all'" -l keys -x -d 'List namespaces with N keys or more; the default is 100'
+complete -c lockctl -n "__lockctl_is 'report all'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
 complete -c lockctl -n "__lockctl_is ''" -a watch -d 'Print each change as it happens, until ^C'
 complete -c lockctl -n "__lockctl_is 'watch'" -s c -l count -x -d 'Exit after N changes'
 complete -c lockctl -n "__lockctl_is 'watch'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'

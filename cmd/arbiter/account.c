@@ -70,6 +70,8 @@ void arbiter_account(struct arbiter *arbiter,
 
     arbiter_expiry_see(arbiter, exchange->peer);
     arbiter_count(&arbiter->metrics, kind, status);
+    if (request && kind == HF_REQUEST_ACQUIRE)
+        arbiter_count_acquire(arbiter, request, status);
     if (!request || !(request->waited || request->wait_ms))
         arbiter_count_time(&arbiter->metrics, kind, took);
     if (request && request->person && request->force_count &&

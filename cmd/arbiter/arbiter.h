@@ -57,6 +57,7 @@ struct arbiter {
     struct arbiter_drift drift;
     struct arbiter_metrics metrics;
     bool has_cluster; /* the store is on etcd */
+    bool is_trial;    /* --allow-unsafe-etcd */
     bool is_verbose;
     bool is_draining;
 };

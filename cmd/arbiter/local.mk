@@ -5,6 +5,8 @@ sbin_PROGRAMS = arbiter
 arbiter_SOURCES = \
 	cmd/arbiter/account.c \
 	cmd/arbiter/arbiter.h \
+	cmd/arbiter/census.c \
+	cmd/arbiter/census.h \
 	cmd/arbiter/config.c \
 	cmd/arbiter/config.h \
 	cmd/arbiter/config_map.c \
@@ -70,3 +72,5 @@ cmd/arbiter/page.c: cmd/arbiter/page.html
 	        $(top_srcdir)/cmd/arbiter/page.html; echo ';'; } >$@
 endif
 EXTRA_DIST += cmd/arbiter/page.html
+alertsdir = $(datadir)/holdfast
+dist_alerts_DATA = cmd/arbiter/alerts.yaml

@@ -52,6 +52,30 @@ void arbiter_count_time(struct arbiter_metrics *metrics,
     metrics->took_ns[kind] += took.ns;
 }
 
+void arbiter_count_acquire(struct arbiter *arbiter,
+                           const struct hf_request *request, int status)
+{
+    struct arbiter_metrics *metrics = &arbiter->metrics;
+    const struct hf_class *class;
+    char name[HF_KEY_SIZE];
+
+    metrics->waits_given_up += status == 409 && request->wait_ms;
+    if (status != 201)
+        return;
+    metrics->waits_granted += request->waited;
+    class = hf_classes_find(&arbiter->classes, request->class_name);
+    /* The entity tier is the right place for many keys. */
+    if (!class || class->entity)
+        return;
+    /* Everybody may read the metrics, but not the names of reserved keys. */
+    if (hf_class_names(class->reserves, request->key))
+        (void)snprintf(name, sizeof(name), "class %s", class->name);
+    else
+        (void)snprintf(name, sizeof(name), "%.*s",
+                       (int)hf_key_namespace_size(request->key), request->key);
+    census_add(&metrics->census, name, request->key, arbiter->now);
+}
+
 /* ---- the text ------------------------------------------------------------ */
 
 static void head(struct hf_buf *to, const char *name, const char *type,
@@ -118,6 +142,41 @@ static void print_times(const struct arbiter_metrics *metrics,
             "holdfast_request_seconds_sum{request=\"%s\"} %.9f\n"
             "holdfast_request_seconds_count{request=\"%s\"} %" PRIu64 "\n",
             kind, sum, kind, (double)metrics->took_ns[k] / 1e9, kind, sum);
+    }
+}
+
+/* Names of classes and valid keys need no escapes in a label. */
+static void print_reports(const struct arbiter *arbiter, struct hf_buf *to)
+{
+    const struct arbiter_metrics *metrics = &arbiter->metrics;
+
+    head(to, "waiver_expires_seconds", "gauge",
+         "When the waiver of a class ends, since 1970.");
+    for (size_t i = 0; i < arbiter->classes.known.count; i++) {
+        const struct hf_class *class = arbiter->classes.list[i];
+
+        if (hf_class_is_risk(class))
+            (void)hf_buf_printf(
+                to,
+                "holdfast_waiver_expires_seconds{class=\"%s\"} %" PRId64 "\n",
+                class->name, hf_waiver_end(&class->waiver));
+    }
+    head(to, "waits_total", "counter", "Waits for a key, by how they ended.");
+    (void)hf_buf_printf(
+        to,
+        "holdfast_waits_total{outcome=\"granted\"} %" PRIu64 "\n"
+        "holdfast_waits_total{outcome=\"timeout\"} %" PRIu64 "\n",
+        metrics->waits_granted, metrics->waits_given_up);
+    head(to, "namespace_keys", "gauge",
+         "Different keys that were granted within an hour, if 10 or more.");
+    for (size_t i = 0; i < CENSUS_ROWS; i++) {
+        const struct census_row *row = &metrics->census.rows[i];
+        uint64_t keys = census_keys(row, arbiter->now);
+
+        if (keys >= 10)
+            (void)hf_buf_printf(
+                to, "holdfast_namespace_keys{namespace=\"%s\"} %" PRIu64 "\n",
+                row->name, keys);
     }
 }
 
@@ -205,6 +264,7 @@ enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
         arbiter->work_count);
     print_requests(metrics, to);
     print_times(metrics, to);
+    print_reports(arbiter, to);
     print_connections(arbiter, to);
     one(to, "reloads_total", "counter", "Reloads of classes and certificates.",
         metrics->reloads);

@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "base/time.h"
+#include "cmd/arbiter/census.h"
 #include "core/request.h"
 
 struct arbiter;
@@ -17,6 +18,9 @@ enum {
 };
 
 struct arbiter_metrics {
+    struct census census;
+    uint64_t waits_granted;
+    uint64_t waits_given_up;
     uint64_t answers[ARBITER_KINDS][ARBITER_STATUSES];
     /* Requests that did not wait for a key, by how long they took. */
     uint64_t took[ARBITER_KINDS][ARBITER_BUCKETS + 1];
@@ -30,6 +34,9 @@ void arbiter_count(struct arbiter_metrics *metrics, enum hf_request_kind kind,
                    int status);
 void arbiter_count_time(struct arbiter_metrics *metrics,
                         enum hf_request_kind kind, struct hf_span took);
+/* Count the answer to an ACQUIRE. */
+void arbiter_count_acquire(struct arbiter *arbiter,
+                           const struct hf_request *request, int status);
 /* Append all metrics. Errors: those of the buffer. */
 enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
                                   struct hf_buf *to);

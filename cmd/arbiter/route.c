@@ -119,7 +119,7 @@ struct arbiter_shard *arbiter_route(const struct arbiter *arbiter,
     if (request->session.id[0] && !of_session && !knows_all(arbiter, error))
         return NULL;
     if (arbiter->shard_count == 1 || kind == HF_REQUEST_DESCRIBE ||
-        kind == HF_REQUEST_MAP_SHOW)
+        kind == HF_REQUEST_RISK || kind == HF_REQUEST_MAP_SHOW)
         return arbiter->shards;
     if (kind == HF_REQUEST_ACQUIRE && has_other_map(arbiter, error))
         return NULL;

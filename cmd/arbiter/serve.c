@@ -314,6 +314,7 @@ static void stop(struct arbiter *arbiter)
 int arbiter_serve(const struct arbiter_options *options)
 {
     struct arbiter arbiter = {.is_verbose = options->is_verbose,
+                              .is_trial = options->is_unsafe_allowed,
                               .proxies = options->proxies,
                               .drift.listen = options->listen,
                               .has_cluster = arbiter_cluster(options) != NULL,

@@ -419,6 +419,24 @@ static bool needs_class(enum hf_request_kind kind)
            kind == HF_REQUEST_ACQUIRE;
 }
 
+/* An old etcd can grant a lock twice, and only a fence would notice. */
+static bool is_too_risky(const struct arbiter *arbiter,
+                         const struct hf_request *request,
+                         struct hf_error *error)
+{
+    const struct hf_class *class;
+
+    if (!arbiter->has_cluster || !arbiter->is_trial ||
+        request->kind != HF_REQUEST_ACQUIRE)
+        return false;
+    class = hf_classes_find(&arbiter->classes, request->class_name);
+    return class && hf_class_is_risk(class) &&
+           hf_error_set(error, HF_ERR_DENIED,
+                        "class %s needs correctness and has no fence; upgrade "
+                        "etcd, and run the arbiter without --allow-unsafe-etcd",
+                        class->name);
+}
+
 /* May this client make this request? If not, `error` says why. */
 static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
                   struct hf_error *error)
@@ -446,6 +464,8 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
     if (needs_class(request->kind) &&
         hf_classes_need(&arbiter->classes, request->class_name, error))
         return 404;
+    if (is_too_risky(arbiter, request, error))
+        return 403;
     if (peer->kind == HF_PEER_UNIX &&
         (is_force || arbiter_has_rules(&arbiter->classes)))
         work->names = arbiter_names(work->exchange);

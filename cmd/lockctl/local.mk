@@ -40,6 +40,13 @@ lockctl_SOURCES = \
 	cmd/lockctl/process.h \
 	cmd/lockctl/queue.c \
 	cmd/lockctl/release.c \
+	cmd/lockctl/report.c \
+	cmd/lockctl/report.h \
+	cmd/lockctl/report_html.c \
+	cmd/lockctl/report_json.c \
+	cmd/lockctl/report_risk.c \
+	cmd/lockctl/report_sum.c \
+	cmd/lockctl/report_text.c \
 	cmd/lockctl/screen.c \
 	cmd/lockctl/screen.h \
 	cmd/lockctl/shell.c \

@@ -25,6 +25,7 @@ struct lockctl_options {
     const char *digits;
     const char *why;
     bool is_json;
+    bool is_html;
     bool is_dry_run;
     bool is_yes;
     bool is_now;
@@ -36,6 +37,7 @@ struct lockctl_options {
     struct hf_opt_number above;
     bool is_failed;
     struct hf_opt_number count;
+    struct hf_opt_number keys;
     struct hf_opt_span every;
     struct hf_opt_span since;
     struct hf_opt_word sort;

@@ -75,8 +75,10 @@ static void end(struct past *past, const struct hf_notice *notice)
                            .ended_ms = notice->wall_ms};
     struct past_run *open = find(past, &notice->info);
 
-    if (open)
+    if (open) {
+        run.queued_ms = open->queued_ms;
         drop(&past->open, open);
+    }
     set_result(&run, notice->result);
     append(past, &past->runs, &run);
 }
@@ -105,6 +107,8 @@ static void begin(struct past *past, const struct hf_notice *notice)
     struct past_run run = {.info = notice->info};
     struct past_run *wait = find(past, &notice->info);
 
+    if (wait && wait->info.kind == HF_WAITER)
+        run.queued_ms = wait->info.who.since_wall_ms;
     if (wait)
         drop(&past->open, wait);
     if (notice->kind == HF_NOTICE_HANDED_OVER && notice->info.kind == HF_HOLD)
@@ -224,6 +228,7 @@ static void add_current(struct past *past, const struct hf_hold_info *info)
     if (info->result.ending) {
         run.has_ended = true;
         run.end = HF_NOTICE_RELEASED;
+        run.queued_ms = PAST_FORGOTTEN;
         set_result(&run, info->result);
     }
     for (size_t i = 0; i < past->runs.count; i++) {
@@ -233,6 +238,7 @@ static void add_current(struct past *past, const struct hf_hold_info *info)
             memcmp(known->info.who.grant, info->who.grant,
                    sizeof(info->who.grant)) != 0)
             continue;
+        run.queued_ms = known->queued_ms;
         if (!known->has_ended)
             *known = run;
         return;

@@ -11,12 +11,17 @@
 #include "base/utc.h"
 #include "cmd/lockctl/lockctl.h"
 
+/* As queued_ms: a last run whose changes the history does not have. */
+enum { PAST_FORGOTTEN = -1 };
+
 struct past_run {
     struct hf_hold_info info;
     struct hf_force_words force; /* if it was forced or revoked */
     bool has_ended;
     enum hf_notice_kind end; /* the notice that ended it */
     int64_t ended_ms;        /* wall clock; 0: not yet, or unknown */
+    /* When a holder began to wait. 0: it is not known to have waited. */
+    int64_t queued_ms;
     uint32_t owner; /* of the store, if it is that of another user; else 0 */
 };
 

@@ -141,6 +141,38 @@ static const struct hf_opt history_options[] = {
     HF_OPT_END,
 };
 
+#define HTML_OPTION \
+    OPT(is_html, FLAG, .names = "html", \
+        .help = "Print a web page that needs no other file.")
+#define REPORT_OPTIONS \
+    HTML_OPTION \
+    OPT(since, SPAN, .names = "since", .argument = "TIME", .least = 1, \
+        .help = "Cover the last TIME; the default is 24h.") \
+    OPT(count, NUMBER, .names = "count", .letters = "n", .argument = "N", \
+        .least = 1, .most = 1000, \
+        .help = "List only the worst N; the default is 20.")
+
+static const struct hf_opt risk_options[] = {
+    HTML_OPTION
+    OPT(classes, TEXT, .names = "classes", .argument = "DIR",
+        .offer = HF_OFFER_FILE,
+        .help = "Read the class files in DIR, and ask no arbiter.")
+    HF_OPT_END,
+};
+
+static const struct hf_opt contention_options[] = {
+    REPORT_OPTIONS
+    HF_OPT_END,
+};
+
+static const struct hf_opt per_record_options[] = {
+    REPORT_OPTIONS
+    OPT(keys, NUMBER, .names = "keys", .argument = "N", .least = 1,
+        .most = INT64_MAX,
+        .help = "List namespaces with N keys or more; the default is 100.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt top_options[] = {
     OPT(is_once, FLAG, .names = "once", .letters = "1",
         .help = "Print the list once, as plain text.")
@@ -190,7 +222,8 @@ static const struct hf_exit exits[] = {
     {1,
      "The token does not match a current hold, the request is not open, "
      "somebody else advanced the epoch at the same time, or the cluster is "
-     "not empty. Nothing was changed. held: this host does not hold the key."},
+     "not empty. Nothing was changed. held: this host does not hold the key. "
+     "risk: a waiver is overdue."},
     {2, "held: cannot tell."},
     {75, "release: the job is still running. Nothing was changed."},
     {0, NULL},

@@ -37,6 +37,7 @@ static bool names_class(enum hf_request_kind kind)
     case HF_REQUEST_APPROVE:
     case HF_REQUEST_FORCE_LIST:
     case HF_REQUEST_LIST:
+    case HF_REQUEST_RISK:
     case HF_REQUEST_SHOW:
     case HF_REQUEST_WATCH:
     case HF_REQUEST_EPOCH_SHOW:

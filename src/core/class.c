@@ -15,6 +15,43 @@ const struct hf_class hf_class_batch = {
     .key = "local/batch/{command path}",
 };
 
+/* -1 if they are not digits. */
+static int two_digits(const char *text)
+{
+    if (strspn(text, "0123456789") < 2)
+        return -1;
+    return (text[0] - '0') * 10 + text[1] - '0';
+}
+
+/* In this century, every fourth year is a leap year. */
+static int days_in(int year, int month)
+{
+    if (month == 2)
+        return year % 4 ? 28 : 29;
+    return month == 4 || month == 6 || month == 9 || month == 11 ? 30 : 31;
+}
+
+int64_t hf_waiver_end(const struct hf_waiver *waiver)
+{
+    const char *date = waiver->expires;
+    int64_t days = 10957; /* from 1970 to 2000 */
+    int year, month, day;
+
+    if (strlen(date) != 10 || two_digits(date) != 20 || date[4] != '-' ||
+        date[7] != '-')
+        return 0;
+    year = two_digits(date + 2);
+    month = two_digits(date + 5);
+    day = two_digits(date + 8);
+    if (year < 0 || month < 1 || month > 12 || day < 1 ||
+        day > days_in(year, month))
+        return 0;
+    days += year * 365 + (year + 3) / 4 + day;
+    while (--month)
+        days += days_in(year, month);
+    return days * 86400;
+}
+
 enum hf_err hf_class_check_name(const char *name, struct hf_error *error)
 {
     size_t size = strlen(name);

@@ -24,6 +24,17 @@ enum {
 #define HF_TTL_MOST_MS INT64_C(86400000)
 #define HF_WAIT_MOST_MS INT64_C(31536000000)
 
+/* Who accepts that a class has no fence, until when, and why. */
+struct hf_waiver {
+    char owner[49];
+    char expires[11]; /* its last day: "2027-03-31" */
+    char why[121];
+};
+
+/* When that day ends in UTC, in seconds since 1970. 0 if `expires` is not a
+ * date of the years 2000 to 2099. */
+int64_t hf_waiver_end(const struct hf_waiver *waiver);
+
 struct hf_class {
     char name[HF_CLASS_NAME_SIZE];
     int64_t ttl_min_ms;
@@ -36,7 +47,9 @@ struct hf_class {
     bool shared;         /* shared holds are allowed */
     bool fenced;         /* the resource refuses outdated tokens */
     bool fleet; /* jobs without --key share locks with other hosts and users */
-    bool fails_open; /* quorum_loss: jobs run even if no arbiter answers */
+    bool fails_open;  /* quorum_loss: jobs run even if no arbiter answers */
+    bool correctness; /* purpose: two holders at once would do damage */
+    struct hf_waiver waiver; /* set exactly if hf_class_is_risk */
     char key[HF_CLASS_TEMPLATE_SIZE];
     /* Who may acquire, and who may force a release: names with a blank
      * in between, see hf_class_names. "": everybody, and nobody but root. */
@@ -54,6 +67,12 @@ extern const struct hf_class hf_class_batch;
  * "unix:1000", "group:ops", "group:27", "cert:web1" and "spiffe://...".
  */
 bool hf_class_names(const char *list, const char *names);
+
+/* Is it on the risk register? */
+static inline bool hf_class_is_risk(const struct hf_class *class)
+{
+    return class->correctness && !class->fenced;
+}
 
 /* A name is 1 to 64 of [a-z0-9-] and starts with a letter. It is also a file
  * name. */

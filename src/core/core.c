@@ -10,6 +10,7 @@
 
 static const struct hf_op_kind *const kinds[] = {
     [HF_REQUEST_DESCRIBE] = &hf_op_describe,
+    [HF_REQUEST_RISK] = &hf_op_risk,
     [HF_REQUEST_SESSION_OPEN] = &hf_op_session_open,
     [HF_REQUEST_SESSION_CLOSE] = &hf_op_session_close,
     [HF_REQUEST_JOB] = &hf_op_job,

@@ -314,6 +314,14 @@ enum hf_err hf_key_expand(const char *template,
     return HF_ERR_OK;
 }
 
+size_t hf_key_namespace_size(const char *key)
+{
+    size_t first = strcspn(key, "/");
+    const char *second = key[first] ? strchr(key + first + 1, '/') : NULL;
+
+    return second ? (size_t)(second - key) : first;
+}
+
 size_t hf_key_command_size(const char *key)
 {
     const char *last = strrchr(key, '/');

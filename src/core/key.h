@@ -56,6 +56,8 @@ enum hf_err hf_key_expand(const char *template,
 /* The size of a key without the segment that stands for the rest of a command
  * line: what remains names its command. */
 size_t hf_key_command_size(const char *key);
+/* The size of its namespace: the first two segments, but never the last one. */
+size_t hf_key_namespace_size(const char *key);
 
 /* 64-bit FNV-1a as 16 hex digits; for short names, not for security. */
 void hf_key_hash(const void *bytes, size_t size, char to[17]);

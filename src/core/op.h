@@ -39,6 +39,7 @@ struct hf_op_kind {
 };
 
 extern const struct hf_op_kind hf_op_describe;
+extern const struct hf_op_kind hf_op_risk;
 extern const struct hf_op_kind hf_op_session_open;
 extern const struct hf_op_kind hf_op_session_close;
 extern const struct hf_op_kind hf_op_job;
@@ -318,6 +319,9 @@ const struct hf_class *hf_policy_class(struct hf_op *op);
 bool hf_policy_allows_here(struct hf_op *op);
 /* May the client learn anything about this key? NULL: about every key. */
 bool hf_policy_shows(const struct hf_op *op, const char *key);
+/* May it see the waiver of this class, and the keys that the class reserves? */
+bool hf_policy_shows_class(const struct hf_op *op,
+                           const struct hf_class *class);
 /* The same for the key of the request. False: the operation has failed and
  * ended. */
 bool hf_policy_allows_look(struct hf_op *op);

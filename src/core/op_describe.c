@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* DESCRIBE: get the rules of a class. Does not use the store. */
+/* DESCRIBE and RISK: what the classes say. Neither uses the store. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "core/op.h"
@@ -33,6 +34,26 @@ static void describe_start(struct hf_op *op)
     hf_op_end(op);
 }
 
+static void risk_start(struct hf_op *op)
+{
+    const struct hf_core_classes *classes = op->core->classes;
+    struct hf_request *request = op->request;
+
+    request->risks = calloc(classes->count + 1, sizeof(*request->risks));
+    if (!request->risks) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
+        return;
+    }
+    for (size_t i = 0; i < classes->count; i++) {
+        if (!hf_policy_shows_class(op, classes->list[i]))
+            request->more = true;
+        else if (hf_class_is_risk(classes->list[i]))
+            request->risks[request->risk_count++] = *classes->list[i];
+    }
+    hf_op_reply(op, HF_ANSWER_DONE);
+    hf_op_end(op);
+}
+
 static void describe_answer(struct hf_op *op, struct hf_send *send)
 {
     (void)op;
@@ -47,6 +68,14 @@ static void describe_nothing(struct hf_op *op)
 const struct hf_op_kind hf_op_describe = {
     .name = "DESCRIBE",
     .start = describe_start,
+    .answer = describe_answer,
+    .timer = describe_nothing,
+    .gone = describe_nothing,
+};
+
+const struct hf_op_kind hf_op_risk = {
+    .name = "RISK",
+    .start = risk_start,
     .answer = describe_answer,
     .timer = describe_nothing,
     .gone = describe_nothing,

@@ -99,6 +99,7 @@ static bool needs_session(enum hf_request_kind kind)
     case HF_REQUEST_APPROVE:
     case HF_REQUEST_FORCE_LIST:
     case HF_REQUEST_LIST:
+    case HF_REQUEST_RISK:
     case HF_REQUEST_SHOW:
     case HF_REQUEST_WATCH:
     case HF_REQUEST_EPOCH_SHOW:
@@ -177,10 +178,18 @@ static bool allows_key(struct hf_op *op, const struct hf_class *class)
     return true;
 }
 
+bool hf_policy_shows_class(const struct hf_op *op, const struct hf_class *class)
+{
+    const char *names = op->request->names ? op->request->names : "";
+
+    return op->request->sees_all || !class->allow[0] ||
+           hf_class_names(class->allow, names) ||
+           hf_class_names(class->operators, names);
+}
+
 bool hf_policy_shows(const struct hf_op *op, const char *key)
 {
     const struct hf_core_classes *classes = op->core->classes;
-    const char *names = op->request->names ? op->request->names : "";
     bool is_hidden = false;
 
     if (!op->core->options.is_shared || op->request->sees_all)
@@ -191,8 +200,7 @@ bool hf_policy_shows(const struct hf_op *op, const char *key)
         if (!class->reserves[0] ||
             (key && !hf_class_names(class->reserves, key)))
             continue;
-        if (class->allow[0] && !hf_class_names(class->allow, names) &&
-            !hf_class_names(class->operators, names))
+        if (!hf_policy_shows_class(op, class))
             is_hidden = true;
         else if (key)
             return true;
@@ -348,6 +356,7 @@ bool hf_policy_allows(struct hf_op *op, const struct hf_class *class)
     case HF_REQUEST_APPROVE:
     case HF_REQUEST_FORCE_LIST:
     case HF_REQUEST_LIST:
+    case HF_REQUEST_RISK:
     case HF_REQUEST_SHOW:
     case HF_REQUEST_WATCH:
     case HF_REQUEST_EPOCH_SHOW:

@@ -51,6 +51,7 @@ void hf_request_clear(struct hf_request *request)
     free((char *)(uintptr_t)request->state_path);
     free(request->infos);
     free(request->notices);
+    free(request->risks);
     free(request->forces);
     free(request->maps);
     memset(&request->answer, 0,

@@ -336,6 +336,8 @@ struct hf_request {
      * oldest first; see `more`. */
     struct hf_force *forces;
     size_t force_count;
+    struct hf_class *risks; /* RISK; `more`: the client may not see all */
+    size_t risk_count;
     struct hf_map_info *maps; /* MAP_SHOW: one */
     size_t map_count;
 

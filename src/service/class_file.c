@@ -34,6 +34,12 @@ const struct hf_class_field hf_class_fields[] = {
      .later = later_,                                                          \
      .standard = value,                                                        \
      .sentence = sentence_},
+#define HF_CLASS_TEXT(path_, member, sentence_)                                \
+    {.path = path_,                                                            \
+     .kind = HF_CLASS_FIELD_TEXT,                                              \
+     .offset = MEMBER(member),                                                 \
+     .most = sizeof(hf_class_batch.member) - 1,                                \
+     .sentence = sentence_},
 #define HF_CLASS_TEMPLATE(path_, member, standard_, sentence_)                 \
     {.path = path_,                                                            \
      .kind = HF_CLASS_FIELD_TEMPLATE,                                          \
@@ -51,6 +57,7 @@ const struct hf_class_field hf_class_fields[] = {
 #undef HF_CLASS_SPAN
 #undef HF_CLASS_CHOICE
 #undef HF_CLASS_FIXED
+#undef HF_CLASS_TEXT
 #undef HF_CLASS_TEMPLATE
 #undef HF_CLASS_WHO
 #undef HF_CLASS_LATER
@@ -133,6 +140,19 @@ static enum hf_err read_template(struct reader *reader,
     if (hf_key_check_template(node->text, &inner))
         return hf_yaml_error(&reader->yaml, node->mark, reader->error, "%s: %s",
                              field->path, inner.text);
+    memcpy(to, node->text, node->size + 1);
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_text(struct reader *reader,
+                             const struct hf_class_field *field,
+                             const struct hf_yaml_node *node, char *to)
+{
+    if (node->size > (size_t)field->most ||
+        !node->text[strspn(node->text, " \t\n")])
+        return hf_yaml_error(&reader->yaml, node->mark, reader->error,
+                             "%s takes a text of 1 to %d bytes", field->path,
+                             (int)field->most);
     memcpy(to, node->text, node->size + 1);
     return HF_ERR_OK;
 }
@@ -239,6 +259,8 @@ static enum hf_err read_value(struct reader *reader,
         if (field->kind == HF_CLASS_FIELD_CHOICE)
             *(bool *)to = place == 1;
         return HF_ERR_OK;
+    case HF_CLASS_FIELD_TEXT:
+        return read_text(reader, field, node, to);
     case HF_CLASS_FIELD_TEMPLATE:
         return read_template(reader, field, node, to);
     case HF_CLASS_FIELD_WHO:
@@ -341,10 +363,11 @@ static enum hf_err read_member(struct reader *reader,
     if (i == FIELDS)
         return read_leaf(reader, "", node);
     if (node->kind != HF_YAML_MAP)
-        return hf_yaml_error(&reader->yaml, node->mark, reader->error,
-                             "%s takes a mapping, such as %s: {%s: %s}", group,
-                             group, hf_class_fields[i].path + strlen(group) + 1,
-                             hf_class_fields[i].standard);
+        return hf_yaml_error(
+            &reader->yaml, node->mark, reader->error,
+            "%s takes a mapping, such as %s: {%s: %s}", group, group,
+            hf_class_fields[i].path + strlen(group) + 1,
+            hf_class_fields[i].standard ? hf_class_fields[i].standard : "...");
     memcpy(group + strlen(group), ".", 2);
     for (inner = node->first; inner; inner = inner->next) {
         enum hf_err err = read_leaf(reader, group, inner);
@@ -399,6 +422,36 @@ static enum hf_err in_order(const struct reader *reader, const char *low,
                          tail[1]);
 }
 
+/* A date in the past is valid: no job should stop because a review is late. */
+static enum hf_err check_waiver(const struct reader *reader)
+{
+    const struct hf_yaml *yaml = &reader->yaml;
+    const struct hf_yaml_node *node = hf_yaml_find(yaml->root, "waiver");
+    const struct hf_waiver *waiver = &reader->class.waiver;
+    bool is_needed = hf_class_is_risk(&reader->class);
+
+    if (!node && !is_needed)
+        return HF_ERR_OK;
+    if (!node)
+        return hf_yaml_error(
+            yaml, hf_yaml_find(yaml->root, "purpose")->mark, reader->error,
+            "purpose: a lock alone cannot stop a late write; add a fence and "
+            "\"enforcement: fenced\", or \"waiver: {owner: NAME, expires: "
+            "YYYY-MM-DD, why: TEXT}\"");
+    if (!is_needed)
+        return hf_yaml_error(yaml, node->name_mark, reader->error,
+                             "a waiver is only for \"purpose: correctness\" "
+                             "without a fence: remove it");
+    if (!waiver->owner[0] || !waiver->expires[0] || !waiver->why[0])
+        return hf_yaml_error(yaml, node->name_mark, reader->error,
+                             "a waiver needs owner, expires and why");
+    if (!hf_waiver_end(waiver))
+        return hf_yaml_error(
+            yaml, hf_yaml_find(node, "expires")->mark, reader->error,
+            "waiver.expires takes a date of this century, as YYYY-MM-DD");
+    return HF_ERR_OK;
+}
+
 static enum hf_err read_all(struct reader *reader)
 {
     const struct hf_yaml_node *root = reader->yaml.root;
@@ -411,6 +464,8 @@ static enum hf_err read_all(struct reader *reader)
                              "\"ttl: {default: 1m}\"");
     for (node = root->first; node && !err; node = node->next)
         err = read_member(reader, node);
+    if (!err)
+        err = check_waiver(reader);
     if (!err)
         err = in_order(reader, "ttl.min", "ttl.default");
     if (!err)
@@ -473,6 +528,7 @@ enum hf_err hf_class_field_print(const struct hf_class_field *field,
         return hf_buf_add_str(to, field->values);
     case HF_CLASS_FIELD_TEMPLATE:
         return hf_buf_add_str(to, at);
+    case HF_CLASS_FIELD_TEXT:
     case HF_CLASS_FIELD_WHO:
         return hf_buf_add_str(to, *at ? at : "none");
     case HF_CLASS_FIELD_LATER:

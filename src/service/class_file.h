@@ -17,6 +17,7 @@ enum hf_class_field_kind {
     HF_CLASS_FIELD_SPAN,     /* int64_t, milliseconds, from least to most */
     HF_CLASS_FIELD_CHOICE,   /* bool: the first or the second of `values` */
     HF_CLASS_FIELD_FIXED,    /* `values` is the only supported value */
+    HF_CLASS_FIELD_TEXT,     /* not blank, and up to `most` bytes */
     HF_CLASS_FIELD_TEMPLATE, /* template of a key */
     HF_CLASS_FIELD_WHO,      /* names of users, groups and certificates */
     HF_CLASS_FIELD_LATER     /* not supported by this version */

@@ -169,18 +169,25 @@ static const struct hf_class *keep(const struct hf_class_reading *reading)
     return copy;
 }
 
+const struct hf_class *hf_classes_find(const struct hf_classes *classes,
+                                       const char *name)
+{
+    for (size_t i = 0; i < classes->known.count; i++) {
+        if (strcmp(classes->list[i]->name, name) == 0)
+            return classes->list[i];
+    }
+    return NULL;
+}
+
 enum hf_err hf_classes_need(struct hf_classes *classes, const char *name,
                             struct hf_error *error)
 {
     struct hf_class_reading reading;
     const struct hf_class *class;
     enum hf_err err;
-    size_t i;
 
-    for (i = 0; i < classes->known.count; i++) {
-        if (strcmp(classes->list[i]->name, name) == 0)
-            return HF_ERR_OK;
-    }
+    if (hf_classes_find(classes, name))
+        return HF_ERR_OK;
     if (classes->known.count == HF_CLASSES_MAX)
         return hf_error_set(error, HF_ERR_CONFIG,
                             "more than %d classes in one process",

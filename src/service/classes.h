@@ -55,6 +55,9 @@ struct hf_classes {
 void hf_classes_init(struct hf_classes *classes, struct hf_sys *sys,
                      const char *folder);
 void hf_classes_clear(struct hf_classes *classes);
+/* NULL if it has not been read. Valid until the classes are read again. */
+const struct hf_class *hf_classes_find(const struct hf_classes *classes,
+                                       const char *name);
 
 /*
  * Read the class unless it is known already. The built-in `batch` costs one

@@ -141,6 +141,21 @@ static const struct hf_field DESCRIBE_out[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
+static const struct hf_field risk_fields[] = {
+    HF_FIELD_AS("class", struct hf_class, name, TEXT, ALWAYS),
+    HF_FIELD_AS("owner", struct hf_class, waiver.owner, TEXT, ALWAYS),
+    HF_FIELD_AS("expires", struct hf_class, waiver.expires, TEXT, ALWAYS),
+    HF_FIELD_AS("why", struct hf_class, waiver.why, TEXT, ALWAYS),
+    HF_FIELD_IGNORE_OTHERS,
+};
+#define RISK_in nothing
+static const struct hf_field RISK_out[] = {
+    HF_FIELD_LIST_AS("risks", struct hf_call, request.risks, request.risk_count,
+                     ALWAYS, risk_fields),
+    CALL("more", request.more, BOOL, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
 static const struct hf_field SESSION_OPEN_in[] = {
     SECRET, CLASS, TTL, CALL("for_key", request.key, TEXT, OPTIONAL),
     HF_FIELD_END};

@@ -53,6 +53,17 @@ arbiter_run() {
     ! gone "$arbiter_pid" || { cat "$D/log"; return 1; }
 }
 
+# https_start [DATABASE [OTHER-ADDRESS]]: an arbiter on a free port, which is in $port.
+https_start() {
+    local try
+    for try in 1 2 3 4 5; do
+        port=$((20000 + RANDOM % 10000))
+        ! arbiter_run --store="sqlite:$D/state/${1:-lock.db}" --classes="$D/classes" \
+            --listen="${2:+$2,}https:127.0.0.1:$port" --address="localhost:$port" || return 0
+    done
+    return 1
+}
+
 arbiter_has_started() { gone "$arbiter_pid" || logged ready; }
 
 # logged TEXT: does the log contain it?

@@ -17,17 +17,6 @@ enroll() {
 # block FILE NAME: print a PEM block of the file.
 block() { awk -v name="$2:" '/^[a-z]/ { on = $1 == name; next } on { print $1, $2, $3, $4 }' "$1" | sed 's/ *$//'; }
 
-# https_start [DATABASE]: an arbiter on a free port, which is in $port.
-https_start() {
-    local try
-    for try in 1 2 3 4 5; do
-        port=$((20000 + RANDOM % 10000))
-        ! arbiter_run --store="sqlite:$D/state/${1:-lock.db}" --classes="$D/classes" \
-            --listen="https:127.0.0.1:$port" --address="localhost:$port" || return 0
-    done
-    return 1
-}
-
 # from FILE PATH [CURL-OPTION...]: a request as the host with this file.
 from() {
     local file=$1 path=$2 name

@@ -3,6 +3,7 @@
 # The arbiter with its store on a real etcd cluster.
 load ../arbiter/arbiter
 load ../arbiter/paused
+load ../arbiter/reports
 load etcd
 
 setup() {
@@ -135,6 +136,14 @@ sweeps() {
     sweeps
 }
 
+@test "reports count waits, holds and keys" {
+    etcd_cluster one 1
+    serve
+    first_epoch
+    counts_a_queue
+    reports 'total["untimed"] == 1 and not partial' report contention
+}
+
 @test "an etcd that can grant a lock twice is refused, or used with a warning" {
     etcd_find 3.4 || skip 'there is no old etcd; ./dev deps --peers gets it'
     etcd_cluster old 1
@@ -145,6 +154,10 @@ sweeps() {
     within 5 logged 'can grant a lock twice: use it for trials only'
     first_epoch
     lockrun --key=t/n/k -- true
+    echo '{purpose: correctness, waiver: {owner: a, expires: 2099-01-01, why: b}}' \
+        >"$D/classes/risky.yaml"
+    run lockrun --class=risky --key=t/n/k -- true
+    [[ $status == 77 && $output == *'has no fence; upgrade etcd'* ]]
 }
 
 @test "the cluster and the arbiter prove to each other who they are" {
@@ -216,6 +229,7 @@ results() { ctl get --prefix '' --keys-only | grep -a /ran/; }
     lockrun --key=t/n/other -- true
     ctl compact "$(ctl get x -w fields | sed -n 's/^"Revision" : //p')"
     [[ $(lockctl jobs --failed) == *'t/n/k  exit 3 '* ]]
+    reports partial report contention
     path=$(results | grep -a /t/n/k)
     path=${path%/t/n/k}
     stale=${path%?}$(((${path: -1} + 1) % 3))/t/n/old

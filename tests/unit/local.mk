@@ -8,6 +8,7 @@
 SUITES += unit
 unit_programs = \
 	tests/unit/test_buf \
+	tests/unit/test_census \
 	tests/unit/test_class_file \
 	tests/unit/test_classes \
 	tests/unit/test_client_fail \
@@ -90,6 +91,8 @@ tests_unit_test_local_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(JANSSON_LIBS) $(YAML_LIBS)
 tests_unit_test_local_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 # Parts of lockctl that do not use a store.
+tests_unit_test_census_SOURCES = tests/unit/test_census.c cmd/arbiter/census.c
+tests_unit_test_census_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_shell_SOURCES = tests/unit/test_lockctl_shell.c \
 	cmd/lockctl/shell_offer.c cmd/lockctl/shell_words.c cmd/lockctl/tool.c
 tests_unit_test_lockctl_shell_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)

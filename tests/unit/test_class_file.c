@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include "tests/lib/cmocka_all.h"
 
@@ -161,6 +162,24 @@ static void unsupported_values_are_refused(void **state)
                "1:8: queue: \"none\" is not valid; use durable");
 }
 
+static void a_waiver_ends_with_its_last_day(void **state)
+{
+    (void)state;
+    for (int n = 0; n < 100 * 14 * 33; n++) {
+        int year = n / 33 / 14, month = n / 33 % 14, day = n % 33;
+        struct tm date = {
+            .tm_year = 100 + year, .tm_mon = month - 1, .tm_mday = day};
+        int64_t end = (int64_t)timegm(&date) + 86400;
+        struct hf_waiver waiver = {.owner = ""};
+
+        snprintf(waiver.expires, sizeof(waiver.expires), "20%02d-%02d-%02d",
+                 year, month, day);
+        assert_int_equal(hf_waiver_end(&waiver),
+                         date.tm_mon == month - 1 && date.tm_mday == day ? end
+                                                                         : 0);
+    }
+}
+
 static void times_have_bounds(void **state)
 {
     (void)state;
@@ -303,6 +322,7 @@ int main(void)
         cmocka_unit_test(a_name_in_the_file_is_refused),
         cmocka_unit_test(unsupported_fields_are_refused_by_name),
         cmocka_unit_test(unsupported_values_are_refused),
+        cmocka_unit_test(a_waiver_ends_with_its_last_day),
         cmocka_unit_test(times_have_bounds),
         cmocka_unit_test(invalid_times_are_reported_with_their_position),
         cmocka_unit_test(times_that_contradict_each_other_are_refused),

@@ -120,7 +120,8 @@ static void commands_come_first(void **state)
 {
     (void)state;
     offers("", "",
-           "help exit quit ls show held queue jobs history watch top shell "
+           "help exit quit ls show held queue jobs history risk report watch "
+           "top shell "
            "release "
            "force-release approve requests config login logout class epoch "
            "cluster ",

@@ -1,0 +1,113 @@
+# SPDX-License-Identifier: Apache-2.0
+# Prometheus alerts for arbiters that are scraped as job "holdfast". See
+# holdfast-reports(7). To change a limit, use a copy of this file.
+groups:
+- name: holdfast-service
+  rules:
+  - alert: HoldfastUnavailable
+    expr: absent(holdfast_ready{job="holdfast"} == 1)
+    for: 1m
+    labels: {severity: critical}
+    annotations:
+      summary: No arbiter can grant locks.
+      description: Jobs stop when their leases end. /readyz and the log say why.
+  - alert: HoldfastArbiterDown
+    expr: up{job="holdfast"} == 0 or holdfast_ready == 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.instance }} does not answer, or is not ready.'
+      description: /readyz and the log say why.
+  - alert: HoldfastSealed
+    expr: max without (instance) (holdfast_sealed) == 1
+    labels: {severity: critical}
+    annotations:
+      summary: A store is sealed, and grants and renews nothing.
+      description: It stays so until a person opens it. Run lockctl cluster status.
+  - alert: HoldfastOverloaded
+    expr: increase(holdfast_refused_total{reason=~"full|shed"}[5m]) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.instance }} keeps turning clients away.'
+      description: Find the crowd with lockctl top, or add an arbiter.
+  - alert: HoldfastErrors
+    expr: |
+      sum without (code) (rate(holdfast_requests_total{request=~"acquire|renew|release",code=~"5.."}[5m]))
+        / sum without (code) (rate(holdfast_requests_total[5m])) > 0.05
+    for: 10m
+    labels: {severity: critical}
+    annotations:
+      summary: More than 5% of the {{ $labels.request }} requests fail.
+      description: The store may be full or out of reach. Read the log of {{ $labels.instance }}.
+  - alert: HoldfastSlowRenewals
+    expr: histogram_quantile(0.99, rate(holdfast_request_seconds_bucket{request="renew"}[5m])) > 1
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: Renewals at {{ $labels.instance }} take more than a second.
+      description: Jobs with short leases may be stopped. Check the disks and the network of the store.
+  - alert: HoldfastLeaseLost
+    # The series begins with the first such answer, which increase() does not see.
+    expr: |
+      increase(holdfast_requests_total{request="renew",code="410"}[10m]) > 0
+        or (holdfast_requests_total{request="renew",code="410"}
+          unless holdfast_requests_total offset 10m
+          and on (job, instance) holdfast_ready offset 10m)
+    labels: {severity: warning}
+    annotations:
+      summary: A job tried to renew a lease that had expired or was revoked.
+      description: Run lockctl history --failed.
+  - alert: HoldfastReloadFailed
+    expr: increase(holdfast_reload_failures_total[1h]) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.instance }} kept its old classes or certificates.'
+      description: It would not start with the new ones. Run arbiter --check.
+  - alert: HoldfastCertificateExpires
+    expr: holdfast_certificate_expires_seconds - time() < 14 * 86400
+    labels: {severity: warning}
+    annotations:
+      summary: The certificate of {{ $labels.instance }} expires within 14 days.
+      description: Replace it, and reload the arbiter.
+  - alert: HoldfastHostCertificatesExpire
+    expr: max without (instance) (holdfast_client_certificates_expiring) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: Certificates of hosts expire within 30 days.
+      description: The log names the hosts. Enroll them again.
+
+- name: holdfast-use
+  rules:
+  - alert: HoldfastWaiverOverdue
+    expr: min without (instance) (holdfast_waiver_expires_seconds) <= time()
+    labels: {severity: warning}
+    annotations:
+      summary: Class {{ $labels.class }} has no fence, and its waiver has expired.
+      description: lockctl risk names the owner.
+  - alert: HoldfastWaiverExpires
+    expr: (min without (instance) (holdfast_waiver_expires_seconds) - time() > 0) < 14 * 86400
+    labels: {severity: info}
+    annotations:
+      summary: The waiver of class {{ $labels.class }} expires within 14 days.
+      description: lockctl risk names the owner.
+  - alert: HoldfastContention
+    # Each arbiter counts all waiters of the store. Services on standby are waiters too.
+    expr: max without (instance) (holdfast_waiters) > 50
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: More than 50 jobs are waiting for locks.
+      description: Run lockctl report contention.
+  - alert: HoldfastWaitsTimeOut
+    expr: sum without (instance) (increase(holdfast_waits_total{outcome="timeout"}[1h])) > 10
+    labels: {severity: warning}
+    annotations:
+      summary: More than 10 jobs gave up waiting in the last hour.
+      description: Run lockctl report contention.
+  - alert: HoldfastLockPerRecord
+    expr: max without (instance) (holdfast_namespace_keys) > 1000
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.namespace }} locked more than 1000 different keys in an hour.'
+      description: Run lockctl report per-record.

@@ -1,0 +1,87 @@
+# SPDX-License-Identifier: Apache-2.0
+# For "promtool test rules". Each series is healthy for 20 minutes. No alert may fire until
+# then, and exactly the listed ones 20 minutes later.
+rule_files: [../../cmd/arbiter/alerts.yaml]
+tests:
+- name: a restart is no alert, but an outage is
+  interval: 1m
+  input_series:
+  - {series: 'up{job="holdfast",instance="a"}', values: 1x5 0 0 1x12 0x20}
+  - {series: 'holdfast_ready{job="holdfast",instance="b"}', values: 1x20 0x20}
+  - {series: 'holdfast_sealed{instance="b"}', values: 0x20 1x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
+  - eval_time: 40m
+    expr: count by (alertname) (ALERTS{alertstate="firing"})
+    exp_samples:
+    - {labels: '{alertname="HoldfastUnavailable"}', value: 1}
+    - {labels: '{alertname="HoldfastArbiterDown"}', value: 2}
+    - {labels: '{alertname="HoldfastSealed"}', value: 1}
+- name: a burst is no alert, but a lasting overload is
+  interval: 1m
+  input_series:
+  - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
+  - {series: 'holdfast_refused_total{reason="full"}', values: 0 9x19 9+5x20}
+  - {series: 'holdfast_refused_total{reason="invalid"}', values: 0+5x40}
+  - {series: 'holdfast_requests_total{request="acquire",code="201"}', values: 0+100x40}
+  - {series: 'holdfast_requests_total{request="acquire",code="503"}', values: 0+4x20 90+10x20}
+  - {series: 'holdfast_request_seconds_bucket{request="renew",le="1"}', values: 0+100x20 2090+90x20}
+  - {series: 'holdfast_request_seconds_bucket{request="renew",le="5"}', values: 0+100x40}
+  - {series: 'holdfast_request_seconds_bucket{request="renew",le="+Inf"}', values: 0+100x40}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
+  - eval_time: 40m
+    expr: count by (alertname) (ALERTS{alertstate="firing"})
+    exp_samples:
+    - {labels: '{alertname="HoldfastOverloaded"}', value: 1}
+    - {labels: '{alertname="HoldfastErrors"}', value: 1}
+    - {labels: '{alertname="HoldfastSlowRenewals"}', value: 1}
+- name: the first lost lease, and a further one
+  interval: 1m
+  input_series:
+  - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
+  - {series: 'holdfast_requests_total{job="holdfast",request="renew",code="410"}', values: _x35 1x5}
+  - {series: 'holdfast_requests_total{instance="b",request="renew",code="410"}', values: 3x35 4x5}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
+  - eval_time: 40m
+    expr: count by (alertname) (ALERTS{alertstate="firing"})
+    exp_samples:
+    - {labels: '{alertname="HoldfastLeaseLost"}', value: 2}
+- name: files and dates
+  interval: 1m
+  input_series:
+  - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
+  - {series: 'holdfast_reload_failures_total', values: 2x20 3x20}
+  - {series: 'holdfast_certificate_expires_seconds', values: 1211400x40}
+  - {series: 'holdfast_client_certificates_expiring', values: 0x20 1x20}
+  - {series: 'holdfast_waiver_expires_seconds{class="soon"}', values: 1211400x40}
+  - {series: 'holdfast_waiver_expires_seconds{class="over"}', values: _x21 2400x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
+  - eval_time: 40m
+    expr: count by (alertname) (ALERTS{alertstate="firing"})
+    exp_samples:
+    - {labels: '{alertname="HoldfastReloadFailed"}', value: 1}
+    - {labels: '{alertname="HoldfastCertificateExpires"}', value: 1}
+    - {labels: '{alertname="HoldfastHostCertificatesExpire"}', value: 1}
+    - {labels: '{alertname="HoldfastWaiverExpires"}', value: 1}
+    - {labels: '{alertname="HoldfastWaiverOverdue"}', value: 1}
+- name: two arbiters see the same waiters, but not the same timeouts
+  interval: 1m
+  input_series:
+  - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
+  - {series: 'holdfast_waiters{instance="a"}', values: 50x20 51x20}
+  - {series: 'holdfast_waiters{instance="b"}', values: 50x20 51x20}
+  - {series: 'holdfast_waits_total{instance="a",outcome="timeout"}', values: 0x20 6x20}
+  - {series: 'holdfast_waits_total{instance="b",outcome="timeout"}', values: 0x20 6x20}
+  - {series: 'holdfast_namespace_keys{instance="a",namespace="t/n"}', values: 900x20 1100x20}
+  - {series: 'holdfast_namespace_keys{instance="b",namespace="t/n"}', values: 900x20 1100x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
+  - eval_time: 40m
+    expr: count by (alertname) (ALERTS{alertstate="firing"})
+    exp_samples:
+    - {labels: '{alertname="HoldfastContention"}', value: 1}
+    - {labels: '{alertname="HoldfastWaitsTimeOut"}', value: 1}
+    - {labels: '{alertname="HoldfastLockPerRecord"}', value: 1}
