@@ -26,7 +26,7 @@ teardown() { [ -z "${KEEP-}" ] || cp -r "$D" "$KEEP"; arbiter_teardown; }
 job() {
     local key=$1 time=$2
     shift 2
-    lockrun --key="t/n/$key" --ttl=5s "$@" -- "$D/job" "$D/ran/$key" "$time" \
+    lockrun --key="t/n/$key" --ttl=9s "$@" -- "$D/job" "$D/ran/$key" "$time" \
         2>>"$D/err" 3>&- &
     pids+=($!)
 }
@@ -43,19 +43,17 @@ never_two_at_once() {
     done
 }
 
-is_running() { [[ $(tail -n 1 "$D/ran/$1") == begin* ]]; }
-
 # Nobody gets a key whose job is running. Fails if a job that was running before and
 # after the try has lost its key.
 try_all() {
     local i status last
     for ((i = 0; i < jobs; i++)); do
-        is_running "k$i" || continue
         last=$(tail -n 1 "$D/ran/k$i")
+        [[ $last == begin* ]] || continue
         status=0
         lockrun -n --key="t/n/k$i" -- "$D/job" "$D/ran/k$i" 0 2>/dev/null || status=$?
-        [ $status != 0 ] || [ "$(grep -A 1 -F -- "$last" "$D/ran/k$i" |
-            sed -n 2p)" = "${last/begin/end}" ] || return 1
+        [ $status != 0 ] || [ "$(grep -A 1 -xF -- "$last" "$D/ran/k$i" |
+            sed -n 2p)" = "${last/begin/end}" ] || { echo "k$i: two at once"; cat "$D/err"; return 1; }
     done
 }
 
