@@ -86,10 +86,10 @@ static enum hf_err sign(struct hf_s3 *s3, const struct hf_s3_call *call,
                                    call->headers->values[i], error);
     if (failed)
         return failed;
-    return hf_s3_sign(&signer, call->method, place->path, "",
-                      call->payload_hash ? call->payload_hash
-                                         : HF_S3_HASH_OF_NOTHING,
-                      s3->sys->wall(s3->sys), headers, error);
+    return hf_s3_sign(
+        &signer, call->method, place->path, call->query ? call->query : "",
+        call->payload_hash ? call->payload_hash : HF_S3_HASH_OF_NOTHING,
+        s3->sys->wall(s3->sys), headers, error);
 }
 
 enum hf_err hf_s3_do(struct hf_s3 *s3, const struct hf_s3_call *call,
@@ -102,6 +102,14 @@ enum hf_err hf_s3_do(struct hf_s3 *s3, const struct hf_s3_call *call,
 
     if (failed)
         return failed;
+    if (call->query) {
+        size_t size = strlen(place.url);
+        size_t room = sizeof(place.url) - size;
+
+        if ((size_t)snprintf(place.url + size, room, "?%s", call->query) >=
+            room)
+            return hf_error_set(error, HF_ERR_USAGE, "the URL is too long");
+    }
     failed = sign(s3, call, &place, &headers, error);
     if (!failed) {
         const struct hf_s3_request request = {

@@ -2,8 +2,8 @@
 /*
  * An S3 store as the fence uses it: signed requests on objects, the mark of an
  * object, and error messages for failed requests. fence/rule.h has the rule,
- * and s3_put.h applies it to writes. Used by lockfence-s3. All calls block on
- * the network.
+ * and s3_put.h applies it to writes. Used by lockfence-s3 and lockaudit. All
+ * calls block on the network.
  */
 #ifndef HF_FENCE_S3_H
 #define HF_FENCE_S3_H
@@ -58,6 +58,7 @@ struct hf_s3_call {
     const struct hf_s3_body *body;       /* NULL: none */
     const char *payload_hash; /* SHA-256 of the body in hex; NULL: no body */
     int to_fd;                /* as in struct hf_s3_request */
+    const char *query;        /* as for hf_s3_sign; NULL: none */
 };
 
 /*

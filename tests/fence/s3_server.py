@@ -41,6 +41,7 @@ import threading
 import time
 from calendar import timegm
 from email.utils import formatdate
+from urllib.parse import parse_qsl
 
 try:
     from botocore.auth import S3SigV4Auth
@@ -203,8 +204,21 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.answer(200, self.object_headers(found)
                     + [("Content-Length", str(len(found["body"])))])
 
+    def list(self):
+        """With two keys on a page."""
+        bucket, query = self.name().split("?")
+        bucket, query = bucket.rstrip("/") + "/", dict(parse_qsl(query))
+        keys = [f"<Key>{name[len(bucket):]}</Key>" for name in sorted(objects)
+                if name.startswith(bucket + query.get("prefix", ""))
+                and name > bucket + query["start-after"]]
+        page = f"<ListBucketResult>{''.join(keys[:2])}</ListBucketResult>"
+        self.answer(200, body=page.encode())
+
     def do_GET(self):
         if not self.begin():
+            return
+        if "list-type=2" in self.path:
+            self.list()
             return
         found = objects.get(self.name())
         refused = self.condition()
