@@ -3,9 +3,8 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <sys/utsname.h>
-#include <unistd.h>
 
+#include "client/command_key.h"
 #include "client/open.h"
 #include "core/request.h"
 
@@ -13,24 +12,15 @@
 static enum hf_err key_of_command(struct lockctl *ctl, const char *path,
                                   char key[HF_KEY_SIZE], struct hf_error *error)
 {
-    struct hf_request batch = {.kind = HF_REQUEST_DESCRIBE,
-                               .class_name = "batch",
-                               .rules = hf_class_batch};
-    struct utsname here = {.nodename = ""};
-    char user[16];
-    struct hf_key_words words = {
-        .command_path = path, .host = here.nodename, .user = user};
-    enum hf_err err = HF_ERR_OK;
+    enum hf_err err;
 
-    if (hf_store_is_remote(&ctl->sys, ctl->options.store)) {
-        err = lockctl_open(ctl, true, error);
-        if (!err)
-            err = lockctl_ask(ctl, &batch, error);
-        lockctl_close(ctl);
-    }
-    (void)uname(&here);
-    snprintf(user, sizeof(user), "%u", (unsigned int)geteuid());
-    return err ? err : hf_key_expand(batch.rules.key, &words, key, error);
+    if (!hf_store_is_remote(&ctl->sys, ctl->options.store))
+        return hf_command_key(&ctl->sys, NULL, path, key, error);
+    err = lockctl_open(ctl, true, error);
+    if (!err)
+        err = hf_command_key(&ctl->sys, ctl->transport, path, key, error);
+    lockctl_close(ctl);
+    return err;
 }
 
 enum hf_err operand_key(struct lockctl *ctl, const char *operand,

@@ -6,6 +6,8 @@ src_client_libhf_client_a_SOURCES = \
 	src/client/ask.h \
 	src/client/class_review.c \
 	src/client/class_review.h \
+	src/client/command_key.c \
+	src/client/command_key.h \
 	src/client/config.c \
 	src/client/config.h \
 	src/client/deadline.c \

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/command_key.h"
+
+#include <stdio.h>
+#include <sys/utsname.h>
+#include <unistd.h>
+
+#include "client/ask.h"
+
+enum hf_err hf_command_key(struct hf_sys *sys, struct hf_transport *transport,
+                           const char *path, char key[HF_KEY_SIZE],
+                           struct hf_error *error)
+{
+    struct hf_request batch = {.kind = HF_REQUEST_DESCRIBE,
+                               .class_name = "batch",
+                               .rules = hf_class_batch};
+    struct utsname here = {.nodename = ""};
+    char user[16];
+    struct hf_key_words words = {
+        .command_path = path, .host = here.nodename, .user = user};
+    enum hf_err err = HF_ERR_OK;
+
+    if (transport && !transport->is_file)
+        err = hf_ask(sys, transport, &batch, error);
+    (void)uname(&here);
+    snprintf(user, sizeof(user), "%u", (unsigned int)geteuid());
+    return err ? err : hf_key_expand(batch.rules.key, &words, key, error);
+}
