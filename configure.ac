@@ -171,6 +171,13 @@ AS_IF([test "$with_curl" != no], [
 AC_SUBST([CURL_LIBS])
 AM_CONDITIONAL([HAVE_CURL], [test "$with_curl" != no])
 
+# The archives of lockaudit need these two libraries, and libzstd.
+ZSTD_LIBS=
+AS_IF([test "$with_curl" != no], [
+    AC_CHECK_LIB([zstd], [ZSTD_getFrameContentSize], [ZSTD_LIBS=-lzstd],
+        [AC_MSG_ERROR([cannot link -lzstd (on Debian: apt-get install libzstd-dev; without archives and S3: --without-curl)])])])
+AC_SUBST([ZSTD_LIBS])
+
 # lockfence-pg uses libpq in the same way. Debian has its headers in a directory of
 # their own.
 PQ_CPPFLAGS=

@@ -1,18 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockaudit check FILE: judges a history, up to its first violation. */
+/* lockaudit check [FILE]: judges a history, up to its first violation. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
 #include "audit/check.h"
+#include "audit/moment.h"
 #include "base/json.h"
-#include "cmd/lockaudit/lockaudit.h"
+#include "cmd/lockaudit/source.h"
 
 /* Four times the largest record of a store. */
 enum { LINE_BYTES_MAX = 16384 };
 
 struct walk {
+    struct source source;
+    int64_t first_ms; /* of the changes, unless they are from a file */
+    int64_t last_ms;
     struct hf_audit_check check;
     uint64_t line;
     struct hf_audit_change change;
@@ -41,6 +45,49 @@ static enum hf_err walk_file(struct walk *walk, FILE *file,
         return hf_error_set(
             error, HF_ERR_USAGE,
             "it is empty; lockctl watch --json records a history");
+    return HF_ERR_OK;
+}
+
+static enum hf_err take(struct source *source, const struct hf_audit_row *row,
+                        struct hf_error *error)
+{
+    struct walk *walk = (struct walk *)source;
+
+    if (walk->finding.rule)
+        return HF_ERR_OK;
+    walk->line++;
+    if (row->key[0])
+        walk->last_ms = row->time_ms;
+    if (!walk->first_ms)
+        walk->first_ms = walk->last_ms;
+    if (hf_audit_change_of(row, &walk->change, error))
+        return hf_error_wrap(error, "revision %" PRIu64, row->at.revision);
+    if (hf_audit_check_step(&walk->check, &walk->change, &walk->finding))
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    return HF_ERR_OK;
+}
+
+static enum hf_err walk_all(struct lockaudit *audit, struct walk *walk,
+                            struct hf_error *error)
+{
+    const char *path = audit->opts.operands[0];
+
+    if (!audit->opts.operand_count) {
+        if (source_read(audit, &walk->source, error))
+            return error->code;
+        if (!walk->first_ms)
+            return hf_error_set(
+                error, HF_ERR_USAGE,
+                "the history is empty; --store or --sink names another one");
+        return HF_ERR_OK;
+    }
+    if (strcmp(path, "-") == 0)
+        path = "standard input";
+    else if (!freopen(path, "r", stdin))
+        return hf_error_set_errno(error, HF_ERR_USAGE, errno,
+                                  "cannot open %.400s", path);
+    if (walk_file(walk, stdin, error))
+        return hf_error_wrap(error, "%.400s", path);
     return HF_ERR_OK;
 }
 
@@ -74,37 +121,33 @@ static void add_text(const struct walk *walk, struct hf_buf *out)
     const struct hf_audit_check *check = &walk->check;
 
     if (walk->finding.rule) {
-        (void)hf_buf_printf(out, "line %" PRIu64 ": %s: %s: %s\n", walk->line,
-                            walk->finding.rule, walk->change.key,
-                            walk->finding.text);
+        if (walk->first_ms)
+            (void)hf_buf_add_str(out, hf_moment_print(walk->last_ms).text);
+        else
+            (void)hf_buf_printf(out, "line %" PRIu64, walk->line);
+        (void)hf_buf_printf(out, ": %s: %s: %s\n", walk->finding.rule,
+                            walk->change.key, walk->finding.text);
         return;
     }
     (void)hf_buf_printf(out,
                         "no violation: changes %" PRIu64 ", holds %" PRIu64
                         ", keys %" PRIu64 ", gaps %" PRIu64 "\n",
                         check->changes, check->holds, check->keys, check->gaps);
+    if (walk->first_ms)
+        (void)hf_buf_printf(out, "from %s to %s\n",
+                            hf_moment_print(walk->first_ms).text,
+                            hf_moment_print(walk->last_ms).text);
     if (check->gaps)
         (void)hf_buf_add_str(out, "what happened in a gap was not checked\n");
 }
 
 enum hf_err lockaudit_check(struct lockaudit *audit, struct hf_error *error)
 {
-    const char *path = audit->opts.operands[0];
-    struct walk walk = {.line = 0};
-    enum hf_err err;
+    struct walk walk = {.source.take = take};
+    enum hf_err err = walk_all(audit, &walk, error);
 
-    if (strcmp(path, "-") == 0)
-        path = "standard input";
-    else if (!freopen(path, "r", stdin))
-        return hf_error_set_errno(error, HF_ERR_USAGE, errno,
-                                  "cannot open %.400s", path);
-    err = walk_file(&walk, stdin, error);
-    if (err)
-        (void)hf_error_wrap(error, "%.400s", path);
-    else if (audit->is_json)
-        add_json(&walk, &audit->out);
-    else
-        add_text(&walk, &audit->out);
+    if (!err)
+        (audit->is_json ? add_json : add_text)(&walk, &audit->out);
     audit->status = walk.finding.rule ? 1 : 0;
     hf_audit_check_clear(&walk.check);
     return err;

@@ -2,13 +2,25 @@
 # List new files of this directory below, including headers and tables.
 bin_PROGRAMS += lockaudit
 lockaudit_SOURCES = \
+	cmd/lockaudit/archive.c \
 	cmd/lockaudit/check.c \
 	cmd/lockaudit/export.c \
 	cmd/lockaudit/lockaudit.h \
 	cmd/lockaudit/main.c \
-	cmd/lockaudit/options.def
+	cmd/lockaudit/options.def \
+	cmd/lockaudit/question.c \
+	cmd/lockaudit/question.h \
+	cmd/lockaudit/source.c \
+	cmd/lockaudit/source.h \
+	cmd/lockaudit/timeline.c \
+	cmd/lockaudit/timeline.def \
+	cmd/lockaudit/timeline.h \
+	cmd/lockaudit/timeline_svg.c \
+	cmd/lockaudit/timeline_text.c \
+	cmd/lockaudit/who.c
 if HAVE_CURL
-lockaudit_LDADD = src/audit/libhf_audit.a $(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS)
+lockaudit_LDADD = src/audit/libhf_audit.a src/fence/libhf_s3.a \
+	src/fence/libhf_fence.a $(HF_HTTPS_LIBS) $(ZSTD_LIBS) $(HF_EXTERN_LIBS)
 else
 lockaudit_LDADD = src/audit/libhf_audit.a $(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS)
 endif

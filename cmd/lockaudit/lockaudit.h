@@ -9,6 +9,13 @@
 struct lockaudit {
     struct hf_opts opts;
     struct hf_sys sys;
+    int64_t now_ms; /* on the wall clock, when the command began */
+    const char *at;
+    const char *since;
+    const char *until;
+    struct hf_opt_pairs marks;
+    bool is_svg;
+    const char *head;
     const char *store; /* NULL: the default */
     const char *sink;  /* --sink, or else HOLDFAST_AUDIT, or NULL */
     bool is_json;
@@ -22,6 +29,11 @@ enum hf_err lockaudit_open_sink(struct lockaudit *audit, bool read_only,
 /* Print `out` now, and empty it. Errors: NOMEM, UNAVAILABLE. */
 enum hf_err lockaudit_flush(struct lockaudit *audit, struct hf_error *error);
 
+enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error);
+enum hf_err lockaudit_timeline(struct lockaudit *audit, struct hf_error *error);
+enum hf_err lockaudit_archive(struct lockaudit *audit, struct hf_error *error);
+enum hf_err lockaudit_verify(struct lockaudit *audit, struct hf_error *error);
+enum hf_err lockaudit_import(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_check(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_export(struct lockaudit *audit, struct hf_error *error);
 

@@ -7,12 +7,19 @@
 #include "cmd/lockaudit/lockaudit.h"
 
 enum command {
+    WHO,
+    TIMELINE,
+    ARCHIVE,
+    VERIFY,
+    IMPORT,
     CHECK,
     EXPORT,
 };
 
 static enum hf_err (*const runs[])(struct lockaudit *, struct hf_error *) = {
-    [CHECK] = lockaudit_check,
+    [WHO] = lockaudit_who,         [TIMELINE] = lockaudit_timeline,
+    [ARCHIVE] = lockaudit_archive, [VERIFY] = lockaudit_verify,
+    [IMPORT] = lockaudit_import,   [CHECK] = lockaudit_check,
     [EXPORT] = lockaudit_export,
 };
 
@@ -21,31 +28,101 @@ static const struct hf_opt rows[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt who_rows[] = {
+    HF_OPT(struct lockaudit, at, TEXT, .names = "at", .argument = "TIME",
+           .help = "When, such as \"yesterday 02:13\", \"90m ago\" or "
+                   "2026-06-01T02:13:00Z. The default is now.") HF_OPT_END,
+};
+
+static const struct hf_opt timeline_rows[] = {
+#include "cmd/lockaudit/timeline.def"
+    HF_OPT_END,
+};
+
+static const struct hf_opt export_rows[] = {
+    HF_OPT(struct lockaudit, since, TEXT, .names = "since", .argument = "TIME",
+           .help = "Leave out the rows before TIME.") HF_OPT_END,
+};
+
+static const struct hf_opt verify_rows[] = {
+    HF_OPT(struct lockaudit, head, TEXT, .names = "head", .argument = "HASH",
+           .least = 64, .most = 64,
+           .help = "The head that an earlier run has printed. Only this shows "
+                   "that the archive was not shortened or rewritten since.")
+        HF_OPT_END,
+};
+
 static const struct hf_command commands[] = {
+    {.name = "who",
+     .id = WHO,
+     .operands = "KEY",
+     .summary = "Tell who held a key at some time.",
+     .details =
+         "KEY may also be the path of a command that ran without --key. Exits "
+         "with 0 if it was held, 1 if not, and 2 if the history cannot tell.",
+     .options = who_rows,
+     .operands_least = 1,
+     .operands_most = 1},
+    {.name = "timeline",
+     .id = TIMELINE,
+     .operands = "[KEY|PREFIX/]",
+     .summary = "Draw who held keys and who waited for them.",
+     .options = timeline_rows,
+     .operands_most = 1},
     {.name = "check",
      .id = CHECK,
-     .operands = "FILE",
+     .operands = "[FILE]",
      .summary = "Check that no holds overlap and no token falls.",
      .details = "FILE has the lines of \"lockctl watch --json\"; \"-\" is "
-                "standard input. The first violation is printed.",
-     .operands_least = 1,
+                "standard input. Without FILE it checks the audit trail or the "
+                "store. The first violation is printed.",
      .operands_most = 1,
      .offer = HF_OFFER_FILE},
     {.name = "export",
      .id = EXPORT,
+     .options = export_rows,
      .operands = "[PREFIX]",
      .summary = "Print the audit trail as JSON lines, in order.",
      .details = "With PREFIX, only the keys that begin with it. \"lockaudit "
                 "check -\" reads these lines.",
      .operands_most = 1},
+    {.name = "archive",
+     .id = ARCHIVE,
+     .operands = "ARCHIVE",
+     .summary = "Add the new rows of the audit trail to an archive.",
+     .details = "ARCHIVE is a folder or s3://BUCKET/PREFIX. Nothing in it is "
+                "ever replaced.",
+     .operands_least = 1,
+     .operands_most = 1,
+     .offer = HF_OFFER_FILE},
+    {.name = "verify",
+     .id = VERIFY,
+     .operands = "ARCHIVE",
+     .summary = "Check every byte of an archive.",
+     .details = "Names the first file that was changed or removed.",
+     .options = verify_rows,
+     .operands_least = 1,
+     .operands_most = 1,
+     .offer = HF_OFFER_FILE},
+    {.name = "import",
+     .id = IMPORT,
+     .operands = "ARCHIVE",
+     .summary = "Copy an archive into the audit trail.",
+     .details = "Rows that the sink already has stay as they are.",
+     .operands_least = 1,
+     .operands_most = 1,
+     .offer = HF_OFFER_FILE},
     {.name = NULL},
 };
 
 static const char *const usages[] = {"COMMAND [OPTION]... [OPERAND]...", NULL};
-static const enum hf_err errors[] = {HF_ERR_USAGE, HF_ERR_UNAVAILABLE,
-                                     HF_ERR_NOMEM, HF_ERR_DENIED, HF_ERR_OK};
-static const struct hf_exit exits[] = {{1, "the history has a violation"},
-                                       {0, NULL}};
+static const enum hf_err errors[] = {
+    HF_ERR_USAGE,   HF_ERR_UNAVAILABLE, HF_ERR_NOMEM, HF_ERR_DENIED,
+    HF_ERR_DAMAGED, HF_ERR_CONFIG,      HF_ERR_OK};
+static const struct hf_exit exits[] = {
+    {1, "a violation, a changed archive, or a key that nobody held"},
+    {2, "the history cannot tell who held the key"},
+    {0, NULL}};
 
 static const struct hf_tool tool = {
     .name = "lockaudit",
@@ -101,6 +178,7 @@ int main(int argc, char **argv)
     struct hf_error error;
 
     hf_sys_init_real(&audit.sys);
+    audit.now_ms = audit.sys.wall(&audit.sys).ns / 1000000;
     hf_buf_init(&audit.out, 1 << 20);
     if (hf_opts_parse(&tool, argc, argv, &audit, &audit.opts, &error) ||
         run(&audit, &error)) {

@@ -42,14 +42,9 @@ static const struct {
     {"checkpoint", HF_AUDIT_NOTHING, false},
 };
 
-enum hf_err hf_audit_change_read(const char *line, size_t size,
-                                 struct hf_audit_change *change,
-                                 struct hf_error *error)
+static enum hf_err classify(struct hf_audit_change *change,
+                            struct hf_error *error)
 {
-    enum hf_err err = hf_field_decode(fields, line, size, change, error);
-
-    if (err)
-        return err;
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         if (strcmp(kinds[i].name, change->change) != 0)
             continue;
@@ -63,4 +58,26 @@ enum hf_err hf_audit_change_read(const char *line, size_t size,
     return hf_error_set(error, HF_ERR_USAGE,
                         "unknown change \"%s\"; a newer lockaudit may know it",
                         change->change);
+}
+
+enum hf_err hf_audit_change_read(const char *line, size_t size,
+                                 struct hf_audit_change *change,
+                                 struct hf_error *error)
+{
+    enum hf_err err = hf_field_decode(fields, line, size, change, error);
+
+    return err ? err : classify(change, error);
+}
+
+enum hf_err hf_audit_change_of(const struct hf_audit_row *row,
+                               struct hf_audit_change *change,
+                               struct hf_error *error)
+{
+    *change = (struct hf_audit_change){.at_revision = row->at.revision,
+                                       .token = row->token,
+                                       .mode = (enum hf_mode)row->who.mode};
+    memcpy(change->change, row->change, sizeof(change->change));
+    memcpy(change->key, row->key, sizeof(change->key));
+    memcpy(change->grant, row->who.grant, sizeof(change->grant));
+    return classify(change, error);
 }

@@ -9,6 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "audit/row.h"
 #include "base/err.h"
 #include "core/key.h"
 #include "core/request.h"
@@ -44,5 +45,9 @@ struct hf_audit_change {
 enum hf_err hf_audit_change_read(const char *line, size_t size,
                                  struct hf_audit_change *change,
                                  struct hf_error *error);
+/* The same for a row of an audit trail. */
+enum hf_err hf_audit_change_of(const struct hf_audit_row *row,
+                               struct hf_audit_change *change,
+                               struct hf_error *error);
 
 #endif

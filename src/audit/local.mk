@@ -2,17 +2,31 @@
 # List new files of this directory below, including headers.
 noinst_LIBRARIES += src/audit/libhf_audit.a
 src_audit_libhf_audit_a_SOURCES = \
+	src/audit/archive.h \
 	src/audit/change.c \
 	src/audit/change.h \
 	src/audit/check.c \
 	src/audit/check.h \
+	src/audit/moment.c \
+	src/audit/moment.h \
 	src/audit/row.c \
 	src/audit/row.h \
 	src/audit/sink.c \
 	src/audit/sink.h \
-	src/audit/sink_sqlite.c
+	src/audit/sink_sqlite.c \
+	src/audit/spans.c \
+	src/audit/spans.h
 if HAVE_CURL
-src_audit_libhf_audit_a_SOURCES += src/audit/sink_clickhouse.c
+src_audit_libhf_audit_a_SOURCES += \
+	src/audit/archive.c \
+	src/audit/segment.c \
+	src/audit/segment.h \
+	src/audit/shelf.c \
+	src/audit/shelf.h \
+	src/audit/shelf_s3.c \
+	src/audit/sink_clickhouse.c
 else
-src_audit_libhf_audit_a_SOURCES += src/audit/sink_clickhouse_none.c
+src_audit_libhf_audit_a_SOURCES += \
+	src/audit/archive_none.c \
+	src/audit/sink_clickhouse_none.c
 endif

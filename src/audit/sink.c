@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "audit/archive.h"
+
 static const struct {
     const char *scheme;
     enum hf_err (*open)(const struct hf_sink_options *options,
@@ -10,6 +12,7 @@ static const struct {
 } kinds[] = {
     {"sqlite:", hf_sink_sqlite_open},
     {"clickhouse:", hf_sink_clickhouse_open},
+    {"archive:", hf_sink_archive_open},
 };
 
 enum hf_err hf_sink_open(const struct hf_sink_options *options,
@@ -19,6 +22,8 @@ enum hf_err hf_sink_open(const struct hf_sink_options *options,
 
     if (strcspn(rest.url, ":") >= strcspn(rest.url, "/"))
         return hf_sink_sqlite_open(options, sink, error);
+    if (strncmp(rest.url, "s3://", 5) == 0)
+        return hf_sink_archive_open(options, sink, error);
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         size_t size = strlen(kinds[i].scheme);
 

@@ -55,7 +55,7 @@ struct hf_sink {
 
 struct hf_sink_options {
     struct hf_sys *sys;
-    /* "sqlite:PATH", a path, or "clickhouse:URL". Must outlive the sink. */
+    /* The value of --sink, such as "sqlite:PATH". Must outlive the sink. */
     const char *url;
     bool read_only; /* otherwise the file or table is created if need be */
 };

@@ -1,0 +1,174 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockaudit/question.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "base/escape.h"
+#include "base/utc.h"
+#include "client/user.h"
+
+enum hf_err question_time(const struct lockaudit *audit, const char *option,
+                          const char *text, struct hf_moment *moment,
+                          struct hf_error *error)
+{
+    if (hf_moment_parse(text, audit->now_ms, moment, error))
+        return hf_error_wrap(error, "%s", option);
+    if (moment->first_ms > audit->now_ms || moment->last_ms <= 0)
+        return hf_error_set(error, HF_ERR_USAGE, "%s: %s is %s", option,
+                            hf_moment_print(moment->first_ms).text,
+                            moment->last_ms > 0 ? "in the future"
+                                                : "too long ago");
+    if (moment->last_ms > audit->now_ms)
+        moment->last_ms = audit->now_ms;
+    return HF_ERR_OK;
+}
+
+static enum hf_err take(struct source *source, const struct hf_audit_row *row,
+                        struct hf_error *error)
+{
+    (void)error;
+    hf_spans_add(&((struct question *)source)->spans, row, source->reached_ms);
+    return HF_ERR_OK;
+}
+
+enum hf_err question_ask(struct lockaudit *audit, struct question *question,
+                         struct hf_error *error)
+{
+    question->source.take = take;
+    question->source.operand = audit->opts.operands[0];
+    question->source.asked_ms = question->spans.window.last_ms;
+    audit->out.limit = (size_t)HF_SPANS_MAX * 4096;
+    if (source_read(audit, &question->source, error))
+        return error->code;
+    return hf_spans_finish(&question->spans, question->source.reached_ms,
+                           error);
+}
+
+static void time_json(struct hf_json *json, const char *name, int64_t ms)
+{
+    struct hf_wall wall = {hf_span_ms(ms).ns};
+
+    if (ms == 0 || ms == INT64_MAX)
+        hf_json_null(json, name);
+    else
+        hf_json_text(json, name, hf_utc_print(wall, 3).text);
+}
+
+static void span_json(const struct hf_audit_span *span, struct hf_json *json)
+{
+    time_json(json, "since", span->since_ms);
+    time_json(json, "until", span->until_ms);
+    if (span->kind == HF_SPAN_GAP)
+        return;
+    hf_json_bool(json, "or_earlier", span->is_bound);
+    hf_json_text(json, "end", span->end);
+    hf_json_text(json, "key", span->key);
+    if (span->token)
+        hf_json_decimal(json, "token", span->token);
+    else if (span->kind == HF_SPAN_HOLD)
+        return;
+    hf_json_text(json, "mode", hf_mode_names[span->who.mode]);
+    hf_json_text(json, "class", span->who.class_name);
+    hf_json_text(json, "host", span->who.host);
+    hf_json_u64(json, "pid", span->who.pid);
+    hf_json_u64(json, "uid", span->who.uid);
+    hf_json_text(json, "program", span->who.program);
+    hf_json_text(json, "note", span->who.note);
+    hf_json_text(json, "outcome", hf_ending_names[span->result.ending]);
+    if (span->result.ending)
+        hf_json_u64(json, "status", span->result.status);
+    if (span->force.approved_by[0]) {
+        hf_json_text(json, "asked_by", span->force.asked_by);
+        hf_json_text(json, "approved_by", span->force.approved_by);
+        hf_json_text(json, "reason", span->force.reason);
+    }
+}
+
+void question_json(const struct question *question, struct hf_json *json)
+{
+    static const char *const names[] = {[HF_SPAN_HOLD] = "holds",
+                                        [HF_SPAN_WAIT] = "waits",
+                                        [HF_SPAN_GAP] = "gaps"};
+    const struct hf_span_list *found = &question->spans.found;
+
+    hf_json_text(json, "key", question->source.key);
+    time_json(json, "from", question->spans.window.first_ms);
+    time_json(json, "until", question->spans.window.last_ms);
+    for (size_t kind = 0; kind < sizeof(names) / sizeof(*names); kind++) {
+        hf_json_array(json, names[kind]);
+        for (size_t i = 0; i < found->count; i++) {
+            if (found->list[i].kind != kind)
+                continue;
+            hf_json_object(json, NULL);
+            span_json(&found->list[i], json);
+            hf_json_object_end(json);
+        }
+        hf_json_array_end(json);
+    }
+}
+
+struct words words_of(const char *format, ...)
+{
+    struct words raw;
+    struct words safe = {""};
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(raw.text, sizeof(raw.text), format, args);
+    va_end(args);
+    hf_escape_cut(safe.text, sizeof(safe.text), raw.text, strlen(raw.text));
+    return safe;
+}
+
+struct words words_of_holder(const struct hf_audit_span *span)
+{
+    const struct hf_holder *who = &span->who;
+
+    if (span->kind == HF_SPAN_HOLD && !span->token)
+        return words_of("somebody whose grant is not in the history");
+    return words_of("%s's %s (pid %" PRIu32 " on %s)",
+                    hf_user_name(who->uid).text, who->program, who->pid,
+                    who->host);
+}
+
+struct words words_of_end(const struct hf_audit_span *span)
+{
+    static const char *const sentences[][2] = {
+        {"", "has not ended"},
+        {"handed-on", "handed on"},
+        {"expired", "died or lost its lease"},
+        {"epoch", "ended by a new epoch"},
+        {"unknown", "its end is not in the history"},
+    };
+    const char *end = span->end;
+
+    if (span->force.approved_by[0])
+        return words_of("forced by %s and %s: %s", span->force.asked_by,
+                        span->force.approved_by, span->force.reason);
+    if (span->kind == HF_SPAN_WAIT && strcmp(end, "released") == 0)
+        return words_of("gave up");
+    for (size_t i = 0; i < sizeof(sentences) / sizeof(*sentences); i++) {
+        if (strcmp(span->end, sentences[i][0]) == 0)
+            end = sentences[i][1];
+    }
+    if (span->result.ending)
+        return words_of("%s, exit %" PRIu32, end, span->result.status);
+    return words_of("%s", end);
+}
+
+struct words words_of_gap(const struct hf_audit_span *gap)
+{
+    if (!gap->since_ms && gap->until_ms == INT64_MAX)
+        return words_of("the history is empty");
+    if (!gap->since_ms)
+        return words_of("the history reaches back only to %s",
+                        hf_moment_print(gap->until_ms).text);
+    if (gap->until_ms == INT64_MAX)
+        return words_of("the history has nothing about it after %s",
+                        hf_moment_print(gap->since_ms).text);
+    return words_of("the history has a gap between %s and %s",
+                    hf_moment_print(gap->since_ms).text,
+                    hf_moment_print(gap->until_ms).text);
+}

@@ -1,0 +1,336 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockaudit/source.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/ask.h"
+#include "client/command_key.h"
+#include "client/open.h"
+
+/* An arbiter stays silent if the last revisions of its etcd are not its own. */
+enum { PAGE_ROWS = 8192, QUIET_MS = 10000 };
+
+struct reading {
+    struct source *source;
+    struct hf_sys *sys;
+    int64_t now_ms;
+    struct hf_sink *sink;           /* or NULL */
+    struct hf_transport *transport; /* or NULL */
+    struct hf_request epoch;        /* answered, if there is a transport */
+    /* The store takes over from the sink behind this. Epoch 0: it does not. */
+    struct hf_audit_position seam;
+    uint32_t skipped; /* changes of that revision, which may have more */
+    const char *gap;  /* the row that is due before the store's next one */
+};
+
+/* The key of a command stands for all lines that run it. */
+static enum hf_err give(struct source *source, const struct hf_audit_row *row,
+                        struct hf_error *error)
+{
+    size_t size = strlen(source->key);
+    bool is_asked_for = strncmp(row->key, source->key, size) == 0 &&
+                        (!source->is_whole || !row->key[size] ||
+                         hf_key_command_size(row->key) == size);
+
+    if ((is_asked_for || !row->key[0]) && source->take(source, row, error))
+        return error->code;
+    source->reached_ms = row->time_ms;
+    return HF_ERR_OK;
+}
+
+/* ---- the sink ---- */
+
+/* Rows of other keys may show that the trail is whole beyond the time of
+ * interest. Only those before `limit` count. */
+static enum hf_err reach(struct reading *reading,
+                         const struct hf_audit_position *limit,
+                         struct hf_error *error)
+{
+    struct source *source = reading->source;
+    struct hf_sink_query query = {.lineage = limit->lineage,
+                                  .from_ms = source->asked_ms + 1};
+    struct hf_audit_row row;
+    size_t count;
+
+    if (!source->asked_ms || source->reached_ms > source->asked_ms)
+        return HF_ERR_OK;
+    if (reading->sink->ops->read(reading->sink, &query, &row, 1, &count, error))
+        return error->code;
+    if (count && hf_audit_position_compare(&row.at, limit) < 0)
+        source->reached_ms = row.time_ms;
+    return HF_ERR_OK;
+}
+
+/* A gap may be noticed long after it has ended, with the next row of any key.
+ */
+static enum hf_err narrow_gap(struct reading *reading, struct hf_audit_row *gap,
+                              struct hf_error *error)
+{
+    struct hf_sink_query query = {.lineage = gap->at.lineage, .after = gap->at};
+    struct hf_audit_row next[4]; /* the first ones may have no real time */
+    size_t count;
+
+    if (reading->sink->ops->read(reading->sink, &query, next,
+                                 sizeof(next) / sizeof(*next), &count, error))
+        return error->code;
+    for (size_t i = 0; i < count; i++) {
+        if (next[i].time_ms < gap->time_ms)
+            gap->time_ms = next[i].time_ms;
+    }
+    return reach(reading, &gap->at, error);
+}
+
+static enum hf_err give_kept(struct reading *reading, struct hf_audit_row *row,
+                             struct hf_error *error)
+{
+    if (reading->seam.epoch &&
+        strcmp(row->at.lineage, reading->seam.lineage) == 0 &&
+        hf_audit_position_compare(&row->at, &reading->seam) > 0)
+        return HF_ERR_OK;
+    if ((strcmp(row->change, "missed") == 0 ||
+         strcmp(row->change, "watching") == 0) &&
+        narrow_gap(reading, row, error))
+        return error->code;
+    return give(reading->source, row, error);
+}
+
+static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
+{
+    struct hf_sink_query query = {.key = reading->source->key,
+                                  .is_prefix = true};
+    struct hf_audit_row *rows = calloc(PAGE_ROWS, sizeof(*rows));
+    struct hf_audit_position end = {.epoch = UINT32_MAX};
+    size_t count = PAGE_ROWS;
+    enum hf_err err = HF_ERR_OK;
+
+    if (!rows)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    while (!err && count == PAGE_ROWS) {
+        err = reading->sink->ops->read(reading->sink, &query, rows, PAGE_ROWS,
+                                       &count, error);
+        for (size_t i = 0; !err && i < count; i++) {
+            query.after = rows[i].at;
+            if (rows[i].key[0] || !end.lineage[0])
+                memcpy(end.lineage, rows[i].at.lineage, sizeof(end.lineage));
+            err = give_kept(reading, &rows[i], error);
+        }
+    }
+    free(rows);
+    return err ? err : reach(reading, &end, error);
+}
+
+/* ---- the store ---- */
+
+static enum hf_err give_gap(struct reading *reading, int64_t until_ms,
+                            struct hf_error *error)
+{
+    struct hf_audit_row row = {.at = reading->seam, .time_ms = until_ms - 1};
+
+    if (!reading->gap)
+        return HF_ERR_OK;
+    snprintf(row.change, sizeof(row.change), "%s", reading->gap);
+    reading->gap = NULL;
+    return give(reading->source, &row, error);
+}
+
+static struct hf_audit_row row_of(const struct reading *reading,
+                                  const struct hf_notice *notice,
+                                  int64_t seen_ms)
+{
+    struct hf_audit_row row;
+
+    hf_audit_row_of(notice, seen_ms, &row);
+    memcpy(row.at.lineage, reading->seam.lineage, sizeof(row.at.lineage));
+    return row;
+}
+
+static enum hf_err give_notices(struct reading *reading,
+                                const struct hf_request *watch,
+                                struct hf_error *error)
+{
+    size_t timed = 0;
+
+    for (size_t i = 0; i < watch->notice_count; i++) {
+        struct hf_audit_row row = row_of(reading, &watch->notices[i], 0);
+
+        if (row.at.revision == reading->seam.revision &&
+            reading->skipped++ <= reading->seam.index)
+            continue;
+        /* etcd has no time for an expiry, but it was before what follows. */
+        for (timed = timed < i ? i : timed; !row.time_ms;
+             timed += !row.time_ms) {
+            row.time_ms = row.seen_ms =
+                timed < watch->notice_count
+                    ? row_of(reading, &watch->notices[timed], 0).time_ms
+                    : reading->now_ms;
+        }
+        if (give_gap(reading, row.time_ms, error) ||
+            give(reading->source, &row, error))
+            return error->code;
+    }
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_changes(struct reading *reading, bool *is_complete,
+                                struct hf_error *error)
+{
+    struct hf_transport *transport = reading->transport;
+    struct hf_request watch = {.kind = HF_REQUEST_WATCH,
+                               .after = reading->seam.revision,
+                               .until = reading->epoch.epoch.store_revision};
+    /* The embedded store answers at once as long as it has changes. */
+    struct hf_span quiet = hf_span_ms(transport->is_file ? 0 : QUIET_MS);
+    struct hf_sys *sys = reading->sys;
+    enum hf_err err = HF_ERR_OK;
+
+    memcpy(watch.cluster, reading->epoch.cluster, sizeof(watch.cluster));
+    watch.after -= reading->seam.epoch && watch.after;
+    while (!err && watch.after < watch.until) {
+        hf_ask_begin(sys, transport, &watch);
+        if (!hf_ask_wait(sys, transport, &watch,
+                         hf_time_add(sys->steady(sys), quiet))) {
+            hf_ask_cancel(sys, transport, &watch);
+            hf_request_clear(&watch);
+            break;
+        }
+        if (watch.answer == HF_ANSWER_FAILED)
+            err = hf_error_set(error, watch.error.code, "%s", watch.error.text);
+        else
+            err = give_notices(reading, &watch, error);
+        if (watch.missed && watch.compacted > reading->seam.revision &&
+            !reading->gap)
+            reading->gap = "missed";
+        watch.after = watch.missed ? watch.compacted : watch.revision;
+        hf_request_clear(&watch);
+    }
+    *is_complete = transport->is_file || watch.after >= watch.until;
+    if (!err && !*is_complete)
+        fprintf(stderr,
+                "lockaudit: the arbiter has not reported revisions %" PRIu64
+                " to %" PRIu64 "\n",
+                watch.after + 1, watch.until);
+    return err ? err : give_gap(reading, reading->now_ms, error);
+}
+
+/* A hold may be older than all changes. And the embedded store keeps the record
+ * of a dead holder until somebody else wants the key. */
+static enum hf_err give_current(struct reading *reading,
+                                const struct hf_hold_info *info,
+                                struct hf_error *error)
+{
+    bool is_over = info->lease_known && (info->proof == HF_PROOF_DEAD ||
+                                         info->lease_remaining_ms < 0);
+    struct hf_notice notice = {.kind = HF_NOTICE_ENDED, .info = *info};
+    struct hf_audit_row row = row_of(reading, &notice, reading->now_ms - 1);
+
+    if (!info->token)
+        return HF_ERR_OK;
+    if (!is_over)
+        snprintf(row.change, sizeof(row.change), "held");
+    return give(reading->source, &row, error);
+}
+
+static enum hf_err read_store(struct reading *reading, struct hf_error *error)
+{
+    struct hf_request list = {.kind = HF_REQUEST_LIST,
+                              .limit = HF_STORE_LIST_MAX};
+    bool is_complete;
+    enum hf_err err = read_changes(reading, &is_complete, error);
+
+    if (err || !is_complete || !reading->source->asked_ms)
+        return err;
+    memcpy(list.key, reading->source->key, sizeof(list.key));
+    err = hf_ask(reading->sys, reading->transport, &list, error);
+    for (size_t i = 0; !err && i < list.info_count; i++)
+        err = give_current(reading, &list.infos[i], error);
+    if (!list.more)
+        reading->source->reached_ms = INT64_MAX;
+    hf_request_clear(&list);
+    return err;
+}
+
+/* ---- both ---- */
+
+static enum hf_err find_key(struct reading *reading, struct hf_error *error)
+{
+    struct source *source = reading->source;
+    const char *operand = source->operand ? source->operand : "";
+    size_t size = strlen(operand);
+
+    source->is_whole = size && operand[size - 1] != '/';
+    if (operand[0] == '/')
+        return hf_command_key(reading->sys, reading->transport, operand,
+                              source->key, error);
+    if (source->is_whole)
+        return hf_key_complete(operand, HF_KEY_DEFAULT_HOME, source->key,
+                               error);
+    if (size >= sizeof(source->key))
+        return hf_error_set(error, HF_ERR_USAGE, "the prefix is too long");
+    memcpy(source->key, operand, size + 1);
+    return HF_ERR_OK;
+}
+
+static enum hf_err ask_epoch(struct reading *reading, struct hf_error *error)
+{
+    reading->epoch.kind = HF_REQUEST_EPOCH_SHOW;
+    reading->epoch.now = true;
+    reading->epoch.whole = reading->source->is_whole;
+    memcpy(reading->epoch.key, reading->source->key, HF_KEY_SIZE);
+    return hf_ask(reading->sys, reading->transport, &reading->epoch, error);
+}
+
+static enum hf_err read_both(struct lockaudit *audit, struct reading *reading,
+                             struct hf_error *error)
+{
+    const struct hf_open_options options = {.store = audit->store,
+                                            .read_only = true};
+    const struct hf_epoch_info *epoch = &reading->epoch.epoch;
+    struct hf_error away;
+    enum hf_err err =
+        hf_open(reading->sys, &options, &reading->transport, &away);
+
+    if (find_key(reading, error))
+        return error->code;
+    if (!err)
+        err = ask_epoch(reading, &away);
+    if (!audit->sink) {
+        reading->gap = "watching";
+        if (!err && !epoch->exists)
+            fprintf(stderr, "lockaudit: nothing has been locked at %s\n",
+                    reading->transport->place);
+        return err ? hf_error_set(error, err, "%s", away.text)
+                   : read_store(reading, error);
+    }
+    if (lockaudit_open_sink(audit, true, &reading->sink, error))
+        return error->code;
+    if (err)
+        fprintf(stderr, "lockaudit: reading only the audit trail: %s\n",
+                away.text);
+    else if (epoch->exists &&
+             reading->sink->ops->last(reading->sink, epoch->store_id,
+                                      &reading->seam, error))
+        return error->code;
+    /* After a restore, revisions mean something else. */
+    if (err || reading->seam.epoch != epoch->epoch ||
+        reading->seam.revision > epoch->store_revision)
+        reading->seam.epoch = 0;
+    err = read_sink(reading, error);
+    return err || !reading->seam.epoch ? err : read_store(reading, error);
+}
+
+enum hf_err source_read(struct lockaudit *audit, struct source *source,
+                        struct hf_error *error)
+{
+    struct reading reading = {
+        .source = source, .sys = &audit->sys, .now_ms = audit->now_ms};
+    enum hf_err err = read_both(audit, &reading, error);
+
+    hf_request_clear(&reading.epoch);
+    hf_sink_close(reading.sink);
+    if (reading.transport)
+        reading.transport->ops->close(reading.transport);
+    return err;
+}

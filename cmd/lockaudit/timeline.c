@@ -1,0 +1,231 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockaudit timeline [KEY|PREFIX]: chooses the axis and the lanes. */
+#include "cmd/lockaudit/timeline.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/escape.h"
+
+int timeline_place(const struct timeline *timeline, int64_t ms, int width)
+{
+    if (ms <= timeline->from_ms)
+        return 0;
+    if (ms >= timeline->until_ms)
+        return width;
+    return (int)((ms - timeline->from_ms) * width /
+                 (timeline->until_ms - timeline->from_ms));
+}
+
+bool timeline_tick(const struct timeline *timeline, int most, int64_t *ms,
+                   struct words *label)
+{
+    static const int steps_s[] = {1,    2,     5,     10,    30,
+                                  60,   120,   300,   600,   1800,
+                                  3600, 10800, 21600, 43200, 86400};
+    time_t time = (*ms ? *ms : timeline->from_ms - 1) / 1000;
+    int64_t step = 0;
+    struct tm local = {0};
+
+    for (size_t i = 0;
+         step * 1000 * most < timeline->until_ms - timeline->from_ms; i++)
+        step = i < sizeof(steps_s) / sizeof(*steps_s) ? steps_s[i] : 2 * step;
+    if (!step || !localtime_r(&time, &local))
+        return false;
+    time += *ms ? step : step - (time + local.tm_gmtoff) % step;
+    *ms = time * INT64_C(1000);
+    (void)localtime_r(&time, &local);
+    if (step < 60)
+        (void)strftime(label->text, sizeof(label->text), "%T", &local);
+    else if (step < 86400 && (local.tm_hour || local.tm_min))
+        (void)strftime(label->text, sizeof(label->text), "%R", &local);
+    else
+        (void)strftime(label->text, sizeof(label->text), "%F", &local);
+    return *ms <= timeline->until_ms;
+}
+
+const char *timeline_heading(const struct timeline *timeline, size_t lane)
+{
+    const char *key = timeline->lanes[lane]->key;
+
+    return lane && strcmp(key, timeline->lanes[lane - 1]->key) == 0 ? NULL
+                                                                    : key;
+}
+
+struct words timeline_label(const struct timeline *timeline, size_t lane)
+{
+    const struct hf_holder *who = &timeline->lanes[lane]->who;
+    const char *slash = strrchr(who->program, '/');
+    char whole[HF_HOST_SIZE + HF_PROGRAM_SIZE];
+    struct words label = {""};
+
+    snprintf(whole, sizeof(whole), "%.*s %s", (int)strcspn(who->host, "."),
+             who->host, slash ? slash + 1 : who->program);
+    hf_escape_cut(label.text, LABEL_BYTES + 1, whole, strlen(whole));
+    return whole[1] ? label : words_of("unknown");
+}
+
+bool timeline_is_lost(const struct hf_audit_span *span)
+{
+    return span->token && span->end[0] &&
+           (span->force.approved_by[0] || strcmp(span->end, "expired") == 0 ||
+            strcmp(span->end, "epoch") == 0);
+}
+
+static bool fits_behind(const struct hf_audit_span *last,
+                        const struct hf_audit_span *span)
+{
+    return last->until_ms <= span->since_ms &&
+           strcmp(last->key, span->key) == 0 &&
+           strcmp(last->who.host, span->who.host) == 0 &&
+           strcmp(last->who.program, span->who.program) == 0;
+}
+
+/* A hold stays in the lane of its wait. Others take the first that is free. */
+static size_t find_lane(const struct timeline *timeline,
+                        const struct hf_audit_span *span)
+{
+    size_t best = timeline->lane_count;
+
+    for (size_t lane = best; lane-- > 0;) {
+        const struct hf_audit_span *last = timeline->lanes[lane];
+
+        if (!fits_behind(last, span))
+            continue;
+        if (memcmp(last->who.grant, span->who.grant, HF_GRANT_ID_SIZE) == 0)
+            return lane;
+        best = lane;
+    }
+    return best;
+}
+
+static enum hf_err fill_lanes(struct timeline *timeline, struct hf_error *error)
+{
+    const struct hf_span_list *found = &timeline->question.spans.found;
+
+    for (size_t i = 0; i < found->count; i++) {
+        size_t lane = find_lane(timeline, &found->list[i]);
+
+        if (found->list[i].kind == HF_SPAN_GAP)
+            continue;
+        if (lane == LANES_MAX)
+            return hf_error_set(error, HF_ERR_USAGE,
+                                "the picture would have more than %d lines; "
+                                "ask for fewer keys or a shorter time",
+                                LANES_MAX);
+        timeline->lane_count += lane == timeline->lane_count;
+        timeline->lanes[lane] = &found->list[i];
+        timeline->lane_of[i] = (uint16_t)lane;
+    }
+    return HF_ERR_OK;
+}
+
+static void widen(struct hf_moment *used, int64_t first_ms, int64_t last_ms)
+{
+    if (first_ms < used->first_ms)
+        used->first_ms = first_ms;
+    if (last_ms > used->last_ms)
+        used->last_ms = last_ms;
+}
+
+/* An end of the axis that the user has not set goes where the spans end. */
+static void choose_axis(const struct lockaudit *audit,
+                        struct timeline *timeline)
+{
+    const struct hf_spans *spans = &timeline->question.spans;
+    struct hf_moment used = {spans->window.last_ms, spans->window.first_ms};
+
+    for (size_t i = 0; i < spans->found.count; i++) {
+        const struct hf_audit_span *span = &spans->found.list[i];
+
+        if (span->kind != HF_SPAN_GAP)
+            widen(&used, span->since_ms, span->until_ms);
+    }
+    for (size_t i = 0; i < timeline->mark_count; i++)
+        widen(&used, timeline->marks[i].ms, timeline->marks[i].ms);
+    timeline->from_ms = spans->window.first_ms;
+    timeline->until_ms = spans->window.last_ms;
+    if (timeline->lane_count && !audit->since &&
+        used.first_ms > timeline->from_ms)
+        timeline->from_ms = used.first_ms;
+    if (timeline->lane_count && !audit->until &&
+        used.last_ms < timeline->until_ms)
+        timeline->until_ms = used.last_ms;
+    timeline->until_ms++;
+}
+
+static enum hf_err read_options(const struct lockaudit *audit,
+                                struct timeline *timeline,
+                                struct hf_error *error)
+{
+    struct hf_moment *window = &timeline->question.spans.window;
+    struct hf_moment moment;
+
+    if (audit->is_json && (audit->is_svg || audit->marks.count))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "--svg and --mark cannot be used with --json");
+    if (question_time(audit, "--until", audit->until ? audit->until : "now",
+                      window, error))
+        return error->code;
+    moment.first_ms = window->last_ms - 86400000;
+    if (audit->since &&
+        question_time(audit, "--since", audit->since, &moment, error))
+        return error->code;
+    window->first_ms = moment.first_ms;
+    if (window->first_ms > window->last_ms)
+        return hf_error_set(error, HF_ERR_USAGE, "--since is after --until");
+    for (size_t i = 0; i < audit->marks.count; i++) {
+        const char *pair = audit->marks.pairs[i];
+        int size = (int)strcspn(pair, "=");
+
+        if (question_time(audit, "--mark", words_of("%.*s", size, pair).text,
+                          &moment, error))
+            return error->code;
+        if (moment.last_ms < window->first_ms ||
+            moment.first_ms > window->last_ms)
+            return hf_error_set(error, HF_ERR_USAGE,
+                                "--mark: %s is not between --since and --until",
+                                hf_moment_print(moment.first_ms).text);
+        timeline->marks[timeline->mark_count++] =
+            (struct timeline_mark){moment.first_ms, pair + size + 1};
+    }
+    return HF_ERR_OK;
+}
+
+static enum hf_err draw(struct lockaudit *audit, struct timeline *timeline,
+                        struct hf_error *error)
+{
+    struct hf_json json;
+
+    if (read_options(audit, timeline, error) ||
+        question_ask(audit, &timeline->question, error))
+        return error->code;
+    if (audit->is_json) {
+        hf_json_begin(&json, &audit->out);
+        hf_json_object(&json, NULL);
+        question_json(&timeline->question, &json);
+        hf_json_object_end(&json);
+        (void)hf_json_end(&json);
+        (void)hf_buf_add_str(&audit->out, "\n");
+        return HF_ERR_OK;
+    }
+    if (fill_lanes(timeline, error))
+        return error->code;
+    choose_axis(audit, timeline);
+    (audit->is_svg ? timeline_svg : timeline_text)(timeline, &audit->out);
+    return HF_ERR_OK;
+}
+
+enum hf_err lockaudit_timeline(struct lockaudit *audit, struct hf_error *error)
+{
+    struct timeline *timeline = calloc(1, sizeof(*timeline));
+    enum hf_err err;
+
+    if (!timeline)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    err = draw(audit, timeline, error);
+    hf_spans_clear(&timeline->question.spans);
+    free(timeline);
+    return err;
+}

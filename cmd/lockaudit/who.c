@@ -1,0 +1,129 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockaudit who KEY --at TIME: tells who held a key, or that it cannot tell. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "cmd/lockaudit/question.h"
+
+enum verdict { HELD, FREE, UNKNOWN }; /* also the exit status */
+
+/* Gaps do not matter if one exclusive hold lasted for all of the time. */
+static bool settles(const struct question *question,
+                    const struct hf_audit_span *hold)
+{
+    bool is_sure = hold->end[0] ? strcmp(hold->end, "unknown") != 0
+                                : question->source.reached_ms == INT64_MAX;
+
+    return is_sure && hold->token && hold->who.mode == HF_EXCLUSIVE &&
+           strcmp(hold->key, question->source.key) == 0 &&
+           hold->since_ms <= question->spans.window.first_ms &&
+           hold->until_ms >= question->spans.window.last_ms;
+}
+
+static enum verdict judge(const struct question *question)
+{
+    enum verdict verdict = FREE;
+
+    for (size_t i = 0; i < question->spans.found.count; i++) {
+        const struct hf_audit_span *span = &question->spans.found.list[i];
+
+        if (settles(question, span))
+            return HELD;
+        if (span->kind != HF_SPAN_WAIT && verdict != UNKNOWN)
+            verdict = span->token ? HELD : UNKNOWN;
+    }
+    return verdict;
+}
+
+static void add_span(const struct question *question,
+                     const struct hf_audit_span *span, struct hf_buf *out)
+{
+    const char *verb = span->who.mode == HF_SHARED ? "shared by" : "held by";
+
+    (void)hf_buf_printf(out, "%s %s\n",
+                        span->kind == HF_SPAN_WAIT ? "waiting:" : verb,
+                        words_of_holder(span).text);
+    if (strcmp(span->key, question->source.key) != 0)
+        (void)hf_buf_printf(out, "  key    %s\n",
+                            words_of("%s", span->key).text);
+    if (span->token || span->kind == HF_SPAN_WAIT)
+        (void)hf_buf_printf(out, "  since  %s\n",
+                            hf_moment_print(span->since_ms).text);
+    if (span->end[0])
+        (void)hf_buf_printf(
+            out, "  until  %s%s (%s)\n", hf_moment_print(span->until_ms).text,
+            span->is_bound ? " or earlier" : "", words_of_end(span).text);
+    else
+        (void)hf_buf_printf(out, "  until  %s\n",
+                            question->source.reached_ms == INT64_MAX
+                                ? "now"
+                                : "the end of the history");
+    if (span->token)
+        (void)hf_buf_printf(out, "  token  %" PRIu64 "\n", span->token);
+    if (span->who.note[0])
+        (void)hf_buf_printf(out, "  note   %s\n",
+                            words_of("%s", span->who.note).text);
+}
+
+static void add_text(const struct question *question, enum verdict verdict,
+                     struct hf_buf *out)
+{
+    const struct hf_spans *spans = &question->spans;
+    struct hf_moment_text first = hf_moment_print(spans->window.first_ms);
+    struct hf_moment_text last = hf_moment_print(spans->window.last_ms);
+
+    if (strcmp(first.text, last.text) == 0)
+        (void)hf_buf_printf(out, "%s at %s\n", question->source.key, last.text);
+    else
+        (void)hf_buf_printf(out, "%s from %s to %s\n", question->source.key,
+                            first.text, last.text);
+    if (verdict == FREE)
+        (void)hf_buf_printf(out, "held by nobody%s\n",
+                            spans->was_ever_held
+                                ? ""
+                                : "; no hold at another time was found either");
+    for (size_t i = 0; i < spans->found.count; i++) {
+        const struct hf_audit_span *span = &spans->found.list[i];
+
+        if (span->kind != HF_SPAN_GAP)
+            add_span(question, span, out);
+        else if (verdict == UNKNOWN)
+            (void)hf_buf_printf(out, "not known for certain: %s\n",
+                                words_of_gap(span).text);
+    }
+}
+
+static void add_json(const struct question *question, enum verdict verdict,
+                     struct hf_buf *out)
+{
+    static const char *const names[] = {
+        [HELD] = "held", [FREE] = "free", [UNKNOWN] = "unknown"};
+    struct hf_json json;
+
+    hf_json_begin(&json, out);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "answer", names[verdict]);
+    question_json(question, &json);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add_str(out, "\n");
+}
+
+enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
+{
+    struct question question = {.source.operand = NULL};
+    enum hf_err err =
+        question_time(audit, "--at", audit->at ? audit->at : "now",
+                      &question.spans.window, error);
+
+    if (!err)
+        err = question_ask(audit, &question, error);
+    if (!err) {
+        enum verdict verdict = judge(&question);
+
+        (audit->is_json ? add_json : add_text)(&question, verdict, &audit->out);
+        audit->status = (int)verdict;
+    }
+    hf_spans_clear(&question.spans);
+    return err;
+}

@@ -1,0 +1,375 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "audit/archive.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "audit/shelf.h"
+
+/* How often an append finds its number taken before it gives up for now. */
+enum { COLLISIONS_MAX = 100 };
+
+struct archive {
+    struct hf_sink sink;
+    const char *url;
+    struct hf_shelf *shelf;
+    /*
+     * The headers of the newest segments, those above `unread`. A writer reads
+     * back only until it finds its lineage. They are in the order of their rows
+     * if `is_sorted`.
+     */
+    struct hf_segment *known;
+    size_t count;
+    size_t capacity;
+    bool is_sorted;
+    uint64_t unread;
+    char unread_hash[HF_SEGMENT_HASH_SIZE]; /* what that segment must have */
+    struct hf_segment head;                 /* all zero: there is none */
+};
+
+static enum hf_err blame(const struct archive *archive, uint64_t number,
+                         struct hf_error *error)
+{
+    return hf_error_wrap(error, "%.300s/%s", archive->url,
+                         hf_shelf_name(number).text);
+}
+
+/* Read the header of a segment, and its rows unless `lines` is NULL. */
+static enum hf_err fetch(struct archive *archive, uint64_t number,
+                         struct hf_segment *segment, char **lines,
+                         struct hf_error *error)
+{
+    struct hf_buf file;
+    enum hf_err err;
+
+    hf_buf_init(&file, lines ? HF_SEGMENT_BYTES_MAX : HF_SEGMENT_HEADER_BYTES);
+    err = archive->shelf->ops->get(archive->shelf, number, &file, error);
+    if (!err)
+        err = hf_segment_read_header(&file, segment, error);
+    if (!err && segment->number != number)
+        err = hf_error_set(error, HF_ERR_DAMAGED, "it was written as %s",
+                           hf_shelf_name(segment->number).text);
+    if (!err && lines)
+        err = hf_segment_read_lines(&file, segment, lines, error);
+    hf_buf_clear(&file);
+    if (err)
+        (void)blame(archive, number, error);
+    return err;
+}
+
+static enum hf_err broken(const struct archive *archive, uint64_t number,
+                          struct hf_error *error)
+{
+    hf_error_set(error, HF_ERR_DAMAGED,
+                 "it does not follow %s: one of the two was replaced",
+                 hf_shelf_name(number - 1).text);
+    return blame(archive, number, error);
+}
+
+static enum hf_err remember(struct archive *archive,
+                            const struct hf_segment *segment,
+                            struct hf_error *error)
+{
+    if (archive->count == archive->capacity) {
+        size_t capacity = archive->capacity ? 2 * archive->capacity : 16;
+        struct hf_segment *known =
+            realloc(archive->known, capacity * sizeof(*known));
+
+        if (!known)
+            return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+        archive->known = known;
+        archive->capacity = capacity;
+    }
+    archive->known[archive->count++] = *segment;
+    archive->is_sorted = false;
+    if (segment->number > archive->head.number)
+        archive->head = *segment;
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_older(struct archive *archive, struct hf_error *error)
+{
+    struct hf_segment segment = {.number = 0};
+
+    if (fetch(archive, archive->unread, &segment, NULL, error))
+        return error->code;
+    if (archive->count && strcmp(segment.hash, archive->unread_hash) != 0)
+        return broken(archive, archive->unread + 1, error);
+    if (remember(archive, &segment, error))
+        return error->code;
+    memcpy(archive->unread_hash, segment.previous, HF_SEGMENT_HASH_SIZE);
+    archive->unread--;
+    return HF_ERR_OK;
+}
+
+/* Find the end of the archive, and forget all headers. */
+static enum hf_err rescan(struct archive *archive, struct hf_error *error)
+{
+    uint64_t highest = archive->head.number;
+
+    if (archive->shelf->ops->scan(archive->shelf, &highest, error))
+        return hf_error_wrap(error, "%.300s", archive->url);
+    archive->unread = highest;
+    archive->count = 0;
+    return HF_ERR_OK;
+}
+
+static enum hf_err archive_last(struct hf_sink *sink, const char *lineage,
+                                struct hf_audit_position *last,
+                                struct hf_error *error)
+{
+    struct archive *archive = (struct archive *)sink;
+
+    if (archive->count && strcmp(archive->head.last.lineage, lineage) == 0) {
+        *last = archive->head.last;
+        return HF_ERR_OK;
+    }
+    memset(last, 0, sizeof(*last));
+    for (size_t i = 0; i < archive->count || (archive->unread && !last->epoch);
+         i++) {
+        if (i == archive->count && read_older(archive, error))
+            return error->code;
+        if (strcmp(archive->known[i].last.lineage, lineage) == 0 &&
+            hf_audit_position_compare(&archive->known[i].last, last) > 0)
+            *last = archive->known[i].last;
+    }
+    return HF_ERR_OK;
+}
+
+/* Store those of the rows that are new. They have one epoch and lineage. */
+static enum hf_err add_segment(struct archive *archive,
+                               const struct hf_audit_row *rows, size_t count,
+                               struct hf_error *error)
+{
+    struct hf_segment segment = {.rows = (uint32_t)count};
+    struct hf_audit_position last;
+    struct hf_buf file;
+    enum hf_err err;
+
+    if (archive_last(&archive->sink, rows->at.lineage, &last, error))
+        return error->code;
+    for (; segment.rows && hf_audit_position_compare(&rows->at, &last) <= 0;
+         rows++)
+        segment.rows--;
+    if (!segment.rows)
+        return HF_ERR_OK;
+    segment.number = archive->head.number + 1;
+    memcpy(segment.previous, archive->head.hash, HF_SEGMENT_HASH_SIZE);
+    hf_buf_init(&file, HF_SEGMENT_BYTES_MAX);
+    err = hf_segment_write(&segment, rows, &file, error);
+    if (!err)
+        err = archive->shelf->ops->create(archive->shelf, segment.number, &file,
+                                          error);
+    hf_buf_clear(&file);
+    return err ? blame(archive, segment.number, error)
+               : remember(archive, &segment, error);
+}
+
+static enum hf_err archive_append(struct hf_sink *sink,
+                                  const struct hf_audit_row *rows, size_t count,
+                                  struct hf_error *error)
+{
+    struct archive *archive = (struct archive *)sink;
+    int collisions = 0;
+
+    while (count) {
+        size_t alike = 1;
+        enum hf_err err;
+
+        while (alike < count && rows[alike].at.epoch == rows->at.epoch &&
+               strcmp(rows[alike].at.lineage, rows->at.lineage) == 0)
+            alike++;
+        err = add_segment(archive, rows, alike, error);
+        if (!err) {
+            rows += alike;
+            count -= alike;
+        } else if (err != HF_ERR_BUSY || rescan(archive, error)) {
+            return error->code;
+        } else if (++collisions == COLLISIONS_MAX) {
+            return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                                "%.300s: another writer is always faster",
+                                archive->url);
+        }
+    }
+    return HF_ERR_OK;
+}
+
+/* ---- reading ---- */
+
+static bool may_match(const struct hf_sink_query *query,
+                      const struct hf_audit_position *last, int64_t from_ms,
+                      int64_t until_ms)
+{
+    return hf_audit_position_compare(last, &query->after) > 0 &&
+           (!query->lineage || strcmp(query->lineage, last->lineage) == 0) &&
+           (!query->from_ms || until_ms >= query->from_ms) &&
+           (!query->until_ms || from_ms <= query->until_ms);
+}
+
+/* Parsing takes most of the time, so look at the text. Keys need no escapes,
+ * and no string can have these quotes. */
+static bool has_other_key(const struct hf_sink_query *query, const char *line,
+                          size_t size)
+{
+    static const char member[] = "\"key\":\"";
+    const char *key = memmem(line, size, member, strlen(member));
+
+    if (!key || !query->key)
+        return false;
+    key += strlen(member);
+    size = strlen(query->key);
+    return *key != '"' && (strncmp(key, query->key, size) != 0 ||
+                           (!query->is_prefix && key[size] != '"'));
+}
+
+static enum hf_err read_segment(struct archive *archive,
+                                const struct hf_segment *known,
+                                const struct hf_sink_query *query,
+                                struct hf_audit_row *rows, size_t room,
+                                size_t *count, struct hf_error *error)
+{
+    struct hf_segment segment = {.number = 0};
+    char *lines = NULL;
+    enum hf_err err = fetch(archive, known->number, &segment, &lines, error);
+    size_t size;
+
+    if (err)
+        return err;
+    if (strcmp(segment.hash, known->hash) != 0)
+        err = hf_error_set(error, HF_ERR_DAMAGED, "it was just replaced");
+    for (const char *line = lines; !err && line && *line && *count < room;
+         line += size + 1) {
+        struct hf_audit_row *row = &rows[*count];
+
+        size = strcspn(line, "\n");
+        if (has_other_key(query, line, size))
+            continue;
+        err = hf_audit_row_read(line, size, row, error);
+        if (!err && may_match(query, &row->at, row->time_ms, row->time_ms))
+            ++*count;
+    }
+    free(lines);
+    return err ? blame(archive, known->number, error) : HF_ERR_OK;
+}
+
+static int by_position(const void *a, const void *b)
+{
+    return hf_audit_position_compare(&((const struct hf_segment *)a)->last,
+                                     &((const struct hf_segment *)b)->last);
+}
+
+static enum hf_err archive_read(struct hf_sink *sink,
+                                const struct hf_sink_query *query,
+                                struct hf_audit_row *rows, size_t room,
+                                size_t *count, struct hf_error *error)
+{
+    struct archive *archive = (struct archive *)sink;
+
+    *count = 0;
+    while (archive->unread) {
+        if (read_older(archive, error))
+            return error->code;
+    }
+    if (archive->count && !archive->is_sorted)
+        qsort(archive->known, archive->count, sizeof(*archive->known),
+              by_position);
+    archive->is_sorted = true;
+    for (size_t i = 0; i < archive->count && *count < room; i++) {
+        const struct hf_segment *known = &archive->known[i];
+
+        if (may_match(query, &known->last, known->from_ms, known->until_ms) &&
+            read_segment(archive, known, query, rows, room, count, error))
+            return error->code;
+    }
+    return HF_ERR_OK;
+}
+
+/* ---- the whole ---- */
+
+static void archive_close(struct hf_sink *sink)
+{
+    struct archive *archive = (struct archive *)sink;
+
+    archive->shelf->ops->close(archive->shelf);
+    free(archive->known);
+    free(archive);
+}
+
+/* NULL: see `error`. */
+static struct archive *archive_new(const struct hf_sink_options *options,
+                                   struct hf_error *error)
+{
+    static const struct hf_sink_ops ops = {.append = archive_append,
+                                           .last = archive_last,
+                                           .read = archive_read,
+                                           .close = archive_close};
+    struct archive *archive = calloc(1, sizeof(*archive));
+
+    if (!archive) {
+        hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+        return NULL;
+    }
+    archive->sink.ops = &ops;
+    archive->url = options->url;
+    if (strncmp(options->url, "s3://", 5) == 0
+            ? hf_shelf_s3_open(options, &archive->shelf, error)
+            : hf_shelf_folder_open(options, &archive->shelf, error)) {
+        hf_error_wrap(error, "archive %.300s", options->url);
+        free(archive);
+        return NULL;
+    }
+    if (!rescan(archive, error))
+        return archive;
+    archive_close((struct hf_sink *)archive);
+    return NULL;
+}
+
+enum hf_err hf_sink_archive_open(const struct hf_sink_options *options,
+                                 struct hf_sink **sink, struct hf_error *error)
+{
+    *sink = (struct hf_sink *)archive_new(options, error);
+    return *sink ? HF_ERR_OK : error->code;
+}
+
+static enum hf_err verify(struct archive *archive, const char *head,
+                          struct hf_archive_proof *proof,
+                          struct hf_error *error)
+{
+    /* An archive without its first segment is not intact, even if it is empty.
+     */
+    do {
+        struct hf_segment segment = {.number = 0};
+        char *lines = NULL;
+
+        if (fetch(archive, proof->segments + 1, &segment, &lines, error))
+            return error->code;
+        free(lines);
+        if (strcmp(segment.previous, proof->head) != 0)
+            return broken(archive, segment.number, error);
+        memcpy(proof->head, segment.hash, sizeof(proof->head));
+        proof->rows += segment.rows;
+        if (head && strcmp(head, segment.hash) == 0)
+            head = NULL;
+    } while (++proof->segments < archive->unread);
+    if (head)
+        return hf_error_set(error, HF_ERR_DAMAGED,
+                            "%.300s: no segment has the hash %s: the archive "
+                            "was shortened or rewritten, or it is another one",
+                            archive->url, head);
+    return HF_ERR_OK;
+}
+
+enum hf_err hf_archive_verify(const struct hf_sink_options *options,
+                              const char *head, struct hf_archive_proof *proof,
+                              struct hf_error *error)
+{
+    struct archive *archive = archive_new(options, error);
+    enum hf_err err;
+
+    memset(proof, 0, sizeof(*proof));
+    if (!archive)
+        return error->code;
+    err = verify(archive, head, proof, error);
+    archive_close((struct hf_sink *)archive);
+    return err;
+}

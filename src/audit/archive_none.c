@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Takes the place of archive.c in a build without its libraries. */
+#include "audit/archive.h"
+
+enum hf_err hf_sink_archive_open(const struct hf_sink_options *options,
+                                 struct hf_sink **sink, struct hf_error *error)
+{
+    (void)options;
+    (void)sink;
+    return hf_error_set(error, HF_ERR_USAGE,
+                        "this lockaudit was configured --without-curl, so it "
+                        "cannot use archives");
+}
+
+enum hf_err hf_archive_verify(const struct hf_sink_options *options,
+                              const char *head, struct hf_archive_proof *proof,
+                              struct hf_error *error)
+{
+    struct hf_sink *sink;
+
+    (void)head;
+    *proof = (struct hf_archive_proof){.segments = 0};
+    return hf_sink_archive_open(options, &sink, error);
+}

@@ -1,0 +1,63 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Turns rows into the holds and waits that touch a window of time, and finds
+ * the parts of the window about which the rows say nothing. Pure.
+ */
+#ifndef HF_AUDIT_SPANS_H
+#define HF_AUDIT_SPANS_H
+
+#include "audit/moment.h"
+#include "audit/row.h"
+
+/* About 160 MB; twice as many as the embedded store can remember. */
+enum { HF_SPANS_MAX = 100000 };
+
+enum hf_span_kind { HF_SPAN_HOLD, HF_SPAN_WAIT, HF_SPAN_GAP };
+
+struct hf_audit_span {
+    enum hf_span_kind kind;
+    int64_t since_ms; /* 0: the gap before the history */
+    int64_t until_ms; /* INT64_MAX: it has not ended */
+    bool is_bound;    /* it may have ended before until_ms */
+    /* The cause of its end as in a row, or "granted", "unknown" or "". */
+    char end[16];
+    char lineage[HF_AUDIT_LINEAGE_SIZE];
+    char key[HF_KEY_SIZE];
+    uint64_t token; /* 0 for a hold: its holder is not known */
+    struct hf_holder who;
+    struct hf_force_words force;
+    struct hf_result result;
+};
+
+struct hf_span_list {
+    struct hf_audit_span *list;
+    size_t count;
+    size_t capacity;
+};
+
+/* Start with `window` and zeros; end with hf_spans_clear. */
+struct hf_spans {
+    struct hf_moment window;
+    struct hf_span_list found; /* by key and start, so gaps come first */
+    bool was_ever_held;        /* inside or outside of the window */
+    /* private */
+    struct hf_span_list open;
+    int64_t resumed_ms;   /* the end of the last gap */
+    bool has_hold;        /* a row since then was about a hold */
+    uint64_t share_ended; /* revision */
+    enum hf_err failed;
+};
+
+/* Add the next row. If it reports a gap, that began after `before_ms`. Beside
+ * the changes of a trail, "held" says that a hold exists. */
+void hf_spans_add(struct hf_spans *spans, const struct hf_audit_row *row,
+                  int64_t before_ms);
+/*
+ * Complete `found`. The rows reach to `until_ms`; INT64_MAX: to the present,
+ * and every hold that exists had a row. Errors: NOMEM, USAGE (too many).
+ */
+enum hf_err hf_spans_finish(struct hf_spans *spans, int64_t until_ms,
+                            struct hf_error *error);
+void hf_spans_clear(struct hf_spans *spans);
+
+#endif

@@ -1,0 +1,118 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# lockaudit archive, verify and import, in a folder and in S3.
+load ../fence/lib
+. "$HF_SRC/tests/fence/s3.bash"
+. "$HF_SRC/tests/audit/story.bash"
+
+setup() {
+    story_setup
+    s3_clean
+}
+teardown() {
+    stub_stop
+    weed_stop
+    lockctl_teardown
+}
+
+# Three segments, which are not in the order of their rows.
+three=('01:00 granted 1' '01:10 released 1' '' '02:00 granted 2 at_epoch=2' ''
+    '03:00 granted 3 key=t/n/b lineage=b')
+is_same() {
+    lockaudit export >want
+    lockaudit export --sink "$1" >got
+    cmp want got
+}
+
+round_trip() {
+    story "${three[@]:0:1}"
+    gives 0 'archived: rows 1' archive "$1"
+    story "${three[@]}"
+    gives 0 'archived: rows 3' archive "$1"
+    gives 0 '{"rows":0}' archive "$1" --json
+    gives 0 'intact: segments 4, rows 4' verify "$1"
+    gives 0 'imported: rows 4' import "$1" --sink copy.db
+    lockaudit import "$1" --sink copy.db
+    is_same copy.db
+    is_same "$1"
+}
+
+@test "a folder gives back the same rows, also to zstd" {
+    round_trip archive:a
+    zstd -dc a/* | cmp - want
+}
+
+@test "so does a real S3 store" {
+    need_peers
+    weed_start
+    # It answers before it has made the bucket.
+    within 60 gives 1 'it is missing' verify s3://fence/audit
+    round_trip s3://fence/audit/a
+    gives 1 'it is missing' verify s3://fence/audit
+}
+
+@test "S3: a lost answer stores nothing twice, and a store that overwrites is refused" {
+    stub fail-put=1:drop-after
+    round_trip s3://bucket
+    stub ignore-none-match
+    gives 78 'ignores If-None-Match' archive s3://bucket/a
+}
+
+@test "verify names the file with a changed byte, wherever that is" {
+    story "${three[@]}"
+    file=story/0000000002.jsonl.zst
+    cp $file whole
+    for place in 0 4 20 703 704 767 768 800 -1; do
+        python3 -c "b = bytearray(open('whole', 'rb').read()); b[$place] ^= 1
+open('$file', 'wb').write(b)"
+        gives 1 "$file: its * changed" verify story
+    done
+    run lockaudit import story --sink copy.db
+    [[ $status != 0 && $output == *$file* ]]
+    echo | cat whole - >$file
+    gives 1 "$file: its rows" verify story
+    : >$file
+    gives 1 "\"segments\":1,*$file: its header" verify story --json
+}
+
+@test "verify finds segments that were removed, swapped or forged" {
+    story "${three[@]/02:00/02:01}"
+    mv story forged
+    story "${three[@]}"
+    gives 0 intact verify story
+    head=${output##* }
+    gives 0 intact verify story --head "$head"
+    gives 1 rewritten verify forged --head "$head"
+    mv story/*3.* .
+    gives 1 shortened verify story --head "$head"
+    mv ./*3.* forged/
+    gives 1 '3.jsonl.zst: it does not follow' verify forged
+    gives 69 'not follow' who k --sink archive:forged
+    cp forged/*1.* forged/*2.*
+    gives 1 '2.jsonl.zst: it was written as' verify forged
+    rm forged/*2.*
+    gives 1 '2.jsonl.zst: it is missing' verify forged
+}
+
+@test "a writer that is killed at any step leaves no half segment" {
+    story "${three[@]}"
+    for step in pwrite64:2 fsync:3 linkat:2 unlinkat:2 fsync:4; do
+        run strace -o trace -e "inject=${step%:*}:signal=KILL:when=${step#*:}" lockaudit archive a
+        [ "$status" = 137 ]
+        gives 0 'intact: segments [12],' verify a
+        lockaudit archive a
+        is_same archive:a
+        rm -rf a
+    done
+}
+
+@test "writers that race store each row once" {
+    story < <(seq -f '01:00 queued %g' 9000 | sed '0~4000G')
+    for i in 1 2 3; do
+        lockaudit archive a 3>&- &
+        writers+=($!)
+    done
+    for writer in "${writers[@]}"; do wait "$writer"; done
+    gives 0 'intact: segments 3, rows 9000' verify a
+    is_same archive:a
+}
