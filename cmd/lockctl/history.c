@@ -106,9 +106,12 @@ int lockctl_history(struct lockctl *ctl)
 {
     const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
     char key[HF_KEY_SIZE];
-    struct past past = {.key = key};
+    struct past past = {.key = key, .with_trail = true};
     struct hf_error error;
 
+    if (ctl->options.since.is_given)
+        past.from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 -
+                       hf_span_to_ms_up(ctl->options.since.span);
     if (operand_keys(ctl, what, key, &past.is_whole, &error) ||
         lockctl_open(ctl, true, &error))
         return lockctl_fail(&error);

@@ -63,6 +63,8 @@ lockctl_SOURCES = \
 	cmd/lockctl/top.c \
 	cmd/lockctl/waiters.c \
 	cmd/lockctl/waiters.h \
+	cmd/lockctl/trail.c \
+	cmd/lockctl/trail.h \
 	cmd/lockctl/watch.c \
 	cmd/lockctl/why.c \
 	cmd/lockctl/why.h
@@ -72,9 +74,11 @@ lockctl_SOURCES += cmd/lockctl/line_edit.c
 else
 lockctl_SOURCES += cmd/lockctl/line_none.c
 endif
-lockctl_LDADD = $(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)
+lockctl_LDADD = src/audit/libhf_audit.a \
+	$(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)
 if HAVE_CURL
 helper_PROGRAMS += lockctl-https
 lockctl_https_SOURCES = $(lockctl_SOURCES)
-lockctl_https_LDADD = $(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)
+lockctl_https_LDADD = src/audit/libhf_audit.a \
+	$(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)
 endif

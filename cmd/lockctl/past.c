@@ -10,6 +10,7 @@
 #include "client/user.h"
 #include "cmd/lockctl/hold.h"
 #include "cmd/lockctl/others.h"
+#include "cmd/lockctl/trail.h"
 
 /* How long an arbiter may take to report changes that it already has. It stays
  * silent if the last revisions were made by another user of its etcd. */
@@ -172,6 +173,43 @@ static void take(struct past *past, struct hf_request *request)
     hf_request_clear(request);
 }
 
+/* Read the audit trail, and set *after to the revision from which the store has
+ * to go on. */
+static enum hf_err read_trail(struct lockctl *ctl, struct past *past,
+                              uint64_t *after, struct hf_error *error)
+{
+    struct hf_request epoch = {
+        .kind = HF_REQUEST_EPOCH_SHOW, .now = true, .whole = past->is_whole};
+    struct hf_notice notice;
+    struct trail trail;
+    uint64_t gaps = 0;
+
+    memcpy(epoch.key, past->key, strlen(past->key) + 1);
+    if (lockctl_ask(ctl, &epoch, error))
+        return error->code;
+    /* A day more, for the start of the runs that reach into the time. */
+    trail_open(&trail, past->key, past->from_ms - 86400000);
+    while (trail_next(&trail)) {
+        if (strcmp(trail.row.at.lineage, epoch.epoch.store_id) == 0)
+            *after = trail.row.at.revision;
+        if (trail_notice(&trail.row, &notice)) {
+            add(past, &notice);
+        } else if (strcmp(trail.row.change, "missed") == 0) {
+            /* Those that go on come back with their end, or with the list. */
+            past->open.count = 0;
+            gaps++;
+        }
+    }
+    trail_close(&trail);
+    if (gaps)
+        lockctl_note("gaps in the audit trail: %" PRIu64
+                     "; lockaudit timeline shows them",
+                     gaps);
+    for (size_t i = 0; i < past->open.count; i++)
+        past->open.list[i].is_from_trail = true;
+    return HF_ERR_OK;
+}
+
 static enum hf_err read_changes(struct lockctl *ctl, struct past *past,
                                 struct hf_error *error)
 {
@@ -193,6 +231,11 @@ static enum hf_err read_changes(struct lockctl *ctl, struct past *past,
         if (ctl->opts.command->id != LOCKCTL_HISTORY)
             memcpy(request.key, past->key, strlen(past->key) + 1);
     }
+    if (past->with_trail && trail_is_named() &&
+        read_trail(ctl, past, &request.after, error))
+        return error->code;
+    if (request.until && request.after >= request.until)
+        return HF_ERR_OK;
     hf_ask_begin(&ctl->sys, ctl->transport, &request);
     while (hf_ask_wait(&ctl->sys, ctl->transport, &request,
                        hf_time_add(ctl->sys.steady(&ctl->sys), quiet))) {
@@ -329,7 +372,8 @@ enum hf_err past_read(struct lockctl *ctl, struct past *past,
         err = read_changes(ctl, past, error);
     for (size_t i = 0; i < past->open.count; i++) {
         /* If it is not listed, it has just begun, or the list was full. */
-        past->open.list[i].info.lease_known = true;
+        past->open.list[i].info.lease_known =
+            !past->open.list[i].is_from_trail || list.more;
         append(past, &past->runs, &past->open.list[i]);
     }
     for (size_t i = 0; i < list.info_count; i++)

@@ -17,6 +17,7 @@ enum { PAST_FORGOTTEN = -1 };
 struct past_run {
     struct hf_hold_info info;
     struct hf_force_words force; /* if it was forced or revoked */
+    bool is_from_trail;          /* so it may have ended long ago */
     bool has_ended;
     enum hf_notice_kind end; /* the notice that ended it */
     int64_t ended_ms;        /* wall clock; 0: not yet, or unknown */
@@ -35,6 +36,8 @@ struct past {
     /* The caller sets these two: a key, or the start of keys. */
     const char *key;
     bool is_whole;
+    bool with_trail;       /* the caller also wants the audit trail (trail.h) */
+    int64_t from_ms;       /* but no runs of it that ended before this; or 0 */
     struct past_runs runs; /* those that have ended; after past_read, all */
     struct past_runs open;
     int64_t first_ms; /* time of the first change, or 0 */

@@ -20,6 +20,8 @@ static enum hf_err read_runs(struct lockctl *ctl, struct report *report,
     report->rows_most =
         options->count.is_given ? (size_t)options->count.number : 20;
     report->past.key = report->prefix;
+    report->past.with_trail = true;
+    report->past.from_ms = report->from_ms;
     if (past_read_all(ctl, &report->past, error))
         return error->code;
     if (!report_add_up(report))

@@ -1,0 +1,141 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# lockaudit who, timeline and check, on real stores and on made-up histories.
+. "$HF_SRC/tests/audit/story.bash"
+
+setup() { story_setup; }
+teardown() { lockctl_teardown; }
+
+at() { gives "$2" "$3" who t/n/k --at "2020-06-01 $1"; }
+now() { date +@%s.%3N; }
+
+on_a_store() {
+    holds one nightly --note first
+    local one=$started token=$(token_of nightly)
+    waits two nightly
+    local during=$(now)
+    gives 0 "held by*pid $one *until  now*token  $token*waiting:" who nightly
+    ends one "$one"
+    wait "$started"
+    lockrun -- /bin/sh -c :
+    gives 0 "pid $one *, exit 0)*note   first*waiting:*(granted)" who nightly --at "$during"
+    gives 1 'held by nobody' who nightly
+    gives 1 'no hold at another time' who nihgtly
+    gives 2 'reaches back only to' who nightly --at '2d ago'
+    gives 0 'batch/*bin/sh*#' timeline /bin/sh
+    gives 0 'no violation*holds 3, keys 2, gaps 0' check
+}
+
+@test "the embedded store answers with nothing set up" {
+    gives 2 'nothing has been locked' who nightly --at '1h ago'
+    gives 64 'the history is empty' check
+    on_a_store
+}
+
+@test "so does an arbiter" {
+    through_arbiter
+    on_a_store
+}
+
+@test "times: local, ISO, relative, and those around a change of the clocks" {
+    means() { gives 2 "\"from\":\"$2Z\",\"until\":\"$3Z\"" who k --json --at "$1"; }
+    export TZ=CET-1CEST,M3.5.0,M10.5.0/3
+    means '2020-06-01 2:13' 2020-06-01T00:13:00.000 '*T00:13:59.999'
+    means 2020-06-01T02:13:05Z '*T02:13:05.000' '*T02:13:05.999'
+    means 2020-06-01T02:13:05.25-05:30 '*T07:43:05.250' '*T07:43:05.259'
+    means '2020-10-25 02:13:00 +0100' '*T01:13:00.000' '*'
+    means 2020-10-25 2020-10-24T22:00:00.000 2020-10-25T22:59:59.999
+    means @1590969600 2020-06-01T00:00:00.000 '*'
+    gives 64 'twice*+0200*+0100' who k --at '2020-10-25 02:13'
+    gives 64 skipped who k --at '2020-03-29 02:13'
+    gives 64 'in the future' who k --at 9999-01-01
+    for text in 2020-02-30 24:00 2:1 '02:13 pm' yesterdayy 5m @ 02:13+1; do
+        gives 64 'is not a time' who k --at "$text"
+    done
+    # A zone in which it is about noon.
+    export TZ=NOON$(($(date -u +%-H) - 12))
+    gives 2 "from $(date -d yesterday +%F) 02:13:00" who k --at 'yesterday 02:13'
+    gives 2 "from $(date +%F) 02:13:00" who k --at 02:13
+    gives 2 "from $(date -d yesterday +%F) 22:13:00" who k --at 22:13
+}
+
+@test "it never says nobody about a time that the history does not cover" {
+    story '01:00 watching' '01:10 granted 1' '01:20 released 1' '01:40 granted 2 key=t/n/kk' \
+        '03:00 missed' '03:10 granted 3' '03:20 released 3' '04:00 released 2 key=t/n/kk'
+    at 00:30 2 'reaches back only to 2020-06-01 01:00:00'
+    at 01:15 0 'on db1'
+    at 01:30 1 nobody
+    at 02:13 2 'gap between * and 2020-06-01 03:00:00'
+    at 03:30 1 nobody
+    at 05:00 2 'nothing about it after'
+    gives 0 'on db2' who t/n/kk --at 2020-06-01T02:13
+    # It might have been taken in the gap.
+    gives 2 'nothing about it' who t/n/other --at 2020-06-01T03:30
+}
+
+@test "holds that begin or end in a gap" {
+    story '01:00 watching' '01:10 granted 1' '03:00 missed' '04:00 handed-over 3'
+    at 02:13 2 'on db1*its end is not in the history'
+    at 03:30 2 'held by somebody whose grant is not in the history'
+    story '03:00 watching' '04:00 released 1 since_ms=02:00'
+    at 02:13 0 'on db1'
+}
+
+@test "shares, force, a new epoch, and an expiry that was noticed late" {
+    story '01:00 watching' '01:10 granted '{1,2}' mode=shared' '01:20 released 1 mode=shared' \
+        '01:30 forced 2 mode=shared asked_by=a approved_by=b reason=stuck' \
+        '02:00 granted 3' '05:00 ended 3' '02:30 granted 4' '02:40 released 4' \
+        '06:00 granted 5' '07:00 epoch' '08:00 checkpoint'
+    at 01:15 0 'shared by*db1*shared by*db2*forced by a and b: stuck'
+    at 02:13 0 '02:30:00 +0000 or earlier (died or lost its lease)'
+    at 03:00 1 nobody
+    at 06:30 0 'ended by a new epoch'
+    at 07:30 1 nobody
+}
+
+@test "check names the time of a violation in the trail" {
+    story '01:00 watching' '01:10 granted 1' '01:20 granted 2' '01:30 granted 3'
+    gives 1 '2020-06-01 01:20:00 +0000: overlap: t/n/k' check
+}
+
+@test "the timeline as text, and as SVG that no name can break" {
+    story '01:00 watching' '01:30 granted 1' '02:00 queued 2 token=0' '03:00 ended 1' \
+        '03:00 granted 2 since_ms=03:00' '04:00 released 2 since_ms=03:00' '05:00 checkpoint'
+    window=(--since 2020-06-01 --until 2020-06-01T04:30)
+    lockaudit timeline t/ "${window[@]}" --mark 2020-06-01T03:30=refused >text
+    diff - text <<'END'
+2020-06-01 00:00:00 +0000 to 2020-06-01 04:30:59 +0000
+t/n/k
+  db1 job                ????????????     [#################X
+  db2 job                ????????????           ............[############
+                         +----------------------------------+-------------------
+                         2020-06-01                         03:00
+                                                          refused ^
+[## held  [== shared  ... waiting  X expired or forced  ??? no history
+the history reaches back only to 2020-06-01 01:00:00 +0000
+END
+    story '01:00 watching' $'01:30 granted 1 program=<script>&\e\xef\xbf\xbf'
+    lockaudit timeline "${window[@]}" --svg --mark $'2020-06-01T03:30=<\xff' >svg
+    python3 -c 'import xml.dom.minidom as x; x.parse("svg")'
+    grep -F '&#60;script&#62;&#38;\x1b' svg
+}
+
+@test "lockctl history has the runs of the trail, and says if it cannot read them" {
+    story '01:00 watching' '01:10 granted 1' '01:20 handed-over 2 outcome=exit' \
+        '01:30 ended 2' '01:40 granted 3'
+    lockrun --key t/n/k -- true
+    run lockctl history t/n/k
+    echo "$output"
+    [[ ${#lines[@]} == 5 && $output == *2020-06-01*ok*db1*db2*lapsed*db3*true* ]]
+    gives 0 '' export --since 2020-06-01T01:30
+    [ "${#lines[@]}" = 2 ]
+    lockctl report contention --since 30000d --json | grep 2020-06-01T01:10
+    HOLDFAST_AUDIT=archive:none run lockctl history t/n/k
+    [[ $output == *'the history is incomplete'*true* ]]
+}
+
+@test "the incident of the documentation" {
+    "$HF_SRC/docs/make-incident" --svg >svg
+    grep 'died or lost its lease' svg
+    grep 'released, exit 0' svg
+}
