@@ -5,7 +5,7 @@ function __lockctl_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word --store --cluster --since -n --count --since --classes --since -n --count --since -n --count --keys --since -n --count --keys -c --count -c --count -d --every -s --sort --token --token --reason --session --key --digits --classes --classes --classes --why --above --above
+        else if contains -- $word --store --cluster --since -n --count --since --classes --since -n --count --since -n --count --keys --since -n --count --keys -c --count -c --count -d --every -s --sort --pid -w --wait --slots --class --ttl --note --token --token --reason --session --key --digits --classes --classes --classes --why --above --above
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
@@ -71,6 +71,16 @@ complete -c lockctl -n "__lockctl_is 'top'" -s d -l every -x -d 'Refresh every T
 complete -c lockctl -n "__lockctl_is 'top'" -s s -l sort -x -a 'key age waiting lease' -d 'Sort by key (the default), age (oldest first), waiting (longest queue first) or lease (next to expire first)'
 complete -c lockctl -n "__lockctl_is 'top'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
 complete -c lockctl -n "__lockctl_is ''" -a shell -d 'Read commands from a prompt, with completion'
+complete -c lockctl -n "__lockctl_is ''" -a acquire -d 'Hold a key for a shell script, without a command'
+complete -c lockctl -n "__lockctl_is 'acquire'" -l pid -x -d 'The process that the hold is for: $$ in a script'
+complete -c lockctl -n "__lockctl_is 'acquire'" -s w -l wait -x -d 'Wait for the key for up to TIME, or forever'
+complete -c lockctl -n "__lockctl_is 'acquire'" -s s -l shared -d 'Share the key with others that use -s'
+complete -c lockctl -n "__lockctl_is 'acquire'" -l slots -x -d 'Take one of N slots of the key'
+complete -c lockctl -n "__lockctl_is 'acquire'" -l one-per-host -d 'Take no slot while another job on this host has one'
+complete -c lockctl -n "__lockctl_is 'acquire'" -l class -x -a '(lockctl complete classes (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)' -d 'The class'
+complete -c lockctl -n "__lockctl_is 'acquire'" -l ttl -x -d 'How long the lease is valid without renewal'
+complete -c lockctl -n "__lockctl_is 'acquire'" -l note -x -d 'A note for others'
+complete -c lockctl -n "__lockctl_is 'acquire'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
 complete -c lockctl -n "__lockctl_is ''" -a release -d 'Release the one hold that has the given token'
 complete -c lockctl -n "__lockctl_is 'release'" -l token -x -d 'The token of the hold, as printed by show'
 complete -c lockctl -n "__lockctl_is 'release'" -s n -l dry-run -d 'Print what would happen, and change nothing'

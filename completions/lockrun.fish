@@ -5,21 +5,24 @@ function __lockrun_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word -w --wait --timeout -E --conflict-exit-code --jitter --nested --key --class --ttl --hold-min --note --store -c --command --max-run --grace --leftover --on-busy --on-doubt --on-lost --on-failure --log --json-fd --explain
+        else if contains -- $word -w --wait --timeout --slots -E --conflict-exit-code --jitter --nested --key --class --ttl --hold-min --note --store -c --command --max-run --grace --leftover --on-busy --on-doubt --on-lost --on-failure --log --json-fd --explain
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
         end
     end
 end
-complete -c lockrun -x -a '(__fish_complete_subcommand -- -w --wait --timeout -E --conflict-exit-code --jitter --nested --key --class --ttl --hold-min --note --store -c --command --max-run --grace --leftover --on-busy --on-doubt --on-lost --on-failure --log --json-fd --explain)'
+complete -c lockrun -x -a '(__fish_complete_subcommand -- -w --wait --timeout --slots -E --conflict-exit-code --jitter --nested --key --class --ttl --hold-min --note --store -c --command --max-run --grace --leftover --on-busy --on-doubt --on-lost --on-failure --log --json-fd --explain)'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -s n -l nonblock -l nb -l nonblocking -d 'Do not wait: if somebody else holds the lock, exit with 75'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -s w -l wait -l timeout -x -d 'Wait for the lock, but no longer than TIME: 90, 500ms, 1h30m, or forever, which is as long as the class allows (batch: 24h)'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l watch -d 'Wait as with -w forever, and print who holds the lock: at the start, when that changes, and every minute'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -s s -l shared -d 'Share the lock with others that use -s'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -s x -s e -l exclusive -d 'Hold the lock alone'
+complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l slots -x -d 'Let up to N jobs, 1 to 256, run at a time (a semaphore)'
+complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l one-per-host -d 'With slots: take none while another job on this host has one'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -s E -l conflict-exit-code -x -d 'Exit with CODE, 0 to 255, instead of 75 if the lock is taken'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l skip -d 'If the lock is taken, print nothing and exit with 0, or with the CODE of -E'
+complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l cluster-cron -d 'For a crontab line that all hosts have: each time, only one of them runs the job'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l jitter -x -d 'First sleep for a random time up to TIME (at most 1d), so that jobs scheduled for the same minute do not all start in the same second'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l nested -x -a 'refuse join' -d 'What to do if the lock is held by the lockrun that runs this command: refuse (the default) exits with 64; join runs the command under the lock that is already held'
 complete -c lockrun -n "test -z (__lockrun_operands)[1]" -l key -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)' -d 'The name of the lock: NAME, which is short for local/default/NAME, or a whole key such as jobs/nightly'

@@ -3,6 +3,7 @@
 exampledir = $(docdir)/examples
 nobase_dist_doc_DATA = \
 	examples/README.md \
+	examples/cluster.crontab \
 	examples/envoy.yaml \
 	examples/fenced.crontab \
 	examples/holdfast-arbiter.service \

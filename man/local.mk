@@ -4,7 +4,8 @@
 # updates them, and the suite "man" checks that they are up to date.
 GENERATED_PAGES = man/arbiter.8 man/lockaudit.1 \
 	man/lockctl.1 man/lockfence.1 man/lockrun.1
-dist_man_MANS = $(GENERATED_PAGES) man/holdfast.3 man/holdfast-class.5 man/lockrun-details.7
+dist_man_MANS = $(GENERATED_PAGES) man/holdfast.3 man/holdfast-class.5 man/lockrun-details.7 \
+	man/holdfast-recipes.7
 EXTRA_DIST += man/generate $(GENERATED_PAGES:=.in)
 dist_man_MANS += man/holdfast-reports.7
 

@@ -2,6 +2,9 @@
 # List new files of this directory below, including headers and tables.
 bin_PROGRAMS += lockctl
 lockctl_SOURCES = \
+	cmd/lockctl/acquire.c \
+	cmd/lockctl/acquire.h \
+	cmd/lockctl/acquire_keeper.c \
 	cmd/lockctl/ask.c \
 	cmd/lockctl/class_lint.c \
 	cmd/lockctl/class_ls.c \

@@ -23,6 +23,15 @@ struct lockctl_options {
     const char *session;
     const char *key;
     const char *digits;
+    struct hf_opt_number pid;
+    /* acquire passes these to lockrun, which checks them. */
+    const char *wait;
+    const char *class_name;
+    const char *ttl;
+    const char *note;
+    const char *slots;
+    bool is_one_per_host;
+    bool is_shared;
     const char *why;
     bool is_json;
     bool is_html;

@@ -88,17 +88,23 @@ static bool has_in_environment(uint32_t pid, const char *wanted)
     return has;
 }
 
-static void add_those_of_session(struct process_tree *tree, const char *session)
+bool process_is_of(uint32_t pid, const char *session)
 {
     char wanted[128];
+
+    snprintf(wanted, sizeof(wanted), "LOCK_SESSION=%s", session);
+    return has_in_environment(pid, wanted);
+}
+
+static void add_those_of_session(struct process_tree *tree, const char *session)
+{
     const struct dirent *entry;
     DIR *proc = opendir("/proc");
 
-    snprintf(wanted, sizeof(wanted), "LOCK_SESSION=%s", session);
     while (proc && (entry = readdir(proc))) {
         uint32_t pid = (uint32_t)strtoul(entry->d_name, NULL, 10);
 
-        if (pid != 0 && has_in_environment(pid, wanted))
+        if (pid != 0 && process_is_of(pid, session))
             add_process(tree, pid);
     }
     if (proc)

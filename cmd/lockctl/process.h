@@ -34,5 +34,7 @@ struct process_tree {
  */
 void process_tree_read(const struct hf_holder *who, int64_t age_ms,
                        struct process_tree *tree);
+/* Was the process started with this LOCK_SESSION? False if we may not know. */
+bool process_is_of(uint32_t pid, const char *session);
 
 #endif

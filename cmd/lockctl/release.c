@@ -6,8 +6,10 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "cmd/lockctl/acquire.h"
 #include "cmd/lockctl/hold.h"
 #include "cmd/lockctl/list.h"
 #include "cmd/lockctl/lockctl.h"
@@ -33,11 +35,13 @@ struct releasing {
     struct hf_request release;
     const struct hf_hold_info *hold;  /* with this token, or NULL */
     const struct hf_hold_info *other; /* of the same key, with another token */
+    bool is_ambiguous;                /* shared holds may have the same token */
 };
 
 static void find(struct releasing *releasing)
 {
     const struct hf_request *show = &releasing->show;
+    const char *session = getenv("LOCK_SESSION");
     size_t i;
 
     for (i = 0; i < show->info_count; i++) {
@@ -45,10 +49,16 @@ static void find(struct releasing *releasing)
 
         if (!hold_is_hold(info))
             continue;
-        if (info->token == releasing->token)
-            releasing->hold = info;
-        else
+        if (info->token != releasing->token) {
             releasing->other = info;
+            continue;
+        }
+        releasing->is_ambiguous = releasing->hold != NULL;
+        releasing->hold = info;
+        if (session && strcmp(session, info->who.session) == 0) {
+            releasing->is_ambiguous = false;
+            return;
+        }
     }
 }
 
@@ -246,22 +256,57 @@ static enum hf_err release(struct releasing *releasing, enum outcome *outcome,
     return HF_ERR_OK;
 }
 
+/* The hold is from lockctl acquire. Only its lockrun can release it. */
+static int release_kept(struct releasing *releasing, pid_t keeper)
+{
+    struct hf_request *after = &releasing->release;
+    struct hf_error error;
+
+    if (releasing->is_ambiguous) {
+        (void)hf_error_set(&error, HF_ERR_USAGE,
+                           "several shared holds have this token: nothing was "
+                           "changed; set LOCK_SESSION as acquire printed it");
+        return lockctl_fail(&error);
+    }
+    if (releasing->ctl->options.is_dry_run)
+        return tell(releasing, WOULD_RELEASE);
+    after->kind = HF_REQUEST_SHOW;
+    memcpy(after->key, releasing->show.key, sizeof(after->key));
+    if (keeper_end(keeper, releasing->hold, &error) ||
+        lockctl_ask(releasing->ctl, after, &error))
+        return lockctl_fail(&error);
+    for (size_t i = 0; i < after->info_count; i++) {
+        if (!hold_is_hold(&after->infos[i]) ||
+            strcmp(after->infos[i].who.session, releasing->hold->who.session) !=
+                0)
+            continue;
+        (void)hf_error_set(
+            &error, HF_ERR_UNAVAILABLE,
+            "could not release the key; it is free when its lease expires");
+        return lockctl_fail(&error);
+    }
+    return tell(releasing, RELEASED);
+}
+
 static int look_and_release(struct releasing *releasing)
 {
     struct lockctl *ctl = releasing->ctl;
     bool is_dry_run = ctl->options.is_dry_run;
     enum outcome outcome = WOULD_RELEASE;
+    pid_t keeper;
     struct hf_error error;
 
     if (lockctl_open(ctl, is_dry_run, &error) ||
         list_find_line(ctl, ctl->opts.operands[0], releasing->show.key,
                        &error) ||
-        lockctl_ask(ctl, &releasing->show, &error) ||
-        lockctl_ask(ctl, &releasing->list, &error))
+        lockctl_ask(ctl, &releasing->show, &error))
         return lockctl_fail(&error);
     find(releasing);
     if (!releasing->hold)
         return tell(releasing, NOT_HELD);
+    keeper = keeper_find(releasing->hold);
+    if (keeper)
+        return release_kept(releasing, keeper);
     if (releasing->hold->lease_known &&
         releasing->hold->proof == HF_PROOF_LIVES)
         return tell(releasing, ALIVE);
@@ -275,6 +320,8 @@ static int look_and_release(struct releasing *releasing)
             releasing->show.key, releasing->token);
         return lockctl_fail(&error);
     }
+    if (lockctl_ask(ctl, &releasing->list, &error))
+        return lockctl_fail(&error);
     if (hold_state_of(releasing->hold) == HOLD_LEASE)
         lockctl_note("cannot tell whether this job is still running; if it is, "
                      "only a fence can refuse its writes");

@@ -25,9 +25,10 @@ struct shown {
     struct lockctl *ctl;
     struct hf_request show;
     struct hf_request epoch;
-    struct list list; /* all keys, if this one has no records */
-    struct past past; /* the same: its last holds */
-    struct list all;  /* for root: keys that begin like it, of all users */
+    struct list list;  /* all keys, if this one has no records */
+    struct list below; /* the same: the keys below it, for its slots */
+    struct past past;  /* the same: its last holds */
+    struct list all;   /* for root: keys that begin like it, of all users */
     struct hf_wall wall;
     struct hf_buf why;
     struct process_tree tree; /* of the exclusive holder */
@@ -224,6 +225,80 @@ static bool is_alike(const struct shown *shown, size_t i)
            runs(lines[i].info, shown->ctl->opts.operands[0]);
 }
 
+/* Line i of `below`, if it is a slot of the key; or NULL. */
+static const struct hf_hold_info *slot_of(const struct shown *shown, size_t i)
+{
+    const struct hf_hold_info *info = shown->below.lines[i].info;
+
+    return info->kind != HF_WAITER && hf_key_slot_of(info->key, shown->show.key)
+               ? info
+               : NULL;
+}
+
+static void add_slots(const struct shown *shown)
+{
+    for (size_t i = 0; i < shown->below.count; i++) {
+        const struct hf_hold_info *info = slot_of(shown, i);
+        char name[16];
+        char text[512];
+
+        if (!info)
+            continue;
+        snprintf(name, sizeof(name), "slot %u", hf_key_slot(info->key));
+        snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", %s, for %s (%s)",
+                 info->who.host, info->who.pid, info->who.program,
+                 age_print(info->age_ms).text,
+                 hold_state_name(hold_state_of(info)));
+        add_line(&shown->ctl->out, name, text);
+    }
+}
+
+/* The member is there only if a slot is in use. */
+static void slots_json(const struct shown *shown, struct hf_json *json)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < shown->below.count; i++) {
+        const struct hf_hold_info *info = slot_of(shown, i);
+
+        if (!info)
+            continue;
+        if (count++ == 0)
+            hf_json_array(json, "slots");
+        hf_json_object(json, NULL);
+        hf_json_u64(json, "slot", hf_key_slot(info->key));
+        hold_json(json, info, 0);
+        hf_json_object_end(json);
+    }
+    if (count)
+        hf_json_array_end(json);
+}
+
+/* The "why" sentence of a key with slots. False: none is taken. */
+static bool judge_slots(struct shown *shown)
+{
+    size_t size = strlen(shown->show.key);
+    uint64_t waiting = 0;
+    size_t taken = 0;
+
+    for (size_t i = 0; i < shown->below.count; i++) {
+        const struct list_line *line = &shown->below.lines[i];
+        enum hold_state state = hold_state_of(line->info);
+
+        taken +=
+            slot_of(shown, i) && (hold_stands(state) || state == HOLD_KEPT);
+        if (strcmp(line->info->key + size, HF_KEY_SLOT_QUEUE) == 0)
+            waiting = line->waiting +
+                      (hold_is_hold(line->info) && hold_stands(state));
+    }
+    if (taken)
+        (void)hf_buf_printf(&shown->why,
+                            "it has slots: %zu taken, %" PRIu64
+                            " waiting for the next one",
+                            taken, waiting);
+    return taken && !shown->why.failed;
+}
+
 static void add_alike(const struct shown *shown)
 {
     for (size_t i = 0; i < shown->list.count; i++) {
@@ -341,6 +416,7 @@ static void print_text(const struct shown *shown)
             add_floor(shown, info);
     }
     add_queue(shown);
+    add_slots(shown);
     add_last(shown);
     add_alike(shown);
     add_others(shown);
@@ -413,6 +489,7 @@ static void print_json(const struct shown *shown)
         past_json(&json, "last", last_of(shown));
     else
         hf_json_null(&json, "last");
+    slots_json(shown, &json);
     alike_json(shown, &json);
     if (others_are_seen(shown->ctl))
         others_json(shown, &json);
@@ -427,6 +504,8 @@ static enum hf_err look_around(struct shown *shown, struct hf_error *error)
 {
     enum hf_err err = list_read(shown->ctl, "", &shown->list, error);
 
+    if (!err)
+        err = list_read(shown->ctl, shown->show.key, &shown->below, error);
     if (err)
         return err;
     shown->past.key = shown->show.key;
@@ -474,7 +553,7 @@ static void judge(struct shown *shown)
             (void)hf_buf_add_str(&shown->why,
                                  "held by another user; root's own lock is ");
     }
-    if (why_print(&why, &shown->why))
+    if ((why.is_sealed || !judge_slots(shown)) && why_print(&why, &shown->why))
         shown->ctl->out.failed = HF_ERR_NOMEM;
 }
 
@@ -514,6 +593,7 @@ int lockctl_show(struct lockctl *ctl)
     hf_request_clear(&shown.epoch);
     list_clear(&shown.list);
     list_clear(&shown.all);
+    list_clear(&shown.below);
     past_clear(&shown.past);
     return 0;
 }

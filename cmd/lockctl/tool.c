@@ -22,6 +22,28 @@ static const struct hf_opt common_options[] = {
 };
 
 /* clang-format off */
+static const struct hf_opt acquire_options[] = {
+    OPT(pid, NUMBER, .names = "pid", .argument = "PID", .least = 1,
+        .most = INT32_MAX,
+        .help = "The process that the hold is for: $$ in a script. Required.")
+    OPT(wait, TEXT, .names = "wait", .letters = "w", .argument = "TIME",
+        .help = "Wait for the key for up to TIME, or forever. By default the "
+                "class decides; batch does not wait.")
+    OPT(is_shared, FLAG, .names = "shared", .letters = "s",
+        .help = "Share the key with others that use -s.")
+    OPT(slots, TEXT, .names = "slots", .argument = "N",
+        .help = "Take one of N slots of the key.")
+    OPT(is_one_per_host, FLAG, .names = "one-per-host",
+        .help = "Take no slot while another job on this host has one.")
+    OPT(class_name, TEXT, .names = "class", .argument = "NAME",
+        .offer = HF_OFFER_CLASS, .help = "The class. The default is batch.")
+    OPT(ttl, TEXT, .names = "ttl", .argument = "TIME",
+        .help = "How long the lease is valid without renewal.")
+    OPT(note, TEXT, .names = "note", .argument = "TEXT",
+        .help = "A note for others. The default names the process.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt release_options[] = {
     OPT(token, TEXT, .names = "token", .argument = "TOKEN",
         .help = "The token of the hold, as printed by show. Required.")
@@ -204,7 +226,8 @@ static const struct hf_command commands[] = {
      .operands_least = least,                                                  \
      .operands_most = most,                                                    \
      .offer = HF_OFFER_##offer_,                                               \
-     .is_hidden = LOCKCTL_##id_ == LOCKCTL_COMPLETE},
+     .is_hidden = LOCKCTL_##id_ == LOCKCTL_COMPLETE ||                         \
+                  LOCKCTL_##id_ == LOCKCTL_KEEPER},
 #include "cmd/lockctl/commands.def"
 #undef LOCKCTL_COMMAND
     {.name = NULL},
@@ -225,7 +248,8 @@ static const struct hf_exit exits[] = {
      "not empty. Nothing was changed. held: this host does not hold the key. "
      "risk: a waiver is overdue."},
     {2, "held: cannot tell."},
-    {75, "release: the job is still running. Nothing was changed."},
+    {75, "acquire: the key is taken. release: the job is still running. "
+         "Nothing was changed."},
     {0, NULL},
 };
 

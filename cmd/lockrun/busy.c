@@ -89,6 +89,12 @@ bool busy_is_here(const struct hf_hold_info *info)
            info->who.pid_namespace == busy_pid_namespace();
 }
 
+bool busy_is_over(const struct hf_hold_info *info)
+{
+    return info->proof == HF_PROOF_DEAD || !info->lease_known ||
+           info->lease_remaining_ms < 0;
+}
+
 bool busy_is_dying(const struct hf_hold_info *info)
 {
     struct hf_proc_about about;

@@ -49,5 +49,7 @@ bool busy_is_dying(const struct hf_hold_info *info);
  */
 void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
                    struct hf_buf *to);
+/* Whether a run would get the key in spite of this record. */
+bool busy_is_over(const struct hf_hold_info *info);
 
 #endif

@@ -120,8 +120,8 @@ static void add_times(const struct lockrun_options *options,
     else if (class->hold_max_ms > 0)
         add_span("max-run ", hf_span_ms(class->hold_max_ms),
                  ", set by the class", out);
-    if (options->hold_min.is_given)
-        add_span("hold-min", options->hold_min.span, "", out);
+    if (limits_hold_min(options, class).ns)
+        add_span("hold-min", limits_hold_min(options, class), "", out);
 }
 
 /* If the holder is an outer lockrun that runs this command, apply --nested. */
@@ -140,11 +140,29 @@ static enum hf_err judge_nesting(const struct lockrun_options *options,
     return HF_ERR_OK;
 }
 
-/* Whether a run would get the key in spite of this record. */
-static bool is_over(const struct hf_hold_info *info)
+static enum hf_err add_slots(struct hf_transport *transport, const char *key,
+                             struct hf_sys *sys,
+                             const struct lockrun_options *options,
+                             const struct hf_class *rules, struct hf_buf *out,
+                             struct hf_error *error)
 {
-    return info->proof == HF_PROOF_DEAD || !info->lease_known ||
-           info->lease_remaining_ms < 0;
+    struct hf_request list = {.kind = HF_REQUEST_LIST};
+    struct slots slots = {.count = 0};
+    unsigned free_count = 0;
+    enum hf_err err = slots_init(&slots, options, rules, key, error);
+
+    if (!err)
+        err = slots_list(&slots, sys, transport, &list, error);
+    if (!err) {
+        for (unsigned slot = 1; slot <= slots.count; slot++)
+            free_count += !slots_holder(&list, slot);
+        (void)hf_buf_printf(
+            out, "slots    %u%s\nnow      %u free\n", slots.count,
+            slots.is_one_per_host ? ", one per host" : "", free_count);
+        err = judge_nesting(options, key, &list, out, error);
+    }
+    hf_request_clear(&list);
+    return err;
 }
 
 /* Adds the holder of the key, or "free". */
@@ -161,7 +179,7 @@ static enum hf_err add_holder(struct hf_transport *transport, const char *key,
     err = hf_ask(sys, transport, &show, error);
     if (!err) {
         hf_buf_init(&text, BUSY_BYTES_MAX);
-        if (show.info_count > 0 && !is_over(&show.infos[0])) {
+        if (show.info_count > 0 && !busy_is_over(&show.infos[0])) {
             (void)hf_buf_add_str(&text, "the key ");
             busy_describe(&show.infos[0], sys, &text);
         }
@@ -191,6 +209,9 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
     if (!err)
         err = limits_judge(options, &describe.rules, error);
     if (!err)
+        err = limits_judge_cron(options, &describe.rules, transport->is_file,
+                                error);
+    if (!err)
         err = naming_key(options, program, &describe.rules, key, error);
     if (!err) {
         add_class(options, &describe.rules, out);
@@ -201,7 +222,10 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
         if (name.from)
             (void)hf_buf_printf(out, ", named by %s", name.from);
         (void)hf_buf_add_str(out, "\n");
-        err = add_holder(transport, key, sys, options, out, error);
+        err = limits_slots(options, &describe.rules)
+                  ? add_slots(transport, key, sys, options, &describe.rules,
+                              out, error)
+                  : add_holder(transport, key, sys, options, out, error);
     }
     hf_request_clear(&describe);
     return err;

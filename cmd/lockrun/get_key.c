@@ -38,10 +38,27 @@ static int choose_key(struct run *run)
     struct hf_error error;
 
     if (limits_judge(run->options, &run->rules, &error) ||
+        limits_judge_cron(run->options, &run->rules, run->transport->is_file,
+                          &error) ||
         naming_key(run->options, &run->program, &run->rules, run->key, &error))
         return run_fail(run, &error);
     say_step(&run->say, "class %s, key %s", run->rules.name, run->key);
     return run_take_signals(run);
+}
+
+static int64_t wait_ms(const struct run *run)
+{
+    return wanted_ms(run) < 0 ? run->rules.wait_default_ms : wanted_ms(run);
+}
+
+static int begin_slots(struct run *run)
+{
+    struct hf_error error;
+
+    if (slots_init(&run->slots, run->options, &run->rules, run->key, &error))
+        return run_fail(run, &error);
+    run->slots.until = hf_time_add(run->now, hf_span_ms(wait_ms(run)));
+    return 0;
 }
 
 static int ask_for_key(struct run *run)
@@ -61,6 +78,8 @@ static int ask_for_key(struct run *run)
     memcpy(want.key, run->key, sizeof(want.key));
     want.wait_ms = wanted_ms(run);
     run->asked_at = run->now;
+    if (limits_slots(run->options, &run->rules))
+        return begin_slots(run);
     hf_session_acquire(run->session, &want, run->now, run->wall);
     return 0;
 }
@@ -114,9 +133,7 @@ static bool holder_went(struct run *run)
 
 static bool has_waited(const struct run *run)
 {
-    int64_t ms = wanted_ms(run);
-
-    return (ms < 0 ? run->rules.wait_default_ms : ms) > 0;
+    return wait_ms(run) > 0;
 }
 
 static int tell_busy(struct run *run)
@@ -133,6 +150,8 @@ static int tell_busy(struct run *run)
         return nested_end(run, &outer);
     hf_buf_init(&text, HF_KEY_SIZE + BUSY_BYTES_MAX);
     run->cause = hf_err_name(HF_ERR_BUSY);
+    if (run->slots.why_busy)
+        (void)hf_buf_printf(&text, "%s: ", run->slots.why_busy);
     (void)hf_buf_printf(&text, "%s ", run->key);
     if (holder && (!options->skips || options->on_busy ||
                    options->log.index != LOG_TO_NONE)) {
@@ -157,7 +176,8 @@ static int tell_busy(struct run *run)
         say_step(&run->say, "%s is taken", run->key);
     else
         say(&run->say, "%s; nothing was run; for details: lockctl%s%s show %s",
-            what, store ? " --store=" : "", store ? store : "", run->key);
+            what, store ? " --store=" : "", store ? store : "",
+            run->slots.count ? run->slots.key : run->key);
     run_event_busy(run, EVENT_BUSY, holder);
     hooks_busy(run, holder, what, busy_status(options));
     hf_buf_clear(&text);
@@ -200,7 +220,7 @@ static int look_at_holder(struct run *run)
     const struct hf_request *busy = hf_session_busy(run->session);
     struct hf_hold_info outer;
 
-    if (run->knows_holder)
+    if (run->knows_holder || run->slots.is_choosing)
         return 0;
     /* So far we only wait for the answer of an arbiter. */
     if (!hf_session_is_local(run->session) && !busy->info_count &&
@@ -216,27 +236,50 @@ static int look_at_holder(struct run *run)
     return nested_end(run, &outer);
 }
 
+/* The session has no news. Returns 0, or an exit status. */
+static int wait_a_while(struct run *run)
+{
+    bool was_choosing = run->slots.is_choosing;
+    int status = slots_tick(run);
+    struct hf_time at = slots_wake_at(&run->slots);
+    int number;
+
+    if (status || was_choosing != run->slots.is_choosing)
+        return status;
+    status = look_at_holder(run);
+    if (status)
+        return status;
+    if (run->knows_holder) {
+        watch_tick(&run->watch, run->key, run->sys, &run->say);
+        at = hf_time_min(at, watch_wake_at(&run->watch));
+    }
+    run_wait(run, at, -1);
+    number = run->late_signal ? run->late_signal : run_take_ending_signal(run);
+    return number ? leave(run, number) : 0;
+}
+
 int run_get_key(struct run *run, bool *is_held)
 {
-    for (;;) {
-        int status = 0;
-        int number;
+    int status = 0;
 
+    while (!status && !*is_held) {
         switch (run_next_news(run)) {
         case HF_NEWS_READY:
-            status = ask_for_key(run);
-            if (status)
-                return status;
+            if (!run->slots.count)
+                status = ask_for_key(run);
+            run->slots.is_choosing = run->slots.count > 0;
             break;
         case HF_NEWS_GRANTED:
-            *is_held = true;
-            return 0;
+            if (run->slots.count)
+                status = slots_granted(run, is_held);
+            else
+                *is_held = true;
+            break;
         case HF_NEWS_BUSY:
-            if (!holder_went(run))
+            if (run->slots.count ? run->slots.why_busy != NULL
+                                 : !holder_went(run))
                 return tell_busy(run);
             status = run_open_session(run);
-            if (status)
-                return status;
             break;
         case HF_NEWS_PLACE_LOST:
             run_event(run, EVENT_PLACE_LOST);
@@ -248,21 +291,13 @@ int run_get_key(struct run *run, bool *is_held)
                 run->key);
             break;
         case HF_NEWS_NONE:
-            status = look_at_holder(run);
-            if (status)
-                return status;
-            if (run->knows_holder)
-                watch_tick(&run->watch, run->key, run->sys, &run->say);
-            run_wait(run,
-                     run->knows_holder ? watch_wake_at(&run->watch)
-                                       : HF_TIME_NEVER,
-                     -1);
-            number = run_take_ending_signal(run);
-            if (number)
-                return leave(run, number);
+            status = wait_a_while(run);
             break;
         case HF_NEWS_FAILED:
-            return fail_or_go_without(run, is_held);
+            if (!slots_may_retry(run))
+                return fail_or_go_without(run, is_held);
+            status = run_open_session(run);
+            break;
         case HF_NEWS_ENDED:
         case HF_NEWS_RELEASED:
         case HF_NEWS_DOUBT:
@@ -272,4 +307,5 @@ int run_get_key(struct run *run, bool *is_held)
             return run_fail(run, hf_session_error(run->session));
         }
     }
+    return status;
 }

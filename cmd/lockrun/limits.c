@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cmd/lockrun/limits.h"
 
+#include <string.h>
+
 #include "base/duration.h"
 #include "client/deadline.h"
 
@@ -52,6 +54,73 @@ static enum hf_err judge_grace(const struct lockrun_options *options,
         hf_duration_print(ttl).text);
 }
 
+struct hf_span limits_hold_min(const struct lockrun_options *options,
+                               const struct hf_class *rules)
+{
+    struct hf_span least =
+        hf_span_ms(options->mode == HF_SHARED ? 0 : rules->hold_min_ms);
+
+    return options->hold_min.span.ns > least.ns ? options->hold_min.span
+                                                : least;
+}
+
+unsigned limits_slots(const struct lockrun_options *options,
+                      const struct hf_class *rules)
+{
+    int64_t count =
+        options->slots.is_given ? options->slots.number : rules->slots;
+
+    /* A newer arbiter may allow more. */
+    return (uint64_t)count > HF_SLOTS_MAX ? HF_SLOTS_MAX : (unsigned)count;
+}
+
+static enum hf_err judge_slots(const struct lockrun_options *options,
+                               const struct hf_class *rules,
+                               struct hf_error *error)
+{
+    unsigned count = limits_slots(options, rules);
+
+    if (!count && (options->is_one_per_host || rules->one_per_host))
+        return hf_error_set(
+            error, HF_ERR_USAGE, "%s needs --slots, or a class that has slots",
+            options->is_one_per_host ? "--one-per-host"
+                                     : "the class field one_per_host");
+    if (count && options->mode == HF_SHARED)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "a slot cannot be shared: leave out -s");
+    if (rules->slots && count > rules->slots)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "--slots %u is more than class %s allows (%lld)",
+                            count, rules->name, (long long)rules->slots);
+    return HF_ERR_OK;
+}
+
+enum hf_err limits_judge_cron(const struct lockrun_options *options,
+                              const struct hf_class *rules, bool is_file,
+                              struct hf_error *error)
+{
+    struct hf_span kept = limits_hold_min(options, rules);
+
+    if (!options->is_cluster_cron)
+        return HF_ERR_OK;
+    if (is_file)
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "--cluster-cron needs an arbiter, but the store is a file, which "
+            "other hosts do not see; check lockctl config");
+    if (!options->key && strstr(rules->key, "{host}"))
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "--cluster-cron needs --key, or a class with scope: fleet; "
+            "otherwise each host has a lock of its own");
+    if (options->jitter.span.ns >= kept.ns)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "--jitter must be shorter than --hold-min (%s); "
+                            "otherwise a late host runs the job again",
+                            hf_duration_print(kept).text);
+    return HF_ERR_OK;
+}
+
 enum hf_err limits_judge(const struct lockrun_options *options,
                          const struct hf_class *rules, struct hf_error *error)
 {
@@ -71,6 +140,11 @@ enum hf_err limits_judge(const struct lockrun_options *options,
                          rules->ttl_max_ms, rules, error);
     if (!err)
         err = judge_grace(options, rules, error);
+    if (!err)
+        err = judge_slots(options, rules, error);
+    if (!err)
+        err = judge_span(&options->hold_min, "--hold-min", rules->hold_min_ms,
+                         HF_TTL_MOST_MS, rules, error);
     if (!err && rules->hold_max_ms > 0)
         err = judge_span(&options->max_run, "--max-run", 0, rules->hold_max_ms,
                          rules, error);

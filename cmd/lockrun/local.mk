@@ -55,6 +55,8 @@ lockrun_shared = \
 	cmd/lockrun/run_event.h \
 	cmd/lockrun/say.c \
 	cmd/lockrun/say.h \
+	cmd/lockrun/slots.c \
+	cmd/lockrun/slots.h \
 	cmd/lockrun/unlocked.c \
 	cmd/lockrun/unlocked.h \
 	cmd/lockrun/watch.c \

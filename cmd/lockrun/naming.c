@@ -110,17 +110,22 @@ enum hf_err naming_key(const struct lockrun_options *options,
     return hf_key_expand(class->key, &words, key, error);
 }
 
+void naming_host(char host[HF_HOST_SIZE])
+{
+    read_host(host);
+    hf_utf8_mend(host);
+}
+
 void naming_holder(const struct lockrun_options *options,
                    const struct program *program, struct hf_holder *holder)
 {
-    read_host(holder->host);
+    naming_host(holder->host);
     holder->pid = (uint32_t)getpid();
     holder->uid = geteuid(); /* over https nobody else knows it */
     holder->pid_namespace = busy_pid_namespace();
     program_describe(program, options->command, holder->program);
     if (options->note)
         snprintf(holder->note, sizeof(holder->note), "%s", options->note);
-    hf_utf8_mend(holder->host);
     hf_utf8_mend(holder->program);
     hf_utf8_mend(holder->note);
 }

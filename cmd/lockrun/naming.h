@@ -23,5 +23,7 @@ enum hf_err naming_key(const struct lockrun_options *options,
                        struct hf_error *error);
 void naming_holder(const struct lockrun_options *options,
                    const struct program *program, struct hf_holder *holder);
+/* The name of this host, as the record of a holder has it. */
+void naming_host(char host[HF_HOST_SIZE]);
 
 #endif

@@ -122,6 +122,21 @@ static enum options_then read_command(struct lockrun_options *options,
     return OPTIONS_RUN;
 }
 
+static enum options_then read_cluster_cron(struct lockrun_options *options,
+                                           struct hf_error *error)
+{
+    if (options->wait.is_given || options->watches || options->restarts ||
+        options->mode == HF_SHARED)
+        return refuse(error, "--cluster-cron cannot be used with -w, --watch, "
+                             "--restart or -s: every host would run the job");
+    options->is_try = options->skips = true;
+    /* Half of cron's shortest period: as much room for a host that is late as
+     * for one that is early the next time. */
+    if (!options->hold_min.is_given)
+        options->hold_min.span = hf_span_ms(30000);
+    return OPTIONS_RUN;
+}
+
 enum options_then options_read(int argc, char **argv,
                                struct lockrun_options *options,
                                struct hf_opts *opts, struct hf_error *error)
@@ -138,6 +153,9 @@ enum options_then options_read(int argc, char **argv,
         return OPTIONS_EXPLAIN;
     options->joins = options->nested.index == 1;
     options->leftover = (enum leftover)options->leftover_word.index;
+    if (options->is_cluster_cron &&
+        read_cluster_cron(options, error) == OPTIONS_FAILED)
+        return OPTIONS_FAILED;
     if (options->hold_min.is_given && options->mode == HF_SHARED)
         return refuse(error, "--hold-min keeps others out, and --shared lets "
                              "them in: use only one of them");

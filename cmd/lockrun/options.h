@@ -27,6 +27,9 @@ struct lockrun_options {
     int mode; /* enum hf_mode */
     struct hf_opt_number conflict;
     bool skips;
+    bool is_cluster_cron;
+    struct hf_opt_number slots;
+    bool is_one_per_host;
     struct hf_opt_span jitter;
     struct hf_opt_word nested;
 

@@ -55,6 +55,8 @@ void run_wait(struct run *run, struct hf_time at, int events_fd)
         {.fd = run->signals.fd, .events = POLLIN},
         {.fd = hf_session_fd(run->session), .events = POLLIN},
         {.fd = events_fd, .events = POLLPRI},
+        {.fd = slots_fd(&run->slots, TURN_OF_HOST), .events = POLLIN},
+        {.fd = slots_fd(&run->slots, TURN_OF_ALL), .events = POLLIN},
     };
     struct hf_span left;
     struct timespec limit;
@@ -62,7 +64,8 @@ void run_wait(struct run *run, struct hf_time at, int events_fd)
     at = hf_time_min(at, hf_session_wake_at(run->session));
     left = hf_time_since(at, run->now);
     limit = hf_span_to_timespec(left);
-    (void)ppoll(ready, 3, at.ns == INT64_MAX ? NULL : &limit, NULL);
+    (void)ppoll(ready, sizeof(ready) / sizeof(ready[0]),
+                at.ns == INT64_MAX ? NULL : &limit, NULL);
     run_turn(run);
 }
 
@@ -312,6 +315,7 @@ static int run_once(struct run *run)
     if (!status)
         status = run_get_key(run, &is_held);
     watch_stop(&run->watch);
+    slots_end_turns(run);
     if (is_held) {
         struct hf_time granted_at = run->now;
 

@@ -18,6 +18,7 @@
 #include "cmd/lockrun/options.h"
 #include "cmd/lockrun/output.h"
 #include "cmd/lockrun/say.h"
+#include "cmd/lockrun/slots.h"
 #include "cmd/lockrun/watch.h"
 #include "job/program.h"
 #include "job/signals.h"
@@ -46,6 +47,7 @@ struct run {
     struct hf_transport *transport;
     struct hf_session *session;
     struct watch watch;
+    struct slots slots;
     struct keeper keeper;
     struct job job;
     struct output output;

@@ -29,7 +29,8 @@ enum hf_err hf_class_review_read(struct hf_sys *sys, const char *folder,
 struct hf_class_cost hf_class_cost_of(const struct hf_class *class)
 {
     return (struct hf_class_cost){
-        .commits_per_job = 2,
+        /* hold_min puts a record, and its end deletes it. */
+        .commits_per_job = class->hold_min_ms ? 4 : 2,
         .commits_per_wait = 2,
         .commits_per_losing_try = 0,
         .renewal_every = {hf_span_ms(class->ttl_default_ms).ns /

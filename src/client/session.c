@@ -255,11 +255,22 @@ static void opened(struct hf_session *session, struct hf_time now,
     acquire(session, now, wall);
 }
 
+static int64_t hold_min_ms(const struct hf_session *session)
+{
+    int64_t own = hf_span_to_ms_up(session->options.hold_min);
+    int64_t least =
+        session->want.mode == HF_EXCLUSIVE ? session->rules.hold_min_ms : 0;
+
+    if (session->want.is_turn)
+        return 0;
+    return own > least ? own : least;
+}
+
 /* We hold the key. Record hold_min, if there is one, then report the grant. */
 static void hold(struct hf_session *session, struct hf_time now,
                  struct hf_wall wall)
 {
-    if (session->kept || session->options.hold_min.ns <= 0) {
+    if (session->kept || hold_min_ms(session) <= 0) {
         move(session, HELD);
         tell(session, HF_NEWS_GRANTED);
         return;
@@ -268,7 +279,7 @@ static void hold(struct hf_session *session, struct hf_time now,
     session->main.holds = &session->hold;
     session->main.hold_count = 1;
     session->main.holder = session->options.holder;
-    session->main.keep_ms = hf_span_to_ms_up(session->options.hold_min);
+    session->main.keep_ms = hold_min_ms(session);
     move(session, KEEPING);
     submit(session, &session->main, &session->main_out, now, wall);
 }

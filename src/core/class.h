@@ -43,9 +43,12 @@ struct hf_class {
     int64_t wait_default_ms;
     int64_t wait_max_ms;
     int64_t hold_max_ms; /* 0: no limit */
-    bool entity;         /* tier: it may lock only keys of the entity tier */
-    bool shared;         /* shared holds are allowed */
-    bool fenced;         /* the resource refuses outdated tokens */
+    int64_t hold_min_ms; /* of exclusive holds; 0: none */
+    int64_t slots;     /* 0: none; otherwise it locks only slots (core/key.h) */
+    bool one_per_host; /* a host gets only one slot of a key */
+    bool entity;       /* tier: it may lock only keys of the entity tier */
+    bool shared;       /* shared holds are allowed */
+    bool fenced;       /* the resource refuses outdated tokens */
     bool fleet; /* jobs without --key share locks with other hosts and users */
     bool fails_open;  /* quorum_loss: jobs run even if no arbiter answers */
     bool correctness; /* purpose: two holders at once would do damage */

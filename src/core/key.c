@@ -331,6 +331,43 @@ size_t hf_key_command_size(const char *key)
                : strlen(key);
 }
 
+/* What follows `start` in the last segment, or NULL. */
+static const char *after(const char *key, const char *start)
+{
+    const char *last = strrchr(key, '/');
+    size_t size = strlen(start);
+
+    return last && strncmp(last, start, size) == 0 ? last + size : NULL;
+}
+
+unsigned hf_key_slot(const char *key)
+{
+    const char *at = after(key, HF_KEY_SLOT);
+    unsigned slot = 0;
+
+    if (!at || *at == '0')
+        return 0;
+    for (; *at >= '0' && *at <= '9' && slot <= HF_SLOTS_MAX; at++)
+        slot = 10 * slot + (unsigned)(*at - '0');
+    return *at || slot > HF_SLOTS_MAX ? 0 : slot;
+}
+
+unsigned hf_key_slot_of(const char *key, const char *of)
+{
+    size_t size = strlen(of);
+
+    return strncmp(key, of, size) == 0 && strrchr(key, '/') == key + size
+               ? hf_key_slot(key)
+               : 0;
+}
+
+bool hf_key_is_slot_queue(const char *key)
+{
+    const char *at = after(key, HF_KEY_SLOT_QUEUE);
+
+    return at && (!*at || *at == '@');
+}
+
 enum hf_err hf_key_check_template(const char *template, struct hf_error *error)
 {
     static const struct hf_key_words any = {

@@ -59,6 +59,19 @@ size_t hf_key_command_size(const char *key);
 /* The size of its namespace: the first two segments, but never the last one. */
 size_t hf_key_namespace_size(const char *key);
 
+/*
+ * The slots of KEY are ordinary keys: KEY/slot-1, KEY/slot-2 and so on. Jobs
+ * queue for them at KEY/next-slot, and those of one host at KEY/next-slot@HOST.
+ */
+#define HF_KEY_SLOT "/slot-"
+#define HF_KEY_SLOT_QUEUE "/next-slot"
+enum { HF_SLOTS_MAX = 256 };
+/* Which slot is this: 1 to HF_SLOTS_MAX, or 0 for any other key. */
+unsigned hf_key_slot(const char *key);
+/* The same, but 0 also for a slot of another key than `of`. */
+unsigned hf_key_slot_of(const char *key, const char *of);
+bool hf_key_is_slot_queue(const char *key);
+
 /* 64-bit FNV-1a as 16 hex digits; for short names, not for security. */
 void hf_key_hash(const void *bytes, size_t size, char to[17]);
 

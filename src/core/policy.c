@@ -312,6 +312,23 @@ static bool allows_tier(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
+/* Otherwise a client that knows nothing of slots would be one holder more. */
+static bool allows_slot(struct hf_op *op, const struct hf_class *class)
+{
+    const char *key = op->request->key;
+    unsigned slot = hf_key_slot(key);
+
+    if (!class->slots ||
+        (op->request->mode == HF_EXCLUSIVE &&
+         (slot ? slot <= class->slots : hf_key_is_slot_queue(key))))
+        return true;
+    hf_op_fail(op, HF_ERR_DENIED,
+               "class %s has slots: use lockrun, or lock one of KEY/slot-1 to "
+               "KEY/slot-%lld exclusively",
+               class->name, (long long)class->slots);
+    return false;
+}
+
 static bool allows_acquire(struct hf_op *op, const struct hf_class *class)
 {
     const struct hf_request *request = op->request;
@@ -335,7 +352,7 @@ static bool allows_acquire(struct hf_op *op, const struct hf_class *class)
                    (long long)class->wait_max_ms);
         return false;
     }
-    return true;
+    return allows_slot(op, class);
 }
 
 bool hf_policy_allows(struct hf_op *op, const struct hf_class *class)

@@ -20,6 +20,12 @@ const struct hf_class_field hf_class_fields[] = {
      .most = most_,                                                            \
      .standard = standard_,                                                    \
      .sentence = sentence_},
+#define HF_CLASS_COUNT(path_, member, most_, sentence_)                        \
+    {.path = path_,                                                            \
+     .kind = HF_CLASS_FIELD_COUNT,                                             \
+     .offset = MEMBER(member),                                                 \
+     .most = most_,                                                            \
+     .sentence = sentence_},
 #define HF_CLASS_CHOICE(path_, member, values_, standard_, sentence_)          \
     {.path = path_,                                                            \
      .kind = HF_CLASS_FIELD_CHOICE,                                            \
@@ -55,6 +61,7 @@ const struct hf_class_field hf_class_fields[] = {
     {.path = path_, .kind = HF_CLASS_FIELD_LATER, .sentence = sentence_},
 #include "service/class_file.def"
 #undef HF_CLASS_SPAN
+#undef HF_CLASS_COUNT
 #undef HF_CLASS_CHOICE
 #undef HF_CLASS_FIXED
 #undef HF_CLASS_TEXT
@@ -92,6 +99,23 @@ static enum hf_err read_span(struct reader *reader, const char *text,
                              hf_duration_print(hf_span_ms(field->least)).text,
                              hf_duration_print(hf_span_ms(field->most)).text);
     *to = ms;
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_count(struct reader *reader,
+                              const struct hf_class_field *field,
+                              const struct hf_yaml_node *node, char *to)
+{
+    int64_t count = 0;
+    size_t digits = strspn(node->text, "0123456789");
+
+    for (size_t i = 0; i < digits && count <= field->most; i++)
+        count = 10 * count + (node->text[i] - '0');
+    if (digits != node->size || count < 1 || count > field->most)
+        return hf_yaml_error(&reader->yaml, node->mark, reader->error,
+                             "%s: \"%.64s\" is not a number from 1 to %lld",
+                             field->path, node->text, (long long)field->most);
+    memcpy(to, &count, sizeof(count));
     return HF_ERR_OK;
 }
 
@@ -251,6 +275,8 @@ static enum hf_err read_value(struct reader *reader,
         if (!err)
             memcpy(to, &ms, sizeof(ms));
         return err;
+    case HF_CLASS_FIELD_COUNT:
+        return read_count(reader, field, node, to);
     case HF_CLASS_FIELD_CHOICE:
     case HF_CLASS_FIELD_FIXED:
         place = place_in(field->values, node->text);
@@ -519,6 +545,10 @@ enum hf_err hf_class_field_print(const struct hf_class_field *field,
         if (ms < field->least)
             return hf_buf_add_str(to, "none");
         return hf_buf_add_str(to, hf_duration_print(hf_span_ms(ms)).text);
+    case HF_CLASS_FIELD_COUNT:
+        if (!span_of(class, field))
+            return hf_buf_add_str(to, "none");
+        return hf_buf_printf(to, "%lld", (long long)span_of(class, field));
     case HF_CLASS_FIELD_CHOICE:
         first = strcspn(field->values, " ");
         if (*(const bool *)at)

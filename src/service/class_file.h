@@ -15,6 +15,7 @@
 
 enum hf_class_field_kind {
     HF_CLASS_FIELD_SPAN,     /* int64_t, milliseconds, from least to most */
+    HF_CLASS_FIELD_COUNT,    /* int64_t, from 1 to most; 0: not set */
     HF_CLASS_FIELD_CHOICE,   /* bool: the first or the second of `values` */
     HF_CLASS_FIELD_FIXED,    /* `values` is the only supported value */
     HF_CLASS_FIELD_TEXT,     /* not blank, and up to `most` bytes */

@@ -119,6 +119,8 @@ static void do_acquire(struct story *story, struct client *client, int number)
             request->wait_ms =
                 story_duration_ms(story, story_word(story, i + 1));
     }
+    if (story_has(story, "two-slots"))
+        memcpy(request->class_name, "two-slots", sizeof("two-slots"));
     if (story_has(story, "again"))
         memcpy(request->grant, client->grant, sizeof(client->grant));
     else

@@ -14,6 +14,7 @@ STORIES = \
 	tests/story/queue.story \
 	tests/story/release.story \
 	tests/story/shared.story \
+	tests/story/slots.story \
 	tests/story/unknown.story \
 	tests/story/watch.story
 EXTRA_DIST += $(STORIES) tests/story/run

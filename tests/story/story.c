@@ -15,6 +15,7 @@
  *   c1 release [T1] [last] -> done | not-held | failed WORD
  *                             T1 or its newest grant; last: ends its session
  *   c1 keep TIME -> done      keeps its key taken, whatever happens to c1
+ *   c1 acquire KEY two-slots ...  with a class that has two slots
  *   c1 acquire KEY again ...  repeats it with the same grant id
  *   c1 forgets                its service ends while it waits
  *   c1 steals[-hold] c2       uses c2's session and hold, or only its hold
@@ -53,8 +54,11 @@
 
 #include "base/duration.h"
 
-static const struct hf_class *const class_list[] = {&hf_class_batch};
-static const struct hf_core_classes classes = {class_list, 1};
+static const struct hf_class two_slots = {
+    .name = "two-slots", .shared = true, .slots = 2};
+static const struct hf_class *const class_list[] = {&hf_class_batch,
+                                                    &two_slots};
+static const struct hf_core_classes classes = {class_list, 2};
 const struct hf_wall story_wall = {INT64_C(1000000000)};
 
 void story_wrong(struct story *story, const char *what, const char *got)

@@ -122,7 +122,7 @@ static void commands_come_first(void **state)
     offers("", "",
            "help exit quit ls show held queue jobs history risk report watch "
            "top shell "
-           "release "
+           "acquire release "
            "force-release approve requests config login logout class epoch "
            "cluster ",
            HF_OFFER_NOTHING, "");

@@ -1,0 +1,365 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockrun/slots.h"
+
+#include <ctype.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "client/ask.h"
+#include "cmd/lockrun/busy.h"
+#include "cmd/lockrun/limits.h"
+#include "cmd/lockrun/naming.h"
+#include "cmd/lockrun/nested.h"
+#include "cmd/lockrun/run_event.h"
+
+/* A poll reads the lease of each holder, so many slots are polled less often.
+ */
+enum { POLL_MS = 200, POLL_MS_PER_SLOT = 4 };
+
+enum hf_err slots_init(struct slots *slots,
+                       const struct lockrun_options *options,
+                       const struct hf_class *rules, const char *key,
+                       struct hf_error *error)
+{
+    size_t size = strlen(key);
+
+    if (size >= sizeof(slots->key))
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "a key with slots has at most %d bytes; use a shorter --key",
+            SLOTS_KEY_SIZE - 1);
+    memcpy(slots->key, key, size + 1);
+    naming_host(slots->host);
+    slots->count = limits_slots(options, rules);
+    slots->is_one_per_host = options->is_one_per_host || rules->one_per_host;
+    return HF_ERR_OK;
+}
+
+enum hf_err slots_list(const struct slots *slots, struct hf_sys *sys,
+                       struct hf_transport *transport, struct hf_request *list,
+                       struct hf_error *error)
+{
+    size_t kept = 0;
+    enum hf_err err;
+
+    *list = (struct hf_request){.kind = HF_REQUEST_LIST,
+                                .limit = HF_STORE_LIST_MAX};
+    snprintf(list->key, sizeof(list->key), "%s" HF_KEY_SLOT, slots->key);
+    err = hf_ask(sys, transport, list, error);
+    if (!err && list->more)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "cannot read all slots of %.200s; see lockctl ls",
+                            slots->key);
+    for (size_t i = 0; i < list->info_count; i++) {
+        if (hf_key_slot_of(list->infos[i].key, slots->key))
+            list->infos[kept++] = list->infos[i];
+    }
+    list->info_count = kept;
+    return err;
+}
+
+const struct hf_hold_info *slots_holder(const struct hf_request *list,
+                                        unsigned slot)
+{
+    for (size_t i = 0; i < list->info_count; i++) {
+        if (hf_key_slot(list->infos[i].key) == slot &&
+            !busy_is_over(&list->infos[i]))
+            return &list->infos[i];
+    }
+    return NULL;
+}
+
+/* ---- turns --------------------------------------------------------------- */
+
+static enum hf_news turn_news(struct run *run, const struct turn *turn)
+{
+    run_turn(run);
+    return hf_session_next(turn->session, run->now, run->wall);
+}
+
+static void end_turn(struct run *run, struct turn *turn)
+{
+    if (!turn->session)
+        return;
+    run_turn(run);
+    hf_session_release(turn->session, run->now, run->wall);
+    while (turn_news(run, turn) != HF_NEWS_RELEASED) {
+        struct pollfd ready = {.fd = hf_session_fd(turn->session),
+                               .events = POLLIN};
+        struct timespec left = hf_span_to_timespec(
+            hf_time_since(hf_session_wake_at(turn->session), run->now));
+
+        (void)ppoll(&ready, 1, &left, NULL);
+    }
+    hf_session_free(turn->session, run->now, run->wall);
+    turn->transport->ops->close(turn->transport);
+    *turn = (struct turn){.session = NULL};
+    run_turn(run);
+}
+
+void slots_end_turns(struct run *run)
+{
+    end_turn(run, &run->slots.turns[TURN_OF_ALL]);
+    end_turn(run, &run->slots.turns[TURN_OF_HOST]);
+}
+
+static void renew_turns(struct run *run)
+{
+    for (size_t i = 0; i < TURN_COUNT; i++) {
+        const struct turn *turn = &run->slots.turns[i];
+
+        while (turn->session && turn_news(run, turn) != HF_NEWS_NONE)
+            continue;
+        if (!turn->session || !hf_session_is_lost(turn->session))
+            continue;
+        run_event(run, EVENT_PLACE_LOST);
+        say(&run->say,
+            "%s: lost the place in the queue (%s): queueing again at the end",
+            run->slots.key, hf_session_error(turn->session)->text);
+        slots_end_turns(run);
+    }
+}
+
+static bool needs_turn_of_host(const struct slots *slots)
+{
+    return slots->is_one_per_host && !slots->turns[TURN_OF_HOST].session;
+}
+
+int slots_fd(const struct slots *slots, enum turn_kind kind)
+{
+    return slots->turns[kind].session
+               ? hf_session_fd(slots->turns[kind].session)
+               : -1;
+}
+
+struct hf_time slots_wake_at(const struct slots *slots)
+{
+    struct hf_time at = slots->is_choosing ? slots->look_at : HF_TIME_NEVER;
+
+    for (size_t i = 0; i < TURN_COUNT; i++) {
+        if (slots->turns[i].session)
+            at = hf_time_min(at, hf_session_wake_at(slots->turns[i].session));
+    }
+    return at;
+}
+
+/* ---- choosing ------------------------------------------------------------ */
+
+static bool may_wait(const struct run *run)
+{
+    return !hf_time_reached(run->slots.until, run->now);
+}
+
+/* Ask for run->key. Only a turn is waited for. */
+static void ask(struct run *run, struct turn *turn, const char *why_busy)
+{
+    struct hf_session_want want = {.is_turn = turn != NULL};
+
+    memcpy(want.key, run->key, sizeof(want.key));
+    if (turn && may_wait(run))
+        want.wait_ms =
+            hf_span_to_ms_up(hf_time_since(run->slots.until, run->now));
+    run->slots.is_choosing = false;
+    run->slots.asked_turn = turn;
+    run->slots.why_busy = why_busy;
+    hf_session_acquire(run->session, &want, run->now, run->wall);
+}
+
+static void ask_slot(struct run *run, unsigned slot, const char *why_busy)
+{
+    snprintf(run->key, sizeof(run->key), "%s" HF_KEY_SLOT "%u", run->slots.key,
+             slot);
+    run->slots.tried[slot] = true;
+    ask(run, NULL, why_busy);
+}
+
+static void ask_turn_of_all(struct run *run)
+{
+    snprintf(run->key, sizeof(run->key), "%s" HF_KEY_SLOT_QUEUE,
+             run->slots.key);
+    ask(run, &run->slots.turns[TURN_OF_ALL], "others wait for a slot");
+}
+
+static void ask_turn_of_host(struct run *run)
+{
+    char host[HF_HOST_SIZE];
+
+    memcpy(host, run->slots.host, sizeof(host));
+    for (char *at = host; *at; at++) {
+        if (!isalnum((unsigned char)*at) && *at != '.' && *at != '-')
+            *at = '_';
+    }
+    snprintf(run->key, sizeof(run->key), "%s" HF_KEY_SLOT_QUEUE "@%s",
+             run->slots.key, host);
+    ask(run, &run->slots.turns[TURN_OF_HOST],
+        "another job on this host wants a slot");
+}
+
+static void pause_looking(struct run *run)
+{
+    struct slots *slots = &run->slots;
+    struct hf_span pause =
+        hf_span_ms(POLL_MS + POLL_MS_PER_SLOT * slots->count);
+
+    memset(slots->tried, 0, sizeof(slots->tried));
+    slots->look_at = hf_time_min(slots->until, hf_time_add(run->now, pause));
+}
+
+static void wait_for(struct run *run, const struct hf_hold_info *holder)
+{
+    if (holder)
+        memcpy(run->key, holder->key, sizeof(run->key));
+    if (!run->knows_holder) {
+        say_step(&run->say, "waiting for a slot of %s", run->slots.key);
+        run_event_busy(run, EVENT_WAITING, holder);
+    }
+    run->knows_holder = true;
+    pause_looking(run);
+}
+
+/* Even for a free slot we queue, rather than overtake a waiter. */
+static bool must_queue(struct run *run)
+{
+    struct hf_request show = {.kind = HF_REQUEST_SHOW, .limit = 1};
+    bool is_taken;
+
+    if (run->slots.turns[TURN_OF_ALL].session)
+        return false;
+    if (run->slots.was_refused)
+        return true;
+    snprintf(show.key, sizeof(show.key), "%s" HF_KEY_SLOT_QUEUE,
+             run->slots.key);
+    is_taken =
+        hf_ask(run->sys, run->transport, &show, NULL) || show.info_count > 0;
+    hf_request_clear(&show);
+    run_turn(run);
+    return is_taken;
+}
+
+/* With --one-per-host: the record of a slot that this host has, or NULL. One
+ * that seems to be over counts too, because its lease may still be renewed. */
+static const struct hf_hold_info *of_this_host(const struct slots *slots,
+                                               const struct hf_request *list)
+{
+    const struct hf_hold_info *found = NULL;
+
+    for (size_t i = 0; slots->is_one_per_host && i < list->info_count; i++) {
+        const struct hf_hold_info *info = &list->infos[i];
+
+        if (info->kind == HF_WAITER || strcmp(info->who.host, slots->host) != 0)
+            continue;
+        if (!busy_is_over(info))
+            return info;
+        if (hf_key_slot(info->key) <= slots->count)
+            found = info;
+    }
+    return found;
+}
+
+/* A slot that is worth a try, or 0. To take that of `own` ends its holder. */
+static unsigned free_slot(const struct slots *slots,
+                          const struct hf_request *list,
+                          const struct hf_hold_info *own)
+{
+    for (unsigned slot = 1; slot <= slots->count; slot++) {
+        if (!slots->tried[slot] && !slots_holder(list, slot) &&
+            (!own || slot == hf_key_slot(own->key)))
+            return slot;
+    }
+    return 0;
+}
+
+/* When the wait is over we ask for a key that blocks us, so that the store has
+ * the last word and names the holder. */
+static void choose(struct run *run, const struct hf_request *list)
+{
+    struct slots *slots = &run->slots;
+    const struct hf_hold_info *own = of_this_host(slots, list);
+    unsigned slot = free_slot(slots, list, own);
+
+    if (needs_turn_of_host(slots) || (own && !slot))
+        end_turn(run, &slots->turns[TURN_OF_ALL]); /* other hosts may go */
+    if (needs_turn_of_host(slots))
+        ask_turn_of_host(run);
+    else if (slot && !must_queue(run))
+        ask_slot(run, slot, NULL);
+    else if (!slot && !may_wait(run))
+        ask_slot(run, own ? hf_key_slot(own->key) : 1,
+                 own ? "this host has a slot already" : "all slots are taken");
+    else if (!slot && (own || slots->turns[TURN_OF_ALL].session))
+        wait_for(run, own ? own : slots_holder(list, 1));
+    else
+        ask_turn_of_all(run);
+}
+
+/* What a waiter in the queue of a key would sit out. */
+static bool sits_out(struct run *run, const struct hf_error *error)
+{
+    if (error->code != HF_ERR_UNAVAILABLE || !may_wait(run))
+        return false;
+    pause_looking(run);
+    return true;
+}
+
+bool slots_may_retry(struct run *run)
+{
+    run->slots.was_refused = true;
+    return run->slots.count && sits_out(run, hf_session_error(run->session));
+}
+
+int slots_tick(struct run *run)
+{
+    const struct hf_hold_info *outer;
+    struct hf_request list;
+    struct hf_error error;
+    enum hf_err err;
+    int status = 0;
+
+    renew_turns(run);
+    if (!run->slots.is_choosing ||
+        !hf_time_reached(run->slots.look_at, run->now))
+        return 0;
+    err = slots_list(&run->slots, run->sys, run->transport, &list, &error);
+    run_turn(run);
+    /* If each job waited for a second slot, none would ever end. */
+    outer = run->knows_holder ? NULL : nested_among(&list);
+    if (err) {
+        status = sits_out(run, &error) ? 0 : run_fail(run, &error);
+    } else if (outer) {
+        memcpy(run->key, outer->key, sizeof(run->key));
+        status = nested_end(run, outer);
+    } else {
+        choose(run, &list);
+    }
+    hf_request_clear(&list);
+    return status;
+}
+
+int slots_granted(struct run *run, bool *is_held)
+{
+    struct slots *slots = &run->slots;
+    struct hf_error error;
+
+    if (slots->asked_turn) {
+        /* A transport serves one session. */
+        *slots->asked_turn = (struct turn){run->transport, run->session};
+        run->transport = NULL;
+        run->session = NULL;
+        memset(slots->tried, 0, sizeof(slots->tried));
+        if (hf_open(run->sys, &run->store, &run->transport, &error))
+            return run_fail(run, &error);
+        return run_open_session(run);
+    }
+    /* If the turn of this host has ended since we read the slots, another job
+     * of this host may have taken one. And the slot that blocked this host may
+     * be beyond ours. */
+    renew_turns(run);
+    *is_held =
+        !needs_turn_of_host(slots) && hf_key_slot(run->key) <= slots->count;
+    if (*is_held)
+        return 0;
+    hf_session_release(run->session, run->now, run->wall);
+    run_see_session_out(run);
+    return run_open_session(run);
+}

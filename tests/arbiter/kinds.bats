@@ -1,0 +1,63 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Slots, cluster cron and lockctl acquire through an arbiter.
+load ../cli/kinds
+
+setup() {
+    HF_THROUGH_ARBITER=yes
+    lockrun_setup
+}
+teardown() { lockrun_teardown; }
+
+@test "waiters get the first free slot, in order" { slots_in_order; }
+@test "a crowd never uses a slot or a host twice, and its history is right" { slots_in_a_crowd; }
+@test "a job that waits for its host delays no other host" { one_per_host; }
+@test "one of several hosts runs a cron job, also if another is late" { one_run_for_each_tick; }
+@test "an acquired key is free after release, or when the script is killed" { acquire_and_release; }
+
+@test "a waiter for a slot survives a restart of the arbiter" {
+    wants a one --slots 1
+    gets a 1
+    wants b one --slots 1 --verbose
+    within 60 grep -q 'waiting for a slot' b.err
+    break_store
+    mend_store
+    touch a.end
+    gets b 1
+}
+
+@test "--cluster-cron refuses what would run the job on every host" {
+    exits 78 'needs an arbiter' "${L[@]}" --cluster-cron --store "$D/store/db" true
+    exits 64 'needs --key' lockrun --cluster-cron true
+    exits 64 'cannot be used with -w' "${L[@]}" --cluster-cron -w 1 true
+    exits 64 '--jitter must be shorter' "${L[@]}" --cluster-cron --jitter 30s --dry-run true
+    exits 0 'hold-min 30s' "${L[@]}" --cluster-cron --dry-run true
+}
+
+@test "the lines of cluster.crontab and of the manual" {
+    for job in send-invoices report backup; do
+        printf '#!/bin/sh\necho ran\n' >$job
+        chmod +x $job
+        [ "$(as_cron cluster.crontab $job JOBS="$D")" = ran ]
+    done
+    [ -z "$(as_cron cluster.crontab report JOBS="$D" 2>&1)" ]
+    sed 's,$JOBS/,,' "$HF_SRC/examples/cluster.crontab" | grep -xF "$(recipe CRON)"
+}
+
+@test "a waiter that has lost its turns queues again" {
+    wants a one --slots 1
+    gets a 1
+    wants b two --slots 1 --one-per-host --ttl 5s
+    stopped=$started
+    in_line 1
+    kill -STOP "$stopped"
+    wants c two --slots 2 --one-per-host
+    gets c 2
+    kill -CONT "$stopped"
+    within 60 grep -q 'queueing again' b.err
+    touch a.end
+    "${L[@]}" --slots 1 -w 1m true
+    [ ! -e b ]
+    touch c.end
+    gets b 1
+}

@@ -1,0 +1,124 @@
+# SPDX-License-Identifier: Apache-2.0
+# Slots, cluster cron and lockctl acquire: what must work on every store. Sourced.
+. "${BASH_SOURCE[0]%/*}/lockrun.bash"
+. "${BASH_SOURCE[0]%/*}/cron.bash"
+
+# "${ON[@]}" HOST COMMAND...: run it under another host name.
+ON=(unshare --uts sh -c 'hostname "$0" && exec "$@"')
+unshare --uts true 2>/dev/null || ON=(unshare --map-root-user "${ON[@]:1}")
+
+# wants NAME HOST OPTION...: a job that writes its slot to NAME, and runs until NAME.end
+# exists.
+wants() {
+    "${ON[@]}" "$2" lockrun --key t/n/k -w 5m "${@:3}" -- sh -c \
+        'echo $LOCK_SLOT >$0; until [ -e $0.end ]; do sleep 0.05; done' "$1" 2>"$1.err" 3>&- &
+    started=$!
+    pids+=("$started")
+}
+gets() { within 60 test -s "$1" && [ "$(cat "$1")" = "$2" ]; }
+in_line() { within 60 says " $1 waiting for the next" lockctl show t/n/k; }
+
+# exits STATUS TEXT COMMAND...
+exits() {
+    runs "${@:3}"
+    [[ $status == "$1" && $output == *"$2"* ]] || { echo "$status: $output"; return 1; }
+}
+
+# recipe SECTION: its example in the manual.
+recipe() {
+    sed -n "/^\.Sh $1/,/^\.Ed/p" "$HF_SRC/man/holdfast-recipes.7" | sed '1,/^\.Bd/d;$d'
+}
+
+slots_in_order() {
+    wants a one --slots 2
+    gets a 1
+    wants b one --slots 2
+    gets b 2
+    exits 75 'all slots are taken: t/n/k/slot-1 is held by' "${L[@]}" --slots 2 -n true
+    exits 75 'slot' "${L[@]}" --slots 2 -w 300ms true
+    wants c one --slots 2
+    in_line 1
+    wants d one --slots 2
+    in_line 2
+    exits 75 'others wait for a slot' "${L[@]}" --slots 3 -n true
+    exits 0 'slot 2    one, pid' lockctl show t/n/k
+    exits 0 '"slots":[{"slot":1,' lockctl show t/n/k --json
+    exits 0 't/n/k/slot-2' lockctl ls
+    touch b.end
+    gets c 2
+    [ ! -e d ]
+    touch a.end
+    gets d 1
+}
+
+# mkdir fails if a slot or a host is used twice at a time.
+slots_in_a_crowd() {
+    local i jobs=()
+    a_store
+    lockctl watch --json >changes 3>&- &
+    pids+=($!)
+    within 60 test -s changes
+    for ((i = 0; i < ${CROWD:-12}; i++)); do
+        "${ON[@]}" "host$((i % 4))" "${L[@]}" --slots 3 --one-per-host -w 5m -- sh -ec \
+            'set -- $LOCK_SLOT $(uname -n); [ $1 -le 3 ]; mkdir $@; sleep 0.1; rmdir $@' 3>&- &
+        jobs+=($!) pids+=($!)
+    done
+    for i in "${jobs[@]}"; do wait "$i"; done
+    lockrun --key t/n/last true
+    within 60 grep -q t/n/last changes
+    sed '/t\/n\/last/,$d' changes >whole
+    grep -q t/n/k/slot-1 whole
+    exits 0 '"violation":null' lockaudit check --json whole
+}
+
+one_per_host() {
+    echo '{slots: 3, one_per_host: true}' >classes/spread.yaml
+    wants a one --class spread
+    gets a 1
+    exits 75 'this host has a slot' "${ON[@]}" one "${L[@]}" --class spread -n true
+    wants b one --class spread
+    within 60 says next-slot@one lockctl ls
+    wants c two --class spread
+    gets c 2
+    [ ! -e b ]
+    touch a.end
+    gets b 1
+}
+
+one_run_for_each_tick() {
+    local host jobs=()
+    echo '{hold_min: 1h, scope: fleet}' >classes/cron.yaml
+    tick() { "${ON[@]}" "$1" lockrun --cluster-cron --class cron -c 'uname -n >>ran' 2>>said; }
+    for host in one two three; do
+        tick $host 3>&- &
+        jobs+=($!)
+    done
+    for host in "${jobs[@]}"; do wait "$host"; done
+    tick late
+    [ "$(wc -l <ran)" = 1 ]
+    [ ! -s said ]
+    "${L[@]}" --cluster-cron --hold-min 1s true
+    next_tick() { "${L[@]}" --cluster-cron touch next && [ -e next ]; }
+    within 60 next_tick
+}
+
+# script LINE [OPTION...]: a shell, $script, that runs LINE, acquires t/n/k and stays.
+script() {
+    sh -c "$1"'
+        lock=$(lockctl acquire t/n/k --pid=$$ "$@") || exit
+        echo "$lock" >lock
+        while :; do sleep 0.05; done' script "${@:2}" 2>err 3>&- &
+    script=$!
+    pids+=("$script")
+}
+
+acquire_and_release() {
+    exits 0 'needs no lock' sh -ec "$(recipe LOCKS); lockrun -n --key deploy true"
+    [[ ${lines[0]} == 'deploying with token '[1-9]* ]]
+    script :
+    within 60 test -s lock
+    exits 75 "for pid $script (sh)" "${L[@]}" -n true
+    (. ./lock && lockfence held)
+    kill -9 "$script"
+    within 30 is_free
+}

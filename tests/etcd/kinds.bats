@@ -1,0 +1,32 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Slots, cluster cron and lockctl acquire on a real etcd.
+load ../cli/kinds
+load ../arbiter/arbiter
+load etcd
+
+setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    etcd_cluster one 1
+    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes"
+    export HOLDFAST_STORE=unix:$socket
+    first_epoch
+    # Jobs must end before the servers do.
+    servers=("${pids[@]}") pids=()
+    L=(lockrun --key t/n/k)
+    cd "$D"
+}
+teardown() {
+    D= arbiter_teardown
+    pids=("${servers[@]}")
+    cd /
+    arbiter_teardown
+    etcd_end
+}
+
+@test "waiters get the first free slot, in order" { slots_in_order; }
+@test "a crowd never uses a slot or a host twice, and its history is right" { slots_in_a_crowd; }
+@test "a job that waits for its host delays no other host" { one_per_host; }
+@test "one of several hosts runs a cron job, also if another is late" { one_run_for_each_tick; }
+@test "an acquired key is free after release, or when the script is killed" { acquire_and_release; }

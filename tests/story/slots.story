@@ -1,0 +1,25 @@
+# Slots are ordinary keys. A class that has slots can lock no others.
+
+chapter a_class_with_two_slots_has_no_third_holder
+c1 open -> done
+c2 open -> done
+c3 open -> done
+c1 acquire k/slot-1 two-slots -> granted T1
+c2 acquire k/slot-2 two-slots -> granted T2
+c3 acquire k/slot-2 two-slots -> busy c2
+c3 acquire k/slot-3 two-slots -> failed denied
+c3 acquire k two-slots -> failed denied
+c3 acquire k/slot-0 two-slots -> failed denied
+c3 acquire k/slot-01 two-slots -> failed denied
+c3 acquire k/slot-1x two-slots -> failed denied
+c3 acquire k/slot-4294967297 two-slots -> failed denied
+c1 release last -> done
+c3 acquire k/slot-1 two-slots shared -> failed denied
+c3 acquire k/slot-1 two-slots -> granted T3
+T1 < T3
+
+chapter its_jobs_can_queue_for_a_slot
+c1 open -> done
+c1 acquire k/next-slot two-slots -> granted T1
+c1 acquire k/next-slot@web1 two-slots -> granted T2
+c1 acquire k/next-slots two-slots -> failed denied
