@@ -26,6 +26,7 @@ static void is_sound(const struct hf_class *class)
     must(class->hold_max_ms <= HF_WAIT_MOST_MS);
     must(memchr(class->key, '\0', sizeof(class->key)) != NULL);
     must(!hf_key_check_template(class->key, NULL));
+    must(hf_class_is_risk(class) == (hf_waiver_end(&class->waiver) != 0));
 }
 
 /* Write all fields in the format of a class file. Fields of a group must be
@@ -39,7 +40,11 @@ static void write_file(const struct hf_class *class, struct hf_buf *to)
         const char *leaf = strchr(field->path, '.');
         struct hf_buf value;
 
-        if (field->kind == HF_CLASS_FIELD_LATER)
+        /* The texts of a waiver would need escapes. Without them, the purpose
+         * may not be valid. */
+        if (field->kind == HF_CLASS_FIELD_LATER ||
+            field->kind == HF_CLASS_FIELD_TEXT ||
+            strcmp(field->path, "purpose") == 0)
             continue;
         hf_buf_init(&value, 1024);
         must(!hf_class_field_print(field, class, &value));
