@@ -5,7 +5,7 @@ function __lockctl_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word --store --cluster --since -n --count --since --classes --since -n --count --since -n --count --keys --since -n --count --keys -c --count -c --count -d --every -s --sort --pid -w --wait --slots --class --ttl --note --token --token --reason --session --key --digits --classes --classes --classes --why --above --above
+        else if contains -- $word --store --cluster --since -n --count --since --classes --since -n --count --since -n --count --keys --since -n --count --keys -c --count -c --count -d --every -s --sort --pid -w --wait --slots --class --ttl --note --token --token --reason --session --key --digits --until --why --classes --classes --classes --why --above --above
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
@@ -98,6 +98,19 @@ complete -c lockctl -n "__lockctl_is 'approve'" -s n -l dry-run -d 'Print the re
 complete -c lockctl -n "__lockctl_is ''" -a requests -d 'List the force-releases that wait for approval'
 complete -c lockctl -n "__lockctl_is 'requests'" -s a -l all -d 'Also list those that were approved'
 complete -c lockctl -n "__lockctl_is 'requests'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
+complete -c lockctl -n "__lockctl_is ''" -a freeze -d 'Let no new job start below a prefix for a while'
+complete -c lockctl -n "__lockctl_is 'freeze'" -l until -x -d 'When it ends: after a duration such as 2h, at the next 18:30, or at 2030-01-31T18:30'
+complete -c lockctl -n "__lockctl_is 'freeze'" -l why -x -d 'The reason, which refused jobs print'
+complete -c lockctl -n "__lockctl_is 'freeze'" -l all-keys -d 'Freeze all keys, instead of a PREFIX'
+complete -c lockctl -n "__lockctl_is 'freeze'" -s n -l dry-run -d 'Print what would happen, and change nothing'
+complete -c lockctl -n "__lockctl_is 'freeze'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
+complete -c lockctl -n "__lockctl_is ''" -a thaw -d 'Lift a freeze before its time'
+complete -c lockctl -n "__lockctl_is 'thaw'" -l all-keys -d 'Lift the freeze that was set with --all-keys'
+complete -c lockctl -n "__lockctl_is 'thaw'" -s n -l dry-run -d 'Print what would happen, and change nothing'
+complete -c lockctl -n "__lockctl_is 'thaw'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
+complete -c lockctl -n "__lockctl_is ''" -a freezes -d 'List what is frozen, by whom, why and until when'
+complete -c lockctl -n "__lockctl_is ''" -a quota -d 'Show how much of its quota each namespace uses'
+complete -c lockctl -n "__lockctl_is 'quota'" -x -a '(lockctl complete keys (string replace -r -- "^-[^=]*=" "" (commandline -ct)) 2>/dev/null)'
 complete -c lockctl -n "__lockctl_is ''" -a config -d 'Show the settings, and where each comes from'
 complete -c lockctl -n "__lockctl_is ''" -a login -d 'Log in at the arbiter\'s OpenID Connect provider'
 complete -c lockctl -n "__lockctl_is ''" -a logout -d 'Forget the login, and revoke it at the provider'

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/utc.h"
 #include "cmd/arbiter/arbiter.h"
 
 static const char *outcome_of(int status, const struct hf_request *request)
@@ -56,6 +57,18 @@ static void log_force(const struct hf_force *force)
                 words->approved_by, words->reason);
 }
 
+static void log_freeze(const struct hf_request *request)
+{
+    const struct hf_freeze *freeze = request->freezes;
+    struct hf_wall until = {hf_span_ms(freeze->until_wall_ms).ns};
+
+    arbiter_log(ARBITER_NOTICE, "%s: prefix=%s by=%s until=%s why=%s",
+                request->kind == HF_REQUEST_THAW ? "thaw" : "freeze",
+                freeze->prefix,
+                request->person ? request->person : request->identity,
+                hf_utc_print(until, 0).text, freeze->why);
+}
+
 void arbiter_account(struct arbiter *arbiter,
                      const struct hf_exchange *exchange, int status,
                      const struct hf_request *request, const char *why)
@@ -77,6 +90,9 @@ void arbiter_account(struct arbiter *arbiter,
     if (request && request->person && request->force_count &&
         !request->force.dry_run)
         log_force(request->forces);
+    if (request && status == 200 && request->freeze_count &&
+        kind != HF_REQUEST_FREEZE_LIST && !request->freeze.dry_run)
+        log_freeze(request);
     if (!arbiter->is_verbose)
         return;
     if (arbiter_authenticate(arbiter, exchange, who, &ignored))

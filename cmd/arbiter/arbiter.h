@@ -81,7 +81,9 @@ void arbiter_forget_all(struct arbiter *arbiter);
 struct arbiter_shard *arbiter_route(const struct arbiter *arbiter,
                                     const struct hf_request *request,
                                     struct hf_error *error);
-/* `shard` has answered a LIST. Returns the next shard to ask, or NULL if the
+/* Does it go to one cluster after the other, as a LIST does? */
+bool arbiter_is_joined(const struct hf_request *request);
+/* `shard` has answered one. Returns the next shard to ask, or NULL if the
  * request now has the whole answer. *sum starts as NULL; the caller clears and
  * frees it. */
 struct arbiter_shard *arbiter_list_on(const struct arbiter *arbiter,

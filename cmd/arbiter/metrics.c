@@ -12,8 +12,8 @@
 
 /* The statuses that an arbiter sends; the last one stands for all others. */
 static const int statuses[ARBITER_STATUSES] = {
-    200, 201, 202, 204, 400, 401, 403, 404, 405, 409,
-    410, 412, 413, 421, 429, 500, 503, 507, 504, 0};
+    200, 201, 202, 204, 400, 401, 403, 404, 405, 409, 410,
+    412, 413, 421, 423, 429, 500, 503, 507, 504, 0};
 
 /* Upper limits in microseconds. */
 static const int64_t limits_us[ARBITER_BUCKETS] = {
@@ -180,6 +180,17 @@ static void print_reports(const struct arbiter *arbiter, struct hf_buf *to)
     }
 }
 
+static void print_quotas(const struct arbiter_metrics *metrics,
+                         struct hf_buf *to)
+{
+    head(to, "quota_refused_total", "counter",
+         "Requests that a quota has refused; lockctl quota says where.");
+    for (int kind = 0; kind < HF_QUOTA_KINDS; kind++)
+        (void)hf_buf_printf(
+            to, "holdfast_quota_refused_total{quota=\"%s\"} %" PRIu64 "\n",
+            hf_quota_names[kind], metrics->over_quota[kind]);
+}
+
 static void print_connections(const struct arbiter *arbiter, struct hf_buf *to)
 {
     struct hf_server_count count;
@@ -223,7 +234,7 @@ static void each(const struct arbiter *arbiter, struct hf_buf *to,
 
 static void print_stores(const struct arbiter *arbiter, struct hf_buf *to)
 {
-    enum { SEALED, EPOCH, HOLDS, WAITERS, COMMITS, ROWS };
+    enum { SEALED, EPOCH, HOLDS, WAITERS, FREEZES, COMMITS, ROWS };
     uint64_t values[ROWS][HF_CLUSTERS_MAX] = {{0}};
 
     for (size_t i = 0; i < arbiter->shard_count; i++) {
@@ -233,6 +244,7 @@ static void print_stores(const struct arbiter *arbiter, struct hf_buf *to)
         values[EPOCH][i] = shard->probe.epoch;
         values[HOLDS][i] = shard->probe.held;
         values[WAITERS][i] = shard->probe.waiting;
+        values[FREEZES][i] = shard->probe.freezes;
         values[COMMITS][i] = arbiter_store_commits(
             arbiter->has_cluster, hf_service_store(shard->service));
     }
@@ -243,6 +255,8 @@ static void print_stores(const struct arbiter *arbiter, struct hf_buf *to)
     each(arbiter, to, "holds", "gauge", "Locks that are held.", values[HOLDS]);
     each(arbiter, to, "waiters", "gauge", "Clients in the queues of keys.",
          values[WAITERS]);
+    each(arbiter, to, "freezes", "gauge", "Prefixes that are frozen.",
+         values[FREEZES]);
     each(arbiter, to, "store_commits_total", "counter",
          "Transactions that were written to the store.", values[COMMITS]);
 }
@@ -265,6 +279,7 @@ enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
     print_requests(metrics, to);
     print_times(metrics, to);
     print_reports(arbiter, to);
+    print_quotas(metrics, to);
     print_connections(arbiter, to);
     one(to, "reloads_total", "counter", "Reloads of classes and certificates.",
         metrics->reloads);

@@ -13,7 +13,7 @@ struct arbiter;
 /* One row more than there are kinds, for requests that are none of them. */
 enum {
     ARBITER_KINDS = HF_REQUEST_COUNT + 1,
-    ARBITER_STATUSES = 20,
+    ARBITER_STATUSES = 21,
     ARBITER_BUCKETS = 12
 };
 
@@ -25,6 +25,7 @@ struct arbiter_metrics {
     /* Requests that did not wait for a key, by how long they took. */
     uint64_t took[ARBITER_KINDS][ARBITER_BUCKETS + 1];
     int64_t took_ns[ARBITER_KINDS];
+    uint64_t over_quota[HF_QUOTA_KINDS];
     uint64_t full;     /* refused because of too many operations */
     uint64_t reloads;  /* of classes and certificates */
     uint64_t failures; /* of them: nothing was changed */

@@ -88,6 +88,13 @@ bool arbiter_probe_answered(struct arbiter *arbiter,
         ask(arbiter, shard, HF_REQUEST_EPOCH_SHOW);
         return true;
     }
+    if (request->kind == HF_REQUEST_FREEZE_LIST &&
+        request->answer == HF_ANSWER_DONE) {
+        probe->freezes = request->freeze_count;
+        hf_request_clear(&probe->request);
+        ask(arbiter, shard, HF_REQUEST_LIST);
+        return true;
+    }
     probe->is_asked = false;
     probe->has_answer = true;
     if (request->answer != HF_ANSWER_DONE)
@@ -103,7 +110,7 @@ bool arbiter_probe_answered(struct arbiter *arbiter,
     probe->epoch = request->epoch.epoch;
     note(shard, &trouble, request->epoch.sealed);
     hf_request_clear(&probe->request);
-    ask(arbiter, shard, HF_REQUEST_LIST);
+    ask(arbiter, shard, HF_REQUEST_FREEZE_LIST);
     return true;
 }
 

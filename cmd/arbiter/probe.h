@@ -28,6 +28,7 @@ struct arbiter_probe {
     uint32_t epoch;
     uint64_t held;
     uint64_t waiting;
+    uint64_t freezes;
 };
 
 /* Ask if it is time to. */

@@ -9,11 +9,19 @@
 #include "cmd/arbiter/arbiter.h"
 #include "cmd/arbiter/store.h"
 
-/* The answers of all clusters are joined. */
-static bool is_list(const struct hf_request *request)
+/* Every cluster has every freeze, so that keys stay frozen when they move. */
+static bool is_for_all(const struct hf_request *request)
+{
+    return request->kind == HF_REQUEST_FREEZE ||
+           request->kind == HF_REQUEST_THAW ||
+           (request->kind == HF_REQUEST_FREEZE_LIST && !request->key[0]);
+}
+
+bool arbiter_is_joined(const struct hf_request *request)
 {
     return request->kind == HF_REQUEST_LIST ||
-           request->kind == HF_REQUEST_FORCE_LIST;
+           request->kind == HF_REQUEST_FORCE_LIST ||
+           request->kind == HF_REQUEST_QUOTA_LIST || is_for_all(request);
 }
 
 /* The first shard from `from` on that may have keys of the request, or NULL. */
@@ -22,15 +30,17 @@ static struct arbiter_shard *by_key(const struct arbiter *arbiter,
                                     const struct hf_request *request)
 {
     bool is_prefix =
-        !request->whole && (!request->key[0] || is_list(request) ||
+        !request->whole && (!request->key[0] || arbiter_is_joined(request) ||
                             request->kind == HF_REQUEST_WATCH ||
                             request->kind == HF_REQUEST_EPOCH_SHOW);
 
     for (; from < arbiter->shards + arbiter->shard_count; from++) {
         const struct hf_map_config *config = &from->config;
 
+        if (is_for_all(request))
+            return from;
         /* A list must also show what has not been drained yet. */
-        if (is_list(request) && !from->probe.is_settled)
+        if (arbiter_is_joined(request) && !from->probe.is_settled)
             return from;
         if (is_prefix ? hf_map_may_own(&config->map, config->name, request->key)
                       : hf_map_owns(&config->map, config->name, request->key))
@@ -134,7 +144,7 @@ struct arbiter_shard *arbiter_route(const struct arbiter *arbiter,
     }
     if (of_session)
         return of_session;
-    if (request->session.id[0] || is_list(request) ||
+    if (request->session.id[0] || arbiter_is_joined(request) ||
         !by_key(arbiter, shard + 1, request))
         return shard;
     (void)hf_error_set(error, HF_ERR_USAGE,
@@ -156,6 +166,46 @@ static bool add_forces(struct hf_request *sum, const struct hf_request *part)
     sum->forces = all;
     for (size_t i = 0; i < part->force_count; i++)
         all[sum->force_count++] = part->forces[i];
+    return true;
+}
+
+static bool add_quotas(struct hf_request *sum, const struct hf_request *part)
+{
+    struct hf_quota_info *all = reallocarray(
+        sum->quotas, sum->quota_count + part->quota_count + 1, sizeof(*all));
+
+    if (!all)
+        return false;
+    sum->quotas = all;
+    for (size_t i = 0; i < part->quota_count; i++)
+        all[sum->quota_count++] = part->quotas[i];
+    return true;
+}
+
+/* The same freeze in several clusters is listed once. */
+static bool add_freezes(struct hf_request *sum, const struct hf_request *part,
+                        size_t clusters)
+{
+    struct hf_freeze *all = reallocarray(
+        sum->freezes, sum->freeze_count + part->freeze_count + 1, sizeof(*all));
+
+    if (!all)
+        return false;
+    sum->freezes = all;
+    for (size_t i = 0; i < part->freeze_count; i++) {
+        const struct hf_freeze *one = &part->freezes[i];
+        size_t at = 0;
+
+        while (at < sum->freeze_count &&
+               (strcmp(all[at].prefix, one->prefix) != 0 ||
+                all[at].until_wall_ms != one->until_wall_ms))
+            at++;
+        if (at == sum->freeze_count) {
+            all[sum->freeze_count++] = *one;
+            all[at].clusters_without = (uint32_t)clusters;
+        }
+        all[at].clusters_without--;
+    }
     return true;
 }
 
@@ -197,7 +247,9 @@ struct arbiter_shard *arbiter_list_on(const struct arbiter *arbiter,
     }
     if (!*sum)
         *sum = calloc(1, sizeof(**sum));
-    if (!*sum || !add_list(*sum, request) || !add_forces(*sum, request)) {
+    if (!*sum || !add_list(*sum, request) || !add_forces(*sum, request) ||
+        !add_quotas(*sum, request) ||
+        !add_freezes(*sum, request, arbiter->shard_count)) {
         request->answer = HF_ANSWER_FAILED;
         (void)hf_error_set(&request->error, HF_ERR_NOMEM,
                            "out of memory for the list");
@@ -214,6 +266,12 @@ struct arbiter_shard *arbiter_list_on(const struct arbiter *arbiter,
     request->more = (*sum)->more;
     request->forces = (*sum)->forces;
     request->force_count = (*sum)->force_count;
+    request->freezes = (*sum)->freezes;
+    request->freeze_count = (*sum)->freeze_count;
+    request->quotas = (*sum)->quotas;
+    request->quota_count = (*sum)->quota_count;
+    (*sum)->freezes = NULL;
+    (*sum)->quotas = NULL;
     (*sum)->forces = NULL;
     (*sum)->infos = NULL;
     return NULL;

@@ -131,7 +131,7 @@ static bool is_survey(const struct hf_exchange_work *work)
     enum hf_request_kind kind = work->call.request.kind;
 
     return kind == HF_REQUEST_LIST || kind == HF_REQUEST_FORCE_LIST ||
-           kind == HF_REQUEST_EPOCH_SHOW;
+           kind == HF_REQUEST_EPOCH_SHOW || kind == HF_REQUEST_QUOTA_LIST;
 }
 
 static void submit(struct arbiter *arbiter, struct hf_exchange_work *work)
@@ -443,8 +443,7 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
 {
     const struct hf_peer *peer = work->exchange->peer;
     struct hf_request *request = &work->call.request;
-    bool is_force = request->kind == HF_REQUEST_FORCE ||
-                    request->kind == HF_REQUEST_APPROVE;
+    bool is_personal = hf_request_is_personal(request->kind);
     int status =
         arbiter_authenticate(arbiter, work->exchange, work->identity, error);
 
@@ -467,9 +466,9 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
     if (is_too_risky(arbiter, request, error))
         return 403;
     if (peer->kind == HF_PEER_UNIX &&
-        (is_force || arbiter_has_rules(&arbiter->classes)))
+        (is_personal || arbiter_has_rules(&arbiter->classes)))
         work->names = arbiter_names(work->exchange);
-    if (is_force) {
+    if (is_personal) {
         int refusal = arbiter_oidc_identify(
             arbiter, work->exchange, work->identity, &work->names, error);
 
@@ -598,6 +597,15 @@ static void opened(struct arbiter *arbiter, struct hf_exchange_work *work)
     start_acquire(arbiter, work);
 }
 
+/* Is it certain that the ACQUIRE has got nothing? */
+static bool is_turned_away(const struct hf_request *request)
+{
+    return request->answer == HF_ANSWER_BUSY ||
+           (request->answer == HF_ANSWER_FAILED && !request->unsettled &&
+            (request->error.code == HF_ERR_FROZEN ||
+             request->error.code == HF_ERR_QUOTA));
+}
+
 void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
 {
     struct hf_exchange_work *work = (struct hf_exchange_work *)request;
@@ -610,17 +618,20 @@ void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
     }
     if (is_survey(work))
         end_survey(arbiter, work->shard);
-    if (request->kind == HF_REQUEST_LIST ||
-        request->kind == HF_REQUEST_FORCE_LIST) {
+    if (arbiter_is_joined(request)) {
         struct arbiter_shard *next =
             arbiter_list_on(arbiter, work->shard, request, &work->listed);
 
-        if (next && work->exchange) {
+        /* A freeze is finished even if its client has gone. */
+        if (next && (work->exchange || !is_survey(work))) {
             work->shard = next;
             submit(arbiter, work);
             return;
         }
     }
+    if (request->answer == HF_ANSWER_FAILED &&
+        request->error.code == HF_ERR_QUOTA)
+        arbiter->metrics.over_quota[request->over]++;
     if (request->kind == HF_REQUEST_MAP_MOVE)
         work->shard->probe.next_at = arbiter->now;
     /* The key had been granted to an earlier session, whose answer got lost. */
@@ -632,7 +643,7 @@ void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
     }
     if (work->exchange)
         send_answer(arbiter, work, 0);
-    if (request->answer == HF_ANSWER_BUSY)
+    if (is_turned_away(request))
         close_opened(arbiter, work);
     else if (!is_granted)
         abandon_opened(arbiter, work);

@@ -13,6 +13,7 @@
 
 #include "base/siphash.h"
 #include "cmd/lockctl/epoch.h"
+#include "cmd/lockctl/freeze.h"
 #include "cmd/lockctl/lockctl.h"
 
 #define WHY "cluster move"
@@ -492,7 +493,7 @@ static enum hf_err run(struct move *move)
            hf_map_next(&names, move->clusters[move->count].name,
                        HF_CLUSTER_NAME_SIZE))
         move->count++;
-    if (read_all(move))
+    if (read_all(move) || freeze_check_clusters(ctl, &move->error))
         return move->error.code;
     if (ctl->options.is_dry_run)
         return plan(move);

@@ -19,6 +19,8 @@ lockctl_SOURCES = \
 	cmd/lockctl/epoch_advance.c \
 	cmd/lockctl/epoch_show.c \
 	cmd/lockctl/force.c \
+	cmd/lockctl/freeze.c \
+	cmd/lockctl/freeze.h \
 	cmd/lockctl/held.c \
 	cmd/lockctl/history.c \
 	cmd/lockctl/hold.c \
@@ -42,6 +44,7 @@ lockctl_SOURCES = \
 	cmd/lockctl/process.c \
 	cmd/lockctl/process.h \
 	cmd/lockctl/queue.c \
+	cmd/lockctl/quota.c \
 	cmd/lockctl/release.c \
 	cmd/lockctl/report.c \
 	cmd/lockctl/report.h \

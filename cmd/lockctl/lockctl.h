@@ -32,6 +32,7 @@ struct lockctl_options {
     const char *slots;
     bool is_one_per_host;
     bool is_shared;
+    const char *until;
     const char *why;
     bool is_json;
     bool is_html;

@@ -8,6 +8,7 @@
 #include "base/escape.h"
 #include "client/deadline.h"
 #include "client/user.h"
+#include "cmd/lockctl/freeze.h"
 #include "cmd/lockctl/hold.h"
 #include "cmd/lockctl/list.h"
 #include "cmd/lockctl/lockctl.h"
@@ -553,6 +554,7 @@ static void judge(struct shown *shown)
             (void)hf_buf_add_str(&shown->why,
                                  "held by another user; root's own lock is ");
     }
+    freeze_explain(shown->ctl, show->key, &shown->why);
     if ((why.is_sealed || !judge_slots(shown)) && why_print(&why, &shown->why))
         shown->ctl->out.failed = HF_ERR_NOMEM;
 }

@@ -76,6 +76,28 @@ static const struct hf_opt approve_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt freeze_options[] = {
+    OPT(until, TEXT, .names = "until", .argument = "TIME",
+        .help = "When it ends: after a duration such as 2h, at the next "
+                "18:30, or at 2030-01-31T18:30. Times are local unless Z or "
+                "an offset follows the date and time. Required.")
+    OPT(why, TEXT, .names = "why", .argument = "TEXT", .least = 1, .most = 200,
+        .help = "The reason, which refused jobs print. Required.")
+    OPT(is_all, FLAG, .names = "all-keys",
+        .help = "Freeze all keys, instead of a PREFIX.")
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .help = "Print what would happen, and change nothing.")
+    HF_OPT_END,
+};
+
+static const struct hf_opt thaw_options[] = {
+    OPT(is_all, FLAG, .names = "all-keys",
+        .help = "Lift the freeze that was set with --all-keys.")
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .help = "Print what would happen, and change nothing.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt requests_options[] = {
     OPT(is_all, FLAG, .names = "all", .letters = "a",
         .help = "Also list those that were approved.")
@@ -243,7 +265,8 @@ static const enum hf_err errors[] = {
 static const struct hf_exit exits[] = {
     {0, "Success."},
     {1,
-     "The token does not match a current hold, the request is not open, "
+     "The token does not match a current hold, the request is not open, there "
+     "is no such freeze, "
      "somebody else advanced the epoch at the same time, or the cluster is "
      "not empty. Nothing was changed. held: this host does not hold the key. "
      "risk: a waiver is overdue."},

@@ -12,6 +12,7 @@
 
 #include "base/duration.h"
 #include "base/escape.h"
+#include "base/utc.h"
 #include "client/ask.h"
 #include "client/deadline.h"
 #include "client/open.h"
@@ -193,6 +194,29 @@ static enum hf_err add_holder(struct hf_transport *transport, const char *key,
     return err;
 }
 
+static enum hf_err add_freezes(struct hf_transport *transport, const char *key,
+                               struct hf_sys *sys, struct hf_buf *out,
+                               struct hf_error *error)
+{
+    struct hf_request list = {.kind = HF_REQUEST_FREEZE_LIST};
+    enum hf_err err;
+
+    memcpy(list.key, key, sizeof(list.key));
+    err = hf_ask(sys, transport, &list, error);
+    for (size_t i = 0; i < list.freeze_count; i++) {
+        struct hf_wall until = {hf_span_ms(list.freezes[i].until_wall_ms).ns};
+
+        (void)hf_buf_printf(out, "frozen   until %s by ",
+                            hf_utc_print(until, 0).text);
+        add_escaped(out, list.freezes[i].by);
+        (void)hf_buf_add_str(out, ": ");
+        add_escaped(out, list.freezes[i].why);
+        (void)hf_buf_add_str(out, "\n");
+    }
+    hf_request_clear(&list);
+    return err;
+}
+
 static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
                         const struct lockrun_options *options,
                         const struct program *program, struct hf_buf *out,
@@ -227,6 +251,8 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
                               out, error)
                   : add_holder(transport, key, sys, options, out, error);
     }
+    if (!err)
+        err = add_freezes(transport, key, sys, out, error);
     hf_request_clear(&describe);
     return err;
 }

@@ -86,9 +86,17 @@ static int ask_for_key(struct run *run)
 
 static int fail_or_go_without(struct run *run, bool *may_run)
 {
-    int status = unlocked_may_start(run)
-                     ? choose_key(run)
-                     : run_fail(run, hf_session_error(run->session));
+    enum hf_err err = hf_session_error(run->session)->code;
+    struct hf_hold_info outer;
+    int status;
+
+    /* Inside the job that holds the key, this is nothing new. */
+    if ((err == HF_ERR_FROZEN || err == HF_ERR_QUOTA) &&
+        nested_look_up(run, &outer))
+        return nested_end(run, &outer);
+    status = unlocked_may_start(run)
+                 ? choose_key(run)
+                 : run_fail(run, hf_session_error(run->session));
 
     *may_run = !run->cause;
     if (*may_run)

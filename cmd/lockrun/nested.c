@@ -108,8 +108,6 @@ const struct hf_hold_info *nested_among(const struct hf_request *who)
 bool nested_find(const struct run *run, struct hf_hold_info *outer)
 {
     const struct hf_request *busy = hf_session_busy(run->session);
-    const struct hf_hold_info *found;
-    struct hf_request all;
 
     if (busy->info_count == 0)
         return false;
@@ -120,6 +118,14 @@ bool nested_find(const struct run *run, struct hf_hold_info *outer)
      * all. */
     if (outer->kind == HF_HOLD || outer->kind == HF_FLOOR)
         return false;
+    return nested_look_up(run, outer);
+}
+
+bool nested_look_up(const struct run *run, struct hf_hold_info *outer)
+{
+    const struct hf_hold_info *found;
+    struct hf_request all;
+
     busy_show(&run->store, run->key, run->sys, &all);
     found = nested_among(&all);
     if (found)

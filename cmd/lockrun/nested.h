@@ -22,6 +22,8 @@ enum hf_err nested_judge(const struct lockrun_options *options, const char *key,
 /* For a key that is busy or waited for: finds a hold under which we run. May
  * open the store a second time. */
 bool nested_find(const struct run *run, struct hf_hold_info *outer);
+/* The same after an answer that names no holder: asks the store. */
+bool nested_look_up(const struct run *run, struct hf_hold_info *outer);
 /*
  * Does what --nested says. Refuse: reports that and returns the exit status.
  * Join: replaces this process by the command, under the outer hold, and returns

@@ -27,8 +27,9 @@ bool unlocked_may_start(struct run *run)
 
     if (run->transport->is_file)
         return false;
-    /* The class is gone, or no longer for us. */
-    if (err == HF_ERR_CONFIG || err == HF_ERR_DENIED)
+    /* The class is gone, or no longer for us. And a freeze should outlast the
+     * arbiter. */
+    if (err == HF_ERR_CONFIG || err == HF_ERR_DENIED || err == HF_ERR_FROZEN)
         hf_rules_forget(run->sys, place, class_name);
     /* A holder that we have seen goes on running, since its class is open. And
      * a second copy of a service would never end. */

@@ -44,6 +44,10 @@ static bool names_class(enum hf_request_kind kind)
     case HF_REQUEST_EPOCH_ADVANCE:
     case HF_REQUEST_MAP_SHOW:
     case HF_REQUEST_MAP_MOVE:
+    case HF_REQUEST_FREEZE:
+    case HF_REQUEST_THAW:
+    case HF_REQUEST_FREEZE_LIST:
+    case HF_REQUEST_QUOTA_LIST:
     case HF_REQUEST_COUNT:
         break;
     }

@@ -125,6 +125,8 @@ static struct hf_span answer_limit(const struct hf_request *request)
     case HF_REQUEST_WATCH:
     case HF_REQUEST_FORCE: /* a login may be refreshed first */
     case HF_REQUEST_APPROVE:
+    case HF_REQUEST_FREEZE:
+    case HF_REQUEST_THAW:
         return POLL_LIMIT;
     case HF_REQUEST_EPOCH_ADVANCE:
         /* It waits for the longest lease. */
@@ -146,8 +148,7 @@ static void go(struct remote *remote, struct trip *trip, struct hf_time now)
     memcpy(request->secret, remote->secret, sizeof(request->secret));
     hf_buf_reset(&trip->ask.target);
     hf_buf_reset(&trip->ask.body);
-    trip->ask.as_person = request->kind == HF_REQUEST_FORCE ||
-                          request->kind == HF_REQUEST_APPROVE;
+    trip->ask.as_person = hf_request_is_personal(request->kind);
     trip->ask.method = hf_wire_method(request->kind);
     err = hf_wire_add_request(request, &trip->ask.target, &trip->ask.body);
     if (err) {

@@ -52,6 +52,14 @@ int64_t hf_waiver_end(const struct hf_waiver *waiver)
     return days * 86400;
 }
 
+const char *const hf_quota_names[] = {"holds", "waiters", "rate"};
+
+bool hf_class_has_quota(const struct hf_class *class)
+{
+    return class->quota[HF_QUOTA_HOLDS] || class->quota[HF_QUOTA_WAITERS] ||
+           class->quota[HF_QUOTA_RATE];
+}
+
 enum hf_err hf_class_check_name(const char *name, struct hf_error *error)
 {
     size_t size = strlen(name);

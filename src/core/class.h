@@ -19,6 +19,10 @@ enum {
     HF_CLASS_WHO_SIZE = 192
 };
 
+enum hf_quota_kind { HF_QUOTA_HOLDS, HF_QUOTA_WAITERS, HF_QUOTA_RATE };
+enum { HF_QUOTA_KINDS = 3 };
+extern const char *const hf_quota_names[HF_QUOTA_KINDS]; /* "holds", ... */
+
 /* Limits for all classes, in milliseconds. */
 #define HF_TTL_LEAST_MS INT64_C(1000)
 #define HF_TTL_MOST_MS INT64_C(86400000)
@@ -54,6 +58,7 @@ struct hf_class {
     bool correctness; /* purpose: two holders at once would do damage */
     struct hf_waiver waiver; /* set exactly if hf_class_is_risk */
     char key[HF_CLASS_TEMPLATE_SIZE];
+    int64_t quota[HF_QUOTA_KINDS]; /* for each namespace; 0: no limit */
     /* Who may acquire, and who may force a release: names with a blank
      * in between, see hf_class_names. "": everybody, and nobody but root. */
     char allow[HF_CLASS_WHO_SIZE];
@@ -63,6 +68,8 @@ struct hf_class {
 
 /* The built-in class `batch`. */
 extern const struct hf_class hf_class_batch;
+
+bool hf_class_has_quota(const struct hf_class *class);
 
 /*
  * Does one of the patterns in `list` fit one of the names in `names`? Both have

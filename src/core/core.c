@@ -28,6 +28,10 @@ static const struct hf_op_kind *const kinds[] = {
     [HF_REQUEST_EPOCH_ADVANCE] = &hf_op_epoch_advance,
     [HF_REQUEST_MAP_SHOW] = &hf_op_map,
     [HF_REQUEST_MAP_MOVE] = &hf_op_map,
+    [HF_REQUEST_FREEZE] = &hf_op_freeze,
+    [HF_REQUEST_THAW] = &hf_op_freeze,
+    [HF_REQUEST_FREEZE_LIST] = &hf_op_freeze,
+    [HF_REQUEST_QUOTA_LIST] = &hf_op_quota,
 };
 
 /* An operation sends at most three requests in a step: its own, a read of the
@@ -72,6 +76,9 @@ static void op_free(struct hf_op *op)
     } else if (op->kind == &hf_op_map) {
         hf_value_clear(&op->u.map.value);
         hf_value_clear(&op->u.map.epoch);
+    } else if (op->kind == &hf_op_freeze) {
+        hf_value_clear(&op->u.freeze.value);
+        hf_value_clear(&op->u.freeze.epoch);
     } else if (op->kind == &hf_op_seal) {
         hf_value_clear(&op->u.seal.value);
     } else if (op->kind == &hf_op_epoch_advance ||
@@ -128,6 +135,8 @@ void hf_core_free(struct hf_core *core)
     free_all(core, &core->ops);
     free_all(core, &core->blocked);
     hf_keys_clear(&core->keys);
+    hf_spaces_clear(core);
+    free(core->seal.freezes.list);
     hf_timers_clear(&core->timers);
     hf_buf_clear(&core->trace);
     free(core->cancels);
@@ -297,6 +306,7 @@ void hf_op_fail_with(struct hf_op *op, const struct hf_error *error)
     hf_trace(op, "failed: %s", error->text);
     if (op->request) {
         op->request->error = *error;
+        hf_freeze_stay_closed(op);
         hf_op_reply(op, HF_ANSWER_FAILED);
     }
     hf_op_end(op);
@@ -323,8 +333,10 @@ void hf_op_end(struct hf_op *op)
     hf_assert(!op->request);
     hf_send_cancel(core, &op->txn.send);
     hf_timers_set(&core->timers, &op->timer, HF_TIME_NEVER);
-    if (op->kind == &hf_op_acquire)
+    if (op->kind == &hf_op_acquire) {
+        hf_quota_end(op);
         hf_wait_over(op);
+    }
     op->ended = true;
     delist(op);
     core->op_count--;

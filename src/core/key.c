@@ -81,6 +81,15 @@ enum hf_err hf_key_check(const char *text, struct hf_error *error)
     return HF_ERR_OK;
 }
 
+bool hf_key_is_below(const char *key, const char *prefix)
+{
+    size_t size = strlen(prefix);
+
+    return size == 0 ||
+           (strncmp(key, prefix, size) == 0 &&
+            (prefix[size - 1] == '/' || !key[size] || key[size] == '/'));
+}
+
 enum hf_err hf_key_complete(const char *text, const char *home,
                             char key[HF_KEY_SIZE], struct hf_error *error)
 {

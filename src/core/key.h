@@ -32,6 +32,10 @@ enum hf_err hf_key_check(const char *text, struct hf_error *error);
 enum hf_err hf_key_complete(const char *text, const char *home,
                             char key[HF_KEY_SIZE], struct hf_error *error);
 
+/* Does the key begin with these whole segments? "a/b" covers a/b and a/b/c, but
+ * not a/bc; "a/b/" only a/b/c; "" all keys. */
+bool hf_key_is_below(const char *key, const char *prefix);
+
 /* The values of the {words} in a template; NULL: unknown. */
 struct hf_key_words {
     const char *command_path; /* {command path}: a path, or the bare name */

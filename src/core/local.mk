@@ -9,6 +9,8 @@ src_core_libhf_core_a_SOURCES = \
 	src/core/core.h \
 	src/core/force.c \
 	src/core/force.h \
+	src/core/freeze.c \
+	src/core/freeze.h \
 	src/core/key.c \
 	src/core/key.h \
 	src/core/keys.c \
@@ -20,9 +22,11 @@ src_core_libhf_core_a_SOURCES = \
 	src/core/op_describe.c \
 	src/core/op_epoch.c \
 	src/core/op_force.c \
+	src/core/op_freeze.c \
 	src/core/op_keep.c \
 	src/core/op_list.c \
 	src/core/op_map.c \
+	src/core/op_quota.c \
 	src/core/op_release.c \
 	src/core/op_renew.c \
 	src/core/op_session.c \
@@ -30,6 +34,8 @@ src_core_libhf_core_a_SOURCES = \
 	src/core/op_watch.c \
 	src/core/policy.c \
 	src/core/queue.c \
+	src/core/quota.c \
+	src/core/quota.h \
 	src/core/ran.c \
 	src/core/ran.h \
 	src/core/record.c \

@@ -12,7 +12,9 @@
 
 #include "base/timers.h"
 #include "core/core.h"
+#include "core/freeze.h"
 #include "core/keys.h"
+#include "core/quota.h"
 #include "core/record.h"
 #include "core/txn.h"
 
@@ -56,6 +58,8 @@ extern const struct hf_op_kind hf_op_watch;
 extern const struct hf_op_kind hf_op_epoch_show;
 extern const struct hf_op_kind hf_op_epoch_advance;
 extern const struct hf_op_kind hf_op_map;
+extern const struct hf_op_kind hf_op_freeze;
+extern const struct hf_op_kind hf_op_quota;
 extern const struct hf_op_kind hf_op_seal; /* internal, without a request */
 
 enum { HF_HANDOFF_MAX = 6 };
@@ -65,6 +69,7 @@ enum { HF_RENEW_PAGE = HF_STORE_ACTIONS_MAX - 3 };
 struct hf_acquire {
     struct hf_waiter *waiter; /* NULL until the client has to wait */
     struct hf_session_ref session;
+    struct hf_admission quota;
     bool prepared;
     bool waits;   /* the key was not free, and the client wants to wait */
     bool has_key; /* it was granted, and the client knows it */
@@ -167,6 +172,15 @@ struct hf_op {
         } map;
         struct {
             struct hf_value value;
+            struct hf_value epoch;
+            unsigned retries;
+        } freeze;
+        struct {
+            size_t left; /* rows that have not been counted */
+            char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE];
+        } quota;
+        struct {
+            struct hf_value value;
             unsigned retries;
             struct hf_store_identity identity;
         } seal;
@@ -201,8 +215,9 @@ struct hf_seal {
     uint64_t revision; /* of the record */
     struct hf_store_identity identity;
     struct hf_op *reading;
-    bool failed;              /* it could not be read; see `why` */
-    struct hf_map_record map; /* read together with the epoch */
+    bool failed;               /* it could not be read; see `why` */
+    struct hf_map_record map;  /* read together with the epoch */
+    struct hf_freezes freezes; /* the same */
 };
 
 enum { HF_REVOKED_MAX = 32 };
@@ -217,6 +232,7 @@ struct hf_core {
     struct hf_keys keys;
     struct hf_op *graveyard; /* ended in this step; freed in the next */
     struct hf_seal seal;
+    struct hf_space *spaces; /* the most recently used first */
     /* The last leases that renewals have found revoked; see op_renew.c. */
     hf_lease_id revoked[HF_REVOKED_MAX];
     unsigned revoked_count;
@@ -280,6 +296,10 @@ bool hf_seal_known(struct hf_op *op);
 void hf_seal_forget(struct hf_core *core);
 /* Is this epoch record, read with other records, the one that we know? */
 bool hf_seal_agrees(const struct hf_core *core, const struct hf_record *record);
+/* The same, or was it only put again since, for a freeze or a move? That is
+ * enough for a hold that exists, but not for a new one. */
+bool hf_seal_continues(const struct hf_core *core,
+                       const struct hf_record *record);
 
 /* ---- since.c ---- */
 
@@ -307,6 +327,12 @@ bool hf_policy_owns(const struct hf_op *op, const char *session);
  * or approve it? False: the operation has failed and ended. */
 bool hf_policy_allows_person(struct hf_op *op);
 bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force);
+/* May the client freeze or thaw the prefix of its request? False: the operation
+ * has failed and ended. */
+bool hf_policy_allows_freeze(struct hf_op *op);
+/* NULL if there is no such class. */
+const struct hf_class *hf_policy_find_class(const struct hf_core *core,
+                                            const char *name);
 /* False for a class that is unknown. */
 bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name);
 /* May the client use the session that its request names? If not, it gets the
@@ -325,6 +351,8 @@ bool hf_policy_shows_class(const struct hf_op *op,
 /* The same for the key of the request. False: the operation has failed and
  * ended. */
 bool hf_policy_allows_look(struct hf_op *op);
+/* May the client learn about all keys with this prefix? */
+bool hf_policy_shows_all(const struct hf_op *op, const char *prefix);
 /* Is the request allowed? False: the operation has failed and ended. */
 bool hf_policy_allows(struct hf_op *op, const struct hf_class *class);
 

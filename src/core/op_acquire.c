@@ -137,7 +137,7 @@ static bool prepare(struct hf_op *op)
     struct hf_holder *holder = &request->holder;
     const struct hf_class *class = hf_policy_class(op);
 
-    if (!class || !hf_policy_allows(op, class))
+    if (!class || !hf_policy_allows(op, class) || !hf_quota_begin(op, class))
         return false;
     acquire->prepared = true;
     acquire->session = request->session;
@@ -161,6 +161,7 @@ static void look_first(struct hf_op *op)
 {
     hf_txn_begin(&op->txn);
     hf_acquire_reads(op, HF_THEN);
+    hf_quota_count(op);
     op->state = HF_ACQUIRE_READ;
     hf_op_send(op, &op->txn.send);
 }
@@ -206,7 +207,8 @@ void hf_acquire_go(struct hf_op *op)
         hf_wait_look(op);
     else if (acquire->waits)
         hf_wait_enqueue(op);
-    else if (op->core->options.traits.cheap_conflict)
+    else if (op->core->options.traits.cheap_conflict && !acquire->quota.space &&
+             !hf_is_frozen(op))
         try_it(op);
     else
         look_first(op);
@@ -361,6 +363,11 @@ void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen)
 {
     struct hf_error error;
 
+    if (op->request && hf_freeze_check(op, &error)) {
+        op->request->session = op->u.acquire.session;
+        hf_op_fail_with(op, &error);
+        return;
+    }
     hf_trace(op, "busy: %s", why_busy(seen));
     if (op->request) {
         op->request->session = op->u.acquire.session;
@@ -524,11 +531,11 @@ static void tried(struct hf_op *op)
     }
     if (op->state == HF_ACQUIRE_READ && !seen.hold && !seen.floor &&
         (acquire->mode == HF_SHARED || seen.shares->count == 0) &&
-        seen.waits->count == 0) {
+        seen.waits->count == 0 && !hf_is_frozen(op)) {
         /* The epoch may have changed since the read was sent. */
         if (!op->request)
             hf_op_end(op);
-        else if (hf_seal_need(op))
+        else if (hf_seal_need(op) && hf_quota_admits(op, HF_QUOTA_HOLDS))
             try_it(op);
         return;
     }
@@ -536,7 +543,10 @@ static void tried(struct hf_op *op)
         hf_acquire_busy(op, &seen);
         return;
     }
-    hf_trace(op, "has to wait: %s", why_busy(&seen));
+    if (!seen.wait && !hf_quota_admits(op, HF_QUOTA_WAITERS))
+        return;
+    hf_trace(op, "has to wait: %s",
+             hf_is_frozen(op) ? "it is frozen" : why_busy(&seen));
     acquire->waits = true;
     hf_acquire_go(op);
 }

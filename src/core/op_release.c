@@ -182,6 +182,10 @@ static void hand_off(struct hf_op *op)
     const struct hf_release *release = &op->u.release;
     bool overwritten = strcmp(release->heirs[0].hold, op->paths.hold) == 0;
 
+    if (hf_is_frozen(op)) {
+        release_alone(op, true);
+        return;
+    }
     hf_txn_begin(&op->txn);
     op->txn.send.store.expect = op->core->seal.identity;
     hf_txn_if_unchanged(&op->txn, op->paths.epoch, op->core->seal.revision);
@@ -365,7 +369,7 @@ static void went(struct hf_op *op)
 
     if (op->state == PLAIN && release->hold.mode == HF_SHARED &&
         release->heir_count > 0 && op->core->seal.known &&
-        !op->core->seal.sealed) {
+        !op->core->seal.sealed && !hf_is_frozen(op)) {
         pass_on_shared(op);
         return;
     }

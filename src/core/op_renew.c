@@ -137,7 +137,7 @@ static void looked(struct hf_op *op)
     const struct hf_record *session = hf_txn_record(&op->txn, READ_SESSION);
     size_t i;
 
-    if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH))) {
+    if (!hf_seal_continues(op->core, hf_txn_record(&op->txn, READ_EPOCH))) {
         begin_again(op);
         return;
     }

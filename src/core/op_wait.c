@@ -101,7 +101,7 @@ static bool may_go(const struct hf_op *op, const struct hf_acquire_seen *seen)
     const struct hf_acquire *acquire = &op->u.acquire;
 
     return !seen->hold && !seen->floor && acquire->ahead_count == 0 &&
-           !acquire->deep && !seen->share &&
+           !acquire->deep && !seen->share && !hf_is_frozen(op) &&
            (acquire->mode == HF_SHARED || seen->shares->count == 0);
 }
 
@@ -395,7 +395,8 @@ void hf_wait_look(struct hf_op *op)
         return;
     hf_txn_begin(&op->txn);
     acquire->only_reads =
-        !op->core->options.traits.cheap_conflict && !acquire->saw_free;
+        hf_is_frozen(op) ||
+        (!op->core->options.traits.cheap_conflict && !acquire->saw_free);
     if (acquire->only_reads)
         only_read(op);
     else if (acquire->deep)
@@ -507,7 +508,7 @@ void hf_wait_left(struct hf_op *op)
     }
     hf_acquire_see(op, &seen);
     revision = hf_acquire_granted_at(op, &seen);
-    if (revision && hf_seal_agrees(op->core, seen.epoch)) {
+    if (revision && hf_seal_continues(op->core, seen.epoch)) {
         /* The key was passed to us at the last moment. */
         hf_acquire_granted(op, revision);
         return;

@@ -106,6 +106,10 @@ static bool needs_session(enum hf_request_kind kind)
     case HF_REQUEST_EPOCH_ADVANCE:
     case HF_REQUEST_MAP_SHOW:
     case HF_REQUEST_MAP_MOVE:
+    case HF_REQUEST_FREEZE:
+    case HF_REQUEST_THAW:
+    case HF_REQUEST_FREEZE_LIST:
+    case HF_REQUEST_QUOTA_LIST:
     case HF_REQUEST_COUNT:
         break;
     }
@@ -130,17 +134,30 @@ bool hf_policy_allows_session(struct hf_op *op)
     return false;
 }
 
+const struct hf_class *hf_policy_find_class(const struct hf_core *core,
+                                            const char *name)
+{
+    for (size_t i = 0; i < core->classes->count; i++) {
+        if (strcmp(core->classes->list[i]->name, name) == 0)
+            return core->classes->list[i];
+    }
+    return NULL;
+}
+
 const struct hf_class *hf_policy_class(struct hf_op *op)
 {
-    const struct hf_core_classes *classes = op->core->classes;
     const char *name = op->request->class_name;
-    size_t i;
+    const struct hf_class *class = hf_policy_find_class(op->core, name);
 
-    for (i = 0; i < classes->count; i++) {
-        if (strcmp(classes->list[i]->name, name) == 0)
-            return classes->list[i];
-    }
-    hf_op_fail(op, HF_ERR_CONFIG, "unknown class \"%.64s\"", name);
+    if (!class)
+        hf_op_fail(op, HF_ERR_CONFIG, "unknown class \"%.64s\"", name);
+    else if (hf_class_has_quota(class) && !op->core->options.is_shared)
+        hf_op_fail(op, HF_ERR_CONFIG,
+                   "class %s has a quota, which only an arbiter enforces; use "
+                   "one, or remove the quota",
+                   name);
+    else
+        return class;
     return NULL;
 }
 
@@ -233,15 +250,72 @@ static bool is_operator(const struct hf_op *op, const char *class_name)
            hf_class_names(operators, op->request->names);
 }
 
-bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name)
+/* How many of the keys below a prefix a class reserves. */
+enum reach { NONE, SOME, ALL };
+
+static enum reach reach_of(const struct hf_class *class, const char *prefix)
+{
+    const char *list = class->reserves;
+    enum reach reach = NONE;
+
+    while (*(list += strspn(list, " "))) {
+        char pattern[HF_CLASS_WHO_SIZE] = "";
+        size_t size = strcspn(list, " *");
+
+        memcpy(pattern, list, size);
+        if (list[size] == '*' && strncmp(prefix, pattern, size) == 0)
+            return ALL;
+        if (hf_key_is_below(pattern, prefix))
+            reach = SOME;
+        list += strcspn(list, " ");
+    }
+    return reach;
+}
+
+bool hf_policy_shows_all(const struct hf_op *op, const char *prefix)
 {
     const struct hf_core_classes *classes = op->core->classes;
 
     for (size_t i = 0; i < classes->count; i++) {
-        if (strcmp(classes->list[i]->name, class_name) == 0)
-            return classes->list[i]->fenced;
+        if (reach_of(classes->list[i], prefix) == SOME &&
+            !hf_policy_shows_class(op, classes->list[i]))
+            return false;
     }
-    return false;
+    return hf_policy_shows(op, prefix);
+}
+
+/* It takes an operator of every class whose jobs it could stop. */
+bool hf_policy_allows_freeze(struct hf_op *op)
+{
+    const struct hf_core_classes *classes = op->core->classes;
+    const struct hf_request *request = op->request;
+    bool is_reserved = false;
+
+    if (!op->core->options.is_shared || request->sees_all)
+        return true;
+    for (size_t i = 0; i < classes->count; i++)
+        if (reach_of(classes->list[i], request->key) == ALL)
+            is_reserved = true;
+    for (size_t i = 0; i < classes->count; i++) {
+        const struct hf_class *class = classes->list[i];
+
+        if ((is_reserved && reach_of(class, request->key) == NONE) ||
+            is_operator(op, class->name))
+            continue;
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "%s is not among the operators of class %s, which may lock "
+                   "these keys; ask one of them",
+                   request->identity, class->name);
+        return false;
+    }
+    return true;
+}
+
+bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name)
+{
+    const struct hf_class *class = hf_policy_find_class(op->core, class_name);
+
+    return class && class->fenced;
 }
 
 /* This holds for who asks, too: an unknown one could be the approver. */
@@ -380,6 +454,10 @@ bool hf_policy_allows(struct hf_op *op, const struct hf_class *class)
     case HF_REQUEST_EPOCH_ADVANCE:
     case HF_REQUEST_MAP_SHOW:
     case HF_REQUEST_MAP_MOVE:
+    case HF_REQUEST_FREEZE:
+    case HF_REQUEST_THAW:
+    case HF_REQUEST_FREEZE_LIST:
+    case HF_REQUEST_QUOTA_LIST:
     case HF_REQUEST_COUNT:
         break;
     }

@@ -6,6 +6,7 @@
  *
  *   epoch              epoch, store id, who advanced it and why
  *   map                which keys this cluster serves, if there are several
+ *   freezes            where nothing is granted, see core/freeze.h
  *   session/ID         user, host, start                      (session's lease)
  *   hold/KEY           the exclusive holder                   (session's lease)
  *   share/KEY//GRANT   a shared holder                        (session's lease)

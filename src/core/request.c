@@ -54,9 +54,17 @@ void hf_request_clear(struct hf_request *request)
     free(request->risks);
     free(request->forces);
     free(request->maps);
+    free(request->freezes);
+    free(request->quotas);
     memset(&request->answer, 0,
            sizeof(*request) - offsetof(struct hf_request, answer));
     request->state_fd = -1;
+}
+
+bool hf_request_is_personal(enum hf_request_kind kind)
+{
+    return kind == HF_REQUEST_FORCE || kind == HF_REQUEST_APPROVE ||
+           kind == HF_REQUEST_FREEZE || kind == HF_REQUEST_THAW;
 }
 
 const char *hf_request_name(enum hf_request_kind kind)

@@ -163,6 +163,35 @@ struct hf_force_input {
     bool all;     /* FORCE_LIST: also the approved ones */
 };
 
+/* Nothing is granted below `prefix` (hf_key_is_below) for a while. */
+struct hf_freeze {
+    char prefix[HF_KEY_SIZE];
+    char by[HF_IDENTITY_SIZE];
+    char why[HF_NOTE_SIZE];
+    int64_t since_wall_ms;
+    int64_t until_wall_ms;
+    uint32_t clusters_without; /* how many of an arbiter's clusters lack it */
+};
+
+struct hf_freeze_input {
+    int64_t until_wall_ms;   /* FREEZE: within the next 365 days */
+    char why[HF_NOTE_SIZE];  /* FREEZE */
+    char by[HF_PERSON_SIZE]; /* FREEZE: unless the transport knows who asks */
+    bool dry_run;            /* check, and change nothing */
+};
+
+/* "tenant/namespace/" with its NUL. */
+enum { HF_NAMESPACE_SIZE = 2 * HF_KEY_SEGMENT_MAX + 3 };
+
+struct hf_quota_info {
+    char name[HF_NAMESPACE_SIZE]; /* "": the class is not in use */
+    char class_name[HF_CLASS_NAME_SIZE];
+    char cluster[HF_CLUSTER_NAME_SIZE];
+    int64_t limits[HF_QUOTA_KINDS];
+    uint64_t used[2]; /* holds and waiters */
+    uint64_t refused; /* by this service */
+};
+
 /* A change to a key or to its queue. */
 enum hf_notice_kind {
     HF_NOTICE_QUEUED,      /* a client waits for the key */
@@ -290,6 +319,8 @@ struct hf_request {
          * that the operator saw, and who advances it and why; then the answer.
          */
         struct hf_epoch_info epoch;
+        /* FREEZE, THAW: with the prefix in `key`. */
+        struct hf_freeze_input freeze;
         struct hf_map_step step;     /* MAP_MOVE; NOT_HELD if it is outdated */
         struct hf_force_input force; /* with `key`, or a prefix there */
         struct hf_class rules;       /* DESCRIBE: the answer */
@@ -300,6 +331,7 @@ struct hf_request {
     enum hf_answer answer;
     bool unsettled; /* FAILED: perhaps it was granted; close the session */
     bool revoked;   /* FAILED, RENEW: stop the job, then release its key */
+    uint8_t over;   /* FAILED with QUOTA: enum hf_quota_kind; not on the wire */
     uint64_t token;
     bool waited; /* GRANTED after waiting in the queue */
     /* SESSION_OPEN: `session` and `ttl_ms` as granted, and these: */
@@ -340,6 +372,12 @@ struct hf_request {
     size_t risk_count;
     struct hf_map_info *maps; /* MAP_SHOW: one */
     size_t map_count;
+    /* FREEZE: the new one. THAW: the one that was lifted, if any. FREEZE_LIST:
+     * all, or those that cover `key`. */
+    struct hf_freeze *freezes;
+    size_t freeze_count;
+    struct hf_quota_info *quotas; /* QUOTA_LIST; see `more` */
+    size_t quota_count;
 
     /* ---- used by the service; zero before submit ---- */
     struct hf_op *op;         /* what handles it, */
@@ -349,6 +387,8 @@ struct hf_request {
 
 /* Free the memory of the answer, and zero its fields. The input stays. */
 void hf_request_clear(struct hf_request *request);
+/* Does it matter which person asks? Only then does a login count. */
+bool hf_request_is_personal(enum hf_request_kind kind);
 const char *hf_request_name(enum hf_request_kind kind);
 
 #endif

@@ -9,12 +9,14 @@
 #include "core/op.h"
 
 enum { READING, WRITING };
+enum { READ_EPOCH, READ_FREEZES, READ_MAP };
 enum { RETRIES_MAX = 5 };
 
 static void read_record(struct hf_op *op)
 {
     hf_txn_begin(&op->txn);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.epoch);
+    (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_FREEZES);
     if (op->core->options.map)
         (void)hf_txn_get(&op->txn, HF_THEN, HF_PATH_MAP);
     /* A write usually follows immediately; see struct hf_store_request. */
@@ -118,7 +120,9 @@ static void judge(struct hf_op *op, const struct hf_record *found)
         return;
     }
     if (hf_record_decode_epoch(found->value, &record, &error) ||
-        (options->map && hf_record_decode_map(hf_txn_record(&op->txn, 1),
+        hf_freezes_decode(hf_txn_record(&op->txn, READ_FREEZES),
+                          &op->core->seal.freezes, &error) ||
+        (options->map && hf_record_decode_map(hf_txn_record(&op->txn, READ_MAP),
                                               &op->core->seal.map, &error))) {
         give_up(op, &error);
         return;
@@ -161,7 +165,7 @@ static void seal_answer(struct hf_op *op, struct hf_send *send)
     case HF_OUTCOME_COMMITTED:
         if (op->state == READING) {
             op->u.seal.identity = store->identity;
-            judge(op, hf_txn_record(&op->txn, 0));
+            judge(op, hf_txn_record(&op->txn, READ_EPOCH));
             return;
         }
         break; /* written by us or by somebody else: read it again */
@@ -240,4 +244,18 @@ void hf_seal_forget(struct hf_core *core)
 bool hf_seal_agrees(const struct hf_core *core, const struct hf_record *record)
 {
     return core->seal.known && record && record->changed == core->seal.revision;
+}
+
+bool hf_seal_continues(const struct hf_core *core,
+                       const struct hf_record *record)
+{
+    const struct hf_seal *seal = &core->seal;
+    struct hf_epoch_record now;
+
+    if (hf_seal_agrees(core, record))
+        return true;
+    return record && !seal->sealed && record->changed > seal->revision &&
+           !hf_record_decode_epoch(record->value, &now, NULL) && !now.sealed &&
+           now.epoch == seal->epoch &&
+           memcmp(now.store_id, seal->identity.id, sizeof(now.store_id)) == 0;
 }

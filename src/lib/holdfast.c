@@ -72,6 +72,8 @@ static enum holdfast_status status_of(enum hf_err err)
     case HOLDFAST_DENIED:
     case HOLDFAST_CONFIG:
     case HOLDFAST_LOST:
+    case HOLDFAST_FROZEN:
+    case HOLDFAST_QUOTA:
         return (enum holdfast_status)status;
     default:
         return HOLDFAST_UNAVAILABLE;

@@ -31,7 +31,9 @@ enum holdfast_status {
     HOLDFAST_BUSY = 75,        /* somebody else holds the key */
     HOLDFAST_DENIED = 77,      /* the class does not allow it */
     HOLDFAST_CONFIG = 78,      /* a wrong holdfast.yaml, or an unknown class */
-    HOLDFAST_LOST = 79         /* the lease is lost, or about to be */
+    HOLDFAST_LOST = 79,        /* the lease is lost, or about to be */
+    HOLDFAST_FROZEN = 87,      /* an operator has frozen the key */
+    HOLDFAST_QUOTA = 88        /* its namespace has reached its quota */
 };
 
 enum holdfast_mode { HOLDFAST_EXCLUSIVE, HOLDFAST_SHARED };

@@ -42,6 +42,8 @@ static const char *phrase(int status)
         return "URI Too Long";
     case 417:
         return "Expectation Failed";
+    case 423:
+        return "Locked";
     case 429:
         return "Too Many Requests";
     case 431:

@@ -181,7 +181,7 @@ static enum hf_err read_text(struct reader *reader,
     return HF_ERR_OK;
 }
 
-/* A login counts only for a force-release. */
+/* A login counts only for what operators do. */
 static bool is_who(const struct hf_class_field *field, const char *name)
 {
     static const char *const kinds[] = {

@@ -21,6 +21,10 @@ static int status_of(enum hf_err code)
         return 404; /* an unknown class; no such hold to force */
     case HF_ERR_LOST:
         return 410;
+    case HF_ERR_FROZEN:
+        return 423;
+    case HF_ERR_QUOTA:
+        return 429;
     case HF_ERR_UNAVAILABLE:
     case HF_ERR_SEALED:
     case HF_ERR_NOMEM:

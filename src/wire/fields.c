@@ -353,6 +353,62 @@ static const struct hf_field MAP_MOVE_in[] = {
     HF_FIELD_END,
 };
 
+static const struct hf_field freeze_fields[] = {
+    HF_FIELD(struct hf_freeze, prefix, TEXT, ALWAYS),
+    HF_FIELD(struct hf_freeze, by, TEXT, ALWAYS),
+    HF_FIELD(struct hf_freeze, why, TEXT, ALWAYS),
+    HF_FIELD_AS("since_ms", struct hf_freeze, since_wall_ms, I64, ALWAYS),
+    HF_FIELD_AS("until_ms", struct hf_freeze, until_wall_ms, I64, ALWAYS),
+    HF_FIELD(struct hf_freeze, clusters_without, U32, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+static const struct hf_field FREEZE_in[] = {
+    CLUSTER,
+    CALL("prefix", request.key, TEXT, ALWAYS),
+    CALL("until_ms", request.freeze.until_wall_ms, I64, ALWAYS),
+    CALL("why", request.freeze.why, TEXT, ALWAYS),
+    CALL("dry_run", request.freeze.dry_run, BOOL, OPTIONAL),
+    HF_FIELD_END,
+};
+static const struct hf_field THAW_in[] = {
+    CLUSTER,
+    CALL("prefix", request.key, TEXT, ALWAYS),
+    CALL("dry_run", request.freeze.dry_run, BOOL, OPTIONAL),
+    HF_FIELD_END,
+};
+static const struct hf_field FREEZE_LIST_in[] = {
+    CLUSTER, CALL("for_key", request.key, TEXT, OPTIONAL), HF_FIELD_END};
+static const struct hf_field FREEZE_LIST_out[] = {
+    HF_FIELD_LIST_AS("freezes", struct hf_call, request.freezes,
+                     request.freeze_count, ALWAYS, freeze_fields),
+    HF_FIELD_IGNORE_OTHERS,
+};
+#define FREEZE_out FREEZE_LIST_out
+#define THAW_out FREEZE_LIST_out
+
+#define QUOTA(name, member, kind)                                              \
+    HF_FIELD_AS(name, struct hf_quota_info, member, kind, OPTIONAL)
+static const struct hf_field quota_fields[] = {
+    QUOTA("namespace", name, TEXT),
+    QUOTA("class", class_name, TEXT),
+    QUOTA("cluster", cluster, TEXT),
+    QUOTA("holds", used[HF_QUOTA_HOLDS], U64),
+    QUOTA("holds_max", limits[HF_QUOTA_HOLDS], I64),
+    QUOTA("waiters", used[HF_QUOTA_WAITERS], U64),
+    QUOTA("waiters_max", limits[HF_QUOTA_WAITERS], I64),
+    QUOTA("rate_max", limits[HF_QUOTA_RATE], I64),
+    QUOTA("refused", refused, U64),
+    HF_FIELD_IGNORE_OTHERS,
+};
+static const struct hf_field QUOTA_LIST_in[] = {
+    CLUSTER, CALL("prefix", request.key, TEXT, OPTIONAL), HF_FIELD_END};
+static const struct hf_field QUOTA_LIST_out[] = {
+    HF_FIELD_LIST_AS("quotas", struct hf_call, request.quotas,
+                     request.quota_count, ALWAYS, quota_fields),
+    CALL("more", request.more, BOOL, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
 const struct hf_wire_row hf_wire_rows[HF_REQUEST_COUNT] = {
 #define HF_REQUEST(name, method, path, text)                                   \
     [HF_REQUEST_##name] = {method, path, name##_in, name##_out},

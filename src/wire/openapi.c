@@ -219,6 +219,10 @@ static void add_responses(struct hf_json *json, enum hf_request_kind kind)
         add_response(json, "202",
                      "still waiting: ask again with the same grant", type, out);
         add_response(json, "409", "taken", type, out);
+        add_response(json, "423", "frozen", "application/problem+json",
+                     hf_wire_problem_fields);
+        add_response(json, "429", "the namespace has reached its quota",
+                     "application/problem+json", hf_wire_problem_fields);
     } else if (kind == HF_REQUEST_RELEASE || !out->name) {
         add_response(json, "204", "done", type, NULL);
     } else {

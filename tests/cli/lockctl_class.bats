@@ -31,12 +31,12 @@ teardown() { lockctl_teardown; }
 @test "lint prints file, line and column, and suggests a correction" {
     printf 'mode: shared\nttl:\n  defualt: 5s\n' >"$D/classes/a.yaml"
     echo 'queue: memory' >"$D/classes/b.yaml"
-    echo 'quota: {holds: 5}' >"$D/classes/c.yaml"
+    echo 'lock_delay: 5s' >"$D/classes/c.yaml"
     run lockctl class lint
     [ "$status" = 78 ]
     [ "${lines[0]}" = "$D/classes/a.yaml:3:3: \"ttl.defualt\" is not a field of a class; did you mean \"default\"?" ]
     [ "${lines[1]}" = "$D/classes/b.yaml:1:8: queue: this version does not support memory; use durable" ]
-    [ "${lines[2]}" = "$D/classes/c.yaml:1:1: this version does not support quota (limits on holds, waiters and acquisitions): remove it" ]
+    [ "${lines[2]}" = "$D/classes/c.yaml:1:1: this version does not support lock_delay (keep the key of a vanished holder locked for one more lease): remove it" ]
     [ "${#lines[@]}" = 3 ]
 }
 

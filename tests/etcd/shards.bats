@@ -245,3 +245,23 @@ at_most_one() {
     wrong 'tiers: {coord: [a], entity: [a]}' 'both or neither'
     wrong 'tiers: {coord: [a], entity: [a], entity_keys: [shop]}' 'end with a slash'
 }
+
+@test "a freeze is in every cluster, and a move waits until a new one has it too" {
+    mkdir "$D/two.classes"
+    echo 'quota: {holds: 7}' >"$D/two.classes/batch.yaml"
+    serve one a 'coord: [a]'
+    move a
+    lockctl freeze e/ --until=1h --why=first
+    serve two 'a b' "$ENTITY_B"
+    first_epoch b
+    fails 64 'not every cluster has the freeze of e/' lockctl cluster move --yes
+    lockctl freeze e/ --until=1h --why=again
+    move
+    take 423 e/n/k
+    lockctl show e/n/k | grep again
+    [ "$(lockctl freezes | grep -c e/)" = 1 ]
+    lockctl thaw e/
+    take 201 e/n/k
+    take 201 t/n/k
+    [ "$(lockctl quota | grep -cE '^(e/n/ .* 1/7 .* b|t/n/ .* 1/7 .* a)$')" = 2 ]
+}

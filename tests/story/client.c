@@ -324,6 +324,23 @@ static void do_sees(struct story *story, struct client *client)
     client->news[0] = '\0';
 }
 
+static void do_freeze(struct story *story, struct client *client,
+                      enum hf_request_kind kind)
+{
+    struct hf_request request;
+    char text[LINE_MAX_];
+
+    story_start_request(client, &request, kind);
+    memcpy(request.key, "t/n/", sizeof("t/n/"));
+    request.sees_all = true;
+    request.freeze =
+        (struct hf_freeze_input){.until_wall_ms = 60000, .why = "repair"};
+    compare(story, story_ask(story, client, &request)
+                       ? plain_answer(&request, text)
+                       : "silence");
+    hf_request_clear(&request);
+}
+
 static void do_steal(struct story *story, struct client *client)
 {
     const struct client *from = story_client_of(story, story_word(story, 2));
@@ -388,6 +405,10 @@ void story_do_client(struct story *story, struct client *client, int number)
         do_force(story, client, HF_REQUEST_FORCE);
     } else if (strcmp(verb, "approves") == 0) {
         do_force(story, client, HF_REQUEST_APPROVE);
+    } else if (strcmp(verb, "freezes") == 0) {
+        do_freeze(story, client, HF_REQUEST_FREEZE);
+    } else if (strcmp(verb, "thaws") == 0) {
+        do_freeze(story, client, HF_REQUEST_THAW);
     } else if (strcmp(verb, "close") == 0) {
         do_plain(story, client, HF_REQUEST_SESSION_CLOSE);
     } else if (strcmp(verb, "job") == 0) {

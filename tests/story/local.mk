@@ -8,6 +8,7 @@ tests_story_story_LDADD = src/service/libhf_service.a \
 STORIES = \
 	tests/story/epoch.story \
 	tests/story/force.story \
+	tests/story/freeze.story \
 	tests/story/grant.story \
 	tests/story/keep.story \
 	tests/story/many.story \

@@ -11,6 +11,7 @@
  *   c1 acquire KEY [shared] [wait TIME] -> granted T1 | busy c2 [place N] |
  *                                          lost | failed WORD | waiting
  *   c1 hears -> granted T1    the answer to a waiting acquire, or "silence"
+ *   c1 freezes|thaws -> done  all keys of the story
  *   c1 renew -> stands | gone | lost | failed WORD
  *   c1 release [T1] [last] -> done | not-held | failed WORD
  *                             T1 or its newest grant; last: ends its session

@@ -123,7 +123,8 @@ static void commands_come_first(void **state)
            "help exit quit ls show held queue jobs history risk report watch "
            "top shell "
            "acquire release "
-           "force-release approve requests config login logout class epoch "
+           "force-release approve requests freeze thaw freezes quota config "
+           "login logout class epoch "
            "cluster ",
            HF_OFFER_NOTHING, "");
     offers("", "sh", "show shell ", HF_OFFER_NOTHING, "sh");

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/quota.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/acquire.h"
+
+#define SECOND hf_span_ms(1000)
+/* The pauses double from 4 ms, and add up to 8 s: longer than etcd's election.
+ */
+enum { RECOUNTS_MAX = 11 };
+
+struct hf_space *hf_space_use(struct hf_core *core, const char *key,
+                              const struct hf_class *class)
+{
+    struct hf_space **at = &core->spaces;
+    struct hf_space **idle = NULL;
+    struct hf_space *space;
+    char name[HF_NAMESPACE_SIZE] = "";
+    size_t count = 0;
+
+    memcpy(name, key, hf_key_namespace_size(key) + 1);
+    for (; *at && strcmp((*at)->name, name) != 0; at = &(*at)->next) {
+        count++;
+        if (!(*at)->users)
+            idle = at;
+    }
+    if (*at) {
+        space = *at;
+        *at = space->next;
+    } else if (idle && count >= HF_SPACES_MAX) {
+        space = *idle;
+        *idle = space->next;
+        memset(space, 0, sizeof(*space));
+    } else {
+        space = calloc(1, sizeof(*space));
+        if (!space)
+            return NULL;
+    }
+    memcpy(space->name, name, sizeof(name));
+    memcpy(space->class_name, class->name, sizeof(class->name));
+    space->next = core->spaces;
+    core->spaces = space;
+    return space;
+}
+
+void hf_spaces_clear(struct hf_core *core)
+{
+    while (core->spaces) {
+        struct hf_space *space = core->spaces;
+
+        core->spaces = space->next;
+        free(space);
+    }
+}
+
+size_t hf_space_count(struct hf_txn *txn, const char *name,
+                      char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE])
+{
+    static const char *const nouns[] = {"hold", "share", "wait"};
+    size_t at = txn->branch.then_count;
+
+    for (size_t i = 0; i < HF_COUNT_READS; i++) {
+        char path[HF_PATH_SIZE];
+
+        hf_path_of(path, nouns[i], name);
+        memcpy(paths[i], path, strlen(path) + 1);
+        (void)hf_txn_list(txn, HF_THEN, paths[i], 1);
+    }
+    return at;
+}
+
+void hf_space_counted(const struct hf_txn *txn, size_t at, uint64_t used[2])
+{
+    used[HF_QUOTA_HOLDS] =
+        hf_txn_list_of(txn, at)->count + hf_txn_list_of(txn, at + 1)->count;
+    used[HF_QUOTA_WAITERS] = hf_txn_list_of(txn, at + 2)->count;
+}
+
+/* ---- ACQUIRE ------------------------------------------------------------- */
+
+bool hf_quota_begin(struct hf_op *op, const struct hf_class *class)
+{
+    struct hf_admission *quota = &op->u.acquire.quota;
+
+    if (!hf_class_has_quota(class))
+        return true;
+    quota->space = hf_space_use(op->core, op->request->key, class);
+    if (!quota->space) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the quota");
+        return false;
+    }
+    quota->space->users++;
+    memcpy(quota->limits, class->quota, sizeof(quota->limits));
+    return true;
+}
+
+/* From now on the store counts our record, if it was put. */
+static void settle(struct hf_admission *quota)
+{
+    if (quota->pending)
+        ++*quota->pending;
+    quota->pending = NULL;
+}
+
+void hf_quota_end(struct hf_op *op)
+{
+    struct hf_admission *quota = &op->u.acquire.quota;
+
+    settle(quota);
+    if (quota->space)
+        quota->space->users--;
+}
+
+static bool needs_count(const struct hf_admission *quota)
+{
+    return quota->limits[HF_QUOTA_HOLDS] || quota->limits[HF_QUOTA_WAITERS];
+}
+
+void hf_quota_count(struct hf_op *op)
+{
+    struct hf_admission *quota = &op->u.acquire.quota;
+
+    settle(quota);
+    if (!needs_count(quota))
+        return;
+    memcpy(quota->answered, quota->space->answered, sizeof(quota->answered));
+    quota->counts_at =
+        hf_space_count(&op->txn, quota->space->name, quota->space->paths);
+}
+
+static bool refuse(struct hf_op *op, enum hf_quota_kind kind)
+{
+    const struct hf_admission *quota = &op->u.acquire.quota;
+
+    quota->space->refused++;
+    op->request->over = (uint8_t)kind;
+    op->request->session = op->u.acquire.session;
+    hf_op_fail(op, HF_ERR_QUOTA,
+               "namespace %s has reached the quota of class %s (%s: %u%s); try "
+               "again later, or see lockctl quota",
+               quota->space->name, op->request->class_name,
+               hf_quota_names[kind], (unsigned)quota->limits[kind],
+               kind == HF_QUOTA_RATE ? " per second" : "");
+    return false;
+}
+
+static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
+{
+    struct hf_admission *quota = &op->u.acquire.quota;
+    uint64_t holds = (uint64_t)quota->limits[HF_QUOTA_HOLDS];
+    uint64_t limit = (uint64_t)quota->limits[kind];
+    uint64_t unseen = quota->space->admitted[kind] - quota->answered[kind];
+    uint64_t used[2];
+
+    hf_space_counted(&op->txn, quota->counts_at, used);
+    /* Waiters become holders unchecked, so the queue must not be a way in. */
+    if (holds && used[HF_QUOTA_HOLDS] > holds)
+        return refuse(op, HF_QUOTA_HOLDS);
+    if (!limit || used[kind] + unseen < limit)
+        return true;
+    if (used[kind] >= limit || quota->recounts == RECOUNTS_MAX)
+        return refuse(op, kind);
+    /* Those writes may fail, or be in the count already. */
+    hf_trace(op, "counts again: other requests may use up the quota");
+    op->state = HF_ACQUIRE_START;
+    hf_op_wake_at(
+        op, hf_time_add(op->core->now, hf_span_ms(4 << quota->recounts++)));
+    return false;
+}
+
+/* A token bucket that holds one second's worth. */
+static bool pay(struct hf_op *op)
+{
+    struct hf_admission *quota = &op->u.acquire.quota;
+    struct hf_time until = quota->space->paid_until;
+
+    if (!quota->limits[HF_QUOTA_RATE] || quota->has_paid)
+        return true;
+    if (hf_time_reached(until, op->core->now))
+        until = op->core->now;
+    until.ns += SECOND.ns / quota->limits[HF_QUOTA_RATE];
+    if (hf_time_since(until, op->core->now).ns > SECOND.ns)
+        return refuse(op, HF_QUOTA_RATE);
+    quota->space->paid_until = until;
+    quota->has_paid = true;
+    return true;
+}
+
+bool hf_quota_admits(struct hf_op *op, enum hf_quota_kind kind)
+{
+    struct hf_admission *quota = &op->u.acquire.quota;
+
+    if (!quota->space)
+        return true;
+    if (op->state != HF_ACQUIRE_READ) {
+        /* Its try has lost a race, and a try does not count. */
+        hf_acquire_go(op);
+        return false;
+    }
+    if ((needs_count(quota) && !has_room(op, kind)) || !pay(op))
+        return false;
+    quota->space->admitted[kind]++;
+    quota->pending = &quota->space->answered[kind];
+    return true;
+}

@@ -1,0 +1,55 @@
+# SPDX-License-Identifier: Apache-2.0
+# Freezes and quotas, on whichever store: tests/arbiter/limits.bats, tests/etcd/limits.bats.
+
+limits_setup() {
+    arbiter_setup
+    export HOLDFAST_STORE=unix:$socket HOLDFAST_RULES=$D/rules
+    echo 'quorum_loss: open' >"$D/classes/open.yaml"
+    echo '{quota: {holds: 5, waiters: 2}, quorum_loss: open}' >"$D/classes/few.yaml"
+}
+
+# exits STATUS TEXT COMMAND...
+exits() {
+    run "${@:3}"
+    echo "$status: $output"
+    [[ $status == "$1" && $output == *"$2"* ]]
+}
+
+has_metric() { ask GET /metrics | grep -xF "$1"; }
+has_waiters() { [[ $(lockctl show --json "$1") == *"\"waiting\":$2,"* ]]; }
+
+# rush CLASS KEYS SOCKET...: ask each arbiter for all keys at once, such as t/n/[1-9].
+# Prints how many were granted. All others must have met the quota.
+rush() {
+    local socket
+    for socket in "${@:3}"; do
+        curl -s -Z --parallel-immediate --unix-socket "$socket" -o /dev/null \
+            -w '%{http_code}\n' -d "{\"class\":\"$1\",\"ttl_ms\":600000}" \
+            "http://arbiter/v1/locks/$2-${socket##*/}" 2>/dev/null &
+    done | cat >"$D/statuses"
+    grep -vxE '201|429' "$D/statuses" || grep -cx 201 "$D/statuses"
+}
+
+# freeze_scene [LOCKCTL-OPTION]: a job runs and another waits when the freeze comes.
+freeze_scene() {
+    local holder waiter
+    lockrun --key=t/n/k -- sh -c ": >$D/began; until [ -e $D/end ]; do sleep 0.1; done
+        lockrun --key=t/n/k --nested=join -- true" 3>&- &
+    holder=$! pids+=($!)
+    within 60 test -e "$D/began"
+    lockrun --key=t/n/k -w 10m -- touch "$D/ran" 3>&- &
+    waiter=$! pids+=($!)
+    within 60 has_waiters t/n/k 1
+    lockctl freeze t/n --until=1h --why='new disks' "$@"
+    exits 87 ': new disks;' lockrun --key=t/n/k --skip -- true
+    exits 87 'is frozen until 2' lockrun --key=t/n/other -s -w 0.2 -- true
+    lockrun --key=t/next -- true
+    touch "$D/end"
+    wait "$holder"
+    exits 0 'frozen until' lockctl show t/n/k
+    has_waiters t/n/k 1
+    [ ! -e "$D/ran" ]
+    lockctl thaw t/n "$@"
+    wait "$waiter"
+    [ -e "$D/ran" ]
+}

@@ -1,0 +1,164 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Freezes and quotas, with an arbiter that has its own store, and without one.
+load arbiter
+load limits
+
+setup() { limits_setup; }
+teardown() { arbiter_teardown; }
+
+alone() { export HOLDFAST_STORE=sqlite:$D/alone.db HOLDFAST_CLASSES=$D/classes; }
+as() { setpriv --reuid "$1" --regid "$(id -g "$1")" --clear-groups "${@:2}"; }
+member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
+
+@test "one machine obeys a freeze, and refuses a class with a quota" {
+    alone
+    freeze_scene
+    lockctl freeze --all-keys --until=1h --why=reboot
+    exits 87 "by $(id -un): reboot" lockrun -- true
+    exits 0 'frozen   until' lockrun --dry-run -- true
+    exits 78 'only an arbiter enforces' lockrun --class=few -- true
+    exits 64 'only an arbiter' lockctl quota
+}
+
+@test "a freeze survives a restart and a new epoch, and stops an open class" {
+    arbiter_start
+    freeze_scene
+    lockrun --class=open --key=t/n/k -- true
+    [ -n "$(ls "$D/rules")" ]
+    lockctl freeze t/ --until=1h --why=upgrade
+    logged 'freeze: prefix=t/ by=unix:'
+    arbiter_stop KILL || :
+    arbiter_start
+    lockctl epoch advance --yes --now --why=test
+    answers 423 POST /v1/locks/t/n/k '{}'
+    exits 87 upgrade lockrun --class=open --key=t/n/k -- true
+    # Without the arbiter, the class now counts as closed.
+    [ -z "$(ls "$D/rules")" ]
+    within 60 has_metric 'holdfast_freezes 1'
+}
+
+@test "a freeze ends by itself, and the job that waits starts no sooner" {
+    alone
+    local until started
+    within 60 lockctl freeze t/ --until=2s --why=short --json >"$D/freeze"
+    until=$(grep -oP '"until":"\K[^"]*' "$D/freeze")
+    started=$(lockrun --key=t/n/k -w 10m -- date +%s)
+    ((started >= $(date -d "$until" +%s)))
+    exits 0 'nothing is frozen' lockctl freezes
+    exits 1 'there is no freeze of t/' lockctl thaw t/
+}
+
+@test "a freeze covers the slots of a key, and a job may wait for one" {
+    arbiter_start
+    lockctl freeze t/n/k --until=1h --why=repair
+    exits 87 repair lockrun --key=t/n/k --slots=2 -- true
+    exits 87 repair lockctl acquire --pid=$$ t/n/k
+    lockrun --key=t/n/k --slots=2 -w 10m -- true 3>&- &
+    pids+=($!)
+    within 60 has_waiters t/n/k/next-slot 1
+    lockctl thaw t/n/k
+    wait "${pids[-1]}"
+}
+
+@test "freeze reads times, and changes nothing after a mistake or a dry run" {
+    alone
+    export TZ=UTC
+    local day=$(date -d '+9 days' +%F) clock=$(date -d '-2 hours' +%R) bad
+    exits 0 "until ${day}T16:30:00" lockctl freeze -n t/ --why=x --until="${day}T18:30+02:00"
+    TZ=XYZ-3 exits 0 "${day}T15:30:00" lockctl freeze -n t/ --why=x --until="$day 18:30" --json
+    exits 0 "T$clock:00" lockctl freeze -n t/ --why=x --until="$clock"
+    for bad in 18 soon 25:00 2030-02-30T10:00 2020-01-01T10:00 400d forever; do
+        exits 64 '' lockctl freeze t/ --why=x --until=$bad
+    done
+    exits 64 'needs --until and --why' lockctl freeze t/ --until=1h
+    exits 64 --all-keys lockctl freeze '' --until=1h --why=x
+    exits 64 'write shop/' lockctl freeze shop --until=1h --why=x
+    exits 0 '"freezes":[]' lockctl freezes --json
+    lockctl freeze t/ --until=2h --why=first
+    lockctl freeze t/ --until=1h --why=$'second\e[2J'
+    lockctl thaw -n t/
+    exits 87 second lockrun --key=t/k -- true
+    [[ $output$(lockctl freezes; lockctl show t/k; lockrun --dry-run --key=t/k true) != *$'\e'* ]]
+}
+
+@test "only operators freeze, and strangers see neither freeze nor quota of reserved keys" {
+    [ "$(id -u)" = 0 ] || skip 'needs other users'
+    chmod 755 "$D"
+    echo '{reserves: [pay/*, t/n/pay], allow: [unix:root], operators: [unix:daemon],
+        quota: {holds: 9}}' >"$D/classes/pay.yaml"
+    echo 'reserves: [pay/tax/*]' >"$D/classes/tax.yaml"
+    echo 'persons: {alice: [unix:daemon]}' >"$D/arbiter.yaml"
+    arbiter_start --config="$D/arbiter.yaml"
+    lockrun --class=pay --key=pay/eu/k -- lockrun --class=pay --key=t/n/pay -- true
+    exits 77 'operators of class pay' as nobody lockctl freeze pay/eu/ --until=1h --why=x
+    exits 77 'operators of class tax' as daemon lockctl freeze pay/ --until=1h --why=x
+    exits 77 'operators of class' as daemon lockctl freeze t/ --until=1h --why=x
+    as daemon lockctl freeze pay/eu/ --until=1h --why=audit
+    exits 77 'operators of class pay' as nobody lockctl thaw pay/eu/
+    exits 87 'by alice: audit' lockrun --class=pay --key=pay/eu/k -- true
+    exits 0 '"freezes":[]' as nobody lockctl freezes --json
+    exits 0 pay/eu/ as daemon lockctl quota
+    exits 0 NAMESPACE as nobody lockctl quota
+    [[ $output != *pay/eu* && $output != *t/n* ]]
+}
+
+@test "a full namespace refuses new holds and waiters, and nothing else" {
+    local session token
+    local body=$(printf '{"class":"few","ttl_ms":600000,"grant":"%032d"}' 9)
+    arbiter_start
+    answers 201 POST /v1/locks/t/n/k "$body"
+    session=$(member session) token=$(member token)
+    answers 201 POST /v1/locks/t/n/read '{"mode":"shared","ttl_ms":600000}'
+    [ "$(rush few 't/n/[1-20]' "$socket")" = 3 ]
+    has_metric 'holdfast_quota_refused_total{quota="holds"} 17'
+    arbiter_stop
+    arbiter_start
+    lockctl quota | grep -E '^t/n/ +few +5/5 +0/2 +- +0$'
+    exits 88 'namespace t/n/ has reached the quota of class few (holds: 5)' \
+        lockrun --class=few --key=t/n/more -w 1m -- true
+    lockrun --class=few --key=t/next/k -- true
+    answers 201 POST /v1/locks/t/n/k "$body"
+    [ "$(member token)" = "$token" ]
+    answers 200 PUT "/v1/sessions/$session"
+    for _ in 1 2; do
+        lockrun --class=few --key=t/n/k -w 10m -- true 3>&- &
+        pids+=($!)
+    done
+    within 60 has_waiters t/n/k 2
+    exits 88 '(waiters: 2)' lockrun --class=few --key=t/n/k -w 1m -- true
+    exits 0 '"holds":5,"waiters":2,"refused":2,"quota":{"holds":5,"waiters":2,"rate":null}' \
+        lockctl quota --json t/n/
+    answers 204 DELETE "/v1/locks/t/n/k?token=$token"
+    wait "${pids[-1]}"
+    wait "${pids[-2]}"
+    lockrun --class=few --key=t/n/more -- true
+}
+
+@test "a rate admits one second's worth at once, and more as time passes" {
+    echo 'quota: {rate: 3}' >"$D/classes/slow.yaml"
+    arbiter_start
+    local began=$SECONDS granted
+    granted=$(rush slow 't/n/[1-40]' "$socket")
+    ((granted >= 3 && granted <= 3 * (SECONDS - began + 2)))
+    has_metric "holdfast_quota_refused_total{quota=\"rate\"} $((40 - granted))"
+    within 60 lockrun --class=slow --key=t/n/k -- true
+}
+
+@test "the examples in holdfast-limits(7) work as printed" {
+    local line
+    rm "$D/classes/few.yaml"
+    arbiter_start
+    systemctl() { kill -HUP "$arbiter_pid"; within 60 has_metric 'holdfast_reloads_total 1'; }
+    sed -n "s|/etc/holdfast/classes.d|$D/classes|; /^\.Bd/,/^\.Ed/{/^\./!p}" \
+        "$HF_SRC/man/holdfast-limits.7" >"$D/examples"
+    while IFS= read -r -u 4 line; do
+        if [[ $line == '$ '* ]]; then
+            eval "${line#\$ }" >"$D/said"
+            cat "$D/said"
+        else
+            grep -xF "$line" "$D/said"
+        fi
+    done 4<"$D/examples"
+    grep import/acme/ "$D/said"
+}
