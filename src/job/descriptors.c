@@ -36,7 +36,8 @@ void descriptors_close_all_but(const int *kept, size_t count)
     unsigned int from = 0;
 
     hf_assert(count <= DESCRIPTORS_KEPT_MAX);
-    memcpy(sorted, kept, count * sizeof(*kept));
+    if (count > 0)
+        memcpy(sorted, kept, count * sizeof(*kept));
     sort(sorted, count);
     for (size_t i = 0; i < count; i++) {
         if (sorted[i] < 0)

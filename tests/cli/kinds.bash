@@ -96,7 +96,7 @@ one_run_for_each_tick() {
     for host in "${jobs[@]}"; do wait "$host"; done
     tick late
     [ "$(wc -l <ran)" = 1 ]
-    [ ! -s said ]
+    diff /dev/null said
     "${L[@]}" --cluster-cron --hold-min 1s true
     next_tick() { "${L[@]}" --cluster-cron touch next && [ -e next ]; }
     within 60 next_tick
