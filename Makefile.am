@@ -55,7 +55,7 @@ include man/local.mk
 include examples/local.mk
 
 # These are compiled with HELPER_FOLDER, which changes with --prefix.
-$(arbiter_OBJECTS) $(lockfence_OBJECTS) \
+$(arbiter_OBJECTS) $(lockfence_OBJECTS) $(lockctl_child) \
     $(src_client_libhf_https_other_a_OBJECTS): config.status
 
 # --- tests -----------------------------------------------------------------

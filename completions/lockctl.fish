@@ -5,7 +5,7 @@ function __lockctl_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word --store --cluster --since -n --count --since --classes --since -n --count --since -n --count --keys --since -n --count --keys -c --count -c --count -d --every -s --sort --pid -w --wait --slots --class --ttl --note --token --token --reason --session --key --digits --until --why --classes --classes --classes --why --above --above
+        else if contains -- $word --store --cluster --since -n --count --since --classes --since -n --count --since -n --count --keys --since -n --count --keys -c --count -c --count -d --every -s --sort --pid -w --wait --slots --class --ttl --note --token --token --reason --session --key --digits --until --why --classes --classes --classes --why --above --above --snapshot --above --snapshot --report --max-time --max-age
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
@@ -131,13 +131,27 @@ complete -c lockctl -n "__lockctl_is 'epoch advance'" -s n -l dry-run -d 'Print 
 complete -c lockctl -n "__lockctl_is 'epoch advance'" -s y -l yes -d 'Do not ask for confirmation'
 complete -c lockctl -n "__lockctl_is 'epoch advance'" -l now -d 'Do not wait for leases to expire'
 complete -c lockctl -n "__lockctl_is 'epoch advance'" -l above -x -d 'Choose an epoch above EPOCH, the highest that you know was used'
-complete -c lockctl -n "__lockctl_is 'epoch advance'" -l unwitnessed -d 'Open a restored cluster although no arbiter remembers its last epoch'
+complete -c lockctl -n "__lockctl_is 'epoch advance'" -l unwitnessed -d 'Open a restored cluster although no witness remembers its last epoch, or too few answer'
 complete -c lockctl -n "__lockctl_is ''" -a cluster -d 'More commands of this kind'
 complete -c lockctl -n "__lockctl_is 'cluster'" -a status -d 'Show whether the etcd cluster has passed its checks'
 complete -c lockctl -n "__lockctl_is 'cluster'" -a init -d 'Name an empty etcd cluster and start its first epoch'
 complete -c lockctl -n "__lockctl_is 'cluster init'" -s n -l dry-run -d 'Print what would happen, and change nothing'
 complete -c lockctl -n "__lockctl_is 'cluster init'" -s y -l yes -d 'Do not ask for the name again'
 complete -c lockctl -n "__lockctl_is 'cluster init'" -l above -x -d 'Choose an epoch above EPOCH, the highest that you know was used'
+complete -c lockctl -n "__lockctl_is 'cluster init'" -l unwitnessed -d 'Go on although too few witnesses answer'
+complete -c lockctl -n "__lockctl_is 'cluster'" -a snapshot -d 'Save a snapshot of etcd to a folder or to S3'
+complete -c lockctl -n "__lockctl_is 'cluster'" -a restore -d 'Rebuild a lost etcd cluster from a snapshot'
+complete -c lockctl -n "__lockctl_is 'cluster restore'" -l snapshot -x -d 'Use this snapshot instead of the newest'
+complete -c lockctl -n "__lockctl_is 'cluster restore'" -s n -l dry-run -d 'Check the snapshot, the members and the witnesses, print what would happen, and change nothing'
+complete -c lockctl -n "__lockctl_is 'cluster restore'" -s y -l yes -d 'Do not ask for the name of the cluster'
+complete -c lockctl -n "__lockctl_is 'cluster restore'" -l now -d 'Do not wait for leases to expire'
+complete -c lockctl -n "__lockctl_is 'cluster restore'" -l above -x -d 'Choose an epoch above EPOCH, as epoch advance does'
+complete -c lockctl -n "__lockctl_is 'cluster restore'" -l unwitnessed -d 'Go on although too few witnesses answer'
+complete -c lockctl -n "__lockctl_is 'cluster'" -a drill -d 'Try a restore on a scratch cluster, and time it'
+complete -c lockctl -n "__lockctl_is 'cluster drill'" -l snapshot -x -d 'Use this snapshot instead of the newest'
+complete -c lockctl -n "__lockctl_is 'cluster drill'" -l report -r -F -d 'Write the report to FILE, and print only errors'
+complete -c lockctl -n "__lockctl_is 'cluster drill'" -l max-time -x -d 'Fail if the rebuild and the wait for leases need more than TIME; the default is 15m'
+complete -c lockctl -n "__lockctl_is 'cluster drill'" -l max-age -x -d 'Fail if the snapshot is older than TIME; the default for the newest is 2h'
 complete -c lockctl -n "__lockctl_is 'cluster'" -a move -d 'Bring all clusters to the shard map of the arbiter'
 complete -c lockctl -n "__lockctl_is 'cluster move'" -s n -l dry-run -d 'Print the maps and what must be drained, and change nothing'
 complete -c lockctl -n "__lockctl_is 'cluster move'" -s y -l yes -d 'Do not ask for confirmation'

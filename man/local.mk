@@ -7,7 +7,7 @@ GENERATED_PAGES = man/arbiter.8 man/lockaudit.1 \
 dist_man_MANS = $(GENERATED_PAGES) man/holdfast.3 man/holdfast-class.5 man/lockrun-details.7 \
 	man/holdfast-recipes.7
 EXTRA_DIST += man/generate $(GENERATED_PAGES:=.in)
-dist_man_MANS += man/holdfast-reports.7
+dist_man_MANS += man/holdfast-reports.7 man/lockctl-cluster.8
 dist_man_MANS += man/holdfast-limits.7
 
 bashcompletiondir = $(datadir)/bash-completion/completions

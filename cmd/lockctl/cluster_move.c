@@ -15,6 +15,7 @@
 #include "cmd/lockctl/epoch.h"
 #include "cmd/lockctl/freeze.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/witness.h"
 
 #define WHY "cluster move"
 #define KEY_BYTES                                                              \
@@ -317,6 +318,26 @@ static uint32_t epoch_of_others(const struct move *move,
     return most;
 }
 
+/* Claim an epoch at the witnesses; `above` rises to just below it. */
+static enum hf_err claim(struct move *move, const struct cluster *cluster,
+                         uint32_t *above)
+{
+    struct site site = {.name = NULL};
+    struct witnesses witnesses;
+    enum hf_err err = witnesses_site(&site, cluster->epoch.name, &move->error);
+
+    if (!err && site.witness_count) {
+        witnesses_read(&witnesses, &site, false);
+        if (*above < witnesses.highest)
+            *above = witnesses.highest;
+        if (*above < cluster->epoch.next - 1)
+            *above = cluster->epoch.next - 1;
+        err = witnesses_claim(&witnesses, *above + 1, &move->error);
+    }
+    site_clear(&site);
+    return err;
+}
+
 static enum hf_err finish(struct move *move, const struct cluster *cluster)
 {
     struct hf_request advance = {
@@ -329,6 +350,8 @@ static enum hf_err finish(struct move *move, const struct cluster *cluster)
     if (!cluster->epoch.sealed &&
         (!gains(move, cluster) || cluster->epoch.epoch > advance.epoch.above))
         return write_record(move, cluster, true);
+    if (claim(move, cluster, &advance.epoch.above))
+        return move->error.code;
     epoch_who_asks(advance.epoch.by);
     return ask(move, cluster, &advance);
 }

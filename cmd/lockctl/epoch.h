@@ -16,4 +16,10 @@ void epoch_text(struct hf_buf *to, const char *place,
 /* "UID (NAME) on HOST", as far as known. */
 void epoch_who_asks(char to[HF_HOST_SIZE]);
 
+struct site;
+/* The advance that ends a restore from `snapshot`; it asks no questions. */
+enum hf_err epoch_reopen(struct lockctl *ctl, const struct site *site,
+                         const char *snapshot, struct hf_epoch_info *info,
+                         struct hf_error *error);
+
 #endif

@@ -5,6 +5,7 @@
  * the current epoch. lockctl cluster init NAME is the advance to the first one.
  */
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "client/ask.h"
 #include "cmd/lockctl/epoch.h"
 #include "cmd/lockctl/hold.h"
+#include "cmd/lockctl/witness.h"
 
 /* Time between two progress messages. */
 #define PROGRESS_EVERY hf_span_ms(5000)
@@ -27,6 +29,10 @@ struct advancing {
     struct hf_request advance;
     size_t holds;
     size_t waiters;
+    const struct site *site; /* `own_site`, or that of a restore */
+    struct site own_site;
+    struct witnesses witnesses;
+    int64_t own_wait_ms; /* for leases that the arbiters have not seen */
 };
 
 static void count(struct advancing *advancing)
@@ -48,8 +54,8 @@ static bool lacks_witness(const struct advancing *advancing)
     const struct lockctl_options *options = &advancing->ctl->options;
 
     return checks->failed[0] && !checks->witness_here &&
-           !checks->witness_sealer && !options->above.number &&
-           !options->is_unwitnessed;
+           !checks->witness_sealer && !advancing->witnesses.highest &&
+           !options->above.number && !options->is_unwitnessed;
 }
 
 /* Print what would end and how long the command would wait, for people. */
@@ -60,6 +66,7 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
     size_t i;
 
     epoch_text(to, advancing->ctl->transport->place, info);
+    witnesses_text(&advancing->witnesses, to);
     (void)hf_buf_printf(to,
                         "\nAn advance ends %zu hold%s and removes %zu "
                         "waiter%s from the queues%s%s\n",
@@ -115,6 +122,7 @@ static void print_json(const struct advancing *advancing, const char *outcome,
     hf_json_text(&json, "store", advancing->ctl->transport->place);
     hf_json_text(&json, "outcome", outcome);
     epoch_json(&json, info);
+    witnesses_json(&advancing->witnesses, &json);
     hf_json_i64(&json, "waits_ms",
                 advancing->ctl->options.is_now
                     ? 0
@@ -192,6 +200,23 @@ void epoch_who_asks(char to[HF_HOST_SIZE])
     snprintf(to, HF_HOST_SIZE, "%.20s on %.40s", user.text, host);
 }
 
+/* Claim the next epoch at the witnesses, and ask the arbiter for that one. */
+static enum hf_err claim(struct advancing *advancing, struct hf_error *error)
+{
+    struct hf_sys *sys = &advancing->ctl->sys;
+    uint32_t next = advancing->show.epoch.next;
+    struct hf_time end =
+        hf_time_add(sys->steady(sys), hf_span_ms(advancing->own_wait_ms));
+
+    if (!advancing->witnesses.count || lacks_witness(advancing))
+        return HF_ERR_OK;
+    while (!advancing->ctl->options.is_now &&
+           !hf_time_reached(end, sys->steady(sys)))
+        (void)poll(NULL, 0, 100);
+    advancing->advance.epoch.above = next - 1;
+    return witnesses_claim(&advancing->witnesses, next, error);
+}
+
 static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
 {
     struct lockctl *ctl = advancing->ctl;
@@ -208,17 +233,21 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
         snprintf(request->epoch.name, sizeof(request->epoch.name), "%s",
                  advancing->name);
     epoch_who_asks(request->epoch.by);
-    snprintf(request->epoch.why, sizeof(request->epoch.why), "%s",
-             ctl->options.why);
+    if (ctl->options.why)
+        snprintf(request->epoch.why, sizeof(request->epoch.why), "%s",
+                 ctl->options.why);
     if (!request->now && waits_ms > 0)
         lockctl_note("sealing the store, then waiting %s for leases to expire. "
                      "If this is interrupted, the store stays sealed: run it "
                      "again",
                      age_print(waits_ms).text);
+    end = hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(waits_ms));
+    lockctl_close(ctl);
+    if (claim(advancing, error) || lockctl_open(ctl, false, error))
+        return error->code;
     lockctl_address(ctl, request);
     hf_ask_begin(&ctl->sys, ctl->transport, request);
     next = ctl->sys.steady(&ctl->sys);
-    end = hf_time_add(next, hf_span_ms(waits_ms));
     for (;;) {
         struct hf_span left;
 
@@ -229,10 +258,46 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
         lockctl_note("sealed; %s left",
                      age_print(left.ns > 0 ? left.ns / 1000000 : 0).text);
     }
-    if (request->answer != HF_ANSWER_FAILED)
-        return HF_ERR_OK;
-    *error = request->error;
-    return error->code;
+    if (request->answer == HF_ANSWER_FAILED) {
+        *error = request->error;
+        return error->code;
+    }
+    /* It is higher than the claim if an arbiter has sealed in between. */
+    if (witnesses_tell(&advancing->witnesses, request->epoch.epoch, error))
+        return hf_error_wrap(error, "the epoch has been advanced");
+    return HF_ERR_OK;
+}
+
+static enum hf_err ask_witnesses(struct advancing *advancing,
+                                 struct hf_error *error)
+{
+    struct hf_epoch_info *info = &advancing->show.epoch;
+    const struct hf_store_checks *checks = &info->checks;
+    struct witnesses *witnesses = &advancing->witnesses;
+    uint32_t remembered = checks->witness_here > checks->witness_sealer
+                              ? checks->witness_here
+                              : checks->witness_sealer;
+    int64_t ttl_ms;
+
+    if (!advancing->site) {
+        advancing->site = &advancing->own_site;
+        if (witnesses_site(&advancing->own_site,
+                           advancing->name ? advancing->name : info->name,
+                           error))
+            return error->code;
+    }
+    witnesses_read(witnesses, advancing->site,
+                   advancing->ctl->options.is_unwitnessed);
+    if (info->next <= witnesses->highest)
+        info->next = witnesses->highest + 1;
+    /* Data is lost, and no arbiter here has seen the last holders. */
+    ttl_ms = advancing->site->longest_ttl.ns / 1000000;
+    if (checks->failed[0] ? !remembered || remembered < witnesses->highest
+                          : advancing->name && witnesses->highest)
+        advancing->own_wait_ms = ttl_ms + ttl_ms / 100;
+    if (info->longest_lease_ms < advancing->own_wait_ms)
+        info->longest_lease_ms = advancing->own_wait_ms;
+    return witnesses_check(witnesses, error);
 }
 
 /* Find out what would end, before the store is opened for writing. */
@@ -274,7 +339,9 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
                             "%s: nothing has been locked here, so there is no "
                             "epoch to advance",
                             ctl->transport->place);
-    return HF_ERR_OK;
+    return advancing->show.epoch.checks.members
+               ? ask_witnesses(advancing, error)
+               : HF_ERR_OK;
 }
 
 static int look_and_advance(struct advancing *advancing)
@@ -300,11 +367,7 @@ static int look_and_advance(struct advancing *advancing)
                            "is stored (--dry-run shows what it would do)");
         return lockctl_fail(&error);
     }
-    if (confirm(advancing, &error))
-        return lockctl_fail(&error);
-    ctl->transport->ops->close(ctl->transport);
-    ctl->transport = NULL;
-    if (lockctl_open(ctl, false, &error) || advance(advancing, &error))
+    if (confirm(advancing, &error) || advance(advancing, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json)
         print_json(advancing, "advanced", &advancing->advance.epoch);
@@ -321,21 +384,55 @@ static int look_and_advance(struct advancing *advancing)
     return 0;
 }
 
-static int run(struct lockctl *ctl, const char *name)
+static void init(struct advancing *advancing, struct lockctl *ctl)
 {
-    struct advancing advancing = {
+    *advancing = (struct advancing){
         .ctl = ctl,
-        .name = name,
         .show = {.kind = HF_REQUEST_EPOCH_SHOW},
         .list = {.kind = HF_REQUEST_LIST, .limit = HF_STORE_LIST_MAX},
         .advance = {.kind = HF_REQUEST_EPOCH_ADVANCE},
     };
-    int status = look_and_advance(&advancing);
+}
 
-    hf_request_clear(&advancing.show);
-    hf_request_clear(&advancing.list);
-    hf_request_clear(&advancing.advance);
+static void clear(struct advancing *advancing)
+{
+    hf_request_clear(&advancing->show);
+    hf_request_clear(&advancing->list);
+    hf_request_clear(&advancing->advance);
+    site_clear(&advancing->own_site);
+}
+
+static int run(struct lockctl *ctl, const char *name)
+{
+    struct advancing advancing;
+    int status;
+
+    init(&advancing, ctl);
+    advancing.name = name;
+    status = look_and_advance(&advancing);
+    clear(&advancing);
     return status;
+}
+
+enum hf_err epoch_reopen(struct lockctl *ctl, const struct site *site,
+                         const char *snapshot, struct hf_epoch_info *info,
+                         struct hf_error *error)
+{
+    struct advancing advancing;
+    enum hf_err err;
+
+    init(&advancing, ctl);
+    advancing.site = site;
+    snprintf(advancing.advance.epoch.why, sizeof(advancing.advance.epoch.why),
+             "restored from %s", snapshot);
+    lockctl_close(ctl);
+    err = look(&advancing, error);
+    if (!err)
+        err = advance(&advancing, error);
+    if (!err)
+        *info = advancing.advance.epoch;
+    clear(&advancing);
+    return err;
 }
 
 int lockctl_epoch_advance(struct lockctl *ctl)

@@ -74,6 +74,25 @@ lockctl_SOURCES = \
 	cmd/lockctl/watch.c \
 	cmd/lockctl/why.c \
 	cmd/lockctl/why.h
+# Snapshots, restores and witnesses.
+lockctl_SOURCES += \
+	cmd/lockctl/child.c \
+	cmd/lockctl/child.h \
+	cmd/lockctl/drill.c \
+	cmd/lockctl/drill_cluster.c \
+	cmd/lockctl/drill_cluster.h \
+	cmd/lockctl/place.c \
+	cmd/lockctl/place.h \
+	cmd/lockctl/restore.c \
+	cmd/lockctl/restore.h \
+	cmd/lockctl/site.c \
+	cmd/lockctl/site.h \
+	cmd/lockctl/snapshot.c \
+	cmd/lockctl/snapshot.h \
+	cmd/lockctl/witness.c \
+	cmd/lockctl/witness.h
+lockctl_child = cmd/lockctl/child.$(OBJEXT)
+$(lockctl_child): private AM_CPPFLAGS += $(HELPER_CPPFLAGS)
 # `lockctl shell` uses a line editor library if configure found one.
 if HAVE_LINE_EDITOR
 lockctl_SOURCES += cmd/lockctl/line_edit.c
@@ -83,7 +102,9 @@ endif
 lockctl_LDADD = src/audit/libhf_audit.a \
 	$(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)
 if HAVE_CURL
-helper_PROGRAMS += lockctl-https
+helper_PROGRAMS += lockctl-https lockctl-s3
+lockctl_s3_SOURCES = cmd/lockctl/s3_main.c
+lockctl_s3_LDADD = src/fence/libhf_s3.a $(HF_FENCE_LIBS) $(CURL_LIBS)
 lockctl_https_SOURCES = $(lockctl_SOURCES)
 lockctl_https_LDADD = src/audit/libhf_audit.a \
 	$(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)

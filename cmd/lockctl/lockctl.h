@@ -33,6 +33,10 @@ struct lockctl_options {
     bool is_one_per_host;
     bool is_shared;
     const char *until;
+    const char *snapshot;
+    const char *report;
+    struct hf_opt_span max_time;
+    struct hf_opt_span max_age;
     const char *why;
     bool is_json;
     bool is_html;

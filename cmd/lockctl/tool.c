@@ -130,9 +130,9 @@ static const struct hf_opt advance_options[] = {
         .help = "Choose an epoch above EPOCH, the highest that you know was "
                 "used. The epoch of a token is the token divided by 2^48.")
     OPT(is_unwitnessed, FLAG, .names = "unwitnessed",
-        .help = "Open a restored cluster although no arbiter remembers its "
-                "last epoch. Tokens can repeat if the epoch was advanced "
-                "after the snapshot was taken.")
+        .help = "Open a restored cluster although no witness remembers its "
+                "last epoch, or too few answer. Tokens can repeat if the "
+                "epoch was advanced after the snapshot was taken.")
     HF_OPT_END,
 };
 
@@ -145,6 +145,42 @@ static const struct hf_opt init_options[] = {
         .most = HF_EPOCH_MAX - 1,
         .help = "Choose an epoch above EPOCH, the highest that you know was "
                 "used. The epoch of a token is the token divided by 2^48.")
+    OPT(is_unwitnessed, FLAG, .names = "unwitnessed",
+        .help = "Go on although too few witnesses answer. Tokens can repeat.")
+    HF_OPT_END,
+};
+
+static const struct hf_opt restore_options[] = {
+    OPT(snapshot, TEXT, .names = "snapshot", .argument = "NAME", .least = 1,
+        .most = 31, .help = "Use this snapshot instead of the newest.")
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .help = "Check the snapshot, the members and the witnesses, print "
+                "what would happen, and change nothing.")
+    OPT(is_yes, FLAG, .names = "yes", .letters = "y",
+        .help = "Do not ask for the name of the cluster.")
+    OPT(is_now, FLAG, .names = "now",
+        .help = "Do not wait for leases to expire. That is safe if the cluster "
+                "has been down for longer than the longest TTL.")
+    OPT(above, NUMBER, .names = "above", .argument = "EPOCH", .least = 1,
+        .most = HF_EPOCH_MAX - 1,
+        .help = "Choose an epoch above EPOCH, as epoch advance does.")
+    OPT(is_unwitnessed, FLAG, .names = "unwitnessed",
+        .help = "Go on although too few witnesses answer. Tokens can repeat.")
+    HF_OPT_END,
+};
+
+static const struct hf_opt drill_options[] = {
+    OPT(snapshot, TEXT, .names = "snapshot", .argument = "NAME", .least = 1,
+        .most = 31, .help = "Use this snapshot instead of the newest.")
+    OPT(report, TEXT, .names = "report", .argument = "FILE", .least = 1,
+        .most = 1024, .offer = HF_OFFER_FILE,
+        .help = "Write the report to FILE, and print only errors.")
+    OPT(max_time, SPAN, .names = "max-time", .argument = "TIME",
+        .help = "Fail if the rebuild and the wait for leases need more than "
+                "TIME; the default is 15m.")
+    OPT(max_age, SPAN, .names = "max-age", .argument = "TIME",
+        .help = "Fail if the snapshot is older than TIME; the default for the "
+                "newest is 2h.")
     HF_OPT_END,
 };
 
@@ -272,7 +308,7 @@ static const struct hf_exit exits[] = {
      "risk: a waiver is overdue."},
     {2, "held: cannot tell."},
     {75, "acquire: the key is taken. release: the job is still running. "
-         "Nothing was changed."},
+         "cluster restore: the cluster is alive. Nothing was changed."},
     {0, NULL},
 };
 

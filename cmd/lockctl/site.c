@@ -1,0 +1,293 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockctl/site.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/duration.h"
+#include "client/open.h"
+#include "cmd/lockctl/place.h"
+
+#define DEFAULT_FILE "/etc/holdfast/clusters.yaml"
+
+struct setting {
+    const char *name; /* NULL ends a list */
+    const char **to;  /* NULL: not a text; the caller reads it */
+    bool is_required;
+};
+
+static const char *given_file(void)
+{
+    const char *file = getenv("HOLDFAST_CLUSTERS");
+
+    return file && *file ? file : NULL;
+}
+
+bool site_file_exists(void)
+{
+    return given_file() || access(DEFAULT_FILE, F_OK) == 0 || errno != ENOENT;
+}
+
+static enum hf_err parse_file(struct hf_yaml *yaml, struct hf_error *error)
+{
+    const char *path = given_file();
+    char text[HF_YAML_BYTES_MAX + 1];
+    struct stat status;
+    bool has_failed;
+    size_t size;
+    FILE *file;
+
+    if (!path)
+        path = DEFAULT_FILE;
+    file = fopen(path, "re");
+    if (!file)
+        return hf_error_set_errno(
+            error, HF_ERR_CONFIG, errno,
+            "cannot read %s, which lockctl-cluster(8) describes", path);
+    size = fread(text, 1, sizeof(text), file);
+    has_failed = fstat(fileno(file), &status) || ferror(file);
+    (void)fclose(file);
+    if (has_failed)
+        return hf_error_set(error, HF_ERR_CONFIG, "cannot read %s", path);
+    if (status.st_mode & (S_IWGRP | S_IWOTH))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "others can write to %s; run chmod go-w on it",
+                            path);
+    return hf_yaml_parse(yaml, path, text, size, error);
+}
+
+static bool is_text(const struct hf_yaml_node *node)
+{
+    return node->kind == HF_YAML_SCALAR && node->size &&
+           node->size <= PLACE_SIZE_MAX;
+}
+
+static enum hf_err read_settings(const struct hf_yaml *yaml,
+                                 const struct hf_yaml_node *map,
+                                 const struct setting *settings,
+                                 struct hf_error *error)
+{
+    size_t size = strspn(map->name, "abcdefghijklmnopqrstuvwxyz"
+                                    "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
+    const struct setting *setting;
+
+    if (map->kind != HF_YAML_MAP || !size || size > 63 || map->name[size] ||
+        map->name[0] == '.')
+        return hf_yaml_error(yaml, map->name_mark, error,
+                             "expected a name with settings below it; see "
+                             "lockctl-cluster(8)");
+    for (const struct hf_yaml_node *node = map->first; node;
+         node = node->next) {
+        setting = settings;
+        while (setting->name && strcmp(setting->name, node->name) != 0)
+            setting++;
+        if (!setting->name)
+            return hf_yaml_error(yaml, node->name_mark, error,
+                                 "unknown setting %s; see lockctl-cluster(8)",
+                                 node->name);
+        if (setting->to && !is_text(node))
+            return hf_yaml_error(yaml, node->mark, error,
+                                 "%s takes a text of 1 to %d bytes", node->name,
+                                 PLACE_SIZE_MAX);
+        if (setting->to)
+            *setting->to = node->text;
+    }
+    for (setting = settings; setting->name; setting++) {
+        if (setting->is_required && !hf_yaml_find(map, setting->name))
+            return hf_yaml_error(yaml, map->name_mark, error,
+                                 "%s needs the setting %s", map->name,
+                                 setting->name);
+    }
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_members(struct site *site,
+                                const struct hf_yaml_node *map,
+                                struct hf_error *error)
+{
+    if (map->kind != HF_YAML_MAP || !map->count ||
+        map->count > SITE_MEMBERS_MAX)
+        return hf_yaml_error(&site->yaml, map->mark, error,
+                             "members takes 1 to %d names with their settings",
+                             SITE_MEMBERS_MAX);
+    for (const struct hf_yaml_node *node = map->first; node;
+         node = node->next) {
+        struct site_member *member = &site->members[site->member_count++];
+        const struct setting settings[] = {
+            {"client", &member->client, true},
+            {"peer", &member->peer, true},
+            {"data", &member->data, true},
+            {"ssh", &member->ssh, false},
+            {NULL, NULL, false},
+        };
+
+        member->name = node->name;
+        if (read_settings(&site->yaml, node, settings, error))
+            return error->code;
+        if (member->data[0] != '/')
+            return hf_yaml_error(&site->yaml, node->mark, error,
+                                 "data takes an absolute path");
+    }
+    return HF_ERR_OK;
+}
+
+static enum hf_err check_place(const struct site *site,
+                               const struct hf_yaml_node *node,
+                               struct hf_error *error)
+{
+    if (is_text(node) && (node->text[0] == '/' ||
+                          strncmp(node->text, "s3://", strlen("s3://")) == 0))
+        return HF_ERR_OK;
+    return hf_yaml_error(&site->yaml, node->mark, error,
+                         "expected an absolute path or s3://BUCKET/PREFIX");
+}
+
+static enum hf_err read_witnesses(struct site *site,
+                                  const struct hf_yaml_node *list,
+                                  struct hf_error *error)
+{
+    if (!list) {
+        site->witnesses[site->witness_count++] = site->snapshots;
+        return HF_ERR_OK;
+    }
+    if (list->kind != HF_YAML_LIST || !list->count ||
+        list->count > SITE_WITNESSES_MAX)
+        return hf_yaml_error(&site->yaml, list->mark, error,
+                             "witnesses takes a list of 1 to %d places",
+                             SITE_WITNESSES_MAX);
+    for (const struct hf_yaml_node *node = list->first; node;
+         node = node->next) {
+        if (check_place(site, node, error))
+            return error->code;
+        site->witnesses[site->witness_count++] = node->text;
+    }
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_entry(struct site *site, const struct hf_yaml_node *map,
+                              struct hf_error *error)
+{
+    const char *ttl = "";
+    const struct setting settings[] = {
+        {"snapshots", &site->snapshots, true},
+        {"longest_ttl", &ttl, true},
+        {"members", NULL, true},
+        {"witnesses", NULL, false},
+        {"start", &site->start, false},
+        {"prefix", &site->prefix, false},
+        {"ca", &site->ca, false},
+        {"certificate", &site->certificate, false},
+        {"key", &site->key, false},
+        {NULL, NULL, false},
+    };
+
+    site->name = map->name;
+    /* A member is ready only when most of the others have started. */
+    site->start = "systemctl start --no-block etcd";
+    site->prefix = "/holdfast/";
+    if (read_settings(&site->yaml, map, settings, error) ||
+        check_place(site, hf_yaml_find(map, "snapshots"), error) ||
+        read_members(site, hf_yaml_find(map, "members"), error))
+        return error->code;
+    if (hf_duration_parse(ttl, &site->longest_ttl, error))
+        return hf_yaml_error(&site->yaml,
+                             hf_yaml_find(map, "longest_ttl")->mark, error,
+                             "longest_ttl takes a time such as 90s or 5m");
+    return read_witnesses(site, hf_yaml_find(map, "witnesses"), error);
+}
+
+enum hf_err site_read(struct site *site, const char *name,
+                      struct hf_error *error)
+{
+    enum hf_err err = parse_file(&site->yaml, error);
+    const struct hf_yaml_node *root = site->yaml.root;
+    const struct hf_yaml_node *entry;
+
+    if (err)
+        return err;
+    if (root->kind != HF_YAML_MAP || !root->first)
+        return hf_yaml_error(&site->yaml, root->mark, error,
+                             "expected the name of a cluster; see "
+                             "lockctl-cluster(8)");
+    if (!name && root->count > 1)
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "%s has several clusters; choose one with --cluster",
+            site->yaml.file);
+    entry = name ? hf_yaml_find(root, name) : root->first;
+    if (!entry)
+        return hf_error_set(error, HF_ERR_USAGE, "%s has no cluster \"%s\"",
+                            site->yaml.file, name);
+    return read_entry(site, entry, error);
+}
+
+void site_clear(struct site *site)
+{
+    hf_yaml_clear(&site->yaml);
+}
+
+enum hf_err site_etcdctl(const struct site *site,
+                         const struct site_member *member, struct child *child,
+                         const char *const *words, struct hf_error *error)
+{
+    char urls[SITE_MEMBERS_MAX * (PLACE_SIZE_MAX + 1)] = "";
+    const char *const options[][3] = {
+        {"--endpoints", urls, "ETCDCTL_ENDPOINTS"},
+        {"--cacert", site->ca, "ETCDCTL_CACERT"},
+        {"--cert", site->certificate, "ETCDCTL_CERT"},
+        {"--key", site->key, "ETCDCTL_KEY"},
+    };
+    const char *argv[16] = {"etcdctl"};
+    size_t count = 1;
+
+    for (size_t i = 0; i < site->member_count; i++) {
+        size_t size = strlen(urls);
+
+        if (!member || member == &site->members[i])
+            snprintf(urls + size, sizeof(urls) - size, "%s%s", size ? "," : "",
+                     site->members[i].client);
+    }
+    for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++) {
+        if (!options[i][1])
+            continue;
+        argv[count++] = options[i][0];
+        argv[count++] = options[i][1];
+        /* etcdctl refuses an option that the environment has too. */
+        (void)unsetenv(options[i][2]);
+    }
+    for (; *words; words++) {
+        hf_assert(count + 1 < sizeof(argv) / sizeof(*argv));
+        argv[count++] = *words;
+    }
+    child->is_isolated = site->is_scratch;
+    return child_run(child, argv, error);
+}
+
+enum hf_err site_epoch(const struct site *site, struct lockctl *ctl,
+                       struct hf_epoch_info *info, struct hf_error *error)
+{
+    struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW, .now = true};
+    enum hf_err err;
+
+    lockctl_close(ctl);
+    if (!hf_store_is_remote(&ctl->sys, ctl->options.store))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "this command needs an arbiter; give its socket "
+                            "with --store=unix:PATH");
+    err = lockctl_open(ctl, true, error);
+    if (!err)
+        err = lockctl_ask(ctl, &show, error);
+    *info = show.epoch;
+    hf_request_clear(&show);
+    if (!err && (!info->checks.members ||
+                 (info->exists && strcmp(info->name, site->name) != 0)))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s does not serve an etcd cluster named %s; see "
+                            "lockctl cluster status",
+                            ctl->transport->place, site->name);
+    return err;
+}

@@ -1,0 +1,317 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# lockctl cluster snapshot, restore and drill, and the witnesses, on real clusters. The
+# settings are those of the manual. Only ssh and systemctl are imitated.
+# HF_RESTORE_KILLS=all kills a restore at each of its steps.
+load ../arbiter/arbiter
+load ../fence/s3
+load etcd
+
+setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    umask 022
+    mkdir "$D"/{state,backup,bin,tmp}
+    export D HOLDFAST_STORE=unix:$socket HOLDFAST_CLUSTERS=$D/clusters.yaml TMPDIR=$D/tmp
+    PATH=$D/bin:${etcd%/*}:$PATH
+    highest=0
+    cat >"$D/bin/ssh" <<'END'
+#!/bin/bash
+while [[ $1 == -* ]]; do shift; done
+M=$D/c/m${1: -1} sh -c "${*:2}"
+END
+    cat >"$D/bin/systemctl" <<'END'
+#!/bin/bash
+runs() { grep -qsF -- "--data-dir=$M" "/proc/$(<"$M.pid")/cmdline"; }
+if [ "$1" = stop ]; then
+    ! runs || kill -9 "$(<"$M.pid")"
+    while [ "$(ls "/proc/$(<"$M.pid")/task" 2>/dev/null | wc -l)" -gt 1 ]; do sleep 0.05; done
+elif ! runs; then
+    setsid etcd $(<"$M.options") &>>"$M.log" 3>&- &
+    echo $! >"$M.pid"
+    until runs || ! kill -0 $!; do sleep 0.01; done
+fi
+END
+    chmod +x "$D"/bin/*
+}
+teardown() {
+    cat "$D/log"
+    all stop
+    stub_stop
+    arbiter_teardown
+    etcd_end
+}
+
+all() { for m in "$D"/c/*.pid; do [ ! -e "$m" ] || M=${m%.pid} systemctl "$1"; done; }
+option() { sed -n "s/^--$2=//p" "$D/c/m$1.options"; }
+ctl() { etcdctl --command-timeout=30s --endpoints="$etcd_urls" "$@"; }
+
+# example N: that example of the manual, with the paths of the test.
+example() {
+    awk -v n="$1" '/^\.Ed/ { on = 0 } on; /^\.Bd/ { on = !--n }' "$HF_SRC/man/lockctl-cluster.8" |
+        sed "s|/mnt/backup/holdfast|$D/backup|; s|/var/lib/etcd|$D/c|; s|/var/log|$D|
+            s|/run/holdfast-arbiter|$D|"
+}
+setting() { sed -i "/^  $1:/d; 1a\\  $1: $2" "$HOLDFAST_CLUSTERS"; }
+
+serve() {
+    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes" \
+        --etcd-state="$D/state" "$@"
+}
+forget() { arbiter_stop; rm "$D"/state/*; }
+
+# begin [MEMBERS]
+begin() {
+    local m count=${1:-1}
+    etcd_cluster c "$count" --heartbeat-interval=50 --election-timeout=500 --unsafe-no-fsync
+    example 1 | sed "/ m$count:/,\$d" >"$HOLDFAST_CLUSTERS"
+    for ((m = 0; m < count; m++)); do
+        echo "${etcd_pid[c/$m]}" >"$D/c/m$m.pid"
+        disown "${etcd_pid[c/$m]}"
+        sed -i "s|http:.*$m:2379\$|$(option $m listen-client-urls)|
+            s|http:.*$m:2380\$|$(option $m listen-peer-urls)|" "$HOLDFAST_CLUSTERS"
+    done
+    etcd_pid=()
+    serve
+    within 30 lockctl epoch show
+    first_epoch main
+    job
+}
+
+# A job runs, and its token is higher than all before.
+job() {
+    local token
+    token=$(lockrun --key=t/n/k -w 60 --ttl=5s -- printenv LOCK_TOKEN)
+    [ "$token" -gt "$highest" ]
+    highest=$token
+}
+advance() { lockctl epoch advance --why=test --yes --now "$@"; }
+restore() { lockctl cluster restore --yes --now "$@"; }
+is_clean() { [ -z "$(ls "$D/tmp")" ] && ! pgrep -f "$D/tmp/"; }
+
+# exits STATUS TEXT COMMAND...
+exits() {
+    run "${@:3}"
+    echo "$status: $output"
+    [[ $status == "$1" && $output == *"$2"* ]]
+}
+
+# killed CALL:N COMMAND...: SIGKILL at its Nth such system call. Fails if it ends earlier.
+killed() {
+    run strace -o /dev/null -E ASAN_OPTIONS=detect_leaks=0 \
+        -e "inject=${1%:*}:error=EIO:signal=KILL:when=${1#*:}" "${@:2}"
+    echo "at $1: $status: $output"
+    [ "$status" = 137 ]
+}
+
+@test "the examples of the manual: two cron lines, and a restore after two disks are lost" {
+    local before
+    begin 3
+    run sh -ec "$(example 2 | sed -n 's/.* root //p')"
+    echo "$output"
+    cat "$D/holdfast-drill"
+    [[ $status == 0 && -z $output ]]
+    [[ $(<"$D/holdfast-drill") == 'drill     passed'*'old token is refused'*'rebuild   '[0-9]* ]]
+    [ "$(ls "$D/backup/main/epochs")" = 1 ]
+    [ -z "$(find "$D/backup/main" -perm /077)" ]
+    job
+    all stop
+    rm -r "$D"/c/m[12]/member
+    before=$(date +%s)
+    example 3 >"$D/example"
+    script -qec "sh -e $D/example" /dev/null <<<main
+    job
+    ((highest >> 48 == 1001 && highest % 2 ** 48 >= (before - 1767225600) * 60000))
+    [ "$(find "$D/c" -name 'holdfast-*')" = "$(echo "$D"/c/m0/holdfast-old-*)" ]
+    [ -z "$(find "$D"/c/m?/member -maxdepth 0 -perm /077)" ]
+    is_clean
+}
+
+@test "a live cluster, a damaged snapshot and a wrong answer change nothing" {
+    local older
+    begin
+    exits 69 'no snapshot' restore
+    read -r _ older _ < <(lockctl cluster snapshot | tr -d :)
+    exits 64 'needs --yes' lockctl cluster restore </dev/null
+    kill -STOP "$(<"$D/c/m0.pid")"
+    exits 75 'm0 is running' restore
+    kill -CONT "$(<"$D/c/m0.pid")"
+    job
+    mkdir "$D/it's \$(x)"
+    sed "s|data: .*|data: $D/it's \$(x)|" "$HOLDFAST_CLUSTERS" >"$D/wrong"
+    HOLDFAST_CLUSTERS=$D/wrong exits 75 'the arbiter can read it' restore
+    [[ $(lockctl cluster snapshot --json) =~ \"name\":\"([^\"]*) ]]
+    echo >>"$D/backup/main/snapshots/${BASH_REMATCH[1]}.db"
+    arbiter_stop
+    all stop
+    exits 69 'does not match its checksum' restore
+    exits 69 'step fetch' lockctl cluster drill --report="$D/report"
+    grep -x 'drill     failed' "$D/report"
+    exits 64 'nothing was changed' \
+        script -qec "lockctl cluster restore --snapshot=${older}" /dev/null <<<other
+    [ "$(ls "$D/c/m0")" = member ]
+}
+
+@test "wrong settings are named" {
+    begin
+    setting prefix /other/
+    exits 69 "does not have the arbiter's store" lockctl cluster snapshot
+    exits 64 'has no cluster "east"' lockctl cluster snapshot --cluster=east
+    exits 78 'needs an arbiter' lockctl cluster snapshot --store="$D/lock.db"
+    setting witness /mnt
+    exits 78 'clusters.yaml:2:3: unknown setting witness' advance
+    chmod g+w "$HOLDFAST_CLUSTERS"
+    exits 78 'others can write' lockctl cluster snapshot
+}
+
+@test "no epoch repeats although the arbiters that saw it are gone" {
+    begin
+    lockctl cluster snapshot
+    arbiter_stop
+    mv "$D/state" "$D/asleep"
+    mkdir "$D/state"
+    serve
+    advance --above=1500
+    job
+    forget
+    all stop
+    setting start false
+    exits 69 'not finished' restore
+    all start
+    within 60 etcd_answers
+    cp "$D"/asleep/* "$D/state"
+    serve
+    exits 69 'no snapshot is taken' lockctl cluster snapshot
+    HOLDFAST_CLUSTERS= exits 0 'It chooses epoch 1001.' advance --dry-run
+    exits 0 '"waits_ms":60600,' lockctl epoch advance --dry-run --json
+    exits 124 '' timeout 1 lockctl epoch advance --why=test --yes
+    exits 0 '"epoch":1502}' restore --json
+    job
+    # Without a snapshot, too.
+    forget
+    ctl del --prefix /holdfast/
+    serve
+    exits 0 '"waits_ms":60600,' lockctl cluster init main --dry-run --json
+    setting longest_ttl 100ms
+    exits 0 'epoch 1503' first_epoch main
+}
+
+@test "a claim needs most witnesses, and only one of two operators gets it" {
+    begin
+    setting witnesses "[$D/backup, $D/second, $D/third]"
+    exits 69 '1 of 3 witnesses work' advance
+    exits 0 'epoch 1001:' advance --unwitnessed
+    mkdir "$D/second"
+    exits 0 'epoch 1002:' advance
+    mkdir "$D/third"
+    lockctl cluster snapshot
+    grep '"epoch":1002' "$D/third/main/epochs/1"
+    echo junk >"$D/third/main/epochs/1"
+    exits 69 'third does not confirm' lockctl cluster drill
+    # The other one claims while this one is at the prompt.
+    exits 1 'somebody else has just claimed' \
+        script -qfec 'lockctl epoch advance --why=test --now' "$D/screen" < <(
+            within 60 grep -qs 'To continue' "$D/screen"
+            echo '{"epoch":1003}' >"$D/backup/main/epochs/4"
+            echo 1002
+        )
+    exits 0 '"sealed":false,"epoch":1002' lockctl cluster status --json
+    exits 0 'epoch 1004:' advance
+}
+
+@test "S3 keeps snapshots and claims; the drill opens a snapshot with users and holds" {
+    need_s3
+    s3_clean
+    begin
+    stub fail-put=1:503
+    setting snapshots s3://backup/holdfast/
+    answers 201 POST /v1/locks/t/n/held '{"ttl_ms":600000}'
+    ctl user add root:secret
+    ctl user grant-role root root
+    arbiter_stop
+    ctl auth enable
+    echo secret >"$D/password"
+    serve --etcd-user=root --etcd-password-file="$D/password"
+    export ETCDCTL_USER=root:secret ETCDCTL_ENDPOINTS=$etcd_urls
+    lockctl cluster snapshot
+    advance
+    exits 69 'more than --max-age' lockctl cluster drill --json --max-age=1ms
+    [[ $output == *'"failed"'*'"fence":'*"\"old_token\":\"$(((1002 << 48) - 1))\""* ]]
+    [ "$(requests 'BAD|PUT.*epochs/3')" = 0 ]
+    stub ignore-none-match
+    exits 69 'cannot be a witness' advance
+}
+
+@test "a move claims its epoch, and one of several clusters can be drilled" {
+    local main
+    begin
+    forget
+    main=$etcd_urls
+    etcd_cluster east 1 --unsafe-no-fsync --heartbeat-interval=50 --election-timeout=500
+    printf '%s\n' 'tiers: {coord: [main, east]}' clusters: "  main: etcd:$main" \
+        "  east: etcd:$etcd_urls" >"$D/arbiter.yaml"
+    arbiter_run --config="$D/arbiter.yaml" --listen="unix:$socket" --classes="$D/classes"
+    exits 0 'only the arbiters remember' lockctl cluster init east --yes --above=1999
+    lockctl cluster move --yes
+    grep '"epoch":200' "$D/backup/main/epochs/2"
+    lockctl cluster snapshot --cluster=main
+    exits 69 'more than --max-time' lockctl cluster drill --max-time=1m
+}
+
+@test "a snapshot or a drill that is killed leaves a whole snapshot, and no process" {
+    local point pid
+    begin
+    lockctl cluster snapshot
+    for point in wait4:2 sendfile:1 /^rename:{1,2,3}; do
+        killed "$point" lockctl cluster snapshot
+        exits 75 alive restore --dry-run # it verifies the snapshot first
+    done
+    printf '#!/bin/sh\ntouch $D/reached\nwhile kill -0 $PPID; do sleep 0.1; done\n' >"$D/bin/printenv"
+    chmod +x "$D/bin/printenv"
+    lockctl cluster drill --report="$D/report" 3>&- &
+    pid=$!
+    pids+=("$pid")
+    within 120 test -e "$D/reached"
+    # Other users cannot read the copy.
+    [[ $(pgrep -aP "$pid" -x etcd) =~ listen-client-urls\ ([^ ]*) ]]
+    run curl -sk "${BASH_REMATCH[1]}/version"
+    [ "$status" != 0 ]
+    kill -9 "$pid"
+    within 60 is_clean
+    grep -x 'drill     unfinished' "$D/report"
+    rm "$D/bin/printenv"
+    job
+}
+
+is_decided() {
+    state=$(lockctl epoch show --json) && value=$(ctl --command-timeout=3s get later)
+}
+
+@test "a restore that is killed leaves the cluster served or sealed, and can be run again" {
+    # When two of three members have the new data, and just after the advance.
+    local point state value is_new points=(clone:12 clone:20)
+    [ "${HF_RESTORE_KILLS-}" != all ] || points=(clone:{7..21} wait4:{6,9,10,11} /^{,un}link:1)
+    begin 3
+    lockctl cluster snapshot
+    for point in "${points[@]}"; do
+        ctl put later 'than the snapshot'
+        all stop
+        killed "$point" lockctl cluster restore --yes --now
+        all start # as after a reboot
+        within 5 is_decided
+        echo "$state"
+        # If it serves, then with all of the old data or with a new epoch.
+        [[ $state =~ \"epoch\":([0-9]+) ]]
+        is_new=$((BASH_REMATCH[1] > highest >> 48))
+        [[ $state == *'"sealed":true'* || -n $value ]] || ((is_new)) ||
+            { echo 'old data is served: two holders are possible'; false; }
+        run restore
+        echo "$output"
+        ((!is_new)) || [[ $output == *'advanced already'* ]]
+        if [ "$status" = 75 ]; then all stop; restore; else [ "$status" = 0 ]; fi
+        job
+        [ -z "$(ctl get later)" ]
+        rm -r "$D"/c/m?/holdfast-old-*
+    done
+    within 60 is_clean
+}
