@@ -45,6 +45,7 @@ struct arbiter_options {
     struct hf_opt_number connections;
     struct hf_opt_number operations;
     struct hf_opt_number etcd_quota; /* MiB */
+    struct hf_opt_span etcd_compact_every;
     /* "clusters" and "tiers"; `store` is then the first of `stores`. */
     struct hf_map_config shards;
     const char *stores[HF_CLUSTERS_MAX]; /* in the order of shards.clusters */

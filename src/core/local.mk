@@ -19,6 +19,7 @@ src_core_libhf_core_a_SOURCES = \
 	src/core/map.h \
 	src/core/op.h \
 	src/core/op_acquire.c \
+	src/core/op_bookmark.c \
 	src/core/op_describe.c \
 	src/core/op_epoch.c \
 	src/core/op_force.c \

@@ -55,6 +55,7 @@ extern const struct hf_op_kind hf_op_force_list;
 extern const struct hf_op_kind hf_op_list;
 extern const struct hf_op_kind hf_op_show;
 extern const struct hf_op_kind hf_op_watch;
+extern const struct hf_op_kind hf_op_bookmark;
 extern const struct hf_op_kind hf_op_epoch_show;
 extern const struct hf_op_kind hf_op_epoch_advance;
 extern const struct hf_op_kind hf_op_map;
@@ -166,6 +167,10 @@ struct hf_op {
             hf_lease_id lease;
             unsigned retries;
         } keep;
+        struct {
+            char path[sizeof(HF_STORE_BOOKMARKS) + HF_BOOKMARK_NAME_MAX];
+            char value[24];
+        } bookmark;
         struct {
             struct hf_value value;
             struct hf_value epoch;

@@ -74,6 +74,8 @@ static bool tell(struct hf_op *op)
                                             sizeof(identity->id)) != 0));
     info->at_wall_ms = record->at_wall_ms;
     info->revision = found->changed;
+    info->restored_epoch = record->restored_epoch;
+    info->restored_after = record->restored_after;
     hf_hex(record->store_id, sizeof(record->store_id), info->store_id);
     /* For an advance, these are input. */
     if (op->kind == &hf_op_epoch_show) {
@@ -233,6 +235,10 @@ static void advance(struct hf_op *op)
 {
     struct hf_epoch_record *record = &op->u.epoch.record;
 
+    if (record->epoch && record->epoch < op->u.epoch.identity.epoch_min) {
+        record->restored_epoch = next_epoch(op);
+        record->restored_after = op->u.epoch.revision;
+    }
     record->sealed = false;
     record->epoch = next_epoch(op);
     memcpy(record->store_id, op->u.epoch.identity.id, sizeof(record->store_id));

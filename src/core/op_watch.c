@@ -12,6 +12,9 @@
 #include "core/op.h"
 #include "core/ran.h"
 
+/* A page must fit into an answer of an arbiter. */
+enum { PAGE_BYTES_MAX = 1000000 };
+
 /* A change in the store, with its decoded record. */
 struct seen {
     const struct hf_change *change;
@@ -28,6 +31,9 @@ struct seen {
 struct step {
     const struct seen *seen;
     size_t count;
+    /* It has a result or a force-release. An advance of the epoch has neither,
+     * and too many changes to search for them. */
+    bool has_details;
 };
 
 static void watch_on(struct hf_op *op, uint64_t after)
@@ -105,7 +111,7 @@ static bool has_giver(const struct step *step, const struct seen *of)
 
 static bool is_forced(const struct step *step, const struct seen *of)
 {
-    for (size_t i = 0; i < step->count; i++) {
+    for (size_t i = 0; step->has_details && i < step->count; i++) {
         const struct seen *other = &step->seen[i];
 
         if (other->is_force && other->force_kind == HF_NOTICE_FORCED &&
@@ -182,7 +188,7 @@ static bool is_asked_for(const struct hf_request *request,
 /* A step writes at most one result for a key. */
 static void add_result(const struct step *step, struct hf_notice *notice)
 {
-    for (size_t i = 0; i < step->count; i++) {
+    for (size_t i = 0; step->has_details && i < step->count; i++) {
         const struct hf_hold_info *ran = &step->seen[i].info;
 
         if (step->seen[i].is_result &&
@@ -193,9 +199,22 @@ static void add_result(const struct step *step, struct hf_notice *notice)
     }
 }
 
-/* Report first what has ended, then what has started. */
-static void judge_step(struct hf_request *request, const struct step *step)
+/* No notice is longer as JSON, where a byte of free text can take six. */
+static size_t bytes_of(const struct seen *seen)
 {
+    const struct hf_holder *who = &seen->info.who;
+
+    return 900 + strlen(seen->info.key) +
+           6 * (strlen(who->host) + strlen(who->program) + strlen(who->note) +
+                (seen->is_force ? sizeof(seen->force) : 0));
+}
+
+/* Report first what has ended, then what has started. */
+static void judge_step(struct hf_request *request, const struct step *step,
+                       size_t *bytes)
+{
+    uint32_t skip =
+        step->seen->change->revision == request->after + 1 ? request->skip : 0;
     int is_put;
     size_t i;
 
@@ -210,6 +229,16 @@ static void judge_step(struct hf_request *request, const struct step *step)
                 !(is_put ? judge_put(step, seen, &notice->kind)
                          : judge_delete(step, seen, &notice->kind)))
                 continue;
+            if (skip) {
+                skip--;
+                continue;
+            }
+            *bytes += bytes_of(seen);
+            request->more =
+                request->most && (request->notice_count == request->most ||
+                                  *bytes > PAGE_BYTES_MAX);
+            if (request->more)
+                return;
             notice->revision = seen->change->revision;
             notice->wall_ms = seen->change->wall_ms;
             notice->info = seen->info;
@@ -264,22 +293,25 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
     struct hf_request *request = op->request;
     struct seen *seen = calloc(store->change_count, sizeof(*seen));
     struct step step = {.seen = seen};
+    size_t bytes = 0;
     bool is_whole;
     size_t i;
 
     request->notices = calloc(store->change_count, sizeof(*request->notices));
     is_whole = seen && request->notices;
-    for (i = 0; is_whole && i < store->change_count; i++) {
+    for (i = 0; is_whole && !request->more && i < store->change_count; i++) {
         is_whole = !see(&store->changes[i], &seen[i]);
         if (!hf_policy_shows(op, seen[i].info.key))
             seen[i].is_record = seen[i].is_force = false;
         step.count++;
+        step.has_details |= seen[i].is_result || seen[i].is_force;
         if (i + 1 < store->change_count &&
             store->changes[i + 1].revision == store->changes[i].revision)
             continue;
-        judge_step(request, &step);
+        judge_step(request, &step, &bytes);
         step.seen = &seen[i + 1];
         step.count = 0;
+        step.has_details = false;
     }
     free(seen);
     return is_whole;
@@ -300,6 +332,9 @@ static void changed(struct hf_op *op, const struct hf_store_request *store)
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the changes");
         return;
     }
+    if (op->request->more)
+        revision =
+            op->request->notices[op->request->notice_count - 1].revision - 1;
     if (op->request->notice_count > 0 ||
         (op->request->until && revision >= op->request->until)) {
         tell(op, revision);

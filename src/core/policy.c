@@ -102,6 +102,7 @@ static bool needs_session(enum hf_request_kind kind)
     case HF_REQUEST_RISK:
     case HF_REQUEST_SHOW:
     case HF_REQUEST_WATCH:
+    case HF_REQUEST_BOOKMARK:
     case HF_REQUEST_EPOCH_SHOW:
     case HF_REQUEST_EPOCH_ADVANCE:
     case HF_REQUEST_MAP_SHOW:
@@ -450,6 +451,7 @@ bool hf_policy_allows(struct hf_op *op, const struct hf_class *class)
     case HF_REQUEST_RISK:
     case HF_REQUEST_SHOW:
     case HF_REQUEST_WATCH:
+    case HF_REQUEST_BOOKMARK:
     case HF_REQUEST_EPOCH_SHOW:
     case HF_REQUEST_EPOCH_ADVANCE:
     case HF_REQUEST_MAP_SHOW:

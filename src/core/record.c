@@ -44,6 +44,8 @@ static const struct hf_field epoch_fields[] = {
     HF_FIELD(struct hf_epoch_record, by, TEXT, OPTIONAL),
     HF_FIELD(struct hf_epoch_record, why, TEXT, OPTIONAL),
     HF_FIELD(struct hf_epoch_record, at_wall_ms, I64, OPTIONAL),
+    HF_FIELD(struct hf_epoch_record, restored_epoch, U32, OPTIONAL),
+    HF_FIELD(struct hf_epoch_record, restored_after, U64, OPTIONAL),
     HF_FIELD_END,
 };
 

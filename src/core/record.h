@@ -7,6 +7,7 @@
  *   epoch              epoch, store id, who advanced it and why
  *   map                which keys this cluster serves, if there are several
  *   freezes            where nothing is granted, see core/freeze.h
+ *   bookmark/NAME      how far an audit trail has got
  *   session/ID         user, host, start                      (session's lease)
  *   hold/KEY           the exclusive holder                   (session's lease)
  *   share/KEY//GRANT   a shared holder                        (session's lease)
@@ -68,6 +69,8 @@ struct hf_epoch_record {
     char by[HF_HOST_SIZE];
     char why[HF_NOTE_SIZE];
     int64_t at_wall_ms;
+    uint32_t restored_epoch; /* see struct hf_epoch_info */
+    uint64_t restored_after;
 };
 
 struct hf_session_record {

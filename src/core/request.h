@@ -39,6 +39,7 @@ enum {
     HF_NOTE_SIZE = 201,
     HF_IDENTITY_SIZE = 256,
     HF_SECRET_SIZE = 16,
+    HF_BOOKMARK_NAME_MAX = 64,
     HF_PERSON_SIZE = 65,
     HF_FORCE_ID_SIZE = 9, /* 8 hex, NUL */
     HF_FORCE_DIGITS_SIZE = 7,
@@ -230,6 +231,10 @@ struct hf_epoch_info {
     int64_t at_wall_ms;
     uint64_t revision; /* of the record */
     uint64_t store_revision;
+    /* The last epoch that began after a loss of data, or 0; and the revision
+     * after which it began. */
+    uint32_t restored_epoch;
+    uint64_t restored_after;
     int64_t longest_lease_ms; /* how long an advance would wait for leases */
     /* Of the cluster. An advance takes it only for the first epoch. */
     char name[HF_HOST_SIZE];
@@ -284,7 +289,15 @@ struct hf_request {
     /* ACQUIRE: set infos, place and waiting as for BUSY also when the wait
      * begins, for whoever reads them then. */
     bool tell_early;
-    uint64_t after; /* WATCH: report changes after it */
+    /* WATCH: report changes after it. BOOKMARK: keep them; `key` is the name of
+     * the bookmark, and `last` removes it. */
+    uint64_t after;
+    /* WATCH, in pages: leave out the first `skip` notices of the revision
+     * `after` + 1, and return up to `most` (0: any number). With `more` in the
+     * answer, the revision of the last notice may be incomplete, and `revision`
+     * is the one before. */
+    uint32_t skip;
+    uint32_t most;
     /* WATCH: having read up to this revision, answer even without a notice.
      * 0: never. */
     uint64_t until;
@@ -385,6 +398,8 @@ struct hf_request {
     struct hf_request *link;
 };
 
+/* Is this a valid name of a bookmark? Error: USAGE. */
+enum hf_err hf_bookmark_check(const char *name, struct hf_error *error);
 /* Free the memory of the answer, and zero its fields. The input stays. */
 void hf_request_clear(struct hf_request *request);
 /* Does it matter which person asks? Only then does a login count. */

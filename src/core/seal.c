@@ -64,6 +64,10 @@ static void write_record(struct hf_op *op, uint32_t epoch, uint64_t revision,
         return;
     }
     memcpy(record.store_id, op->u.seal.identity.id, sizeof(record.store_id));
+    if (revision) {
+        record.restored_epoch = epoch;
+        record.restored_after = op->txn.send.store.revision;
+    }
     memcpy(record.why, why, strlen(why) + 1);
     if (hf_record_encode_epoch(&record, &op->u.seal.value)) {
         (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");

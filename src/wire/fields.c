@@ -278,16 +278,28 @@ static const struct hf_field WATCH_in[] = {
     CALL("whole", request.whole, BOOL, OPTIONAL),
     CALL("after", request.after, U64, ALWAYS),
     CALL("until", request.until, U64, OPTIONAL),
+    CALL("skip", request.skip, U32, OPTIONAL),
+    CALL("most", request.most, U32, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field WATCH_out[] = {
     HF_FIELD_LIST_AS("events", struct hf_call, request.notices,
                      request.notice_count, ALWAYS, notice_fields),
     CALL("revision", request.revision, U64, OPTIONAL),
+    CALL("more", request.more, BOOL, OPTIONAL),
     CALL("missed", request.missed, BOOL, OPTIONAL),
     CALL("compacted", request.compacted, U64, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
+
+static const struct hf_field BOOKMARK_in[] = {
+    CLUSTER,
+    CALL("name", request.key, TEXT, ALWAYS),
+    CALL("after", request.after, U64, OPTIONAL),
+    CALL("remove", request.last, BOOL, OPTIONAL),
+    HF_FIELD_END,
+};
+#define BOOKMARK_out nothing
 
 static const struct hf_field EPOCH_SHOW_in[] = {
     CLUSTER,
@@ -307,6 +319,8 @@ static const struct hf_field EPOCH_SHOW_out[] = {
     CALL("at_ms", request.epoch.at_wall_ms, I64, OPTIONAL),
     CALL("record_revision", request.epoch.revision, U64, OPTIONAL),
     CALL("revision", request.epoch.store_revision, U64, OPTIONAL),
+    CALL("restored_epoch", request.epoch.restored_epoch, U32, OPTIONAL),
+    CALL("restored_after", request.epoch.restored_after, U64, OPTIONAL),
     CALL("longest_lease_ms", request.epoch.longest_lease_ms, I64, OPTIONAL),
     CALL("next_epoch", request.epoch.next, U32, OPTIONAL),
     CALL("failed_check", request.epoch.checks.failed, TEXT, OPTIONAL),

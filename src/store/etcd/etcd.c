@@ -360,6 +360,9 @@ static void take_answer(struct hf_etcd *etcd, struct hf_ask *ask)
     case HF_ASK_SWEEP:
         hf_etcd_sweep_answer(etcd, ask);
         break;
+    case HF_ASK_READERS:
+        hf_etcd_readers_answer(etcd, ask);
+        break;
     case HF_ASK_COMPACT:
         hf_etcd_compact_answer(etcd, ask);
         break;
@@ -628,6 +631,7 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->sys = sys;
     etcd->allow_unsafe = options->allow_unsafe;
     etcd->quota_bytes = options->quota_bytes;
+    etcd->compact_every = options->compact_every;
     etcd->bag_goal = HF_ETCD_BAGS_FIRST;
     etcd->waiting.end = &etcd->waiting.first;
     etcd->renewals.end = &etcd->renewals.first;

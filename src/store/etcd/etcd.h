@@ -33,6 +33,9 @@ struct hf_etcd_options {
     const char *state;
     /* The quota of a cluster that does not report it; 0: etcd's default. */
     int64_t quota_bytes;
+    /* 0: five minutes. Less is for tests: it weakens the checks for lost data.
+     */
+    struct hf_span compact_every;
     /* Use versions of etcd that are known to break locks. */
     bool allow_unsafe;
 };

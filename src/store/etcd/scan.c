@@ -6,6 +6,7 @@
  * then is the bag with the keys revoked. If an arbiter dies in between, another
  * one finds keys without a record.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -115,7 +116,8 @@ static void add_range(struct hf_build *build, Hf__TxnRequest *txn,
     txn->success[txn->n_success++] = op;
 }
 
-/* Read the lease records, and for a sweep all keys that can be on leases. */
+/* Read the lease records, and for a sweep all keys that can be on leases. Or
+ * read the bookmarks. */
 static bool read_all(struct hf_etcd *etcd, enum hf_ask_kind kind)
 {
     struct hf_build build = {.etcd = etcd,
@@ -132,7 +134,10 @@ static bool read_all(struct hf_etcd *etcd, enum hf_ask_kind kind)
         return false;
     }
     txn = hf_build_txn(&build, 0, 3, 0);
-    add_range(&build, txn, "lease/", kind == HF_ASK_SWEEP);
+    if (kind == HF_ASK_READERS)
+        add_range(&build, txn, "kv/" HF_STORE_BOOKMARKS, false);
+    else
+        add_range(&build, txn, "lease/", kind == HF_ASK_SWEEP);
     if (kind == HF_ASK_SWEEP) {
         add_range(&build, txn, "kv/", true);
         add_range(&build, txn, "more/", true);
@@ -311,12 +316,44 @@ void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_ask *ask)
  * what our own watches have not told yet. */
 static void compact(struct hf_etcd *etcd)
 {
-    uint64_t to = etcd->compact_to;
-    Hf__CompactRequest message;
-    struct hf_ask *ask;
-
+    etcd->compact_now = etcd->compact_to;
     etcd->compact_to = etcd->revision;
-    if (!to || hf_etcd_watch_is_behind(etcd))
+    if (etcd->compact_now && !hf_etcd_watch_is_behind(etcd))
+        (void)read_all(etcd, HF_ASK_READERS);
+}
+
+/* How far a bookmark lets us compact, at most `to`. Locks matter more than
+ * their history, so it counts only while there is plenty of space. */
+static uint64_t spare(struct hf_etcd *etcd, const Hf__KeyValue *kv, uint64_t to)
+{
+    char text[24] = "";
+    uint64_t after;
+
+    if (kv->value.len && kv->value.len < sizeof(text))
+        memcpy(text, kv->value.data, kv->value.len);
+    after = strtoull(text, NULL, 10);
+    if (!etcd->is_half_full) {
+        after = after > HF_ETCD_LOOK_BACK ? after - HF_ETCD_LOOK_BACK : 0;
+        return after < to ? after : to;
+    }
+    if (after < to)
+        snprintf(etcd->notice, sizeof(etcd->notice),
+                 "etcd is half full, so compaction does not wait for %.*s; "
+                 "that audit trail may get a gap",
+                 (int)kv->key.len, (const char *)kv->key.data);
+    return to;
+}
+
+void hf_etcd_readers_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+{
+    const Hf__TxnResponse *answer = all_of(etcd, ask, 1);
+    uint64_t to = answer ? etcd->compact_now : 0;
+    Hf__CompactRequest message;
+
+    for (size_t i = 0; answer && i < answer->responses[0]->range->n_kvs; i++)
+        to = spare(etcd, answer->responses[0]->range->kvs[i], to);
+    hf_ask_free(ask);
+    if (!to)
         return;
     ask = hf_ask_new(etcd, HF_ASK_COMPACT, "/etcdserverpb.KV/Compact", false);
     if (!ask)
@@ -348,8 +385,10 @@ struct hf_time hf_etcd_scan_tend(struct hf_etcd *etcd)
 
     if (!etcd->sweep_at.ns)
         etcd->sweep_at = hf_time_add(etcd->now, SWEEP_FIRST);
+    if (!etcd->compact_every.ns)
+        etcd->compact_every = COMPACT_EVERY;
     if (!etcd->compact_at.ns)
-        etcd->compact_at = hf_time_add(etcd->now, COMPACT_EVERY);
+        etcd->compact_at = hf_time_add(etcd->now, etcd->compact_every);
     if (!etcd->is_scanning && hf_time_reached(next, etcd->now)) {
         etcd->scan_sent_at = etcd->now;
         etcd->scans++;
@@ -361,7 +400,7 @@ struct hf_time hf_etcd_scan_tend(struct hf_etcd *etcd)
         etcd->is_sweeping = read_all(etcd, HF_ASK_SWEEP);
     }
     if (hf_time_reached(etcd->compact_at, etcd->now)) {
-        etcd->compact_at = hf_time_add(etcd->now, COMPACT_EVERY);
+        etcd->compact_at = hf_time_add(etcd->now, etcd->compact_every);
         compact(etcd);
     }
     if (etcd->is_scanning)

@@ -227,7 +227,7 @@ static void forget_data(struct hf_etcd *etcd)
         at = at ? at - 1 : 0;
     }
     etcd->bag_count = 0;
-    etcd->compact_to = 0;
+    etcd->compact_to = etcd->compact_now = 0;
     hf_etcd_marks_free(etcd);
     hf_etcd_watch_refuse_all(etcd);
 }

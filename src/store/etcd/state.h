@@ -23,6 +23,10 @@ enum {
 
 /* ---- what is asked of etcd ----------------------------------------------- */
 
+/* The cause of a delete is in an earlier revision (is_by_lease in watch.c). So
+ * readers of the history begin this many revisions early. */
+enum { HF_ETCD_LOOK_BACK = 1000 };
+
 enum hf_ask_kind {
     HF_ASK_TXN,     /* for a request: a transaction */
     HF_ASK_SHOW,    /* for a request: read one lease */
@@ -35,6 +39,7 @@ enum hf_ask_kind {
     HF_ASK_SWEEP,   /* look for keys without a lease record */
     HF_ASK_SPACE,   /* how full is the database? */
     HF_ASK_WATCH,   /* the stream of all watches */
+    HF_ASK_READERS, /* read the bookmarks */
     HF_ASK_COMPACT, /* forget old changes */
     HF_ASK_CHECK,   /* a question of cluster.c */
     HF_ASK_BIND     /* one that writes */
@@ -246,14 +251,17 @@ struct hf_etcd {
     struct hf_time scanned_at; /* the answer of the last one */
     struct hf_time sweep_at;
     struct hf_time compact_at;
-    uint64_t compact_to; /* next time */
-    unsigned int scans;  /* the number of the newest */
+    struct hf_span compact_every; /* 0: the default */
+    uint64_t compact_to;          /* next time */
+    uint64_t compact_now;         /* if the bookmarks allow it */
+    unsigned int scans;           /* the number of the newest */
     bool is_scanning;
     bool is_sweeping;
     int64_t ttl_least_ms; /* of all leases; 0: there is none */
 
     /* space.c */
     int64_t quota_bytes;
+    bool is_half_full;
     struct hf_time space_at; /* ask again */
     char no_space[200];      /* why not, as a sentence; "": there is room */
 
@@ -428,6 +436,7 @@ bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_ask *ask);
 struct hf_etcd_mark *hf_etcd_mark(struct hf_etcd *etcd, const Hf__KeyValue *kv);
 void hf_etcd_scan_answer(struct hf_etcd *etcd, struct hf_ask *ask);
 void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_ask *ask);
+void hf_etcd_readers_answer(struct hf_etcd *etcd, struct hf_ask *ask);
 void hf_etcd_compact_answer(struct hf_etcd *etcd, struct hf_ask *ask);
 /* Do what is due, and return when to call this again. */
 struct hf_time hf_etcd_scan_tend(struct hf_etcd *etcd);

@@ -392,15 +392,38 @@ static void take_events(struct hf_etcd *etcd, struct feed *feed,
     }
 }
 
+/* The last delete that is of no use, because compaction has taken the record
+ * that it deleted; or 0. */
+static uint64_t last_blind_delete(const Hf__WatchResponse *answer)
+{
+    for (size_t i = answer->n_events; i-- > 0;) {
+        const Hf__Event *event = answer->events[i];
+
+        if (event->is_delete && event->kv && !event->prev_kv)
+            return (uint64_t)event->kv->mod_revision;
+    }
+    return 0;
+}
+
 static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
 {
     struct feed *feed = etcd->feeds->first;
+    uint64_t blind = last_blind_delete(answer);
 
     while (feed && feed->id != answer->watch_id)
         feed = feed->next;
     if (!feed || answer->created)
         return;
-    if (answer->compact_revision > 0) {
+    if (answer->compact_revision > 0 &&
+        (uint64_t)answer->compact_revision - 1 <= feed->from &&
+        (uint64_t)answer->compact_revision - 1 > feed->told) {
+        /* Only what it wanted to look back at is gone. */
+        feed->told = (uint64_t)answer->compact_revision - 1;
+        feed_open(etcd, feed);
+    } else if (blind > feed->from) {
+        feed_refuse(etcd, feed, blind);
+        feed_close(etcd, feed);
+    } else if (answer->compact_revision > 0) {
         feed_refuse(etcd, feed, (uint64_t)answer->compact_revision - 1);
         feed_remove(etcd, feed);
     } else if (answer->canceled) {
@@ -432,13 +455,15 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_ask *ask)
 
 /* ---- requests ------------------------------------------------------------ */
 
-static struct feed *feed_new(struct hf_etcd *etcd, uint64_t after)
+static struct feed *feed_new(struct hf_etcd *etcd, uint64_t after,
+                             uint64_t look_back)
 {
     struct feed *feed = calloc(1, sizeof(*feed));
 
     if (!feed)
         return NULL;
     feed->from = feed->told = after < etcd->revision ? after : etcd->revision;
+    feed->told -= look_back < feed->told ? look_back : feed->told;
     feed->waiting.end = &feed->waiting.first;
     feed->next = etcd->feeds->first;
     etcd->feeds->first = feed;
@@ -470,7 +495,8 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_ask *ask)
         return;
     }
     if (!feed)
-        feed = feed_new(etcd, ask->request->after);
+        feed = feed_new(etcd, ask->request->after,
+                        ask->request->until ? HF_ETCD_LOOK_BACK : 0);
     if (!feed)
         goto no_memory;
     feed->used_at = etcd->now;
