@@ -5,7 +5,7 @@ function __lockaudit_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word --sink --store --at --since --until --mark --since --head
+        else if contains -- $word --sink --store --metrics --cluster --name --at --since --until --mark --since --head
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
@@ -22,6 +22,12 @@ function __lockaudit_is
     test "$command" = "$argv[1]"
 end
 complete -c lockaudit -f
+complete -c lockaudit -n "__lockaudit_is ''" -a tail -d 'Copy every change of the store into a sink'
+complete -c lockaudit -n "__lockaudit_is 'tail'" -l once -d 'Copy what the store has now, then exit'
+complete -c lockaudit -n "__lockaudit_is 'tail'" -l metrics -r -F -d 'Keep metrics in FILE, for the textfile collector of the Prometheus node exporter'
+complete -c lockaudit -n "__lockaudit_is 'tail'" -l cluster -x -d 'Follow only this cluster, of an arbiter that has several'
+complete -c lockaudit -n "__lockaudit_is 'tail'" -l name -x -d 'The name of the bookmark that compaction waits for, instead of "default"'
+complete -c lockaudit -n "__lockaudit_is 'tail'" -l forget -d 'Remove the bookmark and exit, when a sink is no longer used'
 complete -c lockaudit -n "__lockaudit_is ''" -a who -d 'Tell who held a key at some time'
 complete -c lockaudit -n "__lockaudit_is 'who'" -l at -x -d 'When, such as "yesterday 02:13", "90m ago" or 2026-06-01T02:13:00Z'
 complete -c lockaudit -n "__lockaudit_is ''" -a timeline -d 'Draw who held keys and who waited for them'

@@ -7,6 +7,7 @@ nobase_dist_doc_DATA = \
 	examples/envoy.yaml \
 	examples/fenced.crontab \
 	examples/holdfast-arbiter.service \
+	examples/holdfast-audit.service \
 	examples/holdfast.tmpfiles.conf \
 	examples/pg-nightly.sql \
 	examples/plain.crontab \

@@ -50,6 +50,7 @@ include tests/sim/local.mk
 include tests/story/local.mk
 include tests/fuzz/local.mk
 include tests/etcd/local.mk
+include tests/audit/local.mk
 include tests/cli/local.mk
 include tests/arbiter/local.mk
 include tests/oidc/local.mk

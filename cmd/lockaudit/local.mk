@@ -5,6 +5,8 @@ lockaudit_SOURCES = \
 	cmd/lockaudit/archive.c \
 	cmd/lockaudit/check.c \
 	cmd/lockaudit/export.c \
+	cmd/lockaudit/follow.c \
+	cmd/lockaudit/follow.h \
 	cmd/lockaudit/lockaudit.h \
 	cmd/lockaudit/main.c \
 	cmd/lockaudit/options.def \
@@ -12,6 +14,8 @@ lockaudit_SOURCES = \
 	cmd/lockaudit/question.h \
 	cmd/lockaudit/source.c \
 	cmd/lockaudit/source.h \
+	cmd/lockaudit/tail.c \
+	cmd/lockaudit/tail.def \
 	cmd/lockaudit/timeline.c \
 	cmd/lockaudit/timeline.def \
 	cmd/lockaudit/timeline.h \

@@ -18,6 +18,13 @@ struct lockaudit {
     const char *head;
     const char *store; /* NULL: the default */
     const char *sink;  /* --sink, or else HOLDFAST_AUDIT, or NULL */
+    struct {
+        bool is_once;
+        bool forgets;
+        const char *metrics;
+        const char *cluster;
+        const char *name;
+    } tail;
     bool is_json;
     struct hf_buf out; /* main prints it, unless the command has failed */
     int status;        /* to exit with, unless the command has failed */
@@ -34,6 +41,7 @@ enum hf_err lockaudit_timeline(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_archive(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_verify(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_import(struct lockaudit *audit, struct hf_error *error);
+enum hf_err lockaudit_tail(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_check(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_export(struct lockaudit *audit, struct hf_error *error);
 

@@ -12,6 +12,7 @@ enum command {
     ARCHIVE,
     VERIFY,
     IMPORT,
+    TAIL,
     CHECK,
     EXPORT,
 };
@@ -19,8 +20,8 @@ enum command {
 static enum hf_err (*const runs[])(struct lockaudit *, struct hf_error *) = {
     [WHO] = lockaudit_who,         [TIMELINE] = lockaudit_timeline,
     [ARCHIVE] = lockaudit_archive, [VERIFY] = lockaudit_verify,
-    [IMPORT] = lockaudit_import,   [CHECK] = lockaudit_check,
-    [EXPORT] = lockaudit_export,
+    [IMPORT] = lockaudit_import,   [TAIL] = lockaudit_tail,
+    [CHECK] = lockaudit_check,     [EXPORT] = lockaudit_export,
 };
 
 static const struct hf_opt rows[] = {
@@ -52,7 +53,18 @@ static const struct hf_opt verify_rows[] = {
         HF_OPT_END,
 };
 
+static const struct hf_opt tail_rows[] = {
+#include "cmd/lockaudit/tail.def"
+    HF_OPT_END,
+};
+
 static const struct hf_command commands[] = {
+    {.name = "tail",
+     .id = TAIL,
+     .summary = "Copy every change of the store into a sink.",
+     .details = "It continues behind the last row of the sink, and may be "
+                "killed at any time.",
+     .options = tail_rows},
     {.name = "who",
      .id = WHO,
      .operands = "KEY",

@@ -11,7 +11,7 @@ tests_bench_core_LDADD = src/core/libhf_core.a $(HF_SIM_LIBS) $(JANSSON_LIBS)
 # Arbiters beside raw etcd, etcdctl lock and flock: `./dev bench cluster`.
 EXTRA_DIST += tests/bench/cluster tests/bench/cluster.py
 if HAVE_ETCD
-EXTRA_PROGRAMS += tests/bench/cycles
+check_PROGRAMS += tests/bench/cycles
 tests_bench_cycles_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
 tests_bench_cycles_LDADD = $(HF_ETCD_LIBS)
 endif

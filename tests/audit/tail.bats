@@ -1,0 +1,310 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# lockaudit tail: every change once, in order, with its cause; or a row that says otherwise.
+# HF_AUDIT_CHANGES=1000000 HF_AUDIT_KILLS=200 makes the tests "killed" long.
+load ../arbiter/arbiter
+load ../arbiter/force
+load ../etcd/etcd
+load clickhouse
+
+setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    export HOLDFAST_STORE=unix:$socket HOLDFAST_AUDIT=$D/trail.db
+    mkdir "$D/state"
+}
+teardown() {
+    tail -n 20 "$D"/{log,tail.log} || :
+    house_kill
+    etcd_end
+    arbiter_teardown
+}
+
+ctl() { "$etcdctl" --command-timeout=60s --endpoints="$etcd_urls" "$@"; }
+revision() { ctl get none -w fields | sed -n 's/^"Revision" : //p'; }
+is_compacted() { [[ $(ctl get none --rev="$1" 2>&1) == *compacted* ]]; }
+cluster() { etcd_cluster "$1" 1 --unsafe-no-fsync --heartbeat-interval=20 --election-timeout=200 "${@:2}"; }
+serve() {
+    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes" \
+        --etcd-state="$D/state" "$@"
+}
+begin() { cluster c; serve "$@"; first_epoch; }
+advance() { lockctl epoch advance --why test --yes --now; }
+
+take() { token=$(answers 201 POST "/v1/locks/$1" "{\"ttl_ms\":600000${2:+,$2}}" | member token); [ -n "$token" ]; }
+release() { answers 204 DELETE "/v1/locks/$1?token=$token"; }
+cycle() { take "$@"; release "$1"; }
+cycles() { "$HF_BUILD/tests/bench/cycles" "$socket" "$@"; }
+prints() { [[ $("${@:2}" 2>&1) == *"$1"* ]]; }
+
+follow() {
+    lockaudit tail --metrics="$D/metrics" 2>>"$D/tail.log" 3>&- &
+    tail_pid=$!
+    pids+=("$tail_pid")
+}
+metric() { sed -n "s/^holdfast_audit_$1{.*} //p" "$D/metrics"; }
+has_gaps() { lockaudit export | lockaudit check - | grep "^no violation.*gaps $1\$"; }
+is_complete() { lockaudit export | python3 "$BATS_TEST_DIRNAME/compare.py" "$1"; }
+
+# trail_is CHANGE[:CAUSE][:END OF KEY]...
+trail_is() {
+    local is
+    is=$(lockaudit export "${prefix-}" | grep -v '"checkpoint"' | sed -E \
+        's/.*"change":"//; s/","(token|at_epoch)".*//; s/","cause":"/:/; s|","key":".*/|:|' | xargs)
+    echo "$is"
+    [ "$is" = "$*" ]
+}
+
+@test "the embedded store needs nothing but a file" {
+    export HOLDFAST_STORE=$D/lock.db
+    exits 69 'has not been used yet' lockaudit tail --once
+    lockrun --key=a -- true
+    lockaudit tail --once
+    lockaudit tail --once
+    trail_is watching granted:a released:released:a
+    follow
+    exits 3 '' lockrun --key=b -- sh -c 'exit 3'
+    prefix=local/default/b within 60 trail_is watching granted:b released:released:b
+    exits 0 '"outcome":"exit","status":3' lockaudit export
+    exits 64 'not an audit trail' lockaudit tail --sink="$HOLDFAST_STORE"
+    exits 64 HOLDFAST_AUDIT_NETRC lockaudit tail --sink=clickhouse:http://a:b@localhost
+    exits 64 'name of a bookmark' lockaudit tail --name='"'
+}
+
+@test "an arbiter on SQLite, which restarts; other users may not keep a trail" {
+    force_setup
+    arbiter_start
+    cycle t/n/a
+    follow
+    within 60 trail_is watching granted:a released:released:a
+    arbiter_stop
+    arbiter_start
+    cycle t/n/b
+    within 60 trail_is watching granted:a released:released:a granted:b released:released:b
+    mkdir -m 777 "$D/open"
+    exits 77 'only root' as nobody lockaudit tail --sink="$D/open/trail"
+}
+
+@test "five causes, and the same rows in SQLite, ClickHouse 18 and ClickHouse 26" {
+    force_setup
+    begin --config="$D/arbiter.yaml"
+    answers 201 POST /v1/locks/t/n/dead '{"ttl_ms":5000}'
+    within 60 prints '"ended"' ask GET '/v1/events?after=0'
+    take t/n/a "\"note\":\"é ' \\\" \\\\ /\""
+    lockrun --key=t/n/a -w 120 -- true 3>&- &
+    job=$!
+    within 60 prints '"waiting":1' ask GET /v1/locks/t/n/a
+    release t/n/a
+    wait "$job"
+    take $key '"class":"fenced"'
+    alice_asks
+    approves games
+    for name in b c; do take t/n/$name; advance; done
+    for sink in file 18 26; do
+        [ $sink = file ] || house_start $sink
+        lockaudit tail --once
+        lockaudit tail --once
+        trail_is watching granted:dead ended:expired:dead granted:a queued:a \
+            handed-over:handed-on:a released:released:a granted:ledger force-asked:ledger \
+            forced:forced:ledger granted:b outdated:epoch:b epoch granted:c outdated:epoch:c epoch
+        prefix=t/n/d trail_is watching granted:dead ended:expired:dead epoch epoch
+        prefix="') OR 1 --\\" trail_is watching epoch epoch
+        has_gaps 0
+        exits 0 "$token" lockaudit timeline t/n/c --json
+        lockaudit export >"$D/rows"
+        sed -E 's/"(time|time_ms|seen_ms)":[^,]*,//g' "$D/rows" >"$D/$sink"
+        diff "$D/file" "$D/$sink"
+        [ $sink != file ] || continue
+        # The insert of a tail that was killed arrives late.
+        sql "INSERT INTO holdfast_audit FORMAT JSONEachRow
+            $(sed 's/"time":[^,]*,//; s/"seen_ms":/&1/' "$D/rows")"
+        lockaudit export | diff "$D/rows" -
+        house_kill
+        rm -r "$D/house"
+    done
+}
+
+# Kills it at random moments while changes are made.
+killed() {
+    local kills=${HF_AUDIT_KILLS:-10} grants load began status
+    grants=$((${HF_AUDIT_CHANGES:-9000} / 2 / kills))
+    begin
+    lockaudit tail --once
+    for ((i = 0; i < kills; i++)); do
+        cycles 32 $grants >/dev/null 3>&- &
+        load=$!
+        follow
+        sleep "$((RANDOM % (grants / 3 + 1)))e-3"
+        kill -9 "$tail_pid"
+        status=0
+        wait "$tail_pid" || status=$?
+        unset 'pids[-1]'
+        [ $status = 137 ]
+        wait "$load"
+    done
+    # Two at once do no harm either.
+    began=$SECONDS
+    follow
+    lockaudit tail --once
+    echo "# $((2 * grants * kills)) changes, $kills kills in $began s; caught up in $((SECONDS - began)) s" >&3
+    is_complete $((grants * kills))
+}
+@test "killed again and again: SQLite" { killed; }
+@test "killed again and again: ClickHouse 18" { house_start 18; killed; }
+@test "killed again and again: ClickHouse 26" { house_start 26; killed; }
+
+@test "a sink that is away: the lag rises, and compaction waits" {
+    local old new
+    begin --etcd-compact-every=200ms
+    house_start 18
+    lockaudit tail --once
+    old=$(revision)
+    cycles 1 550
+    lockaudit tail --once
+    within 60 is_compacted "$old"
+    follow
+    within 60 test -e "$D/metrics"
+    house_kill
+    new=$(revision)
+    cycles 1 550
+    lags() { [ "$(metric lag_seconds)" -ge 2 ] && grep 'trying again' "$D/tail.log"; }
+    within 60 lags
+    ctl get none --rev="$new"
+    house_start 18
+    within 60 prints 2200 sql "SELECT count() FROM holdfast_audit FINAL WHERE key != ''"
+    is_complete 1100
+    kill "$tail_pid"
+    within 60 gone "$tail_pid"
+    new=$(revision)
+    forgets() { lockaudit tail --forget && is_compacted $((new - 1)); }
+    within 60 forgets
+}
+
+@test "ClickHouse with a password, which loses rows that it has accepted" {
+    arbiter_start
+    house_start 18
+    cycle t/n/a
+    export HOLDFAST_AUDIT_NETRC=$D/netrc
+    echo 'machine 127.0.0.1 login audit password wrong' >"$D/netrc"
+    exits 77 'denies access' lockaudit tail
+    sed -i s/wrong/secret/ "$D/netrc"
+    follow
+    within 60 trail_is watching granted:a released:released:a
+    sql 'ALTER TABLE holdfast_audit DROP PARTITION tuple()'
+    cycle t/n/b
+    within 60 trail_is watching granted:a released:released:a granted:b released:released:b
+}
+
+@test "when etcd is half full compaction goes on, and the gap is recorded" {
+    etcd_find 3.5
+    begin --etcd-compact-every=200ms --etcd-quota=16
+    lockaudit tail --once
+    take t/n/a
+    lockaudit tail --once
+    release t/n/a
+    for i in {1..9}; do head -c 1000000 /dev/zero | ctl put "other$i"; done
+    within 60 is_compacted $(($(revision) - 1))
+    within 60 logged 'does not wait for /holdfast/kv/holdfast/bookmark/default'
+    arbiter_stop
+    serve
+    take t/n/a
+    exits 0 'has a gap' lockaudit tail --once --metrics="$D/metrics"
+    trail_is watching granted:a missed:compacted granted:a
+    [ "$(metric gaps_total)" = 1 ]
+    has_gaps 1
+}
+
+@test "a release at the very revision of a compaction is a gap, too" {
+    begin
+    take t/n/a
+    release t/n/a
+    within 60 prints '"released"' ask GET '/v1/events?after=0'
+    at=$(sed 's/.*"released","revision":\([0-9]*\).*/\1/' "$D/body")
+    arbiter_stop
+    ctl compact --physical "$at"
+    serve
+    exits 0 '"missed":true' ask GET "/v1/events?after=$((at - 1))&until=$at"
+}
+
+@test "an expiry keeps its cause for a reader that begins just before it" {
+    begin
+    take t/n/a
+    answers 204 DELETE "/v1/sessions/$(member session <"$D/body")"
+    within 60 prints '"ended"' ask GET '/v1/events?after=0'
+    at=$(sed 's/.*"ended","revision":\([0-9]*\).*/\1/' "$D/body")
+    arbiter_stop
+    serve
+    exits 0 '"ended"' ask GET "/v1/events?after=$((at - 1))&until=$at"
+}
+
+@test "a restore is recorded, also by a tail that was away until revisions had repeated" {
+    local -a options expected
+    begin
+    take t/n/a
+    ctl snapshot save "$D/snapshot"
+    release t/n/a
+    take t/n/b
+    lockaudit tail --once --sink="$D/away" --name=away
+    follow
+    expected=(watching granted:a released:released:a granted:b)
+    within 60 trail_is "${expected[@]}"
+    etcd_kill c 0
+    rm -r "$D/c/m0"
+    mapfile -t options < <(grep -E '^--(name|data-dir|initial)' "$D/c/m0.options")
+    "$etcdutl" snapshot restore "$D/snapshot" "${options[@]}"
+    etcd_member c 0
+    within 60 prints 'is sealed' lockaudit tail --once
+    for i in {1..15}; do ctl put other x; done
+    advance
+    take t/n/b
+    advance
+    expected+=(missed:restored outdated:epoch:a granted:b outdated:epoch:b epoch)
+    within 60 trail_is "${expected[@]}"
+    HOLDFAST_AUDIT=$D/away
+    lockaudit tail --once --name=away
+    trail_is "${expected[@]}"
+    has_gaps 1
+}
+
+@test "one revision with more changes than an answer holds" {
+    local long
+    begin
+    long=$(printf '%0100d' 0)
+    curl -fsS -Z --parallel-max 16 --unix-socket "$socket" \
+        -d "{\"ttl_ms\":600000,\"note\":\"$long$long\"}" \
+        "http://arbiter/v1/locks/$long/$long/$long/$long/[1-1200]" >/dev/null
+    advance
+    lockaudit tail --once
+    lockaudit export | grep '"cause":"epoch"' | grep -o '"key":"[^"]*' | sort >"$D/keys"
+    [ "$(wc -l <"$D/keys") $(uniq "$D/keys" | wc -l)" = '1200 1200' ]
+}
+
+@test "all clusters of an arbiter go into one trail" {
+    printf 'tiers: {coord: [a], entity: [b], entity_keys: [e/]}\nclusters:\n' >"$D/yaml"
+    for name in a b; do
+        cluster $name
+        echo "  $name: etcd:$etcd_urls" >>"$D/yaml"
+    done
+    STATE_DIRECTORY=$D/state arbiter_run --config="$D/yaml" --listen="unix:$socket" \
+        --classes="$D/classes"
+    first_epoch a
+    first_epoch b
+    lockctl cluster move --yes
+    within 60 answers 200 GET /readyz
+    cycle t/n/k
+    cycle e/n/k
+    clusters() { lockaudit export | grep '"key"' | grep -o '"cluster":".' | cut -c12 | sort | xargs; }
+    lockaudit tail --once --cluster=b
+    [ "$(clusters)" = 'b b' ]
+    follow
+    take e/n/k
+    within 60 prints 'a a b b b' clusters
+    lockaudit export | lockaudit check -
+}
+
+@test "systemd accepts the unit" {
+    command -v systemd-analyze || skip 'systemd is not installed'
+    sed "s|/usr/local/bin|$HF_BUILD|" "$HF_SRC/examples/holdfast-audit.service" >"$D/audit.service"
+    systemd-analyze verify --man=no --recursive-errors=no "$D/audit.service" &>"$D/said"
+    lacks "$D/said" audit.service
+}
