@@ -26,14 +26,15 @@ struct reading {
     const char *gap;  /* the row that is due before the store's next one */
 };
 
-/* The key of a command stands for all lines that run it. */
+/* A key stands for its slots, and that of a command for all its lines. */
 static enum hf_err give(struct source *source, const struct hf_audit_row *row,
                         struct hf_error *error)
 {
     size_t size = strlen(source->key);
     bool is_asked_for = strncmp(row->key, source->key, size) == 0 &&
                         (!source->is_whole || !row->key[size] ||
-                         hf_key_command_size(row->key) == size);
+                         hf_key_command_size(row->key) == size ||
+                         hf_key_slot_of(row->key, source->key));
 
     if ((is_asked_for || !row->key[0]) && source->take(source, row, error))
         return error->code;

@@ -93,6 +93,11 @@ on_a_store() {
     at 07:30 1 nobody
 }
 
+@test "a key stands for its slots" {
+    story '01:00 watching' '01:10 granted 1 key=t/n/k/slot-2' '03:00 checkpoint'
+    at 02:13 0 'on db1*key    t/n/k/slot-2'
+}
+
 @test "check names the time of a violation in the trail" {
     story '01:00 watching' '01:10 granted 1' '01:20 granted 2' '01:30 granted 3'
     gives 1 '2020-06-01 01:20:00 +0000: overlap: t/n/k' check
