@@ -111,3 +111,29 @@ groups:
     annotations:
       summary: '{{ $labels.namespace }} locked more than 1000 different keys in an hour.'
       description: Run lockctl report per-record.
+  - alert: HoldfastQuotaReached
+    expr: sum without (instance) (increase(holdfast_quota_refused_total[15m])) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: A quota ({{ $labels.quota }}) has refused jobs.
+      description: lockctl quota names the namespace.
+
+# From the file of "lockaudit tail --metrics", by the textfile collector of node_exporter.
+- name: holdfast-audit
+  rules:
+  - alert: HoldfastAuditBehind
+    # A process that has died leaves its last lag in the file.
+    expr: holdfast_audit_lag_seconds + time() - holdfast_audit_report_timestamp_seconds > 600
+    labels: {severity: warning}
+    annotations:
+      summary: The audit trail is more than 10 minutes behind.
+      description: Check lockaudit tail on {{ $labels.instance }}, and its sink.
+  - alert: HoldfastAuditGap
+    # A gap is usually found at a start, so the counter may never have been 0.
+    expr: |
+      increase(holdfast_audit_gaps_total[1h]) > 0
+        or (holdfast_audit_gaps_total > 0 unless holdfast_audit_gaps_total offset 1h)
+    labels: {severity: warning}
+    annotations:
+      summary: Changes were gone before they reached the audit trail.
+      description: lockaudit timeline shows the gap.

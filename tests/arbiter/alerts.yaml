@@ -85,3 +85,31 @@ tests:
     - {labels: '{alertname="HoldfastContention"}', value: 1}
     - {labels: '{alertname="HoldfastWaitsTimeOut"}', value: 1}
     - {labels: '{alertname="HoldfastLockPerRecord"}', value: 1}
+- name: a quota refuses jobs
+  interval: 1m
+  input_series:
+  - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
+  - {series: 'holdfast_quota_refused_total{quota="holds"}', values: 4x30 5x10}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
+  - eval_time: 40m
+    expr: count by (alertname) (ALERTS{alertstate="firing"})
+    exp_samples:
+    - {labels: '{alertname="HoldfastQuotaReached"}', value: 1}
+- name: one audit trail is slow, and one is dead
+  interval: 1m
+  input_series:
+  - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
+  - {series: 'holdfast_audit_lag_seconds{name="slow"}', values: 1x20 60+60x20}
+  - {series: 'holdfast_audit_report_timestamp_seconds{name="slow"}', values: 0+60x40}
+  - {series: 'holdfast_audit_lag_seconds{name="dead"}', values: 1x40}
+  - {series: 'holdfast_audit_report_timestamp_seconds{name="dead"}', values: 0+60x20 1200x20}
+  - {series: 'holdfast_audit_gaps_total{name="slow"}', values: 0x30 1x10}
+  - {series: 'holdfast_audit_gaps_total{name="new"}', values: _x30 1x10}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
+  - eval_time: 40m
+    expr: count by (alertname) (ALERTS{alertstate="firing"})
+    exp_samples:
+    - {labels: '{alertname="HoldfastAuditBehind"}', value: 2}
+    - {labels: '{alertname="HoldfastAuditGap"}', value: 2}

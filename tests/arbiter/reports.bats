@@ -130,13 +130,15 @@ END
         <(grep -o 'Holdfast[A-Z]\w*' "$BATS_TEST_DIRNAME/alerts.yaml" | sort -u)
 }
 
-@test "an arbiter exports every metric and label that the alert rules select" {
+@test "arbiter and lockaudit export every metric and label that the alert rules select" {
     waiver a 2099-01-01
     mkdir "$D/state"
     https_start lock.db "unix:$socket"
     locks t/n batch
     answers 410 PUT "/v1/sessions/$(printf %032d 1)"
     answers 200 GET /metrics
+    lockaudit tail --once --store="unix:$socket" --sink="$D/trail.db" --metrics="$D/audit"
+    cat "$D/audit" >>"$D/body"
     python3 - "$rules" "$D/body" <<'END'
 import re, sys
 rules, metrics = (open(path).read() for path in sys.argv[1:])
