@@ -196,6 +196,7 @@ END
     chmod +x "$D/backup"
     mkfifo "$D/end"
     starts a -- "$D/backup" "$D/end"
+    within 10 says /backup/ lockctl ls
     its=$(lockctl ls | sed -n '2s/ .*//p')
     [[ $its == $OWN$D/backup/line-* ]]
     within 10 says "see also  $its" lockctl show backup
