@@ -48,12 +48,15 @@ static void write_file(const struct hf_class *class, struct hf_buf *to)
             continue;
         hf_buf_init(&value, 1024);
         must(!hf_class_field_print(field, class, &value));
+        if (strcmp(value.data, "none") == 0) {
+            hf_buf_clear(&value);
+            continue;
+        }
         if (leaf && strncmp(group, field->path, (size_t)(leaf - field->path)))
             must(!hf_buf_printf(to, "%.*s:\n", (int)(leaf - field->path),
                                 field->path));
-        if (strcmp(value.data, "none") != 0)
-            must(!hf_buf_printf(to, "%s%s: '%s'\n", leaf ? "  " : "",
-                                leaf ? leaf + 1 : field->path, value.data));
+        must(!hf_buf_printf(to, "%s%s: '%s'\n", leaf ? "  " : "",
+                            leaf ? leaf + 1 : field->path, value.data));
         hf_buf_clear(&value);
         group = field->path;
     }
