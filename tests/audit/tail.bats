@@ -308,3 +308,44 @@ killed() {
     systemd-analyze verify --man=no --recursive-errors=no "$D/audit.service" &>"$D/said"
     lacks "$D/said" audit.service
 }
+
+@test "questions read the trail and then the store, and see each hold once" {
+    holds_are() {
+        [ "$(lockaudit timeline k --json | grep -o '"token"' | wc -l)" = "$1" ]
+        [ "$(lockctl history k --json | grep -o '"token"' | wc -l)" = "$1" ]
+        exits 0 "holds $1, keys 1, gaps 0" lockaudit check
+    }
+    begin
+    for HOLDFAST_STORE in "$HOLDFAST_STORE" "$D/lock.db"; do
+        lockrun --key=k -- true
+        HOLDFAST_AUDIT= holds_are 1
+        HOLDFAST_AUDIT=archive:$(mktemp -d -p "$D")
+        lockrun --key=k -- lockaudit tail --once
+        lockrun --key=k -- lockaudit who k
+        holds_are 3
+        lockaudit tail --once
+        holds_are 3
+    done
+    rm -r "$D"/lock.db*
+    holds_are 3
+}
+
+@test "a table that was dropped comes back from the archive with the same rows" {
+    begin
+    for version in 18 26; do
+        house_start $version
+        lockrun --key=k --note="é '\\\"" -- true
+        take t/n/$version
+        lockaudit tail --once
+        lockaudit archive "$D/archive$version"
+        all='SELECT * FROM holdfast_audit FINAL ORDER BY at_revision, at_index'
+        sql "$all" >"$D/before"
+        sql 'DROP TABLE holdfast_audit'
+        lockaudit import "$D/archive$version"
+        lockaudit import "$D/archive$version"
+        sql "$all" | cmp - "$D/before"
+        exits 0 "token  $token" lockaudit who t/n/$version
+        house_kill
+        rm -rf "$D/house"
+    done
+}
