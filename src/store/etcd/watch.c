@@ -39,6 +39,9 @@ struct feed {
     struct hf_ask_list waiting;
     struct hf_time used_at;
     bool is_open; /* etcd knows of it */
+    /* A reader of the history needs the changes from this revision on; or 0. */
+    uint64_t needed;
+    bool is_paused; /* it is full of those, and nobody waits for more */
 };
 
 struct hf_feeds {
@@ -133,6 +136,8 @@ static void feed_open(struct hf_etcd *etcd, struct feed *feed)
     Hf__WatchCreate create;
     void *memory = NULL;
 
+    if (feed->is_paused)
+        return;
     build.at = hf_etcd_alloc(&memory, build.left);
     if (!build.at)
         return;
@@ -151,7 +156,7 @@ static void feed_open(struct hf_etcd *etcd, struct feed *feed)
     hf_etcd_free(&memory);
 }
 
-static void feed_close(struct hf_etcd *etcd, struct feed *feed)
+static void feed_cancel(struct hf_etcd *etcd, struct feed *feed)
 {
     Hf__WatchRequest message;
     Hf__WatchCancel cancel;
@@ -164,6 +169,13 @@ static void feed_close(struct hf_etcd *etcd, struct feed *feed)
         message.cancel = &cancel;
         send_message(etcd, &message);
     }
+    feed->is_open = false;
+    feed->id = 0;
+}
+
+static void feed_close(struct hf_etcd *etcd, struct feed *feed)
+{
+    feed_cancel(etcd, feed);
     feed_remove(etcd, feed);
 }
 
@@ -381,14 +393,23 @@ static void take_events(struct hf_etcd *etcd, struct feed *feed,
         (uint64_t)answer->events[answer->n_events - 1]->kv->mod_revision;
     feed->whole = feed->count;
     tell_all(etcd, feed, start);
-    if (feed->count > CHANGES_MAX) {
+    while (feed->count > CHANGES_MAX) {
         size_t half = feed->count / 2;
 
         while (half < feed->count && feed->changes[half]->of.revision ==
                                          feed->changes[half - 1]->of.revision)
             half++;
+        /* Otherwise each of its requests would read all the rest again. */
+        if (feed->needed && !feed->waiting.first &&
+            feed->changes[half - 1]->of.revision >= feed->needed) {
+            feed_cancel(etcd, feed);
+            feed->is_paused = true;
+            return;
+        }
         feed->from = feed->changes[half - 1]->of.revision;
         forget_changes(feed, half);
+        if (feed->needed <= feed->from)
+            feed->needed = 0;
     }
 }
 
@@ -410,7 +431,7 @@ static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
     struct feed *feed = etcd->feeds->first;
     uint64_t blind = last_blind_delete(answer);
 
-    while (feed && feed->id != answer->watch_id)
+    while (feed && (feed->is_paused || feed->id != answer->watch_id))
         feed = feed->next;
     if (!feed || answer->created)
         return;
@@ -484,7 +505,8 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_ask *ask)
             goto no_memory;
     }
     feed = etcd->feeds->first;
-    while (feed && feed->from > ask->request->after)
+    while (feed && (feed->from > ask->request->after ||
+                    (feed->is_paused && !ask->request->until)))
         feed = feed->next;
     if (!feed && is_crowded(etcd->feeds)) {
         hf_ask_fail(
@@ -500,8 +522,16 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_ask *ask)
     if (!feed)
         goto no_memory;
     feed->used_at = etcd->now;
-    if (!tell(etcd, feed, 0, ask))
-        hf_ask_append(&feed->waiting, ask);
+    if (ask->request->until)
+        feed->needed = ask->request->after + 1;
+    if (tell(etcd, feed, 0, ask))
+        return;
+    hf_ask_append(&feed->waiting, ask);
+    if (feed->is_paused) {
+        feed->is_paused = false;
+        if (etcd->feeds->stream)
+            feed_open(etcd, feed);
+    }
     return;
 
 no_memory:
