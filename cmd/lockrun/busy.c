@@ -11,9 +11,8 @@
 
 #include "base/duration.h"
 #include "base/proc.h"
-#include "base/utc.h"
 #include "client/ask.h"
-#include "client/hold_json.h"
+#include "client/date.h"
 #include "client/user.h"
 
 static const char *const relations[] = {
@@ -51,7 +50,8 @@ static void add_since(const struct hf_hold_info *info, struct hf_sys *sys,
     if (counted.ns - date.ns > SLEW_NS || date.ns - counted.ns > SLEW_NS)
         date = counted;
     ago.ns -= ago.ns % NS_PER_S;
-    (void)hf_buf_printf(to, " since %s (%s ago)", hf_utc_print(date, 0).text,
+    (void)hf_buf_printf(to, " since %s (%s ago)",
+                        hf_date_print(date.ns / 1000000).text,
                         hf_duration_print(ago).text);
 }
 
@@ -73,7 +73,7 @@ void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
     if (info->lease_known && info->phase == HF_PHASE_LEFT)
         (void)hf_buf_printf(
             to, "; its command exited at %s with %d, %s",
-            hf_hold_left_at(info).text, (int)info->left.status,
+            hf_date_print(info->left.wall_ms).text, (int)info->left.status,
             info->proof == HF_PROOF_LIVES
                 ? "but processes that it started are still running"
                 : "and whether processes that it started are still running is "

@@ -10,6 +10,8 @@ src_client_libhf_client_a_SOURCES = \
 	src/client/command_key.h \
 	src/client/config.c \
 	src/client/config.h \
+	src/client/date.c \
+	src/client/date.h \
 	src/client/deadline.c \
 	src/client/deadline.h \
 	src/client/hold_json.c \

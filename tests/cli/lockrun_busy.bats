@@ -20,6 +20,16 @@ teardown() { lockrun_teardown; }
     ends a "$started"
 }
 
+@test "the message has the local time, and a run that gets its key reads no time zone" {
+    export TZ=NST3:30
+    holds a t/n/k
+    runs "${L[@]}" -n --on-busy 'echo $LOCK_HOLDER_SINCE >told' -- true
+    within 30 grep -q 'Z$' told
+    [[ $output == *" since $(date -d "$(cat told)" +%FT%T)-03:30 ("* ]]
+    mkfifo zone # opening it would block
+    TZ=:$D/zone timeout -s KILL 60 lockrun --key t/n/free -- true
+}
+
 @test "all messages about one holder give the same start time" {
     holds a t/n/k
     since=$(lockctl show --json t/n/k | sed -n 's/.*"since":"\([^"]*\)".*/\1/p' | head -n 1)
