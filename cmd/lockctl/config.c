@@ -36,14 +36,18 @@ static void add(struct settings *to, const char *name, const char *value,
     }
 }
 
+static void add_of_file(struct settings *to, const char *name,
+                        const char *value, const char *usual)
+{
+    add(to, name, value ? value : usual, value ? hf_config_file() : "default");
+}
+
 /* Never prints a private key, even one that was pasted in badly. */
 static void add_pem(struct settings *to, const char *name, const char *value)
 {
-    if (value)
-        add(to, name,
-            value[0] == '/' || !access(value, F_OK) ? value
-                                                    : "(text, not shown)",
-            hf_config_file());
+    if (value && value[0] != '/' && access(value, F_OK))
+        value = "(text, not shown)";
+    add_of_file(to, name, value, "");
 }
 
 static const char *origin(const char *variable)
@@ -62,14 +66,17 @@ static void add_all(struct lockctl *ctl, struct settings *to,
     add(to, "store", store.text, store.from);
     if (!hf_store_is_remote(&ctl->sys, store.text)) {
         add(to, "classes", class_folder(ctl), origin("HOLDFAST_CLASSES"));
-        return;
+    } else {
+        add(to, "classes", "(those of the arbiter)", store.from);
+        hf_rules_folder(folder);
+        add(to, "rules", folder, origin("HOLDFAST_RULES"));
     }
-    add(to, "classes", "(those of the arbiter)", store.from);
-    hf_rules_folder(folder);
-    add(to, "rules", folder, origin("HOLDFAST_RULES"));
     add_pem(to, "ca", config->ca);
     add_pem(to, "certificate", config->certificate);
     add_pem(to, "key", config->key);
+    add_of_file(to, "on_failure", config->on_failure, "");
+    add_of_file(to, "output_on_failure", config->output_on_failure, "false");
+    add_of_file(to, "log", config->log, "none");
 }
 
 int lockctl_config(struct lockctl *ctl)
@@ -80,17 +87,20 @@ int lockctl_config(struct lockctl *ctl)
     struct hf_error error;
     struct hf_json json;
 
-    /* Like the other commands, read the file only if it is needed. */
-    if ((!store.text || strncmp(store.text, "https:", 6) == 0) &&
-        hf_config_read(&ctl->sys, hf_config_file(), &config, &error))
-        return lockctl_fail(&error);
+    /* Like lockrun, do without the file if the store does not need it. */
+    if (hf_config_read(&ctl->sys, hf_config_file(), &config, &error)) {
+        if (!store.text || strncmp(store.text, "https:", 6) == 0)
+            return lockctl_fail(&error);
+        lockctl_note("%s; its settings are not used", error.text);
+    }
     if (!store.text)
         store = (struct hf_store_name){config.store, hf_config_file()};
     if (!store.text) {
-        hf_config_clear(&config);
         ctl->is_quiet = true;
-        if (lockctl_open(ctl, true, &error))
+        if (lockctl_open(ctl, true, &error)) {
+            hf_config_clear(&config);
             return lockctl_fail(&error);
+        }
         store = (struct hf_store_name){ctl->transport->place, "default"};
     }
     if (ctl->options.is_json) {

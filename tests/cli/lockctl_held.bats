@@ -31,6 +31,20 @@ teardown() { lockctl_teardown; }
     [ "$status" = 64 ]
 }
 
+@test "config shows every setting that the file can have" {
+    export HOLDFAST_CONFIG=$D/host.yaml
+    echo 'wrong: x' >"$D/host.yaml"
+    names=$(lockctl config 2>&1 | sed -n 's/.*there are \(.*\) and \(.*\); its settings.*/\1 \2/p')
+    [[ $names == *on_failure* ]]
+    printf 'on_failure: echo failed\nlog: syslog\n' >"$D/host.yaml"
+    for HOLDFAST_STORE in "$PLACE" ''; do
+        lockctl config >"$D/out"
+        for name in ${names//,/}; do grep "^$name " "$D/out"; done
+        grep -Ex "on_failure +echo failed +$D/host.yaml" "$D/out"
+        grep -Ex 'output_on_failure +false +default' "$D/out"
+    done
+}
+
 @test "config says where each value comes from, and prints no key" {
     export HOLDFAST_CONFIG=$D/host.yaml
     printf 'store: https://localhost:1\nca: /etc/ca.pem\nkey: "-----BEGIN secret"\n' >"$D/host.yaml"
