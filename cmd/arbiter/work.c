@@ -416,7 +416,7 @@ static void take_acquire(struct arbiter *arbiter, struct hf_exchange_work *work)
 static bool needs_class(enum hf_request_kind kind)
 {
     return kind == HF_REQUEST_DESCRIBE || kind == HF_REQUEST_SESSION_OPEN ||
-           kind == HF_REQUEST_ACQUIRE;
+           kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_NOT_STARTED;
 }
 
 /* An old etcd can grant a lock twice, and only a fence would notice. */

@@ -53,7 +53,7 @@ static void print_text(struct lockctl *ctl, const struct past *past)
         table_add(&table, user.text);
         table_add(&table, who->program);
         snprintf(number, sizeof(number), "%" PRIu64, run->info.token);
-        table_add(&table, hold_is_hold(&run->info) ? number : "");
+        table_add(&table, run->info.token ? number : "");
         table_add(&table, who->note);
         table_add(&table, hold_force_text(&run->force).text);
     }

@@ -173,6 +173,8 @@ const char *hold_notice_text(enum hf_notice_kind kind)
         return "revoked";
     case HF_NOTICE_FORCED:
         return "forced";
+    case HF_NOTICE_NOT_STARTED:
+        return "not started";
     case HF_NOTICE_KEPT:
         return "kept";
     case HF_NOTICE_FREED:

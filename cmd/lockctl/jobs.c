@@ -41,15 +41,24 @@ static int by_job(const struct past_run *a, const struct past_run *b)
     return order ? order : (a->owner > b->owner) - (a->owner < b->owner);
 }
 
-/* Tokens give the order of runs, whatever the clocks did. */
+/* Tokens give the order of runs, whatever the clocks did. A job that was not
+ * started has none, so use the one that it would have got. */
+static uint64_t token_of(const struct past_run *run)
+{
+    uint64_t token = run->info.token;
+
+    if (run->end == HF_NOTICE_NOT_STARTED)
+        (void)hf_token_make(run->info.who.epoch, run->info.created, &token);
+    return token;
+}
+
 static int by_job_and_token(const void *left, const void *right)
 {
     const struct past_run *a = left, *b = right;
     int order = by_job(a, b);
 
     return order ? order
-                 : (a->info.token > b->info.token) -
-                       (a->info.token < b->info.token);
+                 : (token_of(a) > token_of(b)) - (token_of(a) < token_of(b));
 }
 
 static int failures_first(const void *left, const void *right)

@@ -143,6 +143,7 @@ static bool copy_run(const struct past_run *from, uid_t uid,
         .info.result = info->result,
         .info.who.uid = uid, /* whatever the record claims */
         .info.who.pid = info->who.pid,
+        .info.who.epoch = info->who.epoch,
         .info.who.mode = info->who.mode,
         .info.who.since_wall_ms = bounded(info->who.since_wall_ms),
     };

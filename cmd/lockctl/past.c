@@ -144,6 +144,7 @@ static void add(struct past *past, const struct hf_notice *notice)
     case HF_NOTICE_ENDED:
     case HF_NOTICE_OUTDATED:
     case HF_NOTICE_FORCED:
+    case HF_NOTICE_NOT_STARTED:
         end(past, notice);
         break;
     case HF_NOTICE_FORCE_ASKED:
@@ -213,7 +214,7 @@ static enum hf_err read_trail(struct lockctl *ctl, struct past *past,
 static enum hf_err read_changes(struct lockctl *ctl, struct past *past,
                                 struct hf_error *error)
 {
-    struct hf_request request = {.kind = HF_REQUEST_WATCH};
+    struct hf_request request = {.kind = HF_REQUEST_WATCH, .ended = true};
     struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW, .now = true};
     /* The embedded store answers immediately as long as it has changes. */
     struct hf_span quiet = {0};
@@ -270,7 +271,7 @@ static void add_current(struct past *past, const struct hf_hold_info *info)
         return;
     if (info->result.ending) {
         run.has_ended = true;
-        run.end = HF_NOTICE_RELEASED;
+        run.end = info->token ? HF_NOTICE_RELEASED : HF_NOTICE_NOT_STARTED;
         run.queued_ms = PAST_FORGOTTEN;
         set_result(&run, info->result);
     }

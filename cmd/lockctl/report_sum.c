@@ -60,6 +60,8 @@ static void choose_period(struct report *report)
     for (size_t i = 0; i < runs->count; i++) {
         const struct past_run *run = &runs->list[i];
 
+        if (run->end == HF_NOTICE_NOT_STARTED)
+            continue;
         if (run->info.who.since_wall_ms < report->from_ms &&
             end_of(report, run) < report->from_ms)
             continue;

@@ -344,7 +344,8 @@ static void add_last(const struct shown *shown)
     if (text.failed)
         shown->ctl->out.failed = text.failed;
     else
-        add_line(&shown->ctl->out, "last held", text.data);
+        add_line(&shown->ctl->out, last->info.token ? "last held" : "last try",
+                 text.data);
     hf_buf_clear(&text);
 }
 

@@ -38,6 +38,7 @@ lockrun_shared = \
 	cmd/lockrun/naming.h \
 	cmd/lockrun/nested.c \
 	cmd/lockrun/nested.h \
+	cmd/lockrun/not_started.c \
 	cmd/lockrun/options.c \
 	cmd/lockrun/options.def \
 	cmd/lockrun/options.h \

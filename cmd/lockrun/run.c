@@ -258,6 +258,7 @@ static int find_program(struct run *run)
         run_set_reason(run, error.text);
         run->cause =
             error.code == HF_ERR_NOMEM ? hf_err_name(error.code) : "exec";
+        run_record_not_started(run, status);
     }
     return status;
 }

@@ -89,6 +89,9 @@ const char *run_named_store(const struct run *run);
 /* Opens a session on the open store, replacing an expired one. Returns 0, or an
  * exit status; the error was reported. */
 int run_open_session(struct run *run);
+/* Opens the store and records that the command cannot be executed. Errors are
+ * shown only with --verbose: the exit status stays that of the command. */
+void run_record_not_started(struct run *run, int status);
 /* Runs the job under the key, and releases the key. Returns the exit status. */
 int run_job(struct run *run);
 

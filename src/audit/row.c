@@ -78,6 +78,7 @@ static const char *cause_of(enum hf_notice_kind kind)
     case HF_NOTICE_QUEUED:
     case HF_NOTICE_GRANTED:
     case HF_NOTICE_FORCE_ASKED:
+    case HF_NOTICE_NOT_STARTED:
     case HF_NOTICE_KEPT:
     case HF_NOTICE_FREED:
         break;

@@ -27,6 +27,7 @@ static bool names_class(enum hf_request_kind kind)
     case HF_REQUEST_DESCRIBE:
     case HF_REQUEST_SESSION_OPEN:
     case HF_REQUEST_ACQUIRE:
+    case HF_REQUEST_NOT_STARTED:
         return true;
     case HF_REQUEST_SESSION_CLOSE:
     case HF_REQUEST_JOB:

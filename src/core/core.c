@@ -18,6 +18,7 @@ static const struct hf_op_kind *const kinds[] = {
     [HF_REQUEST_KEEP] = &hf_op_keep,
     [HF_REQUEST_RENEW] = &hf_op_renew,
     [HF_REQUEST_RELEASE] = &hf_op_release,
+    [HF_REQUEST_NOT_STARTED] = &hf_op_not_started,
     [HF_REQUEST_FORCE] = &hf_op_force,
     [HF_REQUEST_APPROVE] = &hf_op_approve,
     [HF_REQUEST_FORCE_LIST] = &hf_op_force_list,
@@ -72,6 +73,8 @@ static void op_free(struct hf_op *op)
         free(op->u.release.stale);
     } else if (op->kind == &hf_op_keep) {
         hf_value_clear(&op->u.keep.value);
+    } else if (op->kind == &hf_op_not_started) {
+        hf_value_clear(&op->u.not_started.value);
     } else if (op->kind == &hf_op_force || op->kind == &hf_op_approve) {
         hf_value_clear(&op->u.force.value);
     } else if (op->kind == &hf_op_map) {

@@ -28,6 +28,7 @@ src_core_libhf_core_a_SOURCES = \
 	src/core/op_list.c \
 	src/core/op_map.c \
 	src/core/op_quota.c \
+	src/core/op_not_started.c \
 	src/core/op_release.c \
 	src/core/op_renew.c \
 	src/core/op_session.c \

@@ -49,6 +49,7 @@ extern const struct hf_op_kind hf_op_acquire;
 extern const struct hf_op_kind hf_op_keep;
 extern const struct hf_op_kind hf_op_renew;
 extern const struct hf_op_kind hf_op_release;
+extern const struct hf_op_kind hf_op_not_started;
 extern const struct hf_op_kind hf_op_force;
 extern const struct hf_op_kind hf_op_approve;
 extern const struct hf_op_kind hf_op_force_list;
@@ -171,6 +172,10 @@ struct hf_op {
             char path[sizeof(HF_STORE_BOOKMARKS) + HF_BOOKMARK_NAME_MAX];
             char value[24];
         } bookmark;
+        struct {
+            struct hf_value value;
+            char path[HF_PATH_SIZE];
+        } not_started;
         struct {
             struct hf_value value;
             struct hf_value epoch;

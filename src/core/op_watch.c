@@ -19,8 +19,10 @@ enum { PAGE_BYTES_MAX = 1000000 };
 struct seen {
     const struct hf_change *change;
     bool is_epoch;
-    bool is_result; /* `info` says how a job ended */
-    bool is_record; /* `info` is a hold, share, waiter or floor */
+    bool is_result;      /* `info` says how a job ended */
+    bool is_not_started; /* a result without a hold, and the client wants those
+                          */
+    bool is_record;      /* `info` is a hold, share, waiter or floor */
     struct hf_hold_info info;
     bool is_force; /* `info` is the hold that a force-release is about */
     enum hf_notice_kind force_kind;
@@ -140,6 +142,10 @@ static bool judge_put(const struct step *step, const struct seen *seen,
         *kind = seen->force_kind;
         return true;
     }
+    if (seen->is_result) {
+        *kind = HF_NOTICE_NOT_STARTED;
+        return true;
+    }
     switch (seen->info.kind) {
     case HF_HOLD:
     case HF_SHARE:
@@ -193,7 +199,7 @@ static void add_result(const struct step *step, struct hf_notice *notice)
 
         if (step->seen[i].is_result &&
             (notice->kind == HF_NOTICE_HANDED_OVER
-                 ? strcmp(ran->key, notice->info.key) == 0
+                 ? ran->token && strcmp(ran->key, notice->info.key) == 0
                  : is_same_grant(ran, &notice->info)))
             notice->result = ran->result;
     }
@@ -223,7 +229,7 @@ static void judge_step(struct hf_request *request, const struct step *step,
             const struct seen *seen = &step->seen[i];
             struct hf_notice *notice = &request->notices[request->notice_count];
 
-            if (!(seen->is_record || seen->is_force) ||
+            if (!(seen->is_record || seen->is_force || seen->is_not_started) ||
                 seen->change->is_delete == (is_put == 1) ||
                 !is_asked_for(request, &seen->info) ||
                 !(is_put ? judge_put(step, seen, &notice->kind)
@@ -303,6 +309,8 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
         is_whole = !see(&store->changes[i], &seen[i]);
         if (!hf_policy_shows(op, seen[i].info.key))
             seen[i].is_record = seen[i].is_force = false;
+        else if (request->ended)
+            seen[i].is_not_started = seen[i].is_result && !seen[i].info.token;
         step.count++;
         step.has_details |= seen[i].is_result || seen[i].is_force;
         if (i + 1 < store->change_count &&

@@ -95,6 +95,7 @@ static bool needs_session(enum hf_request_kind kind)
     case HF_REQUEST_DESCRIBE:
     case HF_REQUEST_SESSION_OPEN:
     case HF_REQUEST_RELEASE:
+    case HF_REQUEST_NOT_STARTED:
     case HF_REQUEST_FORCE:
     case HF_REQUEST_APPROVE:
     case HF_REQUEST_FORCE_LIST:
@@ -435,6 +436,7 @@ bool hf_policy_allows(struct hf_op *op, const struct hf_class *class)
     switch (op->request->kind) {
     case HF_REQUEST_SESSION_OPEN:
         return allows_client(op, class) && allows_session(op, class);
+    case HF_REQUEST_NOT_STARTED:
     case HF_REQUEST_ACQUIRE:
         return allows_client(op, class) && allows_acquire(op, class) &&
                allows_key(op, class) && allows_tier(op, class);

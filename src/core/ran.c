@@ -15,6 +15,7 @@ static const struct hf_field fields[] = {
     FIELD("version", who.version, U32),
     FIELD("token", token, DECIMAL),
     FIELD("grant", who.grant, HEX),
+    FIELD("epoch", who.epoch, U32),
     HF_FIELD_NAMES_AS("mode", struct hf_hold_info, who.mode, OPTIONAL,
                       hf_mode_names),
     FIELD("class_name", who.class_name, TEXT),
@@ -81,6 +82,7 @@ enum hf_err hf_ran_info(const struct hf_record *record,
         info->who.since_wall_ms < 0 || !hf_result_is_valid(&info->result) ||
         hf_key_check(info->key, NULL))
         return HF_ERR_DAMAGED;
+    info->created = record->changed;
     info->kind = info->who.mode == HF_SHARED ? HF_SHARE : HF_HOLD;
     return HF_ERR_OK;
 }

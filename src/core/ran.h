@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The record ran/PERIOD/KEY: how the last job of a key ended. It is written by
- * the transaction that releases the key. No decision depends on it. Private to
- * the core.
+ * the transaction that releases the key, or without a token by NOT_STARTED. No
+ * decision depends on it. Private to the core.
  *
  * It has no lease, and keys may be used only once, so it must be removed some
  * day. Time is divided into periods of 32 days, numbered 0, 1, 2, 0, and so on.

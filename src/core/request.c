@@ -22,6 +22,7 @@ const char *const hf_notice_names[] = {
     [HF_NOTICE_FORCE_ASKED] = "force-asked",
     [HF_NOTICE_REVOKED] = "revoked",
     [HF_NOTICE_FORCED] = "forced",
+    [HF_NOTICE_NOT_STARTED] = "not-started",
     [HF_NOTICE_KEPT] = "kept",
     [HF_NOTICE_FREED] = "freed",
     NULL,

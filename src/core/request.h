@@ -207,6 +207,7 @@ enum hf_notice_kind {
     HF_NOTICE_FORCE_ASKED, /* an operator wants the hold ended */
     HF_NOTICE_REVOKED,     /* approved: the holder must stop; its end follows */
     HF_NOTICE_FORCED,      /* approved: the hold has ended */
+    HF_NOTICE_NOT_STARTED, /* a job failed before it asked for the key */
     HF_NOTICE_KEPT,        /* nobody else gets the key for a while */
     HF_NOTICE_FREED        /* that time is over */
 };
@@ -283,8 +284,10 @@ struct hf_request {
     int64_t ttl_ms;        /* SESSION_OPEN; 0: the class's default */
     char key[HF_KEY_SIZE]; /* ACQUIRE, SHOW; LIST, WATCH: a prefix */
     bool whole;            /* WATCH: `key` is one key, not a prefix */
-    bool ended; /* LIST: the last runs (core/ran.h) instead of holds */
-    bool last;  /* RELEASE: this is the last hold of the session */
+    /* LIST: the last runs (core/ran.h) instead of holds. WATCH: also report
+     * NOT_STARTED. */
+    bool ended;
+    bool last; /* RELEASE: this is the last hold of the session */
     bool now; /* EPOCH_ADVANCE: do not wait for leases; EPOCH_SHOW: read none */
     /* ACQUIRE: set infos, place and waiting as for BUSY also when the wait
      * begins, for whoever reads them then. */
@@ -317,7 +320,9 @@ struct hf_request {
     enum hf_lease_phase phase; /* JOB */
     struct hf_lease_left left; /* JOB, with the phase LEFT */
     const char *cgroup;        /* JOB */
-    /* RELEASE: recorded unless its ending is UNKNOWN. Set `holder` with it. */
+    /* RELEASE: recorded unless its ending is UNKNOWN. Set `holder` with it.
+     * NOT_STARTED: only the status; class_name, key, mode, grant and holder are
+     * as for ACQUIRE. */
     struct hf_result result;
 
     /* ---- input or answer ----

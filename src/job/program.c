@@ -190,8 +190,13 @@ int program_find(struct program *program, const char *name, const char *folders,
 
     *program = (struct program){.name = name};
     status = look_up(program, folders, path, error);
-    if (status)
+    if (status) {
+        if (!strchr(name, '/'))
+            program->absolute = strdup(name);
+        else if (make_absolute(name, absolute))
+            program->absolute = strdup(absolute);
         return status;
+    }
     program->path = strdup(path);
     if (program->path && make_absolute(program->path, absolute)) {
         program->absolute = strdup(absolute);

@@ -30,7 +30,8 @@ struct program {
 /*
  * Searches `folders` (the value of PATH; NULL if it is not set) for `name`.
  * Returns 0, or an exit status with a message in `error`: 126, 127 or that of
- * NOMEM. Call program_clear in either case.
+ * NOMEM. Call program_clear in either case. After an error `absolute` is where
+ * the program should have been, a name without a slash, or NULL.
  */
 int program_find(struct program *program, const char *name, const char *folders,
                  struct hf_error *error);

@@ -226,6 +226,17 @@ static const struct hf_field RELEASE_in[] = {
     HF_FIELD_END,
 };
 
+static const struct hf_field NOT_STARTED_in[] = {
+    CLASS,
+    HF_FIELD_NAMES_AS("mode", struct hf_call, request.mode, OPTIONAL,
+                      hf_mode_names),
+    CALL("grant", request.grant, HEX, OPTIONAL),
+    CALL("status", request.result.status, U32, OPTIONAL),
+    WHO(struct hf_call, request.holder.),
+    HF_FIELD_END,
+};
+#define NOT_STARTED_out nothing
+
 static const struct hf_field FORCE_in[] = {
     CLUSTER,
     CALL("token", request.force.token, DECIMAL, ALWAYS),
@@ -280,6 +291,7 @@ static const struct hf_field WATCH_in[] = {
     CALL("until", request.until, U64, OPTIONAL),
     CALL("skip", request.skip, U32, OPTIONAL),
     CALL("most", request.most, U32, OPTIONAL),
+    CALL("not_started", request.ended, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field WATCH_out[] = {

@@ -63,6 +63,40 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     within 30 says local/default/k lockctl jobs --failed
 }
 
+@test "a job whose script was deleted has failed, under the key that it had" {
+    cd "$D"
+    for command in ./job "$D/job x" 'job x'; do
+        printf '#!/bin/sh\n' >job
+        chmod +x job
+        PATH=$D:$PATH lockrun $command
+        chmod -x job
+        PATH=$D:$PATH lockrun $command || [ $? = 126 ]
+        rm job
+        PATH=$D:$PATH lockrun $command || :
+    done
+    [ "$(lockctl jobs --json | values runs)" = '3 3 3' ]
+    [ "$(lockctl jobs --failed --json | values failures)" = '2 2 2' ]
+    [ "$(lockctl history --failed | grep -c ' not started ')" = 6 ]
+}
+
+@test "a job that cannot start takes no key, shows no password, and can recover" {
+    lockrun --key k "$D/none" || [ $? = 127 ]
+    [[ $(lockctl show k) == *'last try '*"$D/none"*'not started'* ]]
+    holds a k
+    token=$(token_of k)
+    lockrun --key k -w 600 -- "$D/none -psecret" || [ $? = 127 ]
+    lockrun -- PASSWORD=secret true || :
+    [ "$(token_of k)" = "$token" ]
+    [ "$(lockctl jobs --failed --json | values status)" = 127 ]
+    [[ $(lockctl history --json) != *secret* ]]
+    ends a "$started"
+    lockrun --key k true
+    [ -z "$(lockctl jobs --failed)" ]
+    [ "$(lockctl jobs --json | values failures)" = 2 ]
+    break_store
+    lockrun --key k "$D/none" || [ $? = 127 ]
+}
+
 @test "G65: lists fit 80 columns, and times are local" {
     key=jobs/a-name-that-is-as-long-as-the-path-of-a-command/fetch-mail
     run lockrun --key $key --max-run 1ms -- sleep 60

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Without this, a job whose script was deleted would look fine in lockctl. */
+#include <stdio.h>
+#include <string.h>
+
+#include "client/ask.h"
+#include "cmd/lockrun/naming.h"
+#include "cmd/lockrun/run.h"
+
+static enum hf_err find_key(struct run *run, struct hf_error *error)
+{
+    struct hf_request request = {.kind = HF_REQUEST_DESCRIBE};
+    enum hf_err err = HF_ERR_OK;
+
+    snprintf(request.class_name, sizeof(request.class_name), "%s",
+             run->options->class_name);
+    if (!run->options->key)
+        err = hf_ask(run->sys, run->transport, &request, error);
+    if (!err)
+        err = naming_key(run->options, &run->program, &request.rules, run->key,
+                         error);
+    hf_request_clear(&request);
+    return err;
+}
+
+void run_record_not_started(struct run *run, int status)
+{
+    struct hf_request request = {.kind = HF_REQUEST_NOT_STARTED,
+                                 .mode = (enum hf_mode)run->options->mode,
+                                 .result.status = (uint32_t)status};
+    /* A shell line or a variable in place of a command may have a password. */
+    bool is_private = strpbrk(run->program.name, " \t\n=") != NULL;
+    struct hf_error error;
+    enum hf_err err;
+
+    if (!run->program.absolute || (is_private && !run->options->key))
+        return;
+    snprintf(request.class_name, sizeof(request.class_name), "%s",
+             run->options->class_name);
+    (void)run->sys->random(run->sys, request.grant, sizeof(request.grant));
+    naming_holder(run->options, &run->program, &request.holder);
+    if (is_private)
+        snprintf(request.holder.program, sizeof(request.holder.program),
+                 "(not shown)");
+    err = hf_open(run->sys, &run->store, &run->transport, &error);
+    if (!err)
+        err = find_key(run, &error);
+    memcpy(request.key, run->key, sizeof(request.key));
+    if (err || hf_ask(run->sys, run->transport, &request, &error))
+        say_step(&run->say, "this run is not recorded: %s", error.text);
+    hf_request_clear(&request);
+}

@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * NOT_STARTED: record a failure as the last run of a key (core/ran.h). The key
+ * is not taken, not even for a moment: that could turn away a job that works.
+ * Allowed for those who may lock the key. It is tried once.
+ */
+#include <string.h>
+
+#include "core/op.h"
+#include "core/ran.h"
+
+static void start(struct hf_op *op)
+{
+    const struct hf_request *request = op->request;
+    struct hf_value *value = &op->u.not_started.value;
+    struct hf_hold_info info = {.who = request->holder,
+                                .result = {.ending = HF_ENDING_NOT_STARTED,
+                                           .status = request->result.status}};
+    const struct hf_class *class = hf_policy_class(op);
+
+    if (!class || !hf_policy_allows(op, class) || !hf_seal_need(op) ||
+        !hf_policy_allows_here(op))
+        return;
+    if (!hf_result_is_valid(&info.result)) {
+        hf_op_fail(op, HF_ERR_USAGE, "a status must be from 0 to 255");
+        return;
+    }
+    info.who.version = HF_RECORD_VERSION;
+    info.who.epoch = op->core->seal.epoch;
+    info.who.mode = (int)request->mode;
+    info.who.uid = request->uid;
+    memcpy(info.who.class_name, class->name, sizeof(info.who.class_name));
+    hf_policy_name_grant(op, info.who.grant);
+    hf_since_now(op->core, &info.who);
+    if (hf_ran_encode(&info, value)) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
+        return;
+    }
+    hf_ran_path(op->u.not_started.path, op->core->wall, HF_PERIOD_CURRENT,
+                request->key);
+    hf_txn_begin(&op->txn);
+    hf_txn_if_unchanged(&op->txn, HF_PATH_ROOT "epoch",
+                        op->core->seal.revision);
+    hf_txn_put(&op->txn, HF_THEN, op->u.not_started.path, value->text,
+               value->size, 0);
+    hf_op_send(op, &op->txn.send);
+}
+
+static void answer(struct hf_op *op, struct hf_send *send)
+{
+    if (send->store.outcome == HF_OUTCOME_REFUSED) {
+        hf_op_fail(op, HF_ERR_UNAVAILABLE, "the store refused the record");
+    } else if (send->store.outcome != HF_OUTCOME_COMMITTED) {
+        hf_op_fail_with(op, &send->store.error);
+    } else if (!op->txn.branch.held) {
+        hf_seal_forget(op->core);
+        hf_op_fail(op, HF_ERR_UNAVAILABLE, "the epoch has changed; try again");
+    } else {
+        hf_op_reply(op, HF_ANSWER_DONE);
+        hf_op_end(op);
+    }
+}
+
+static void nothing(struct hf_op *op)
+{
+    (void)op;
+}
+
+const struct hf_op_kind hf_op_not_started = {
+    .name = "NOT_STARTED",
+    .size = sizeof(((struct hf_op *)0)->u.not_started),
+    .start = start,
+    .answer = answer,
+    .timer = nothing,
+    .gone = hf_op_end,
+};
