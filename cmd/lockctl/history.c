@@ -126,7 +126,8 @@ int lockctl_history(struct lockctl *ctl)
         print_text(ctl, &past);
     if (past.runs.count == 0 && past.first_ms && !ctl->options.is_failed)
         lockctl_note("nothing found since %s, when the history of %s starts; "
-                     "jobs that were refused immediately are not recorded",
+                     "runs that were refused immediately are only counted: see "
+                     "lockctl jobs",
                      time_print(past.first_ms).text, ctl->transport->place);
     past_clear(&past);
     return 0;

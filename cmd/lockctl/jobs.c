@@ -8,9 +8,8 @@
 #include "cmd/lockctl/hold.h"
 #include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/past.h"
+#include "cmd/lockctl/refused.h"
 #include "cmd/lockctl/table.h"
-
-enum { DAY_MS = 86400000 };
 
 static const struct table_column columns[] = {
     {.title = "KEY", .folds = true},
@@ -19,6 +18,7 @@ static const struct table_column columns[] = {
     {.title = "RAN", .is_right = true},
     {.title = "RUNS", .is_right = true, .drop = 5},
     {.title = "FAILED", .is_right = true},
+    {.title = "REFUSED", .is_right = true},
     {.title = "GAVE-UP", .is_right = true, .drop = 4},
     {.title = "NOW", .drop = 3},
     {.title = "STARTED", .drop = 6},
@@ -32,6 +32,7 @@ struct job {
     size_t runs;
     size_t failures;
     size_t gave_up;
+    const struct hf_hold_info *refusals;
 };
 
 static int by_job(const struct past_run *a, const struct past_run *b)
@@ -135,6 +136,7 @@ static void print_text(struct lockctl *ctl, const struct job *jobs,
         table_add(&table, past_ran(last).text);
         add_count(&table, jobs[i].runs);
         add_count(&table, jobs[i].failures);
+        add_count(&table, jobs[i].refusals->refused);
         add_count(&table, jobs[i].gave_up);
         table_add(&table, jobs[i].is_running ? "running" : "");
         table_add(&table, time_print(since_ms).text);
@@ -162,6 +164,7 @@ static void print_json(struct lockctl *ctl, const struct job *jobs,
         hf_json_u64(&json, "runs", jobs[i].runs);
         hf_json_u64(&json, "failures", jobs[i].failures);
         hf_json_u64(&json, "gave_up", jobs[i].gave_up);
+        refused_json(&json, jobs[i].refusals);
         past_json(&json, "last", jobs[i].last);
         hf_json_object_end(&json);
     }
@@ -174,8 +177,8 @@ static void print_json(struct lockctl *ctl, const struct job *jobs,
 
 static void print(struct lockctl *ctl, struct past *past)
 {
-    const struct hf_opt_span *since = &ctl->options.since;
-    int64_t span_ms = since->is_given ? hf_span_to_ms_up(since->span) : DAY_MS;
+    struct past refused = {.key = past->key};
+    int64_t span_ms = refused_span_ms(ctl);
     int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
     struct job *jobs = calloc(past->runs.count + 1, sizeof(*jobs));
     size_t count;
@@ -188,6 +191,10 @@ static void print(struct lockctl *ctl, struct past *past)
     while (ctl->options.is_failed && count &&
            !past_has_failed(jobs[count - 1].last))
         count--;
+    refused_read_all(ctl, &refused);
+    for (size_t i = 0; i < count; i++)
+        jobs[i].refusals =
+            refused_find(&refused, jobs[i].last->info.key, jobs[i].last->owner);
     if (ctl->options.is_json)
         print_json(ctl, jobs, count, past->more);
     else if (count)
@@ -196,6 +203,7 @@ static void print(struct lockctl *ctl, struct past *past)
         lockctl_note(
             "the list may be incomplete (limit %d): use a longer PREFIX",
             HF_STORE_LIST_MAX);
+    past_clear(&refused);
     free(jobs);
 }
 

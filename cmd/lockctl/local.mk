@@ -45,6 +45,8 @@ lockctl_SOURCES = \
 	cmd/lockctl/process.h \
 	cmd/lockctl/queue.c \
 	cmd/lockctl/quota.c \
+	cmd/lockctl/refused.c \
+	cmd/lockctl/refused.h \
 	cmd/lockctl/release.c \
 	cmd/lockctl/report.c \
 	cmd/lockctl/report.h \

@@ -57,7 +57,9 @@ static _Noreturn void serve(const struct lockctl *root, uid_t uid, int pipe_fd,
                             others_read_fn *reader, const struct past *wanted)
 {
     struct past past = {.key = wanted->key, .is_whole = wanted->is_whole};
-    struct lockctl ctl = {.opts = root->opts, .is_quiet = true};
+    struct lockctl ctl = {.opts = root->opts,
+                          .options.since = root->options.since,
+                          .is_quiet = true};
     char path[HF_USER_STORE_SIZE];
     const struct hf_open_options options = {
         .store = path,
@@ -141,6 +143,7 @@ static bool copy_run(const struct past_run *from, uid_t uid,
         .info.phase = info->phase,
         .info.left = {bounded(info->left.wall_ms), info->left.status},
         .info.result = info->result,
+        .info.refused = info->refused,
         .info.who.uid = uid, /* whatever the record claims */
         .info.who.pid = info->who.pid,
         .info.who.epoch = info->who.epoch,

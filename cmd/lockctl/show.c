@@ -16,6 +16,7 @@
 #include "cmd/lockctl/others.h"
 #include "cmd/lockctl/past.h"
 #include "cmd/lockctl/process.h"
+#include "cmd/lockctl/refused.h"
 #include "cmd/lockctl/table.h"
 #include "cmd/lockctl/waiters.h"
 #include "cmd/lockctl/why.h"
@@ -30,6 +31,7 @@ struct shown {
     struct list below; /* the same: the keys below it, for its slots */
     struct past past;  /* the same: its last holds */
     struct list all;   /* for root: keys that begin like it, of all users */
+    struct past refused;
     struct hf_wall wall;
     struct hf_buf why;
     struct process_tree tree; /* of the exclusive holder */
@@ -349,6 +351,17 @@ static void add_last(const struct shown *shown)
     hf_buf_clear(&text);
 }
 
+static void add_refused(const struct shown *shown)
+{
+    const struct hf_hold_info *info =
+        refused_find(&shown->refused, shown->show.key, 0);
+
+    if (info->refused)
+        (void)hf_buf_printf(
+            &shown->ctl->out, "%-9s %" PRIu32 " in the past day, last at %s\n",
+            "refused", info->refused, time_print(info->who.since_wall_ms).text);
+}
+
 /* Line i of `all`, if another user holds a lock of this name; or NULL. */
 static const struct hf_hold_info *other_of(const struct shown *shown, size_t i)
 {
@@ -409,6 +422,7 @@ static void print_text(const struct shown *shown)
 
     add_line(to, "key", shown->show.key);
     add_line(to, "why", shown->why.data);
+    add_refused(shown);
     for (i = 0; i < shown->show.info_count; i++) {
         const struct hf_hold_info *info = &shown->show.infos[i];
 
@@ -482,6 +496,7 @@ static void print_json(const struct shown *shown)
     hf_json_bool(&json, "sealed", shown->epoch.epoch.sealed);
     hf_json_text(&json, "key", shown->show.key);
     hf_json_text(&json, "why", shown->why.data);
+    refused_json(&json, refused_find(&shown->refused, shown->show.key, 0));
     infos_json(shown, &json, HF_HOLD, "holders");
     infos_json(shown, &json, HF_WAITER, "waiters");
     infos_json(shown, &json, HF_FLOOR, "kept");
@@ -583,6 +598,8 @@ int lockctl_show(struct lockctl *ctl)
          list_read_all(ctl, shown.show.key, &shown.all, &error)) ||
         (shown.show.info_count == 0 && look_around(&shown, &error)))
         return lockctl_fail(&error);
+    shown.refused.key = shown.show.key;
+    refused_read(ctl, &shown.refused);
     shown.wall = ctl->sys.wall(&ctl->sys);
     judge(&shown);
     if (ctl->out.failed)
@@ -598,5 +615,6 @@ int lockctl_show(struct lockctl *ctl)
     list_clear(&shown.all);
     list_clear(&shown.below);
     past_clear(&shown.past);
+    past_clear(&shown.refused);
     return 0;
 }

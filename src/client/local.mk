@@ -26,6 +26,8 @@ src_client_libhf_client_a_SOURCES = \
 	src/client/local.h \
 	src/client/local_over.c \
 	src/client/local_over.h \
+	src/client/local_tally.c \
+	src/client/local_tally.h \
 	src/client/open.c \
 	src/client/open.h \
 	src/client/remote.c \

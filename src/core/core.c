@@ -143,6 +143,7 @@ void hf_core_free(struct hf_core *core)
     free(core->seal.freezes.list);
     hf_timers_clear(&core->timers);
     hf_buf_clear(&core->trace);
+    free(core->tally);
     free(core->cancels);
     free(core->sends);
     free(core->replies);

@@ -47,6 +47,8 @@ src_core_libhf_core_a_SOURCES = \
 	src/core/request.h \
 	src/core/seal.c \
 	src/core/since.c \
+	src/core/tally.c \
+	src/core/tally.h \
 	src/core/token.c \
 	src/core/token.h \
 	src/core/trace.c \

@@ -175,6 +175,7 @@ struct hf_op {
         struct {
             struct hf_value value;
             char path[HF_PATH_SIZE];
+            unsigned retries;
         } not_started;
         struct {
             struct hf_value value;
@@ -240,7 +241,8 @@ struct hf_core {
     size_t op_count;         /* of both */
     struct hf_timers timers; /* of the operations */
     struct hf_keys keys;
-    struct hf_op *graveyard; /* ended in this step; freed in the next */
+    struct hf_tally_set *tally; /* all sets; NULL until the first refusal */
+    struct hf_op *graveyard;    /* ended in this step; freed in the next */
     struct hf_seal seal;
     struct hf_space *spaces; /* the most recently used first */
     /* The last leases that renewals have found revoked; see op_renew.c. */
@@ -292,6 +294,11 @@ void hf_trace(struct hf_op *op, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* End the operation: cancel its requests, and free it after this step. */
 void hf_op_end(struct hf_op *op);
+
+/* ---- op_list.c ---- */
+
+/* An ACQUIRE is about to be answered with BUSY: count it (core/tally.h). */
+void hf_list_count_refusal(const struct hf_op *op);
 
 /* ---- seal.c ---- */
 

@@ -377,6 +377,7 @@ void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen)
             hf_op_fail_with(op, &error);
             return;
         }
+        hf_list_count_refusal(op);
         hf_op_reply(op, HF_ANSWER_BUSY);
     }
     hf_op_end(op);

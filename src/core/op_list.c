@@ -9,6 +9,7 @@
 #include "core/force.h"
 #include "core/op.h"
 #include "core/ran.h"
+#include "core/tally.h"
 
 enum { START, READ, LEASES };
 enum { READ_HOLDS, READ_SHARES, READ_WAITS, READ_FLOORS, READ_REVOKED };
@@ -42,6 +43,46 @@ static void list_ended(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
+void hf_list_count_refusal(const struct hf_op *op)
+{
+    struct hf_core *core = op->core;
+    const char *key = op->request->key;
+
+    /* A service that is not shared ends with its one client. */
+    if (!core->options.is_shared || op->request->wait_ms)
+        return;
+    if (!core->tally)
+        core->tally = calloc(HF_TALLY_SETS, sizeof(*core->tally));
+    if (core->tally)
+        hf_tally_add(&core->tally[hf_tally_set_of(key)], key, core->wall);
+}
+
+static void list_refused(struct hf_op *op)
+{
+    struct hf_request *request = op->request;
+    size_t shown = 0;
+
+    for (size_t i = 0; op->core->tally && i < HF_TALLY_SETS; i++) {
+        if (hf_tally_list(&op->core->tally[i], op->core->wall, request)) {
+            hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
+            return;
+        }
+    }
+    for (size_t i = 0; i < request->info_count; i++) {
+        if (hf_policy_shows(op, request->infos[i].key))
+            request->infos[shown++] = request->infos[i];
+    }
+    request->more = shown > request->limit;
+    request->info_count = request->more ? request->limit : shown;
+    /* An empty list, unlike none, would tell of hidden keys. */
+    if (!shown) {
+        free(request->infos);
+        request->infos = NULL;
+    }
+    hf_op_reply(op, HF_ANSWER_DONE);
+    hf_op_end(op);
+}
+
 static void list_start(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
@@ -50,6 +91,10 @@ static void list_start(struct hf_op *op)
     if (limit < 1 || limit > HF_STORE_LIST_MAX) {
         hf_op_fail(op, HF_ERR_USAGE, "the limit of a list must be from 1 to %d",
                    HF_STORE_LIST_MAX);
+        return;
+    }
+    if (request->refused_ms) {
+        list_refused(op);
         return;
     }
     if (!hf_seal_known(op))

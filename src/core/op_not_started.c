@@ -2,7 +2,7 @@
 /*
  * NOT_STARTED: record a failure as the last run of a key (core/ran.h). The key
  * is not taken, not even for a moment: that could turn away a job that works.
- * Allowed for those who may lock the key. It is tried once.
+ * Allowed for those who may lock the key.
  */
 #include <string.h>
 
@@ -54,7 +54,11 @@ static void answer(struct hf_op *op, struct hf_send *send)
         hf_op_fail_with(op, &send->store.error);
     } else if (!op->txn.branch.held) {
         hf_seal_forget(op->core);
-        hf_op_fail(op, HF_ERR_UNAVAILABLE, "the epoch has changed; try again");
+        if (op->request && op->u.not_started.retries++ == 0)
+            start(op);
+        else
+            hf_op_fail(op, HF_ERR_UNAVAILABLE,
+                       "the epoch has changed; try again");
     } else {
         hf_op_reply(op, HF_ANSWER_DONE);
         hf_op_end(op);

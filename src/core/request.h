@@ -123,6 +123,7 @@ struct hf_hold_info {
     enum hf_lease_phase phase;
     struct hf_lease_left left;
     struct hf_result result; /* only from a LIST with `ended` */
+    uint32_t refused;        /* only from a LIST with `refused_ms` */
 };
 
 /* Identifies a hold in KEEP, RENEW and RELEASE. */
@@ -304,6 +305,9 @@ struct hf_request {
     /* WATCH: having read up to this revision, answer even without a notice.
      * 0: never. */
     uint64_t until;
+    /* LIST, unless 0: instead of holds, the keys that were refused in this time
+     * (core/tally.h): how often, and in who.since_wall_ms when last. */
+    uint64_t refused_ms;
     enum hf_mode mode; /* ACQUIRE */
     uint32_t limit;    /* LIST: most records, 1 to 1024; local SHOW: waiters */
     int64_t wait_ms;   /* ACQUIRE: 0 means try once */

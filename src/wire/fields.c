@@ -49,6 +49,7 @@ static const char *const error_names[] = {
 static const struct hf_field info_fields[] = {
     INFO(struct hf_hold_info, ),
     RESULT(struct hf_hold_info, result.),
+    HF_FIELD(struct hf_hold_info, refused, U32, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -273,6 +274,7 @@ static const struct hf_field LIST_in[] = {
     CALL("prefix", request.key, TEXT, OPTIONAL),
     CALL("limit", request.limit, U32, OPTIONAL),
     CALL("ended", request.ended, BOOL, OPTIONAL),
+    CALL("refused_ms", request.refused_ms, U64, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field LIST_out[] = {

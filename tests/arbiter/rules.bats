@@ -78,13 +78,18 @@ as() {
         by nobody locks/pay/out
         by nobody 'locks/pay/out?token=1' -X DELETE
         by nobody 'locks?prefix=pa'
+        by nobody 'locks?refused_ms=3600000'
     }
     before=$(pry)
     [[ $before == *'reserved for class payments'* ]]
     by daemon locks/pay/out -d '{"class":"payments"}' | grep token
+    by daemon locks/pay/out -d '{"class":"payments"}' | grep holders
+    by daemon 'locks?refused_ms=3600000' | grep '"refused":1'
+    by nobody not-started/pay/out -d '{}' | grep 'reserved for class'
+    [ -z "$(by daemon not-started/pay/out -d '{"class":"payments"}')" ]
     diff <(echo "$(pry)") - <<<"$before"
     by nobody locks/jobs/open -d '{}' | grep token
-    for path in locks 'events?after=0'; do
+    for path in locks 'events?after=0' 'events?after=0&not_started=true'; do
         output=$(by nobody "$path")
         [[ $output == *jobs/open* && $output != *pay/out* ]]
         for user in daemon games root; do by $user "$path" | grep pay/out; done

@@ -267,6 +267,8 @@ lockctl history --failed | grep ' exit 1 .* 4242 '
 [ -z "$(lockctl ls --store /var/lib/holdfast/lock.db)" ]
 find /var/tmp /var/lib /dev/shm /run | cmp - before
 [ "$(lockrun --key t/k lockctl ls | grep -c ^t/k)" = 2 ]
+as 65534 lockrun --key t/k -n -E 0 true
+[ "$(lockctl jobs --json | grep -o '"refused":[1-9]')" = '"refused":1' ]
 END
 }
 

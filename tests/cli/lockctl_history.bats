@@ -147,7 +147,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     lockrun --key t/n/k -- true
     run lockctl history t/n/other
     [ "$status" = 0 ]
-    [[ $output =~ ^lockctl:\ nothing\ found\ since\ $time,\ when\ the\ history\ of\ $PLACE\ starts\;\ jobs\ that\ were\ refused\ immediately\ are\ not\ recorded$ ]]
+    [[ $output =~ ^lockctl:\ nothing\ found\ since\ $time,\ when\ the\ history\ of\ $PLACE\ starts\;\ runs\ that\ were\ refused\ immediately\ are\ only\ counted:\ see\ lockctl\ jobs$ ]]
     run lockctl history t/n/other --json
     [[ ${lines[-1]} == "{\"store\":\"$PLACE\",\"from\":\"20"*'","runs":[]}' ]]
     run lockctl history --store "$D/none" --json

@@ -97,6 +97,41 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     lockrun --key k "$D/none" || [ $? = 127 ]
 }
 
+@test "refused runs are counted, and change nothing in the store" {
+    lockrun --key t/free true
+    holds a t/k --ttl 10m
+    before=$(lockctl epoch show --json | values '[a-z_]*revision')
+    [ -n "$before" ]
+    for i in 1 2 3; do lockrun --key t/k -n true || [ $? = 75 ]; done
+    [ "$(lockctl epoch show --json | values '[a-z_]*revision')" = "$before" ]
+    ASAN_OPTIONS=detect_leaks=0 strace -f -qq -o "$D/calls" -e trace=/sync \
+        lockrun --key t/k -n -E 0 true
+    [[ $(cat "$D/calls") != *sync* ]]
+    waits w t/k
+    kill "$started"
+    [ "$(lockctl jobs --json | values refused)" = '0 4' ]
+    [ "$(lockctl jobs --since 1ms --json | values refused)" = '0 0' ]
+    says REFUSED lockctl jobs
+    says 'refused   4 in the past day' lockctl show t/k
+    [ "$(lockctl show t/free --json | values last_refused)" = null ]
+}
+
+# bats test_tags=embedded:files
+@test "a file of counts that is damaged, locked or a link does no harm" {
+    file=$D/store/db.refused
+    holds a k
+    ln -s "$D/victim" "$file"
+    lockrun --key k -n -E 0 true
+    [ ! -e "$D/victim" ]
+    run lockctl jobs
+    [[ "$status $output" == '0 '*'not counted'*'symbolic link'* ]]
+    rm "$file"
+    (umask 077 && seq 300000 >"$file")
+    flock -o "$file" lockrun --key k -n -E 0 true
+    lockrun --key k -n -E 0 true
+    [ "$(lockctl jobs --json | values refused)" = 1 ]
+}
+
 @test "G65: lists fit 80 columns, and times are local" {
     key=jobs/a-name-that-is-as-long-as-the-path-of-a-command/fetch-mail
     run lockrun --key $key --max-run 1ms -- sleep 60

@@ -241,6 +241,18 @@ results() { ctl get --prefix '' --keys-only | grep -a /ran/; }
     [ "$(results | wc -l)" = 2 ]
 }
 
+@test "a command that was not found is known to every arbiter, also after a compaction" {
+    etcd_cluster one 1
+    serve
+    first_epoch
+    another second
+    lockrun --key=t/n/k -- true
+    lockrun --key=t/n/k -- /none/such || [ $? = 127 ]
+    lockrun --key=t/n/other -- true
+    ctl compact "$(ctl get x -w fields | sed -n 's/^"Revision" : //p')"
+    [[ $(lockctl jobs --store="unix:$D/second" --failed) == *'t/n/k  not started '* ]]
+}
+
 @test "a full cluster releases a key without the outcome" {
     etcd_cluster one 1
     serve

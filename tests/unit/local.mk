@@ -47,6 +47,7 @@ unit_programs = \
 	tests/unit/test_sys \
 	tests/unit/test_sys_fake \
 	tests/unit/test_time \
+	tests/unit/test_tally \
 	tests/unit/test_timers \
 	tests/unit/test_token \
 	tests/unit/test_utc \
@@ -204,6 +205,7 @@ tests_unit_test_timers_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_session_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(HF_CORE_LIBS)
 tests_unit_test_sim_store_LDADD = $(HF_UNIT_LIBS) $(HF_SIM_LIBS)
+tests_unit_test_tally_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_token_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 
 if HAVE_ETCD

@@ -83,6 +83,22 @@ const char *hf_sqlite_notice(struct hf_store *store)
     return sq->told;
 }
 
+enum hf_err hf_sqlite_open_beside(struct hf_store *store, const char *suffix,
+                                  int *fd, struct hf_error *error)
+{
+    struct hf_sqlite *sq = sqlite_of(store);
+    char name[256];
+
+    *fd = -1;
+    if (sq->folder_fd < 0)
+        return HF_ERR_OK;
+    snprintf(name, sizeof(name), "%s.%s", sq->place.name, suffix);
+    return hf_sqlite_place_open(sq, sq->folder_fd, sq->place.folder, name,
+                                sq->read_only ? HF_SQLITE_OPEN_IF_THERE
+                                              : HF_SQLITE_OPEN_OR_MAKE,
+                                fd, NULL, error);
+}
+
 /* ---- the functions of store.h ---- */
 
 /* Reset all answer fields; the input stays. */

@@ -47,6 +47,14 @@ enum hf_err hf_sqlite_place(uid_t uid, char *to, size_t size);
 const char *hf_sqlite_notice(struct hf_store *store);
 
 /*
+ * Open PATH.SUFFIX with the checks and the mode of the store's own files. It is
+ * created unless the store is read-only; *fd is -1 if it does not exist. The
+ * caller closes it. Errors: DENIED, NOSPACE, UNAVAILABLE, NOMEM.
+ */
+enum hf_err hf_sqlite_open_beside(struct hf_store *store, const char *suffix,
+                                  int *fd, struct hf_error *error);
+
+/*
  * Functions for an open session file (state_fd of a granted lease). Any process
  * of this kernel may call them; they use neither the gate nor the database.
  * Both return 0 or -errno: -EBADMSG if the file is damaged, -ESTALE if it was
