@@ -4,21 +4,27 @@
 #include <string.h>
 
 #include "client/ask.h"
+#include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/naming.h"
 #include "cmd/lockrun/run.h"
 
 static enum hf_err find_key(struct run *run, struct hf_error *error)
 {
     struct hf_request request = {.kind = HF_REQUEST_DESCRIBE};
-    enum hf_err err = HF_ERR_OK;
+    enum hf_err err;
 
     snprintf(request.class_name, sizeof(request.class_name), "%s",
              run->options->class_name);
-    if (!run->options->key)
-        err = hf_ask(run->sys, run->transport, &request, error);
+    err = hf_ask(run->sys, run->transport, &request, error);
     if (!err)
         err = naming_key(run->options, &run->program, &request.rules, run->key,
                          error);
+    /* Runs with slots are listed by slot, and never under the key itself. */
+    if (!err && limits_slots(run->options, &request.rules)) {
+        size_t size = strlen(run->key);
+
+        snprintf(run->key + size, sizeof(run->key) - size, HF_KEY_SLOT "1");
+    }
     hf_request_clear(&request);
     return err;
 }

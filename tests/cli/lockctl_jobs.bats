@@ -93,8 +93,12 @@ values() { grep -o "\"$1\":[^,}]*" | cut -d : -f 2- | tr -d '"' | paste -sd ' ';
     lockrun --key k true
     [ -z "$(lockctl jobs --failed)" ]
     [ "$(lockctl jobs --json | values failures)" = 2 ]
-    break_store
-    lockrun --key k "$D/none" || [ $? = 127 ]
+    lockrun --store "$D/none/db" --key k "$D/none" || [ $? = 127 ]
+}
+
+@test "a job with slots that cannot start is listed under the first slot" {
+    lockrun --key t/k --slots 2 "$D/none" || [ $? = 127 ]
+    says 't/k/slot-1  not started' lockctl jobs --failed
 }
 
 @test "refused runs are counted, and change nothing in the store" {
