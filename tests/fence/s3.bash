@@ -52,7 +52,9 @@ weed_start() {
 }
 weed_is_up() {
     kill -0 "$weed_pid" 2>/dev/null || return 0 # a port was in use: try others
-    timeout 5 lockfence s3 status s3://fence/none >/dev/null 2>&1
+    # It answers before it has made the bucket.
+    curl -fs --max-time 5 -o /dev/null "http://127.0.0.1:$((base + 2))/buckets/fence/" &&
+        timeout 5 lockfence s3 status s3://fence/none >/dev/null 2>&1
 }
 weed_is_gone() { [ -z "${weed_pid-}" ] || ! kill -0 "$weed_pid" 2>/dev/null; }
 weed_stop() {
