@@ -18,6 +18,8 @@
 
 #define KEY_OPTION "--key=holdfast/drill/job"
 enum { LIMIT_MS = 15 * 60 * 1000, AGE_MOST_MS = 2 * 60 * 60 * 1000 };
+/* The snapshot may come from a machine whose clock is ahead. */
+enum { SKEW_MOST_MS = 5 * 60 * 1000 };
 enum { FETCH, WITNESS, UNPACK, START, ADVANCE, JOB, FENCE, TARGETS, STEPS };
 
 struct drill {
@@ -44,8 +46,15 @@ static enum hf_err fetch(struct drill *drill, struct hf_error *error)
     if (site_read(&drill->site, options->cluster, error) ||
         scratch_init(&drill->scratch, error))
         return error->code;
-    return snapshot_fetch(&drill->snapshot, &drill->site, options->snapshot,
-                          &drill->scratch, error);
+    if (snapshot_fetch(&drill->snapshot, &drill->site, options->snapshot,
+                       &drill->scratch, error))
+        return error->code;
+    if (drill->snapshot.at_wall_ms > drill->at.ns / 1000000 + SKEW_MOST_MS)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "the snapshot %s is dated in the future, so its "
+                            "age is unknown; check the clocks",
+                            drill->snapshot.name);
+    return HF_ERR_OK;
 }
 
 /* A restore needs only most of them. A drill is there to find the others. */
@@ -99,7 +108,7 @@ static enum hf_err advance(struct drill *drill, struct hf_error *error)
 
     witnesses_read(&copy, &cluster->site, false);
     if (witnesses_tell(&copy, drill->witnesses.highest, error) ||
-        epoch_reopen(&cluster->ctl, &cluster->site, drill->snapshot.name,
+        epoch_reopen(&cluster->ctl, &cluster->site, &drill->snapshot,
                      &drill->epoch, error))
         return error->code;
     err = lockctl_ask(&cluster->ctl, &list, error);

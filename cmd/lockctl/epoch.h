@@ -17,9 +17,11 @@ void epoch_text(struct hf_buf *to, const char *place,
 void epoch_who_asks(char to[HF_HOST_SIZE]);
 
 struct site;
-/* The advance that ends a restore from `snapshot`; it asks no questions. */
+struct snapshot;
+/* The advance that ends a restore from `snapshot`, unless somebody has made it
+ * already. It asks no questions. */
 enum hf_err epoch_reopen(struct lockctl *ctl, const struct site *site,
-                         const char *snapshot, struct hf_epoch_info *info,
-                         struct hf_error *error);
+                         const struct snapshot *snapshot,
+                         struct hf_epoch_info *info, struct hf_error *error);
 
 #endif

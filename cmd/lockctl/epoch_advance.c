@@ -14,6 +14,7 @@
 #include "client/ask.h"
 #include "cmd/lockctl/epoch.h"
 #include "cmd/lockctl/hold.h"
+#include "cmd/lockctl/snapshot.h"
 #include "cmd/lockctl/witness.h"
 
 /* Time between two progress messages. */
@@ -274,9 +275,6 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
     struct hf_epoch_info *info = &advancing->show.epoch;
     const struct hf_store_checks *checks = &info->checks;
     struct witnesses *witnesses = &advancing->witnesses;
-    uint32_t remembered = checks->witness_here > checks->witness_sealer
-                              ? checks->witness_here
-                              : checks->witness_sealer;
     int64_t ttl_ms;
 
     if (!advancing->site) {
@@ -290,10 +288,10 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
                    advancing->ctl->options.is_unwitnessed);
     if (info->next <= witnesses->highest)
         info->next = witnesses->highest + 1;
-    /* Data is lost, and no arbiter here has seen the last holders. */
+    witnesses->must_remember = checks->failed[0] != '\0';
+    /* An arbiter that knows the last epoch can have missed its last holders. */
     ttl_ms = advancing->site->longest_ttl.ns / 1000000;
-    if (checks->failed[0] ? !remembered || remembered < witnesses->highest
-                          : advancing->name && witnesses->highest)
+    if (checks->failed[0] || (advancing->name && witnesses->highest))
         advancing->own_wait_ms = ttl_ms + ttl_ms / 100;
     if (info->longest_lease_ms < advancing->own_wait_ms)
         info->longest_lease_ms = advancing->own_wait_ms;
@@ -415,8 +413,8 @@ static int run(struct lockctl *ctl, const char *name)
 }
 
 enum hf_err epoch_reopen(struct lockctl *ctl, const struct site *site,
-                         const char *snapshot, struct hf_epoch_info *info,
-                         struct hf_error *error)
+                         const struct snapshot *snapshot,
+                         struct hf_epoch_info *info, struct hf_error *error)
 {
     struct advancing advancing;
     enum hf_err err;
@@ -424,13 +422,18 @@ enum hf_err epoch_reopen(struct lockctl *ctl, const struct site *site,
     init(&advancing, ctl);
     advancing.site = site;
     snprintf(advancing.advance.epoch.why, sizeof(advancing.advance.epoch.why),
-             "restored from %s", snapshot);
+             "restored from %s", snapshot->name);
     lockctl_close(ctl);
     err = look(&advancing, error);
-    if (!err)
+    if (!err && !advancing.show.epoch.sealed &&
+        advancing.show.epoch.epoch > snapshot->epoch) {
+        /* By an earlier run or another operator. New jobs may be running. */
+        lockctl_note("the epoch has been advanced already");
+        *info = advancing.show.epoch;
+    } else if (!err) {
         err = advance(&advancing, error);
-    if (!err)
         *info = advancing.advance.epoch;
+    }
     clear(&advancing);
     return err;
 }

@@ -32,6 +32,9 @@ enum { REVISIONS_PER_MS = 60 };
 /* etcd keeps its database locked. */
 #define IS_STOPPED                                                             \
     "{ [ ! -e member/snap/db ] || { exec 8<member/snap/db; flock -n 8; }; }"
+#define STILL_STOPPED                                                          \
+    IS_STOPPED " || fail 'etcd has started meanwhile; see lockctl cluster "    \
+               "status before you stop it'\n"
 
 static const char look_script[] = ONE_AT_A_TIME
     "[ -w . ] || fail \"cannot write to $data\"\n"
@@ -41,7 +44,7 @@ static const char look_script[] = ONE_AT_A_TIME
     "[ ! -e " MARK " ] || cat " MARK;
 
 /* etcdutl verifies the checksum that etcd has put into the snapshot. */
-static const char unpack_script[] = ONE_AT_A_TIME
+static const char unpack_script[] = ONE_AT_A_TIME STILL_STOPPED
     "umask 077; new=holdfast-new-$id\n"
     "[ ! -e $new ] || fail 'another member has the same data directory'\n"
     "rm -rf holdfast-new-*; mkdir $new; cat >$new/snapshot\n"
@@ -54,8 +57,7 @@ static const char unpack_script[] = ONE_AT_A_TIME
     "find $new -exec sync {} +";
 
 /* The subshell finishes even if lockctl or the connection dies. */
-static const char install_script[] = ONE_AT_A_TIME IS_STOPPED
-    " || fail 'etcd has started meanwhile; stop it'\n"
+static const char install_script[] = ONE_AT_A_TIME STILL_STOPPED
     "new=holdfast-new-$id\n"
     "[ -e $new/data/" MARK " ] || fail 'another restore is running'\n"
     "(trap '' HUP INT TERM\n"
@@ -63,6 +65,7 @@ static const char install_script[] = ONE_AT_A_TIME IS_STOPPED
     " mv -T $new/data/member member; sync .)\n"
     "rm -r $new";
 
+static const char discard_script[] = ONE_AT_A_TIME "rm -rf holdfast-new-$id";
 static const char finish_script[] = "rm -f " MARK;
 
 static void add_quoted(struct hf_buf *to, const char *before, const char *text)
@@ -107,6 +110,8 @@ static enum hf_err run_on(const struct restore *restore,
     child->is_isolated = true;
     if (hf_buf_printf(&text,
                       "fail() { echo \"$1\" >&2; exit 1; }\n"
+                      "[ -d \"$data\" ] || fail \"there is no directory $data; "
+                      "create it for the user of etcd\"\n"
                       "set -e; cd \"$data\"\n%s",
                       script))
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
@@ -157,9 +162,14 @@ enum hf_err restore_plan(struct restore *restore, struct hf_error *error)
 enum hf_err restore_install(const struct restore *restore,
                             struct hf_error *error)
 {
-    if (run_on_all(restore, unpack_script, restore->snapshot->fd, error))
-        return error->code;
-    return run_on_all(restore, install_script, 0, error);
+    struct hf_error ignored;
+
+    if (!run_on_all(restore, unpack_script, restore->snapshot->fd, error) &&
+        !run_on_all(restore, install_script, 0, error))
+        return HF_ERR_OK;
+    /* The copies may have filled a disk that the old data still needs. */
+    (void)run_on_all(restore, discard_script, 0, &ignored);
+    return error->code;
 }
 
 enum hf_err restore_check_members(const struct restore *restore,
@@ -172,7 +182,7 @@ enum hf_err restore_check_members(const struct restore *restore,
 
         if (site_etcdctl(site, &site->members[i], &child,
                          CHILD_ARGV("get", "--", site->prefix), error))
-            return hf_error_wrap(error, "member %s does not answer",
+            return hf_error_wrap(error, "cannot read from member %s",
                                  site->members[i].name);
     }
     return HF_ERR_OK;
@@ -277,7 +287,8 @@ static enum hf_err look_from_outside(struct command *command,
     if (!site_etcdctl(&command->site, NULL, &child,
                       CHILD_ARGV("--command-timeout=1s", "--consistency=s",
                                  "get", "--", command->site.prefix),
-                      error))
+                      error) ||
+        error->code == HF_ERR_CONFIG)
         return refuse("a member", "answers", error);
     return child.status == 127 ? error->code : HF_ERR_OK;
 }
@@ -297,6 +308,7 @@ static enum hf_err prepare(struct command *command, struct hf_error *error)
         return error->code;
     witnesses_read(&command->witnesses, &command->site,
                    options->is_unwitnessed);
+    command->witnesses.must_remember = true;
     return witnesses_check(&command->witnesses, error);
 }
 
@@ -388,13 +400,9 @@ static enum hf_err carry_out(struct command *command, struct hf_error *error)
         if (restore_install(restore, error))
             return error->code;
     }
-    if (start(command, error))
-        return error->code;
-    /* An earlier run may have got that far, and new jobs may be running. */
-    if (!command->epoch.sealed && command->is_resumed)
-        lockctl_note("the epoch has been advanced already");
-    else if (epoch_reopen(restore->ctl, &command->site, command->snapshot.name,
-                          &command->epoch, error))
+    if (start(command, error) ||
+        epoch_reopen(restore->ctl, &command->site, &command->snapshot,
+                     &command->epoch, error))
         return error->code;
     return run_on_all(restore, finish_script, 0, error);
 }

@@ -13,6 +13,8 @@
 #include "cmd/lockctl/place.h"
 
 #define DEFAULT_FILE "/etc/holdfast/clusters.yaml"
+/* With only one, two runs at once could remove each other's snapshot. */
+enum { KEEP_LEAST = 2, KEEP_DEFAULT = 100, KEEP_MOST = 1000000 };
 
 struct setting {
     const char *name; /* NULL ends a list */
@@ -168,6 +170,26 @@ static enum hf_err read_witnesses(struct site *site,
     return HF_ERR_OK;
 }
 
+static enum hf_err read_keep(struct site *site, const struct hf_yaml_node *node,
+                             struct hf_error *error)
+{
+    site->keep = site->snapshots[0] == '/' ? KEEP_DEFAULT : 0;
+    if (!node)
+        return HF_ERR_OK;
+    if (!site->keep)
+        return hf_yaml_error(
+            &site->yaml, node->name_mark, error,
+            "keep is for a folder; in S3, use a lifecycle rule");
+    if (is_text(node) && !node->text[strspn(node->text, "0123456789")]) {
+        site->keep = strtoul(node->text, NULL, 10);
+        if (site->keep >= KEEP_LEAST && site->keep <= KEEP_MOST)
+            return HF_ERR_OK;
+    }
+    return hf_yaml_error(&site->yaml, node->mark, error,
+                         "keep takes a number from %d to %d", KEEP_LEAST,
+                         KEEP_MOST);
+}
+
 static enum hf_err read_entry(struct site *site, const struct hf_yaml_node *map,
                               struct hf_error *error)
 {
@@ -177,6 +199,7 @@ static enum hf_err read_entry(struct site *site, const struct hf_yaml_node *map,
         {"longest_ttl", &ttl, true},
         {"members", NULL, true},
         {"witnesses", NULL, false},
+        {"keep", NULL, false},
         {"start", &site->start, false},
         {"prefix", &site->prefix, false},
         {"ca", &site->ca, false},
@@ -191,6 +214,7 @@ static enum hf_err read_entry(struct site *site, const struct hf_yaml_node *map,
     site->prefix = "/holdfast/";
     if (read_settings(&site->yaml, map, settings, error) ||
         check_place(site, hf_yaml_find(map, "snapshots"), error) ||
+        read_keep(site, hf_yaml_find(map, "keep"), error) ||
         read_members(site, hf_yaml_find(map, "members"), error))
         return error->code;
     if (hf_duration_parse(ttl, &site->longest_ttl, error))
@@ -263,8 +287,17 @@ enum hf_err site_etcdctl(const struct site *site,
         hf_assert(count + 1 < sizeof(argv) / sizeof(*argv));
         argv[count++] = *words;
     }
+    (void)unsetenv("ETCDCTL_WRITE_OUT"); /* callers read the plain format */
     child->is_isolated = site->is_scratch;
-    return child_run(child, argv, error);
+    if (!child_run(child, argv, error))
+        return HF_ERR_OK;
+    if (strstr(error->text, "etcdserver: user name is empty") ||
+        strstr(error->text, "etcdserver: authentication failed") ||
+        strstr(error->text, "etcdserver: permission denied"))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s; check ETCDCTL_USER and ETCDCTL_PASSWORD",
+                            error->text);
+    return error->code;
 }
 
 enum hf_err site_epoch(const struct site *site, struct lockctl *ctl,

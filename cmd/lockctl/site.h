@@ -25,6 +25,7 @@ struct site {
     struct hf_yaml yaml;
     const char *name;
     const char *snapshots; /* a place (place.h), like the witnesses */
+    size_t keep;           /* snapshots; 0 in S3, where none are removed */
     const char *witnesses[SITE_WITNESSES_MAX];
     size_t witness_count;
     struct site_member members[SITE_MEMBERS_MAX];
@@ -48,7 +49,8 @@ enum hf_err site_read(struct site *site, const char *name,
                       struct hf_error *error);
 void site_clear(struct site *site);
 
-/* Run etcdctl with up to 6 `words` against one member, or any if NULL. */
+/* Run etcdctl with up to 6 `words` against one member, or any if NULL.
+ * Errors: UNAVAILABLE; CONFIG: etcd answers, but refuses the user. */
 enum hf_err site_etcdctl(const struct site *site,
                          const struct site_member *member, struct child *child,
                          const char *const *words, struct hf_error *error);

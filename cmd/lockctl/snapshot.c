@@ -2,10 +2,14 @@
 /* lockctl cluster snapshot, and reading what it wrote. */
 #include "cmd/lockctl/snapshot.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -17,6 +21,7 @@
 
 static const struct hf_field fields[] = {
     HF_FIELD(struct snapshot, name, TEXT, ALWAYS),
+    HF_FIELD(struct snapshot, cluster, TEXT, OPTIONAL),
     HF_FIELD(struct snapshot, at_wall_ms, I64, ALWAYS),
     HF_FIELD(struct snapshot, store_id, TEXT, ALWAYS),
     HF_FIELD(struct snapshot, epoch, U32, ALWAYS),
@@ -79,6 +84,11 @@ enum hf_err snapshot_fetch(struct snapshot *snapshot, const struct site *site,
         return hf_error_set(error, HF_ERR_DAMAGED, "%s/%s is damaged",
                             site->snapshots, file);
     }
+    if (snapshot->cluster[0] && strcmp(snapshot->cluster, site->name) != 0)
+        return hf_error_set(error, HF_ERR_DAMAGED,
+                            "%s/%s is a snapshot of the cluster %s, not of %s",
+                            site->snapshots, file, snapshot->cluster,
+                            site->name);
     if (open_copy(snapshot, path, error) ||
         place_get(site->snapshots, file_of(site, snapshot->name, "db", file),
                   snapshot->fd, error) ||
@@ -113,10 +123,64 @@ void snapshot_json(const struct snapshot *snapshot, struct hf_json *json)
     (void)hf_field_encode(fields, snapshot, hf_json_value(json, "snapshot"));
 }
 
+/* ---- removing old ones --------------------------------------------------- */
+
+enum { NAME_LENGTH = sizeof("20270104T063000.125Z") - 1 };
+
+/* Including what a killed run has left, but no copy that somebody has made. */
+static int is_snapshot_file(const struct dirent *entry)
+{
+    const char *ending = entry->d_name + NAME_LENGTH;
+
+    return strspn(entry->d_name, "0123456789T.Z") == NAME_LENGTH + 1 &&
+           (!strcmp(ending, ".db") || !strcmp(ending, ".json") ||
+            !fnmatch(".*.part-??????", ending, 0));
+}
+
+/* It counts back from `newest`, so a wrong clock cannot empty the folder. That
+ * order also removes each description before its data. */
+static enum hf_err prune(const struct site *site, const char *newest,
+                         struct hf_error *error)
+{
+    char folder[PLACE_SIZE_MAX + PLACE_NAME_SIZE];
+    char oldest[NAME_LENGTH];
+    enum hf_err err = HF_ERR_OK;
+    struct dirent **files;
+    size_t kept = 0;
+    int count;
+
+    memcpy(oldest, newest, NAME_LENGTH);
+    snprintf(folder, sizeof(folder), "%s/%s/snapshots", site->snapshots,
+             site->name);
+    count = scandir(folder, &files, is_snapshot_file, alphasort);
+    if (count < 0)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot list %s", folder);
+    while (count--) {
+        const char *name = files[count]->d_name;
+        int order = memcmp(name, oldest, NAME_LENGTH);
+        char path[PATH_MAX];
+
+        snprintf(path, sizeof(path), "%s/%s", folder, name);
+        if (kept == site->keep) {
+            if (order < 0 && unlink(path) && errno != ENOENT)
+                err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                         "cannot remove %s", path);
+        } else if (order <= 0 && !strcmp(name + NAME_LENGTH, ".json")) {
+            memcpy(oldest, name, NAME_LENGTH);
+            kept++;
+        }
+        free(files[count]);
+    }
+    free(files);
+    return err;
+}
+
 /* ---- taking one ---------------------------------------------------------- */
 
 /* Data that has failed a check must not become the newest snapshot. */
 static enum hf_err describe(struct lockctl *ctl, const struct site *site,
+                            struct witnesses *witnesses,
                             struct snapshot *snapshot, struct hf_error *error)
 {
     struct hf_wall now = ctl->sys.wall(&ctl->sys);
@@ -124,12 +188,22 @@ static enum hf_err describe(struct lockctl *ctl, const struct site *site,
     struct hf_epoch_info info;
     char *to = snapshot->name;
 
+    /* First, so that an advance in between does not look like old data. */
+    witnesses_read(witnesses, site, false);
     if (site_epoch(site, ctl, &info, error))
         return error->code;
     if (info.sealed)
         return hf_error_set(error, HF_ERR_SEALED,
                             "the cluster is sealed, so no snapshot is taken; "
                             "see lockctl cluster status");
+    if (info.epoch < witnesses->highest)
+        return hf_error_set(
+            error, HF_ERR_UNAVAILABLE,
+            "the cluster serves epoch %" PRIu32 ", but a witness knows %" PRIu32
+            ", so no snapshot is taken. If another cluster has replaced this "
+            "one, stop this one. Otherwise run lockctl epoch advance",
+            info.epoch, witnesses->highest);
+    snprintf(snapshot->cluster, sizeof(snapshot->cluster), "%s", site->name);
     for (const char *from = time.text; *from; from++) {
         if (*from != '-' && *from != ':')
             *to++ = *from;
@@ -169,6 +243,7 @@ static enum hf_err save_from(const struct site *site,
 }
 
 static enum hf_err save(const struct site *site, const struct scratch *scratch,
+                        const struct site_member **source,
                         struct snapshot *snapshot, struct hf_error *error)
 {
     char path[SCRATCH_PATH_SIZE];
@@ -181,6 +256,7 @@ static enum hf_err save(const struct site *site, const struct scratch *scratch,
         }
         if (open_copy(snapshot, path, error))
             return error->code;
+        *source = &site->members[i];
         snapshot->bytes = (uint64_t)lseek(snapshot->fd, 0, SEEK_END);
         return checksum(snapshot->fd, snapshot->sha256, error);
     }
@@ -188,13 +264,55 @@ static enum hf_err save(const struct site *site, const struct scratch *scratch,
                         "no member has given a snapshot");
 }
 
+/* A line of the list is "ID, STATUS, NAME, PEER URLS, CLIENT URLS, LEARNER". */
+static bool is_listed(const struct site_member *member, const char *list)
+{
+    char word[PLACE_SIZE_MAX + 8];
+    const char *peers;
+
+    snprintf(word, sizeof(word), ", %s, ", member->name);
+    peers = strstr(list, word);
+    if (!peers)
+        return false;
+    peers += strlen(word);
+    snprintf(word, sizeof(word), "%s,", member->peer);
+    return memmem(peers, strcspn(peers, " "), word, strlen(word)) != NULL;
+}
+
+/* Members that a restore does not know could go on as a second cluster. Only
+ * now can etcd be asked who they are. */
+static enum hf_err check_members(const struct site *site,
+                                 const struct site_member *source,
+                                 struct hf_error *error)
+{
+    struct child child = {.in = 0};
+    bool is_same = true;
+    size_t count = 1;
+
+    if (site_etcdctl(site, source, &child, CHILD_ARGV("member", "list"), error))
+        return error->code;
+    for (const char *at = child.text; *at; at++)
+        count += *at == '\n';
+    for (size_t i = 0; i < site->member_count; i++)
+        is_same &= is_listed(&site->members[i], child.text);
+    if (is_same && count == site->member_count)
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_CONFIG,
+        "the members in %s are not those of etcd, so a restore would go wrong; "
+        "compare names and peer URLs with etcdctl member list",
+        site->yaml.file);
+}
+
 static enum hf_err publish(const struct site *site,
+                           const struct site_member *source,
+                           struct witnesses *witnesses,
                            const struct snapshot *snapshot,
                            struct hf_error *error)
 {
     const char *place = site->snapshots;
     char file[PLACE_NAME_SIZE];
-    struct witnesses witnesses;
+    enum hf_err err;
 
     if (place_put(place, file_of(site, snapshot->name, "db", file),
                   snapshot->fd, PLACE_REPLACE, error) ||
@@ -204,11 +322,14 @@ static enum hf_err publish(const struct site *site,
                     snapshot, PLACE_REPLACE, error))
         return error->code;
     /* A witness may be new, or have missed an advance. */
-    witnesses_read(&witnesses, site, false);
-    if (witnesses_tell(&witnesses, snapshot->epoch, error))
-        return hf_error_set(error, HF_ERR_UNAVAILABLE,
-                            "the snapshot is saved, but %s", error->text);
-    return HF_ERR_OK;
+    err = witnesses_tell(witnesses, snapshot->epoch, error)
+              ? HF_ERR_UNAVAILABLE
+              : check_members(site, source, error);
+    if (site->keep && prune(site, snapshot->name, error))
+        err = error->code;
+    return err ? hf_error_set(error, err, "the snapshot is saved, but %s",
+                              error->text)
+               : HF_ERR_OK;
 }
 
 int lockctl_cluster_snapshot(struct lockctl *ctl)
@@ -216,15 +337,17 @@ int lockctl_cluster_snapshot(struct lockctl *ctl)
     struct snapshot snapshot = {.fd = 0};
     struct scratch scratch = {.cleaner = 0};
     struct site site = {.name = NULL};
+    const struct site_member *source = NULL;
+    struct witnesses witnesses;
     struct hf_error error;
     int status = 0;
 
     hf_open_prepare(&ctl->sys, ctl->options.store);
     if (site_read(&site, ctl->options.cluster, &error) ||
-        describe(ctl, &site, &snapshot, &error) ||
+        describe(ctl, &site, &witnesses, &snapshot, &error) ||
         scratch_init(&scratch, &error) ||
-        save(&site, &scratch, &snapshot, &error) ||
-        publish(&site, &snapshot, &error)) {
+        save(&site, &scratch, &source, &snapshot, &error) ||
+        publish(&site, source, &witnesses, &snapshot, &error)) {
         status = lockctl_fail(&error);
     } else if (ctl->options.is_json) {
         (void)hf_field_encode(fields, &snapshot, &ctl->out);

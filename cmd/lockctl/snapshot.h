@@ -13,6 +13,7 @@
 /* Start with zeros. */
 struct snapshot {
     char name[32];
+    char cluster[HF_HOST_SIZE]; /* empty: not recorded */
     char store_id[33];
     uint8_t sha256[32];
     uint32_t epoch;

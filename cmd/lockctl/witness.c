@@ -93,13 +93,26 @@ enum hf_err witnesses_site(struct site *site, const char *cluster,
 enum hf_err witnesses_check(const struct witnesses *witnesses,
                             struct hf_error *error)
 {
+    const char *empty = NULL;
     size_t good = 0;
 
-    for (size_t i = 0; i < witnesses->count; i++)
-        good += !witnesses->all[i].error.code;
+    for (size_t i = 0; i < witnesses->count; i++) {
+        const struct witness *witness = &witnesses->all[i];
+
+        if (witness->error.code)
+            continue;
+        if (witnesses->must_remember && !witness->epoch)
+            empty = witness->place;
+        else
+            good++;
+    }
     if (!witnesses->count || witnesses->takes_minority ||
         2 * good > witnesses->count)
         return HF_ERR_OK;
+    if (empty)
+        lockctl_note("the witness %s remembers nothing; is it the right place, "
+                     "and mounted?",
+                     empty);
     return hf_error_set(error, HF_ERR_UNAVAILABLE,
                         "%zu of %zu witnesses work, so an epoch could repeat. "
                         "Until more than half do, a restore or an advance "

@@ -25,6 +25,8 @@ struct witnesses {
     size_t count;
     uint32_t highest;
     bool takes_minority; /* --unwitnessed */
+    /* Set it if etcd has lost data. Then an empty witness does not count. */
+    bool must_remember;
 };
 
 /* Ask them all. The site must outlive the result. */

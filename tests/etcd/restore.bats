@@ -117,6 +117,7 @@ killed() {
     job
     all stop
     rm -r "$D"/c/m[12]/member
+    setting longest_ttl 1s
     before=$(date +%s)
     example 3 >"$D/example"
     script -qec "sh -e $D/example" /dev/null <<<main
@@ -196,6 +197,95 @@ killed() {
     exits 0 'epoch 1503' first_epoch main
 }
 
+@test "a snapshot removes old ones, and notices wrong members and a replaced cluster" {
+    local folder=$D/backup/main/snapshots name
+    begin
+    mkdir "$folder"
+    touch "$folder"/{1991,1992,1993,2991}0101T000000.000Z.{db,json} \
+        "$folder"/19900101T000000.000Z.db.{part-abcdef,mine} "$folder/19940101T000000.000Z.db"
+    setting keep 1
+    exits 78 'keep takes a number' lockctl cluster snapshot
+    setting keep 2
+    read -r _ name _ < <(ETCDCTL_WRITE_OUT=json lockctl cluster snapshot | tr -d :)
+    diff <(ls "$folder") <(printf '%s\n' 19900101T000000.000Z.db.mine 19940101T000000.000Z.db \
+        {{1993,2991}0101T000000.000Z,"$name"}.{db,json} newest.json | sort)
+    [ "$(ls "$D/backup/main/epochs")" = 1 ]
+    sed '/peer:/s/.$//' "$HOLDFAST_CLUSTERS" >"$D/wrong"
+    HOLDFAST_CLUSTERS=$D/wrong exits 78 'saved, but the members' lockctl cluster snapshot
+    within 60 ctl member add --learner m1 --peer-urls=http://127.0.0.1:1
+    exits 78 'saved, but the members' lockctl cluster snapshot
+    echo '{"epoch":1001}' >"$D/backup/main/epochs/2"
+    exits 69 'a witness knows 1001' lockctl cluster snapshot
+}
+
+@test "a snapshot from the future fails the drill, and that of another cluster is refused" {
+    begin
+    lockctl cluster snapshot
+    sed -i 's/"at_wall_ms":/&1/' "$D/backup/main/snapshots/newest.json"
+    exits 69 'in the future' lockctl cluster drill
+    mv "$D"/backup/{main,east}
+    sed -i s/^main:/east:/ "$HOLDFAST_CLUSTERS"
+    exits 69 'cluster main, not of east' restore
+}
+
+@test "after a loss, neither an arbiter that was away nor an empty witness is trusted" {
+    begin
+    lockctl cluster snapshot
+    arbiter_stop
+    mv "$D/state" "$D/asleep"
+    mkdir "$D"/{state,unmounted}
+    serve
+    answers 201 POST /v1/locks/t/n/held '{"ttl_ms":60000}'
+    forget
+    all stop
+    setting start false
+    exits 69 'not finished' restore
+    all start
+    within 60 etcd_answers
+    cp "$D"/asleep/* "$D/state"
+    serve
+    exits 0 '"waits_ms":60600,' lockctl epoch advance --dry-run --json
+    setting witnesses "[$D/unmounted]"
+    exits 69 'unmounted remembers nothing' restore --dry-run
+    exits 69 'unmounted remembers nothing' advance
+    exits 0 'epoch 1001' restore --unwitnessed
+}
+
+@test "a restore does not undo what another operator has done meanwhile" {
+    begin
+    lockctl cluster snapshot
+    arbiter_stop
+    all stop
+    # The last member starts while the restore is at its prompt.
+    sed "/members:/a\\    first: {client: 'http://127.0.0.1:1', peer: 'http://127.0.0.1:2', data: $D/first}" \
+        "$HOLDFAST_CLUSTERS" >"$D/two"
+    HOLDFAST_CLUSTERS=$D/two exits 69 'create it for the user of etcd' restore
+    mkdir -p "$D/first/member"
+    HOLDFAST_CLUSTERS=$D/two exits 69 'started meanwhile' \
+        script -qfec 'lockctl cluster restore' "$D/screen" < <(
+            within 60 grep -qs 'To continue' "$D/screen"
+            all start
+            within 60 etcd_answers
+            echo main
+        )
+    [ -z "$(find "$D/first" "$D/c" -name 'holdfast-*')" ]
+    # A second restore overtakes this one. Another advance would end new holds.
+    all stop
+    setting start "systemctl start; touch $D/started; flock $D/gate true"
+    exec 7>"$D/gate"
+    flock 7
+    lockctl cluster restore --yes --now >"$D/out" 3>&- 7>&- &
+    local pid=$!
+    pids+=("$pid")
+    within 120 test -e "$D/started"
+    within 60 etcd_answers
+    serve
+    exits 0 'with epoch 1001' restore
+    flock -u 7
+    wait "$pid"
+    grep 'with epoch 1001' "$D/out"
+}
+
 @test "a claim needs most witnesses, and only one of two operators gets it" {
     begin
     setting witnesses "[$D/backup, $D/second, $D/third]"
@@ -240,6 +330,13 @@ killed() {
     [ "$(requests 'BAD|PUT.*epochs/3')" = 0 ]
     stub ignore-none-match
     exits 69 'cannot be a witness' advance
+    setting snapshots "$D/backup"
+    lockctl cluster snapshot
+    # The password is in the cron file, but not in the operator's shell.
+    unset ETCDCTL_USER
+    arbiter_stop
+    all stop
+    exits 78 'check ETCDCTL_USER' restore
 }
 
 @test "a move claims its epoch, and one of several clusters can be drilled" {
@@ -262,7 +359,7 @@ killed() {
     local point pid
     begin
     lockctl cluster snapshot
-    for point in wait4:2 sendfile:1 /^rename:{1,2,3}; do
+    for point in wait4:2 sendfile:2 /^rename:{1,2,3}; do
         killed "$point" lockctl cluster snapshot
         exits 75 alive restore --dry-run # it verifies the snapshot first
     done
