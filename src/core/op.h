@@ -84,6 +84,7 @@ struct hf_acquire {
      * outcome is unknown, nothing is put under another epoch. */
     uint64_t epoch_revision;
     struct hf_store_identity identity;
+    uint64_t epoch_seen;    /* newest epoch record that caused a retry */
     uint64_t wait_revision; /* of our row in the queue; 0: none */
     uint64_t wait_created;  /* revision that created the row */
     uint64_t looked_at;     /* revision of the last read; watch from here */

@@ -396,6 +396,11 @@ bool hf_acquire_stale(struct hf_op *op, const struct hf_acquire_seen *seen)
 
     if (!hf_seal_agrees(op->core, seen->epoch)) {
         hf_trace(op, "tried again: the epoch has changed");
+        /* Freezes put the record again. That is no failure of the store. */
+        if (seen->epoch && seen->epoch->changed > op->u.acquire.epoch_seen) {
+            op->u.acquire.epoch_seen = seen->epoch->changed;
+            op->u.acquire.retries = 0;
+        }
         hf_seal_forget(op->core);
         hf_acquire_retry(op);
         return true;
@@ -528,6 +533,12 @@ static void tried(struct hf_op *op)
     revision = granted_before(op, &seen);
     if (revision) {
         hf_acquire_granted(op, revision);
+        return;
+    }
+    if (op->state == HF_ACQUIRE_TRY &&
+        acquire->epoch_revision != op->core->seal.revision) {
+        /* It compared an older epoch record, so the key may well be free. */
+        hf_acquire_go(op);
         return;
     }
     if (op->state == HF_ACQUIRE_READ && !seen.hold && !seen.floor &&

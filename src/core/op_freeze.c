@@ -175,6 +175,14 @@ static void write_records(struct hf_op *op, bool is_empty)
     hf_op_send(op, &op->txn.send);
 }
 
+/* The operators of one class must not keep root from freezing. */
+static bool leaves_room(const struct hf_op *op)
+{
+    return !op->core->options.is_shared || op->request->sees_all ||
+           op->request->kind == HF_REQUEST_THAW ||
+           op->u.freeze.value.size <= HF_STORE_VALUE_BYTES_MAX / 4 * 3;
+}
+
 static void change(struct hf_op *op, struct hf_freezes *freezes)
 {
     const struct hf_record *found = hf_txn_record(&op->txn, READ_EPOCH);
@@ -183,8 +191,8 @@ static void change(struct hf_op *op, struct hf_freezes *freezes)
 
     if (!err)
         err = hf_freezes_encode(freezes, &op->u.freeze.value);
-    if (err == HF_ERR_USAGE)
-        hf_op_fail(op, err,
+    if (err == HF_ERR_USAGE || (!err && !leaves_room(op)))
+        hf_op_fail(op, HF_ERR_USAGE,
                    "there are too many freezes; lift some, or freeze a shorter "
                    "prefix in their place");
     else if (err == HF_ERR_NOT_HELD || (!err && !writes(op->request)))
@@ -213,6 +221,20 @@ static void was_read(struct hf_op *op)
     free(freezes.list);
 }
 
+/* The store may be stopped next, before the core has read the record back.
+ * hf_freeze_stay_closed must know the change even then. */
+static void was_written(struct hf_op *op)
+{
+    struct hf_seal *seal = &op->core->seal;
+    const struct hf_record record = {
+        .value = {op->u.freeze.value.text, op->u.freeze.value.size}};
+
+    hf_seal_forget(op->core);
+    if (seal->revision < op->txn.send.store.revision)
+        (void)hf_freezes_decode(&record, &seal->freezes, NULL);
+    done(op);
+}
+
 static void freeze_answer(struct hf_op *op, struct hf_send *send)
 {
     enum hf_outcome outcome = send->store.outcome;
@@ -225,8 +247,7 @@ static void freeze_answer(struct hf_op *op, struct hf_send *send)
     } else if (op->state == READ) {
         was_read(op);
     } else {
-        hf_seal_forget(op->core);
-        done(op);
+        was_written(op);
     }
 }
 

@@ -103,6 +103,19 @@ member() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
     [[ $output != *pay/eu* && $output != *t/n* ]]
 }
 
+@test "an operator who fills the list of freezes leaves room for root" {
+    [ "$(id -u)" = 0 ] || skip 'needs other users'
+    chmod 755 "$D"
+    echo '{reserves: [pay/*], operators: [unix:daemon]}' >"$D/classes/pay.yaml"
+    arbiter_start
+    local n=100 long=$(printf %0200d 0)
+    while as daemon lockctl freeze pay/$n/ --until=1h --why="$long"; do ((++n < 999)); done
+    exits 64 'too many freezes' as daemon lockctl freeze pay/$n/ --until=1h --why="$long"
+    lockctl freeze all/of/the/shop/ --until=1h --why="$long"
+    lockctl freeze --all-keys --until=1h --why="$long"
+    as daemon lockctl thaw pay/100/
+}
+
 @test "a full namespace refuses new holds and waiters, and nothing else" {
     local session token
     local body=$(printf '{"class":"few","ttl_ms":600000,"grant":"%032d"}' 9)

@@ -38,3 +38,35 @@ teardown() {
     [ "$(rush few 't/two/more[1-3]' "$socket" "$D/other")" = 0 ]
     lockctl quota | grep -E "^t/two/ +few +$granted/5 "
 }
+
+@test "an open class obeys a freeze if etcd is stopped right after it" {
+    lockctl freeze t/ --until=1h --why='etcd moves'
+    etcd_kill one 0
+    exits 87 'etcd moves' lockrun --class=open --key=t/n/k -- true
+}
+
+@test "a burst of freezes of other keys turns no job away" {
+    local at burst body="{\"prefix\":\"x/\",\"why\":\"x\",\"until_ms\":$(($(date +%s) + 3600))000}"
+    for at in socket:4 other:1; do
+        curl -s -Z --parallel-immediate --parallel-max "${at#*:}" --unix-socket "$D/${at%:*}" \
+            -X PUT -d "$body" 'http://arbiter/v1/freezes#[1-200]' &>"$D/freezes" 3>&- &
+        burst=$! pids+=($!)
+        curl -s -Z --parallel-immediate --parallel-max 16 --unix-socket "$socket" -d '{}' \
+            -w ' status=%{http_code}\n' "http://arbiter/v1/locks/t/${at%:*}/[1-600]" &>"$D/answers"
+        wait "$burst"
+        grep -q '"prefix":"x/"' "$D/freezes"
+        grep -q status=201 "$D/answers"
+        [ -z "$(grep -oE 'status=409|could not confirm' "$D/answers" | uniq -c | tee /dev/stderr)" ]
+    done
+}
+
+@test "a damaged list of freezes stops new jobs, but no holder, until it is discarded" {
+    answers 201 POST /v1/locks/t/n/held '{"ttl_ms":600000}'
+    local session=$(grep -oP '"session":"\K[^"]*' "$D/body")
+    "$etcdctl" --endpoints="$etcd_urls" put /holdfast/kv/holdfast/freezes '{"freezes":[{'
+    lockctl freeze x/ --until=1h --why=other
+    exits 87 'cannot be read' lockrun --key=t/n/k -- true
+    answers 200 PUT "/v1/sessions/$session"
+    lockctl thaw --all-keys
+    lockrun --key=t/n/k -- true
+}
