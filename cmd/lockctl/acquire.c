@@ -21,7 +21,6 @@
 enum { WORDS_MAX = 32, STATUS_SIGNAL = 128 };
 
 static const struct sigaction usual = {.sa_handler = SIG_DFL};
-static const struct sigaction ignored = {.sa_handler = SIG_IGN};
 
 static int fail(const char *what)
 {
@@ -154,6 +153,7 @@ static void watch_keeper(int from_keeper, pid_t keeper)
 static int watch(const struct lockctl_options *options, const char *key,
                  int owner, int out)
 {
+    sigset_t all;
     pid_t lockrun;
     pid_t keeper;
     int ends[2];
@@ -162,12 +162,15 @@ static int watch(const struct lockctl_options *options, const char *key,
     if (!detach(owner, out) || pipe2(ends, O_CLOEXEC))
         return fail("cannot go into the background");
     lockrun = fork();
-    if (lockrun < 0 || (!lockrun && dup2(ends[1], KEEPER_WATCHER_FD) < 0))
+    /* Whoever kills the process group of lockrun must not kill us with it. */
+    if (lockrun < 0 ||
+        (!lockrun && (setsid() < 0 || dup2(ends[1], KEEPER_WATCHER_FD) < 0)))
         return fail("cannot start lockrun");
     if (!lockrun)
         return become_lockrun(options, key);
     close(ends[1]);
-    (void)sigaction(SIGTERM, &ignored, NULL);
+    sigfillset(&all);
+    (void)sigprocmask(SIG_BLOCK, &all, NULL);
     hf_proc_rename("holdfast-watch", (pid_t)options->pid.number);
     keeper = await_keeper(ends[0], lockrun);
     if (keeper)
@@ -217,7 +220,7 @@ static int acquire_for(struct lockctl *ctl, const char *key, int owner)
     return status;
 }
 
-static int acquire(struct lockctl *ctl)
+int lockctl_acquire(struct lockctl *ctl)
 {
     struct hf_error error;
     char key[HF_KEY_SIZE];
@@ -249,14 +252,9 @@ static int acquire(struct lockctl *ctl)
     return status;
 }
 
-int lockctl_acquire(struct lockctl *ctl)
+void acquire_failed(struct lockctl *ctl, int status)
 {
-    int status = acquire(ctl);
-
-    if (status)
-        hf_buf_reset(&ctl->out);
-    /* eval of an empty text succeeds, and the script would go on unlocked. */
-    if (status && !ctl->options.is_json && !isatty(STDOUT_FILENO))
+    hf_buf_reset(&ctl->out);
+    if (!ctl->options.is_json && !isatty(STDOUT_FILENO))
         (void)hf_buf_printf(&ctl->out, "(exit %d)\n", status);
-    return status;
 }

@@ -7,7 +7,7 @@
  *     watcher         kills the owner if the keeper is killed
  *       lockrun
  *         keeper      lockrun's job: passes SIGTERM on to the owner, and exits
- *                     when the owner has, or when it is told to (SIGUSR1)
+ *                     when the owner has, or at a SIGUSR1 from sigqueue
  *
  * So the owner gets the signals that lockrun sends to its job.
  */
@@ -25,6 +25,11 @@
  */
 enum { KEEPER_OWNER_FD = 3, KEEPER_WATCHER_FD = 4 };
 
+struct lockctl;
+
+/* Replace the output with a shell command that fails with `status`. eval of an
+ * empty text succeeds, and the script would go on without the key. */
+void acquire_failed(struct lockctl *ctl, int status);
 /* The keeper of this hold; 0 if it has none on this host. */
 pid_t keeper_find(const struct hf_hold_info *hold);
 /* Make it exit, and wait until its lockrun has. Errors: DENIED, UNAVAILABLE. */

@@ -72,9 +72,10 @@ static void stand_in(int signals)
             return;
         if (read(signals, &arrived, sizeof(arrived)) <= 0)
             continue;
-        if (arrived.ssi_signo == SIGUSR1)
-            return;
-        (void)pidfd_send_signal(KEEPER_OWNER_FD, SIGTERM, NULL, 0);
+        if (arrived.ssi_signo == SIGTERM)
+            (void)pidfd_send_signal(KEEPER_OWNER_FD, SIGTERM, NULL, 0);
+        else if (arrived.ssi_code == SI_QUEUE)
+            return; /* a plain SIGUSR1 may be meant for a whole service */
     }
 }
 
@@ -135,9 +136,11 @@ enum hf_err keeper_end(pid_t keeper, const struct hf_hold_info *hold,
 {
     struct pollfd lockrun = {.fd = pidfd_open((pid_t)hold->who.pid, 0),
                              .events = POLLIN};
+    const union sigval nothing = {.sival_ptr = NULL};
     enum hf_err err = HF_ERR_OK;
 
-    if ((lockrun.fd < 0 || kill(keeper, SIGUSR1)) && errno != ESRCH)
+    if ((lockrun.fd < 0 || sigqueue(keeper, SIGUSR1, nothing)) &&
+        errno != ESRCH)
         err = hf_error_set_errno(error, HF_ERR_DENIED, errno,
                                  "cannot end pid %d, which keeps the key",
                                  (int)keeper);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * lockctl: parses the command line, runs one command and writes its output. A
- * command that fails prints nothing to standard output.
+ * command that fails prints nothing to standard output, except acquire.
  */
 #include <errno.h>
 #include <stdarg.h>
@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "client/open.h"
+#include "cmd/lockctl/acquire.h"
 #include "cmd/lockctl/lockctl.h"
 
 /* Enough for 3,072 records with long texts, in JSON. */
@@ -104,12 +105,15 @@ int lockctl_run(int argc, char **argv, const struct lockctl_options *preset)
 
     if (preset)
         ctl.options = *preset;
-    if (hf_opts_parse(&lockctl_tool, argc, argv, &ctl.options, &ctl.opts,
-                      &error))
-        return lockctl_fail(&error);
     hf_sys_init_real(&ctl.sys);
     hf_buf_init(&ctl.out, OUT_LIMIT);
-    status = run(&ctl);
+    if (hf_opts_parse(&lockctl_tool, argc, argv, &ctl.options, &ctl.opts,
+                      &error))
+        status = lockctl_fail(&error);
+    else
+        status = run(&ctl);
+    if (status && ctl.opts.command && ctl.opts.command->id == LOCKCTL_ACQUIRE)
+        acquire_failed(&ctl, status);
     if (!lockctl_flush(&ctl) && status == 0)
         status = hf_err_status(HF_ERR_UNAVAILABLE);
     lockctl_close(&ctl);

@@ -19,12 +19,17 @@ teardown() {
     lockrun_teardown && return $status
 }
 
+its_lockrun() { lockctl show t/n/k | sed -n 's/^holder .*, pid \([0-9]*\),.*/\1/p'; }
+its_keeper() { lockctl show t/n/k | sed -n 's/.* \([0-9]*\) holdfast-keeper.*/\1/p'; }
+
 @test "an acquired key is free after release, or when the script is killed" { acquire_and_release; }
 
 @test "a failure is not lost in eval" {
     holds a t/n/k
     exits 75 'is held by' sh -c 'eval "$(lockctl acquire t/n/k --pid=$$)"'
     exits 64 'needs --pid' sh -c 'eval "$(lockctl acquire t/n/k)"'
+    exits 64 'missing argument' sh -c 'eval "$(lockctl acquire $unset --pid=$$)"'
+    exits 64 'no such option' sh -c 'eval "$(lockctl acquire t/n/k --typo --pid=$$)"'
     exits 64 'ttl' lockctl acquire t/n/k --pid=$$ --ttl=soon
     exits 64 'only lockctl acquire' lockctl keeper
 }
@@ -53,11 +58,24 @@ teardown() {
 @test "the script gets SIGTERM from lockrun, and SIGKILL with its keeper" {
     script 'trap "touch termed" TERM'
     within 60 test -s lock
-    holder=$(lockctl show t/n/k | sed -n 's/^holder .*, pid \([0-9]*\),.*/\1/p')
-    kill "$holder"
+    kill "$(its_lockrun)"
     appears termed
     exits 75 'is held' "${L[@]}" -n true
-    kill -9 "$(lockctl show t/n/k | sed -n 's/.* \([0-9]*\) holdfast-keeper.*/\1/p')"
+    kill -9 "$(its_keeper)"
+    within 60 gone "$script"
+}
+
+@test "no stray signal leaves the script running without its key" {
+    local watcher group
+    script 'trap "touch termed" TERM'
+    within 60 test -s lock
+    read -r _ _ _ watcher group _ <"/proc/$(its_lockrun)/stat"
+    within 60 grep -qx holdfast-watch "/proc/$watcher/comm"
+    kill -HUP "$watcher"
+    kill -USR1 "$(its_keeper)"
+    kill -TERM "$(its_keeper)"
+    appears termed
+    kill -9 -- "-$group"
     within 60 gone "$script"
 }
 
