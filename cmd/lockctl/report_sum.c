@@ -22,6 +22,20 @@ static bool is_going_on(const struct past_run *run)
     return !run->has_ended && hold_stands(hold_state_of(&run->info));
 }
 
+/* The holder of KEY/next-slot does not run: it is the first in line. */
+static bool is_turn(const struct past_run *run)
+{
+    const char *last = strrchr(run->info.key, '/');
+
+    return hold_is_hold(&run->info) && last &&
+           strcmp(last, HF_KEY_SLOT_QUEUE) == 0;
+}
+
+static bool has_held(const struct past_run *run)
+{
+    return hold_is_hold(&run->info) && !is_turn(run);
+}
+
 /* 0: unknown. The store knows only when a death was noticed. */
 static int64_t end_of(const struct report *report, const struct past_run *run)
 {
@@ -44,9 +58,9 @@ static struct times times_of(const struct report *report,
     struct times times = {since, since,
                           clamp(end_of(report, run), since, report->now_ms)};
 
-    if (!hold_is_hold(&run->info))
+    if (!has_held(run))
         times.granted = times.ended;
-    else if (run->queued_ms > 0)
+    if (hold_is_hold(&run->info) && run->queued_ms > 0)
         times.asked = clamp(run->queued_ms, report->from_ms, since);
     return times;
 }
@@ -152,7 +166,7 @@ static struct report_sum sum_of(const struct report *report,
         sum.held_ms = hf_sum_ns(sum.held_ms, times.ended - times.granted);
         sum.waited_ms = hf_sum_ns(sum.waited_ms, times.granted - times.asked);
         sum.longest_ms = MAX(sum.longest_ms, times.granted - times.asked);
-        if (hold_is_hold(&run->info)) {
+        if (has_held(run)) {
             sum.holds++;
             sum.waits += run->queued_ms > 0 &&
                          run->info.who.since_wall_ms >= report->from_ms;
@@ -160,7 +174,7 @@ static struct report_sum sum_of(const struct report *report,
         }
         sum.waits++;
         sum.waiting += is_going_on(run);
-        sum.gave_up += !is_going_on(run);
+        sum.gave_up += !is_going_on(run) && !is_turn(run);
         sum.untimed += !end_of(report, run);
     }
     return sum;
@@ -205,7 +219,7 @@ static const struct hf_holder *in_the_way(const struct report *report,
         int64_t ms =
             MIN(hold.ended, wait.granted) - MAX(hold.granted, wait.asked);
 
-        if (&runs[i] != waiter && hold_is_hold(&runs[i].info) && ms > most) {
+        if (&runs[i] != waiter && has_held(&runs[i]) && ms > most) {
             most = ms;
             holder = &runs[i].info.who;
         }

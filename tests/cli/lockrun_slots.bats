@@ -72,3 +72,15 @@ teardown() { lockrun_teardown; }
     exits 75 'blocked by --hold-min' "${L[@]}" --slots 1 true
     [ "$(lockctl ls | grep -c t/n/k)" = 1 ]
 }
+
+@test "the report counts the first in line as a waiter, not as a holder" {
+    wants a one --slots 1
+    gets a 1
+    wants b one --slots 1
+    in_line 1
+    exits 0 '"waits":1,"gave_up":0,"waiting":1,' lockctl report contention --json
+    [[ $output == *'"key":"t/n/k/next-slot"'* && $output != *'"holds":2'* ]]
+    touch a.end
+    gets b 1
+    exits 0 '"waits":1,"gave_up":0,"waiting":0,' lockctl report contention --json
+}
