@@ -113,6 +113,10 @@ enum hf_err limits_judge_cron(const struct lockrun_options *options,
             error, HF_ERR_USAGE,
             "--cluster-cron needs --key, or a class with scope: fleet; "
             "otherwise each host has a lock of its own");
+    if (limits_slots(options, rules) > 1)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "--cluster-cron would run the job once for each "
+                            "slot; for that, use -n --skip --hold-min=30s");
     if (options->jitter.span.ns >= kept.ns)
         return hf_error_set(error, HF_ERR_USAGE,
                             "--jitter must be shorter than --hold-min (%s); "
