@@ -53,7 +53,6 @@ static const char unpack_script[] = ONE_AT_A_TIME STILL_STOPPED
     "--initial-cluster=\"$peers\" --initial-cluster-token=holdfast-$id "
     "--bump-revision=$bump --mark-compacted\n"
     "rm $new/snapshot; echo \"$mark\" >$new/data/" MARK "\n"
-    "[ -O . ] || chown -hR --reference=. $new\n"
     "find $new -exec sync {} +";
 
 /* The subshell finishes even if lockctl or the connection dies. */
@@ -67,6 +66,11 @@ static const char install_script[] = ONE_AT_A_TIME STILL_STOPPED
 
 static const char discard_script[] = ONE_AT_A_TIME "rm -rf holdfast-new-$id";
 static const char finish_script[] = "rm -f " MARK;
+
+/* Root must not write where another user can plant symbolic links. */
+static const char as_owner[] =
+    "[ \"$(id -u)\" != 0 ] || [ -O . ] || exec env -i PATH=\"$PATH\" setpriv "
+    "$(stat -c '--reuid=%u --regid=%g' .) --clear-groups sh -ec \"$script\"\n";
 
 static void add_quoted(struct hf_buf *to, const char *before, const char *text)
 {
@@ -102,18 +106,25 @@ static enum hf_err run_on(const struct restore *restore,
                           const struct site_member *member, const char *script,
                           struct child *child, struct hf_error *error)
 {
-    struct hf_buf text;
+    struct hf_buf inner, text;
     enum hf_err err;
 
-    hf_buf_init(&text, 1 << 16);
-    add_variables(restore, member, &text);
+    hf_buf_init(&inner, 1 << 16);
+    hf_buf_init(&text, 1 << 17);
+    add_variables(restore, member, &inner);
+    (void)hf_buf_printf(&inner, "fail() { echo \"$1\" >&2; exit 1; }\n%s",
+                        script);
+    add_quoted(&text, "data=", member->data);
+    if (!hf_buf_add(&inner, "", 1))
+        add_quoted(&text, " script=", inner.data);
     child->is_isolated = true;
-    if (hf_buf_printf(&text,
-                      "fail() { echo \"$1\" >&2; exit 1; }\n"
-                      "[ -d \"$data\" ] || fail \"there is no directory $data; "
-                      "create it for the user of etcd\"\n"
-                      "set -e; cd \"$data\"\n%s",
-                      script))
+    if (inner.failed ||
+        hf_buf_printf(
+            &text,
+            "\n[ -d \"$data\" ] || { echo \"there is no directory $data; "
+            "create it for the user of etcd\" >&2; exit 1; }\n"
+            "set -e; cd \"$data\"\n%seval \"$script\"",
+            script == restore->site->start ? "" : as_owner))
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     else if (member->ssh)
         err = child_run(child,
@@ -123,6 +134,7 @@ static enum hf_err run_on(const struct restore *restore,
                         error);
     else
         err = child_run(child, CHILD_ARGV("sh", "-c", text.data), error);
+    hf_buf_clear(&inner);
     hf_buf_clear(&text);
     return err ? hf_error_wrap(error, "member %s", member->name) : HF_ERR_OK;
 }

@@ -153,6 +153,23 @@ killed() {
     [ "$(ls "$D/c/m0")" = member ]
 }
 
+@test "root works in a data directory only as its owner" {
+    [ "$(id -u)" = 0 ] || skip 'needs root'
+    begin
+    lockctl cluster snapshot
+    all stop
+    chmod 755 "$D"
+    chown -R 65534:65534 "$D/c/m0"
+    mkdir "$D/real"
+    cp "$etcdutl" "$D/real/"
+    printf '#!/bin/sh\nid -u >>%s\nexec %s "$@"\n' "$D/c/m0/users" "$D/real/etcdutl" >"$D/bin/etcdutl"
+    chmod 755 "$D/bin/etcdutl"
+    restore
+    job
+    [ "$(sort -u "$D/c/m0/users")" = 65534 ]
+    [ "$(stat -c %u "$D/c/m0/member/snap/db")" = 65534 ]
+}
+
 @test "wrong settings are named" {
     begin
     setting prefix /other/
