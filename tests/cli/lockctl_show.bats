@@ -153,6 +153,7 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
 
 @test "if processes closed their inherited descriptors, only the lease is known" {
     leaves_unproved t/n/k
+    within 10 says unknown why t/n/k
     [[ $(why t/n/k) =~ ^held,\ but\ it\ is\ unknown\ whether\ the\ job\ is\ still\ running:\ free\ when\ the\ lease\ expires\ in\ [0-9]+s,\ unless\ it\ is\ renewed$ ]]
     run lockctl ls
     [[ ${lines[1]} =~ ^t/n/k\ +lease\  ]]

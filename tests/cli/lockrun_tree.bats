@@ -125,7 +125,9 @@ waits_for_leftovers() {
     pids+=("$started")
     within 10 grep -q 'still running' err2
     within 10 tells_of_leftovers
-    kill -9 "$(pgrep -P "$started" holdfast-guard)" "$started" "$(cat up)"
+    kills_both "$started"
+    kill -9 "$(cat up)"
+    within 10 gone "$(cat up)"
     ended "$started"
     runs ${AS-} lockrun --key t/n/k -n -- true
     [ "$status" = 75 ]
