@@ -38,7 +38,10 @@ static void print_text(struct lockctl *ctl, const struct past *past)
         const struct hf_holder *who = &run->info.who;
         char number[32];
 
-        table_add(&table, past->is_whole ? "" : run->info.key);
+        table_add(&table,
+                  past->is_whole && !hf_key_slot_of(run->info.key, past->key)
+                      ? ""
+                      : run->info.key);
         table_add(&table, time_print(who->since_wall_ms).text);
         table_add(&table, past_ran(run).text);
         table_add(&table, past_waited(run).text);
@@ -106,7 +109,7 @@ int lockctl_history(struct lockctl *ctl)
 {
     const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
     char key[HF_KEY_SIZE];
-    struct past past = {.key = key, .with_trail = true};
+    struct past past = {.key = key, .with_slots = true, .with_trail = true};
     struct hf_error error;
 
     if (ctl->options.since.is_given)

@@ -56,7 +56,9 @@ static bool become(uid_t uid, int pipe_fd)
 static _Noreturn void serve(const struct lockctl *root, uid_t uid, int pipe_fd,
                             others_read_fn *reader, const struct past *wanted)
 {
-    struct past past = {.key = wanted->key, .is_whole = wanted->is_whole};
+    struct past past = {.key = wanted->key,
+                        .is_whole = wanted->is_whole,
+                        .with_slots = wanted->with_slots};
     struct lockctl ctl = {.opts = root->opts,
                           .options.since = root->options.since,
                           .is_quiet = true};

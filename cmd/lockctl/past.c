@@ -123,7 +123,8 @@ static bool is_asked_for(const struct past *past, const char *key)
     size_t size = strlen(past->key);
 
     return strncmp(key, past->key, size) == 0 &&
-           (!past->is_whole || !key[size] || hf_key_command_size(key) == size);
+           (!past->is_whole || !key[size] || hf_key_command_size(key) == size ||
+            (past->with_slots && hf_key_slot_of(key, past->key)));
 }
 
 static void add(struct past *past, const struct hf_notice *notice)
@@ -170,8 +171,23 @@ static void take(struct past *past, struct hf_request *request)
 {
     for (size_t i = 0; i < request->notice_count; i++)
         add(past, &request->notices[i]);
-    request->after = request->missed ? request->compacted : request->revision;
+    hf_ask_next_page(request);
     hf_request_clear(request);
+}
+
+/* A restore brings back holds that have ended, and they end once more. */
+static bool is_repeat(const struct past *past, const struct hf_audit_row *row)
+{
+    if (!row->token || hf_token_epoch(row->token) >= row->at.epoch)
+        return false;
+    for (size_t i = past->runs.count; i-- > 0;) {
+        const struct hf_hold_info *known = &past->runs.list[i].info;
+
+        if (known->token == row->token && strcmp(known->key, row->key) == 0 &&
+            memcmp(known->who.grant, row->who.grant, HF_GRANT_ID_SIZE) == 0)
+            return true;
+    }
+    return false;
 }
 
 /* Read the audit trail, and set *after to the revision from which the store has
@@ -191,10 +207,14 @@ static enum hf_err read_trail(struct lockctl *ctl, struct past *past,
     /* A day more, for the start of the runs that reach into the time. */
     trail_open(&trail, past->key, past->from_ms - 86400000);
     while (trail_next(&trail)) {
+        /* After a restore, revisions mean something else. */
         if (strcmp(trail.row.at.lineage, epoch.epoch.store_id) == 0)
-            *after = trail.row.at.revision;
+            *after = trail.row.at.epoch < epoch.epoch.restored_epoch
+                         ? epoch.epoch.restored_after
+                         : trail.row.at.revision;
         if (trail_notice(&trail.row, &notice)) {
-            add(past, &notice);
+            if (!gaps || !is_repeat(past, &trail.row))
+                add(past, &notice);
         } else if (strcmp(trail.row.change, "missed") == 0) {
             /* Those that go on come back with their end, or with the list. */
             past->open.count = 0;
@@ -227,6 +247,7 @@ static enum hf_err read_changes(struct lockctl *ctl, struct past *past,
             return error->code;
         memcpy(request.cluster, epoch.cluster, sizeof(request.cluster));
         request.until = epoch.epoch.store_revision;
+        request.most = hf_ask_page_size(ctl->transport);
         quiet = QUIET;
         /* Only history says how far back the store remembers any key. */
         if (ctl->opts.command->id != LOCKCTL_HISTORY)

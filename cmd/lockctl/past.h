@@ -36,6 +36,7 @@ struct past {
     /* The caller sets these two: a key, or the start of keys. */
     const char *key;
     bool is_whole;
+    bool with_slots;       /* a whole key stands for its slots too */
     bool with_trail;       /* the caller also wants the audit trail (trail.h) */
     int64_t from_ms;       /* but no runs of it that ended before this; or 0 */
     struct past_runs runs; /* those that have ended; after past_read, all */

@@ -142,6 +142,7 @@ static enum hf_err begin(struct watching *watching, struct hf_error *error)
     lockctl_address(watching->ctl, &watching->request);
     err = lockctl_ask(watching->ctl, &epoch, error);
     watching->request.after = epoch.epoch.store_revision;
+    watching->request.most = hf_ask_page_size(watching->ctl->transport);
     hf_request_clear(&epoch);
     return err;
 }
@@ -226,7 +227,7 @@ static int watch(struct watching *watching)
         if (request->answer == HF_ANSWER_FAILED)
             return lockctl_fail(&request->error);
         goes_on = tell(watching);
-        request->after = request->revision;
+        hf_ask_next_page(request);
         if (request->missed && begin_again(watching, &error))
             return lockctl_fail(&error);
         hf_request_clear(request);

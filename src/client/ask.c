@@ -71,3 +71,17 @@ enum hf_err hf_ask(struct hf_sys *sys, struct hf_transport *transport,
         *error = request->error;
     return request->error.code;
 }
+
+uint32_t hf_ask_page_size(const struct hf_transport *transport)
+{
+    return transport->is_file ? 0 : 1000;
+}
+
+void hf_ask_next_page(struct hf_request *watch)
+{
+    if (!watch->more || watch->revision != watch->after)
+        watch->skip = 0;
+    watch->after = watch->missed ? watch->compacted : watch->revision;
+    for (size_t i = 0; i < watch->notice_count; i++)
+        watch->skip += watch->notices[i].revision > watch->after;
+}

@@ -30,4 +30,9 @@ bool hf_ask_wait(struct hf_sys *sys, struct hf_transport *transport,
 void hf_ask_cancel(struct hf_sys *sys, struct hf_transport *transport,
                    struct hf_request *request);
 
+/* `most` for a WATCH: an arbiter cannot send answers of any size. */
+uint32_t hf_ask_page_size(const struct hf_transport *transport);
+/* Set `after` and `skip` of an answered WATCH to go on behind its answer. */
+void hf_ask_next_page(struct hf_request *watch);
+
 #endif
