@@ -21,6 +21,9 @@ struct key {
     uint64_t revision;
     struct hold exclusive; /* token 0: none */
     void *shares;          /* a tree of struct hold */
+    /* The last grant that no older hold of this mode can have outlasted. */
+    uint64_t bars_exclusive;
+    uint64_t bars_shared;
     /* What stays true over a gap: */
     uint64_t token; /* the highest one that was granted */
     bool was_shared;
@@ -145,6 +148,7 @@ static enum hf_err begin(struct key *key, const struct hf_audit_change *change,
                 finding);
 
     key->was_shared = is_shared;
+    key->bars_exclusive = hold.token;
     if (hold.trusted_until_us > key->trusted.trusted_until_us)
         key->trusted = hold;
     if (is_shared) {
@@ -154,6 +158,7 @@ static enum hf_err begin(struct key *key, const struct hf_audit_change *change,
     if (hold.trusted_until_us > key->trusted_exclusive.trusted_until_us)
         key->trusted_exclusive = hold;
     key->exclusive = hold;
+    key->bars_shared = hold.token;
     return HF_ERR_OK;
 }
 
@@ -163,6 +168,8 @@ static void end(struct key *key, const struct hf_audit_change *change,
 {
     struct hold hold = hold_of(change);
     struct hold **node = tfind(&hold, &key->shares, compare_holds);
+    uint64_t bar =
+        change->mode == HF_SHARED ? key->bars_shared : key->bars_exclusive;
 
     if (node) {
         struct hold *share = *node;
@@ -173,7 +180,7 @@ static void end(struct key *key, const struct hf_audit_change *change,
     } else if (hold.token && hold.token == key->exclusive.token) {
         judge_trust(&key->exclusive, change, finding);
         key->exclusive.token = 0;
-    } else if (hold.token && (key->exclusive.token ||
+    } else if (hold.token && (key->exclusive.token || hold.token < bar ||
                               (key->shares && change->mode != HF_SHARED))) {
         find(finding, "overlap",
              "token %" PRIu64 " ended only after %" PRIu64 " was granted",
@@ -213,6 +220,7 @@ enum hf_err hf_audit_check_step(struct hf_audit_check *check,
         tdestroy(key->shares, free);
         key->shares = NULL;
         key->exclusive.token = key->revision = 0;
+        key->bars_exclusive = key->bars_shared = 0;
         key->gaps = check->gaps;
     }
     /* In a new epoch the key may be in another cluster. */
