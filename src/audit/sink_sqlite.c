@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A trail in a SQLite file: each line, and the columns by which it is found. */
+#include <errno.h>
+#include <fcntl.h>
 #include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "audit/sink.h"
 
@@ -197,6 +201,31 @@ static enum hf_err check_tables(const struct file *file, struct hf_error *error)
     return HF_ERR_OK;
 }
 
+/* SQLite would not say why it cannot open a file, and would let everybody read
+ * a new one, with the keys that the store hides from them. */
+static enum hf_err prepare_file(const struct hf_sink_options *options,
+                                struct hf_error *error)
+{
+    struct stat status;
+    int fd;
+
+    if (stat(options->url, &status) == 0 && S_ISDIR(status.st_mode))
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "sink %.200s is a folder; name a file, or write archive:%.200s",
+            options->url, options->url);
+    fd = open(options->url,
+              O_RDONLY | O_CLOEXEC | O_NONBLOCK |
+                  (options->read_only ? 0 : O_CREAT),
+              0640);
+    if (fd < 0)
+        return hf_error_set_errno(
+            error, errno == EACCES ? HF_ERR_DENIED : HF_ERR_UNAVAILABLE, errno,
+            "cannot open the sink %.400s", options->url);
+    (void)close(fd);
+    return HF_ERR_OK;
+}
+
 enum hf_err hf_sink_sqlite_open(const struct hf_sink_options *options,
                                 struct hf_sink **sink, struct hf_error *error)
 {
@@ -210,6 +239,8 @@ enum hf_err hf_sink_sqlite_open(const struct hf_sink_options *options,
 
     if (!options->url[0] || options->url[0] == ':')
         return hf_error_set(error, HF_ERR_USAGE, "the sink needs a path");
+    if (prepare_file(options, error))
+        return error->code;
     file = calloc(1, sizeof(*file));
     if (!file)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
