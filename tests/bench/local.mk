@@ -10,6 +10,8 @@ tests_bench_core_SOURCES = tests/bench/core.c tests/lib/load.c tests/lib/load.h
 tests_bench_core_LDADD = src/core/libhf_core.a $(HF_SIM_LIBS) $(JANSSON_LIBS)
 # Arbiters beside raw etcd, etcdctl lock and flock: `./dev bench cluster`.
 EXTRA_DIST += tests/bench/cluster tests/bench/cluster.py
+# The lag of the audit trail: `./dev bench audit`.
+EXTRA_DIST += tests/bench/audit
 if HAVE_ETCD
 check_PROGRAMS += tests/bench/cycles
 tests_bench_cycles_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
