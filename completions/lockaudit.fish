@@ -5,7 +5,7 @@ function __lockaudit_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word --sink --store --metrics --cluster --name --at --since --until --mark --since --head
+        else if contains -- $word --sink --store --cluster --metrics --name --at --since --until --mark --since --head
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
@@ -25,7 +25,6 @@ complete -c lockaudit -f
 complete -c lockaudit -n "__lockaudit_is ''" -a tail -d 'Copy every change of the store into a sink'
 complete -c lockaudit -n "__lockaudit_is 'tail'" -l once -d 'Copy what the store has now, then exit'
 complete -c lockaudit -n "__lockaudit_is 'tail'" -l metrics -r -F -d 'Keep metrics in FILE, for the textfile collector of the Prometheus node exporter'
-complete -c lockaudit -n "__lockaudit_is 'tail'" -l cluster -x -d 'Follow only this cluster, of an arbiter that has several'
 complete -c lockaudit -n "__lockaudit_is 'tail'" -l name -x -d 'The name of the bookmark that compaction waits for, instead of "default"'
 complete -c lockaudit -n "__lockaudit_is 'tail'" -l forget -d 'Remove the bookmark and exit, when a sink is no longer used'
 complete -c lockaudit -n "__lockaudit_is ''" -a who -d 'Tell who held a key at some time'
@@ -48,6 +47,7 @@ complete -c lockaudit -n "__lockaudit_is ''" -a import -d 'Copy an archive into 
 complete -c lockaudit -n "__lockaudit_is 'import'" -F
 complete -c lockaudit -l sink -r -F -d 'Where the audit trail is: a path or sqlite:PATH, clickhouse:URL, archive:FOLDER or s3://BUCKET/PREFIX'
 complete -c lockaudit -l store -r -F -d 'The lock store to read, as for lockctl'
+complete -c lockaudit -l cluster -x -d 'Read only this cluster, of an arbiter that has several'
 complete -c lockaudit -l json -d 'Print the result as one JSON object'
 complete -c lockaudit -s h -l help -d 'Show this help and exit'
 complete -c lockaudit -s V -l version -d 'Show the version and exit'

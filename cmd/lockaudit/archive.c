@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockaudit archive, import and verify: the commands that take an ARCHIVE. */
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -29,6 +30,35 @@ static struct hf_sink_options archive_of(struct lockaudit *audit,
         .sys = &audit->sys, .url = url, .read_only = read_only};
 }
 
+/* If the sink no longer has the archive's `last` row, later ones may have been
+ * deleted with it. The archive must not look whole then. */
+static enum hf_err mark_hole(struct copy *copy,
+                             const struct hf_audit_position *last,
+                             struct hf_error *error)
+{
+    const struct hf_audit_row *next = copy->rows;
+    struct hf_sink_query query = {.lineage = last->lineage};
+    struct hf_audit_row gap = {.at = *last,
+                               .change = "missed",
+                               .cause = "deleted",
+                               .time_ms = next->time_ms,
+                               .seen_ms = next->seen_ms};
+    struct hf_audit_row oldest;
+    size_t count;
+
+    if (copy->from->ops->read(copy->from, &query, &oldest, 1, &count, error))
+        return error->code;
+    gap.at.index++;
+    if (!count || hf_audit_position_compare(&oldest.at, &gap.at) <= 0)
+        return HF_ERR_OK;
+    fprintf(stderr,
+            "lockaudit: the archive has a gap after revision %" PRIu64
+            ": the sink no longer reaches back to it\n",
+            last->revision);
+    memcpy(gap.cluster, next->cluster, sizeof(gap.cluster));
+    return copy->to->ops->append(copy->to, &gap, 1, error);
+}
+
 /* Copy or skip the first rows that were read: those of one epoch and lineage.
  */
 static enum hf_err copy_some(struct copy *copy, size_t count,
@@ -49,6 +79,9 @@ static enum hf_err copy_some(struct copy *copy, size_t count,
         copy->query.after = last;
         return HF_ERR_OK;
     }
+    if (last.epoch && strcmp(copy->query.after.lineage, last.lineage) != 0 &&
+        mark_hole(copy, &last, error))
+        return error->code;
     while (alike < count && copy->rows[alike].at.epoch == first->epoch &&
            strcmp(copy->rows[alike].at.lineage, first->lineage) == 0)
         alike++;

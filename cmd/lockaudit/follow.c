@@ -228,6 +228,8 @@ static void add_change(struct follow *follow, const struct hf_epoch_info *store,
     struct hf_audit_row row;
 
     hf_audit_row_of(notice, wall_ms_of(follow), &row);
+    if (!follow->ends->transport->is_file)
+        hf_audit_row_narrow(notice, &place->floor_ms, &row);
     if (notice->revision == store->revision)
         row.time_ms = store->at_wall_ms;
     add_start(follow, epoch, row.time_ms);
@@ -259,10 +261,11 @@ static void add_answer(struct follow *follow, const struct hf_epoch_info *store,
     place->after = answer->revision;
     place->skip = 0;
     add_epoch(follow, store);
-    if (place->after >= place->last.revision + CHECKPOINT_REVISIONS &&
+    if (place->after >= place->target &&
+        place->after >= place->last.revision + CHECKPOINT_REVISIONS &&
         !follow->ends->transport->is_file &&
         hf_time_reached(place->checkpoint_at, now_of(follow)))
-        add_fact(follow, "checkpoint", "", place->after, wall_ms_of(follow));
+        add_fact(follow, "checkpoint", "", place->after, place->target_ms);
 }
 
 static enum hf_err store_rows(struct follow *follow, struct hf_error *error)
@@ -319,6 +322,7 @@ enum hf_err follow_step(struct follow *follow, bool *is_done,
     struct hf_request request = {.kind = HF_REQUEST_WATCH};
     struct follow_place *place = &follow->place;
     struct hf_time now = now_of(follow);
+    int64_t now_ms = wall_ms_of(follow);
     struct hf_epoch_info store;
     enum hf_err err;
 
@@ -333,6 +337,7 @@ enum hf_err follow_step(struct follow *follow, bool *is_done,
     if (!place->target) {
         place->target = store.store_revision;
         place->target_at = now;
+        place->target_ms = now_ms;
     }
     follow->ends->count = 0;
     err = gather(follow, &store, &request, error);
@@ -342,6 +347,7 @@ enum hf_err follow_step(struct follow *follow, bool *is_done,
     *is_done = place->target && place->after >= place->target;
     if (*is_done) {
         follow->whole_at = place->target_at;
+        place->floor_ms = place->target_ms;
         place->target = 0;
     }
     return HF_ERR_OK;

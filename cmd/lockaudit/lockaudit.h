@@ -16,13 +16,13 @@ struct lockaudit {
     struct hf_opt_pairs marks;
     bool is_svg;
     const char *head;
+    const char *cluster;
     const char *store; /* NULL: the default */
     const char *sink;  /* --sink, or else HOLDFAST_AUDIT, or NULL */
     struct {
         bool is_once;
         bool forgets;
         const char *metrics;
-        const char *cluster;
         const char *name;
     } tail;
     bool is_json;

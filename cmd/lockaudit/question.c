@@ -29,7 +29,7 @@ static enum hf_err take(struct source *source, const struct hf_audit_row *row,
                         struct hf_error *error)
 {
     (void)error;
-    hf_spans_add(&((struct question *)source)->spans, row, source->reached_ms);
+    hf_spans_add(&((struct question *)source)->spans, row);
     return HF_ERR_OK;
 }
 
@@ -42,8 +42,7 @@ enum hf_err question_ask(struct lockaudit *audit, struct question *question,
     audit->out.limit = (size_t)HF_SPANS_MAX * 4096;
     if (source_read(audit, &question->source, error))
         return error->code;
-    return hf_spans_finish(&question->spans, question->source.reached_ms,
-                           error);
+    return hf_spans_finish(&question->spans, error);
 }
 
 static void time_json(struct hf_json *json, const char *name, int64_t ms)
@@ -63,6 +62,7 @@ static void span_json(const struct hf_audit_span *span, struct hf_json *json)
     if (span->kind == HF_SPAN_GAP)
         return;
     hf_json_bool(json, "or_earlier", span->is_bound);
+    time_json(json, "surely_until", span->sure_ms);
     hf_json_text(json, "end", span->end);
     hf_json_text(json, "key", span->key);
     if (span->token)
@@ -160,6 +160,13 @@ struct words words_of_end(const struct hf_audit_span *span)
 
 struct words words_of_gap(const struct hf_audit_span *gap)
 {
+    if (gap->end[0])
+        return words_of("%s between %s and %s",
+                        strcmp(gap->end, "clock") == 0
+                            ? "a clock was set back"
+                            : "an older hold would not show",
+                        hf_moment_print(gap->since_ms).text,
+                        hf_moment_print(gap->until_ms).text);
     if (!gap->since_ms && gap->until_ms == INT64_MAX)
         return words_of("the history is empty");
     if (!gap->since_ms)

@@ -12,6 +12,8 @@
 
 /* An arbiter stays silent if the last revisions of its etcd are not its own. */
 enum { PAGE_ROWS = 8192, QUIET_MS = 10000 };
+/* How many rows to search for one with a real time. */
+enum { NEXT_ROWS = 16 };
 
 struct reading {
     struct source *source;
@@ -20,11 +22,24 @@ struct reading {
     struct hf_sink *sink;           /* or NULL */
     struct hf_transport *transport; /* or NULL */
     struct hf_request epoch;        /* answered, if there is a transport */
+    struct hf_request list; /* the holds at that moment, if asked_ms is set */
     /* The store takes over from the sink behind this. Epoch 0: it does not. */
     struct hf_audit_position seam;
-    uint32_t skipped; /* changes of that revision, which may have more */
-    const char *gap;  /* the row that is due before the store's next one */
+    uint32_t skipped;    /* changes of that revision, which may have more */
+    const char *gap;     /* the row that is due before the store's next one */
+    bool is_restore_due; /* its gap lies ahead in the store's changes */
+    int64_t floor_ms;    /* see hf_audit_row_narrow */
 };
+
+static enum hf_err give_fact(struct source *source, const char *change,
+                             const struct hf_audit_position *at,
+                             int64_t time_ms, struct hf_error *error)
+{
+    struct hf_audit_row row = {.at = *at, .time_ms = time_ms};
+
+    snprintf(row.change, sizeof(row.change), "%s", change);
+    return source->take(source, &row, error);
+}
 
 /* A key stands for its slots, and that of a command for all its lines. */
 static enum hf_err give(struct source *source, const struct hf_audit_row *row,
@@ -36,32 +51,43 @@ static enum hf_err give(struct source *source, const struct hf_audit_row *row,
                          hf_key_command_size(row->key) == size ||
                          hf_key_slot_of(row->key, source->key));
 
-    if ((is_asked_for || !row->key[0]) && source->take(source, row, error))
-        return error->code;
-    source->reached_ms = row->time_ms;
-    return HF_ERR_OK;
+    if (is_asked_for || !row->key[0])
+        return source->take(source, row, error);
+    if (!source->asked_ms || !hf_audit_row_reach(row))
+        return HF_ERR_OK;
+    return give_fact(source, "checkpoint", &row->at, hf_audit_row_reach(row),
+                     error);
 }
 
 /* ---- the sink ---- */
 
 /* Rows of other keys may show that the trail is whole beyond the time of
- * interest. Only those before `limit` count. */
+ * interest. Only those between `last` and `limit` count. */
 static enum hf_err reach(struct reading *reading,
+                         const struct hf_audit_row *last,
                          const struct hf_audit_position *limit,
                          struct hf_error *error)
 {
     struct source *source = reading->source;
-    struct hf_sink_query query = {.lineage = limit->lineage,
+    struct hf_sink_query query = {.lineage = last->at.lineage,
+                                  .after = last->at,
                                   .from_ms = source->asked_ms + 1};
-    struct hf_audit_row row;
+    struct hf_audit_row next[NEXT_ROWS];
     size_t count;
 
-    if (!source->asked_ms || source->reached_ms > source->asked_ms)
+    if (!source->asked_ms || !last->at.epoch ||
+        hf_audit_row_reach(last) > source->asked_ms)
         return HF_ERR_OK;
-    if (reading->sink->ops->read(reading->sink, &query, &row, 1, &count, error))
+    if (reading->sink->ops->read(reading->sink, &query, next, NEXT_ROWS, &count,
+                                 error))
         return error->code;
-    if (count && hf_audit_position_compare(&row.at, limit) < 0)
-        source->reached_ms = row.time_ms;
+    for (size_t i = 0; i < count; i++) {
+        int64_t ms = hf_audit_row_reach(&next[i]);
+
+        if (ms > source->asked_ms &&
+            hf_audit_position_compare(&next[i].at, limit) < 0)
+            return give_fact(source, "checkpoint", &next[i].at, ms, error);
+    }
     return HF_ERR_OK;
 }
 
@@ -71,30 +97,35 @@ static enum hf_err narrow_gap(struct reading *reading, struct hf_audit_row *gap,
                               struct hf_error *error)
 {
     struct hf_sink_query query = {.lineage = gap->at.lineage, .after = gap->at};
-    struct hf_audit_row next[4]; /* the first ones may have no real time */
+    struct hf_audit_row next[NEXT_ROWS];
     size_t count;
 
-    if (reading->sink->ops->read(reading->sink, &query, next,
-                                 sizeof(next) / sizeof(*next), &count, error))
+    if (reading->sink->ops->read(reading->sink, &query, next, NEXT_ROWS, &count,
+                                 error))
         return error->code;
     for (size_t i = 0; i < count; i++) {
         if (next[i].time_ms < gap->time_ms)
             gap->time_ms = next[i].time_ms;
     }
-    return reach(reading, &gap->at, error);
+    return HF_ERR_OK;
 }
 
-static enum hf_err give_kept(struct reading *reading, struct hf_audit_row *row,
-                             struct hf_error *error)
+static enum hf_err give_kept(struct reading *reading, struct hf_audit_row *last,
+                             struct hf_audit_row *row, struct hf_error *error)
 {
     if (reading->seam.epoch &&
         strcmp(row->at.lineage, reading->seam.lineage) == 0 &&
         hf_audit_position_compare(&row->at, &reading->seam) > 0)
         return HF_ERR_OK;
+    if ((strcmp(row->at.lineage, last->at.lineage) != 0 ||
+         (!row->key[0] && strcmp(row->change, "checkpoint") != 0)) &&
+        reach(reading, last, &row->at, error))
+        return error->code;
     if ((strcmp(row->change, "missed") == 0 ||
          strcmp(row->change, "watching") == 0) &&
         narrow_gap(reading, row, error))
         return error->code;
+    *last = *row;
     return give(reading->source, row, error);
 }
 
@@ -104,6 +135,7 @@ static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
                                   .is_prefix = true};
     struct hf_audit_row *rows = calloc(PAGE_ROWS, sizeof(*rows));
     struct hf_audit_position end = {.epoch = UINT32_MAX};
+    struct hf_audit_row last = {.token = 0};
     size_t count = PAGE_ROWS;
     enum hf_err err = HF_ERR_OK;
 
@@ -114,26 +146,35 @@ static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
                                        &count, error);
         for (size_t i = 0; !err && i < count; i++) {
             query.after = rows[i].at;
-            if (rows[i].key[0] || !end.lineage[0])
-                memcpy(end.lineage, rows[i].at.lineage, sizeof(end.lineage));
-            err = give_kept(reading, &rows[i], error);
+            err = give_kept(reading, &last, &rows[i], error);
         }
     }
     free(rows);
-    return err ? err : reach(reading, &end, error);
+    return err ? err : reach(reading, &last, &end, error);
 }
 
 /* ---- the store ---- */
 
-static enum hf_err give_gap(struct reading *reading, int64_t until_ms,
-                            struct hf_error *error)
+/* Give the gaps before the change with this revision and time. */
+static enum hf_err give_gaps(struct reading *reading, uint64_t revision,
+                             int64_t time_ms, struct hf_error *error)
 {
-    struct hf_audit_row row = {.at = reading->seam, .time_ms = until_ms - 1};
+    const struct hf_epoch_info *store = &reading->epoch.epoch;
+    struct hf_audit_row row = {.at.epoch = store->restored_epoch,
+                               .change = "missed",
+                               .cause = "restored",
+                               .time_ms = time_ms - 1};
+    const char *gap = reading->gap;
 
-    if (!reading->gap)
-        return HF_ERR_OK;
-    snprintf(row.change, sizeof(row.change), "%s", reading->gap);
     reading->gap = NULL;
+    if (gap &&
+        give_fact(reading->source, gap, &reading->seam, time_ms - 1, error))
+        return error->code;
+    if (!reading->is_restore_due || revision <= store->restored_after)
+        return HF_ERR_OK;
+    reading->is_restore_due = false;
+    if (!gap && store->epoch == store->restored_epoch)
+        row.time_ms = store->at_wall_ms;
     return give(reading->source, &row, error);
 }
 
@@ -148,6 +189,12 @@ static struct hf_audit_row row_of(const struct reading *reading,
     return row;
 }
 
+static bool is_grant(const struct hf_notice *notice)
+{
+    return notice->kind == HF_NOTICE_GRANTED ||
+           notice->kind == HF_NOTICE_HANDED_OVER;
+}
+
 static enum hf_err give_notices(struct reading *reading,
                                 const struct hf_request *watch,
                                 struct hf_error *error)
@@ -155,20 +202,28 @@ static enum hf_err give_notices(struct reading *reading,
     size_t timed = 0;
 
     for (size_t i = 0; i < watch->notice_count; i++) {
-        struct hf_audit_row row = row_of(reading, &watch->notices[i], 0);
+        const struct hf_notice *notice = &watch->notices[i];
+        /* Whatever the store has reported is over by "now". */
+        int64_t seen_ms = reading->now_ms - 1;
+        struct hf_audit_row row;
 
-        if (row.at.revision == reading->seam.revision &&
+        if (notice->revision > watch->until)
+            break;
+        if (notice->revision == reading->seam.revision &&
             reading->skipped++ <= reading->seam.index)
             continue;
         /* etcd has no time for an expiry, but it was before what follows. */
-        for (timed = timed < i ? i : timed; !row.time_ms;
-             timed += !row.time_ms) {
-            row.time_ms = row.seen_ms =
-                timed < watch->notice_count
-                    ? row_of(reading, &watch->notices[timed], 0).time_ms
-                    : reading->now_ms;
-        }
-        if (give_gap(reading, row.time_ms, error) ||
+        while (timed < watch->notice_count &&
+               (timed <= i || !is_grant(&watch->notices[timed])))
+            timed++;
+        if (notice->wall_ms || is_grant(notice))
+            seen_ms = 0;
+        else if (timed < watch->notice_count)
+            seen_ms = watch->notices[timed].info.who.since_wall_ms;
+        row = row_of(reading, notice, seen_ms);
+        if (!reading->transport->is_file)
+            hf_audit_row_narrow(notice, &reading->floor_ms, &row);
+        if (give_gaps(reading, notice->revision, row.time_ms, error) ||
             give(reading->source, &row, error))
             return error->code;
     }
@@ -188,6 +243,7 @@ static enum hf_err read_changes(struct reading *reading, bool *is_complete,
     enum hf_err err = HF_ERR_OK;
 
     memcpy(watch.cluster, reading->epoch.cluster, sizeof(watch.cluster));
+    watch.most = hf_ask_page_size(transport);
     watch.after -= reading->seam.epoch && watch.after;
     while (!err && watch.after < watch.until) {
         hf_ask_begin(sys, transport, &watch);
@@ -204,7 +260,9 @@ static enum hf_err read_changes(struct reading *reading, bool *is_complete,
         if (watch.missed && watch.compacted > reading->seam.revision &&
             !reading->gap)
             reading->gap = "missed";
-        watch.after = watch.missed ? watch.compacted : watch.revision;
+        if (watch.missed && watch.compacted > reading->epoch.epoch.revision)
+            reading->is_restore_due = false;
+        hf_ask_next_page(&watch);
         hf_request_clear(&watch);
     }
     *is_complete = transport->is_file || watch.after >= watch.until;
@@ -213,7 +271,7 @@ static enum hf_err read_changes(struct reading *reading, bool *is_complete,
                 "lockaudit: the arbiter has not reported revisions %" PRIu64
                 " to %" PRIu64 "\n",
                 watch.after + 1, watch.until);
-    return err ? err : give_gap(reading, reading->now_ms, error);
+    return err ? err : give_gaps(reading, UINT64_MAX, reading->now_ms, error);
 }
 
 /* A hold may be older than all changes. And the embedded store keeps the record
@@ -236,21 +294,20 @@ static enum hf_err give_current(struct reading *reading,
 
 static enum hf_err read_store(struct reading *reading, struct hf_error *error)
 {
-    struct hf_request list = {.kind = HF_REQUEST_LIST,
-                              .limit = HF_STORE_LIST_MAX};
+    const struct hf_request *list = &reading->list;
     bool is_complete;
     enum hf_err err = read_changes(reading, &is_complete, error);
 
-    if (err || !is_complete || !reading->source->asked_ms)
+    /* A sealed store may have lost its last changes. */
+    if (err || !is_complete || !reading->source->asked_ms ||
+        reading->epoch.epoch.sealed)
         return err;
-    memcpy(list.key, reading->source->key, sizeof(list.key));
-    err = hf_ask(reading->sys, reading->transport, &list, error);
-    for (size_t i = 0; !err && i < list.info_count; i++)
-        err = give_current(reading, &list.infos[i], error);
-    if (!list.more)
-        reading->source->reached_ms = INT64_MAX;
-    hf_request_clear(&list);
-    return err;
+    for (size_t i = 0; !err && i < list->info_count; i++)
+        err = give_current(reading, &list->infos[i], error);
+    if (err || list->more)
+        return err;
+    return give_fact(reading->source, "present", &reading->seam,
+                     reading->now_ms - 1, error);
 }
 
 /* ---- both ---- */
@@ -274,13 +331,40 @@ static enum hf_err find_key(struct reading *reading, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-static enum hf_err ask_epoch(struct reading *reading, struct hf_error *error)
+/* Lists and watches silently leave out the keys that we may not see. */
+static bool is_hidden(struct reading *reading, struct hf_error *error)
 {
+    struct hf_request show = {.kind = HF_REQUEST_SHOW, .limit = 1};
+    enum hf_err err;
+
+    if (reading->transport->is_file || !reading->source->is_whole)
+        return false;
+    memcpy(show.key, reading->source->key, HF_KEY_SIZE);
+    err = hf_ask(reading->sys, reading->transport, &show, error);
+    hf_request_clear(&show);
+    return err == HF_ERR_DENIED;
+}
+
+/* The list comes right after the revision. An old hold that ended between the
+ * two would be in neither the list nor the changes. */
+static enum hf_err ask_store(struct reading *reading, struct hf_error *error)
+{
+    struct hf_request *list = &reading->list;
+
     reading->epoch.kind = HF_REQUEST_EPOCH_SHOW;
     reading->epoch.now = true;
     reading->epoch.whole = reading->source->is_whole;
     memcpy(reading->epoch.key, reading->source->key, HF_KEY_SIZE);
-    return hf_ask(reading->sys, reading->transport, &reading->epoch, error);
+    list->kind = HF_REQUEST_LIST;
+    list->limit = HF_STORE_LIST_MAX;
+    memcpy(list->key, reading->source->key, HF_KEY_SIZE);
+    memcpy(list->cluster, reading->epoch.cluster, sizeof(list->cluster));
+    if (is_hidden(reading, error) ||
+        hf_ask(reading->sys, reading->transport, &reading->epoch, error))
+        return error->code;
+    if (!reading->source->asked_ms || reading->epoch.epoch.sealed)
+        return HF_ERR_OK;
+    return hf_ask(reading->sys, reading->transport, list, error);
 }
 
 static enum hf_err read_both(struct lockaudit *audit, struct reading *reading,
@@ -295,10 +379,15 @@ static enum hf_err read_both(struct lockaudit *audit, struct reading *reading,
 
     if (find_key(reading, error))
         return error->code;
+    /* A key has its cluster; any other one would say that nobody held it. */
+    if (audit->cluster && !reading->source->is_whole)
+        snprintf(reading->epoch.cluster, sizeof(reading->epoch.cluster), "%s",
+                 audit->cluster);
     if (!err)
-        err = ask_epoch(reading, &away);
+        err = ask_store(reading, &away);
     if (!audit->sink) {
         reading->gap = "watching";
+        reading->is_restore_due = epoch->restored_epoch != 0;
         if (!err && !epoch->exists)
             fprintf(stderr, "lockaudit: nothing has been locked at %s\n",
                     reading->transport->place);
@@ -315,7 +404,7 @@ static enum hf_err read_both(struct lockaudit *audit, struct reading *reading,
                                       &reading->seam, error))
         return error->code;
     /* After a restore, revisions mean something else. */
-    if (err || reading->seam.epoch != epoch->epoch ||
+    if (err || epoch->sealed || reading->seam.epoch != epoch->epoch ||
         reading->seam.revision > epoch->store_revision)
         reading->seam.epoch = 0;
     err = read_sink(reading, error);
@@ -330,6 +419,7 @@ enum hf_err source_read(struct lockaudit *audit, struct source *source,
     enum hf_err err = read_both(audit, &reading, error);
 
     hf_request_clear(&reading.epoch);
+    hf_request_clear(&reading.list);
     hf_sink_close(reading.sink);
     if (reading.transport)
         reading.transport->ops->close(reading.transport);

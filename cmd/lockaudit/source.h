@@ -15,16 +15,13 @@ struct source {
                         struct hf_error *error);
     /* A key, the path of a command, or a prefix with a final slash; or NULL. */
     const char *operand;
-    /* The last time of interest, or 0. With one, a row "held" follows for each
-     * hold that exists. */
+    /* The last time of interest, or 0. With one, there are also the rows that
+     * audit/spans.h wants, and "checkpoint" for those of other keys. */
     int64_t asked_ms;
 
     /* ---- set by source_read ---- */
     char key[HF_KEY_SIZE];
     bool is_whole;
-    /* How far the rows before this one reach. In the end, INT64_MAX if they
-     * reach to the present. */
-    int64_t reached_ms;
 };
 
 /* Errors: those of `take`, of the sink and, without a sink, of the store. */

@@ -63,8 +63,7 @@ static enum hf_err find_clusters(struct tail *tail, struct hf_error *error)
     struct hf_request request = {.kind = HF_REQUEST_MAP_SHOW};
     enum hf_err err;
 
-    if (tail->audit->tail.cluster ||
-        !hf_time_reached(tail->map_at, now_of(tail)))
+    if (tail->audit->cluster || !hf_time_reached(tail->map_at, now_of(tail)))
         return HF_ERR_OK;
     err = hf_ask(tail->ends.sys, tail->ends.transport, &request, error);
     if (!err && request.map_count &&
@@ -250,12 +249,12 @@ enum hf_err lockaudit_tail(struct lockaudit *audit, struct hf_error *error)
     if (hf_bookmark_check(ends->name, error) ||
         hf_open(ends->sys, &options, &ends->transport, error))
         return error->code;
-    set_clusters(&tail, audit->tail.cluster ? audit->tail.cluster : "");
+    set_clusters(&tail, audit->cluster ? audit->cluster : "");
     ends->rows = calloc(HF_SINK_APPEND_MAX, sizeof(*ends->rows));
     if (!ends->rows)
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     else if (ends->transport->is_file &&
-             (audit->tail.cluster || audit->tail.forgets))
+             (audit->cluster || audit->tail.forgets))
         err = hf_error_set(
             error, HF_ERR_USAGE,
             "--cluster and --forget need an arbiter, but the store is %s",

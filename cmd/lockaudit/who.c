@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/escape.h"
 #include "cmd/lockaudit/question.h"
 
 enum verdict { HELD, FREE, UNKNOWN }; /* also the exit status */
@@ -11,28 +12,34 @@ enum verdict { HELD, FREE, UNKNOWN }; /* also the exit status */
 static bool settles(const struct question *question,
                     const struct hf_audit_span *hold)
 {
-    bool is_sure = hold->end[0] ? strcmp(hold->end, "unknown") != 0
-                                : question->source.reached_ms == INT64_MAX;
-
-    return is_sure && hold->token && hold->who.mode == HF_EXCLUSIVE &&
+    return hold->token && hold->who.mode == HF_EXCLUSIVE &&
            strcmp(hold->key, question->source.key) == 0 &&
            hold->since_ms <= question->spans.window.first_ms &&
-           hold->until_ms >= question->spans.window.last_ms;
+           hold->sure_ms >= question->spans.window.last_ms;
+}
+
+static bool may_be_over(const struct question *question,
+                        const struct hf_audit_span *span)
+{
+    return span->sure_ms < question->spans.window.first_ms;
 }
 
 static enum verdict judge(const struct question *question)
 {
     enum verdict verdict = FREE;
+    bool has_gap = false;
 
     for (size_t i = 0; i < question->spans.found.count; i++) {
         const struct hf_audit_span *span = &question->spans.found.list[i];
 
         if (settles(question, span))
             return HELD;
-        if (span->kind != HF_SPAN_WAIT && verdict != UNKNOWN)
-            verdict = span->token ? HELD : UNKNOWN;
+        if (span->kind != HF_SPAN_WAIT && !span->token)
+            has_gap = true;
+        else if (span->token && verdict != HELD)
+            verdict = may_be_over(question, span) ? UNKNOWN : HELD;
     }
-    return verdict;
+    return has_gap ? UNKNOWN : verdict;
 }
 
 static void add_span(const struct question *question,
@@ -40,7 +47,8 @@ static void add_span(const struct question *question,
 {
     const char *verb = span->who.mode == HF_SHARED ? "shared by" : "held by";
 
-    (void)hf_buf_printf(out, "%s %s\n",
+    (void)hf_buf_printf(out, "%s%s %s\n",
+                        may_be_over(question, span) ? "perhaps " : "",
                         span->kind == HF_SPAN_WAIT ? "waiting:" : verb,
                         words_of_holder(span).text);
     if (strcmp(span->key, question->source.key) != 0)
@@ -54,10 +62,9 @@ static void add_span(const struct question *question,
             out, "  until  %s%s (%s)\n", hf_moment_print(span->until_ms).text,
             span->is_bound ? " or earlier" : "", words_of_end(span).text);
     else
-        (void)hf_buf_printf(out, "  until  %s\n",
-                            question->source.reached_ms == INT64_MAX
-                                ? "now"
-                                : "the end of the history");
+        (void)hf_buf_printf(
+            out, "  until  %s\n",
+            span->sure_ms == INT64_MAX ? "now" : "the end of the history");
     if (span->token)
         (void)hf_buf_printf(out, "  token  %" PRIu64 "\n", span->token);
     if (span->who.note[0])
@@ -69,14 +76,15 @@ static void add_text(const struct question *question, enum verdict verdict,
                      struct hf_buf *out)
 {
     const struct hf_spans *spans = &question->spans;
+    const char *key = question->source.key;
     struct hf_moment_text first = hf_moment_print(spans->window.first_ms);
     struct hf_moment_text last = hf_moment_print(spans->window.last_ms);
 
+    (void)hf_escape_add(out, key, strlen(key));
     if (strcmp(first.text, last.text) == 0)
-        (void)hf_buf_printf(out, "%s at %s\n", question->source.key, last.text);
+        (void)hf_buf_printf(out, " at %s\n", last.text);
     else
-        (void)hf_buf_printf(out, "%s from %s to %s\n", question->source.key,
-                            first.text, last.text);
+        (void)hf_buf_printf(out, " from %s to %s\n", first.text, last.text);
     if (verdict == FREE)
         (void)hf_buf_printf(out, "held by nobody%s\n",
                             spans->was_ever_held
@@ -116,6 +124,8 @@ enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
         question_time(audit, "--at", audit->at ? audit->at : "now",
                       &question.spans.window, error);
 
+    if (!audit->opts.operands[0][0])
+        return hf_error_set(error, HF_ERR_USAGE, "the key is empty");
     if (!err)
         err = question_ask(audit, &question, error);
     if (!err) {

@@ -22,6 +22,7 @@ const struct hf_field hf_audit_row_fields[] = {
     ROW("cluster", cluster, TEXT, OPTIONAL),
     ROW("time_ms", time_ms, I64, ALWAYS),
     ROW("seen_ms", seen_ms, I64, ALWAYS),
+    ROW("earliest_ms", earliest_ms, I64, OPTIONAL),
     HF_FIELD_NAMES_AS("mode", struct hf_audit_row, who.mode, ALWAYS,
                       hf_mode_names),
     ROW("class", who.class_name, TEXT, OPTIONAL),
@@ -120,6 +121,33 @@ void hf_audit_row_of(const struct hf_notice *notice, int64_t seen_ms,
              hf_notice_names[notice->kind]);
     snprintf(row->cause, sizeof(row->cause), "%s", cause_of(notice->kind));
     memcpy(row->key, notice->info.key, sizeof(row->key));
+}
+
+void hf_audit_row_narrow(const struct hf_notice *notice, int64_t *floor_ms,
+                         struct hf_audit_row *row)
+{
+    /* How long a job ran is only what its client says. */
+    if (!notice->wall_ms && notice->kind == HF_NOTICE_RELEASED) {
+        if (row->time_ms < *floor_ms)
+            row->time_ms = *floor_ms;
+        if (row->time_ms > row->seen_ms)
+            row->time_ms = row->seen_ms;
+    } else if (time_of(notice)) {
+        *floor_ms = row->time_ms;
+    }
+    if (hf_audit_row_is_late(row))
+        row->earliest_ms = *floor_ms;
+}
+
+bool hf_audit_row_is_late(const struct hf_audit_row *row)
+{
+    return row->time_ms == row->seen_ms || strcmp(row->cause, "expired") == 0;
+}
+
+int64_t hf_audit_row_reach(const struct hf_audit_row *row)
+{
+    return row->key[0] && row->time_ms == row->seen_ms ? row->earliest_ms
+                                                       : row->time_ms;
 }
 
 enum hf_err hf_audit_row_write(const struct hf_audit_row *row,

@@ -39,13 +39,15 @@ struct hf_audit_row {
      */
     char change[32];
     /* Why a hold or wait ended: "released", "expired", "handed-on", "forced",
-     * "epoch". Of "missed": "compacted" or "restored". */
+     * "epoch". Of "missed": "compacted", "restored" or "deleted". */
     char cause[16];
     char key[HF_KEY_SIZE];
     /* Wall clock, in ms since 1970: when it happened, and when it was read. If
      * the store cannot tell the first, it equals the second. */
     int64_t time_ms;
     int64_t seen_ms;
+    /* If time_ms may be late: it did not happen before this. 0: not known. */
+    int64_t earliest_ms;
     uint64_t token; /* of holds and shares */
     /* Without version, epoch, pid_namespace and since_steady_ms. */
     struct hf_holder who;
@@ -62,6 +64,17 @@ int hf_audit_position_compare(const struct hf_audit_position *a,
 /* Fill all of `row`. Of its position, only the revision is set. */
 void hf_audit_row_of(const struct hf_notice *notice, int64_t seen_ms,
                      struct hf_audit_row *row);
+/*
+ * For each change of an arbiter, in order: narrow the time of its row by
+ * *floor_ms, a time before it or 0, and move that on. Not for the embedded
+ * store, where the record of a dead holder outlasts later changes.
+ */
+void hf_audit_row_narrow(const struct hf_notice *notice, int64_t *floor_ms,
+                         struct hf_audit_row *row);
+/* Is time_ms only when somebody noticed the change? */
+bool hf_audit_row_is_late(const struct hf_audit_row *row);
+/* A time that had surely come when the store made the change, or 0. */
+int64_t hf_audit_row_reach(const struct hf_audit_row *row);
 /* Append one line with its newline. Errors: those of hf_field_encode. */
 enum hf_err hf_audit_row_write(const struct hf_audit_row *row,
                                struct hf_buf *to);

@@ -19,7 +19,10 @@ struct hf_audit_span {
     int64_t since_ms; /* 0: the gap before the history */
     int64_t until_ms; /* INT64_MAX: it has not ended */
     bool is_bound;    /* it may have ended before until_ms */
-    /* The cause of its end as in a row, or "granted", "unknown" or "". */
+    int64_t sure_ms;  /* but not before this */
+    /* The cause of its end as in a row, or "granted", "unknown" or "". Of a
+     * gap: "", "clock" (it was set back) or "unseen" (an older hold would have
+     * left no row). */
     char end[16];
     char lineage[HF_AUDIT_LINEAGE_SIZE];
     char key[HF_KEY_SIZE];
@@ -42,22 +45,20 @@ struct hf_spans {
     bool was_ever_held;        /* inside or outside of the window */
     /* private */
     struct hf_span_list open;
-    int64_t resumed_ms;   /* the end of the last gap */
-    bool has_hold;        /* a row since then was about a hold */
+    struct hf_span_store *stores;
+    size_t store_count;
     uint64_t share_ended; /* revision */
     enum hf_err failed;
 };
 
-/* Add the next row. If it reports a gap, that began after `before_ms`. Beside
- * the changes of a trail, "held" says that a hold exists. */
-void hf_spans_add(struct hf_spans *spans, const struct hf_audit_row *row,
-                  int64_t before_ms);
 /*
- * Complete `found`. The rows reach to `until_ms`; INT64_MAX: to the present,
- * and every hold that exists had a row. Errors: NOMEM, USAGE (too many).
+ * Add the next row. Beside the changes of a trail, "held" says that a hold
+ * exists, and "present" that the rows of this lineage reach to the present and
+ * that every hold that exists had one.
  */
-enum hf_err hf_spans_finish(struct hf_spans *spans, int64_t until_ms,
-                            struct hf_error *error);
+void hf_spans_add(struct hf_spans *spans, const struct hf_audit_row *row);
+/* Complete `found`. Errors: NOMEM, USAGE (too many). */
+enum hf_err hf_spans_finish(struct hf_spans *spans, struct hf_error *error);
 void hf_spans_clear(struct hf_spans *spans);
 
 #endif

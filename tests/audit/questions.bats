@@ -87,15 +87,90 @@ on_a_store() {
         '02:00 granted 3' '05:00 ended 3' '02:30 granted 4' '02:40 released 4' \
         '06:00 granted 5' '07:00 epoch' '08:00 checkpoint'
     at 01:15 0 'shared by*db1*shared by*db2*forced by a and b: stuck'
-    at 02:13 0 '02:30:00 +0000 or earlier (died or lost its lease)'
+    at 02:00 0 $'\nheld by*db3'
+    at 02:13 2 'perhaps held by*02:30:00 +0000 or earlier (died or lost its lease)'
     at 03:00 1 nobody
-    at 06:30 0 'ended by a new epoch'
+    at 06:30 2 'perhaps*ended by a new epoch'
     at 07:30 1 nobody
 }
 
 @test "a key stands for its slots" {
     story '01:00 watching' '01:10 granted 1 key=t/n/k/slot-2' '03:00 checkpoint'
     at 02:13 0 'on db1*key    t/n/k/slot-2'
+}
+
+@test "lockctl history shows the slots of a key too" {
+    lockrun --key k --slots 2 -- true
+    lockctl history k | grep 'slot-'
+}
+
+@test "a change that was copied late proves nothing about the time before" {
+    story '01:00 watching' '01:10 granted 1' '05:00 ended 1 seen_ms=05:00 earliest_ms=01:20' \
+        '05:00 ended 2 key=t/n/other seen_ms=05:00' '06:00 missed'
+    at 01:15 0 'on db1'
+    at 02:13 2 'gap between 2020-06-01 01:20*perhaps'
+    story '01:00 watching' '01:10 '{granted,released}' 1' '05:00 ended 2 key=t/n/other seen_ms=05:00'
+    at 02:13 2 'nothing about it after'
+}
+
+@test "a hold older than the trail may have ended in a gap" {
+    story '01:00 watching' '02:30 checkpoint' '03:00 missed' '04:00 granted 3'
+    at 02:13 2 'an older hold would not show'
+}
+
+@test "rows that were deleted are a gap, in the sink and in its archive" {
+    story '01:00 watching' '01:10 '{granted,released}' 1'
+    lockaudit archive a
+    story '03:00 granted 3 at_revision=8' '03:10 released 3 at_revision=9'
+    at 02:13 2 'reaches back only to 2020-06-01 03:00'
+    gives 0 'has a gap' archive a
+    HOLDFAST_AUDIT=archive:a at 02:13 2 'gap between'
+}
+
+@test "the rows of one cluster prove nothing about another" {
+    story '01:00 watching' '01:10 '{granted,released}' 1' '01:30 checkpoint' '' \
+        '01:00 watching lineage=b' '02:50 checkpoint lineage=b' '' \
+        '03:00 missed at_epoch=2' '04:00 granted 2 at_epoch=2'
+    at 01:20 1 nobody
+    at 02:13 2 'gap between'
+}
+
+@test "a clock that was set back during a hold" {
+    story '01:00 watching' '02:30 granted 1' '02:00 released 1' '04:00 checkpoint'
+    at 02:13 2 'a clock was set back'
+}
+
+@test "a hold does not outlast a store that was deleted" {
+    export HOLDFAST_STORE=$D/one.db HOLDFAST_AUDIT=$D/trail
+    lockrun --key k -- lockaudit tail --once
+    HOLDFAST_STORE=$D/two.db
+    lockrun --key other -- lockaudit tail --once
+    gives 2 perhaps who k
+}
+
+@test "a store that was put back from a copy does not know what happened since" {
+    export HOLDFAST_STORE=$D/one.db
+    lockrun --key other -- true
+    cp one.db copy
+    during=$(lockrun --key k -- date +@%s.%3N)
+    cp copy one.db
+    lockrun --key other -- true
+    gives 2 'not known' who k --at "$during"
+}
+
+@test "a new trail is not for everybody, and mistakes are explained" {
+    lockrun --key k -- lockaudit tail --once --sink trail
+    [[ $(stat -c %a trail) == 6?0 ]]
+    gives 69 'No such file' tail --once --sink none/trail
+    gives 64 'write archive:.' who k --sink .
+    gives 64 empty who ''
+}
+
+@test "check finds an older hold that outlasted a whole newer one" {
+    story '01:00 watching' '01:10 '{granted,released}' 2' '01:30 released 1'
+    gives 1 'overlap*1 ended only after 2' check
+    story '01:00 watching' '01:10 '{granted,released}' 2 mode=shared' '01:30 released 1 mode=shared'
+    gives 0 'no violation' check
 }
 
 @test "check names the time of a violation in the trail" {

@@ -2,7 +2,7 @@
 """Writes an archive as docs/internals/archive.md describes it, without lockaudit.
 
 usage: story.py FOLDER <LINES
-A line is "HH:MM CHANGE [TOKEN [MEMBER=VALUE]...]", on 2020-06-01 in UTC. Its key is t/n/k.
+A line is "HH:MM CHANGE [TOKEN] [MEMBER=VALUE]...", on 2020-06-01 in UTC. Its key is t/n/k.
 An empty line ends a segment.
 """
 import hashlib
@@ -21,6 +21,8 @@ def ms(time):
 
 
 def row_of(time, change, token=None, *more):
+    if token and "=" in token:
+        token, more = None, (token, *more)
     row = dict(change=change, cause=CAUSES.get(change, ""), at_epoch=1, lineage="a" * 32,
                at_revision=str(next(revisions)), at_index=0, time_ms=ms(time), uid=0,
                seen_ms=ms(time) + 1, mode="exclusive", outcome="unknown",

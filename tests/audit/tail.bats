@@ -85,6 +85,15 @@ trail_is() {
     exits 77 'only root' as nobody lockaudit tail --sink="$D/open/trail"
 }
 
+@test "who does not tell a stranger that a reserved key is free" {
+    force_setup
+    unset HOLDFAST_AUDIT
+    echo '{allow: [unix:root], reserves: [pay/*]}' >"$D/classes/pay.yaml"
+    arbiter_start
+    take pay/n/k '"class":"pay"'
+    exits 77 reserved as nobody lockaudit who pay/n/k
+}
+
 @test "five causes, and the same rows in SQLite, ClickHouse 18 and ClickHouse 26" {
     force_setup
     begin --config="$D/arbiter.yaml"
@@ -112,7 +121,7 @@ trail_is() {
         has_gaps 0
         exits 0 "$token" lockaudit timeline t/n/c --json
         lockaudit export >"$D/rows"
-        sed -E 's/"(time|time_ms|seen_ms)":[^,]*,//g' "$D/rows" >"$D/$sink"
+        sed -E 's/"(time|time_ms|seen_ms|earliest_ms)":[^,]*,//g' "$D/rows" >"$D/$sink"
         diff "$D/file" "$D/$sink"
         [ $sink != file ] || continue
         # The insert of a tail that was killed arrives late.
@@ -237,6 +246,20 @@ killed() {
     exits 0 '"ended"' ask GET "/v1/events?after=$((at - 1))&until=$at"
 }
 
+@test "a hold that etcd gives no end for is sure up to the change before" {
+    begin
+    take t/n/a
+    during=$(date +@%s.%3N)
+    lockrun --key=t/n/b -- true
+    release t/n/a
+    after=$(date +@%s.%3N)
+    lockaudit tail --once
+    for HOLDFAST_AUDIT in "$HOLDFAST_AUDIT" ''; do
+        exits 0 "token  $token" lockaudit who t/n/a --at "$during"
+        exits 2 'perhaps held' lockaudit who t/n/a --at "$after"
+    done
+}
+
 @test "a restore is recorded, also by a tail that was away until revisions had repeated" {
     local -a options expected
     begin
@@ -245,6 +268,7 @@ killed() {
     release t/n/a
     take t/n/b
     lockaudit tail --once --sink="$D/away" --name=away
+    lost=$(date +@%s.%3N)
     follow
     expected=(watching granted:a released:released:a granted:b)
     within 60 trail_is "${expected[@]}"
@@ -264,6 +288,10 @@ killed() {
     lockaudit tail --once --name=away
     trail_is "${expected[@]}"
     has_gaps 1
+    [ "$(lockctl history t/n/a --json | grep -o '"token"' | wc -l)" = 1 ]
+    # The snapshot has a, which was free by then, and not b, which was held.
+    exits 2 'gap between' lockaudit who t/n/a --at "$lost"
+    HOLDFAST_AUDIT= exits 2 'gap between' lockaudit who t/n/b --at "$lost"
 }
 
 @test "one revision with more changes than an answer holds" {
@@ -273,7 +301,14 @@ killed() {
     curl -fsS -Z --parallel-max 16 --unix-socket "$socket" \
         -d "{\"ttl_ms\":600000,\"note\":\"$long$long\"}" \
         "http://arbiter/v1/locks/$long/$long/$long/$long/[1-1200]" >/dev/null
+    timeout 120 lockctl watch --json --count=1200 >"$D/watched" 3>&- &
+    job=$!
+    within 60 test -s "$D/watched"
     advance
+    wait "$job"
+    [ "$(grep -o '"key":"[^"]*' "$D/watched" | sort -u | wc -l)" = 1200 ]
+    [ "$(HOLDFAST_AUDIT= lockctl history --json | grep -o '"outdated"' | wc -l)" = 1200 ]
+    HOLDFAST_AUDIT= exits 0 'changes 2400,' lockaudit check
     lockaudit tail --once
     lockaudit export | grep '"cause":"epoch"' | grep -o '"key":"[^"]*' | sort >"$D/keys"
     [ "$(wc -l <"$D/keys") $(uniq "$D/keys" | wc -l)" = '1200 1200' ]
@@ -293,6 +328,9 @@ killed() {
     within 60 answers 200 GET /readyz
     cycle t/n/k
     cycle e/n/k
+    HOLDFAST_AUDIT= exits 0 'holds 1,' lockaudit check --cluster=b
+    # etcd has no time for this release.
+    HOLDFAST_AUDIT= exits 1 nobody lockaudit who e/n/k
     clusters() { lockaudit export | grep '"key"' | grep -o '"cluster":".' | cut -c12 | sort | xargs; }
     lockaudit tail --once --cluster=b
     [ "$(clusters)" = 'b b' ]
