@@ -50,6 +50,9 @@ static void conn_free(struct socket_client *client, struct conn *conn)
     *at = conn->next;
     if (conn->ask)
         conn->ask->conn = NULL;
+    /* Closing is not enough while a child has a copy of the descriptor. */
+    if (client->epoll >= 0)
+        (void)epoll_ctl(client->epoll, EPOLL_CTL_DEL, conn->fd, NULL);
     close(conn->fd);
     hf_http_reader_clear(&conn->reader);
     hf_buf_clear(&conn->out);
@@ -310,9 +313,11 @@ static struct hf_time socket_wake_at(struct hf_http_client *client)
 
 static void socket_close(struct hf_http_client *client)
 {
+    /* First, so that a child that does this leaves its parent's set alone. */
+    close(own(client)->epoll);
+    own(client)->epoll = -1;
     while (own(client)->conns)
         conn_free(own(client), own(client)->conns);
-    close(own(client)->epoll);
     free(client);
 }
 

@@ -129,6 +129,8 @@ void hf_conn_lose(struct hf_conn *conn)
     if (conn->tls)
         hf_tls_conn_end(conn->tls);
     leave_place(conn);
+    /* Closing is not enough while a child has a copy of the descriptor. */
+    (void)epoll_ctl(conn->server->epoll, EPOLL_CTL_DEL, conn->fd, NULL);
     (void)close(conn->fd);
     conn->is_lost = true;
     conn->server->count.connections--;

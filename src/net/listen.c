@@ -417,6 +417,8 @@ void hf_listener_close_all(struct hf_server *server)
             found.st_dev == listener->device && found.st_ino == listener->inode)
             (void)unlink(listener->path);
         free(listener->path);
+        /* systemd keeps a copy of the sockets that it has passed. */
+        (void)epoll_ctl(server->epoll, EPOLL_CTL_DEL, listener->fd, NULL);
         (void)close(listener->fd);
     }
     server->listener_count = 0;

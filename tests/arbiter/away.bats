@@ -81,6 +81,41 @@ teardown() { lockrun_teardown; }
     within 20 grep -q released changes
 }
 
+# copy_sockets PID: another process gets them too, like a child before execve.
+copy_sockets() {
+    python3 - "$1" 3>&- <<'END' &
+import ctypes, os, sys, time
+PIDFD_GETFD, pid = 438, int(sys.argv[1])
+copies = [ctypes.CDLL(None).syscall(PIDFD_GETFD, os.pidfd_open(pid), int(fd), 0)
+          for fd in os.listdir(f"/proc/{pid}/fd")]
+open("copied" if max(copies) >= 0 else "denied", "w")
+time.sleep(300)
+END
+    pids+=("$!")
+    within 30 test -e copied -o -e denied
+    [ -e copied ] || skip 'no process may be traced here'
+}
+
+@test "lockrun forgets a closed connection of which another process has a copy" {
+    holds a t/n/k
+    copy_sockets "$started"
+    break_store
+    mend_store
+    timeout 20 sh -c 'echo >a.end'
+    wait "$started"
+}
+
+@test "so does the arbiter" {
+    holds a t/n/k
+    copy_sockets "$arbiter_pid"
+    ends a "$started"
+    for _ in 1 2 3; do timeout 60 "${L[@]}" -- true; done
+    # Only the socket on which it listens is still watched.
+    watched() { cat "/proc/$arbiter_pid"/fdinfo/* | grep -c "^tfd.* sdev:$1\$"; }
+    device=$(stat -Lc '%F %D' "/proc/$arbiter_pid"/fd/* | sed -n 's/^socket //p' | head -n 1)
+    within 10 eval '[ "$(watched "$device")" = 1 ]'
+}
+
 @test "signals that come while lockrun waits for its release are all read" {
     holds a t/n/k
     kill -STOP "$arbiter_pid"
