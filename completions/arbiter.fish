@@ -5,7 +5,7 @@ function __arbiter_operands
     for word in $words[2..]
         if test $skips = 1
             set skips 0
-        else if contains -- $word --config --store --listen --address --classes --proxies --tls-certificate --tls-key --tls-client-ca --etcd-prefix --etcd-state --etcd-ca --etcd-certificate --etcd-key --etcd-user --etcd-password-file --etcd-quota --connections --operations
+        else if contains -- $word --config --store --listen --address --classes --proxies --tls-certificate --tls-key --tls-client-ca --etcd-prefix --etcd-state --etcd-ca --etcd-certificate --etcd-key --etcd-user --etcd-password-file --etcd-quota --etcd-history --connections --operations
             set skips 1
         else if not string match -q -- '-*' $word
             echo $word
@@ -32,6 +32,7 @@ complete -c arbiter -l etcd-key -r -F -d 'The private key of that certificate (P
 complete -c arbiter -l etcd-user -x -d 'The user of the arbiter, if the cluster asks for a user and a password'
 complete -c arbiter -l etcd-password-file -r -F -d 'A file whose first line is the password of that user'
 complete -c arbiter -l etcd-quota -x -d 'The --quota-backend-bytes of the cluster in MiB, by default 2048'
+complete -c arbiter -l etcd-history -x -d 'Compaction waits for an audit trail until etcd holds this much, by default 64, or half of its quota'
 complete -c arbiter -l allow-unsafe-etcd -d 'Use versions of etcd that can grant a lock twice, for a trial'
 complete -c arbiter -l connections -x -d 'Clients that may be connected at once, by default 16000'
 complete -c arbiter -l operations -x -d 'Requests that may be in progress at once, by default 100000, including clients that wait for a key'

@@ -44,7 +44,8 @@ struct arbiter_options {
     struct arbiter_oidc_options oidc;
     struct hf_opt_number connections;
     struct hf_opt_number operations;
-    struct hf_opt_number etcd_quota; /* MiB */
+    struct hf_opt_number etcd_quota;   /* MiB */
+    struct hf_opt_number etcd_history; /* MiB */
     struct hf_opt_span etcd_compact_every;
     /* "clusters" and "tiers"; `store` is then the first of `stores`. */
     struct hf_map_config shards;

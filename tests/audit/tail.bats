@@ -150,6 +150,8 @@ killed() {
         unset 'pids[-1]'
         [ $status = 137 ]
         wait "$load"
+        # It must not fall further behind than etcd can bear; see audit-tail.md.
+        ((i % 5 < 4)) || lockaudit tail --once
     done
     # Two at once do no harm either.
     began=$SECONDS
@@ -204,9 +206,9 @@ killed() {
     within 60 trail_is watching granted:a released:released:a granted:b released:released:b
 }
 
-@test "when etcd is half full compaction goes on, and the gap is recorded" {
+gives_up_waiting() {
     etcd_find 3.5
-    begin --etcd-compact-every=200ms --etcd-quota=16
+    begin --etcd-compact-every=200ms "$@"
     lockaudit tail --once
     take t/n/a
     lockaudit tail --once
@@ -222,6 +224,10 @@ killed() {
     [ "$(metric gaps_total)" = 1 ]
     has_gaps 1
 }
+@test "when etcd is half full compaction goes on, and the gap is recorded" {
+    gives_up_waiting --etcd-quota=16
+}
+@test "the same above --etcd-history" { gives_up_waiting --etcd-history=8; }
 
 @test "a release at the very revision of a compaction is a gap, too" {
     begin

@@ -631,6 +631,7 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->sys = sys;
     etcd->allow_unsafe = options->allow_unsafe;
     etcd->quota_bytes = options->quota_bytes;
+    etcd->history_bytes = options->history_bytes;
     etcd->compact_every = options->compact_every;
     etcd->bag_goal = HF_ETCD_BAGS_FIRST;
     etcd->waiting.end = &etcd->waiting.first;

@@ -323,7 +323,7 @@ static void compact(struct hf_etcd *etcd)
 }
 
 /* How far a bookmark lets us compact, at most `to`. Locks matter more than
- * their history, so it counts only while there is plenty of space. */
+ * their history, so it counts only while the database is small. */
 static uint64_t spare(struct hf_etcd *etcd, const Hf__KeyValue *kv, uint64_t to)
 {
     char text[24] = "";
@@ -332,13 +332,14 @@ static uint64_t spare(struct hf_etcd *etcd, const Hf__KeyValue *kv, uint64_t to)
     if (kv->value.len && kv->value.len < sizeof(text))
         memcpy(text, kv->value.data, kv->value.len);
     after = strtoull(text, NULL, 10);
-    if (!etcd->is_half_full) {
+    if (!etcd->is_history_full) {
         after = after > HF_ETCD_LOOK_BACK ? after - HF_ETCD_LOOK_BACK : 0;
         return after < to ? after : to;
     }
     if (after < to)
         snprintf(etcd->notice, sizeof(etcd->notice),
-                 "etcd is half full, so compaction does not wait for %.*s; "
+                 "etcd is half full or above --etcd-history, so compaction "
+                 "does not wait for %.*s; "
                  "that audit trail may get a gap",
                  (int)kv->key.len, (const char *)kv->key.data);
     return to;

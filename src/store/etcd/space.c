@@ -36,7 +36,8 @@ static void judge(struct hf_etcd *etcd, const Hf__StatusResponse *status)
                                               : QUOTA_DEFAULT;
     char why[sizeof(etcd->no_space)] = "";
 
-    etcd->is_half_full = status->db_size_in_use >= quota / 2;
+    etcd->is_history_full = status->db_size_in_use >= quota / 2 ||
+                            status->db_size_in_use >= etcd->history_bytes;
     for (size_t i = 0; i < status->n_errors; i++) {
         if (strstr(status->errors[i], "NOSPACE")) {
             note(etcd, alarm_text);

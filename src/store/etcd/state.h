@@ -261,7 +261,8 @@ struct hf_etcd {
 
     /* space.c */
     int64_t quota_bytes;
-    bool is_half_full;
+    int64_t history_bytes;
+    bool is_history_full;
     struct hf_time space_at; /* ask again */
     char no_space[200];      /* why not, as a sentence; "": there is room */
 
