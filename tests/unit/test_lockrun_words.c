@@ -86,7 +86,9 @@ static void one_program_has_one_absolute_path(void **state)
     assert_string_equal(program.folders, "a");
     program_clear(&program);
     assert_int_equal(program_find(&program, "job", "/none", &error), 127);
+    program_clear(&program);
     assert_int_equal(program_find(&program, "", "a", &error), 127);
+    program_clear(&program);
     assert_int_equal(chdir(former), 0);
     folder_free(folder);
 }
