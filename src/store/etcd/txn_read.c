@@ -62,7 +62,7 @@ bool hf_etcd_record(const struct hf_etcd *etcd, const Hf__KeyValue *from,
 {
     size_t skip = strlen(etcd->prefix) + 3;
     size_t size = from->value.len;
-    const char *value = (const char *)from->value.data;
+    const char *value = from->value.len ? (const char *)from->value.data : "";
     unsigned int use = 0;
 
     if (from->key.len < skip ||
