@@ -187,7 +187,8 @@ func slowFsync(c *cluster) {
 	tracer.end(unix.SIGTERM)
 }
 
-// A member whose disk is full ends as soon as its database has to grow.
+// A member whose disk is full ends as soon as its database has to grow. After a restart
+// that takes more than 10 MB.
 func diskFull(c *cluster) {
 	m := pick(c.random, c.members)
 	var disk unix.Statfs_t
@@ -200,7 +201,7 @@ func diskFull(c *cluster) {
 	})
 	note("the disk of %s is full", m)
 	await(m.name+" ends", func() bool {
-		c.etcd(m, "kv/put", object{"key": []byte("ballast"), "value": make([]byte, 20000)})
+		c.etcd(m, "kv/put", object{"key": []byte("ballast"), "value": make([]byte, 200000)})
 		return m.daemon.ended.Load()
 	})
 	check(resize("50%"))
