@@ -12,6 +12,7 @@
 
 #include "base/json.h"
 #include "cmd/lockctl/acquire.h"
+#include "cmd/lockctl/child.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/process.h"
 
@@ -32,13 +33,9 @@ static void add_shell(struct hf_buf *to)
             (void)hf_buf_printf(to, "unset %s;\n", names[i]);
             continue;
         }
-        (void)hf_buf_printf(to, "export %s='", names[i]);
-        for (; *at; at++) {
-            if (*at == '\'')
-                (void)hf_buf_add_str(to, "'\\'");
-            (void)hf_buf_add(to, at, 1);
-        }
-        (void)hf_buf_add_str(to, "';\n");
+        (void)hf_buf_printf(to, "export %s", names[i]);
+        child_add_quoted(to, "=", at);
+        (void)hf_buf_add_str(to, ";\n");
     }
 }
 

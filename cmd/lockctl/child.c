@@ -95,6 +95,18 @@ void child_stop(pid_t pid)
         (void)status_of(pid);
 }
 
+void child_add_quoted(struct hf_buf *to, const char *before, const char *text)
+{
+    (void)hf_buf_printf(to, "%s'", before);
+    for (; *text; text++) {
+        if (*text == '\'')
+            (void)hf_buf_add_str(to, "'\\''");
+        else
+            (void)hf_buf_add(to, text, 1);
+    }
+    (void)hf_buf_add(to, "'", 1);
+}
+
 /* Without the newlines at the end. */
 static void read_text(int fd, off_t from, char *to, size_t room)
 {

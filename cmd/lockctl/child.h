@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
+#include "base/buf.h"
 #include "base/err.h"
 
 #define CHILD_ARGV(...) ((const char *const[]){__VA_ARGS__, NULL})
@@ -32,6 +33,9 @@ pid_t child_start(const struct child *child, const char *const *argv);
 void child_stop(pid_t pid);
 /* UNAVAILABLE, with the last line of the file `log`. */
 enum hf_err child_explain(const char *name, int log, struct hf_error *error);
+
+/* Append `before`, and `text` as one word for a shell. */
+void child_add_quoted(struct hf_buf *to, const char *before, const char *text);
 
 /* Room for a path in the folder, or for an option with such a path. */
 enum { SCRATCH_PATH_SIZE = 512 };

@@ -72,29 +72,17 @@ static const char as_owner[] =
     "[ \"$(id -u)\" != 0 ] || [ -O . ] || exec env -i PATH=\"$PATH\" setpriv "
     "$(stat -c '--reuid=%u --regid=%g' .) --clear-groups sh -ec \"$script\"\n";
 
-static void add_quoted(struct hf_buf *to, const char *before, const char *text)
-{
-    (void)hf_buf_printf(to, "%s'", before);
-    for (; *text; text++) {
-        if (*text == '\'')
-            (void)hf_buf_add_str(to, "'\\''");
-        else
-            (void)hf_buf_add(to, text, 1);
-    }
-    (void)hf_buf_add(to, "'", 1);
-}
-
 static void add_variables(const struct restore *restore,
                           const struct site_member *member, struct hf_buf *to)
 {
     const struct site *site = restore->site;
 
-    add_quoted(to, "name=", member->name);
-    add_quoted(to, " data=", member->data);
-    add_quoted(to, " peer=", member->peer);
+    child_add_quoted(to, "name=", member->name);
+    child_add_quoted(to, " data=", member->data);
+    child_add_quoted(to, " peer=", member->peer);
     for (size_t i = 0; i < site->member_count; i++) {
-        add_quoted(to, i ? "," : " peers=", site->members[i].name);
-        add_quoted(to, "=", site->members[i].peer);
+        child_add_quoted(to, i ? "," : " peers=", site->members[i].name);
+        child_add_quoted(to, "=", site->members[i].peer);
     }
     (void)hf_buf_printf(
         to, " id=%s bump=%" PRIu64 " mark='%s %" PRIu64 " %s'\n", restore->id,
@@ -114,9 +102,9 @@ static enum hf_err run_on(const struct restore *restore,
     add_variables(restore, member, &inner);
     (void)hf_buf_printf(&inner, "fail() { echo \"$1\" >&2; exit 1; }\n%s",
                         script);
-    add_quoted(&text, "data=", member->data);
+    child_add_quoted(&text, "data=", member->data);
     if (!hf_buf_add(&inner, "", 1))
-        add_quoted(&text, " script=", inner.data);
+        child_add_quoted(&text, " script=", inner.data);
     child->is_isolated = true;
     if (inner.failed ||
         hf_buf_printf(
