@@ -182,6 +182,18 @@ killed() {
     exits 78 'others can write' lockctl cluster snapshot
 }
 
+# The data is restored without an advance, and only the arbiter that was asleep returns.
+restore_and_wake() {
+    forget
+    all stop
+    setting start false
+    exits 69 'not finished' restore
+    all start
+    within 60 etcd_answers
+    cp "$D"/asleep/* "$D/state"
+    serve
+}
+
 @test "no epoch repeats although the arbiters that saw it are gone" {
     begin
     lockctl cluster snapshot
@@ -191,14 +203,7 @@ killed() {
     serve
     advance --above=1500
     job
-    forget
-    all stop
-    setting start false
-    exits 69 'not finished' restore
-    all start
-    within 60 etcd_answers
-    cp "$D"/asleep/* "$D/state"
-    serve
+    restore_and_wake
     exits 69 'no snapshot is taken' lockctl cluster snapshot
     HOLDFAST_CLUSTERS= exits 0 'It chooses epoch 1001.' advance --dry-run
     exits 0 '"waits_ms":60600,' lockctl epoch advance --dry-run --json
@@ -253,14 +258,7 @@ killed() {
     mkdir "$D"/{state,unmounted}
     serve
     answers 201 POST /v1/locks/t/n/held '{"ttl_ms":60000}'
-    forget
-    all stop
-    setting start false
-    exits 69 'not finished' restore
-    all start
-    within 60 etcd_answers
-    cp "$D"/asleep/* "$D/state"
-    serve
+    restore_and_wake
     exits 0 '"waits_ms":60600,' lockctl epoch advance --dry-run --json
     setting witnesses "[$D/unmounted]"
     exits 69 'unmounted remembers nothing' restore --dry-run
