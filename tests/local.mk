@@ -34,7 +34,7 @@ HF_HTTPS_LIBS = src/client/libhf_client.a src/client/libhf_https.a \
 	src/client/libhf_client.a $(HF_BELOW_CLIENT_LIBS) $(CURL_LIBS)
 HF_EXTERN_LIBS = $(SQLITE_LIBS) $(JANSSON_LIBS) $(YAML_LIBS)
 
-EXTRA_DIST += tests/run tests/bats tests/BUDGET \
+EXTRA_DIST += tests/run tests/BUDGET \
 	tests/arch tests/fence tests/peers tests/quality
 
 # Rules for the sources that no compiler checks.

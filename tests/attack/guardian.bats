@@ -13,11 +13,15 @@ teardown() { lockrun_teardown; }
     each -- lockrun --key t/n/k -- "${work[@]}"
 }
 
-@test "lockrun works on older kernels without close_range and clone3" {
+@test "lockrun works on older kernels without close_range" {
     follow=-f must_succeed=yes
     any close_range ENOSYS -- lockrun --key t/n/k -- "${work[@]}"
-    # clone3 is only needed for the cgroup of the job.
-    ! lockrun --key t/n/k --verbose -- true 2>&1 | grep -q 'without a cgroup for the job' || return 0
+}
+
+@test "lockrun works on older kernels without clone3" {
+    follow=-f must_succeed=yes
+    ! lockrun --key t/n/k --verbose -- true 2>&1 | grep -q 'without a cgroup for the job' ||
+        skip 'jobs get no cgroup here, and only that needs clone3'
     any clone3 ENOSYS -- lockrun --key t/n/k -- "${work[@]}"
     any clone3 EPERM -- lockrun --key t/n/k -- "${work[@]}"
 }

@@ -181,7 +181,6 @@ signals_of() { "$@" grep -E '^Sig(Ign|Blk|Cgt)' /proc/self/status; }
     for ignored in HUP 'PIPE USR1' CHLD 'INT QUIT TERM'; do
         [ "$(trap '' $ignored; signals_of "${L[@]}" --)" = "$(trap '' $ignored; signals_of env)" ]
     done
-    command -v python3 >/dev/null || return 0
     cat >blocked.py <<'END'
 import os, signal, sys
 signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGUSR2, signal.SIGTERM})

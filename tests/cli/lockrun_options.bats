@@ -422,9 +422,13 @@ refused_alike() {
     [[ $output == *'class batch, key t/n/k'* ]]
     [[ $output == *'acquired the key, token '* ]]
     [[ $output == *'no process of the job is left'*'released the key'* ]]
-    # The rules say why.
-    # An arbiter has its decisions in its own log.
-    is_embedded || return 0
+}
+
+# An arbiter has its decisions in its own log.
+# bats test_tags=embedded:alone
+@test "--verbose says what the rules decided, and why" {
+    run "${L[@]}" --verbose -- true
+    [ "$status" = 0 ]
     [[ $output == *'ACQUIRE t/n/k: granted at revision '*': nobody had it'* ]]
     [[ $output == *'RELEASE t/n/k: released'* ]]
 }
