@@ -32,19 +32,26 @@ EXTRA_DIST = \
 # The names of the test suites. suite_NAME lists the items of each (tests/local.mk).
 SUITES =
 
+# $(call objects,PATTERN): the objects of all sources that match. They are built in obj/.
+objects = $(patsubst $(top_srcdir)/%.c,obj/%.o,$(sort $(wildcard $(top_srcdir)/$(1))))
+obj/%.o: $(top_srcdir)/%.c
+	$(AM_V_CC)$(MKDIR_P) $(@D) && $(COMPILE) -MMD -MP -c -o $@ $<
+-include $(wildcard obj/*/*.d obj/*/*/*.d)
+
 # From the lowest layer up: a directory may use those above it in this list.
 include src/base/local.mk
 include src/store/local.mk
-include src/net/local.mk
+include src/cli/local.mk
+include src/http/local.mk
+include src/api/local.mk
 include src/core/local.mk
-include src/wire/local.mk
 include src/service/local.mk
 include src/client/local.mk
 include src/lib/local.mk
 include src/fence/local.mk
 include src/job/local.mk
 include src/audit/local.mk
-include cmd/arbiter/local.mk
+include arbiter/local.mk
 include cmd/lockrun/local.mk
 include cmd/lockctl/local.mk
 include cmd/lockfence/local.mk
@@ -55,7 +62,7 @@ include man/local.mk
 include examples/local.mk
 
 # These are compiled with HELPER_FOLDER, which changes with --prefix.
-$(arbiter_OBJECTS) $(lockfence_OBJECTS) $(lockctl_child) \
+$(ARBITER_OBJS) $(lockfence_OBJECTS) $(lockctl_child) \
     $(src_client_libhf_https_other_a_OBJECTS): config.status
 
 # --- tests -----------------------------------------------------------------
@@ -100,7 +107,7 @@ bench: all-am tests/bench/bench
 	    $(top_srcdir)/tests/bench/run
 
 format:
-	find $(top_srcdir)/src $(top_srcdir)/cmd $(top_srcdir)/tests \
+	find $(addprefix $(top_srcdir)/,arbiter src cmd tests) \
 	    -name '*.[ch]' -exec clang-format-14 -i {} +
 
 .PHONY: bench check-build format print-sanitized print-valgrind $(QUALITY)
@@ -109,4 +116,5 @@ format:
 AM_DISTCHECK_CONFIGURE_FLAGS = CHECK_SUITES='$(DISTCHECK_SUITES)'
 
 clean-local:
-	-rm -rf asan ubsan valgrind analyzer tarball tests/log tests/gate/planted tests/gate/out
+	-test -d arbiter || rm -f arbiter
+	-rm -rf obj asan ubsan valgrind analyzer tarball tests/log tests/gate/planted tests/gate/out

@@ -9,25 +9,26 @@
 # Unit tests are listed in tests/unit/local.mk.
 
 # The libraries that a program needs to use a directory of src, in link order.
-HF_BASE_LIBS = src/base/libhf_base.a
-HF_HTTP_LIBS = src/net/libhf_http.a $(HF_BASE_LIBS)
-HF_NET_LIBS = src/net/libhf_net.a $(HF_HTTP_LIBS) $(OPENSSL_LIBS)
+HF_API_LIBS = src/api/libhf_api.a src/http/libhf_http.a
+HF_BASE_LIBS = src/cli/libhf_cli.a src/base/libhf_base.a
+HF_HTTP_LIBS = src/http/libhf_http.a $(HF_BASE_LIBS)
+HF_NET_LIBS = obj/libhf_net.a $(HF_HTTP_LIBS) $(OPENSSL_LIBS)
 HF_STORE_LIBS = src/store/libhf_store.a $(HF_BASE_LIBS)
-HF_SIM_LIBS = src/store/libhf_sim.a $(HF_STORE_LIBS)
+HF_SIM_LIBS = tests/sim/store/libhf_sim.a $(HF_STORE_LIBS)
 HF_SQLITE_LIBS = src/store/libhf_sqlite.a $(HF_STORE_LIBS) $(SQLITE_LIBS)
 HF_OWNER_LIBS = src/store/libhf_owner.a $(HF_STORE_LIBS) $(SQLITE_LIBS)
 HF_ETCD_LIBS = src/store/libhf_etcd.a $(HF_STORE_LIBS) $(ETCD_LIBS) \
 	$(OPENSSL_LIBS) $(JANSSON_LIBS)
-HF_CORE_LIBS = src/core/libhf_core.a $(HF_STORE_LIBS)
+HF_CORE_LIBS = src/core/libhf_core.a $(HF_API_LIBS) $(HF_STORE_LIBS)
 HF_SERVICE_LIBS = src/service/libhf_service.a $(HF_CORE_LIBS)
 # The fences that need no third-party library. Keys and tokens are in core.
 HF_FENCE_LIBS = src/fence/libhf_fence.a src/client/libhf_client.a \
-	src/core/libhf_core.a $(HF_BASE_LIBS)
+	src/core/libhf_core.a $(HF_API_LIBS) $(HF_BASE_LIBS)
 # A tool that uses the embedded store, and the third-party libraries for it.
 HF_LOCAL_LIBS = src/client/libhf_client.a src/client/libhf_https_other.a \
 	$(HF_BELOW_CLIENT_LIBS)
-HF_BELOW_CLIENT_LIBS = src/wire/libhf_wire.a src/net/libhf_http.a \
-	src/service/libhf_service.a src/core/libhf_core.a \
+HF_BELOW_CLIENT_LIBS = src/http/libhf_http.a \
+	src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) \
 	src/store/libhf_sqlite.a $(HF_STORE_LIBS)
 # The same with libcurl, for the programs NAME-https.
 HF_HTTPS_LIBS = src/client/libhf_client.a src/client/libhf_https.a \
@@ -46,6 +47,7 @@ suite_arch = tests/arch/layers tests/arch/words tests/arch/symbols \
 include tests/unit/local.mk
 include tests/fence/local.mk
 include tests/store/local.mk
+include tests/sim/store/local.mk
 include tests/sim/local.mk
 include tests/story/local.mk
 include tests/fuzz/local.mk

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "audit/check.h"
-#include "audit/moment.h"
+#include "cli/time_range.h"
 #include "base/json.h"
 #include "cmd/lockaudit/source.h"
 
@@ -122,7 +122,7 @@ static void add_text(const struct walk *walk, struct hf_buf *out)
 
     if (walk->finding.rule) {
         if (walk->first_ms)
-            (void)hf_buf_add_str(out, hf_moment_print(walk->last_ms).text);
+            (void)hf_buf_add_str(out, hf_local_time_print(walk->last_ms).text);
         else
             (void)hf_buf_printf(out, "line %" PRIu64, walk->line);
         (void)hf_buf_printf(out, ": %s: %s: %s\n", walk->finding.rule,
@@ -135,8 +135,8 @@ static void add_text(const struct walk *walk, struct hf_buf *out)
                         check->changes, check->holds, check->keys, check->gaps);
     if (walk->first_ms)
         (void)hf_buf_printf(out, "from %s to %s\n",
-                            hf_moment_print(walk->first_ms).text,
-                            hf_moment_print(walk->last_ms).text);
+                            hf_local_time_print(walk->first_ms).text,
+                            hf_local_time_print(walk->last_ms).text);
     if (check->gaps)
         (void)hf_buf_add_str(out, "what happened in a gap was not checked\n");
 }

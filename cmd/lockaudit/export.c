@@ -13,7 +13,7 @@ enum hf_err lockaudit_export(struct lockaudit *audit, struct hf_error *error)
     struct hf_audit_row *rows = calloc(PAGE_ROWS, sizeof(*rows));
     struct hf_sink *sink = NULL;
     size_t count = PAGE_ROWS;
-    struct hf_moment since = {.first_ms = 0};
+    struct hf_time_range since = {.first_ms = 0};
     enum hf_err err;
 
     if (!rows)

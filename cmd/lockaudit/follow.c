@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/ask.h"
+#include "client/call.h"
 
 enum {
     BATCH = 1000, /* changes in one answer, at most */
@@ -90,11 +90,11 @@ static enum hf_err watch(struct follow *follow, struct hf_request *request,
     request->skip = follow->place.skip;
     request->until = follow->place.target;
     request->most = BATCH;
-    hf_ask_begin(ends->sys, ends->transport, request);
-    if (!hf_ask_wait(ends->sys, ends->transport, request,
+    hf_call_begin(ends->sys, ends->transport, request);
+    if (!hf_call_wait(ends->sys, ends->transport, request,
                      hf_time_add(now_of(follow),
                                  is_file ? hf_span_ms(0) : SILENCE_MAX))) {
-        hf_ask_cancel(ends->sys, ends->transport, request);
+        hf_call_cancel(ends->sys, ends->transport, request);
         hf_request_clear(request);
         /* The embedded store answers at once if it has changes. An arbiter is
          * silent if the last revisions were made by other users of its etcd;
@@ -106,7 +106,7 @@ static enum hf_err watch(struct follow *follow, struct hf_request *request,
         *error = request->error;
         return error->code;
     }
-    if (request->notice_count > BATCH)
+    if (request->event_count > BATCH)
         return hf_error_set(
             error, HF_ERR_UNAVAILABLE,
             "the arbiter sends more changes than were asked for");
@@ -221,21 +221,21 @@ static void add_epoch(struct follow *follow, const struct hf_epoch_info *store)
 }
 
 static void add_change(struct follow *follow, const struct hf_epoch_info *store,
-                       const struct hf_notice *notice)
+                       const struct hf_event *event)
 {
     struct follow_place *place = &follow->place;
-    uint32_t epoch = notice->info.who.epoch;
+    uint32_t epoch = event->info.who.epoch;
     struct hf_audit_row row;
 
-    hf_audit_row_of(notice, wall_ms_of(follow), &row);
+    hf_audit_row_of(event, wall_ms_of(follow), &row);
     if (!follow->ends->transport->is_file)
-        hf_audit_row_narrow(notice, &place->floor_ms, &row);
-    if (notice->revision == store->revision)
+        hf_audit_row_narrow(event, &place->min_hold_ms, &row);
+    if (event->revision == store->revision)
         row.time_ms = store->at_wall_ms;
     add_start(follow, epoch, row.time_ms);
-    if (notice->revision != place->after + 1)
+    if (event->revision != place->after + 1)
         place->skip = 0;
-    place->after = notice->revision - 1;
+    place->after = event->revision - 1;
     add_epoch(follow, store);
     /* An epoch that is over already shows only in its records. */
     if (epoch > place->epoch && epoch <= store->epoch && !place->skip) {
@@ -251,10 +251,10 @@ static void add_answer(struct follow *follow, const struct hf_epoch_info *store,
 {
     struct follow_place *place = &follow->place;
 
-    for (size_t i = 0; i < answer->notice_count; i++)
-        add_change(follow, store, &answer->notices[i]);
+    for (size_t i = 0; i < answer->event_count; i++)
+        add_change(follow, store, &answer->events[i]);
     if (answer->more ||
-        (!answer->notice_count && answer->revision < place->target))
+        (!answer->event_count && answer->revision < place->target))
         return;
     add_start(follow, answer->revision >= store->revision ? store->epoch : 0,
               wall_ms_of(follow));
@@ -347,7 +347,7 @@ enum hf_err follow_step(struct follow *follow, bool *is_done,
     *is_done = place->target && place->after >= place->target;
     if (*is_done) {
         follow->whole_at = place->target_at;
-        place->floor_ms = place->target_ms;
+        place->min_hold_ms = place->target_ms;
         place->target = 0;
     }
     return HF_ERR_OK;

@@ -4,7 +4,7 @@
 #define HF_LOCKAUDIT_H
 
 #include "audit/sink.h"
-#include "base/opts.h"
+#include "cli/opts.h"
 
 struct lockaudit {
     struct hf_opts opts;

@@ -7,17 +7,17 @@
 
 #include "base/escape.h"
 #include "base/utc.h"
-#include "client/user.h"
+#include "cli/user.h"
 
 enum hf_err question_time(const struct lockaudit *audit, const char *option,
-                          const char *text, struct hf_moment *moment,
+                          const char *text, struct hf_time_range *moment,
                           struct hf_error *error)
 {
-    if (hf_moment_parse(text, audit->now_ms, moment, error))
+    if (hf_time_range_parse(text, audit->now_ms, moment, error))
         return hf_error_wrap(error, "%s", option);
     if (moment->first_ms > audit->now_ms || moment->last_ms <= 0)
         return hf_error_set(error, HF_ERR_USAGE, "%s: %s is %s", option,
-                            hf_moment_print(moment->first_ms).text,
+                            hf_local_time_print(moment->first_ms).text,
                             moment->last_ms > 0 ? "in the future"
                                                 : "too long ago");
     if (moment->last_ms > audit->now_ms)
@@ -165,17 +165,17 @@ struct words words_of_gap(const struct hf_audit_span *gap)
                         strcmp(gap->end, "clock") == 0
                             ? "a clock was set back"
                             : "an older hold would not show",
-                        hf_moment_print(gap->since_ms).text,
-                        hf_moment_print(gap->until_ms).text);
+                        hf_local_time_print(gap->since_ms).text,
+                        hf_local_time_print(gap->until_ms).text);
     if (!gap->since_ms && gap->until_ms == INT64_MAX)
         return words_of("the history is empty");
     if (!gap->since_ms)
         return words_of("the history reaches back only to %s",
-                        hf_moment_print(gap->until_ms).text);
+                        hf_local_time_print(gap->until_ms).text);
     if (gap->until_ms == INT64_MAX)
         return words_of("the history has nothing about it after %s",
-                        hf_moment_print(gap->since_ms).text);
+                        hf_local_time_print(gap->since_ms).text);
     return words_of("the history has a gap between %s and %s",
-                    hf_moment_print(gap->since_ms).text,
-                    hf_moment_print(gap->until_ms).text);
+                    hf_local_time_print(gap->since_ms).text,
+                    hf_local_time_print(gap->until_ms).text);
 }

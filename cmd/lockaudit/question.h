@@ -14,7 +14,7 @@ struct question {
 
 /* Read the value of an option. Error: USAGE, also if it is in the future. */
 enum hf_err question_time(const struct lockaudit *audit, const char *option,
-                          const char *text, struct hf_moment *moment,
+                          const char *text, struct hf_time_range *moment,
                           struct hf_error *error);
 /* Set spans.window before, and clear `spans` afterwards, also after an error.
  * Errors: those of source_read and hf_spans_finish. */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/ask.h"
+#include "client/call.h"
 #include "client/command_key.h"
 #include "client/open.h"
 
@@ -28,7 +28,7 @@ struct reading {
     uint32_t skipped;    /* changes of that revision, which may have more */
     const char *gap;     /* the row that is due before the store's next one */
     bool is_restore_due; /* its gap lies ahead in the store's changes */
-    int64_t floor_ms;    /* see hf_audit_row_narrow */
+    int64_t min_hold_ms;    /* see hf_audit_row_narrow */
 };
 
 static enum hf_err give_fact(struct source *source, const char *change,
@@ -179,51 +179,51 @@ static enum hf_err give_gaps(struct reading *reading, uint64_t revision,
 }
 
 static struct hf_audit_row row_of(const struct reading *reading,
-                                  const struct hf_notice *notice,
+                                  const struct hf_event *event,
                                   int64_t seen_ms)
 {
     struct hf_audit_row row;
 
-    hf_audit_row_of(notice, seen_ms, &row);
+    hf_audit_row_of(event, seen_ms, &row);
     memcpy(row.at.lineage, reading->seam.lineage, sizeof(row.at.lineage));
     return row;
 }
 
-static bool is_grant(const struct hf_notice *notice)
+static bool is_grant(const struct hf_event *event)
 {
-    return notice->kind == HF_NOTICE_GRANTED ||
-           notice->kind == HF_NOTICE_HANDED_OVER;
+    return event->kind == HF_EVENT_GRANTED ||
+           event->kind == HF_EVENT_HANDED_OVER;
 }
 
-static enum hf_err give_notices(struct reading *reading,
+static enum hf_err give_events(struct reading *reading,
                                 const struct hf_request *watch,
                                 struct hf_error *error)
 {
     size_t timed = 0;
 
-    for (size_t i = 0; i < watch->notice_count; i++) {
-        const struct hf_notice *notice = &watch->notices[i];
+    for (size_t i = 0; i < watch->event_count; i++) {
+        const struct hf_event *event = &watch->events[i];
         /* Whatever the store has reported is over by "now". */
         int64_t seen_ms = reading->now_ms - 1;
         struct hf_audit_row row;
 
-        if (notice->revision > watch->until)
+        if (event->revision > watch->until)
             break;
-        if (notice->revision == reading->seam.revision &&
+        if (event->revision == reading->seam.revision &&
             reading->skipped++ <= reading->seam.index)
             continue;
         /* etcd has no time for an expiry, but it was before what follows. */
-        while (timed < watch->notice_count &&
-               (timed <= i || !is_grant(&watch->notices[timed])))
+        while (timed < watch->event_count &&
+               (timed <= i || !is_grant(&watch->events[timed])))
             timed++;
-        if (notice->wall_ms || is_grant(notice))
+        if (event->wall_ms || is_grant(event))
             seen_ms = 0;
-        else if (timed < watch->notice_count)
-            seen_ms = watch->notices[timed].info.who.since_wall_ms;
-        row = row_of(reading, notice, seen_ms);
+        else if (timed < watch->event_count)
+            seen_ms = watch->events[timed].info.who.since_wall_ms;
+        row = row_of(reading, event, seen_ms);
         if (!reading->transport->is_file)
-            hf_audit_row_narrow(notice, &reading->floor_ms, &row);
-        if (give_gaps(reading, notice->revision, row.time_ms, error) ||
+            hf_audit_row_narrow(event, &reading->min_hold_ms, &row);
+        if (give_gaps(reading, event->revision, row.time_ms, error) ||
             give(reading->source, &row, error))
             return error->code;
     }
@@ -243,26 +243,26 @@ static enum hf_err read_changes(struct reading *reading, bool *is_complete,
     enum hf_err err = HF_ERR_OK;
 
     memcpy(watch.cluster, reading->epoch.cluster, sizeof(watch.cluster));
-    watch.most = hf_ask_page_size(transport);
+    watch.most = hf_call_page_size(transport);
     watch.after -= reading->seam.epoch && watch.after;
     while (!err && watch.after < watch.until) {
-        hf_ask_begin(sys, transport, &watch);
-        if (!hf_ask_wait(sys, transport, &watch,
+        hf_call_begin(sys, transport, &watch);
+        if (!hf_call_wait(sys, transport, &watch,
                          hf_time_add(sys->steady(sys), quiet))) {
-            hf_ask_cancel(sys, transport, &watch);
+            hf_call_cancel(sys, transport, &watch);
             hf_request_clear(&watch);
             break;
         }
         if (watch.answer == HF_ANSWER_FAILED)
             err = hf_error_set(error, watch.error.code, "%s", watch.error.text);
         else
-            err = give_notices(reading, &watch, error);
+            err = give_events(reading, &watch, error);
         if (watch.missed && watch.compacted > reading->seam.revision &&
             !reading->gap)
             reading->gap = "missed";
         if (watch.missed && watch.compacted > reading->epoch.epoch.revision)
             reading->is_restore_due = false;
-        hf_ask_next_page(&watch);
+        hf_call_next_page(&watch);
         hf_request_clear(&watch);
     }
     *is_complete = transport->is_file || watch.after >= watch.until;
@@ -282,8 +282,8 @@ static enum hf_err give_current(struct reading *reading,
 {
     bool is_over = info->lease_known && (info->proof == HF_PROOF_DEAD ||
                                          info->lease_remaining_ms < 0);
-    struct hf_notice notice = {.kind = HF_NOTICE_ENDED, .info = *info};
-    struct hf_audit_row row = row_of(reading, &notice, reading->now_ms - 1);
+    struct hf_event event = {.kind = HF_EVENT_ENDED, .info = *info};
+    struct hf_audit_row row = row_of(reading, &event, reading->now_ms - 1);
 
     if (!info->token)
         return HF_ERR_OK;

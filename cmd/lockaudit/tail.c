@@ -13,7 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/ask.h"
+#include "client/call.h"
 #include "client/open.h"
 #include "cmd/lockaudit/follow.h"
 #include "cmd/lockaudit/lockaudit.h"

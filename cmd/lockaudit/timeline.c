@@ -121,7 +121,7 @@ static enum hf_err fill_lanes(struct timeline *timeline, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-static void widen(struct hf_moment *used, int64_t first_ms, int64_t last_ms)
+static void widen(struct hf_time_range *used, int64_t first_ms, int64_t last_ms)
 {
     if (first_ms < used->first_ms)
         used->first_ms = first_ms;
@@ -134,7 +134,7 @@ static void choose_axis(const struct lockaudit *audit,
                         struct timeline *timeline)
 {
     const struct hf_spans *spans = &timeline->question.spans;
-    struct hf_moment used = {spans->window.last_ms, spans->window.first_ms};
+    struct hf_time_range used = {spans->window.last_ms, spans->window.first_ms};
 
     for (size_t i = 0; i < spans->found.count; i++) {
         const struct hf_audit_span *span = &spans->found.list[i];
@@ -159,8 +159,8 @@ static enum hf_err read_options(const struct lockaudit *audit,
                                 struct timeline *timeline,
                                 struct hf_error *error)
 {
-    struct hf_moment *window = &timeline->question.spans.window;
-    struct hf_moment moment;
+    struct hf_time_range *window = &timeline->question.spans.window;
+    struct hf_time_range moment;
 
     if (audit->is_json && (audit->is_svg || audit->marks.count))
         return hf_error_set(error, HF_ERR_USAGE,
@@ -186,7 +186,7 @@ static enum hf_err read_options(const struct lockaudit *audit,
             moment.first_ms > window->last_ms)
             return hf_error_set(error, HF_ERR_USAGE,
                                 "--mark: %s is not between --since and --until",
-                                hf_moment_print(moment.first_ms).text);
+                                hf_local_time_print(moment.first_ms).text);
         timeline->marks[timeline->mark_count++] =
             (struct timeline_mark){moment.first_ms, pair + size + 1};
     }

@@ -79,7 +79,7 @@ static void add_span(const struct timeline *timeline,
                  span->token ? ": " : "", words_of_end(span).text);
     struct words title =
         words_of("%s since %s; %s", words_of_holder(span).text,
-                 hf_moment_print(span->since_ms).text, text.text);
+                 hf_local_time_print(span->since_ms).text, text.text);
 
     if (width < 2)
         width = 2;
@@ -154,8 +154,8 @@ void timeline_svg(const struct timeline *timeline, struct hf_buf *out)
                         "<rect width='100%%' height='100%%' fill='#fff'/>\n",
                         WIDTH, legend + ROW);
     add_text(out, MARGIN, 8, "",
-             words_of("%s to %s", hf_moment_print(timeline->from_ms).text,
-                      hf_moment_print(timeline->until_ms - 1).text)
+             words_of("%s to %s", hf_local_time_print(timeline->from_ms).text,
+                      hf_local_time_print(timeline->until_ms - 1).text)
                  .text);
     add_ground(timeline, bottom, out);
     for (size_t lane = 0; lane < timeline->lane_count; lane++) {

@@ -125,8 +125,8 @@ void timeline_text(const struct timeline *timeline, struct hf_buf *out)
     int count = count_cells();
 
     (void)hf_buf_printf(out, "%s to %s\n",
-                        hf_moment_print(timeline->from_ms).text,
-                        hf_moment_print(timeline->until_ms - 1).text);
+                        hf_local_time_print(timeline->from_ms).text,
+                        hf_local_time_print(timeline->until_ms - 1).text);
     for (size_t lane = 0; lane < timeline->lane_count; lane++)
         add_lane(timeline, lane, count, out);
     if (timeline->lane_count) {

@@ -56,10 +56,10 @@ static void add_span(const struct question *question,
                             words_of("%s", span->key).text);
     if (span->token || span->kind == HF_SPAN_WAIT)
         (void)hf_buf_printf(out, "  since  %s\n",
-                            hf_moment_print(span->since_ms).text);
+                            hf_local_time_print(span->since_ms).text);
     if (span->end[0])
         (void)hf_buf_printf(
-            out, "  until  %s%s (%s)\n", hf_moment_print(span->until_ms).text,
+            out, "  until  %s%s (%s)\n", hf_local_time_print(span->until_ms).text,
             span->is_bound ? " or earlier" : "", words_of_end(span).text);
     else
         (void)hf_buf_printf(
@@ -77,8 +77,8 @@ static void add_text(const struct question *question, enum verdict verdict,
 {
     const struct hf_spans *spans = &question->spans;
     const char *key = question->source.key;
-    struct hf_moment_text first = hf_moment_print(spans->window.first_ms);
-    struct hf_moment_text last = hf_moment_print(spans->window.last_ms);
+    struct hf_local_time_text first = hf_local_time_print(spans->window.first_ms);
+    struct hf_local_time_text last = hf_local_time_print(spans->window.last_ms);
 
     (void)hf_escape_add(out, key, strlen(key));
     if (strcmp(first.text, last.text) == 0)

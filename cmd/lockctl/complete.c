@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cmd/lockctl/class_text.h"
-#include "cmd/lockctl/list.h"
+#include "cmd/lockctl/class/text.h"
+#include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/lockctl.h"
 
 static bool begins_with(const char *text, const char *prefix)

@@ -8,8 +8,8 @@
 #include "client/config.h"
 #include "client/open.h"
 #include "client/remote_rules.h"
-#include "cmd/lockctl/class_text.h"
-#include "cmd/lockctl/table.h"
+#include "cmd/lockctl/class/text.h"
+#include "src/cli/table.h"
 
 static const struct table_column columns[] = {{.title = "SETTING"},
                                               {.title = "VALUE"},

@@ -11,7 +11,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/opts.h"
+#include "cli/opts.h"
 #include "base/sys.h"
 #include "client/transport.h"
 
@@ -81,7 +81,7 @@ enum lockctl_id {
 /* Table of options, commands and exit statuses (tool.c). */
 extern const struct hf_tool lockctl_tool;
 
-/* ---- ask.c ----------------------------------------------------------------
+/* ---- call.c ----------------------------------------------------------------
  */
 
 /* Open the store. With read_only nothing is created or changed. If the store
@@ -90,13 +90,13 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
                          struct hf_error *error);
 /* Close the store, if it is open. */
 void lockctl_close(struct lockctl *ctl);
-/* hf_ask (client/ask.h). Notes about repairs go to standard error. */
-enum hf_err lockctl_ask(struct lockctl *ctl, struct hf_request *request,
+/* hf_ask (client/call.h). Notes about repairs go to standard error. */
+enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
                         struct hf_error *error);
-/* Address the request to the cluster of --cluster. lockctl_ask does that
+/* Address the request to the cluster of --cluster. lockctl_call does that
  * itself. */
 void lockctl_address(const struct lockctl *ctl, struct hf_request *request);
-/* Read the shard map of a cluster; "" is the first one (cluster_move.c). */
+/* Read the shard map of a cluster; "" is the first one (move.c). */
 enum hf_err lockctl_map(struct lockctl *ctl, const char *cluster,
                         struct hf_map_info *info, struct hf_error *error);
 

@@ -11,7 +11,7 @@
 #include <unistd.h>
 
 #include "client/open.h"
-#include "cmd/lockctl/acquire.h"
+#include "cmd/lockctl/locks/acquire.h"
 #include "cmd/lockctl/lockctl.h"
 
 /* Enough for 3,072 records with long texts, in JSON. */

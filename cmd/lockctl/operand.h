@@ -3,7 +3,7 @@
  * Operands that name keys. A name without a slash is in local/default/. A path
  * that starts with a slash, as in a crontab, means the key that the command at
  * this path gets from `lockrun` without --key. With an arbiter that is the key
- * of this user on this host; it is asked, which may fail as lockctl_ask does.
+ * of this user on this host; it is asked, which may fail as lockctl_call does.
  */
 #ifndef LOCKCTL_OPERAND_H
 #define LOCKCTL_OPERAND_H
@@ -11,7 +11,7 @@
 #include <stdbool.h>
 
 #include "cmd/lockctl/lockctl.h"
-#include "core/key.h"
+#include "api/key.h"
 
 /* KEY: one key. Errors: USAGE. */
 enum hf_err operand_key(struct lockctl *ctl, const char *operand,

@@ -3,7 +3,7 @@
 
 #include <stddef.h>
 
-#include "cmd/lockctl/list.h"
+#include "cmd/lockctl/locks/list.h"
 
 #define OPT(member, kind, ...)                                                 \
     HF_OPT(struct lockctl_options, member, kind, __VA_ARGS__)

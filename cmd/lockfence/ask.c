@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "client/ask.h"
+#include "client/call.h"
 #include "client/open.h"
 
 /* Find the holder. Waiters hold nothing; of several shared holders take the

@@ -13,7 +13,7 @@
 
 #include "base/err.h"
 #include "base/sys.h"
-#include "core/request.h"
+#include "api/request.h"
 
 struct ask_answer {
     bool is_held;

@@ -14,7 +14,7 @@ enum { CHUNK_BYTES = 65536, LINE_BYTES_MAX = 1 << 20 };
 
 struct filter {
     const struct lockfence_run *run;
-    struct hf_fence_place place;
+    struct hf_fence_path place;
     char key[HF_KEY_SIZE];
     struct hf_buf in;  /* read, but not checked yet */
     struct hf_buf out; /* accepted, but not written yet */
@@ -191,13 +191,13 @@ enum hf_err command_filter(const struct lockfence_run *run)
         return err;
     hf_buf_init(&filter.in, LINE_BYTES_MAX + CHUNK_BYTES);
     hf_buf_init(&filter.out, LINE_BYTES_MAX + CHUNK_BYTES);
-    err = hf_fence_place_find(&filter.place, run->sys,
+    err = hf_fence_path_find(&filter.place, run->sys,
                               run->options->filter.mark, run->error);
     if (!err)
-        err = hf_fence_place_is_local(&filter.place, run->sys, run->error);
+        err = hf_fence_path_is_local(&filter.place, run->sys, run->error);
     if (!err)
         err = read_on(&filter);
-    hf_fence_place_clear(&filter.place, run->sys);
+    hf_fence_path_clear(&filter.place, run->sys);
     hf_buf_clear(&filter.in);
     hf_buf_clear(&filter.out);
     if (err || !filter.refused)

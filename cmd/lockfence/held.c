@@ -15,7 +15,7 @@
 
 #include "client/state_file.h"
 #include "cmd/lockfence/commands.h"
-#include "core/token.h"
+#include "api/token.h"
 
 enum { HELD = 0, NOT_HELD = 1, CANNOT_TELL = 2 };
 

@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "base/opts.h"
+#include "cli/opts.h"
 
 struct lockfence_options {
     /* claim.def: the writer */

@@ -11,15 +11,15 @@
 
 #include "base/duration.h"
 #include "base/proc.h"
-#include "client/ask.h"
-#include "client/date.h"
-#include "client/user.h"
+#include "client/call.h"
+#include "cli/date.h"
+#include "cli/user.h"
 
 static const char *const relations[] = {
     [HF_HOLD] = "is held by",
     [HF_SHARE] = "is held (shared) by",
     [HF_WAITER] = "is reserved for the waiter",
-    [HF_FLOOR] = "is blocked by --hold-min of",
+    [HF_MIN_HOLD] = "is blocked by --hold-min of",
 };
 
 #define NS_PER_S INT64_C(1000000000)

@@ -10,7 +10,7 @@
 #include "base/sys.h"
 #include "base/time.h"
 #include "client/open.h"
-#include "core/request.h"
+#include "api/request.h"
 
 /* Longer descriptions are truncated. */
 enum { BUSY_BYTES_MAX = 1500 };

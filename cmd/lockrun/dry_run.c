@@ -13,7 +13,7 @@
 #include "base/duration.h"
 #include "base/escape.h"
 #include "base/utc.h"
-#include "client/ask.h"
+#include "client/call.h"
 #include "client/deadline.h"
 #include "client/open.h"
 #include "cmd/lockrun/busy.h"

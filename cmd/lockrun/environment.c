@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/token.h"
+#include "api/token.h"
 
 /* The first JOB_NAME_COUNT are set for jobs, all of them for hooks. A job keeps
  * the caller's variables with the other names. */

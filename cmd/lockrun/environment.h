@@ -11,7 +11,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "core/request.h"
+#include "api/request.h"
 
 /* Only for hooks. */
 struct environment_event {

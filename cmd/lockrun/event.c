@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/utc.h"
-#include "cmd/lockrun/put.h"
+#include "cmd/lockrun/write_line.h"
 
 static const char *const names[EVENT_COUNT] = {
 #define EVENT(name, word) [EVENT_##name] = word,

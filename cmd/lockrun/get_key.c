@@ -4,7 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/local_tally.h"
+#include "client/local_refusals.h"
 #include "cmd/lockrun/busy.h"
 #include "cmd/lockrun/hooks.h"
 #include "cmd/lockrun/limits.h"
@@ -158,7 +158,7 @@ static int tell_busy(struct run *run)
     if (nested_find(run, &outer))
         return nested_end(run, &outer);
     if (run->transport->is_file && !has_waited(run))
-        hf_local_tally_add(run->transport, run->key);
+        hf_local_refusals_add(run->transport, run->key);
     hf_buf_init(&text, HF_KEY_SIZE + BUSY_BYTES_MAX);
     run->cause = hf_err_name(HF_ERR_BUSY);
     if (run->slots.why_busy)

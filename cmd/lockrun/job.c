@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "base/proc.h"
-#include "cmd/lockrun/job_tell.h"
+#include "cmd/lockrun/job_messages.h"
 #include "job/proc.h"
 
 /* When the command has exited, its other processes get this long to exit before
@@ -41,7 +41,7 @@ void job_init(struct job *job, const struct say *say, enum leftover leftover)
         .leftovers_at = HF_TIME_NEVER,
         .stop_look_at = HF_TIME_NEVER,
         .wake_at = HF_TIME_NEVER,
-        .witness_at = HF_TIME_NEVER,
+        .sentinel_at = HF_TIME_NEVER,
         .events_fd = -1,
         .guardian = {.stopped_at = HF_TIME_NEVER},
     };
@@ -52,7 +52,7 @@ void job_init(struct job *job, const struct say *say, enum leftover leftover)
 
 void job_clear(struct job *job)
 {
-    witness_stop(&job->witness);
+    sentinel_stop(&job->sentinel);
     guardian_clear(&job->guardian);
     if (job->events_fd >= 0)
         close(job->events_fd);
@@ -183,7 +183,7 @@ static void let_go(struct job *job, struct held *held)
 
     held->at = HF_TIME_NEVER;
     job->told_group =
-        !reached_all && witness_got(&job->witness, number, sender, since);
+        !reached_all && sentinel_got(&job->sentinel, number, sender, since);
     if (reached_all) {
         say_step(job->say,
                  "SIG%s was sent to all processes of the job: not forwarded",
@@ -431,7 +431,7 @@ struct hf_time job_wake_at(const struct job *job)
     if (job->is_gone || job->given_up)
         return at;
     at = hf_time_min(guardian_wake_at(&job->guardian), job->wake_at);
-    at = hf_time_min(at, job->witness_at);
+    at = hf_time_min(at, job->sentinel_at);
     at = hf_time_min(at, job->stop_look_at);
     for (size_t i = 0; i < HELD_KINDS; i++)
         at = hf_time_min(at, job->held[i].at);
@@ -459,10 +459,10 @@ static void see_to_leftovers(struct job *job, struct hf_time now)
 void job_tick(struct job *job, struct hf_time now)
 {
     guardian_tick(&job->guardian, now);
-    if (hf_time_reached(job->witness_at, now)) {
-        job->witness_at = HF_TIME_NEVER;
-        witness_start(&job->witness, job->sys);
-        tree_spare(&job->tree, job->witness.pid);
+    if (hf_time_reached(job->sentinel_at, now)) {
+        job->sentinel_at = HF_TIME_NEVER;
+        sentinel_start(&job->sentinel, job->sys);
+        tree_spare(&job->tree, job->sentinel.pid);
     }
     let_go_by(job, now);
     if (hf_time_reached(job->wake_at, now))

@@ -2,7 +2,7 @@
 /*
  * The job: the command and all its descendants, until the last one has exited.
  * Forwards signals, reports the command's exit, ends the job on request, and
- * reports processes that do not end. Knows nothing of leases; attend.c, which
+ * reports processes that do not end. Knows nothing of leases; supervise.c, which
  * calls it, does.
  */
 #ifndef LOCKRUN_JOB_H
@@ -18,7 +18,7 @@
 #include "job/signals.h"
 #include "job/spawn.h"
 #include "job/tree.h"
-#include "job/witness.h"
+#include "job/signal_sentinel.h"
 
 /* A signal that was perhaps sent to every process of the job. */
 enum { HELD_KINDS = 7 };
@@ -56,8 +56,8 @@ struct job {
     struct hf_time leftovers_at; /* then: when to report or end them */
     int events_fd;               /* then: of the cgroup; -1: none */
     struct held held[HELD_KINDS];
-    struct witness witness;
-    struct hf_time witness_at; /* when to start it */
+    struct sentinel sentinel;
+    struct hf_time sentinel_at; /* when to start it */
     int passed_on;             /* the last signal forwarded to the command */
     bool was_told_to_end;      /* SIGTERM or SIGINT was forwarded */
     bool told_group; /* the last signal went to our whole process group */

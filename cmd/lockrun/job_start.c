@@ -8,8 +8,8 @@
 #include "base/proc.h"
 #include "cmd/lockrun/job.h"
 
-/* Most jobs end sooner, and need no witness. */
-#define WITNESS_AFTER hf_span_ms(50)
+/* Most jobs end sooner, and need no sentinel. */
+#define SENTINEL_AFTER hf_span_ms(50)
 
 /* One run in sixteen, chosen by the last digit of its random id. */
 static bool is_due_to_sweep(const char *session)
@@ -150,6 +150,6 @@ int job_start(struct job *job, const struct guardian_orders *orders,
         return tell_why(spawn, exec_errnum, words_added, error);
     if (job->pid)
         tree_set_job(&job->tree, job->pid);
-    job->witness_at = hf_time_add(job->sys->steady(job->sys), WITNESS_AFTER);
+    job->sentinel_at = hf_time_add(job->sys->steady(job->sys), SENTINEL_AFTER);
     return 0;
 }

@@ -9,7 +9,7 @@
 
 #include "base/err.h"
 #include "cmd/lockrun/options.h"
-#include "core/request.h"
+#include "api/request.h"
 
 /* The TTL of the lease to request. */
 struct hf_span limits_ttl(const struct lockrun_options *options,

@@ -4,7 +4,7 @@
 # change that.
 bin_PROGRAMS += lockrun
 lockrun_shared = \
-	cmd/lockrun/attend.c \
+	cmd/lockrun/supervise.c \
 	cmd/lockrun/busy.c \
 	cmd/lockrun/busy.h \
 	cmd/lockrun/dry_run.c \
@@ -24,16 +24,16 @@ lockrun_shared = \
 	cmd/lockrun/job.c \
 	cmd/lockrun/job.h \
 	cmd/lockrun/job_start.c \
-	cmd/lockrun/job_tell.c \
-	cmd/lockrun/job_tell.h \
-	cmd/lockrun/keeper.c \
-	cmd/lockrun/keeper.h \
+	cmd/lockrun/job_messages.c \
+	cmd/lockrun/job_messages.h \
+	cmd/lockrun/state_writer.c \
+	cmd/lockrun/state_writer.h \
 	cmd/lockrun/leftover.h \
 	cmd/lockrun/limits.c \
 	cmd/lockrun/limits.h \
 	cmd/lockrun/main.c \
-	cmd/lockrun/memory.c \
-	cmd/lockrun/memory.h \
+	cmd/lockrun/oom.c \
+	cmd/lockrun/oom.h \
 	cmd/lockrun/naming.c \
 	cmd/lockrun/naming.h \
 	cmd/lockrun/nested.c \
@@ -44,8 +44,8 @@ lockrun_shared = \
 	cmd/lockrun/options.h \
 	cmd/lockrun/output.c \
 	cmd/lockrun/output.h \
-	cmd/lockrun/put.c \
-	cmd/lockrun/put.h \
+	cmd/lockrun/write_line.c \
+	cmd/lockrun/write_line.h \
 	cmd/lockrun/restart.c \
 	cmd/lockrun/restart.h \
 	cmd/lockrun/report.c \

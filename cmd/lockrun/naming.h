@@ -7,7 +7,7 @@
 #define LOCKRUN_NAMING_H
 
 #include "cmd/lockrun/options.h"
-#include "core/request.h"
+#include "api/request.h"
 #include "job/program.h"
 
 /*

@@ -116,7 +116,7 @@ bool nested_find(const struct run *run, struct hf_hold_info *outer)
         return true;
     /* The key is shared, and the store named only the first holder: check
      * all. */
-    if (outer->kind == HF_HOLD || outer->kind == HF_FLOOR)
+    if (outer->kind == HF_HOLD || outer->kind == HF_MIN_HOLD)
         return false;
     return nested_look_up(run, outer);
 }

@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/ask.h"
+#include "client/call.h"
 #include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/naming.h"
 #include "cmd/lockrun/run.h"

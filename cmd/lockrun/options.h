@@ -10,10 +10,10 @@
 #include <stdbool.h>
 
 #include "base/err.h"
-#include "base/opts.h"
+#include "cli/opts.h"
 #include "client/config.h"
 #include "cmd/lockrun/leftover.h"
-#include "core/request.h"
+#include "api/request.h"
 
 enum { OUTPUT_DEFAULT, OUTPUT_ON_FAILURE, OUTPUT_ALWAYS };
 enum { LOG_TO_NONE, LOG_TO_JOURNAL, LOG_TO_SYSLOG };

@@ -8,7 +8,7 @@ static const char *const relations[] = {
     [HF_HOLD] = "holder",
     [HF_SHARE] = "holder",
     [HF_WAITER] = "waiter",
-    [HF_FLOOR] = "kept",
+    [HF_MIN_HOLD] = "kept",
 };
 
 void run_event(const struct run *run, enum event_kind kind)

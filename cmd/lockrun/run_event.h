@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The --json events about a run and its lease; job_tell.c has those about
+ * The --json events about a run and its lease; job_messages.c has those about
  * processes. Members have the same names as in lockctl's --json. Used by the
  * files of a run only.
  */

@@ -8,7 +8,7 @@
 
 #include "base/escape.h"
 #include "cmd/lockrun/event.h"
-#include "cmd/lockrun/put.h"
+#include "cmd/lockrun/write_line.h"
 
 /* Below PIPE_BUF, so that a write to a pipe is atomic. */
 enum { LINE_MAX_BYTES = 2048 };

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/ask.h"
+#include "client/call.h"
 #include "cmd/lockrun/busy.h"
 #include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/naming.h"

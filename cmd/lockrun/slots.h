@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * --slots: tells get_key.c which key to ask for next. Each slot is an ordinary
- * exclusive key (core/key.h), so nothing here can cause one holder too many.
+ * exclusive key (api/key.h), so nothing here can cause one holder too many.
  *
  * A job that finds no slot free queues for a *turn*, which is a key as well.
  * Only the job whose turn it is polls the slots, and it passes the turn on when

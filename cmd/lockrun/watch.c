@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/ask.h"
+#include "client/call.h"
 #include "cmd/lockrun/busy.h"
 
 #define LOOK_AFTER hf_span_ms(1000)

@@ -10,7 +10,7 @@
 #include "base/sys.h"
 #include "client/open.h"
 #include "cmd/lockrun/say.h"
-#include "core/request.h"
+#include "api/request.h"
 
 struct watch {
     struct hf_transport *transport; /* NULL: --watch is off */

@@ -11,8 +11,8 @@
 
 #include "audit/row.h"
 #include "base/err.h"
-#include "core/key.h"
-#include "core/request.h"
+#include "api/key.h"
+#include "api/request.h"
 
 /* What a change means for the holds of its key. */
 enum hf_audit_effect {

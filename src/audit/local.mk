@@ -7,8 +7,6 @@ src_audit_libhf_audit_a_SOURCES = \
 	src/audit/change.h \
 	src/audit/check.c \
 	src/audit/check.h \
-	src/audit/moment.c \
-	src/audit/moment.h \
 	src/audit/row.c \
 	src/audit/row.h \
 	src/audit/sink.c \

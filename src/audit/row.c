@@ -60,83 +60,83 @@ int hf_audit_position_compare(const struct hf_audit_position *a,
     return (a->index > b->index) - (a->index < b->index);
 }
 
-static const char *cause_of(enum hf_notice_kind kind)
+static const char *cause_of(enum hf_event_kind kind)
 {
     switch (kind) {
-    case HF_NOTICE_RELEASED:
-    case HF_NOTICE_LEFT:
+    case HF_EVENT_RELEASED:
+    case HF_EVENT_LEFT:
         return "released";
-    case HF_NOTICE_ENDED:
-    case HF_NOTICE_WAIT_ENDED:
+    case HF_EVENT_ENDED:
+    case HF_EVENT_WAIT_ENDED:
         return "expired";
-    case HF_NOTICE_HANDED_OVER:
+    case HF_EVENT_HANDED_OVER:
         return "handed-on";
-    case HF_NOTICE_FORCED:
-    case HF_NOTICE_REVOKED:
+    case HF_EVENT_FORCED:
+    case HF_EVENT_REVOKED:
         return "forced";
-    case HF_NOTICE_OUTDATED:
+    case HF_EVENT_OUTDATED:
         return "epoch";
-    case HF_NOTICE_QUEUED:
-    case HF_NOTICE_GRANTED:
-    case HF_NOTICE_FORCE_ASKED:
-    case HF_NOTICE_NOT_STARTED:
-    case HF_NOTICE_KEPT:
-    case HF_NOTICE_FREED:
+    case HF_EVENT_QUEUED:
+    case HF_EVENT_GRANTED:
+    case HF_EVENT_FORCE_ASKED:
+    case HF_EVENT_NOT_STARTED:
+    case HF_EVENT_KEPT:
+    case HF_EVENT_FREED:
         break;
     }
     return "";
 }
 
 /* etcd records no times, but most records have one. 0: unknown. */
-static int64_t time_of(const struct hf_notice *notice)
+static int64_t time_of(const struct hf_event *event)
 {
-    int64_t since_ms = notice->info.who.since_wall_ms;
+    int64_t since_ms = event->info.who.since_wall_ms;
 
-    if (notice->wall_ms)
-        return notice->wall_ms;
-    if (notice->kind == HF_NOTICE_GRANTED || notice->kind == HF_NOTICE_QUEUED ||
-        notice->kind == HF_NOTICE_HANDED_OVER)
+    if (event->wall_ms)
+        return event->wall_ms;
+    if (event->kind == HF_EVENT_GRANTED || event->kind == HF_EVENT_QUEUED ||
+        event->kind == HF_EVENT_HANDED_OVER)
         return since_ms;
-    if (notice->kind == HF_NOTICE_RELEASED && since_ms && notice->result.ending)
-        return hf_sum_ns(since_ms, notice->result.ran_ms);
+    if (event->kind == HF_EVENT_RELEASED && since_ms && event->result.ending)
+        return hf_sum_ns(since_ms, event->result.ran_ms);
     return 0;
 }
 
-void hf_audit_row_of(const struct hf_notice *notice, int64_t seen_ms,
+void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
                      struct hf_audit_row *row)
 {
-    int64_t time_ms = time_of(notice);
+    int64_t time_ms = time_of(event);
 
-    *row = (struct hf_audit_row){.at.revision = notice->revision,
+    *row = (struct hf_audit_row){.at.revision = event->revision,
                                  .time_ms = time_ms ? time_ms : seen_ms,
                                  .seen_ms = seen_ms,
-                                 .token = notice->info.token,
-                                 .who = notice->info.who,
-                                 .force = notice->force,
-                                 .result = notice->result};
+                                 .token = event->info.token,
+                                 .who = event->info.who,
+                                 .force = event->force,
+                                 .result = event->result};
     row->who.version = row->who.epoch = 0;
     row->who.pid_namespace = 0;
     row->who.since_steady_ms = 0;
     snprintf(row->change, sizeof(row->change), "%s",
-             hf_notice_names[notice->kind]);
-    snprintf(row->cause, sizeof(row->cause), "%s", cause_of(notice->kind));
-    memcpy(row->key, notice->info.key, sizeof(row->key));
+             hf_event_names[event->kind]);
+    snprintf(row->cause, sizeof(row->cause), "%s", cause_of(event->kind));
+    memcpy(row->key, event->info.key, sizeof(row->key));
 }
 
-void hf_audit_row_narrow(const struct hf_notice *notice, int64_t *floor_ms,
+void hf_audit_row_narrow(const struct hf_event *event, int64_t *min_hold_ms,
                          struct hf_audit_row *row)
 {
     /* How long a job ran is only what its client says. */
-    if (!notice->wall_ms && notice->kind == HF_NOTICE_RELEASED) {
-        if (row->time_ms < *floor_ms)
-            row->time_ms = *floor_ms;
+    if (!event->wall_ms && event->kind == HF_EVENT_RELEASED) {
+        if (row->time_ms < *min_hold_ms)
+            row->time_ms = *min_hold_ms;
         if (row->time_ms > row->seen_ms)
             row->time_ms = row->seen_ms;
-    } else if (time_of(notice)) {
-        *floor_ms = row->time_ms;
+    } else if (time_of(event)) {
+        *min_hold_ms = row->time_ms;
     }
     if (hf_audit_row_is_late(row))
-        row->earliest_ms = *floor_ms;
+        row->earliest_ms = *min_hold_ms;
 }
 
 bool hf_audit_row_is_late(const struct hf_audit_row *row)

@@ -8,7 +8,7 @@
 #define HF_AUDIT_ROW_H
 
 #include "base/field.h"
-#include "core/request.h"
+#include "api/request.h"
 
 enum {
     HF_AUDIT_LINEAGE_SIZE = 33,
@@ -32,7 +32,7 @@ struct hf_audit_row {
     struct hf_audit_position at;
     char cluster[HF_CLUSTER_NAME_SIZE];
     /*
-     * One of hf_notice_names, or, without a key: "watching" (the trail begins),
+     * One of hf_event_names, or, without a key: "watching" (the trail begins),
      * "missed" (changes before this row are lost), "epoch" (a new epoch: no
      * earlier hold of this lineage exists any more), "checkpoint" (nothing has
      * happened since the row before).
@@ -52,7 +52,7 @@ struct hf_audit_row {
     /* Without version, epoch, pid_namespace and since_steady_ms. */
     struct hf_holder who;
     struct hf_force_words force;
-    struct hf_result result; /* as in struct hf_notice */
+    struct hf_result result; /* as in struct hf_event */
 };
 
 /* The members of a line except `time`, and the columns of a table. */
@@ -62,14 +62,14 @@ extern const struct hf_field hf_audit_row_fields[];
 int hf_audit_position_compare(const struct hf_audit_position *a,
                               const struct hf_audit_position *b);
 /* Fill all of `row`. Of its position, only the revision is set. */
-void hf_audit_row_of(const struct hf_notice *notice, int64_t seen_ms,
+void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
                      struct hf_audit_row *row);
 /*
  * For each change of an arbiter, in order: narrow the time of its row by
- * *floor_ms, a time before it or 0, and move that on. Not for the embedded
+ * *min_hold_ms, a time before it or 0, and move that on. Not for the embedded
  * store, where the record of a dead holder outlasts later changes.
  */
-void hf_audit_row_narrow(const struct hf_notice *notice, int64_t *floor_ms,
+void hf_audit_row_narrow(const struct hf_event *event, int64_t *min_hold_ms,
                          struct hf_audit_row *row);
 /* Is time_ms only when somebody noticed the change? */
 bool hf_audit_row_is_late(const struct hf_audit_row *row);

@@ -156,7 +156,7 @@ static void end(struct hf_spans *spans, const struct hf_audit_row *row)
 static void displace(struct hf_spans *spans, const struct hf_audit_row *row,
                      int64_t resumed_ms, int64_t at_ms)
 {
-    bool needs_giver =
+    bool needs_previous_holder =
         is(row, "handed-over") && spans->share_ended != row->at.revision;
 
     for (size_t i = spans->open.count; i-- > 0;) {
@@ -166,14 +166,14 @@ static void displace(struct hf_spans *spans, const struct hf_audit_row *row,
             strcmp(open->lineage, row->at.lineage) != 0)
             continue;
         if (open->who.mode == HF_SHARED && row->who.mode == HF_SHARED) {
-            needs_giver = false;
+            needs_previous_holder = false;
             continue;
         }
-        if (needs_giver && !open->end[0]) {
+        if (needs_previous_holder && !open->end[0]) {
             set_end(open, "handed-on", at_ms, at_ms);
             open->result = row->result;
             check_clock(spans, open, at_ms);
-            needs_giver = false;
+            needs_previous_holder = false;
         } else if (!open->end[0]) {
             set_end(open, "unknown", 0, at_ms);
         } else if (at_ms < open->until_ms && at_ms >= open->since_ms) {
@@ -183,7 +183,7 @@ static void displace(struct hf_spans *spans, const struct hf_audit_row *row,
         drop(spans, open);
     }
     /* It got the key in a gap, and handing over leaves no row about it. */
-    if (needs_giver && row->who.mode == HF_EXCLUSIVE) {
+    if (needs_previous_holder && row->who.mode == HF_EXCLUSIVE) {
         struct hf_audit_span giver = {.since_ms = resumed_ms};
 
         memcpy(giver.key, row->key, sizeof(giver.key));

@@ -6,7 +6,7 @@
 #ifndef HF_AUDIT_SPANS_H
 #define HF_AUDIT_SPANS_H
 
-#include "audit/moment.h"
+#include "cli/time_range.h"
 #include "audit/row.h"
 
 /* About 160 MB; twice as many as the embedded store can remember. */
@@ -40,7 +40,7 @@ struct hf_span_list {
 
 /* Start with `window` and zeros; end with hf_spans_clear. */
 struct hf_spans {
-    struct hf_moment window;
+    struct hf_time_range window;
     struct hf_span_list found; /* by key and start, so gaps come first */
     bool was_ever_held;        /* inside or outside of the window */
     /* private */

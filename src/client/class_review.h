@@ -12,7 +12,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/sys.h"
-#include "core/request.h"
+#include "api/request.h"
 
 /* What a class costs on the embedded store. */
 struct hf_class_cost {

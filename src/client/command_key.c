@@ -5,7 +5,7 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
-#include "client/ask.h"
+#include "client/call.h"
 
 enum hf_err hf_command_key(struct hf_sys *sys, struct hf_transport *transport,
                            const char *path, char key[HF_KEY_SIZE],

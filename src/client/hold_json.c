@@ -2,7 +2,7 @@
 #include "client/hold_json.h"
 
 #include "base/hex.h"
-#include "core/token.h"
+#include "api/token.h"
 
 struct hf_utc_text hf_hold_since(const struct hf_hold_info *info)
 {

@@ -15,7 +15,7 @@
 
 /* One request. It belongs to the caller, and must not move until `next` has
  * returned it or `cancel` was called. */
-struct hf_ask {
+struct hf_http_call {
     const char *method;
     struct hf_buf target;
     struct hf_buf body;
@@ -32,23 +32,23 @@ struct hf_ask {
     struct hf_time sent_at;
 
     /* ---- for the client's use ---- */
-    struct hf_ask *link;
+    struct hf_http_call *link;
     void *conn;
 };
 
 struct hf_http_client;
 
 struct hf_http_client_ops {
-    void (*submit)(struct hf_http_client *client, struct hf_ask *ask,
+    void (*submit)(struct hf_http_client *client, struct hf_http_call *call,
                    struct hf_time now);
     /* Closes its connection, which the arbiter notices. */
-    void (*cancel)(struct hf_http_client *client, struct hf_ask *ask);
-    struct hf_ask *(*next)(struct hf_http_client *client, struct hf_time now);
+    void (*cancel)(struct hf_http_client *client, struct hf_http_call *call);
+    struct hf_http_call *(*next)(struct hf_http_client *client, struct hf_time now);
     int (*fd)(struct hf_http_client *client);
     struct hf_time (*wake_at)(struct hf_http_client *client);
     /* Send a request now, without waiting for the answer or for anything else.
      * It may get lost. */
-    void (*tell)(struct hf_http_client *client, struct hf_ask *ask);
+    void (*tell)(struct hf_http_client *client, struct hf_http_call *call);
     void (*close)(struct hf_http_client *client);
 };
 

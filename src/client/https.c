@@ -30,13 +30,13 @@ struct https_client {
     size_t current;
     struct hf_config config;
     struct hf_time read_at; /* when to read that again */
-    struct hf_ask *first;   /* answered */
-    struct hf_ask **end;
+    struct hf_http_call *first;   /* answered */
+    struct hf_http_call **end;
 };
 
 /* One request of libcurl. */
 struct transfer {
-    struct hf_ask *ask;
+    struct hf_http_call *call;
     CURL *easy;
     struct curl_slist *headers;
     size_t address; /* index in `list` */
@@ -54,7 +54,7 @@ static size_t take_bytes(char *from, size_t size, size_t count, void *context)
 {
     struct transfer *transfer = context;
 
-    return hf_buf_add(&transfer->ask->answer, from, size * count)
+    return hf_buf_add(&transfer->call->answer, from, size * count)
                ? 0
                : size * count;
 }
@@ -142,21 +142,21 @@ static void transfer_free(struct transfer *transfer)
 
 static bool set_up(struct https_client *client, struct transfer *transfer)
 {
-    const struct hf_ask *ask = transfer->ask;
+    const struct hf_http_call *call = transfer->call;
     CURL *easy = transfer->easy;
     char *url;
 
     if (asprintf(&url, "%s%s", client->list[transfer->address],
-                 ask->target.data) < 0)
+                 call->target.data) < 0)
         return false;
     transfer->headers =
         curl_slist_append(NULL, "Content-Type: application/json");
     curl_easy_setopt(easy, CURLOPT_URL, url);
     free(url);
-    curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, ask->method);
-    if (ask->body.size) {
-        curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE, (long)ask->body.size);
-        curl_easy_setopt(easy, CURLOPT_POSTFIELDS, ask->body.data);
+    curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, call->method);
+    if (call->body.size) {
+        curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE, (long)call->body.size);
+        curl_easy_setopt(easy, CURLOPT_POSTFIELDS, call->body.data);
         curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer->headers);
     }
     curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "https");
@@ -176,13 +176,13 @@ static bool set_up(struct https_client *client, struct transfer *transfer)
 
 /* NULL: out of memory. */
 static struct transfer *transfer_new(struct https_client *client,
-                                     struct hf_ask *ask)
+                                     struct hf_http_call *call)
 {
     struct transfer *transfer = calloc(1, sizeof(*transfer));
 
     if (!transfer)
         return NULL;
-    transfer->ask = ask;
+    transfer->call = call;
     transfer->address = client->current;
     transfer->easy = curl_easy_init();
     if (transfer->easy && set_up(client, transfer))
@@ -191,11 +191,11 @@ static struct transfer *transfer_new(struct https_client *client,
     return NULL;
 }
 
-static void answered(struct https_client *client, struct hf_ask *ask)
+static void answered(struct https_client *client, struct hf_http_call *call)
 {
-    ask->link = NULL;
-    *client->end = ask;
-    client->end = &ask->link;
+    call->link = NULL;
+    *client->end = call;
+    client->end = &call->link;
 }
 
 static enum hf_err add_login(const struct https_client *client,
@@ -203,7 +203,7 @@ static enum hf_err add_login(const struct https_client *client,
 {
     char token[HF_LOGIN_TOKEN_SIZE];
     enum hf_err err =
-        hf_login_token(client->store, token, &transfer->ask->error);
+        hf_login_token(client->store, token, &transfer->call->error);
 
     if (!err && token[0]) {
         curl_easy_setopt(transfer->easy, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
@@ -212,7 +212,7 @@ static enum hf_err add_login(const struct https_client *client,
     return err;
 }
 
-static void https_submit(struct hf_http_client *self, struct hf_ask *ask,
+static void https_submit(struct hf_http_client *self, struct hf_http_call *call,
                          struct hf_time now)
 {
     struct https_client *client = own(self);
@@ -220,24 +220,24 @@ static void https_submit(struct hf_http_client *self, struct hf_ask *ask,
 
     client->now = now;
     read_certificates(client);
-    ask->status = 0;
-    ask->sent_at = now;
-    hf_buf_reset(&ask->answer);
-    transfer = transfer_new(client, ask);
-    if (transfer && ask->as_person && add_login(client, transfer)) {
+    call->status = 0;
+    call->sent_at = now;
+    hf_buf_reset(&call->answer);
+    transfer = transfer_new(client, call);
+    if (transfer && call->as_person && add_login(client, transfer)) {
         transfer_free(transfer);
-        answered(client, ask);
+        answered(client, call);
         return;
     }
-    ask->conn = transfer;
+    call->conn = transfer;
     if (transfer &&
         curl_multi_add_handle(client->multi, transfer->easy) == CURLM_OK)
         return;
     if (transfer)
         transfer_free(transfer);
-    ask->conn = NULL;
-    (void)hf_error_set(&ask->error, HF_ERR_NOMEM, "out of memory");
-    answered(client, ask);
+    call->conn = NULL;
+    (void)hf_error_set(&call->error, HF_ERR_NOMEM, "out of memory");
+    answered(client, call);
 }
 
 /* The next try goes to the next address. */
@@ -248,39 +248,39 @@ static void go_elsewhere(struct https_client *client,
         client->current = (client->current + 1) % client->count;
 }
 
-static void https_cancel(struct hf_http_client *self, struct hf_ask *ask)
+static void https_cancel(struct hf_http_client *self, struct hf_http_call *call)
 {
     struct https_client *client = own(self);
-    struct transfer *transfer = ask->conn;
-    struct hf_ask **at = &client->first;
+    struct transfer *transfer = call->conn;
+    struct hf_http_call **at = &client->first;
 
     if (transfer) {
-        if (ask->is_overdue)
+        if (call->is_overdue)
             go_elsewhere(client, transfer);
         curl_multi_remove_handle(client->multi, transfer->easy);
         transfer_free(transfer);
-        ask->conn = NULL;
+        call->conn = NULL;
         return;
     }
-    while (*at && *at != ask)
+    while (*at && *at != call)
         at = &(*at)->link;
     if (!*at)
         return;
-    *at = ask->link;
+    *at = call->link;
     if (!*at)
         client->end = at;
 }
 
-static void https_tell(struct hf_http_client *self, struct hf_ask *ask)
+static void https_tell(struct hf_http_client *self, struct hf_http_call *call)
 {
-    struct transfer *transfer = transfer_new(own(self), ask);
+    struct transfer *transfer = transfer_new(own(self), call);
 
     if (!transfer)
         return;
-    hf_buf_init(&ask->answer, 1 << 16);
+    hf_buf_init(&call->answer, 1 << 16);
     curl_easy_setopt(transfer->easy, CURLOPT_TIMEOUT_MS, (long)TELL_MS);
     (void)curl_easy_perform(transfer->easy);
-    hf_buf_clear(&ask->answer);
+    hf_buf_clear(&call->answer);
     transfer_free(transfer);
 }
 
@@ -289,13 +289,13 @@ static void https_tell(struct hf_http_client *self, struct hf_ask *ask)
 static void finish(struct https_client *client, struct transfer *transfer,
                    CURLcode result)
 {
-    struct hf_ask *ask = transfer->ask;
+    struct hf_http_call *call = transfer->call;
     long status = 0;
 
     if (result == CURLE_OK) {
         curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
     } else {
-        (void)hf_error_set(&ask->error, HF_ERR_UNAVAILABLE,
+        (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE,
                            "cannot reach the arbiter at %s: %s",
                            client->list[transfer->address],
                            transfer->why[0] ? transfer->why
@@ -303,11 +303,11 @@ static void finish(struct https_client *client, struct transfer *transfer,
     }
     if (status == 0 || status >= 500)
         go_elsewhere(client, transfer);
-    ask->status = (int)status;
-    ask->conn = NULL;
+    call->status = (int)status;
+    call->conn = NULL;
     curl_multi_remove_handle(client->multi, transfer->easy);
     transfer_free(transfer);
-    answered(client, ask);
+    answered(client, call);
 }
 
 static void pump(struct https_client *client)
@@ -328,11 +328,11 @@ static void pump(struct https_client *client)
     }
 }
 
-static struct hf_ask *https_next(struct hf_http_client *self,
+static struct hf_http_call *https_next(struct hf_http_client *self,
                                  struct hf_time now)
 {
     struct https_client *client = own(self);
-    struct hf_ask *ask;
+    struct hf_http_call *call;
     CURLMsg *message;
     int left;
 
@@ -345,13 +345,13 @@ static struct hf_ask *https_next(struct hf_http_client *self,
         curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &transfer);
         finish(client, (struct transfer *)(void *)transfer, result);
     }
-    ask = client->first;
-    if (!ask)
+    call = client->first;
+    if (!call)
         return NULL;
-    client->first = ask->link;
+    client->first = call->link;
     if (!client->first)
         client->end = &client->first;
-    return ask;
+    return call;
 }
 
 static int https_fd(struct hf_http_client *self)

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/local_over.h"
+#include "client/local_transport.h"
 #include "store/sqlite/sqlite.h"
 
 enum { PATH_SIZE = 4096 };

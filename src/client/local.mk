@@ -2,16 +2,14 @@
 # List new files of this directory below, including headers and tables.
 noinst_LIBRARIES += src/client/libhf_client.a
 src_client_libhf_client_a_SOURCES = \
-	src/client/ask.c \
-	src/client/ask.h \
+	src/client/call.c \
+	src/client/call.h \
 	src/client/class_review.c \
 	src/client/class_review.h \
 	src/client/command_key.c \
 	src/client/command_key.h \
 	src/client/config.c \
 	src/client/config.h \
-	src/client/date.c \
-	src/client/date.h \
 	src/client/deadline.c \
 	src/client/deadline.h \
 	src/client/hold_json.c \
@@ -24,10 +22,10 @@ src_client_libhf_client_a_SOURCES = \
 	src/client/lease_file.h \
 	src/client/local.c \
 	src/client/local.h \
-	src/client/local_over.c \
-	src/client/local_over.h \
-	src/client/local_tally.c \
-	src/client/local_tally.h \
+	src/client/local_refusals.c \
+	src/client/local_refusals.h \
+	src/client/local_transport.c \
+	src/client/local_transport.h \
 	src/client/open.c \
 	src/client/open.h \
 	src/client/remote.c \
@@ -39,9 +37,7 @@ src_client_libhf_client_a_SOURCES = \
 	src/client/socket.c \
 	src/client/state_file.c \
 	src/client/state_file.h \
-	src/client/transport.h \
-	src/client/user.c \
-	src/client/user.h
+	src/client/transport.h
 
 # https is in programs of their own (src/client/https.h).
 noinst_LIBRARIES += src/client/libhf_https_other.a

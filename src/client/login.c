@@ -15,7 +15,7 @@
 #include "base/siphash.h"
 #include "client/https.h"
 #include "client/provider.h"
-#include "wire/wire.h"
+#include "api/wire.h"
 
 enum { WORD_SIZE = 256, FILE_MAX = 3 * HF_LOGIN_TOKEN_SIZE };
 /* Between two polls, as RFC 8628 says; and the most that we agree to. */
@@ -260,23 +260,23 @@ static enum hf_err device_flow(struct hf_sys *sys,
 
 /* Ask until an arbiter has answered with anything but 503, or time is up. */
 static void insist(struct hf_sys *sys, struct hf_http_client *http,
-                   struct hf_ask *ask)
+                   struct hf_http_call *call)
 {
     struct hf_time until = hf_time_add(sys->steady(sys), ARBITER_LIMIT);
     struct pollfd ready = {.fd = http->ops->fd(http), .events = POLLIN};
 
-    (void)hf_error_set(&ask->error, HF_ERR_UNAVAILABLE,
+    (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE,
                        "the arbiter does not answer");
     do {
-        http->ops->submit(http, ask, sys->steady(sys));
+        http->ops->submit(http, call, sys->steady(sys));
         while (!http->ops->next(http, sys->steady(sys))) {
             if (hf_time_reached(until, sys->steady(sys))) {
-                http->ops->cancel(http, ask);
+                http->ops->cancel(http, call);
                 return;
             }
             (void)poll(&ready, 1, 20);
         }
-    } while ((ask->status == 0 || ask->status == 503) &&
+    } while ((call->status == 0 || call->status == 503) &&
              poll(NULL, 0, 1000) == 0 &&
              !hf_time_reached(until, sys->steady(sys)));
 }
@@ -285,23 +285,23 @@ static enum hf_err greet(struct hf_sys *sys, struct hf_http_client *http,
                          bool as_person, struct welcome *welcome,
                          struct hf_error *error)
 {
-    struct hf_ask ask = {.method = "GET", .as_person = as_person};
+    struct hf_http_call call = {.method = "GET", .as_person = as_person};
 
-    hf_buf_init(&ask.target, WORD_SIZE);
-    hf_buf_init(&ask.answer, HF_WIRE_ANSWER_MAX);
-    if (hf_buf_add_str(&ask.target, "/login"))
+    hf_buf_init(&call.target, WORD_SIZE);
+    hf_buf_init(&call.answer, HF_WIRE_ANSWER_MAX);
+    if (hf_buf_add_str(&call.target, "/login"))
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    insist(sys, http, &ask);
-    if (ask.status == 0)
-        *error = ask.error;
-    else if (ask.status != 200)
-        (void)hf_wire_read_problem(ask.status, ask.answer.data, ask.answer.size,
+    insist(sys, http, &call);
+    if (call.status == 0)
+        *error = call.error;
+    else if (call.status != 200)
+        (void)hf_wire_read_problem(call.status, call.answer.data, call.answer.size,
                                    error);
     else
-        error->code = hf_field_decode(welcome_fields, ask.answer.data,
-                                      ask.answer.size, welcome, error);
-    hf_buf_clear(&ask.target);
-    hf_buf_clear(&ask.answer);
+        error->code = hf_field_decode(welcome_fields, call.answer.data,
+                                      call.answer.size, welcome, error);
+    hf_buf_clear(&call.target);
+    hf_buf_clear(&call.answer);
     return error->code;
 }
 

@@ -9,7 +9,7 @@
 #define HF_CLIENT_LOGIN_H
 
 #include "base/sys.h"
-#include "core/request.h"
+#include "api/request.h"
 
 /* The head of a request to the arbiter has 16 KB at most. */
 enum { HF_LOGIN_TOKEN_SIZE = 12 * 1024 };

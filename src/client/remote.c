@@ -7,7 +7,7 @@
 
 #include "client/https.h"
 #include "client/lease_file.h"
-#include "wire/wire.h"
+#include "api/wire.h"
 
 enum { TARGET_MAX = 8192 };
 
@@ -18,7 +18,7 @@ enum { TARGET_MAX = 8192 };
  * leave time for another one. */
 #define ANSWER_LIMIT hf_span_ms(10000)
 #define RENEW_LIMIT hf_span_ms(2000)
-/* The arbiter answers at the latest after 30 s, see cmd/arbiter/work.c. */
+/* The arbiter answers at the latest after 30 s, see arbiter/dispatch.c. */
 #define POLL_LIMIT hf_span_ms(45000)
 #define RETRY_FIRST hf_span_ms(50)
 #define RETRY_MOST hf_span_ms(2000)
@@ -26,7 +26,7 @@ enum { TARGET_MAX = 8192 };
 /* A request on its way. */
 struct trip {
     struct hf_request *request;
-    struct hf_ask ask;
+    struct hf_http_call call;
     bool is_out;             /* the HTTP client has it */
     struct hf_time until;    /* the end of the wait of an ACQUIRE */
     struct hf_time give_up;  /* repeat it until then */
@@ -73,10 +73,10 @@ static void trip_free(struct remote *remote, struct trip *trip)
         at = &(*at)->next;
     *at = trip->next;
     if (trip->is_out)
-        remote->http->ops->cancel(remote->http, &trip->ask);
-    hf_buf_clear(&trip->ask.target);
-    hf_buf_clear(&trip->ask.body);
-    hf_buf_clear(&trip->ask.answer);
+        remote->http->ops->cancel(remote->http, &trip->call);
+    hf_buf_clear(&trip->call.target);
+    hf_buf_clear(&trip->call.body);
+    hf_buf_clear(&trip->call.answer);
     free(trip);
 }
 
@@ -92,9 +92,9 @@ static struct trip *trip_new(struct remote *remote, struct hf_request *request,
     trip->interval = RETRY_FIRST;
     trip->at = HF_TIME_NEVER;
     trip->give_up = now;
-    hf_buf_init(&trip->ask.target, TARGET_MAX);
-    hf_buf_init(&trip->ask.body, HF_WIRE_REQUEST_MAX);
-    hf_buf_init(&trip->ask.answer, HF_WIRE_ANSWER_MAX);
+    hf_buf_init(&trip->call.target, TARGET_MAX);
+    hf_buf_init(&trip->call.body, HF_WIRE_REQUEST_MAX);
+    hf_buf_init(&trip->call.answer, HF_WIRE_ANSWER_MAX);
     trip->next = remote->trips;
     remote->trips = trip;
     return trip;
@@ -146,11 +146,11 @@ static void go(struct remote *remote, struct trip *trip, struct hf_time now)
     if (request->kind == HF_REQUEST_ACQUIRE)
         request->wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
     memcpy(request->secret, remote->secret, sizeof(request->secret));
-    hf_buf_reset(&trip->ask.target);
-    hf_buf_reset(&trip->ask.body);
-    trip->ask.as_person = hf_request_is_personal(request->kind);
-    trip->ask.method = hf_wire_method(request->kind);
-    err = hf_wire_add_request(request, &trip->ask.target, &trip->ask.body);
+    hf_buf_reset(&trip->call.target);
+    hf_buf_reset(&trip->call.body);
+    trip->call.as_person = hf_request_is_personal(request->kind);
+    trip->call.method = hf_wire_method(request->kind);
+    err = hf_wire_add_request(request, &trip->call.target, &trip->call.body);
     if (err) {
         (void)hf_error_set(&error, err, "cannot write the request");
         fail(remote, trip, &error);
@@ -158,7 +158,7 @@ static void go(struct remote *remote, struct trip *trip, struct hf_time now)
     }
     trip->at = hf_time_add(now, answer_limit(request));
     trip->is_out = true;
-    remote->http->ops->submit(remote->http, &trip->ask, now);
+    remote->http->ops->submit(remote->http, &trip->call, now);
 }
 
 /* Try again later, if it is worth it. */
@@ -252,7 +252,7 @@ static void remote_submit(struct hf_transport *transport,
         break;
     case HF_REQUEST_DESCRIBE:
     case HF_REQUEST_ACQUIRE:
-    case HF_REQUEST_KEEP:
+    case HF_REQUEST_MIN_HOLD:
     case HF_REQUEST_RELEASE:
         trip->give_up = hf_time_add(now, TRY_FOR);
         if (trip->until.ns > trip->give_up.ns)
@@ -270,16 +270,16 @@ static void leave(struct remote *remote, const struct hf_request *acquire)
     struct hf_hold_ref hold = {.mode = acquire->mode};
     struct hf_request request = {
         .kind = HF_REQUEST_RELEASE, .holds = &hold, .hold_count = 1};
-    struct hf_ask ask = {.method = hf_wire_method(request.kind)};
+    struct hf_http_call call = {.method = hf_wire_method(request.kind)};
 
     memcpy(hold.key, acquire->key, sizeof(hold.key));
     memcpy(hold.grant, acquire->grant, sizeof(hold.grant));
-    hf_buf_init(&ask.target, TARGET_MAX);
-    hf_buf_init(&ask.body, HF_WIRE_REQUEST_MAX);
-    if (!hf_wire_add_request(&request, &ask.target, &ask.body))
-        remote->http->ops->tell(remote->http, &ask);
-    hf_buf_clear(&ask.target);
-    hf_buf_clear(&ask.body);
+    hf_buf_init(&call.target, TARGET_MAX);
+    hf_buf_init(&call.body, HF_WIRE_REQUEST_MAX);
+    if (!hf_wire_add_request(&request, &call.target, &call.body))
+        remote->http->ops->tell(remote->http, &call);
+    hf_buf_clear(&call.target);
+    hf_buf_clear(&call.body);
 }
 
 static void remote_cancel(struct hf_transport *transport,
@@ -325,32 +325,32 @@ static void take_answer(struct remote *remote, struct trip *trip,
                         struct hf_time now)
 {
     struct hf_request *request = trip->request;
-    struct hf_ask *ask = &trip->ask;
+    struct hf_http_call *call = &trip->call;
 
     trip->is_out = false;
     trip->at = HF_TIME_NEVER;
-    if (!ask->status) {
-        retry(remote, trip, &ask->error, now);
+    if (!call->status) {
+        retry(remote, trip, &call->error, now);
         return;
     }
-    if (ask->status == 503) {
+    if (call->status == 503) {
         struct hf_error error;
 
         /* Not into the request, which is sent again. */
-        (void)hf_wire_read_problem(ask->status, ask->answer.data,
-                                   ask->answer.size, &error);
+        (void)hf_wire_read_problem(call->status, call->answer.data,
+                                   call->answer.size, &error);
         retry(remote, trip, &error, now);
         return;
     }
     hf_request_clear(request);
-    hf_wire_read_answer(request, ask->status, ask->answer.data,
-                        ask->answer.size);
-    if (ask->status == 202) {
+    hf_wire_read_answer(request, call->status, call->answer.data,
+                        call->answer.size);
+    if (call->status == 202) {
         trip->interval = RETRY_FIRST;
         go(remote, trip, now);
         return;
     }
-    request->sent_at = ask->sent_at;
+    request->sent_at = call->sent_at;
     learn(remote, request);
     finish(remote, trip);
 }
@@ -365,9 +365,9 @@ static void take_time(struct remote *remote, struct trip *trip,
         go(remote, trip, now);
         return;
     }
-    trip->ask.is_overdue = true;
-    remote->http->ops->cancel(remote->http, &trip->ask);
-    trip->ask.is_overdue = false;
+    trip->call.is_overdue = true;
+    remote->http->ops->cancel(remote->http, &trip->call);
+    trip->call.is_overdue = false;
     trip->is_out = false;
     /* No answer to a watch means no change. */
     if (trip->request->kind == HF_REQUEST_WATCH)
@@ -382,14 +382,14 @@ static struct hf_request *remote_next(struct hf_transport *transport,
 {
     struct remote *remote = own(transport);
     struct hf_request *request;
-    struct hf_ask *ask;
+    struct hf_http_call *call;
     struct trip *next;
 
     (void)wall;
-    while ((ask = remote->http->ops->next(remote->http, now))) {
+    while ((call = remote->http->ops->next(remote->http, now))) {
         struct trip *trip = remote->trips;
 
-        while (&trip->ask != ask)
+        while (&trip->call != call)
             trip = trip->next;
         take_answer(remote, trip, now);
     }

@@ -10,7 +10,7 @@
 
 #include "base/json.h"
 #include "base/utc.h"
-#include "wire/wire.h"
+#include "api/wire.h"
 
 enum { NAME_SIZE = HF_CLASS_NAME_SIZE + 32, BYTES_MAX = 8192 };
 
@@ -105,7 +105,7 @@ enum hf_err hf_rules_remember(struct hf_sys *sys, const char *place,
                               const struct hf_class *rules,
                               struct hf_error *error)
 {
-    const struct hf_call call = {
+    const struct hf_wire_call call = {
         .request = {.kind = HF_REQUEST_DESCRIBE, .rules = *rules}};
     char name[NAME_SIZE];
     struct hf_buf text;

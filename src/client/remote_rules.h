@@ -15,7 +15,7 @@
 #include <limits.h>
 
 #include "base/sys.h"
-#include "core/request.h"
+#include "api/request.h"
 
 void hf_rules_folder(char to[PATH_MAX]);
 /* Errors: CONFIG, with the folder and the reason. */

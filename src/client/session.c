@@ -275,7 +275,7 @@ static void hold(struct hf_session *session, struct hf_time now,
         tell(session, HF_NEWS_GRANTED);
         return;
     }
-    begin(session, &session->main, HF_REQUEST_KEEP);
+    begin(session, &session->main, HF_REQUEST_MIN_HOLD);
     session->main.holds = &session->hold;
     session->main.hold_count = 1;
     session->main.holder = session->options.holder;

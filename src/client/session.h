@@ -18,7 +18,7 @@
 #include "base/time.h"
 #include "client/deadline.h"
 #include "client/transport.h"
-#include "core/request.h"
+#include "api/request.h"
 
 enum hf_news {
     HF_NEWS_NONE,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* HTTP over the Unix socket of an arbiter. lockrun is linked statically, so it
- * has no other library for this than src/net/http.c. */
+ * has no other library for this than src/http/http.c. */
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "client/http.h"
-#include "net/http.h"
+#include "http/http.h"
 
 enum { HEAD_MAX = 16384, ANSWER_MAX = 1 << 20, READ_SIZE = 16384 };
 
@@ -18,7 +18,7 @@ struct conn {
     int fd;
     bool has_served;    /* an answer has arrived through it before */
     bool is_full;       /* the socket takes no more bytes for now */
-    struct hf_ask *ask; /* NULL: idle */
+    struct hf_http_call *call; /* NULL: idle */
     struct hf_http_reader reader;
     struct hf_buf out;
     size_t sent;
@@ -30,8 +30,8 @@ struct socket_client {
     struct sockaddr_un address;
     int epoll;
     struct conn *conns;
-    struct hf_ask *first; /* answered */
-    struct hf_ask **end;
+    struct hf_http_call *first; /* answered */
+    struct hf_http_call **end;
 };
 
 static struct socket_client *own(struct hf_http_client *client)
@@ -48,8 +48,8 @@ static void conn_free(struct socket_client *client, struct conn *conn)
     while (*at != conn)
         at = &(*at)->next;
     *at = conn->next;
-    if (conn->ask)
-        conn->ask->conn = NULL;
+    if (conn->call)
+        conn->call->conn = NULL;
     /* Closing is not enough while a child has a copy of the descriptor. */
     if (client->epoll >= 0)
         (void)epoll_ctl(client->epoll, EPOLL_CTL_DEL, conn->fd, NULL);
@@ -100,35 +100,35 @@ static struct conn *conn_new(struct socket_client *client)
 
 /* ---- answers ------------------------------------------------------------- */
 
-static void answered(struct socket_client *client, struct hf_ask *ask)
+static void answered(struct socket_client *client, struct hf_http_call *call)
 {
-    ask->link = NULL;
-    *client->end = ask;
-    client->end = &ask->link;
+    call->link = NULL;
+    *client->end = call;
+    client->end = &call->link;
 }
 
-static void failed(struct socket_client *client, struct hf_ask *ask, int errnum)
+static void failed(struct socket_client *client, struct hf_http_call *call, int errnum)
 {
-    ask->status = 0;
-    (void)hf_error_set_errno(&ask->error, HF_ERR_UNAVAILABLE, errnum,
+    call->status = 0;
+    (void)hf_error_set_errno(&call->error, HF_ERR_UNAVAILABLE, errnum,
                              "cannot reach the arbiter at %s",
                              client->address.sun_path);
-    answered(client, ask);
+    answered(client, call);
 }
 
-static void start(struct socket_client *client, struct hf_ask *ask);
+static void start(struct socket_client *client, struct hf_http_call *call);
 
 /* The connection ended before the answer did. */
 static void broken(struct socket_client *client, struct conn *conn, int errnum)
 {
-    struct hf_ask *ask = conn->ask;
+    struct hf_http_call *call = conn->call;
     bool was_idle = conn->has_served && hf_http_reader_is_empty(&conn->reader);
 
     conn_free(client, conn);
-    if (ask && was_idle)
-        start(client, ask);
-    else if (ask)
-        failed(client, ask, errnum);
+    if (call && was_idle)
+        start(client, call);
+    else if (call)
+        failed(client, call, errnum);
 }
 
 /* ---- sending ------------------------------------------------------------- */
@@ -151,71 +151,71 @@ static int send_more(struct socket_client *client, struct conn *conn)
     return watch(client, conn, EPOLL_CTL_MOD, false);
 }
 
-static enum hf_err write_request(const struct hf_ask *ask, struct hf_buf *to)
+static enum hf_err write_request(const struct hf_http_call *call, struct hf_buf *to)
 {
     static const struct hf_http_header json[] = {
         {"Content-Type", "application/json"}, {NULL, NULL}};
 
     hf_buf_reset(to);
-    return hf_http_add_request(to, ask->method, ask->target.data, "localhost",
-                               ask->body.size ? json : NULL, ask->body.data,
-                               ask->body.size);
+    return hf_http_add_request(to, call->method, call->target.data, "localhost",
+                               call->body.size ? json : NULL, call->body.data,
+                               call->body.size);
 }
 
-static void start(struct socket_client *client, struct hf_ask *ask)
+static void start(struct socket_client *client, struct hf_http_call *call)
 {
     struct conn *conn = client->conns;
     int errnum;
 
-    while (conn && conn->ask)
+    while (conn && conn->call)
         conn = conn->next;
     if (!conn)
         conn = conn_new(client);
     if (!conn) {
-        failed(client, ask, errno);
+        failed(client, call, errno);
         return;
     }
-    conn->ask = ask;
-    ask->conn = conn;
+    conn->call = call;
+    call->conn = conn;
     conn->sent = 0;
-    errnum = write_request(ask, &conn->out) ? ENOMEM : send_more(client, conn);
+    errnum = write_request(call, &conn->out) ? ENOMEM : send_more(client, conn);
     if (errnum)
         broken(client, conn, errnum);
 }
 
-static void socket_submit(struct hf_http_client *client, struct hf_ask *ask,
+static void socket_submit(struct hf_http_client *client, struct hf_http_call *call,
                           struct hf_time now)
 {
-    ask->status = 0;
-    ask->sent_at = now;
-    hf_buf_reset(&ask->answer);
-    start(own(client), ask);
+    call->status = 0;
+    call->sent_at = now;
+    hf_buf_reset(&call->answer);
+    start(own(client), call);
 }
 
-static void socket_cancel(struct hf_http_client *client, struct hf_ask *ask)
+static void socket_cancel(struct hf_http_client *client, struct hf_http_call *call)
 {
-    struct hf_ask **at = &own(client)->first;
+    struct hf_http_call **at = &own(client)->first;
 
-    if (ask->conn) {
-        conn_free(own(client), ask->conn);
+    if (call->conn) {
+        conn_free(own(client), call->conn);
         return;
     }
-    while (*at && *at != ask)
+    while (*at && *at != call)
         at = &(*at)->link;
     if (!*at)
         return;
-    *at = ask->link;
+    *at = call->link;
     if (!*at)
         own(client)->end = at;
 }
 
-static void socket_tell(struct hf_http_client *client, struct hf_ask *ask)
+static void socket_tell(struct hf_http_client *client, struct hf_http_call *call)
 {
     struct conn *conn = conn_new(own(client));
 
     if (!conn)
         return;
-    if (!write_request(ask, &conn->out))
+    if (!write_request(call, &conn->out))
         (void)send_more(own(client), conn);
     conn_free(own(client), conn);
 }
@@ -225,23 +225,23 @@ static void socket_tell(struct hf_http_client *client, struct hf_ask *ask)
 static void take_message(struct socket_client *client, struct conn *conn,
                          const struct hf_http_message *message)
 {
-    struct hf_ask *ask = conn->ask;
+    struct hf_http_call *call = conn->call;
     bool is_kept = message->is_kept;
 
-    hf_buf_reset(&ask->answer);
-    if (hf_buf_add(&ask->answer, message->body, message->body_size)) {
+    hf_buf_reset(&call->answer);
+    if (hf_buf_add(&call->answer, message->body, message->body_size)) {
         broken(client, conn, ENOMEM);
         return;
     }
-    ask->status = message->status;
-    ask->conn = NULL;
-    conn->ask = NULL;
+    call->status = message->status;
+    call->conn = NULL;
+    conn->call = NULL;
     conn->has_served = true;
     /* Nothing may follow before the next request. */
     if (!is_kept || hf_http_read(&conn->reader, &message) != HF_HTTP_MORE ||
         !hf_http_reader_is_empty(&conn->reader))
         conn_free(client, conn);
-    answered(client, ask);
+    answered(client, call);
 }
 
 static void receive(struct socket_client *client, struct conn *conn)
@@ -252,7 +252,7 @@ static void receive(struct socket_client *client, struct conn *conn)
 
     if (size < 0 && (errno == EAGAIN || errno == EINTR))
         return;
-    if (size <= 0 || !conn->ask) {
+    if (size <= 0 || !conn->call) {
         broken(client, conn, size < 0 ? errno : ECONNRESET);
         return;
     }
@@ -273,12 +273,12 @@ static void receive(struct socket_client *client, struct conn *conn)
     }
 }
 
-static struct hf_ask *socket_next(struct hf_http_client *client,
+static struct hf_http_call *socket_next(struct hf_http_client *client,
                                   struct hf_time now)
 {
     struct socket_client *self = own(client);
     struct epoll_event event;
-    struct hf_ask *ask;
+    struct hf_http_call *call;
 
     (void)now;
     while (!self->first && epoll_wait(self->epoll, &event, 1, 0) == 1) {
@@ -290,13 +290,13 @@ static struct hf_ask *socket_next(struct hf_http_client *client,
         else if (event.events & ~(uint32_t)EPOLLOUT)
             receive(self, conn);
     }
-    ask = self->first;
-    if (!ask)
+    call = self->first;
+    if (!call)
         return NULL;
-    self->first = ask->link;
+    self->first = call->link;
     if (!self->first)
         self->end = &self->first;
-    return ask;
+    return call;
 }
 
 static int socket_fd(struct hf_http_client *client)

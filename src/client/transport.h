@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * How requests reach a lock service: client/open.h opens one. Same functions as
- * a store; core/request.h says who owns a request. Used by client/session.c,
- * and by tools that need no session (client/ask.h).
+ * a store; api/request.h says who owns a request. Used by client/session.c,
+ * and by tools that need no session (client/call.h).
  */
 #ifndef HF_CLIENT_TRANSPORT_H
 #define HF_CLIENT_TRANSPORT_H
@@ -10,7 +10,7 @@
 #include <stdbool.h>
 
 #include "base/time.h"
-#include "core/request.h"
+#include "api/request.h"
 
 struct hf_transport;
 

@@ -15,7 +15,7 @@ static const struct hf_op_kind *const kinds[] = {
     [HF_REQUEST_SESSION_CLOSE] = &hf_op_session_close,
     [HF_REQUEST_JOB] = &hf_op_job,
     [HF_REQUEST_ACQUIRE] = &hf_op_acquire,
-    [HF_REQUEST_KEEP] = &hf_op_keep,
+    [HF_REQUEST_MIN_HOLD] = &hf_op_min_hold,
     [HF_REQUEST_RENEW] = &hf_op_renew,
     [HF_REQUEST_RELEASE] = &hf_op_release,
     [HF_REQUEST_NOT_STARTED] = &hf_op_not_started,
@@ -54,11 +54,11 @@ struct hf_core *hf_core_new(const struct hf_core_options *options,
     return core;
 }
 
-static void free_heirs(struct hf_release *release)
+static void free_next_holders(struct hf_release *release)
 {
-    for (size_t i = 0; release->heirs && i < HF_HANDOFF_MAX; i++)
-        hf_value_clear(&release->heirs[i].value);
-    free(release->heirs);
+    for (size_t i = 0; release->next_holders && i < HF_HANDOFF_MAX; i++)
+        hf_value_clear(&release->next_holders[i].value);
+    free(release->next_holders);
 }
 
 static void op_free(struct hf_op *op)
@@ -68,10 +68,10 @@ static void op_free(struct hf_op *op)
         hf_value_clear(&op->u.acquire.holder_value);
         hf_value_clear(&op->u.acquire.session_value);
     } else if (op->kind == &hf_op_release) {
-        free_heirs(&op->u.release);
+        free_next_holders(&op->u.release);
         hf_value_clear(&op->u.release.ran);
         free(op->u.release.stale);
-    } else if (op->kind == &hf_op_keep) {
+    } else if (op->kind == &hf_op_min_hold) {
         hf_value_clear(&op->u.keep.value);
     } else if (op->kind == &hf_op_not_started) {
         hf_value_clear(&op->u.not_started.value);
@@ -126,7 +126,7 @@ static void free_all(struct hf_core *core, struct hf_op **list)
 
         delist(op);
         if (op->kind == &hf_op_acquire && op->u.acquire.waiter)
-            hf_keys_remove(&core->keys, op->u.acquire.waiter);
+            hf_queues_remove(&core->queues, op->u.acquire.waiter);
         op_free(op);
     }
 }
@@ -138,12 +138,12 @@ void hf_core_free(struct hf_core *core)
     bury(core);
     free_all(core, &core->ops);
     free_all(core, &core->blocked);
-    hf_keys_clear(&core->keys);
+    hf_queues_clear(&core->queues);
     hf_spaces_clear(core);
     free(core->seal.freezes.list);
     hf_timers_clear(&core->timers);
     hf_buf_clear(&core->trace);
-    free(core->tally);
+    free(core->refusals);
     free(core->cancels);
     free(core->sends);
     free(core->replies);
@@ -152,7 +152,7 @@ void hf_core_free(struct hf_core *core)
 
 bool hf_core_is_busy(const struct hf_core *core)
 {
-    return core->op_count > 0 || core->keys.waiters > 0;
+    return core->op_count > 0 || core->queues.waiters > 0;
 }
 
 static size_t most(size_t a, size_t b)
@@ -355,7 +355,7 @@ static enum hf_err take_request(struct hf_core *core,
     struct hf_op *op;
 
     hf_assert(request->kind < HF_REQUEST_COUNT);
-    if (core->op_count + core->keys.asleep >= core->options.ops_max)
+    if (core->op_count + core->queues.asleep >= core->options.ops_max)
         return HF_ERR_NOMEM;
     op = hf_op_new(core, kinds[request->kind], request);
     if (!op)
@@ -374,7 +374,7 @@ static void take_answer(struct hf_core *core, struct hf_store_request *answer)
     hf_assert(send->out);
     send->out = false;
     if (!op) {
-        hf_wait_heard(core, hf_line_of_watch(send));
+        hf_wait_changed(core, hf_wait_queue_of_watch(send));
         return;
     }
     hf_timers_set(&core->timers, &op->timer, HF_TIME_NEVER);
@@ -424,7 +424,7 @@ static void expired(struct hf_op *op)
 static void take_timer(struct hf_core *core)
 {
     uint64_t ops = core->timers.turns;
-    uint64_t waiters = core->keys.timers.turns;
+    uint64_t waiters = core->queues.timers.turns;
     struct hf_timer *timer;
 
     while ((timer = hf_timers_ring(&core->timers, core->now, ops))) {
@@ -437,7 +437,7 @@ static void take_timer(struct hf_core *core)
         else
             op->kind->timer(op);
     }
-    while ((timer = hf_timers_ring(&core->keys.timers, core->now, waiters)))
+    while ((timer = hf_timers_ring(&core->queues.timers, core->now, waiters)))
         hf_wait_wake(core, (struct hf_waiter *)timer);
 }
 
@@ -472,29 +472,29 @@ static void resume(struct hf_core *core)
         hf_seal_forget(core);
 }
 
-enum hf_err hf_core_step(struct hf_core *core, const struct hf_event *event,
+enum hf_err hf_core_step(struct hf_core *core, const struct hf_input *input,
                          struct hf_output *output)
 {
     enum hf_err err = HF_ERR_OK;
 
     bury(core);
-    hf_keys_bury(&core->keys);
-    core->now = event->now;
-    core->wall = event->wall;
+    hf_queues_bury(&core->queues);
+    core->now = input->now;
+    core->wall = input->wall;
     core->cancel_count = 0;
     core->send_count = 0;
     core->reply_count = 0;
-    switch (event->kind) {
-    case HF_EVENT_REQUEST:
-        err = take_request(core, event->request);
+    switch (input->kind) {
+    case HF_INPUT_REQUEST:
+        err = take_request(core, input->request);
         break;
-    case HF_EVENT_ANSWER:
-        take_answer(core, event->answer);
+    case HF_INPUT_ANSWER:
+        take_answer(core, input->answer);
         break;
-    case HF_EVENT_GONE:
-        take_gone(core, event->request);
+    case HF_INPUT_GONE:
+        take_gone(core, input->request);
         break;
-    case HF_EVENT_TIMER:
+    case HF_INPUT_TIMER:
         take_timer(core);
         break;
     }
@@ -507,7 +507,7 @@ enum hf_err hf_core_step(struct hf_core *core, const struct hf_event *event,
         .replies = core->replies,
         .reply_count = core->reply_count,
         .wake_at = hf_time_min(hf_timers_next(&core->timers),
-                               hf_timers_next(&core->keys.timers)),
+                               hf_timers_next(&core->queues.timers)),
     };
     return err;
 }

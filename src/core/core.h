@@ -17,8 +17,8 @@
 #include "base/err.h"
 #include "base/siphash.h"
 #include "base/time.h"
-#include "core/class.h"
-#include "core/request.h"
+#include "api/class.h"
+#include "api/request.h"
 #include "store/store.h"
 
 struct hf_core;
@@ -54,15 +54,15 @@ struct hf_core_classes {
     size_t count;
 };
 
-enum hf_event_kind {
-    HF_EVENT_REQUEST, /* a client's request */
-    HF_EVENT_ANSWER,  /* the store's answer to one of our sends */
-    HF_EVENT_GONE,    /* the client cancelled the request */
-    HF_EVENT_TIMER    /* wake_at was reached */
+enum hf_input_kind {
+    HF_INPUT_REQUEST, /* a client's request */
+    HF_INPUT_ANSWER,  /* the store's answer to one of our sends */
+    HF_INPUT_GONE,    /* the client cancelled the request */
+    HF_INPUT_TIMER    /* wake_at was reached */
 };
 
-struct hf_event {
-    enum hf_event_kind kind;
+struct hf_input {
+    enum hf_input_kind kind;
     struct hf_time now;
     struct hf_wall wall;
     struct hf_request *request;      /* REQUEST, GONE */
@@ -92,7 +92,7 @@ void hf_core_free(struct hf_core *core);
  * accepted. After GONE the core no longer uses the request; if it is granted
  * later, the hold is released.
  */
-enum hf_err hf_core_step(struct hf_core *core, const struct hf_event *event,
+enum hf_err hf_core_step(struct hf_core *core, const struct hf_input *input,
                          struct hf_output *output);
 /*
  * What was decided since the last call, and why: one line for each decision,

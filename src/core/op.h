@@ -13,7 +13,7 @@
 #include "base/timers.h"
 #include "core/core.h"
 #include "core/freeze.h"
-#include "core/keys.h"
+#include "core/wait_queues.h"
 #include "core/quota.h"
 #include "core/record.h"
 #include "core/txn.h"
@@ -46,7 +46,7 @@ extern const struct hf_op_kind hf_op_session_open;
 extern const struct hf_op_kind hf_op_session_close;
 extern const struct hf_op_kind hf_op_job;
 extern const struct hf_op_kind hf_op_acquire;
-extern const struct hf_op_kind hf_op_keep;
+extern const struct hf_op_kind hf_op_min_hold;
 extern const struct hf_op_kind hf_op_renew;
 extern const struct hf_op_kind hf_op_release;
 extern const struct hf_op_kind hf_op_not_started;
@@ -109,16 +109,16 @@ struct hf_release {
     bool unsure;                     /* the outcome of a try was unknown */
     struct hf_store_identity expect; /* the store that the token is from */
     unsigned retries;
-    size_t heir_count;
-    struct hf_heir *heirs; /* HF_HANDOFF_MAX of them; allocated when needed */
+    size_t next_count;
+    struct hf_next_holder *next_holders; /* HF_HANDOFF_MAX of them; allocated when needed */
     struct hf_result result;
-    struct hf_value ran; /* see core/ran.h; without text: none is written */
+    struct hf_value ran; /* see core/last_run.h; without text: none is written */
     char ran_path[HF_PATH_SIZE];
     char (*stale)[HF_PATH_SIZE]; /* paths to sweep; allocated when needed */
 };
 
 /* A waiter that gets the key next. */
-struct hf_heir {
+struct hf_next_holder {
     char path[HF_PATH_SIZE]; /* its row in the queue */
     char hold[HF_PATH_SIZE]; /* the hold or share that it gets */
     uint64_t revision;
@@ -241,8 +241,8 @@ struct hf_core {
     struct hf_op *blocked;   /* those that do */
     size_t op_count;         /* of both */
     struct hf_timers timers; /* of the operations */
-    struct hf_keys keys;
-    struct hf_tally_set *tally; /* all sets; NULL until the first refusal */
+    struct hf_queues queues;
+    struct hf_refusals_set *refusals; /* all sets; NULL until the first refusal */
     struct hf_op *graveyard;    /* ended in this step; freed in the next */
     struct hf_seal seal;
     struct hf_space *spaces; /* the most recently used first */
@@ -275,7 +275,7 @@ void hf_op_prefixes(struct hf_op *op, const char *prefix);
 /* Send a request, with a deadline for the answer. */
 void hf_op_send(struct hf_op *op, struct hf_send *send);
 /* The same for a watch, which has no deadline. `op` is NULL if it belongs to a
- * line of core->keys. */
+ * wait queue of core->queues. */
 void hf_send_watch(struct hf_core *core, struct hf_op *op,
                    struct hf_send *send);
 /* Does nothing if the store does not have it. */
@@ -298,7 +298,7 @@ void hf_op_end(struct hf_op *op);
 
 /* ---- op_list.c ---- */
 
-/* An ACQUIRE is about to be answered with BUSY: count it (core/tally.h). */
+/* An ACQUIRE is about to be answered with BUSY: count it (core/refusals.h). */
 void hf_list_count_refusal(const struct hf_op *op);
 
 /* ---- seal.c ---- */
@@ -319,7 +319,7 @@ bool hf_seal_agrees(const struct hf_core *core, const struct hf_record *record);
 bool hf_seal_continues(const struct hf_core *core,
                        const struct hf_record *record);
 
-/* ---- since.c ---- */
+/* ---- age.c ---- */
 
 /* Record that the hold or wait begins now. */
 void hf_since_now(const struct hf_core *core, struct hf_holder *who);
@@ -377,10 +377,10 @@ bool hf_policy_allows(struct hf_op *op, const struct hf_class *class);
 /* ---- op_wait.c ---- */
 
 /* A waiter that sleeps: its time has come, its client has gone, or the store
- * has answered the watch of its line. */
+ * has answered the watch of its wait queue. */
 void hf_wait_wake(struct hf_core *core, struct hf_waiter *waiter);
 void hf_wait_gone(struct hf_core *core, struct hf_waiter *waiter);
-void hf_wait_heard(struct hf_core *core, struct hf_line *line);
+void hf_wait_changed(struct hf_core *core, struct hf_wait_queue *queue);
 /* The ACQUIRE ends: free its waiter, and let the next one look after the key.
  */
 void hf_wait_over(struct hf_op *op);
@@ -394,10 +394,10 @@ void hf_wait_over(struct hf_op *op);
  */
 void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
                     enum hf_mode mode, const struct hf_action_result *rows);
-/* Set release->heirs to the waiters that get the key next, with their encoded
+/* Set release->next holders to the waiters that get the key next, with their encoded
  * holds: the head of the queue and, if it is shared, the shared waiters that
  * directly follow it, at most HF_HANDOFF_MAX. If memory runs out there may be
  * none; the waiters then find the free key when they poll. */
-void hf_queue_heirs(struct hf_op *op, const struct hf_action_result *rows);
+void hf_queue_next_holders(struct hf_op *op, const struct hf_action_result *rows);
 
 #endif

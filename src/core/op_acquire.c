@@ -20,7 +20,7 @@ enum {
     READ_HOLD,
     READ_SHARE,
     READ_WAIT,
-    READ_FLOOR,
+    READ_MIN_HOLD,
     READ_SHARES,
     READ_WAITS
 };
@@ -41,7 +41,7 @@ void hf_acquire_reads(struct hf_op *op, enum hf_side side)
     (void)hf_txn_get(txn, side, op->paths.hold);
     (void)hf_txn_get(txn, side, op->paths.share);
     (void)hf_txn_get(txn, side, op->paths.wait);
-    (void)hf_txn_get(txn, side, op->paths.floor);
+    (void)hf_txn_get(txn, side, op->paths.min_hold);
     (void)hf_txn_list(txn, side, op->paths.shares, 1);
     (void)hf_txn_list(txn, side, op->paths.waits, WAITS_READ);
 }
@@ -58,7 +58,7 @@ void hf_acquire_see(const struct hf_op *op, struct hf_acquire_seen *seen)
         .hold = hf_txn_record(txn, at + READ_HOLD),
         .share = hf_txn_record(txn, at + READ_SHARE),
         .wait = hf_txn_record(txn, at + READ_WAIT),
-        .floor = hf_txn_record(txn, at + READ_FLOOR),
+        .min_hold = hf_txn_record(txn, at + READ_MIN_HOLD),
         .shares = hf_txn_list_of(txn, at + READ_SHARES),
         .waits = hf_txn_list_of(txn, at + READ_WAITS),
     };
@@ -166,7 +166,7 @@ static void look_first(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
-static void try_it(struct hf_op *op)
+static void send_grant(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
@@ -175,7 +175,7 @@ static void try_it(struct hf_op *op)
     hf_txn_begin(&op->txn);
     hf_acquire_guard(op);
     hf_txn_if_absent(&op->txn, op->paths.hold);
-    hf_txn_if_absent(&op->txn, op->paths.floor);
+    hf_txn_if_absent(&op->txn, op->paths.min_hold);
     if (acquire->mode == HF_EXCLUSIVE)
         hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
     hf_txn_if_prefix_absent(&op->txn, op->paths.waits);
@@ -209,7 +209,7 @@ void hf_acquire_go(struct hf_op *op)
         hf_wait_enqueue(op);
     else if (op->core->options.traits.cheap_conflict && !acquire->quota.space &&
              !hf_is_frozen(op))
-        try_it(op);
+        send_grant(op);
     else
         look_first(op);
 }
@@ -236,7 +236,7 @@ static void acquire_start(struct hf_op *op)
 /* ---- outcomes ----------------------------------------------------------- */
 
 /* The client has gone: release the hold, and retry until that is certain. */
-static void give_back(struct hf_op *op, uint64_t revision)
+static void release_orphan(struct hf_op *op, uint64_t revision)
 {
     hf_txn_begin(&op->txn);
     hf_txn_if_unchanged(&op->txn, hf_acquire_mine(op), revision);
@@ -284,14 +284,14 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
                      : "given back, as the client has gone; granted",
              (unsigned long long)revision, why_granted(op));
     if (!request) {
-        give_back(op, revision);
+        release_orphan(op, revision);
         return;
     }
     if (!hf_token_make(op->core->seal.epoch, revision, &request->token)) {
         hf_op_reply(op, HF_ANSWER_FAILED);
         (void)hf_error_set(&request->error, HF_ERR_UNAVAILABLE,
                            "the store has used up its revisions or epochs");
-        give_back(op, revision);
+        release_orphan(op, revision);
         return;
     }
     request->session = acquire->session;
@@ -329,7 +329,7 @@ void hf_acquire_tell_who(struct hf_op *op, const struct hf_acquire_seen *seen)
     if (!request)
         return;
     if (!who)
-        who = seen->floor;
+        who = seen->min_hold;
     if (!who && seen->shares->record_count > 0)
         who = &seen->shares->records[0];
     if (!who && seen->waits->record_count > 0)
@@ -350,7 +350,7 @@ static const char *why_busy(const struct hf_acquire_seen *seen)
 {
     if (seen->hold)
         return "somebody holds it";
-    if (seen->floor)
+    if (seen->min_hold)
         return "it is kept for a while";
     if (seen->shares->count > 0)
         return "others share it";
@@ -541,14 +541,14 @@ static void tried(struct hf_op *op)
         hf_acquire_go(op);
         return;
     }
-    if (op->state == HF_ACQUIRE_READ && !seen.hold && !seen.floor &&
+    if (op->state == HF_ACQUIRE_READ && !seen.hold && !seen.min_hold &&
         (acquire->mode == HF_SHARED || seen.shares->count == 0) &&
         seen.waits->count == 0 && !hf_is_frozen(op)) {
         /* The epoch may have changed since the read was sent. */
         if (!op->request)
             hf_op_end(op);
         else if (hf_seal_need(op) && hf_quota_admits(op, HF_QUOTA_HOLDS))
-            try_it(op);
+            send_grant(op);
         return;
     }
     if (!op->request || hf_time_reached(acquire->until, op->core->now)) {
@@ -667,7 +667,7 @@ static void orphan_answer(struct hf_op *op)
         ++op->u.acquire.retries <= RETRIES_MAX) {
         uint64_t revision = op->txn.conditions[0].revision;
 
-        give_back(op, revision);
+        release_orphan(op, revision);
         return;
     }
     /* Released, or the end of the session's lease will release it. */

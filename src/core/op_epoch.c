@@ -256,7 +256,7 @@ static void advance(struct hf_op *op)
     hf_txn_delete_prefix(&op->txn, HF_THEN, op->paths.waits);
     hf_txn_delete_prefix(&op->txn, HF_THEN, op->paths.session);
     hf_txn_delete_prefix(&op->txn, HF_THEN, HF_PATH_ROOT "request/");
-    hf_txn_delete_prefix(&op->txn, HF_THEN, op->paths.floor);
+    hf_txn_delete_prefix(&op->txn, HF_THEN, op->paths.min_hold);
     hf_seal_forget(op->core);
     hf_op_send(op, &op->txn.send);
 }

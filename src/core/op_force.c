@@ -278,9 +278,9 @@ static void carry_out(struct hf_op *op, uint64_t request_revision)
         hf_txn_delete(&op->txn, HF_THEN, forcing->hold);
     else
         put(op, forcing->revoked, forcing->record.hold.lease);
-    /* The floor of a shared key may be that of another holder. */
+    /* The minimum hold of a shared key may be that of another holder. */
     if (forcing->record.hold.kind == HF_HOLD)
-        hf_txn_delete(&op->txn, HF_THEN, op->paths.floor);
+        hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     hf_op_send(op, &op->txn.send);
 }
 

@@ -8,11 +8,11 @@
 
 #include "core/force.h"
 #include "core/op.h"
-#include "core/ran.h"
-#include "core/tally.h"
+#include "core/last_run.h"
+#include "core/refusals.h"
 
 enum { START, READ, LEASES };
-enum { READ_HOLDS, READ_SHARES, READ_WAITS, READ_FLOORS, READ_REVOKED };
+enum { READ_HOLDS, READ_SHARES, READ_WAITS, READ_MIN_HOLDS, READ_REVOKED };
 enum { SHOW_MAX = HF_STORE_LIST_MAX };
 
 static void read_begin(struct hf_op *op)
@@ -37,7 +37,7 @@ static void list_ended(struct hf_op *op)
     for (size_t i = 0; i < 2; i++) {
         char *prefix = op->u.looking.ran[i];
 
-        hf_ran_path(prefix, op->core->wall, periods[i], op->request->key);
+        hf_last_run_path(prefix, op->core->wall, periods[i], op->request->key);
         (void)hf_txn_list(&op->txn, HF_THEN, prefix, op->request->limit);
     }
     hf_op_send(op, &op->txn.send);
@@ -51,10 +51,10 @@ void hf_list_count_refusal(const struct hf_op *op)
     /* A service that is not shared ends with its one client. */
     if (!core->options.is_shared || op->request->wait_ms)
         return;
-    if (!core->tally)
-        core->tally = calloc(HF_TALLY_SETS, sizeof(*core->tally));
-    if (core->tally)
-        hf_tally_add(&core->tally[hf_tally_set_of(key)], key, core->wall);
+    if (!core->refusals)
+        core->refusals = calloc(HF_REFUSALS_SETS, sizeof(*core->refusals));
+    if (core->refusals)
+        hf_refusals_add(&core->refusals[hf_refusals_set_of(key)], key, core->wall);
 }
 
 static void list_refused(struct hf_op *op)
@@ -62,8 +62,8 @@ static void list_refused(struct hf_op *op)
     struct hf_request *request = op->request;
     size_t shown = 0;
 
-    for (size_t i = 0; op->core->tally && i < HF_TALLY_SETS; i++) {
-        if (hf_tally_list(&op->core->tally[i], op->core->wall, request)) {
+    for (size_t i = 0; op->core->refusals && i < HF_REFUSALS_SETS; i++) {
+        if (hf_refusals_list(&op->core->refusals[i], op->core->wall, request)) {
             hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
             return;
         }
@@ -108,7 +108,7 @@ static void list_start(struct hf_op *op)
     (void)hf_txn_list(&op->txn, HF_THEN, op->paths.hold, limit);
     (void)hf_txn_list(&op->txn, HF_THEN, op->paths.shares, limit);
     (void)hf_txn_list(&op->txn, HF_THEN, op->paths.waits, limit);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.floor, limit);
+    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.min_hold, limit);
     read_send(op);
 }
 
@@ -135,7 +135,7 @@ static void show_start(struct hf_op *op)
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.hold);
     (void)hf_txn_list(&op->txn, HF_THEN, op->paths.shares, SHOW_MAX);
     (void)hf_txn_list(&op->txn, HF_THEN, op->paths.waits, waiters_to_show(op));
-    (void)hf_txn_get(&op->txn, HF_THEN, op->paths.floor);
+    (void)hf_txn_get(&op->txn, HF_THEN, op->paths.min_hold);
     read_send(op);
 }
 
@@ -221,7 +221,7 @@ static void gather(struct hf_op *op)
                                      .text = "out of memory for the list"};
             enum hf_err err =
                 request->ended
-                    ? hf_ran_info(&list->records[i], info)
+                    ? hf_last_run_info(&list->records[i], info)
                     : hf_record_info(&list->records[i], info, &error);
 
             /* Fail, because a list must not omit a valid record. */

@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * NOT_STARTED: record a failure as the last run of a key (core/ran.h). The key
+ * NOT_STARTED: record a failure as the last run of a key (core/last_run.h). The key
  * is not taken, not even for a moment: that could turn away a job that works.
  * Allowed for those who may lock the key.
  */
 #include <string.h>
 
 #include "core/op.h"
-#include "core/ran.h"
+#include "core/last_run.h"
 
 static void start(struct hf_op *op)
 {
@@ -32,11 +32,11 @@ static void start(struct hf_op *op)
     memcpy(info.who.class_name, class->name, sizeof(info.who.class_name));
     hf_policy_name_grant(op, info.who.grant);
     hf_since_now(op->core, &info.who);
-    if (hf_ran_encode(&info, value)) {
+    if (hf_last_run_encode(&info, value)) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
         return;
     }
-    hf_ran_path(op->u.not_started.path, op->core->wall, HF_PERIOD_CURRENT,
+    hf_last_run_path(op->u.not_started.path, op->core->wall, HF_PERIOD_CURRENT,
                 request->key);
     hf_txn_begin(&op->txn);
     hf_txn_if_unchanged(&op->txn, HF_PATH_ROOT "epoch",

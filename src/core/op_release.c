@@ -7,17 +7,17 @@
  * waiter's row is attached to its lease, so an unchanged row proves that the
  * lease exists.
  *
- * If the client says how its job ended, that is put as well (core/ran.h). A
+ * If the client says how its job ended, that is put as well (core/last_run.h). A
  * store that does not take it is asked again without: a full one can delete.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "core/op.h"
-#include "core/ran.h"
+#include "core/last_run.h"
 
 enum { START, LOOK, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP };
-enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_FLOOR };
+enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_MIN_HOLD };
 enum { RETRIES_MAX = 6 };
 /* One release in eight removes up to 16 old results: more than they add. */
 enum { SWEEP_EVERY = 8, SWEEP_MAX = HF_STORE_ACTIONS_MAX };
@@ -39,7 +39,7 @@ static void reads(struct hf_op *op, enum hf_side side)
     (void)hf_txn_get(&op->txn, side, op->paths.epoch);
     (void)hf_txn_list(&op->txn, side, op->paths.waits, HF_HANDOFF_MAX);
     (void)hf_txn_get(&op->txn, side, op->paths.hold);
-    (void)hf_txn_get(&op->txn, side, op->paths.floor);
+    (void)hf_txn_get(&op->txn, side, op->paths.min_hold);
 }
 
 /* Without memory for it, the key is released all the same. */
@@ -51,9 +51,9 @@ static void note_result(struct hf_op *op, const struct hf_holder *who)
 
     if (!info.result.ending || !hf_result_is_valid(&info.result))
         return;
-    hf_ran_path(release->ran_path, op->core->wall, HF_PERIOD_CURRENT,
+    hf_last_run_path(release->ran_path, op->core->wall, HF_PERIOD_CURRENT,
                 release->hold.key);
-    (void)hf_ran_encode(&info, &release->ran);
+    (void)hf_last_run_encode(&info, &release->ran);
 }
 
 /* For a release that does not read the hold: the client says who it is. */
@@ -90,7 +90,7 @@ static void put_result(struct hf_op *op)
                    release->ran.size, 0);
     if (sweeps(op))
         (void)hf_txn_list(&op->txn, HF_THEN,
-                          hf_ran_prefix(op->core->wall, HF_PERIOD_STALE),
+                          hf_last_run_prefix(op->core->wall, HF_PERIOD_STALE),
                           SWEEP_MAX);
 }
 
@@ -161,18 +161,18 @@ static void release_alone(struct hf_op *op, bool even_if_awaited)
     hf_op_send(op, &op->txn.send);
 }
 
-static void put_heirs(struct hf_op *op)
+static void put_next_holders(struct hf_op *op)
 {
     const struct hf_release *release = &op->u.release;
     size_t i;
 
-    for (i = 0; i < release->heir_count; i++) {
-        const struct hf_heir *heir = &release->heirs[i];
+    for (i = 0; i < release->next_count; i++) {
+        const struct hf_next_holder *next_holder = &release->next_holders[i];
 
-        hf_txn_if_unchanged(&op->txn, heir->path, heir->revision);
-        hf_txn_delete(&op->txn, HF_THEN, heir->path);
-        hf_txn_put(&op->txn, HF_THEN, heir->hold, heir->value.text,
-                   heir->value.size, heir->lease);
+        hf_txn_if_unchanged(&op->txn, next_holder->path, next_holder->revision);
+        hf_txn_delete(&op->txn, HF_THEN, next_holder->path);
+        hf_txn_put(&op->txn, HF_THEN, next_holder->hold, next_holder->value.text,
+                   next_holder->value.size, next_holder->lease);
     }
 }
 
@@ -180,7 +180,7 @@ static void put_heirs(struct hf_op *op)
 static void hand_off(struct hf_op *op)
 {
     const struct hf_release *release = &op->u.release;
-    bool overwritten = strcmp(release->heirs[0].hold, op->paths.hold) == 0;
+    bool overwritten = strcmp(release->next_holders[0].hold, op->paths.hold) == 0;
 
     if (hf_is_frozen(op)) {
         release_alone(op, true);
@@ -190,8 +190,8 @@ static void hand_off(struct hf_op *op)
     op->txn.send.store.expect = op->core->seal.identity;
     hf_txn_if_unchanged(&op->txn, op->paths.epoch, op->core->seal.revision);
     hf_txn_if_unchanged(&op->txn, mine(op), my_revision(op));
-    hf_txn_if_absent(&op->txn, op->paths.floor);
-    put_heirs(op);
+    hf_txn_if_absent(&op->txn, op->paths.min_hold);
+    put_next_holders(op);
     if (!overwritten)
         hf_txn_delete(&op->txn, HF_THEN, mine(op));
     delete_session(op);
@@ -209,9 +209,9 @@ static void pass_on_shared(struct hf_op *op)
     op->txn.send.store.expect = op->core->seal.identity;
     hf_txn_if_unchanged(&op->txn, op->paths.epoch, op->core->seal.revision);
     hf_txn_if_absent(&op->txn, op->paths.hold);
-    hf_txn_if_absent(&op->txn, op->paths.floor);
+    hf_txn_if_absent(&op->txn, op->paths.min_hold);
     hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
-    put_heirs(op);
+    put_next_holders(op);
     op->state = SHARED_HANDOFF;
     hf_op_send(op, &op->txn.send);
 }
@@ -260,7 +260,7 @@ static void released(struct hf_op *op)
 {
     if (op->state == HANDOFF && op->txn.branch.held)
         hf_trace(op, "released, and passed on to %zu of those who wait",
-                 op->u.release.heir_count);
+                 op->u.release.next_count);
     else
         hf_trace(op, "released");
     hf_op_reply(op, HF_ANSWER_DONE);
@@ -307,11 +307,11 @@ static void blocked(struct hf_op *op)
     }
     if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
         hf_seal_forget(op->core);
-    hf_queue_heirs(op, hf_txn_list_of(&op->txn, READ_WAITS));
+    hf_queue_next_holders(op, hf_txn_list_of(&op->txn, READ_WAITS));
     /* While --hold-min keeps the key, it is passed to nobody; waiters poll. */
-    if (release->heir_count == 0 || ++release->retries > RETRIES_MAX ||
+    if (release->next_count == 0 || ++release->retries > RETRIES_MAX ||
         release->hold.mode == HF_SHARED ||
-        hf_txn_record(&op->txn, READ_FLOOR)) {
+        hf_txn_record(&op->txn, READ_MIN_HOLD)) {
         release_alone(op, true);
         return;
     }
@@ -368,7 +368,7 @@ static void went(struct hf_op *op)
     struct hf_release *release = &op->u.release;
 
     if (op->state == PLAIN && release->hold.mode == HF_SHARED &&
-        release->heir_count > 0 && op->core->seal.known &&
+        release->next_count > 0 && op->core->seal.known &&
         !op->core->seal.sealed && !hf_is_frozen(op)) {
         pass_on_shared(op);
         return;

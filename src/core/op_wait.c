@@ -27,7 +27,7 @@ enum { DEEP_FACTOR = 4 };
  * them shares this many polls a second. */
 enum { CROWD_POLLS = 64, CROWD_MAX_S = 120 };
 
-/* The next in line polls after 25 ms first, then after 50 and so on. */
+/* The next in wait queue polls after 25 ms first, then after 50 and so on. */
 enum { FIRST_POLL_MS = 25, EARLY_POLLS = 5 };
 
 /*
@@ -71,7 +71,7 @@ void hf_wait_enqueue(struct hf_op *op)
     if (!hf_policy_allows_here(op))
         return;
     if (!acquire->waiter)
-        acquire->waiter = hf_keys_add(&op->core->keys, op->request->key);
+        acquire->waiter = hf_queues_add(&op->core->queues, op->request->key);
     if (!acquire->waiter) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for another waiter");
         return;
@@ -100,7 +100,7 @@ static bool may_go(const struct hf_op *op, const struct hf_acquire_seen *seen)
 {
     const struct hf_acquire *acquire = &op->u.acquire;
 
-    return !seen->hold && !seen->floor && acquire->ahead_count == 0 &&
+    return !seen->hold && !seen->min_hold && acquire->ahead_count == 0 &&
            !acquire->deep && !seen->share && !hf_is_frozen(op) &&
            (acquire->mode == HF_SHARED || seen->shares->count == 0);
 }
@@ -155,7 +155,7 @@ void hf_wait_enqueued(struct hf_op *op)
 
 static struct hf_timers *timers_of(struct hf_core *core)
 {
-    return &core->keys.timers;
+    return &core->queues.timers;
 }
 
 /* End the operation, and keep of it what the waiter needs. */
@@ -180,7 +180,7 @@ static struct hf_waiter *fall_asleep(struct hf_op *op)
     waiter->ahead_count = acquire->ahead_count;
     memcpy(waiter->grant, acquire->grant, sizeof(waiter->grant));
     memcpy(waiter->ahead, acquire->ahead, sizeof(waiter->ahead));
-    op->core->keys.asleep++;
+    op->core->queues.asleep++;
     op->request = NULL;
     acquire->waiter = NULL;
     hf_op_end(op);
@@ -195,7 +195,7 @@ static struct hf_op *wake_up(struct hf_core *core, struct hf_waiter *waiter)
 
     if (!op)
         return NULL;
-    core->keys.asleep--;
+    core->queues.asleep--;
     waiter->asleep = false;
     if (waiter->request)
         waiter->request->waiter = NULL;
@@ -215,31 +215,31 @@ static struct hf_op *wake_up(struct hf_core *core, struct hf_waiter *waiter)
     acquire->ahead_count = waiter->ahead_count;
     memcpy(acquire->grant, waiter->grant, sizeof(acquire->grant));
     memcpy(acquire->ahead, waiter->ahead, sizeof(acquire->ahead));
-    hf_op_paths(op, waiter->line->key, waiter->session.id, waiter->grant);
+    hf_op_paths(op, waiter->queue->key, waiter->session.id, waiter->grant);
     return op;
 }
 
 /* Watch the row of the first waiter, from its last read on. */
-static void watch(struct hf_core *core, struct hf_line *line)
+static void watch(struct hf_core *core, struct hf_wait_queue *queue)
 {
-    struct hf_store_request *store = &line->watch.store;
+    struct hf_store_request *store = &queue->watch.store;
 
     hf_store_request_clear(store);
-    hf_hex(line->first->grant, HF_GRANT_ID_SIZE, line->row_grant);
+    hf_hex(queue->first->grant, HF_GRANT_ID_SIZE, queue->row_grant);
     store->kind = HF_STORE_WATCH;
-    store->prefix = hf_bytes_of(line->row);
-    store->after = line->first->looked_at;
+    store->prefix = hf_bytes_of(queue->row);
+    store->after = queue->first->looked_at;
     /* The head of the queue must know that it is, because it polls for all. */
     store->wake =
-        line->first->deep ? HF_WAKE_CHANGED_OR_FIRST : HF_WAKE_CHANGED;
-    hf_send_watch(core, NULL, &line->watch);
+        queue->first->deep ? HF_WAKE_CHANGED_OR_FIRST : HF_WAKE_CHANGED;
+    hf_send_watch(core, NULL, &queue->watch);
 }
 
 /* Let the first waiter look, in the next step, how things are. */
-static void rouse_first(struct hf_core *core, struct hf_line *line)
+static void rouse_first(struct hf_core *core, struct hf_wait_queue *queue)
 {
-    if (line->first && line->first->asleep)
-        hf_timers_set(timers_of(core), &line->first->timer, core->now);
+    if (queue->first && queue->first->asleep)
+        hf_timers_set(timers_of(core), &queue->first->timer, core->now);
 }
 
 void hf_wait_stay(struct hf_op *op)
@@ -249,27 +249,27 @@ void hf_wait_stay(struct hf_op *op)
     uint64_t created = op->u.acquire.wait_created;
     const struct hf_waiter *first;
     struct hf_waiter *waiter;
-    struct hf_line *line;
+    struct hf_wait_queue *queue;
 
     if (!op->request || hf_time_reached(op->u.acquire.until, core->now)) {
         hf_wait_leave(op);
         return;
     }
     waiter = fall_asleep(op);
-    line = waiter->line;
-    first = line->first;
-    hf_keys_place(waiter, created);
+    queue = waiter->queue;
+    first = queue->first;
+    hf_queues_position(waiter, created);
     hf_timers_set(timers_of(core), &waiter->timer, waiter->until);
-    if (line->first != first && first) {
+    if (queue->first != first && first) {
         /* Somebody else is the first one now. */
-        hf_send_cancel(core, &line->watch);
-        rouse_first(core, line);
-    } else if (line->first == waiter) {
+        hf_send_cancel(core, &queue->watch);
+        rouse_first(core, queue);
+    } else if (queue->first == waiter) {
         hf_timers_set(timers_of(core), &waiter->timer,
                       hf_time_min(waiter->until,
                                   hf_time_add(core->now, poll_after(waiter))));
         if (!deaf)
-            watch(core, line);
+            watch(core, queue);
     }
 }
 
@@ -283,8 +283,8 @@ void hf_wait_wake(struct hf_core *core, struct hf_waiter *waiter)
         return;
     }
     hf_timers_set(timers_of(core), &waiter->timer, HF_TIME_NEVER);
-    if (waiter->line->first == waiter)
-        hf_send_cancel(core, &waiter->line->watch);
+    if (waiter->queue->first == waiter)
+        hf_send_cancel(core, &waiter->queue->watch);
     if (hf_time_reached(waiter->until, core->now))
         hf_wait_leave(op);
     else
@@ -298,25 +298,25 @@ void hf_wait_gone(struct hf_core *core, struct hf_waiter *waiter)
     hf_wait_wake(core, waiter);
 }
 
-void hf_wait_heard(struct hf_core *core, struct hf_line *line)
+void hf_wait_changed(struct hf_core *core, struct hf_wait_queue *queue)
 {
-    if (line->watch.store.outcome != HF_OUTCOME_FAILED && line->first &&
-        line->first->asleep)
-        hf_wait_wake(core, line->first);
+    if (queue->watch.store.outcome != HF_OUTCOME_FAILED && queue->first &&
+        queue->first->asleep)
+        hf_wait_wake(core, queue->first);
 }
 
 void hf_wait_over(struct hf_op *op)
 {
     const struct hf_acquire *acquire = &op->u.acquire;
     struct hf_core *core = op->core;
-    struct hf_line *line;
+    struct hf_wait_queue *queue;
     struct hf_waiter *next;
 
     if (!acquire->waiter)
         return;
-    line = acquire->waiter->line;
-    next = acquire->waiter == line->first ? acquire->waiter->next : NULL;
-    hf_keys_remove(&core->keys, acquire->waiter);
+    queue = acquire->waiter->queue;
+    next = acquire->waiter == queue->first ? acquire->waiter->next : NULL;
+    hf_queues_remove(&core->queues, acquire->waiter);
     if (!next || !next->asleep)
         return;
     if (acquire->has_key && acquire->mode == HF_EXCLUSIVE) {
@@ -324,9 +324,9 @@ void hf_wait_over(struct hf_op *op)
         hf_timers_set(
             timers_of(core), &next->timer,
             hf_time_min(next->until, hf_time_add(core->now, hf_span_ms(1000))));
-        watch(core, line);
+        watch(core, queue);
     } else {
-        rouse_first(core, line);
+        rouse_first(core, queue);
     }
 }
 
@@ -374,7 +374,7 @@ static void take_if_free(struct hf_op *op)
     hf_acquire_guard(op);
     hf_txn_if_unchanged(&op->txn, op->paths.wait, acquire->wait_revision);
     hf_txn_if_absent(&op->txn, op->paths.hold);
-    hf_txn_if_absent(&op->txn, op->paths.floor);
+    hf_txn_if_absent(&op->txn, op->paths.min_hold);
     if (acquire->mode == HF_EXCLUSIVE)
         hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
     for (i = 0; i < acquire->ahead_count; i++)

@@ -10,7 +10,7 @@
 
 #include "core/force.h"
 #include "core/op.h"
-#include "core/ran.h"
+#include "core/last_run.h"
 
 /* A page must fit into an answer of an arbiter. */
 enum { PAGE_BYTES_MAX = 1000000 };
@@ -22,10 +22,10 @@ struct seen {
     bool is_result;      /* `info` says how a job ended */
     bool is_not_started; /* a result without a hold, and the client wants those
                           */
-    bool is_record;      /* `info` is a hold, share, waiter or floor */
+    bool is_record;      /* `info` is a hold, share, waiter or minimum hold */
     struct hf_hold_info info;
     bool is_force; /* `info` is the hold that a force-release is about */
-    enum hf_notice_kind force_kind;
+    enum hf_event_kind force_kind;
     struct hf_force_words force;
 };
 
@@ -86,7 +86,7 @@ static bool has_other_half(const struct step *step, const struct seen *of)
         if (other->is_record &&
             other->change->is_delete != of->change->is_delete &&
             (other->info.kind == HF_WAITER) != (of->info.kind == HF_WAITER) &&
-            other->info.kind != HF_FLOOR &&
+            other->info.kind != HF_MIN_HOLD &&
             is_same_grant(&other->info, &of->info))
             return true;
     }
@@ -94,7 +94,7 @@ static bool has_other_half(const struct step *step, const struct seen *of)
 }
 
 /* Did a holder lose the key in the same step? */
-static bool has_giver(const struct step *step, const struct seen *of)
+static bool has_previous_holder(const struct step *step, const struct seen *of)
 {
     size_t i;
 
@@ -116,7 +116,7 @@ static bool is_forced(const struct step *step, const struct seen *of)
     for (size_t i = 0; step->has_details && i < step->count; i++) {
         const struct seen *other = &step->seen[i];
 
-        if (other->is_force && other->force_kind == HF_NOTICE_FORCED &&
+        if (other->is_force && other->force_kind == HF_EVENT_FORCED &&
             is_same_grant(&other->info, &of->info))
             return true;
     }
@@ -136,35 +136,35 @@ static bool advances_epoch(const struct step *step)
 
 /* Find the meaning of a put. False if there is nothing to report. */
 static bool judge_put(const struct step *step, const struct seen *seen,
-                      enum hf_notice_kind *kind)
+                      enum hf_event_kind *kind)
 {
     if (seen->is_force) {
         *kind = seen->force_kind;
         return true;
     }
     if (seen->is_result) {
-        *kind = HF_NOTICE_NOT_STARTED;
+        *kind = HF_EVENT_NOT_STARTED;
         return true;
     }
     switch (seen->info.kind) {
     case HF_HOLD:
     case HF_SHARE:
-        *kind = has_other_half(step, seen) && has_giver(step, seen)
-                    ? HF_NOTICE_HANDED_OVER
-                    : HF_NOTICE_GRANTED;
+        *kind = has_other_half(step, seen) && has_previous_holder(step, seen)
+                    ? HF_EVENT_HANDED_OVER
+                    : HF_EVENT_GRANTED;
         return true;
     case HF_WAITER:
-        *kind = HF_NOTICE_QUEUED;
+        *kind = HF_EVENT_QUEUED;
         return seen->change->record.created == seen->change->revision;
-    case HF_FLOOR:
-        *kind = HF_NOTICE_KEPT;
+    case HF_MIN_HOLD:
+        *kind = HF_EVENT_KEPT;
         return true;
     }
     return false;
 }
 
 static bool judge_delete(const struct step *step, const struct seen *seen,
-                         enum hf_notice_kind *kind)
+                         enum hf_event_kind *kind)
 {
     bool is_waiter = seen->info.kind == HF_WAITER;
 
@@ -172,14 +172,14 @@ static bool judge_delete(const struct step *step, const struct seen *seen,
         return false;
     if (is_waiter && has_other_half(step, seen))
         return false;
-    if (seen->info.kind == HF_FLOOR)
-        *kind = HF_NOTICE_FREED;
+    if (seen->info.kind == HF_MIN_HOLD)
+        *kind = HF_EVENT_FREED;
     else if (seen->change->by_lease)
-        *kind = is_waiter ? HF_NOTICE_WAIT_ENDED : HF_NOTICE_ENDED;
+        *kind = is_waiter ? HF_EVENT_WAIT_ENDED : HF_EVENT_ENDED;
     else if (advances_epoch(step))
-        *kind = HF_NOTICE_OUTDATED;
+        *kind = HF_EVENT_OUTDATED;
     else
-        *kind = is_waiter ? HF_NOTICE_LEFT : HF_NOTICE_RELEASED;
+        *kind = is_waiter ? HF_EVENT_LEFT : HF_EVENT_RELEASED;
     return true;
 }
 
@@ -192,16 +192,16 @@ static bool is_asked_for(const struct hf_request *request,
 }
 
 /* A step writes at most one result for a key. */
-static void add_result(const struct step *step, struct hf_notice *notice)
+static void add_result(const struct step *step, struct hf_event *event)
 {
     for (size_t i = 0; step->has_details && i < step->count; i++) {
         const struct hf_hold_info *ran = &step->seen[i].info;
 
         if (step->seen[i].is_result &&
-            (notice->kind == HF_NOTICE_HANDED_OVER
-                 ? ran->token && strcmp(ran->key, notice->info.key) == 0
-                 : is_same_grant(ran, &notice->info)))
-            notice->result = ran->result;
+            (event->kind == HF_EVENT_HANDED_OVER
+                 ? ran->token && strcmp(ran->key, event->info.key) == 0
+                 : is_same_grant(ran, &event->info)))
+            event->result = ran->result;
     }
 }
 
@@ -227,13 +227,13 @@ static void judge_step(struct hf_request *request, const struct step *step,
     for (is_put = 0; is_put < 2; is_put++) {
         for (i = 0; i < step->count; i++) {
             const struct seen *seen = &step->seen[i];
-            struct hf_notice *notice = &request->notices[request->notice_count];
+            struct hf_event *event = &request->events[request->event_count];
 
             if (!(seen->is_record || seen->is_force || seen->is_not_started) ||
                 seen->change->is_delete == (is_put == 1) ||
                 !is_asked_for(request, &seen->info) ||
-                !(is_put ? judge_put(step, seen, &notice->kind)
-                         : judge_delete(step, seen, &notice->kind)))
+                !(is_put ? judge_put(step, seen, &event->kind)
+                         : judge_delete(step, seen, &event->kind)))
                 continue;
             if (skip) {
                 skip--;
@@ -241,16 +241,16 @@ static void judge_step(struct hf_request *request, const struct step *step,
             }
             *bytes += bytes_of(seen);
             request->more =
-                request->most && (request->notice_count == request->most ||
+                request->most && (request->event_count == request->most ||
                                   *bytes > PAGE_BYTES_MAX);
             if (request->more)
                 return;
-            notice->revision = seen->change->revision;
-            notice->wall_ms = seen->change->wall_ms;
-            notice->info = seen->info;
-            notice->force = seen->force;
-            add_result(step, notice);
-            request->notice_count++;
+            event->revision = seen->change->revision;
+            event->wall_ms = seen->change->wall_ms;
+            event->info = seen->info;
+            event->force = seen->force;
+            add_result(step, event);
+            request->event_count++;
         }
     }
 }
@@ -265,9 +265,9 @@ static enum hf_err see_force(struct seen *seen)
     seen->is_force = true;
     seen->info = force.hold;
     seen->force = force.words;
-    seen->force_kind = !force.words.approved_by[0] ? HF_NOTICE_FORCE_ASKED
-                       : force.fenced              ? HF_NOTICE_FORCED
-                                                   : HF_NOTICE_REVOKED;
+    seen->force_kind = !force.words.approved_by[0] ? HF_EVENT_FORCE_ASKED
+                       : force.fenced              ? HF_EVENT_FORCED
+                                                   : HF_EVENT_REVOKED;
     return HF_ERR_OK;
 }
 
@@ -287,13 +287,13 @@ static enum hf_err see(const struct hf_change *change, struct seen *seen)
     err = hf_record_info(&change->record, &seen->info, NULL);
     seen->is_record = !err;
     if (err == HF_ERR_DAMAGED && !change->is_delete) {
-        err = hf_ran_info(&change->record, &seen->info);
+        err = hf_last_run_info(&change->record, &seen->info);
         seen->is_result = !err;
     }
     return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
 }
 
-/* Fill request->notices. False if out of memory. */
+/* Fill request->events. False if out of memory. */
 static bool judge(struct hf_op *op, const struct hf_store_request *store)
 {
     struct hf_request *request = op->request;
@@ -303,8 +303,8 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
     bool is_whole;
     size_t i;
 
-    request->notices = calloc(store->change_count, sizeof(*request->notices));
-    is_whole = seen && request->notices;
+    request->events = calloc(store->change_count, sizeof(*request->events));
+    is_whole = seen && request->events;
     for (i = 0; is_whole && !request->more && i < store->change_count; i++) {
         is_whole = !see(&store->changes[i], &seen[i]);
         if (!hf_policy_shows(op, seen[i].info.key))
@@ -342,14 +342,14 @@ static void changed(struct hf_op *op, const struct hf_store_request *store)
     }
     if (op->request->more)
         revision =
-            op->request->notices[op->request->notice_count - 1].revision - 1;
-    if (op->request->notice_count > 0 ||
+            op->request->events[op->request->event_count - 1].revision - 1;
+    if (op->request->event_count > 0 ||
         (op->request->until && revision >= op->request->until)) {
         tell(op, revision);
         return;
     }
-    free(op->request->notices);
-    op->request->notices = NULL;
+    free(op->request->events);
+    op->request->events = NULL;
     watch_on(op, revision);
 }
 

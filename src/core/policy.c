@@ -89,7 +89,7 @@ static bool needs_session(enum hf_request_kind kind)
     case HF_REQUEST_SESSION_CLOSE:
     case HF_REQUEST_JOB:
     case HF_REQUEST_ACQUIRE:
-    case HF_REQUEST_KEEP:
+    case HF_REQUEST_MIN_HOLD:
     case HF_REQUEST_RENEW:
         return true;
     case HF_REQUEST_DESCRIBE:
@@ -443,7 +443,7 @@ bool hf_policy_allows(struct hf_op *op, const struct hf_class *class)
     case HF_REQUEST_DESCRIBE:
     case HF_REQUEST_SESSION_CLOSE:
     case HF_REQUEST_JOB:
-    case HF_REQUEST_KEEP:
+    case HF_REQUEST_MIN_HOLD:
     case HF_REQUEST_RENEW:
     case HF_REQUEST_RELEASE:
     case HF_REQUEST_FORCE:

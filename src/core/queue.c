@@ -70,56 +70,56 @@ void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
     acquire->deep = rows->count > rows->record_count;
 }
 
-static void name_heir(struct hf_op *op, struct hf_heir *heir,
+static void name_next_holder(struct hf_op *op, struct hf_next_holder *next_holder,
                       const struct hf_record *row, struct hf_holder *who)
 {
     char path[HF_PATH_SIZE];
 
-    memcpy(heir->path, row->key.data, row->key.size);
-    heir->path[row->key.size] = '\0';
-    heir->revision = row->changed;
-    heir->lease = row->lease;
+    memcpy(next_holder->path, row->key.data, row->key.size);
+    next_holder->path[row->key.size] = '\0';
+    next_holder->revision = row->changed;
+    next_holder->lease = row->lease;
     if (who->mode == HF_SHARED) {
         /* wait/KEY//GRANT becomes share/KEY//GRANT. */
-        const char *rest = heir->path + strlen(HF_PATH_ROOT "wait/");
+        const char *rest = next_holder->path + strlen(HF_PATH_ROOT "wait/");
 
         hf_path_of(path, "share", rest);
-        memcpy(heir->hold, path, sizeof(path));
+        memcpy(next_holder->hold, path, sizeof(path));
     } else {
-        memcpy(heir->hold, op->paths.hold, strlen(op->paths.hold) + 1);
+        memcpy(next_holder->hold, op->paths.hold, strlen(op->paths.hold) + 1);
     }
     who->epoch = op->core->seal.epoch;
     hf_since_now(op->core, who);
 }
 
-void hf_queue_heirs(struct hf_op *op, const struct hf_action_result *rows)
+void hf_queue_next_holders(struct hf_op *op, const struct hf_action_result *rows)
 {
     struct hf_release *release = &op->u.release;
     struct hf_holder who;
     size_t i;
 
-    release->heir_count = 0;
-    if (!release->heirs)
-        release->heirs = calloc(HF_HANDOFF_MAX, sizeof(*release->heirs));
-    if (!release->heirs)
+    release->next_count = 0;
+    if (!release->next_holders)
+        release->next_holders = calloc(HF_HANDOFF_MAX, sizeof(*release->next_holders));
+    if (!release->next_holders)
         return;
     for (i = 0; i < rows->record_count; i++) {
         const struct hf_record *row = &rows->records[i];
-        struct hf_heir *heir;
+        struct hf_next_holder *next_holder;
         bool shared;
 
-        if (release->heir_count == HF_HANDOFF_MAX)
+        if (release->next_count == HF_HANDOFF_MAX)
             return;
-        heir = &release->heirs[release->heir_count];
+        next_holder = &release->next_holders[release->next_count];
         if (!is_path(row) || hf_record_decode_holder(row->value, &who, NULL))
             return;
         shared = who.mode == HF_SHARED;
-        if (release->heir_count > 0 && !shared)
+        if (release->next_count > 0 && !shared)
             return;
-        name_heir(op, heir, row, &who);
-        if (hf_record_encode_holder(&who, &heir->value))
+        name_next_holder(op, next_holder, row, &who);
+        if (hf_record_encode_holder(&who, &next_holder->value))
             return;
-        release->heir_count++;
+        release->next_count++;
         if (!shared)
             return;
     }

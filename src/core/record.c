@@ -100,7 +100,7 @@ static void lay_all(struct hf_paths *paths, char **room, const char *key,
     paths->epoch = lay(room, "epoch", "", "");
     paths->session = session ? lay(room, "session/", session, "") : "";
     paths->hold = lay(room, "hold/", key, "");
-    paths->floor = lay(room, "floor/", key, "");
+    paths->min_hold = lay(room, "floor/", key, "");
     paths->shares = lay(room, "share/", key, behind);
     paths->waits = lay(room, "wait/", key, behind);
     paths->share = paths->wait = "";
@@ -276,7 +276,7 @@ enum hf_err hf_record_info(const struct hf_record *record,
         {HF_PATH_ROOT "hold/", HF_HOLD},
         {HF_PATH_ROOT "share/", HF_SHARE},
         {HF_PATH_ROOT "wait/", HF_WAITER},
-        {HF_PATH_ROOT "floor/", HF_FLOOR},
+        {HF_PATH_ROOT "floor/", HF_MIN_HOLD},
     };
     struct hf_bytes key = record->key;
     enum hf_err err;

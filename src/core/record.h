@@ -13,13 +13,13 @@
  *   share/KEY//GRANT   a shared holder                        (session's lease)
  *   wait/KEY//GRANT    a waiter; ordered by creation revision (waiter's lease)
  *   floor/KEY          nobody gets the key while this exists  (its own lease)
- *   ran/PERIOD/KEY     how the last job ended, see core/ran.h
+ *   ran/PERIOD/KEY     how the last job ended, see core/last_run.h
  */
 #ifndef HF_CORE_RECORD_H
 #define HF_CORE_RECORD_H
 
 #include "base/buf.h"
-#include "core/request.h"
+#include "api/request.h"
 
 #define HF_PATH_ROOT "holdfast/"
 #define HF_PATH_MAP HF_PATH_ROOT "map"
@@ -35,7 +35,7 @@ struct hf_paths {
     const char *share;
     const char *waits; /* prefix */
     const char *wait;
-    const char *floor;
+    const char *min_hold;
 };
 
 enum { HF_PATHS_ROOM = 8 * HF_PATH_SIZE };
@@ -110,7 +110,7 @@ enum hf_err hf_record_decode_map(const struct hf_record *found,
                                  struct hf_map_record *map,
                                  struct hf_error *error);
 
-/* Decode a hold, share, waiter or floor, and check that its path is right.
+/* Decode a hold, share, waiter or minimum hold, and check that its path is right.
  * Errors: DAMAGED, NOMEM. */
 enum hf_err hf_record_info(const struct hf_record *record,
                            struct hf_hold_info *info, struct hf_error *error);

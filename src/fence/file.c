@@ -22,20 +22,20 @@ enum hf_err hf_fence_file_open(struct hf_fence_file *file, struct hf_sys *sys,
 
     file->sys = sys;
     file->stage = (struct hf_fence_stage){.fd = -1};
-    err = hf_fence_place_find(&file->place, sys, path, error);
+    err = hf_fence_path_find(&file->place, sys, path, error);
     if (!err)
         err = hf_fence_mark_name(&file->place, "", name, error);
     if (!err && !force)
-        err = hf_fence_place_is_local(&file->place, sys, error);
+        err = hf_fence_path_is_local(&file->place, sys, error);
     if (!err)
-        err = hf_fence_place_may_write(&file->place, error);
+        err = hf_fence_path_may_write(&file->place, error);
     return err;
 }
 
 void hf_fence_file_clear(struct hf_fence_file *file)
 {
     hf_fence_stage_clear(&file->stage, &file->place, file->sys);
-    hf_fence_place_clear(&file->place, file->sys);
+    hf_fence_path_clear(&file->place, file->sys);
 }
 
 enum hf_err hf_fence_file_ask(struct hf_fence_file *file,
@@ -82,7 +82,7 @@ static enum hf_err begin(struct writing *writing, struct hf_fence_file *file,
                          const struct hf_fence_claim *claim,
                          struct hf_error *error)
 {
-    struct hf_fence_place *place = &file->place;
+    struct hf_fence_path *place = &file->place;
     enum hf_err err;
 
     writing->file = file;
@@ -92,9 +92,9 @@ static enum hf_err begin(struct writing *writing, struct hf_fence_file *file,
     if (!err)
         err = hf_fence_check(&writing->mark.mark, claim, place->path, error);
     if (!err)
-        err = hf_fence_place_look(place, file->sys, error);
+        err = hf_fence_path_look(place, file->sys, error);
     if (!err)
-        err = hf_fence_place_may_write(place, error);
+        err = hf_fence_path_may_write(place, error);
     if (!err)
         hf_fence_stage_sweep(&file->stage, place, file->sys);
     return err;
@@ -105,7 +105,7 @@ static enum hf_err begin(struct writing *writing, struct hf_fence_file *file,
 static void end(struct writing *writing)
 {
     struct hf_sys *sys = writing->file->sys;
-    const struct hf_fence_place *place = &writing->file->place;
+    const struct hf_fence_path *place = &writing->file->place;
     char name[HF_FENCE_MARK_NAME_MAX + 1];
 
     if (writing->fd < 0)
@@ -337,8 +337,8 @@ enum hf_err hf_fence_file_look(struct hf_sys *sys, const char *path,
                                struct hf_fence_file_status *status,
                                struct hf_error *error)
 {
-    struct hf_fence_place place;
-    enum hf_err err = hf_fence_place_find(&place, sys, path, error);
+    struct hf_fence_path place;
+    enum hf_err err = hf_fence_path_find(&place, sys, path, error);
 
     if (!err)
         err = hf_fence_mark_peek(&place, sys, &status->mark, error);
@@ -352,6 +352,6 @@ enum hf_err hf_fence_file_look(struct hf_sys *sys, const char *path,
                            (!place.exists || mark->inode != place.stat.st_ino);
         status->is_cut = mark->is_appending && !status->is_other;
     }
-    hf_fence_place_clear(&place, sys);
+    hf_fence_path_clear(&place, sys);
     return err;
 }

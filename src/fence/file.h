@@ -24,7 +24,7 @@
 #include "base/err.h"
 #include "base/sys.h"
 #include "fence/file_mark.h"
-#include "fence/file_place.h"
+#include "fence/file_path.h"
 #include "fence/file_stage.h"
 #include "fence/rule.h"
 
@@ -34,7 +34,7 @@
  */
 struct hf_fence_file {
     struct hf_sys *sys;
-    struct hf_fence_place place;
+    struct hf_fence_path place;
     struct hf_fence_stage stage;
 };
 

@@ -19,7 +19,7 @@ struct room {
     char other_value[VALUE_MAX];
 };
 
-static enum hf_err not_kept(const struct hf_fence_place *place,
+static enum hf_err not_kept(const struct hf_fence_path *place,
                             const char *what, int errnum,
                             struct hf_error *error)
 {
@@ -28,7 +28,7 @@ static enum hf_err not_kept(const struct hf_fence_place *place,
                              what, place->path);
 }
 
-static enum hf_err copy_owner(const struct hf_fence_place *place,
+static enum hf_err copy_owner(const struct hf_fence_path *place,
                               struct hf_sys *sys, int to,
                               struct hf_error *error)
 {
@@ -100,7 +100,7 @@ static int copy_value(struct room *room, int from, int to, const char *name)
     return fsetxattr(to, name, room->value, (size_t)size, 0) ? -errno : 0;
 }
 
-static enum hf_err copy_names(const struct hf_fence_place *place,
+static enum hf_err copy_names(const struct hf_fence_path *place,
                               struct room *room, int from, int to,
                               struct hf_error *error)
 {
@@ -132,7 +132,7 @@ static enum hf_err copy_names(const struct hf_fence_place *place,
  * Open the file to read its attributes. fgetxattr(2) does not work on O_PATH
  * descriptors; if the file is not readable, open it for writing.
  */
-static int open_to_look(const struct hf_fence_place *place, struct hf_sys *sys)
+static int open_to_look(const struct hf_fence_path *place, struct hf_sys *sys)
 {
     const int flags = O_NOFOLLOW | O_NONBLOCK | O_NOCTTY;
     int fd = sys->open(sys, place->folder, place->name, O_RDONLY | flags, 0);
@@ -142,7 +142,7 @@ static int open_to_look(const struct hf_fence_place *place, struct hf_sys *sys)
     return fd;
 }
 
-enum hf_err hf_fence_attr_copy(const struct hf_fence_place *place,
+enum hf_err hf_fence_attr_copy(const struct hf_fence_path *place,
                                struct hf_sys *sys, int to,
                                struct hf_error *error)
 {

@@ -8,13 +8,13 @@
 
 #include "base/err.h"
 #include "base/sys.h"
-#include "fence/file_place.h"
+#include "fence/file_path.h"
 
 /*
  * Give `to` the attributes of the file at `place`. Errors: DENIED, UNAVAILABLE,
  * NOSPACE, with a message that says which attribute could not be kept; NOMEM.
  */
-enum hf_err hf_fence_attr_copy(const struct hf_fence_place *place,
+enum hf_err hf_fence_attr_copy(const struct hf_fence_path *place,
                                struct hf_sys *sys, int to,
                                struct hf_error *error);
 

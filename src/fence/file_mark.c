@@ -48,7 +48,7 @@ static const struct hf_field fields[] = {
     HF_FIELD_END,
 };
 
-enum hf_err hf_fence_mark_name(const struct hf_fence_place *place,
+enum hf_err hf_fence_mark_name(const struct hf_fence_path *place,
                                const char *suffix,
                                char name[HF_FENCE_MARK_NAME_MAX + 1],
                                struct hf_error *error)
@@ -70,7 +70,7 @@ enum hf_err hf_fence_mark_name(const struct hf_fence_place *place,
     return HF_ERR_OK;
 }
 
-static enum hf_err damaged(const struct hf_fence_place *place,
+static enum hf_err damaged(const struct hf_fence_path *place,
                            struct hf_error *error)
 {
     return hf_error_set(
@@ -149,7 +149,7 @@ static enum hf_err encode(const struct hf_fence_file_mark *mark,
 
 /* ---- the file ----------------------------------------------------------- */
 
-static enum hf_err read_places(const struct hf_fence_place *place,
+static enum hf_err read_places(const struct hf_fence_path *place,
                                struct hf_sys *sys, int fd,
                                struct hf_fence_file_mark *mark,
                                struct hf_error *error)
@@ -179,7 +179,7 @@ static enum hf_err read_places(const struct hf_fence_place *place,
 
 /* Returns a descriptor or -errno; -EBADF if it is not a regular file, or has
  * hard links. */
-static int open_mark(const struct hf_fence_place *place, struct hf_sys *sys,
+static int open_mark(const struct hf_fence_path *place, struct hf_sys *sys,
                      const char *name, int flags)
 {
     struct stat stat;
@@ -199,7 +199,7 @@ static int open_mark(const struct hf_fence_place *place, struct hf_sys *sys,
     return result;
 }
 
-static enum hf_err cannot_open(const struct hf_fence_place *place,
+static enum hf_err cannot_open(const struct hf_fence_path *place,
                                const char *name, int errnum,
                                struct hf_error *error)
 {
@@ -213,7 +213,7 @@ static enum hf_err cannot_open(const struct hf_fence_place *place,
                              place->path, name);
 }
 
-enum hf_err hf_fence_mark_peek(const struct hf_fence_place *place,
+enum hf_err hf_fence_mark_peek(const struct hf_fence_path *place,
                                struct hf_sys *sys,
                                struct hf_fence_file_mark *mark,
                                struct hf_error *error)
@@ -240,7 +240,7 @@ enum hf_err hf_fence_mark_peek(const struct hf_fence_place *place,
  * mark the group and mode of the file. (If the file is new too, both get the
  * defaults.) Ignore errors: other users then get a permission error.
  */
-static void share_mark(const struct hf_fence_place *place, struct hf_sys *sys,
+static void share_mark(const struct hf_fence_path *place, struct hf_sys *sys,
                        int fd)
 {
     mode_t others = S_IRGRP | S_IWGRP | S_IROTH | S_IWOTH;
@@ -254,7 +254,7 @@ static void share_mark(const struct hf_fence_place *place, struct hf_sys *sys,
     sys->fchmod(sys, fd, S_IRUSR | S_IWUSR | (place->stat.st_mode & others));
 }
 
-static int open_or_make(const struct hf_fence_place *place, struct hf_sys *sys,
+static int open_or_make(const struct hf_fence_path *place, struct hf_sys *sys,
                         const char *name)
 {
     int fd = open_mark(place, sys, name, O_RDWR);
@@ -271,7 +271,7 @@ static int open_or_make(const struct hf_fence_place *place, struct hf_sys *sys,
 }
 
 /* Does `name` still refer to the locked file? 1, 0 or -errno. */
-static int is_named(const struct hf_fence_place *place, struct hf_sys *sys,
+static int is_named(const struct hf_fence_path *place, struct hf_sys *sys,
                     const char *name, int fd)
 {
     struct stat here;
@@ -285,7 +285,7 @@ static int is_named(const struct hf_fence_place *place, struct hf_sys *sys,
     return here.st_ino == there.st_ino && here.st_dev == there.st_dev;
 }
 
-enum hf_err hf_fence_mark_lock(const struct hf_fence_place *place,
+enum hf_err hf_fence_mark_lock(const struct hf_fence_path *place,
                                struct hf_sys *sys, int *fd_out,
                                struct hf_fence_file_mark *mark,
                                struct hf_error *error)
@@ -327,7 +327,7 @@ enum hf_err hf_fence_mark_lock(const struct hf_fence_place *place,
                              "cannot lock the mark of %s", place->path);
 }
 
-enum hf_err hf_fence_mark_write(const struct hf_fence_place *place,
+enum hf_err hf_fence_mark_write(const struct hf_fence_path *place,
                                 struct hf_sys *sys, int fd,
                                 struct hf_fence_file_mark *mark,
                                 struct hf_error *error)

@@ -21,7 +21,7 @@ enum { CHUNK_BYTES = 256 * 1024 };
 
 /* ---- opening ------------------------------------------------------------ */
 
-static int random_name(const struct hf_fence_place *place, struct hf_sys *sys,
+static int random_name(const struct hf_fence_path *place, struct hf_sys *sys,
                        char name[NAME_MAX + 1])
 {
     uint64_t random;
@@ -37,7 +37,7 @@ static int random_name(const struct hf_fence_place *place, struct hf_sys *sys,
 /* Create a named file, for file systems without O_TMPFILE. Returns a descriptor
  * or -errno. */
 static int open_named(struct hf_fence_stage *stage,
-                      const struct hf_fence_place *place, struct hf_sys *sys)
+                      const struct hf_fence_path *place, struct hf_sys *sys)
 {
     struct stat stat;
     int result = random_name(place, sys, stage->name);
@@ -63,7 +63,7 @@ static int open_named(struct hf_fence_stage *stage,
 }
 
 enum hf_err hf_fence_stage_open(struct hf_fence_stage *stage,
-                                const struct hf_fence_place *place,
+                                const struct hf_fence_path *place,
                                 struct hf_sys *sys, struct hf_error *error)
 {
     stage->size = 0;
@@ -108,7 +108,7 @@ static bool wait_for(int input)
 }
 
 enum hf_err hf_fence_stage_fill(struct hf_fence_stage *stage,
-                                const struct hf_fence_place *place,
+                                const struct hf_fence_path *place,
                                 struct hf_sys *sys, int input,
                                 struct hf_error *error)
 {
@@ -149,7 +149,7 @@ enum hf_err hf_fence_stage_fill(struct hf_fence_stage *stage,
 /* Give the unnamed file a name. linkat(2) cannot replace a file, so rename
  * follows. */
 static int name_it(struct hf_fence_stage *stage,
-                   const struct hf_fence_place *place)
+                   const struct hf_fence_path *place)
 {
     char self[64];
     int result;
@@ -173,7 +173,7 @@ static int name_it(struct hf_fence_stage *stage,
 }
 
 int hf_fence_stage_show(struct hf_fence_stage *stage,
-                        const struct hf_fence_place *place, struct hf_sys *sys)
+                        const struct hf_fence_path *place, struct hf_sys *sys)
 {
     int result = stage->name[0] ? 0 : name_it(stage, place);
 
@@ -186,7 +186,7 @@ int hf_fence_stage_show(struct hf_fence_stage *stage,
 }
 
 void hf_fence_stage_clear(struct hf_fence_stage *stage,
-                          const struct hf_fence_place *place,
+                          const struct hf_fence_path *place,
                           struct hf_sys *sys)
 {
     if (stage->fd < 0)
@@ -200,7 +200,7 @@ void hf_fence_stage_clear(struct hf_fence_stage *stage,
 
 /* ---- leftovers of other writers ----------------------------------------- */
 
-static void sweep_one(const struct hf_fence_place *place, struct hf_sys *sys,
+static void sweep_one(const struct hf_fence_path *place, struct hf_sys *sys,
                       const char *name)
 {
     int fd = sys->open(sys, place->folder, name,
@@ -213,7 +213,7 @@ static void sweep_one(const struct hf_fence_place *place, struct hf_sys *sys,
         sys->close(sys, fd);
 }
 
-static void sweep_named(const struct hf_fence_place *place, struct hf_sys *sys)
+static void sweep_named(const struct hf_fence_path *place, struct hf_sys *sys)
 {
     char prefix[HF_FENCE_MARK_NAME_MAX + 1];
     struct dirent *entry;
@@ -238,7 +238,7 @@ static void sweep_named(const struct hf_fence_place *place, struct hf_sys *sys)
 }
 
 void hf_fence_stage_sweep(const struct hf_fence_stage *stage,
-                          const struct hf_fence_place *place,
+                          const struct hf_fence_path *place,
                           struct hf_sys *sys)
 {
     char name[HF_FENCE_MARK_NAME_MAX + 1];

@@ -10,8 +10,8 @@ src_fence_libhf_fence_a_SOURCES = \
 	src/fence/file_attr.h \
 	src/fence/file_mark.c \
 	src/fence/file_mark.h \
-	src/fence/file_place.c \
-	src/fence/file_place.h \
+	src/fence/file_path.c \
+	src/fence/file_path.h \
 	src/fence/file_stage.c \
 	src/fence/file_stage.h \
 	src/fence/rule.c \
@@ -50,13 +50,13 @@ src_fence_libhf_s3_a_SOURCES = \
 	src/fence/s3_config.h \
 	src/fence/s3_http.c \
 	src/fence/s3_http.h \
-	src/fence/s3_place.c \
-	src/fence/s3_place.h \
 	src/fence/s3_probe.c \
 	src/fence/s3_probe.def \
 	src/fence/s3_probe.h \
 	src/fence/s3_put.c \
 	src/fence/s3_put.h \
 	src/fence/s3_sign.c \
-	src/fence/s3_sign.h
+	src/fence/s3_sign.h \
+	src/fence/s3_url.c \
+	src/fence/s3_url.h
 endif

@@ -24,8 +24,8 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "core/key.h"
-#include "core/token.h"
+#include "api/key.h"
+#include "api/token.h"
 
 /* An id has 1 to 128 characters of [A-Za-z0-9._@:+=%-]. The size includes the
  * NUL. */

@@ -68,7 +68,7 @@ void hf_s3_wait(struct hf_s3 *s3, unsigned int retry)
 /* ---- requests ----------------------------------------------------------- */
 
 static enum hf_err sign(struct hf_s3 *s3, const struct hf_s3_call *call,
-                        const struct hf_s3_place *place,
+                        const struct hf_s3_url *place,
                         struct hf_s3_headers *headers, struct hf_error *error)
 {
     const struct hf_s3_config *config = s3->config;
@@ -96,9 +96,9 @@ enum hf_err hf_s3_do(struct hf_s3 *s3, const struct hf_s3_call *call,
                      struct hf_s3_answer *answer, struct hf_error *error)
 {
     struct hf_s3_headers headers = {.count = 0};
-    struct hf_s3_place place;
+    struct hf_s3_url place;
     enum hf_err failed =
-        hf_s3_place_make(s3->config, call->name, &place, error);
+        hf_s3_url_make(s3->config, call->name, &place, error);
 
     if (failed)
         return failed;
@@ -261,12 +261,12 @@ enum hf_err hf_s3_explain(const struct hf_s3 *s3, const struct hf_s3_name *name,
     const char *region =
         hf_s3_headers_find(&answer->headers, "x-amz-bucket-region");
     enum hf_err err = error_of(answer);
-    struct hf_s3_place place;
+    struct hf_s3_url place;
     const char *hint;
     char message[200];
     char code[64];
 
-    if (hf_s3_place_make(s3->config, name, &place, NULL))
+    if (hf_s3_url_make(s3->config, name, &place, NULL))
         place.host[0] = '\0';
     if (answer->sent != HF_S3_ANSWERED)
         return hf_error_set(error, err, "s3://%s/%.200s at %.200s: %s",

@@ -15,7 +15,7 @@
 #include "fence/rule.h"
 #include "fence/s3_config.h"
 #include "fence/s3_http.h"
-#include "fence/s3_place.h"
+#include "fence/s3_url.h"
 
 enum { HF_S3_ETAG_SIZE = 128, HF_S3_PUT_ID_SIZE = 33 };
 

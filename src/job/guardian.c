@@ -219,7 +219,7 @@ bool guardian_has_killed(const struct guardian *guardian)
 bool guardian_got(const struct guardian *guardian, int number, pid_t sender,
                   struct hf_time since)
 {
-    return guardian->page && heard_has(&guardian->page->heard, guardian->pid,
+    return guardian->page && received_has(&guardian->page->received, guardian->pid,
                                        number, sender, since);
 }
 

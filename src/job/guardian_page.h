@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "job/heard.h"
+#include "job/received_signals.h"
 
 enum guardian_stage {
     GUARDIAN_STARTING,
@@ -47,7 +47,7 @@ struct guardian_page {
      * were left running (has_let_go, which is set before is_gone). */
     _Atomic bool is_gone;
     _Atomic bool has_let_go;
-    struct heard heard;
+    struct received received;
 
     /* Written by lockrun. Times are of the monotonic clock. */
     _Atomic int64_t term_at;

@@ -97,7 +97,7 @@ static void drain_signals(struct guard *guard)
     struct signalfd_siginfo info;
 
     while (read(guard->signal_fd, &info, sizeof(info)) > 0)
-        heard_note(&guard->page->heard, (int)info.ssi_signo,
+        received_note(&guard->page->received, (int)info.ssi_signo,
                    (pid_t)info.ssi_pid, guard->now);
 }
 

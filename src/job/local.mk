@@ -11,21 +11,21 @@ src_job_libhf_job_a_SOURCES = \
 	src/job/guardian_page.h \
 	src/job/guardian_watch.c \
 	src/job/guardian_watch.h \
-	src/job/handed.c \
-	src/job/handed.h \
-	src/job/heard.c \
-	src/job/heard.h \
 	src/job/pids.c \
 	src/job/pids.h \
 	src/job/proc.c \
 	src/job/proc.h \
 	src/job/program.c \
 	src/job/program.h \
+	src/job/received_signals.c \
+	src/job/received_signals.h \
+	src/job/signal_sentinel.c \
+	src/job/signal_sentinel.h \
 	src/job/signals.c \
 	src/job/signals.h \
+	src/job/socket_activation.c \
+	src/job/socket_activation.h \
 	src/job/spawn.c \
 	src/job/spawn.h \
 	src/job/tree.c \
-	src/job/tree.h \
-	src/job/witness.c \
-	src/job/witness.h
+	src/job/tree.h

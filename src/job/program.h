@@ -11,8 +11,8 @@
 #include <stdbool.h>
 
 #include "base/err.h"
-#include "core/key.h"
-#include "core/request.h"
+#include "api/key.h"
+#include "api/request.h"
 
 struct program {
     const char *name; /* as given */

@@ -11,7 +11,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "core/class.h"
+#include "api/class.h"
 
 enum hf_class_field_kind {
     HF_CLASS_FIELD_SPAN,     /* int64_t, milliseconds, from least to most */

@@ -39,14 +39,14 @@ static void deliver(struct hf_service *service, struct hf_request *request)
     service->end = &request->link;
 }
 
-static void step(struct hf_service *service, const struct hf_event *event)
+static void step(struct hf_service *service, const struct hf_input *input)
 {
     const struct hf_store_ops *ops = service->store->ops;
-    struct hf_request *request = event->request;
+    struct hf_request *request = input->request;
     struct hf_output output;
     size_t i;
 
-    if (hf_core_step(service->core, event, &output) && request) {
+    if (hf_core_step(service->core, input, &output) && request) {
         (void)hf_error_set(&request->error, HF_ERR_NOMEM,
                            "out of memory for another request");
         request->answer = HF_ANSWER_FAILED;
@@ -56,7 +56,7 @@ static void step(struct hf_service *service, const struct hf_event *event)
     for (i = 0; i < output.cancel_count; i++)
         ops->cancel(service->store, output.cancels[i]);
     for (i = 0; i < output.send_count; i++)
-        ops->submit(service->store, output.sends[i], event->now);
+        ops->submit(service->store, output.sends[i], input->now);
     for (i = 0; i < output.reply_count; i++)
         deliver(service, output.replies[i]);
 }
@@ -65,31 +65,31 @@ static void step(struct hf_service *service, const struct hf_event *event)
 static void pump(struct hf_service *service, struct hf_time now,
                  struct hf_wall wall)
 {
-    struct hf_event event = {.now = now, .wall = wall};
+    struct hf_input input = {.now = now, .wall = wall};
 
     for (;;) {
-        event.answer = service->store->ops->next(service->store, now);
-        if (event.answer && event.answer == service->aside) {
+        input.answer = service->store->ops->next(service->store, now);
+        if (input.answer && input.answer == service->aside) {
             service->aside = NULL;
             continue;
         }
-        if (event.answer)
-            event.kind = HF_EVENT_ANSWER;
+        if (input.answer)
+            input.kind = HF_INPUT_ANSWER;
         else if (hf_time_reached(service->wake_at, now))
-            event.kind = HF_EVENT_TIMER;
+            input.kind = HF_INPUT_TIMER;
         else
             return;
-        step(service, &event);
+        step(service, &input);
     }
 }
 
 void hf_service_submit(struct hf_service *service, struct hf_request *request,
                        struct hf_time now, struct hf_wall wall)
 {
-    struct hf_event event = {
-        .kind = HF_EVENT_REQUEST, .now = now, .wall = wall, .request = request};
+    struct hf_input input = {
+        .kind = HF_INPUT_REQUEST, .now = now, .wall = wall, .request = request};
 
-    step(service, &event);
+    step(service, &input);
 }
 
 /* Remove the request from the list of answers; false if it is not there. */
@@ -110,11 +110,11 @@ static bool withdraw(struct hf_service *service, struct hf_request *request)
 void hf_service_cancel(struct hf_service *service, struct hf_request *request,
                        struct hf_time now, struct hf_wall wall)
 {
-    struct hf_event event = {
-        .kind = HF_EVENT_GONE, .now = now, .wall = wall, .request = request};
+    struct hf_input input = {
+        .kind = HF_INPUT_GONE, .now = now, .wall = wall, .request = request};
 
     if (!withdraw(service, request))
-        step(service, &event);
+        step(service, &input);
 }
 
 struct hf_request *hf_service_next(struct hf_service *service,

@@ -8,7 +8,7 @@
 #define HF_SERVICE_SERVICE_H
 
 #include "core/core.h"
-#include "core/request.h"
+#include "api/request.h"
 #include "store/store.h"
 
 struct hf_service;

@@ -1,8 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Add new files of this directory to their store below, including headers and
 # tables. There is one library for what all stores share and one for each store, so
-# that a program links only the store that it opens. The simulated one is only for
-# tests.
+# that a program links only the store that it opens.
 noinst_LIBRARIES += src/store/libhf_store.a src/store/libhf_sqlite.a \
 	src/store/libhf_owner.a
 src_store_libhf_store_a_SOURCES = \
@@ -77,8 +76,12 @@ noinst_LIBRARIES += src/store/libhf_etcd.a
 ETCD_INCLUDES = -Isrc/store/etcd -idirafter $(top_srcdir)/src/store/etcd
 src_store_libhf_etcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
 src_store_libhf_etcd_a_SOURCES = \
-	src/store/etcd/agree.c \
 	src/store/etcd/cluster.c \
+	src/store/etcd/compare_members.c \
+	src/store/etcd/connection.c \
+	src/store/etcd/connection.h \
+	src/store/etcd/connection_tls.c \
+	src/store/etcd/connection_tls.h \
 	src/store/etcd/etcd.c \
 	src/store/etcd/etcd.h \
 	src/store/etcd/etcd.pb-c.c \
@@ -88,11 +91,9 @@ src_store_libhf_etcd_a_SOURCES = \
 	src/store/etcd/h2.c \
 	src/store/etcd/h2.h \
 	src/store/etcd/keys.c \
+	src/store/etcd/last_seen.c \
+	src/store/etcd/last_seen.h \
 	src/store/etcd/lease.c \
-	src/store/etcd/line.c \
-	src/store/etcd/line.h \
-	src/store/etcd/line_tls.c \
-	src/store/etcd/line_tls.h \
 	src/store/etcd/pb.c \
 	src/store/etcd/renew.c \
 	src/store/etcd/rpc.c \
@@ -106,9 +107,7 @@ src_store_libhf_etcd_a_SOURCES = \
 	src/store/etcd/txn.c \
 	src/store/etcd/txn_read.c \
 	src/store/etcd/txn_use.c \
-	src/store/etcd/watch.c \
-	src/store/etcd/witness.c \
-	src/store/etcd/witness.h
+	src/store/etcd/watch.c
 
 $(src_store_libhf_etcd_a_OBJECTS): src/store/etcd/etcd.pb-c.h
 MAINTAINERCLEANFILES += src/store/etcd/etcd.pb-c.c src/store/etcd/etcd.pb-c.h
@@ -119,20 +118,3 @@ src/store/etcd/etcd.pb-c.c src/store/etcd/etcd.pb-c.h &: \
 	    --c_out=src/store/etcd etcd.proto
 endif
 EXTRA_DIST += src/store/etcd/etcd.proto
-
-check_LIBRARIES += src/store/libhf_sim.a
-src_store_libhf_sim_a_SOURCES = \
-	src/store/sim/carry.c \
-	src/store/sim/clock.h \
-	src/store/sim/lease.c \
-	src/store/sim/queue.c \
-	src/store/sim/queue.h \
-	src/store/sim/random.h \
-	src/store/sim/sim.c \
-	src/store/sim/sim.h \
-	src/store/sim/snapshot.c \
-	src/store/sim/state.c \
-	src/store/sim/state.h \
-	src/store/sim/txn.c \
-	src/store/sim/watch.c \
-	src/store/sim/world.h

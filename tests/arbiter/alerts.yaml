@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # For "promtool test rules". Each series is healthy for 20 minutes. No alert may fire until
 # then, and exactly the listed ones 20 minutes later.
-rule_files: [../../cmd/arbiter/alerts.yaml]
+rule_files: [../../arbiter/alerts.yaml]
 tests:
 - name: a restart is no alert, but an outage is
   interval: 1m

@@ -28,7 +28,7 @@ teardown() { arbiter_teardown; }
 @test "the description has every request" {
     arbiter_start
     answers 200 GET /v1/openapi.json >/dev/null
-    python3 - "$D/body" "$BATS_TEST_DIRNAME/../../src/core/request.def" <<'END'
+    python3 - "$D/body" "$BATS_TEST_DIRNAME/../../src/api/request.def" <<'END'
 import json, re, sys
 paths = json.load(open(sys.argv[1]))["paths"]
 told = {(m.upper(), re.sub(r"\{(\w+)\}", lambda w: w[1].upper(), p[4:]))

@@ -8,7 +8,7 @@ load reports
 setup() {
     arbiter_setup
     export HOLDFAST_STORE=$D/local.db HOLDFAST_CLASSES=$D/classes
-    rules=$HF_SRC/cmd/arbiter/alerts.yaml
+    rules=$HF_SRC/arbiter/alerts.yaml
 }
 teardown() { arbiter_teardown; }
 

@@ -132,12 +132,12 @@ static void hear_arbiter(size_t count)
 
 static void connect_etcd(const char *url)
 {
-    struct hf_places places;
+    struct hf_endpoints endpoints;
     struct hf_error error;
 
-    if (hf_places_read(url, &places, &error))
+    if (hf_endpoints_read(url, &endpoints, &error))
         errx(1, "%s", error.text);
-    grpc = hf_grpc_new(&places, NULL);
+    grpc = hf_grpc_new(&endpoints, NULL);
     hf_assert(grpc);
     while (!hf_grpc_connection(grpc))
         hear_etcd();

@@ -7,7 +7,7 @@ EXTRA_DIST += tests/bench/layout tests/bench/run tests/bench/pg_guard
 # What many waiting clients cost: `./dev bench core`.
 EXTRA_PROGRAMS += tests/bench/core
 tests_bench_core_SOURCES = tests/bench/core.c tests/lib/load.c tests/lib/load.h
-tests_bench_core_LDADD = src/core/libhf_core.a $(HF_SIM_LIBS) $(JANSSON_LIBS)
+tests_bench_core_LDADD = src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS) $(JANSSON_LIBS)
 # Arbiters beside raw etcd, etcdctl lock and flock: `./dev bench cluster`.
 EXTRA_DIST += tests/bench/cluster tests/bench/cluster.py
 # The lag of the audit trail: `./dev bench audit`.

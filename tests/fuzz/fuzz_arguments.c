@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "base/duration.h"
-#include "base/opts_row.h"
+#include "cli/opts_row.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockfence/options.h"
 #include "cmd/lockrun/options.h"

@@ -6,7 +6,7 @@
  */
 #include <string.h>
 
-#include "net/http.h"
+#include "http/http.h"
 #include "tests/fuzz/fuzz.h"
 
 static const struct hf_http_limits limits = {.head_bytes_max = 1000,

@@ -9,10 +9,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/key.h"
+#include "api/key.h"
 #include "tests/fuzz/fuzz.h"
 
-/* Another implementation of the grammar in core/key.h. */
+/* Another implementation of the grammar in api/key.h. */
 static bool is_key(const char *text)
 {
     static const char bytes[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"

@@ -16,7 +16,7 @@
 
 enum { PLACE_SIZE = 1024, SUM_SIZE = 16, SUM_AT = 2, JSON_AT = 19 };
 
-static const struct hf_fence_place place = {
+static const struct hf_fence_path place = {
     .path = "/folder/file", .folder = 3, .name = "file"};
 
 static bool same(const struct hf_fence_file_mark *a,

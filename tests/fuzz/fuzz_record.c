@@ -203,8 +203,8 @@ static void read_row(struct hf_bytes key, struct hf_bytes value)
     case HF_WAITER:
         path = paths.wait;
         break;
-    case HF_FLOOR:
-        path = paths.floor;
+    case HF_MIN_HOLD:
+        path = paths.min_hold;
         break;
     }
     must(key.size == strlen(path) && !memcmp(key.data, path, key.size));

@@ -11,7 +11,7 @@
 
 #include "core/record.h"
 #include "service/service.h"
-#include "store/sim/sim.h"
+#include "tests/sim/store/sim.h"
 #include "tests/fuzz/fuzz.h"
 
 #define KEY "t/n/k"
@@ -157,7 +157,7 @@ static bool open_session(struct bed *bed, struct hf_session_ref *session)
     return done;
 }
 
-static void give_back(struct bed *bed, struct hf_request *acquired)
+static void release_orphan(struct bed *bed, struct hf_request *acquired)
 {
     struct hf_hold_ref hold = {
         .key = KEY, .mode = acquired->mode, .token = acquired->token};
@@ -194,7 +194,7 @@ static void acquire(struct bed *bed, enum hf_mode mode, int64_t wait_ms,
     if (request.answer == HF_ANSWER_GRANTED) {
         must(!bed->has_hold && !bed->has_floor);
         must(mode == HF_SHARED || !bed->has_share);
-        give_back(bed, &request);
+        release_orphan(bed, &request);
     }
     must(request.answer != HF_ANSWER_BUSY || request.info_count <= 1);
     hf_request_clear(&request);
@@ -208,8 +208,8 @@ static void look(struct bed *bed, enum hf_request_kind kind, const char *key)
     ask(bed, &request);
     for (size_t i = 0; i < request.info_count; i++)
         must(!hf_key_check(request.infos[i].key, NULL));
-    for (size_t i = 0; i < request.notice_count; i++)
-        must(!hf_key_check(request.notices[i].info.key, NULL));
+    for (size_t i = 0; i < request.event_count; i++)
+        must(!hf_key_check(request.events[i].info.key, NULL));
     hf_request_clear(&request);
 }
 
@@ -224,8 +224,8 @@ static void watch(struct bed *bed)
             break;
     }
     hf_service_cancel(bed->service, &request, bed->now, wall);
-    for (size_t i = 0; i < request.notice_count; i++)
-        must(!hf_key_check(request.notices[i].info.key, NULL));
+    for (size_t i = 0; i < request.event_count; i++)
+        must(!hf_key_check(request.events[i].info.key, NULL));
     hf_request_clear(&request);
 }
 

@@ -9,13 +9,13 @@
 #include <string.h>
 
 #include "tests/fuzz/fuzz.h"
-#include "wire/wire.h"
+#include "api/wire.h"
 
 enum { BYTES_MAX = 1 << 20 };
 
 /* False: it is refused. */
 static bool read_request(const char *line, const char *body, size_t size,
-                         struct hf_call *call)
+                         struct hf_wire_call *call)
 {
     const struct hf_http_limits limits = {BYTES_MAX, BYTES_MAX};
     enum hf_wire_found found = HF_WIRE_NO_PATH;
@@ -45,11 +45,11 @@ static bool read_request(const char *line, const char *body, size_t size,
     return found == HF_WIRE_REQUEST;
 }
 
-static void write_again(const struct hf_call *call)
+static void write_again(const struct hf_wire_call *call)
 {
     const struct hf_request *request = &call->request;
     struct hf_buf line, body;
-    struct hf_call same;
+    struct hf_wire_call same;
 
     hf_buf_init(&line, BYTES_MAX);
     hf_buf_init(&body, BYTES_MAX);
@@ -61,7 +61,7 @@ static void write_again(const struct hf_call *call)
     must(same.hold.token == call->hold.token);
     must(same.request.wait_ms == request->wait_ms);
     must(same.request.hold_count == request->hold_count);
-    hf_call_clear(&same);
+    hf_wire_call_clear(&same);
     hf_buf_clear(&line);
     hf_buf_clear(&body);
 }
@@ -91,7 +91,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct fuzz_input input = {data, size};
     const uint8_t *end = size ? memchr(data, '\n', size) : NULL;
     struct hf_error error;
-    struct hf_call call;
+    struct hf_wire_call call;
     char *line;
     long status;
 
@@ -108,7 +108,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (read_request(line, (const char *)input.data, input.size, &call) &&
         (!call.request.key[0] || !hf_key_check(call.request.key, &error)))
         write_again(&call);
-    hf_call_clear(&call);
+    hf_wire_call_clear(&call);
     free(line);
     return 0;
 }

@@ -11,7 +11,7 @@
 
 #include "base/duration.h"
 #include "base/utc.h"
-#include "core/token.h"
+#include "api/token.h"
 #include "tests/fuzz/fuzz.h"
 
 static void token(const char *text)

@@ -46,14 +46,14 @@ tests_fuzz_fuzz_record_SOURCES = tests/fuzz/fuzz_record.c $(HF_FUZZ_DRIVE)
 tests_fuzz_fuzz_record_LDADD = $(HF_FUZZ_LIBS) $(HF_CORE_LIBS) $(JANSSON_LIBS)
 tests_fuzz_fuzz_rows_SOURCES = tests/fuzz/fuzz_rows.c $(HF_FUZZ_DRIVE)
 tests_fuzz_fuzz_rows_LDADD = $(HF_FUZZ_LIBS) src/service/libhf_service.a \
-	src/core/libhf_core.a $(HF_SIM_LIBS) $(JANSSON_LIBS)
+	src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS) $(JANSSON_LIBS)
 tests_fuzz_fuzz_session_SOURCES = tests/fuzz/fuzz_session.c $(HF_FUZZ_DRIVE)
 tests_fuzz_fuzz_session_LDADD = $(HF_FUZZ_LIBS) $(HF_SQLITE_LIBS)
 tests_fuzz_fuzz_state_SOURCES = tests/fuzz/fuzz_state.c $(HF_FUZZ_DRIVE)
 tests_fuzz_fuzz_state_LDADD = $(HF_FUZZ_LIBS) src/client/libhf_client.a \
 	$(HF_BASE_LIBS)
 tests_fuzz_fuzz_wire_SOURCES = tests/fuzz/fuzz_wire.c $(HF_FUZZ_DRIVE)
-tests_fuzz_fuzz_wire_LDADD = $(HF_FUZZ_LIBS) src/wire/libhf_wire.a \
-	src/net/libhf_http.a $(HF_CORE_LIBS) $(JANSSON_LIBS)
+tests_fuzz_fuzz_wire_LDADD = $(HF_FUZZ_LIBS) \
+	src/http/libhf_http.a $(HF_CORE_LIBS) $(JANSSON_LIBS)
 tests_fuzz_fuzz_words_SOURCES = tests/fuzz/fuzz_words.c $(HF_FUZZ_DRIVE)
 tests_fuzz_fuzz_words_LDADD = $(HF_FUZZ_LIBS) $(HF_CORE_LIBS)

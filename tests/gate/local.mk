@@ -10,12 +10,12 @@ suite_gate = tests/gate/check
 PLANT = $(MKDIR_P) $(@D) && patch -s -r - -o $(@D)/mutant.c \
 	$(top_srcdir)/$$(sed -n 's|^+++ b/||p' $<) $< && \
 	$(COMPILE) $(ETCD_INCLUDES) -w -c -o $@ $(@D)/mutant.c
-tests/gate/planted/%/mutant.o: tests/gate/mutants/%.patch arbiter lockrun-https
+tests/gate/planted/%/mutant.o: tests/gate/mutants/%.patch sbin/arbiter lockrun-https
 	$(AM_V_GEN)$(PLANT)
-tests/gate/planted/%/mutant.o: tests/sim/mutants/%.patch arbiter lockrun-https
+tests/gate/planted/%/mutant.o: tests/sim/mutants/%.patch sbin/arbiter lockrun-https
 	$(AM_V_GEN)$(PLANT)
 tests/gate/planted/%/arbiter: tests/gate/planted/%/mutant.o
-	$(AM_V_at)$(LINK) $(arbiter_OBJECTS) $< $(arbiter_LDADD) $(LIBS)
+	$(AM_V_at)$(LINK) $(sbin_arbiter_OBJECTS) $< $(sbin_arbiter_LDADD) $(LIBS)
 tests/gate/planted/%/lockrun-https: tests/gate/planted/%/mutant.o
 	$(AM_V_at)$(LINK) $(lockrun_https_OBJECTS) $< $(lockrun_https_LDADD) $(LIBS)
 endif

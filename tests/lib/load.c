@@ -58,7 +58,7 @@ static int64_t clock_ns(void)
     return now.tv_sec * INT64_C(1000000000) + now.tv_nsec;
 }
 
-static void step(struct load *load, struct hf_event *event)
+static void step(struct load *load, struct hf_input *event)
 {
     const struct hf_store_ops *ops = load->store->ops;
     struct hf_output output;
@@ -84,14 +84,14 @@ static void step(struct load *load, struct hf_event *event)
 /* Handle everything that is due now. */
 static void settle(struct load *load)
 {
-    struct hf_event event = {.kind = HF_EVENT_ANSWER};
+    struct hf_input event = {.kind = HF_INPUT_ANSWER};
 
     for (;;) {
         event.answer = hf_store_next(load->store, load->now);
         if (event.answer)
-            event.kind = HF_EVENT_ANSWER;
+            event.kind = HF_INPUT_ANSWER;
         else if (hf_time_reached(load->wake_at, load->now))
-            event.kind = HF_EVENT_TIMER;
+            event.kind = HF_INPUT_TIMER;
         else
             return;
         step(load, &event);
@@ -111,7 +111,7 @@ void load_pass(struct load *load, struct hf_span span)
 
 static void ask(struct load *load, struct hf_request *request)
 {
-    struct hf_event event = {.kind = HF_EVENT_REQUEST, .request = request};
+    struct hf_input event = {.kind = HF_INPUT_REQUEST, .request = request};
 
     step(load, &event);
     settle(load);
@@ -167,7 +167,7 @@ void load_release(struct load *load, struct load_client *client)
 
 void load_leave(struct load *load, struct load_client *client)
 {
-    struct hf_event event = {.kind = HF_EVENT_GONE,
+    struct hf_input event = {.kind = HF_INPUT_GONE,
                              .request = &client->acquire};
 
     step(load, &event);

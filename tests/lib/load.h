@@ -8,7 +8,7 @@
 #define HF_TESTS_LOAD_H
 
 #include "core/core.h"
-#include "store/sim/sim.h"
+#include "tests/sim/store/sim.h"
 
 struct load_client {
     struct hf_request open;

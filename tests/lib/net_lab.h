@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A server with clients in the same process, for unit tests of src/net. The
+ * A server with clients in the same process, for unit tests of arbiter/net. The
  * time is that of the test. Functions fail the test if something does not work.
  */
 #ifndef HF_TESTS_NET_LAB_H
 #define HF_TESTS_NET_LAB_H
 
-#include "net/server.h"
+#include "arbiter/net/server.h"
 
 struct net_lab {
     struct hf_server_options options; /* change them before net_lab_start */

@@ -11,7 +11,7 @@
 /* One change, as the oracle saw it. */
 struct truth {
     uint64_t revision;
-    enum hf_notice_kind kind;
+    enum hf_event_kind kind;
     int key;
     uint8_t grant[HF_GRANT_ID_SIZE];
     bool told;
@@ -29,17 +29,17 @@ struct sim_audit {
     size_t next; /* the first that was not reported yet */
 };
 
-static const char *const kind_names[] = {[HF_NOTICE_QUEUED] = "queued",
-                                         [HF_NOTICE_LEFT] = "left",
-                                         [HF_NOTICE_WAIT_ENDED] = "wait ended",
-                                         [HF_NOTICE_GRANTED] = "granted",
-                                         [HF_NOTICE_HANDED_OVER] =
+static const char *const kind_names[] = {[HF_EVENT_QUEUED] = "queued",
+                                         [HF_EVENT_LEFT] = "left",
+                                         [HF_EVENT_WAIT_ENDED] = "wait ended",
+                                         [HF_EVENT_GRANTED] = "granted",
+                                         [HF_EVENT_HANDED_OVER] =
                                              "handed over",
-                                         [HF_NOTICE_RELEASED] = "released",
-                                         [HF_NOTICE_ENDED] = "ended",
-                                         [HF_NOTICE_OUTDATED] = "outdated",
-                                         [HF_NOTICE_KEPT] = "kept",
-                                         [HF_NOTICE_FREED] = "freed"};
+                                         [HF_EVENT_RELEASED] = "released",
+                                         [HF_EVENT_ENDED] = "ended",
+                                         [HF_EVENT_OUTDATED] = "outdated",
+                                         [HF_EVENT_KEPT] = "kept",
+                                         [HF_EVENT_FREED] = "freed"};
 
 static struct hf_time clock_now(const struct sim_run *run)
 {
@@ -73,7 +73,7 @@ void sim_audit_clear(struct sim_run *run)
 }
 
 void sim_audit_expect(struct sim_run *run, uint64_t revision,
-                      enum hf_notice_kind kind, int key,
+                      enum hf_event_kind kind, int key,
                       const uint8_t grant[HF_GRANT_ID_SIZE])
 {
     struct sim_audit *audit = run->audit;
@@ -112,28 +112,28 @@ bool sim_audit_is_done(const struct sim_run *run)
     return run->audit->next == run->audit->count || !must_be_whole(run);
 }
 
-static bool is_it(const struct truth *truth, const struct hf_notice *notice)
+static bool is_it(const struct truth *truth, const struct hf_event *event)
 {
-    return !truth->told && truth->kind == notice->kind &&
-           truth->revision == notice->revision &&
-           strcmp(sim_key_name(truth->key), notice->info.key) == 0 &&
-           memcmp(truth->grant, notice->info.who.grant, sizeof(truth->grant)) ==
+    return !truth->told && truth->kind == event->kind &&
+           truth->revision == event->revision &&
+           strcmp(sim_key_name(truth->key), event->info.key) == 0 &&
+           memcmp(truth->grant, event->info.who.grant, sizeof(truth->grant)) ==
                0;
 }
 
-static void was_told(struct sim_run *run, const struct hf_notice *notice)
+static void was_told(struct sim_run *run, const struct hf_event *event)
 {
     struct sim_audit *audit = run->audit;
     size_t i = audit->next;
 
-    while (i < audit->count && !is_it(&audit->truths[i], notice))
+    while (i < audit->count && !is_it(&audit->truths[i], event))
         i++;
     if (i == audit->count) {
         sim_broken(run,
                    "audit: \"%s\" of %s is reported at @%" PRIu64
                    ", but did not happen like that, or was reported before",
-                   kind_names[notice->kind], notice->info.key,
-                   notice->revision);
+                   kind_names[event->kind], event->info.key,
+                   event->revision);
         return;
     }
     audit->truths[i].told = true;
@@ -183,15 +183,15 @@ static void was_answered(struct sim_run *run)
         start_afresh(run);
         return;
     }
-    for (size_t i = 0; i < request->notice_count; i++) {
-        const struct hf_notice *notice = &request->notices[i];
+    for (size_t i = 0; i < request->event_count; i++) {
+        const struct hf_event *event = &request->events[i];
 
-        if (notice->revision < last || notice->revision <= audit->after)
+        if (event->revision < last || event->revision <= audit->after)
             sim_broken(run, "audit: @%" PRIu64 " is reported after @%" PRIu64,
-                       notice->revision, last);
-        last = notice->revision;
+                       event->revision, last);
+        last = event->revision;
         if (must_be_whole(run))
-            was_told(run, notice);
+            was_told(run, event);
         run->counts.audits++;
     }
     pass_to(run, request->revision);

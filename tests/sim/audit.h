@@ -18,7 +18,7 @@ void sim_audit_turn(struct sim_run *run);
 bool sim_audit_is_done(const struct sim_run *run);
 /* Tell the auditor what happened at `revision`, according to the oracle. */
 void sim_audit_expect(struct sim_run *run, uint64_t revision,
-                      enum hf_notice_kind kind, int key,
+                      enum hf_event_kind kind, int key,
                       const uint8_t grant[HF_GRANT_ID_SIZE]);
 /* An older state was restored: nobody can report the changes in between. */
 void sim_audit_restored(struct sim_run *run);

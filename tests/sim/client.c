@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/token.h"
+#include "api/token.h"
 #include "tests/sim/arbiter.h"
 #include "tests/sim/control.h"
 #include "tests/sim/door.h"
@@ -266,7 +266,7 @@ static void want_key(struct sim_run *run, struct sim_process *process,
     hf_session_acquire(process->session, &want, now, sim_wall(run));
 }
 
-static void give_back(struct sim_run *run, struct sim_process *process,
+static void release_orphan(struct sim_run *run, struct sim_process *process,
                       struct hf_time now)
 {
     sim_job_stop(run, process);
@@ -357,7 +357,7 @@ static void must_die(struct sim_run *run, struct sim_process *process,
     run->counts.kills++;
     sim_say(run, "%s kills its job: %s", sim_process_name(process),
             hf_session_error(process->session)->text);
-    give_back(run, process, now);
+    release_orphan(run, process, now);
 }
 
 static void is_over(struct sim_run *run, struct sim_client *client,
@@ -461,7 +461,7 @@ static void own_timers(struct sim_run *run, struct sim_client *client,
     if (process->granted && !process->releasing &&
         hf_time_reached(process->job_ends, run->now)) {
         process->job_ends = HF_TIME_NEVER;
-        give_back(run, process, now);
+        release_orphan(run, process, now);
     }
 }
 

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <string.h>
 
-#include "core/token.h"
+#include "api/token.h"
 
 static struct hf_time next_write(struct sim_run *run)
 {

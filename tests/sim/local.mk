@@ -30,7 +30,7 @@ tests_sim_simulate_SOURCES = \
 	tests/sim/run.h \
 	tests/sim/simulate.c
 HF_SIMULATE_LIBS = src/fence/libhf_fence.a src/client/libhf_client.a \
-	src/service/libhf_service.a src/core/libhf_core.a $(HF_SIM_LIBS)
+	src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS)
 tests_sim_simulate_LDADD = $(HF_SIMULATE_LIBS) $(JANSSON_LIBS)
 
 EXTRA_DIST += tests/sim/check tests/sim/mutants

@@ -9,8 +9,8 @@
 #define HF_TESTS_SIM_ORACLE_H
 
 #include "core/record.h"
-#include "core/request.h"
-#include "store/sim/sim.h"
+#include "api/request.h"
+#include "tests/sim/store/sim.h"
 #include "tests/sim/plan.h"
 
 struct sim_run;

@@ -57,7 +57,7 @@ static bool has_epoch(const struct sim_oracle *oracle)
     return false;
 }
 
-static void expect(struct sim_run *run, enum hf_notice_kind kind,
+static void expect(struct sim_run *run, enum hf_event_kind kind,
                    const struct row *row)
 {
     sim_audit_expect(run, run->oracle->revision, kind, row->key, row->grant);
@@ -72,15 +72,15 @@ static void row_ends(struct sim_run *run, const struct change *change,
     bool waits = row->kind == ROW_WAIT;
 
     if (row->kind == ROW_FLOOR)
-        expect(run, HF_NOTICE_FREED, row);
+        expect(run, HF_EVENT_FREED, row);
     else if (waits && has(oracle, &granted))
         return; /* it got the key */
     else if (change->by_lease)
-        expect(run, waits ? HF_NOTICE_WAIT_ENDED : HF_NOTICE_ENDED, row);
+        expect(run, waits ? HF_EVENT_WAIT_ENDED : HF_EVENT_ENDED, row);
     else if (has_epoch(oracle))
-        expect(run, HF_NOTICE_OUTDATED, row);
+        expect(run, HF_EVENT_OUTDATED, row);
     else
-        expect(run, waits ? HF_NOTICE_LEFT : HF_NOTICE_RELEASED, row);
+        expect(run, waits ? HF_EVENT_LEFT : HF_EVENT_RELEASED, row);
 }
 
 static void row_begins(struct sim_run *run, const struct row *row,
@@ -98,16 +98,16 @@ static void row_begins(struct sim_run *run, const struct row *row,
         expect(run,
                has(oracle, &place) &&
                        ((old && row->kind == ROW_HOLD) || has(oracle, &giver))
-                   ? HF_NOTICE_HANDED_OVER
-                   : HF_NOTICE_GRANTED,
+                   ? HF_EVENT_HANDED_OVER
+                   : HF_EVENT_GRANTED,
                row);
         break;
     case ROW_WAIT:
         if (row->created == row->changed)
-            expect(run, HF_NOTICE_QUEUED, row);
+            expect(run, HF_EVENT_QUEUED, row);
         break;
     case ROW_FLOOR:
-        expect(run, HF_NOTICE_KEPT, row);
+        expect(run, HF_EVENT_KEPT, row);
         break;
     }
 }

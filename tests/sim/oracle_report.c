@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/token.h"
+#include "api/token.h"
 #include "tests/sim/oracle_state.h"
 
 /* ---- copies, for restores ---- */

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "store/sim/random.h"
+#include "tests/sim/store/random.h"
 
 const char *const sim_kind_names[] = {"embedded", "shared", "server", NULL};
 

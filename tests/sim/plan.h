@@ -10,7 +10,7 @@
 #include <stdint.h>
 
 #include "base/time.h"
-#include "store/sim/sim.h"
+#include "tests/sim/store/sim.h"
 
 enum sim_fault {
 #define SIM_FAULT(name, word, text) SIM_FAULT_##name,

@@ -10,11 +10,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "core/class.h"
+#include "api/class.h"
 #include "core/core.h"
 #include "fence/rule.h"
-#include "store/sim/random.h"
-#include "store/sim/sim.h"
+#include "tests/sim/store/random.h"
+#include "tests/sim/store/sim.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/plan.h"
 

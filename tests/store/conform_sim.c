@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "store/batch/batch.h"
-#include "store/sim/sim.h"
+#include "tests/sim/store/sim.h"
 #include "tests/store/kit.h"
 
 struct bench {

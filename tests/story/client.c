@@ -203,7 +203,7 @@ static void do_keep(struct story *story, struct client *client)
     struct hf_request request;
     char text[LINE_MAX_];
 
-    story_start_request(client, &request, HF_REQUEST_KEEP);
+    story_start_request(client, &request, HF_REQUEST_MIN_HOLD);
     request.holds = &client->hold;
     request.hold_count = 1;
     request.keep_ms = story_duration_ms(story, story_word(story, 2));

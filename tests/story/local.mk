@@ -4,7 +4,7 @@ check_PROGRAMS += tests/story/story
 tests_story_story_SOURCES = tests/story/client.c tests/story/story.c \
 	tests/story/story.h
 tests_story_story_LDADD = src/service/libhf_service.a \
-	src/core/libhf_core.a $(HF_SIM_LIBS) $(JANSSON_LIBS)
+	src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS) $(JANSSON_LIBS)
 STORIES = \
 	tests/story/epoch.story \
 	tests/story/force.story \

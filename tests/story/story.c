@@ -209,12 +209,12 @@ static void note_news(struct story *story, struct client *client)
 
     if (watch->answer != HF_ANSWER_DONE)
         story_wrong(story, "a watch", watch->error.text);
-    for (i = 0; i < watch->notice_count; i++)
+    for (i = 0; i < watch->event_count; i++)
         snprintf(client->news + strlen(client->news),
                  sizeof(client->news) - strlen(client->news), "%s%s c%u",
                  client->news[0] ? " " : "",
-                 hf_notice_names[watch->notices[i].kind],
-                 (unsigned)watch->notices[i].info.who.pid);
+                 hf_event_names[watch->events[i].kind],
+                 (unsigned)watch->events[i].info.who.pid);
     if (watch->missed) {
         snprintf(client->news + strlen(client->news),
                  sizeof(client->news) - strlen(client->news), "%smissed",

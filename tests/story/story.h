@@ -4,7 +4,7 @@
 #define TESTS_STORY_STORY_H
 
 #include "service/service.h"
-#include "store/sim/sim.h"
+#include "tests/sim/store/sim.h"
 
 enum { TRACE_SIZE = 4096 };
 enum { CLIENTS_MAX = 16, TOKENS_MAX = 32, WORDS_MAX = 32, LINE_MAX_ = 512 };

@@ -8,7 +8,7 @@
 SUITES += unit
 unit_programs = \
 	tests/unit/test_buf \
-	tests/unit/test_census \
+	tests/unit/test_cardinality \
 	tests/unit/test_class_file \
 	tests/unit/test_classes \
 	tests/unit/test_client_fail \
@@ -22,7 +22,7 @@ unit_programs = \
 	tests/unit/test_field \
 	tests/unit/test_json \
 	tests/unit/test_key \
-	tests/unit/test_keys \
+	tests/unit/test_wait_queues \
 	tests/unit/test_map \
 	tests/unit/test_local \
 	tests/unit/test_lockctl_shell \
@@ -47,7 +47,7 @@ unit_programs = \
 	tests/unit/test_sys \
 	tests/unit/test_sys_fake \
 	tests/unit/test_time \
-	tests/unit/test_tally \
+	tests/unit/test_refusals \
 	tests/unit/test_timers \
 	tests/unit/test_token \
 	tests/unit/test_utc \
@@ -88,17 +88,16 @@ tests_unit_test_client_fail_LDADD = $(HF_UNIT_LIBS) $(HF_LOCAL_LIBS) \
 	$(HF_EXTERN_LIBS)
 tests_unit_test_client_fail_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_local_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
-	src/service/libhf_service.a src/core/libhf_core.a $(HF_SIM_LIBS) \
+	src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS) \
 	$(JANSSON_LIBS) $(YAML_LIBS)
 tests_unit_test_local_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 # Parts of lockctl that do not use a store.
-tests_unit_test_census_SOURCES = tests/unit/test_census.c cmd/arbiter/census.c
-tests_unit_test_census_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
+tests_unit_test_cardinality_LDADD = obj/arbiter/cardinality.o $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_shell_SOURCES = tests/unit/test_lockctl_shell.c \
-	cmd/lockctl/shell_offer.c cmd/lockctl/shell_words.c cmd/lockctl/tool.c
+	cmd/lockctl/shell/completion.c cmd/lockctl/shell/words.c cmd/lockctl/tool.c
 tests_unit_test_lockctl_shell_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_table_SOURCES = tests/unit/test_lockctl_table.c \
-	cmd/lockctl/table.c
+	src/cli/table.c
 tests_unit_test_lockctl_table_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_table_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_lockfence_tool_SOURCES = tests/unit/test_lockfence_tool.c \
@@ -108,7 +107,7 @@ tests_unit_test_lockctl_tool_SOURCES = tests/unit/test_lockctl_tool.c \
 	cmd/lockctl/tool.c
 tests_unit_test_lockctl_tool_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_why_SOURCES = tests/unit/test_lockctl_why.c \
-	cmd/lockctl/hold.c cmd/lockctl/why.c
+	cmd/lockctl/locks/hold.c cmd/lockctl/locks/why.c
 tests_unit_test_lockctl_why_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(HF_CORE_LIBS)
 tests_unit_test_deadline_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
@@ -127,7 +126,7 @@ tests_unit_opts_print_SOURCES = tests/unit/opts_print.c \
 	tests/unit/opts_tools.c tests/unit/opts_tools.h
 tests_unit_opts_print_LDADD = $(HF_BASE_LIBS)
 tests_unit_test_lockrun_events_SOURCES = tests/unit/test_lockrun_events.c \
-	cmd/lockrun/event.c cmd/lockrun/put.c
+	cmd/lockrun/event.c cmd/lockrun/write_line.c
 tests_unit_test_lockrun_events_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) \
 	$(JANSSON_LIBS)
 tests_unit_test_lockrun_events_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
@@ -140,7 +139,7 @@ tests_unit_test_lockrun_tree_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockrun_tree_LDFLAGS = $(AM_LDFLAGS) \
 	-Wl,--wrap=pidfd_open,--wrap=pidfd_send_signal
 tests_unit_test_lockrun_words_SOURCES = tests/unit/test_lockrun_words.c \
-	cmd/lockrun/environment.c src/job/handed.c src/job/pids.c \
+	cmd/lockrun/environment.c src/job/socket_activation.c src/job/pids.c \
 	src/job/program.c
 tests_unit_test_lockrun_words_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_lockrun_words_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
@@ -154,9 +153,7 @@ net_unit_programs = tests/unit/test_arbiter_tool tests/unit/test_net_crowd \
 	tests/unit/test_net_server tests/unit/test_net_tls
 check_PROGRAMS += $(net_unit_programs)
 suite_unit += $(net_unit_programs)
-tests_unit_test_arbiter_tool_SOURCES = tests/unit/test_arbiter_tool.c \
-	cmd/arbiter/options.c
-tests_unit_test_arbiter_tool_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
+tests_unit_test_arbiter_tool_LDADD = obj/arbiter/options.o $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_net_crowd_SOURCES = tests/unit/test_net_crowd.c \
 	tests/lib/net_lab.c tests/lib/net_lab.h
 tests_unit_test_net_crowd_LDADD = $(HF_UNIT_LIBS) $(HF_NET_LIBS)
@@ -189,23 +186,23 @@ tests_unit_test_sys_fake_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_time_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_utc_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_utf8_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
-tests_unit_test_wire_LDADD = $(HF_UNIT_LIBS) src/wire/libhf_wire.a \
-	src/net/libhf_http.a $(HF_CORE_LIBS) $(JANSSON_LIBS)
+tests_unit_test_wire_LDADD = $(HF_UNIT_LIBS) \
+	src/http/libhf_http.a $(HF_CORE_LIBS) $(JANSSON_LIBS)
 tests_unit_test_yaml_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) $(YAML_LIBS)
 tests_unit_test_yaml_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
-tests_unit_test_core_load_LDADD = $(HF_UNIT_LIBS) src/core/libhf_core.a \
+tests_unit_test_core_load_LDADD = $(HF_UNIT_LIBS) src/core/libhf_core.a $(HF_API_LIBS) \
 	$(HF_SIM_LIBS) $(JANSSON_LIBS)
 tests_unit_test_core_load_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_key_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_map_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
-tests_unit_test_keys_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
-tests_unit_test_keys_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
+tests_unit_test_wait_queues_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
+tests_unit_test_wait_queues_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_timers_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_timers_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_session_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(HF_CORE_LIBS)
 tests_unit_test_sim_store_LDADD = $(HF_UNIT_LIBS) $(HF_SIM_LIBS)
-tests_unit_test_tally_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
+tests_unit_test_refusals_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_token_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 
 if HAVE_ETCD
@@ -220,7 +217,7 @@ include tests/unit/sqlite.mk
 if HAVE_CURL
 suite_s3 = \
 	tests/unit/test_s3_config \
-	tests/unit/test_s3_place \
+	tests/unit/test_s3_url \
 	tests/unit/test_s3_sign
 suite_unit += $(suite_s3)
 check_PROGRAMS += $(suite_s3)
@@ -228,5 +225,5 @@ endif
 HF_S3_LIBS = src/fence/libhf_s3.a $(HF_FENCE_LIBS) $(CURL_LIBS)
 tests_unit_test_s3_config_LDADD = $(HF_UNIT_LIBS) $(HF_S3_LIBS)
 tests_unit_test_s3_config_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
-tests_unit_test_s3_place_LDADD = $(HF_UNIT_LIBS) $(HF_S3_LIBS)
+tests_unit_test_s3_url_LDADD = $(HF_UNIT_LIBS) $(HF_S3_LIBS)
 tests_unit_test_s3_sign_LDADD = $(HF_UNIT_LIBS) $(HF_S3_LIBS)

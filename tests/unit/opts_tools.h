@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The option tables of two tools, for the tests of base/opts.h: one runs
+ * The option tables of two tools, for the tests of cli/opts.h: one runs
  * another program, like lockrun, and one has commands, like lockctl. Together
  * they have options of every kind.
  */
 #ifndef HF_TESTS_OPTS_TOOLS_H
 #define HF_TESTS_OPTS_TOOLS_H
 
-#include "base/opts.h"
+#include "cli/opts.h"
 
 struct run_options {
     bool is_try;

@@ -289,7 +289,7 @@ static void peer_turn(struct peer *peer)
 static int setup(void **state)
 {
     struct bench *bench = calloc(1, sizeof(*bench));
-    struct hf_places places;
+    struct hf_endpoints endpoints;
     struct hf_error error;
     uint16_t ports[2];
     char text[100];
@@ -299,10 +299,10 @@ static int setup(void **state)
     peer_open(&bench->peers[1], &ports[1]);
     snprintf(text, sizeof(text), "http://127.0.0.1:%u,http://127.0.0.1:%u/",
              ports[0], ports[1]);
-    if (hf_places_read(text, &places, &error))
+    if (hf_endpoints_read(text, &endpoints, &error))
         fail_msg("%s", error.text);
-    assert_int_equal(places.count, 2);
-    bench->grpc = hf_grpc_new(&places, NULL);
+    assert_int_equal(endpoints.count, 2);
+    bench->grpc = hf_grpc_new(&endpoints, NULL);
     assert_non_null(bench->grpc);
     bench->now = hf_time_add(bench->now, hf_span_ms(1000));
     *state = bench;
@@ -380,7 +380,7 @@ static void wait_for(struct bench *bench, struct hf_rpc *call)
 }
 
 /* Make one call and wait for its end. */
-static void ask(struct bench *bench, enum way way, struct hf_rpc *call)
+static void task(struct bench *bench, enum way way, struct hf_rpc *call)
 {
     connect_to(bench, 0);
     bench->peers[0].way = way;
@@ -400,7 +400,7 @@ static void a_call_is_answered(void **state)
     for (int i = 0; i < 100; i++) {
         struct hf_rpc call;
 
-        ask(bench, ECHO, &call);
+        task(bench, ECHO, &call);
         assert_int_equal(call.end, HF_RPC_ANSWERED);
         assert_int_equal(call.status, HF_RPC_OK);
         assert_true(hf_rpc_take(&call, &data, &size));
@@ -418,7 +418,7 @@ static void a_status_may_come_without_a_message(void **state)
 {
     struct hf_rpc call;
 
-    ask(*state, TRAILERS_ONLY, &call);
+    task(*state, TRAILERS_ONLY, &call);
     assert_int_equal(call.end, HF_RPC_ANSWERED);
     assert_int_equal(call.status, HF_RPC_NOT_FOUND);
     assert_string_equal(call.why, "no lease\n100%");
@@ -435,7 +435,7 @@ static void an_answer_without_a_status_is_none(void **state)
         struct hf_rpc call;
         size_t size;
 
-        ask(*state, ways[i], &call);
+        task(*state, ways[i], &call);
         assert_int_equal(call.end, HF_RPC_LOST);
         assert_string_not_equal(call.why, "");
         if (ways[i] != NO_STATUS)
@@ -449,7 +449,7 @@ static void a_refused_call_was_certainly_not_executed(void **state)
     struct bench *bench = *state;
     struct hf_rpc call;
 
-    ask(bench, REFUSED, &call);
+    task(bench, REFUSED, &call);
     assert_int_equal(call.end, HF_RPC_UNSENT);
     hf_rpc_clear(&call);
 }
@@ -471,7 +471,7 @@ static void big_messages_are_read(void **state)
     struct hf_rpc call;
     size_t size;
 
-    ask(*state, BIG, &call);
+    task(*state, BIG, &call);
     assert_int_equal(call.end, HF_RPC_ANSWERED);
     assert_true(hf_rpc_take(&call, &data, &size));
     assert_int_equal(size, BIG_SIZE);
@@ -628,19 +628,19 @@ static void bad_addresses_are_refused(void **state)
                                "http://127.0.0.1:2379/v3",
                                "ftp://127.0.0.1:2379",
                                "http://127.0.0.1:2379,https://127.0.0.1:2380"};
-    struct hf_places places;
+    struct hf_endpoints endpoints;
     struct hf_error error;
 
     (void)state;
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        assert_int_equal(hf_places_read(bad[i], &places, &error), HF_ERR_USAGE);
+        assert_int_equal(hf_endpoints_read(bad[i], &endpoints, &error), HF_ERR_USAGE);
         assert_string_not_equal(error.text, "");
     }
-    assert_int_equal(hf_places_read("https://[::1]:2379", &places, &error),
+    assert_int_equal(hf_endpoints_read("https://[::1]:2379", &endpoints, &error),
                      HF_ERR_OK);
-    assert_string_equal(places.at[0].host, "::1");
-    assert_string_equal(places.at[0].authority, "[::1]:2379");
-    assert_true(places.is_https);
+    assert_string_equal(endpoints.at[0].host, "::1");
+    assert_string_equal(endpoints.at[0].authority, "[::1]:2379");
+    assert_true(endpoints.is_https);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)

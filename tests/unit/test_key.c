@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/key.h"
+#include "api/key.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client/local_over.h"
+#include "client/local_transport.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "core/record.h"
-#include "store/sim/sim.h"
+#include "tests/sim/store/sim.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
 #include "tests/lib/nth_malloc.h"

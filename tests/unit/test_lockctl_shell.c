@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/shell_offer.h"
+#include "cmd/lockctl/shell/completion.h"
 #include "tests/lib/cmocka_all.h"
 
 /* ---- words --------------------------------------------------------------- */

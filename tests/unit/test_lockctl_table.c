@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockctl/table.h"
+#include "src/cli/table.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockctl/why.h"
+#include "cmd/lockctl/locks/why.h"
 
 #include <string.h>
 
-#include "cmd/lockctl/hold.h"
+#include "cmd/lockctl/locks/hold.h"
 #include "tests/lib/cmocka_all.h"
 
 static struct hf_hold_info info_of(enum hf_hold_kind kind,
@@ -142,7 +142,7 @@ static void shared_holders_are_counted(void **state)
 
 static void a_kept_key_says_until_when(void **state)
 {
-    struct hf_hold_info infos[] = {info_of(HF_FLOOR, HF_PROOF_NONE, 41000),
+    struct hf_hold_info infos[] = {info_of(HF_MIN_HOLD, HF_PROOF_NONE, 41000),
                                    info_of(HF_HOLD, HF_PROOF_DEAD, 41000)};
     struct why why = {.infos = infos, .info_count = 1};
 

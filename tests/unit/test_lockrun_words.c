@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "cmd/lockrun/environment.h"
-#include "job/handed.h"
+#include "job/socket_activation.h"
 #include "job/pids.h"
 #include "job/program.h"
 #include "tests/lib/cmocka_all.h"
@@ -341,11 +341,11 @@ static void variables_with_lockruns_pid_get_that_of_the_command(void **state)
                           "XLISTEN_PID=4711"};
     char *list[] = {entries[0], entries[1], entries[2], entries[3],
                     entries[4], entries[5], NULL};
-    struct handed handed;
+    struct activation activation;
 
     (void)state;
-    handed_find(&handed, list, 4711);
-    handed_readdress(&handed, 1234567);
+    activation_find(&activation, list, 4711);
+    activation_readdress(&activation, 1234567);
     assert_string_equal(list[0], "A=1");
     assert_string_equal(list[1], "LISTEN_PID=1234567");
     assert_string_equal(list[2], "LISTEN_FDS=2");
@@ -353,7 +353,7 @@ static void variables_with_lockruns_pid_get_that_of_the_command(void **state)
     assert_string_equal(list[4], "XLISTEN_PID=4711");
     assert_null(list[5]);
     /* Another command in its place, with a shorter pid. */
-    handed_readdress(&handed, 8);
+    activation_readdress(&activation, 8);
     assert_string_equal(list[1], "LISTEN_PID=8");
     assert_string_equal(entries[1], "LISTEN_PID=4711");
 }
@@ -363,12 +363,12 @@ static void variables_with_another_pid_are_kept(void **state)
     char entries[][32] = {"LISTEN_PID=47", "LISTEN_PIDFDID=99",
                           "WATCHDOG_PID=471", "LISTEN_PID"};
     char *list[] = {entries[0], entries[1], entries[2], entries[3], NULL};
-    struct handed handed;
+    struct activation activation;
 
     (void)state;
-    handed_find(&handed, list, 4711);
-    handed_readdress(&handed, 5);
-    assert_int_equal(handed.count, 0);
+    activation_find(&activation, list, 4711);
+    activation_readdress(&activation, 5);
+    assert_int_equal(activation.count, 0);
     for (size_t i = 0; i < 4; i++)
         assert_ptr_equal(list[i], entries[i]);
     assert_null(list[4]);

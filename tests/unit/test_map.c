@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/map.h"
+#include "api/shard_map.h"
 
 #include <stdio.h>
 

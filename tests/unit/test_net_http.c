@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Messages that net/http.h must accept or refuse, however they arrive. */
+/* Messages that http/http.h must accept or refuse, however they arrive. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "net/http.h"
+#include "http/http.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/nth_malloc.h"
 

@@ -11,7 +11,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
-#include "net/tls.h"
+#include "arbiter/net/tls.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
 #include "tests/lib/net_lab.h"

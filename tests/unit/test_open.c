@@ -1,12 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* client/open.h and client/ask.h: which store is meant, and one request. */
+/* client/open.h and client/call.h: which store is meant, and one request. */
 #include "client/open.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/ask.h"
+#include "client/call.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
 #include "tests/lib/sys_fake.h"

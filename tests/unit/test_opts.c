@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "base/opts.h"
+#include "cli/opts.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Output that is generated from a tool's option table (help, lists for the
  * manual, completions), and the check of the table itself. */
-#include "base/opts.h"
+#include "cli/opts.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "client/local_over.h"
+#include "client/local_transport.h"
 #include "tests/unit/owner_lab.h"
 
 #define KEY "t/n/k"

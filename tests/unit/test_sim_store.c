@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The faults and clocks of the simulated store. The conformance tests check
  * what every store must do. */
-#include "store/sim/sim.h"
+#include "tests/sim/store/sim.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/token.h"
+#include "api/token.h"
 
 #include <string.h>
 

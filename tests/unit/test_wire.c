@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "wire/wire.h"
+#include "api/wire.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,7 +32,7 @@ static char *bytes_of(const struct hf_request *request)
     return bytes;
 }
 
-static enum hf_wire_found read_bytes(const char *bytes, struct hf_call *call,
+static enum hf_wire_found read_bytes(const char *bytes, struct hf_wire_call *call,
                                      struct hf_error *error)
 {
     const struct hf_http_message *message;
@@ -92,7 +92,7 @@ static void each_request_arrives_as_it_was_sent(void **state)
     struct hf_hold_ref holds[2];
     struct hf_request request;
     struct hf_error error;
-    struct hf_call call;
+    struct hf_wire_call call;
 
     (void)state;
     for (int kind = 0; kind < HF_REQUEST_COUNT; kind++) {
@@ -114,7 +114,7 @@ static void each_request_arrives_as_it_was_sent(void **state)
         assert_string_equal(first, second);
         free(first);
         free(second);
-        hf_call_clear(&call);
+        hf_wire_call_clear(&call);
     }
 }
 
@@ -122,7 +122,7 @@ static void check_request(const char *head, const char *body,
                           enum hf_wire_found wanted, const char *says)
 {
     struct hf_error error = {.text = ""};
-    struct hf_call call;
+    struct hf_wire_call call;
     char bytes[2048];
 
     snprintf(bytes, sizeof(bytes),
@@ -133,7 +133,7 @@ static void check_request(const char *head, const char *body,
     if (!strstr(error.text, says))
         fail_msg("%s %s: \"%s\" does not say \"%s\"", head, body, error.text,
                  says);
-    hf_call_clear(&call);
+    hf_wire_call_clear(&call);
 }
 
 static void requests_are_read_strictly(void **state)
@@ -173,7 +173,7 @@ static void requests_are_read_strictly(void **state)
 }
 
 /* Write the answer as the arbiter, and read it as the client. */
-static void answer(const struct hf_call *call, struct hf_request *to)
+static void answer(const struct hf_wire_call *call, struct hf_request *to)
 {
     struct hf_buf body;
     int status;
@@ -189,7 +189,7 @@ static void answers_arrive(void **state)
     struct hf_hold_info info = {.kind = HF_SHARE, .key = "t/n/k", .token = 5};
     struct hf_hold_ref holds[2];
     struct hf_request request;
-    struct hf_call call;
+    struct hf_wire_call call;
 
     (void)state;
     memset(&call, 0, sizeof(call));
@@ -232,7 +232,7 @@ static void a_renewal_tells_which_holds_are_gone(void **state)
     struct hf_hold_ref here[2];
     struct hf_hold_ref there[2];
     struct hf_request request;
-    struct hf_call call;
+    struct hf_wire_call call;
 
     (void)state;
     memset(&call, 0, sizeof(call));

@@ -35,17 +35,17 @@ static void give_up(struct hf_etcd *etcd, const char *why)
 
 /* ---- questions ----------------------------------------------------------- */
 
-static void ask(struct hf_etcd *etcd, enum hf_etcd_step step, const char *path,
+static void task(struct hf_etcd *etcd, enum hf_etcd_step step, const char *path,
                 const ProtobufCMessage *message)
 {
     struct hf_etcd_round *round = &etcd->round;
     bool writes = step == HF_STEP_BIND || step == HF_STEP_HEARTBEAT;
 
     round->step = step;
-    round->ask =
-        hf_ask_new(etcd, writes ? HF_ASK_BIND : HF_ASK_CHECK, path, false);
-    if (round->ask)
-        (void)hf_ask_once(etcd, round->ask, message);
+    round->task =
+        hf_task_new(etcd, writes ? HF_TASK_BIND : HF_TASK_CHECK, path, false);
+    if (round->task)
+        (void)hf_task_once(etcd, round->task, message);
     else
         give_up(etcd, "no memory for a question");
 }
@@ -55,7 +55,7 @@ static void ask_status(struct hf_etcd *etcd, enum hf_etcd_step step)
     Hf__StatusRequest message;
 
     hf__status_request__init(&message);
-    ask(etcd, step, "/etcdserverpb.Maintenance/Status", &message.base);
+    task(etcd, step, "/etcdserverpb.Maintenance/Status", &message.base);
 }
 
 static void ask_members(struct hf_etcd *etcd)
@@ -63,7 +63,7 @@ static void ask_members(struct hf_etcd *etcd)
     Hf__MemberListRequest message;
 
     hf__member_list_request__init(&message);
-    ask(etcd, HF_STEP_MEMBERS, "/etcdserverpb.Cluster/MemberList",
+    task(etcd, HF_STEP_MEMBERS, "/etcdserverpb.Cluster/MemberList",
         &message.base);
 }
 
@@ -74,7 +74,7 @@ static const Hf__TxnRequest *build_txn(struct hf_build *build,
     const struct hf_bytes none = {0};
     ProtobufCBinaryData store = hf_build_key(build, "store", none);
     ProtobufCBinaryData heartbeat = hf_build_lease_key(
-        build, "heartbeat/", build->etcd->witness.memory.name);
+        build, "heartbeat/", build->etcd->last_seen.memory.name);
     Hf__TxnRequest *txn = hf_build_txn(build, 1, 2, 0);
     Hf__Op *op;
 
@@ -103,7 +103,7 @@ static void ask_txn(struct hf_etcd *etcd, enum hf_etcd_step step)
 
     build.at = hf_etcd_alloc(&memory, build.left);
     if (build.at)
-        ask(etcd, step, "/etcdserverpb.KV/Txn", &build_txn(&build, step)->base);
+        task(etcd, step, "/etcdserverpb.KV/Txn", &build_txn(&build, step)->base);
     else
         give_up(etcd, "no memory for a question");
     hf_etcd_free(&memory);
@@ -117,7 +117,7 @@ static void ask_txn(struct hf_etcd *etcd, enum hf_etcd_step step)
 static void ask_first(struct hf_etcd *etcd)
 {
     etcd->round.revision_seen = etcd->revision;
-    etcd->round.commit = etcd->witness.memory.commit;
+    etcd->round.commit = etcd->last_seen.memory.commit;
     etcd->round.is_commit_lost = false;
     ask_txn(etcd, HF_STEP_FIRST);
 }
@@ -137,7 +137,7 @@ void hf_etcd_greet(struct hf_etcd *etcd)
     hf__authenticate_request__init(&message);
     message.name = etcd->user;
     message.password = etcd->password ? etcd->password : message.password;
-    ask(etcd, HF_STEP_LOGIN, "/etcdserverpb.Auth/Authenticate", &message.base);
+    task(etcd, HF_STEP_LOGIN, "/etcdserverpb.Auth/Authenticate", &message.base);
 }
 
 void hf_etcd_doubt(struct hf_etcd *etcd)
@@ -306,9 +306,9 @@ static void compare_members(struct hf_etcd *etcd)
 /* Without a state file, each start would leave another key behind. */
 static bool is_heartbeat_due(const struct hf_etcd *etcd)
 {
-    const struct hf_etcd_memory *memory = &etcd->witness.memory;
+    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
 
-    return etcd->witness.path && memory->commit.revision > memory->heartbeat &&
+    return etcd->last_seen.path && memory->commit.revision > memory->heartbeat &&
            (!memory->heartbeat ||
             hf_time_reached(etcd->round.heartbeat_at, etcd->now));
 }
@@ -358,8 +358,8 @@ static void txn(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
     } else if (round->step == HF_STEP_BIND) {
         ask_first(etcd); /* whoever has written it */
     } else if (round->step == HF_STEP_HEARTBEAT) {
-        etcd->witness.memory.heartbeat = (uint64_t)answer->header->revision;
-        etcd->witness.is_dirty = true;
+        etcd->last_seen.memory.heartbeat = (uint64_t)answer->header->revision;
+        etcd->last_seen.is_dirty = true;
         compare_members(etcd);
     } else if (round->step == HF_STEP_COMMIT && first) {
         round->is_commit_lost = !shows(first, &round->commit);
@@ -406,14 +406,14 @@ static void go_on(struct hf_etcd *etcd, struct hf_rpc *call, void **memory)
         txn(etcd, hf_etcd_unpack(call, &hf__txn_response__descriptor, memory));
 }
 
-void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_ask *answered)
+void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_task *answered)
 {
     /* Otherwise a newer round has begun, or is about to. */
-    if (answered == etcd->round.ask && etcd->connection)
+    if (answered == etcd->round.task && etcd->connection)
         go_on(etcd, &answered->call, &answered->memory);
-    if (answered == etcd->round.ask)
-        etcd->round.ask = NULL;
-    hf_ask_free(answered);
+    if (answered == etcd->round.task)
+        etcd->round.task = NULL;
+    hf_task_free(answered);
 }
 
 /* ---- time ---------------------------------------------------------------- */
@@ -439,5 +439,5 @@ struct hf_time hf_etcd_round_tend(struct hf_etcd *etcd)
         else
             ask_first(etcd);
     }
-    return round->ask ? at : hf_time_min(at, round->at);
+    return round->task ? at : hf_time_min(at, round->at);
 }

@@ -21,107 +21,107 @@ static struct hf_etcd *etcd_of(struct hf_store *store)
 
 /* ---- asks ---------------------------------------------------------------- */
 
-void hf_ask_reset(struct hf_ask *ask, enum hf_ask_kind kind, const char *path,
+void hf_task_reset(struct hf_task *task, enum hf_task_kind kind, const char *path,
                   bool is_stream)
 {
-    hf_rpc_clear(&ask->call);
-    hf_rpc_init(&ask->call, path, is_stream);
-    hf_etcd_free(&ask->memory);
-    ask->kind = kind;
-    ask->revision = 0;
+    hf_rpc_clear(&task->call);
+    hf_rpc_init(&task->call, path, is_stream);
+    hf_etcd_free(&task->memory);
+    task->kind = kind;
+    task->revision = 0;
 }
 
-struct hf_ask *hf_ask_new(struct hf_etcd *etcd, enum hf_ask_kind kind,
+struct hf_task *hf_task_new(struct hf_etcd *etcd, enum hf_task_kind kind,
                           const char *path, bool is_stream)
 {
-    struct hf_ask *ask = calloc(1, sizeof(*ask));
+    struct hf_task *task = calloc(1, sizeof(*task));
 
-    if (!ask)
+    if (!task)
         return NULL;
-    hf_rpc_init(&ask->call, path, is_stream);
-    ask->kind = kind;
-    ask->since = etcd->now;
-    return ask;
+    hf_rpc_init(&task->call, path, is_stream);
+    task->kind = kind;
+    task->since = etcd->now;
+    return task;
 }
 
-void hf_ask_free(struct hf_ask *ask)
+void hf_task_free(struct hf_task *task)
 {
-    if (!ask)
+    if (!task)
         return;
-    hf_rpc_clear(&ask->call);
-    hf_etcd_free(&ask->memory);
-    free(ask->uses);
-    free(ask->endings);
-    free(ask);
+    hf_rpc_clear(&task->call);
+    hf_etcd_free(&task->memory);
+    free(task->uses);
+    free(task->endings);
+    free(task);
 }
 
-void hf_ask_append(struct hf_ask_list *list, struct hf_ask *ask)
+void hf_task_append(struct hf_task_list *list, struct hf_task *task)
 {
-    ask->next = NULL;
-    *list->end = ask;
-    list->end = &ask->next;
+    task->next = NULL;
+    *list->end = task;
+    list->end = &task->next;
 }
 
-struct hf_ask *hf_ask_take(struct hf_ask_list *list)
+struct hf_task *hf_task_take(struct hf_task_list *list)
 {
-    struct hf_ask *ask = list->first;
+    struct hf_task *task = list->first;
 
-    if (!ask)
+    if (!task)
         return NULL;
-    list->first = ask->next;
+    list->first = task->next;
     if (!list->first)
         list->end = &list->first;
-    ask->next = NULL;
-    return ask;
+    task->next = NULL;
+    return task;
 }
 
-void hf_ask_send(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_task_send(struct hf_etcd *etcd, struct hf_task *task)
 {
-    etcd->calls += !ask->call.is_stream;
-    hf_grpc_start(etcd->grpc, &ask->call, etcd->now);
+    etcd->calls += !task->call.is_stream;
+    hf_grpc_start(etcd->grpc, &task->call, etcd->now);
 }
 
-bool hf_ask_once(struct hf_etcd *etcd, struct hf_ask *ask,
+bool hf_task_once(struct hf_etcd *etcd, struct hf_task *task,
                  const ProtobufCMessage *message)
 {
-    bool is_packed = hf_etcd_pack(&ask->call, message);
+    bool is_packed = hf_etcd_pack(&task->call, message);
 
-    ask->call.is_out_over = true;
-    hf_ask_send(etcd, ask);
+    task->call.is_out_over = true;
+    hf_task_send(etcd, task);
     return is_packed;
 }
 
 /* ---- answers ------------------------------------------------------------- */
 
-void hf_ask_answer(struct hf_etcd *etcd, struct hf_ask *ask,
+void hf_task_answer(struct hf_etcd *etcd, struct hf_task *task,
                    enum hf_outcome outcome)
 {
-    struct hf_store_request *request = ask->request;
+    struct hf_store_request *request = task->request;
 
     if (!request) {
-        hf_ask_free(ask);
+        hf_task_free(task);
         return;
     }
     request->outcome = outcome;
-    request->memory = ask->memory;
-    ask->memory = NULL;
-    hf_ask_append(&etcd->answered, ask);
+    request->memory = task->memory;
+    task->memory = NULL;
+    hf_task_append(&etcd->answered, task);
 }
 
-void hf_ask_refuse(struct hf_etcd *etcd, struct hf_ask *ask,
+void hf_task_refuse(struct hf_etcd *etcd, struct hf_task *task,
                    enum hf_refusal refusal)
 {
-    if (ask->request) {
-        ask->request->refusal = refusal;
-        ask->request->revision = ask->revision ? ask->revision : etcd->revision;
-        ask->request->identity = etcd->identity;
+    if (task->request) {
+        task->request->refusal = refusal;
+        task->request->revision = task->revision ? task->revision : etcd->revision;
+        task->request->identity = etcd->identity;
     }
-    hf_ask_answer(etcd, ask,
+    hf_task_answer(etcd, task,
                   refusal ? HF_OUTCOME_REFUSED : HF_OUTCOME_COMMITTED);
 }
 
 /* Which outcome, and which error, does the end of a call mean? */
-static enum hf_outcome judge(const struct hf_ask *ask,
+static enum hf_outcome judge(const struct hf_task *task,
                              const struct hf_rpc *call, enum hf_err *err)
 {
     *err = HF_ERR_UNAVAILABLE;
@@ -150,141 +150,141 @@ static enum hf_outcome judge(const struct hf_ask *ask,
             break;
         }
     }
-    return ask->is_reading ? HF_OUTCOME_FAILED : HF_OUTCOME_UNKNOWN;
+    return task->is_reading ? HF_OUTCOME_FAILED : HF_OUTCOME_UNKNOWN;
 }
 
-void hf_ask_fail(struct hf_etcd *etcd, struct hf_ask *ask,
+void hf_task_fail(struct hf_etcd *etcd, struct hf_task *task,
                  const struct hf_rpc *call)
 {
     enum hf_err err;
-    enum hf_outcome outcome = judge(ask, call, &err);
+    enum hf_outcome outcome = judge(task, call, &err);
 
-    if (ask->use_count)
-        hf_etcd_uses_end(etcd, ask, NULL, outcome == HF_OUTCOME_UNKNOWN);
-    if (ask->request)
-        (void)hf_error_set(&ask->request->error, err, "%s",
+    if (task->use_count)
+        hf_etcd_uses_end(etcd, task, NULL, outcome == HF_OUTCOME_UNKNOWN);
+    if (task->request)
+        (void)hf_error_set(&task->request->error, err, "%s",
                            call->why[0] ? call->why
                                         : "the answer of etcd is damaged");
-    hf_ask_answer(etcd, ask, outcome);
+    hf_task_answer(etcd, task, outcome);
 }
 
-void hf_etcd_see(struct hf_etcd *etcd, struct hf_ask *ask,
+void hf_etcd_see(struct hf_etcd *etcd, struct hf_task *task,
                  const Hf__Header *header)
 {
-    ask->revision = (uint64_t)header->revision;
-    if (ask->revision > etcd->revision)
-        etcd->revision = ask->revision;
+    task->revision = (uint64_t)header->revision;
+    if (task->revision > etcd->revision)
+        etcd->revision = task->revision;
     if (etcd->is_ready && header->raft_term > etcd->round.term)
         hf_etcd_doubt(etcd); /* a new leader may bring other data */
 }
 
-bool hf_ask_is_expected(const struct hf_etcd *etcd, const struct hf_ask *ask)
+bool hf_task_is_expected(const struct hf_etcd *etcd, const struct hf_task *task)
 {
     const struct hf_store_identity *expect =
-        ask->request ? &ask->request->expect : NULL;
+        task->request ? &task->request->expect : NULL;
 
     return !expect || !expect->epoch_min ||
            (expect->epoch_min == etcd->identity.epoch_min &&
             !memcmp(expect->id, etcd->identity.id, sizeof(expect->id)));
 }
 
-void hf_ask_again(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_task_again(struct hf_etcd *etcd, struct hf_task *task)
 {
-    if (!ask->request) {
-        hf_ask_free(ask);
+    if (!task->request) {
+        hf_task_free(task);
         return;
     }
-    hf_ask_append(&etcd->waiting, ask);
+    hf_task_append(&etcd->waiting, task);
     etcd->has_news = true;
 }
 
 /* ---- from the list of those that wait ------------------------------------ */
 
 /* Begin with a request, or answer it at once. False: it has to wait. */
-static bool begin(struct hf_etcd *etcd, struct hf_ask *ask)
+static bool begin(struct hf_etcd *etcd, struct hf_task *task)
 {
-    const struct hf_store_request *request = ask->request;
+    const struct hf_store_request *request = task->request;
 
-    if (ask->probe || !hf_ask_is_expected(etcd, ask)) {
-        hf_etcd_probe(etcd, ask, ask->probe ? ask->probe : HF_PROBE_AGAIN);
+    if (task->probe || !hf_task_is_expected(etcd, task)) {
+        hf_etcd_probe(etcd, task, task->probe ? task->probe : HF_PROBE_AGAIN);
         return true;
     }
-    ask->is_reading = false; /* a probe may have come before */
-    if (hf_etcd_space_refuses(etcd, ask))
+    task->is_reading = false; /* a probe may have come before */
+    if (hf_etcd_space_refuses(etcd, task))
         return true;
     switch (request->kind) {
     case HF_STORE_TXN:
-        return hf_etcd_txn_send(etcd, ask);
+        return hf_etcd_txn_send(etcd, task);
     case HF_STORE_LEASE_GRANT:
-        hf_etcd_witness_ttl(etcd, request->ttl_ms);
-        return hf_etcd_lease_grant(etcd, ask);
+        hf_etcd_last_seen_ttl(etcd, request->ttl_ms);
+        return hf_etcd_lease_grant(etcd, task);
     case HF_STORE_LEASE_RENEW:
-        return hf_etcd_lease_renew(etcd, ask);
+        return hf_etcd_lease_renew(etcd, task);
     case HF_STORE_LEASE_REVOKE:
-        return hf_etcd_lease_revoke(etcd, ask);
+        return hf_etcd_lease_revoke(etcd, task);
     case HF_STORE_LEASE_SHOW:
-        hf_etcd_show_send(etcd, ask);
+        hf_etcd_show_send(etcd, task);
         return true;
     case HF_STORE_LEASE_PHASE: /* only the clock counts here */
-        hf_etcd_probe(etcd, ask, HF_PROBE_COMMIT);
+        hf_etcd_probe(etcd, task, HF_PROBE_COMMIT);
         return true;
     case HF_STORE_WATCH:
-        hf_etcd_watch_add(etcd, ask);
+        hf_etcd_watch_add(etcd, task);
         return true;
     }
     return true;
 }
 
-static void give_up(struct hf_etcd *etcd, struct hf_ask *ask)
+static void give_up(struct hf_etcd *etcd, struct hf_task *task)
 {
     const char *why = hf_grpc_why(etcd->grpc);
-    const char *failed = etcd->witness.memory.failed;
+    const char *failed = etcd->last_seen.memory.failed;
 
-    hf_rpc_clear(&ask->call);
-    hf_rpc_init(&ask->call, "", false);
-    ask->call.end = HF_RPC_UNSENT;
-    snprintf(ask->call.why, sizeof(ask->call.why), "%.255s",
+    hf_rpc_clear(&task->call);
+    hf_rpc_init(&task->call, "", false);
+    task->call.end = HF_RPC_UNSENT;
+    snprintf(task->call.why, sizeof(task->call.why), "%.255s",
              why[0] ? why : "etcd does not answer");
     if (failed[0])
-        snprintf(ask->call.why, sizeof(ask->call.why),
+        snprintf(task->call.why, sizeof(task->call.why),
                  "sealed: failed check %s; repair etcd first", failed);
-    hf_ask_fail(etcd, ask, &ask->call);
+    hf_task_fail(etcd, task, &task->call);
 }
 
 static void begin_all(struct hf_etcd *etcd)
 {
-    struct hf_ask_list old = etcd->waiting;
-    struct hf_ask *ask;
+    struct hf_task_list old = etcd->waiting;
+    struct hf_task *task;
 
     etcd->has_news = false;
     if (!old.first)
         return;
-    etcd->waiting = (struct hf_ask_list){.end = &etcd->waiting.first};
-    while ((ask = hf_ask_take(&old))) {
-        if (!ask->request)
-            hf_ask_free(ask);
-        else if (hf_time_reached(hf_time_add(ask->since, WAIT_LIMIT),
+    etcd->waiting = (struct hf_task_list){.end = &etcd->waiting.first};
+    while ((task = hf_task_take(&old))) {
+        if (!task->request)
+            hf_task_free(task);
+        else if (hf_time_reached(hf_time_add(task->since, WAIT_LIMIT),
                                  etcd->now))
-            give_up(etcd, ask);
-        else if (!etcd->is_ready || !begin(etcd, ask))
-            hf_ask_append(&etcd->waiting, ask);
+            give_up(etcd, task);
+        else if (!etcd->is_ready || !begin(etcd, task))
+            hf_task_append(&etcd->waiting, task);
     }
 }
 
 /* ---- turns --------------------------------------------------------------- */
 
 /* Has this call made etcd commit something? */
-static bool has_committed(const struct hf_ask *ask)
+static bool has_committed(const struct hf_task *task)
 {
-    switch (ask->kind) {
-    case HF_ASK_TXN:
-        return !ask->is_reading;
-    case HF_ASK_RENEW:
-    case HF_ASK_END:
-    case HF_ASK_REVOKE:
-    case HF_ASK_BAG:
-    case HF_ASK_COMPACT:
-    case HF_ASK_BIND:
+    switch (task->kind) {
+    case HF_TASK_TXN:
+        return !task->is_reading;
+    case HF_TASK_RENEW:
+    case HF_TASK_END:
+    case HF_TASK_REVOKE:
+    case HF_TASK_BACKING:
+    case HF_TASK_COMPACT:
+    case HF_TASK_BIND:
         return true;
     default:
         return false;
@@ -305,71 +305,71 @@ static void log_in_again(struct hf_etcd *etcd, struct hf_rpc *call)
 
 /* "Leader changed", for example. Check the member, and let a read be repeated.
  */
-static void read_again(struct hf_etcd *etcd, struct hf_ask *ask)
+static void read_again(struct hf_etcd *etcd, struct hf_task *task)
 {
-    if (!ask->is_reading || ask->call.end != HF_RPC_ANSWERED ||
-        ask->call.status != HF_RPC_UNAVAILABLE)
+    if (!task->is_reading || task->call.end != HF_RPC_ANSWERED ||
+        task->call.status != HF_RPC_UNAVAILABLE)
         return;
-    ask->call.end = HF_RPC_LOST;
+    task->call.end = HF_RPC_LOST;
     if (etcd->is_ready)
         hf_etcd_doubt(etcd);
 }
 
-static void take_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    log_in_again(etcd, &ask->call);
-    read_again(etcd, ask);
-    if (ask->kind == HF_ASK_WATCH) {
-        hf_etcd_watch_answer(etcd, ask);
+    log_in_again(etcd, &task->call);
+    read_again(etcd, task);
+    if (task->kind == HF_TASK_WATCH) {
+        hf_etcd_watch_answer(etcd, task);
         return;
     }
-    if (ask->call.end == HF_RPC_OPEN)
+    if (task->call.end == HF_RPC_OPEN)
         return; /* the status follows */
     etcd->calls--;
-    hf_etcd_space_hear(etcd, &ask->call);
-    if (ask->call.end == HF_RPC_ANSWERED && ask->call.status == HF_RPC_OK)
-        etcd->commits += has_committed(ask);
-    switch (ask->kind) {
-    case HF_ASK_TXN:
-        hf_etcd_txn_answer(etcd, ask);
+    hf_etcd_space_hear(etcd, &task->call);
+    if (task->call.end == HF_RPC_ANSWERED && task->call.status == HF_RPC_OK)
+        etcd->commits += has_committed(task);
+    switch (task->kind) {
+    case HF_TASK_TXN:
+        hf_etcd_txn_answer(etcd, task);
         break;
-    case HF_ASK_SHOW:
-        hf_etcd_show_answer(etcd, ask);
+    case HF_TASK_SHOW:
+        hf_etcd_show_answer(etcd, task);
         break;
-    case HF_ASK_RENEW:
-        hf_etcd_renew_answer(etcd, ask);
+    case HF_TASK_RENEW:
+        hf_etcd_renew_answer(etcd, task);
         break;
-    case HF_ASK_END:
-        hf_etcd_end_answer(etcd, ask);
+    case HF_TASK_END:
+        hf_etcd_end_answer(etcd, task);
         break;
-    case HF_ASK_REVOKE:
-        hf_etcd_revoke_answer(etcd, ask);
+    case HF_TASK_REVOKE:
+        hf_etcd_revoke_answer(etcd, task);
         break;
-    case HF_ASK_BAG:
-        hf_etcd_bag_answer(etcd, ask);
+    case HF_TASK_BACKING:
+        hf_etcd_backing_answer(etcd, task);
         break;
-    case HF_ASK_KEEP:
-        hf_etcd_keep_answer(etcd, ask);
+    case HF_TASK_KEEP:
+        hf_etcd_keep_answer(etcd, task);
         break;
-    case HF_ASK_SCAN:
-        hf_etcd_scan_answer(etcd, ask);
+    case HF_TASK_SCAN:
+        hf_etcd_scan_answer(etcd, task);
         break;
-    case HF_ASK_SPACE:
-        hf_etcd_space_answer(etcd, ask);
+    case HF_TASK_SPACE:
+        hf_etcd_space_answer(etcd, task);
         break;
-    case HF_ASK_SWEEP:
-        hf_etcd_sweep_answer(etcd, ask);
+    case HF_TASK_SWEEP:
+        hf_etcd_sweep_answer(etcd, task);
         break;
-    case HF_ASK_READERS:
-        hf_etcd_readers_answer(etcd, ask);
+    case HF_TASK_READERS:
+        hf_etcd_readers_answer(etcd, task);
         break;
-    case HF_ASK_COMPACT:
-        hf_etcd_compact_answer(etcd, ask);
+    case HF_TASK_COMPACT:
+        hf_etcd_compact_answer(etcd, task);
         break;
-    case HF_ASK_WATCH:
-    case HF_ASK_CHECK:
-    case HF_ASK_BIND:
-        hf_etcd_greet_answer(etcd, ask);
+    case HF_TASK_WATCH:
+    case HF_TASK_CHECK:
+    case HF_TASK_BIND:
+        hf_etcd_greet_answer(etcd, task);
         break;
     }
 }
@@ -386,7 +386,7 @@ static void work(struct hf_etcd *etcd)
         etcd->connection = connection;
     }
     check_at = hf_etcd_round_tend(etcd);
-    check_at = hf_time_min(check_at, hf_etcd_witness_tend(etcd));
+    check_at = hf_time_min(check_at, hf_etcd_last_seen_tend(etcd));
     etcd->wake_at = HF_TIME_NEVER;
     if (etcd->is_ready) {
         etcd->wake_at = hf_time_min(
@@ -406,7 +406,7 @@ static void work(struct hf_etcd *etcd)
 
 static void cancel(struct hf_store *store, struct hf_store_request *request)
 {
-    struct hf_ask *ask = (struct hf_ask *)request->link;
+    struct hf_task *task = (struct hf_task *)request->link;
 
     if (request->tag == STARVED) {
         struct hf_store_request **link = &etcd_of(store)->starved;
@@ -418,16 +418,16 @@ static void cancel(struct hf_store *store, struct hf_store_request *request)
         request->tag = 0;
         return;
     }
-    if (!ask)
+    if (!task)
         return;
-    ask->request = NULL; /* whoever finds it frees it */
+    task->request = NULL; /* whoever finds it frees it */
     request->link = NULL;
 }
 
 static struct hf_store_request *next(struct hf_store *store, struct hf_time now)
 {
     struct hf_etcd *etcd = etcd_of(store);
-    struct hf_ask *ask;
+    struct hf_task *task;
 
     etcd->now = now;
     if (etcd->starved) {
@@ -437,10 +437,10 @@ static struct hf_store_request *next(struct hf_store *store, struct hf_time now)
         return request;
     }
     for (;;) {
-        while ((ask = hf_ask_take(&etcd->answered))) {
-            struct hf_store_request *request = ask->request;
+        while ((task = hf_task_take(&etcd->answered))) {
+            struct hf_store_request *request = task->request;
 
-            hf_ask_free(ask);
+            hf_task_free(task);
             if (request) {
                 request->link = NULL;
                 return request;
@@ -450,9 +450,9 @@ static struct hf_store_request *next(struct hf_store *store, struct hf_time now)
         if (etcd->answered.first)
             continue;
         /* A call is the first member of its ask. */
-        ask = (struct hf_ask *)hf_grpc_next(etcd->grpc, now);
-        if (ask)
-            take_answer(etcd, ask);
+        task = (struct hf_task *)hf_grpc_next(etcd->grpc, now);
+        if (task)
+            take_answer(etcd, task);
         else if (hf_grpc_connection(etcd->grpc) == etcd->connection)
             return NULL;
     }
@@ -474,12 +474,12 @@ static void submit(struct hf_store *store, struct hf_store_request *request,
                    struct hf_time now)
 {
     struct hf_etcd *etcd = etcd_of(store);
-    struct hf_ask *ask;
+    struct hf_task *task;
 
     etcd->now = now;
     hf_store_answer_reset(request);
-    ask = hf_ask_new(etcd, HF_ASK_TXN, "", false);
-    if (!ask) {
+    task = hf_task_new(etcd, HF_TASK_TXN, "", false);
+    if (!task) {
         request->outcome = HF_OUTCOME_FAILED;
         (void)hf_error_set(&request->error, HF_ERR_NOMEM, "out of memory");
         request->tag = STARVED;
@@ -487,14 +487,14 @@ static void submit(struct hf_store *store, struct hf_store_request *request,
         etcd->starved = request;
         return;
     }
-    ask->request = request;
-    ask->is_for_request = true;
-    request->link = (struct hf_store_request *)ask;
+    task->request = request;
+    task->is_for_request = true;
+    request->link = (struct hf_store_request *)task;
     if (hf_store_request_check(request, &request->error)) {
-        hf_ask_answer(etcd, ask, HF_OUTCOME_FAILED);
+        hf_task_answer(etcd, task, HF_OUTCOME_FAILED);
         return;
     }
-    hf_ask_append(&etcd->waiting, ask);
+    hf_task_append(&etcd->waiting, task);
     etcd->has_news = true;
 }
 
@@ -505,19 +505,19 @@ static int fd(struct hf_store *store)
 
 /* ---- the handle ---------------------------------------------------------- */
 
-static void free_list(struct hf_ask_list *list)
+static void free_list(struct hf_task_list *list)
 {
-    struct hf_ask *ask;
+    struct hf_task *task;
 
-    while ((ask = hf_ask_take(list)))
-        hf_ask_free(ask);
+    while ((task = hf_task_take(list)))
+        hf_task_free(task);
 }
 
 static void close_handle(struct hf_store *store)
 {
     struct hf_etcd *etcd = etcd_of(store);
 
-    hf_etcd_witness_close(etcd);
+    hf_etcd_last_seen_close(etcd);
     hf_etcd_agree_stop(etcd);
     free(etcd->agree);
     hf_etcd_watch_free(etcd);
@@ -525,17 +525,17 @@ static void close_handle(struct hf_store *store)
         struct hf_rpc *call;
 
         while ((call = hf_grpc_any(etcd->grpc))) {
-            struct hf_ask *ask = (struct hf_ask *)call;
+            struct hf_task *task = (struct hf_task *)call;
 
             hf_grpc_cancel(etcd->grpc, call);
-            while (ask) {
-                struct hf_ask *member = ask->members;
+            while (task) {
+                struct hf_task *member = task->members;
 
                 if (member)
-                    ask->members = member->next;
+                    task->members = member->next;
                 else
-                    member = ask, ask = NULL;
-                hf_ask_free(member);
+                    member = task, task = NULL;
+                hf_task_free(member);
             }
         }
         hf_grpc_close(etcd->grpc);
@@ -564,17 +564,17 @@ static enum hf_err open_grpc(struct hf_etcd *etcd,
                              const struct hf_etcd_options *options,
                              struct hf_error *error)
 {
-    struct hf_line_tls *tls = NULL;
-    struct hf_places places;
-    enum hf_err err = hf_places_read(
-        options->endpoints ? options->endpoints : "", &places, error);
+    struct hf_connection_tls *tls = NULL;
+    struct hf_endpoints endpoints;
+    enum hf_err err = hf_endpoints_read(
+        options->endpoints ? options->endpoints : "", &endpoints, error);
 
-    if (!err && places.is_https)
-        err = hf_line_tls_new(options->ca, options->certificate, options->key,
+    if (!err && endpoints.is_https)
+        err = hf_connection_tls_new(options->ca, options->certificate, options->key,
                               &tls, error);
     if (err)
         return err;
-    etcd->grpc = hf_grpc_new(&places, tls);
+    etcd->grpc = hf_grpc_new(&endpoints, tls);
     return etcd->grpc ? HF_ERR_OK
                       : hf_error_set(error, HF_ERR_NOMEM,
                                      "no memory for a connection to etcd");
@@ -610,7 +610,7 @@ static enum hf_err set_up(struct hf_etcd *etcd,
         !copy_text(&etcd->user, options->user) ||
         !copy_text(&etcd->password, options->password))
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    if (options->state && hf_etcd_witness_open(etcd, options->state, error))
+    if (options->state && hf_etcd_last_seen_open(etcd, options->state, error))
         return error->code;
     return open_grpc(etcd, options, error);
 }
@@ -633,7 +633,7 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->quota_bytes = options->quota_bytes;
     etcd->history_bytes = options->history_bytes;
     etcd->compact_every = options->compact_every;
-    etcd->bag_goal = HF_ETCD_BAGS_FIRST;
+    etcd->backing_goal = HF_ETCD_BACKINGS_FIRST;
     etcd->waiting.end = &etcd->waiting.first;
     etcd->renewals.end = &etcd->renewals.first;
     etcd->answered.end = &etcd->answered.first;

@@ -29,16 +29,16 @@ enum { OUT_SIZE = 65536, IN_SIZE = 65536, RETRY_MS = 100, RETRY_MAX_MS = 2000 };
 enum grpc_state { WAITING, CONNECTING, UP, ENDING };
 
 struct hf_grpc {
-    struct hf_places places;
-    size_t place; /* that is used or tried */
-    struct hf_line_tls *tls;
+    struct hf_endpoints endpoints;
+    size_t endpoint; /* that is used or tried */
+    struct hf_connection_tls *tls;
     bool borrows_tls;
     int epoll;
 
     enum grpc_state state;
-    struct hf_line line;
+    struct hf_connection connection;
     struct hf_h2 *h2;
-    uint64_t connection;       /* the number of the newest one */
+    uint64_t generation;       /* the number of the newest one */
     unsigned int failures;     /* in a row */
     struct hf_time until;      /* WAITING: try again; CONNECTING: give up */
     struct hf_time heard;      /* when something arrived */
@@ -115,7 +115,7 @@ static void disconnect(struct hf_grpc *grpc)
 {
     hf_h2_free(grpc->h2);
     grpc->h2 = NULL;
-    hf_line_close(&grpc->line);
+    hf_connection_close(&grpc->connection);
     grpc->out_size = grpc->sent = 0;
     for (struct hf_rpc *call = grpc->calls; call; call = call->next) {
         if (call->end != HF_RPC_OPEN)
@@ -134,11 +134,11 @@ static void fail(struct hf_grpc *grpc, const char *why, struct hf_time now)
     int64_t pause = 0;
 
     snprintf(grpc->why, sizeof(grpc->why), "etcd at %s: %s",
-             grpc->places.at[grpc->place].authority, why);
+             grpc->endpoints.at[grpc->endpoint].authority, why);
     disconnect(grpc);
-    grpc->place = (grpc->place + 1) % grpc->places.count;
-    if (++grpc->failures >= grpc->places.count) {
-        unsigned int rounds = grpc->failures / (unsigned)grpc->places.count;
+    grpc->endpoint = (grpc->endpoint + 1) % grpc->endpoints.count;
+    if (++grpc->failures >= grpc->endpoints.count) {
+        unsigned int rounds = grpc->failures / (unsigned)grpc->endpoints.count;
 
         pause = rounds > 5 ? RETRY_MAX_MS : RETRY_MS << (rounds - 1);
     }
@@ -155,9 +155,9 @@ static void connect_next(struct hf_grpc *grpc, struct hf_time now)
 {
     struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLET};
     int status =
-        hf_line_open(&grpc->line, &grpc->places.at[grpc->place], grpc->tls);
+        hf_connection_open(&grpc->connection, &grpc->endpoints.at[grpc->endpoint], grpc->tls);
 
-    if (!status && epoll_ctl(grpc->epoll, EPOLL_CTL_ADD, grpc->line.fd, &event))
+    if (!status && epoll_ctl(grpc->epoll, EPOLL_CTL_ADD, grpc->connection.fd, &event))
         status = -errno;
     if (status) {
         fail_errno(grpc, -status, now);
@@ -165,7 +165,7 @@ static void connect_next(struct hf_grpc *grpc, struct hf_time now)
     }
     grpc->state = CONNECTING;
     grpc->until =
-        hf_time_add(now, grpc->failures && grpc->failures < grpc->places.count
+        hf_time_add(now, grpc->failures && grpc->failures < grpc->endpoints.count
                              ? RECONNECT_LIMIT
                              : CONNECT_LIMIT);
     grpc->can_read = grpc->can_write = false;
@@ -174,7 +174,7 @@ static void connect_next(struct hf_grpc *grpc, struct hf_time now)
 static void connected(struct hf_grpc *grpc, struct hf_time now)
 {
     char why[300] = "";
-    int status = hf_line_ready(&grpc->line, why, sizeof(why));
+    int status = hf_connection_ready(&grpc->connection, why, sizeof(why));
 
     if (status == -EAGAIN)
         return;
@@ -185,14 +185,14 @@ static void connected(struct hf_grpc *grpc, struct hf_time now)
             fail_errno(grpc, -status, now);
         return;
     }
-    grpc->h2 = hf_h2_new(grpc, grpc->places.at[grpc->place].authority,
-                         grpc->places.is_https);
+    grpc->h2 = hf_h2_new(grpc, grpc->endpoints.at[grpc->endpoint].authority,
+                         grpc->endpoints.is_https);
     if (!grpc->h2) {
         fail(grpc, "no memory for a connection", now);
         return;
     }
     grpc->state = UP;
-    grpc->connection++;
+    grpc->generation++;
     grpc->heard = now;
     grpc->has_pinged = false;
     grpc->can_read = grpc->can_write = true;
@@ -234,7 +234,7 @@ static void flush(struct hf_grpc *grpc, struct hf_time now)
             grpc->has_new = false;
             return;
         }
-        put = hf_line_write(&grpc->line, grpc->out + grpc->sent,
+        put = hf_connection_write(&grpc->connection, grpc->out + grpc->sent,
                             grpc->out_size - grpc->sent);
         if (put >= 0)
             grpc->sent += (size_t)put;
@@ -248,7 +248,7 @@ static void flush(struct hf_grpc *grpc, struct hf_time now)
 static void receive(struct hf_grpc *grpc, struct hf_time now)
 {
     while (grpc->h2 && grpc->can_read) {
-        ssize_t got = hf_line_read(&grpc->line, grpc->in, sizeof(grpc->in));
+        ssize_t got = hf_connection_read(&grpc->connection, grpc->in, sizeof(grpc->in));
 
         if (got == -EAGAIN) {
             grpc->can_read = false;
@@ -347,18 +347,18 @@ struct hf_rpc *hf_grpc_next(struct hf_grpc *grpc, struct hf_time now)
     return take_ready(grpc);
 }
 
-struct hf_grpc *hf_grpc_new(const struct hf_places *places,
-                            struct hf_line_tls *tls)
+struct hf_grpc *hf_grpc_new(const struct hf_endpoints *endpoints,
+                            struct hf_connection_tls *tls)
 {
     struct hf_grpc *grpc = calloc(1, sizeof(*grpc));
 
     if (!grpc) {
-        hf_line_tls_free(tls);
+        hf_connection_tls_free(tls);
         return NULL;
     }
-    grpc->places = *places;
+    grpc->endpoints = *endpoints;
     grpc->tls = tls;
-    grpc->line.fd = -1;
+    grpc->connection.fd = -1;
     grpc->calls_end = &grpc->calls;
     grpc->ready_end = &grpc->ready;
     grpc->epoll = epoll_create1(EPOLL_CLOEXEC);
@@ -368,20 +368,20 @@ struct hf_grpc *hf_grpc_new(const struct hf_places *places,
     return NULL;
 }
 
-size_t hf_grpc_place_count(const struct hf_grpc *grpc)
+size_t hf_grpc_endpoint_count(const struct hf_grpc *grpc)
 {
-    return grpc->places.count;
+    return grpc->endpoints.count;
 }
 
-struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t place)
+struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t endpoint)
 {
     struct epoll_event event = {.events = EPOLLIN};
-    struct hf_grpc *other = hf_grpc_new(&grpc->places, NULL);
+    struct hf_grpc *other = hf_grpc_new(&grpc->endpoints, NULL);
 
     if (!other)
         return NULL;
-    other->places.at[0] = grpc->places.at[place];
-    other->places.count = 1;
+    other->endpoints.at[0] = grpc->endpoints.at[endpoint];
+    other->endpoints.count = 1;
     other->tls = grpc->tls;
     other->borrows_tls = true;
     if (hf_grpc_set_token(other, grpc->token ? grpc->token : "") &&
@@ -394,9 +394,9 @@ struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t place)
 void hf_grpc_close(struct hf_grpc *grpc)
 {
     hf_h2_free(grpc->h2);
-    hf_line_close(&grpc->line);
+    hf_connection_close(&grpc->connection);
     if (!grpc->borrows_tls)
-        hf_line_tls_free(grpc->tls);
+        hf_connection_tls_free(grpc->tls);
     if (grpc->epoll >= 0)
         (void)close(grpc->epoll);
     free(grpc->token);
@@ -405,12 +405,12 @@ void hf_grpc_close(struct hf_grpc *grpc)
 
 uint64_t hf_grpc_connection(const struct hf_grpc *grpc)
 {
-    return grpc->state == UP ? grpc->connection : 0;
+    return grpc->state == UP ? grpc->generation : 0;
 }
 
 const char *hf_grpc_member(const struct hf_grpc *grpc)
 {
-    return grpc->places.at[grpc->place].authority;
+    return grpc->endpoints.at[grpc->endpoint].authority;
 }
 
 const char *hf_grpc_why(const struct hf_grpc *grpc)
@@ -446,7 +446,7 @@ void hf_grpc_start(struct hf_grpc *grpc, struct hf_rpc *call,
                    struct hf_time now)
 {
     bool is_quick =
-        grpc->places.count > 1 && hf_time_reached(grpc->slow_until, now);
+        grpc->endpoints.count > 1 && hf_time_reached(grpc->slow_until, now);
 
     if (!call->is_stream)
         call->until = hf_time_add(now, is_quick ? QUICK_LIMIT : CALL_LIMIT);

@@ -8,22 +8,22 @@
 #ifndef HF_STORE_ETCD_GRPC_H
 #define HF_STORE_ETCD_GRPC_H
 
-#include "store/etcd/line.h"
+#include "store/etcd/connection.h"
 #include "store/etcd/rpc.h"
 
 struct hf_grpc;
 
 /* Takes over `tls`. NULL: no memory, or errno from the kernel. */
-struct hf_grpc *hf_grpc_new(const struct hf_places *places,
-                            struct hf_line_tls *tls);
+struct hf_grpc *hf_grpc_new(const struct hf_endpoints *endpoints,
+                            struct hf_connection_tls *tls);
 /* How many addresses there are. */
-size_t hf_grpc_place_count(const struct hf_grpc *grpc);
+size_t hf_grpc_endpoint_count(const struct hf_grpc *grpc);
 /*
  * A second handle, for address number `place` alone, with the same TLS settings
  * and token. The descriptor of `grpc` is readable for it, too. Close it before
  * `grpc`. NULL: as above.
  */
-struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t place);
+struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t endpoint);
 /* Calls that are not over are forgotten. */
 void hf_grpc_close(struct hf_grpc *grpc);
 

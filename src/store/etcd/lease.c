@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The leases of this handle, and the etcd leases that serve as their bags. A
- * bag lives for a day and is kept alive, so that no time of etcd's counts; when
- * a lease is over, scan.c decides. Bags are granted ahead, and used again when
+ * The leases of this handle, and the etcd leases that serve as their backing leases. A
+ * backing lease lives for a day and is kept alive, so that no time of etcd's counts; when
+ * a lease is over, scan.c decides. Backing leases are granted ahead, and used again when
  * they are certainly empty.
  */
 #include <stdlib.h>
@@ -11,9 +11,9 @@
 #include "store/etcd/state.h"
 
 enum {
-    BAG_TTL_S = 24 * 60 * 60,
-    BAGS_MOST = 256,  /* that are ready, when they were used up several times */
-    BAGS_KEPT = 4096, /* more than these are left to lapse */
+    BACKING_TTL_S = 24 * 60 * 60,
+    BACKINGS_MOST = 256,  /* that are ready, when they were used up several times */
+    BACKINGS_KEPT = 4096, /* more than these are left to lapse */
     KEPT_TOGETHER = 1000
 };
 
@@ -25,103 +25,103 @@ struct hf_etcd_lease *hf_etcd_lease_find(struct hf_etcd *etcd, hf_lease_id id)
     return hf_table_find(&etcd->leases, id);
 }
 
-/* ---- bags ---------------------------------------------------------------- */
+/* ---- backing leases ---------------------------------------------------------------- */
 
-static void add_bag(struct hf_etcd *etcd, hf_lease_id id)
+static void add_backing(struct hf_etcd *etcd, hf_lease_id id)
 {
-    if (etcd->bag_count == etcd->bag_room) {
-        size_t room = etcd->bag_room ? 2 * etcd->bag_room : HF_ETCD_BAGS_FIRST;
-        hf_lease_id *bags = room <= BAGS_KEPT
-                                ? realloc(etcd->bags, room * sizeof(*bags))
+    if (etcd->backing_count == etcd->backing_room) {
+        size_t room = etcd->backing_room ? 2 * etcd->backing_room : HF_ETCD_BACKINGS_FIRST;
+        hf_lease_id *backings = room <= BACKINGS_KEPT
+                                ? realloc(etcd->backings, room * sizeof(*backings))
                                 : NULL;
 
-        if (!bags)
+        if (!backings)
             return;
-        etcd->bags = bags;
-        etcd->bag_room = room;
+        etcd->backings = backings;
+        etcd->backing_room = room;
     }
-    etcd->bags[etcd->bag_count++] = id;
+    etcd->backings[etcd->backing_count++] = id;
     etcd->has_news = true;
 }
 
-static void ask_for_bag(struct hf_etcd *etcd)
+static void ask_for_backing(struct hf_etcd *etcd)
 {
-    struct hf_ask *ask =
-        hf_ask_new(etcd, HF_ASK_BAG, "/etcdserverpb.Lease/LeaseGrant", false);
+    struct hf_task *task =
+        hf_task_new(etcd, HF_TASK_BACKING, "/etcdserverpb.Lease/LeaseGrant", false);
     Hf__LeaseGrantRequest grant;
     uint64_t id = 0;
 
-    if (!ask || etcd->sys->random(etcd->sys, &id, sizeof(id))) {
-        hf_ask_free(ask);
+    if (!task || etcd->sys->random(etcd->sys, &id, sizeof(id))) {
+        hf_task_free(task);
         return;
     }
-    ask->lease = (id >> 17 | 1) << 16;
+    task->lease = (id >> 17 | 1) << 16;
     hf__lease_grant_request__init(&grant);
-    grant.ttl = BAG_TTL_S;
-    grant.id = (int64_t)(ask->lease >> 16);
-    etcd->bags_asked++;
-    (void)hf_ask_once(etcd, ask, &grant.base);
+    grant.ttl = BACKING_TTL_S;
+    grant.id = (int64_t)(task->lease >> 16);
+    etcd->backings_asked++;
+    (void)hf_task_once(etcd, task, &grant.base);
 }
 
-void hf_etcd_bag_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_backing_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    etcd->bags_asked--;
-    /* If the answer was lost, there may be a bag that nobody uses. */
-    if (ask->call.end == HF_RPC_ANSWERED && ask->call.status == HF_RPC_OK)
-        add_bag(etcd, ask->lease);
+    etcd->backings_asked--;
+    /* If the answer was lost, there may be a backing lease that nobody uses. */
+    if (task->call.end == HF_RPC_ANSWERED && task->call.status == HF_RPC_OK)
+        add_backing(etcd, task->lease);
     else
-        etcd->bags_at = hf_time_add(etcd->now, LOOK_EVERY);
-    hf_ask_free(ask);
+        etcd->backings_at = hf_time_add(etcd->now, LOOK_EVERY);
+    hf_task_free(task);
 }
 
-static void need_bags(struct hf_etcd *etcd)
+static void need_backings(struct hf_etcd *etcd)
 {
-    if (!hf_time_reached(etcd->bags_at, etcd->now))
+    if (!hf_time_reached(etcd->backings_at, etcd->now))
         return;
-    if (etcd->bag_count + etcd->bags_asked > etcd->bag_goal / 2)
+    if (etcd->backing_count + etcd->backings_asked > etcd->backing_goal / 2)
         return;
-    while (etcd->bag_count + etcd->bags_asked < etcd->bag_goal) {
-        size_t before = etcd->bags_asked;
+    while (etcd->backing_count + etcd->backings_asked < etcd->backing_goal) {
+        size_t before = etcd->backings_asked;
 
-        ask_for_bag(etcd);
-        if (etcd->bags_asked == before)
+        ask_for_backing(etcd);
+        if (etcd->backings_asked == before)
             return;
     }
 }
 
 /* ---- keeping them alive -------------------------------------------------- */
 
-/* Nobody's answer is awaited here but to learn that a bag is gone. */
-void hf_etcd_keep_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+/* Nobody's answer is awaited here but to learn that a backing lease is gone. */
+void hf_etcd_keep_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
     Hf__LeaseKeepAliveResponse *answer;
 
-    while ((answer = hf_etcd_unpack(&ask->call,
+    while ((answer = hf_etcd_unpack(&task->call,
                                     &hf__lease_keep_alive_response__descriptor,
-                                    &ask->memory))) {
-        for (size_t i = 0; answer->ttl <= 0 && i < etcd->bag_count; i++) {
-            if (etcd->bags[i] >> 16 == (uint64_t)answer->id)
-                etcd->bags[i--] = etcd->bags[--etcd->bag_count];
+                                    &task->memory))) {
+        for (size_t i = 0; answer->ttl <= 0 && i < etcd->backing_count; i++) {
+            if (etcd->backings[i] >> 16 == (uint64_t)answer->id)
+                etcd->backings[i--] = etcd->backings[--etcd->backing_count];
         }
     }
-    if (ask->call.end != HF_RPC_ANSWERED || ask->call.status != HF_RPC_OK)
+    if (task->call.end != HF_RPC_ANSWERED || task->call.status != HF_RPC_OK)
         etcd->keep_at = hf_time_add(etcd->now, hf_span_ms(60000));
-    hf_ask_free(ask);
+    hf_task_free(task);
 }
 
 struct keeping {
     struct hf_etcd *etcd;
-    struct hf_ask *ask;
+    struct hf_task *task;
     size_t count;
 };
 
 static void keep_end(struct keeping *keeping)
 {
-    if (!keeping->ask)
+    if (!keeping->task)
         return;
-    keeping->ask->call.is_out_over = true;
-    hf_ask_send(keeping->etcd, keeping->ask);
-    keeping->ask = NULL;
+    keeping->task->call.is_out_over = true;
+    hf_task_send(keeping->etcd, keeping->task);
+    keeping->task = NULL;
     keeping->count = 0;
 }
 
@@ -129,19 +129,19 @@ static void keep(struct keeping *keeping, hf_lease_id id)
 {
     Hf__LeaseKeepAlive message;
 
-    if (!keeping->ask)
-        keeping->ask = hf_ask_new(keeping->etcd, HF_ASK_KEEP,
+    if (!keeping->task)
+        keeping->task = hf_task_new(keeping->etcd, HF_TASK_KEEP,
                                   "/etcdserverpb.Lease/LeaseKeepAlive", false);
-    if (!keeping->ask)
+    if (!keeping->task)
         return;
     hf__lease_keep_alive__init(&message);
     message.id = (int64_t)(id >> 16);
-    (void)hf_etcd_pack(&keeping->ask->call, &message.base);
+    (void)hf_etcd_pack(&keeping->task->call, &message.base);
     if (++keeping->count == KEPT_TOGETHER)
         keep_end(keeping);
 }
 
-/* All bags that anybody uses: whoever granted one may be gone. */
+/* All backing leases that anybody uses: whoever granted one may be gone. */
 static void keep_all(struct hf_etcd *etcd)
 {
     struct keeping keeping = {.etcd = etcd};
@@ -156,28 +156,28 @@ static void keep_all(struct hf_etcd *etcd)
         if (!hf_table_find(&etcd->marks, lease->id))
             keep(&keeping, lease->id);
     }
-    for (size_t i = 0; i < etcd->bag_count; i++)
-        keep(&keeping, etcd->bags[i]);
+    for (size_t i = 0; i < etcd->backing_count; i++)
+        keep(&keeping, etcd->backings[i]);
     keep_end(&keeping);
 }
 
 /* ---- leases -------------------------------------------------------------- */
 
-bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_ask *ask)
+bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task)
 {
-    struct hf_store_request *request = ask->request;
+    struct hf_store_request *request = task->request;
     struct hf_etcd_lease *lease;
 
-    if (!etcd->bag_count) {
-        if (!etcd->bags_asked && etcd->leases.count &&
-            etcd->bag_goal < BAGS_MOST)
-            etcd->bag_goal *= 2;
-        need_bags(etcd);
+    if (!etcd->backing_count) {
+        if (!etcd->backings_asked && etcd->leases.count &&
+            etcd->backing_goal < BACKINGS_MOST)
+            etcd->backing_goal *= 2;
+        need_backings(etcd);
         return false;
     }
     lease = calloc(1, sizeof(*lease));
     if (lease) {
-        lease->id = etcd->bags[etcd->bag_count - 1];
+        lease->id = etcd->backings[etcd->backing_count - 1];
         lease->ttl_ms = request->ttl_ms;
         lease->lapses = hf_time_add(etcd->now, hf_span_ms(request->ttl_ms));
     }
@@ -185,9 +185,9 @@ bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_ask *ask)
         free(lease);
         return false;
     }
-    etcd->bag_count--;
+    etcd->backing_count--;
     request->lease = lease->id;
-    hf_ask_refuse(etcd, ask, HF_REFUSED_NOT);
+    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
     return true;
 }
 
@@ -208,7 +208,7 @@ void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 
     hf_etcd_lease_drop(etcd, id);
     if (is_clean && (id & UINT16_MAX) != UINT16_MAX)
-        add_bag(etcd, id + 1);
+        add_backing(etcd, id + 1);
     else
         hf_etcd_revoke_send(etcd, id, NULL);
 }
@@ -230,12 +230,12 @@ static void look_for_unused(struct hf_etcd *etcd)
 
 struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd)
 {
-    need_bags(etcd);
+    need_backings(etcd);
     if (hf_time_reached(etcd->look_at, etcd->now)) {
         etcd->look_at = hf_time_add(etcd->now, LOOK_EVERY);
         look_for_unused(etcd);
     }
-    /* Only a scan tells which bags are in use. Its answer will wake us. */
+    /* Only a scan tells which backing leases are in use. Its answer will wake us. */
     if (!etcd->scanned_at.ns)
         return etcd->look_at;
     if (hf_time_reached(etcd->keep_at, etcd->now)) {
@@ -257,5 +257,5 @@ void hf_etcd_leases_free(struct hf_etcd *etcd)
     }
     hf_table_clear(&etcd->leases);
     hf_table_clear(&etcd->keys);
-    free(etcd->bags);
+    free(etcd->backings);
 }

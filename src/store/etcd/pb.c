@@ -11,12 +11,12 @@
 void *hf_etcd_alloc(void **memory, size_t size)
 {
     struct hf_store_request owner;
-    void *place;
+    void *endpoint;
 
     owner.memory = *memory;
-    place = hf_store_alloc(&owner, size);
+    endpoint = hf_store_alloc(&owner, size);
     *memory = owner.memory;
-    return place;
+    return endpoint;
 }
 
 void hf_etcd_free(void **memory)
@@ -73,10 +73,10 @@ static void *arena_alloc(void *data, size_t size)
     return hf_etcd_alloc(arena->memory, size);
 }
 
-static void arena_free(void *data, void *place)
+static void arena_free(void *data, void *endpoint)
 {
     (void)data;
-    (void)place;
+    (void)endpoint;
 }
 
 void *hf_etcd_unpack(struct hf_rpc *call,

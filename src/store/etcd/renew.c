@@ -29,33 +29,33 @@ static bool common_begin(struct hf_etcd *etcd, struct common *common,
 }
 
 static void common_send(struct hf_etcd *etcd, struct common *common,
-                        struct hf_ask *ask)
+                        struct hf_task *task)
 {
     if (common->txn)
-        (void)hf_etcd_pack(&ask->call, &common->txn->base);
+        (void)hf_etcd_pack(&task->call, &common->txn->base);
     else
-        ask->call.out.failed = HF_ERR_NOMEM;
+        task->call.out.failed = HF_ERR_NOMEM;
     hf_etcd_free(&common->memory);
-    ask->call.is_out_over = true;
-    hf_ask_send(etcd, ask);
+    task->call.is_out_over = true;
+    hf_task_send(etcd, task);
 }
 
-static const Hf__TxnResponse *answer_of(struct hf_ask *ask)
+static const Hf__TxnResponse *answer_of(struct hf_task *task)
 {
     const Hf__TxnResponse *answer = NULL;
 
-    if (ask->call.end == HF_RPC_ANSWERED && ask->call.status == HF_RPC_OK)
-        answer = hf_etcd_unpack(&ask->call, &hf__txn_response__descriptor,
-                                &ask->memory);
+    if (task->call.end == HF_RPC_ANSWERED && task->call.status == HF_RPC_OK)
+        answer = hf_etcd_unpack(&task->call, &hf__txn_response__descriptor,
+                                &task->memory);
     return answer && answer->header ? answer : NULL;
 }
 
 static const Hf__TxnResponse *child_of(const Hf__TxnResponse *answer,
-                                       size_t place)
+                                       size_t endpoint)
 {
     static const Hf__TxnResponse none = HF__TXN_RESPONSE__INIT;
     const Hf__OpResponse *child =
-        place < answer->n_responses ? answer->responses[place] : NULL;
+        endpoint < answer->n_responses ? answer->responses[endpoint] : NULL;
 
     return child && child->is_case == HF__OP_RESPONSE__IS_TXN ? child->txn
                                                               : &none;
@@ -63,18 +63,18 @@ static const Hf__TxnResponse *child_of(const Hf__TxnResponse *answer,
 
 /* ---- renewing ------------------------------------------------------------ */
 
-bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_ask *ask)
+bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task)
 {
-    struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, ask->request->lease);
+    struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, task->request->lease);
 
     if (lease && lease->is_moving)
         return false;
     if (lease && !lease->created && !lease->is_unsure) {
         lease->lapses = hf_time_add(etcd->now, hf_span_ms(lease->ttl_ms));
-        ask->request->ttl_ms = lease->ttl_ms;
-        hf_ask_refuse(etcd, ask, HF_REFUSED_NOT);
+        task->request->ttl_ms = lease->ttl_ms;
+        hf_task_refuse(etcd, task, HF_REFUSED_NOT);
     } else {
-        hf_ask_append(&etcd->renewals, ask);
+        hf_task_append(&etcd->renewals, task);
     }
     return true;
 }
@@ -103,9 +103,9 @@ static void add_renewal(struct common *common, hf_lease_id id)
 }
 
 /* Is the same lease renewed already? etcd takes each key only once. */
-static bool has_member(const struct hf_ask *ask, hf_lease_id lease)
+static bool has_member(const struct hf_task *task, hf_lease_id lease)
 {
-    const struct hf_ask *member = ask->members;
+    const struct hf_task *member = task->members;
 
     while (member && member->lease != lease)
         member = member->next;
@@ -113,26 +113,26 @@ static bool has_member(const struct hf_ask *ask, hf_lease_id lease)
 }
 
 /* Take the requests for the next transaction; returns how many. */
-static size_t gather(struct hf_etcd *etcd, struct hf_ask *ask)
+static size_t gather(struct hf_etcd *etcd, struct hf_task *task)
 {
-    struct hf_ask_list left = {.end = &left.first};
-    struct hf_ask **end = &ask->members;
-    struct hf_ask *member;
+    struct hf_task_list left = {.end = &left.first};
+    struct hf_task **end = &task->members;
+    struct hf_task *member;
     size_t count = 0;
 
-    while ((member = hf_ask_take(&etcd->renewals))) {
+    while ((member = hf_task_take(&etcd->renewals))) {
         if (!member->request) {
-            hf_ask_free(member);
+            hf_task_free(member);
             continue;
         }
         /* The store may have been sealed while it waited. */
-        if (!hf_ask_is_expected(etcd, member)) {
-            hf_ask_again(etcd, member);
+        if (!hf_task_is_expected(etcd, member)) {
+            hf_task_again(etcd, member);
             continue;
         }
         member->lease = member->request->lease;
-        if (count == HF_ETCD_TOGETHER_MAX || has_member(ask, member->lease)) {
-            hf_ask_append(&left, member);
+        if (count == HF_ETCD_TOGETHER_MAX || has_member(task, member->lease)) {
+            hf_task_append(&left, member);
             continue;
         }
         *end = member;
@@ -140,25 +140,25 @@ static size_t gather(struct hf_etcd *etcd, struct hf_ask *ask)
         *end = NULL;
         count++;
     }
-    while ((member = hf_ask_take(&left)))
-        hf_ask_append(&etcd->renewals, member);
+    while ((member = hf_task_take(&left)))
+        hf_task_append(&etcd->renewals, member);
     return count;
 }
 
 void hf_etcd_renew_send(struct hf_etcd *etcd)
 {
-    struct hf_ask *ask;
+    struct hf_task *task;
     struct common common;
     size_t count;
 
     if (etcd->is_renewing || !etcd->renewals.first)
         return;
-    ask = hf_ask_new(etcd, HF_ASK_RENEW, "/etcdserverpb.KV/Txn", false);
-    if (!ask)
+    task = hf_task_new(etcd, HF_TASK_RENEW, "/etcdserverpb.KV/Txn", false);
+    if (!task)
         return;
-    count = gather(etcd, ask);
+    count = gather(etcd, task);
     if (!count) {
-        hf_ask_free(ask);
+        hf_task_free(task);
         return;
     }
     etcd->is_renewing = true;
@@ -171,14 +171,14 @@ void hf_etcd_renew_send(struct hf_etcd *etcd)
                     HF__COMPARE_RESULT__COMPARE_EQUAL, etcd->identity_revision);
         common.txn->failure[common.txn->n_failure++] =
             hf_build_range(build, store);
-        for (const struct hf_ask *member = ask->members; member;
+        for (const struct hf_task *member = task->members; member;
              member = member->next)
             add_renewal(&common, member->lease);
     }
-    common_send(etcd, &common, ask);
+    common_send(etcd, &common, task);
 }
 
-static void renewed(struct hf_etcd *etcd, struct hf_ask *member,
+static void renewed(struct hf_etcd *etcd, struct hf_task *member,
                     const Hf__TxnResponse *child)
 {
     const Hf__RangeResponse *range =
@@ -192,134 +192,134 @@ static void renewed(struct hf_etcd *etcd, struct hf_ask *member,
 
     if (!child->succeeded && lease &&
         (lease->is_moving || (!lease->created && !lease->is_unsure))) {
-        hf_ask_again(etcd, member); /* its last key was just deleted */
+        hf_task_again(etcd, member); /* its last key was just deleted */
         return;
     }
     if (!child->succeeded) {
         hf_etcd_lease_drop(etcd, member->lease);
-        hf_ask_refuse(etcd, member, HF_REFUSED_LEASE);
+        hf_task_refuse(etcd, member, HF_REFUSED_LEASE);
         return;
     }
-    hf_etcd_witness_renewal(etcd, member->lease, member->revision);
+    hf_etcd_last_seen_renewal(etcd, member->lease, member->revision);
     if (mark && member->request)
         member->request->ttl_ms = mark->ttl_ms;
-    hf_ask_refuse(etcd, member, HF_REFUSED_NOT);
+    hf_task_refuse(etcd, member, HF_REFUSED_NOT);
 }
 
-void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    const Hf__TxnResponse *answer = answer_of(ask);
-    struct hf_ask *next;
-    size_t place = 0;
+    const Hf__TxnResponse *answer = answer_of(task);
+    struct hf_task *next;
+    size_t endpoint = 0;
 
     etcd->is_renewing = false;
     if (answer) {
-        hf_etcd_see(etcd, ask, answer->header);
+        hf_etcd_see(etcd, task, answer->header);
         if (!answer->succeeded)
             (void)hf_etcd_identify(etcd, hf_etcd_identity_in(answer));
     }
-    for (struct hf_ask *member = ask->members; member; member = next) {
+    for (struct hf_task *member = task->members; member; member = next) {
         next = member->next;
-        member->revision = ask->revision;
+        member->revision = task->revision;
         if (answer && answer->succeeded)
-            renewed(etcd, member, child_of(answer, place++));
-        else if (answer || ask->call.end == HF_RPC_UNSENT)
-            hf_ask_again(etcd, member);
+            renewed(etcd, member, child_of(answer, endpoint++));
+        else if (answer || task->call.end == HF_RPC_UNSENT)
+            hf_task_again(etcd, member);
         else
-            hf_ask_fail(etcd, member, &ask->call);
+            hf_task_fail(etcd, member, &task->call);
     }
-    ask->members = NULL;
-    hf_ask_free(ask);
+    task->members = NULL;
+    hf_task_free(task);
 }
 
 /* ---- showing ------------------------------------------------------------- */
 
-void hf_etcd_show_send(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_show_send(struct hf_etcd *etcd, struct hf_task *task)
 {
     struct hf_build build = {.etcd = etcd,
                              .left = 2 * HF_BUILD_OP + strlen(etcd->prefix)};
     void *memory = NULL;
 
-    hf_ask_reset(ask, HF_ASK_SHOW, "/etcdserverpb.KV/Range", false);
-    ask->is_reading = true;
-    ask->lease = ask->request->lease;
+    hf_task_reset(task, HF_TASK_SHOW, "/etcdserverpb.KV/Range", false);
+    task->is_reading = true;
+    task->lease = task->request->lease;
     build.at = hf_etcd_alloc(&memory, build.left);
     if (build.at) {
         const Hf__Op *op = hf_build_range(
-            &build, hf_build_lease_key(&build, "lease/", ask->lease));
+            &build, hf_build_lease_key(&build, "lease/", task->lease));
 
-        (void)hf_etcd_pack(&ask->call, &op->range->base);
+        (void)hf_etcd_pack(&task->call, &op->range->base);
     } else {
-        ask->call.out.failed = HF_ERR_NOMEM;
+        task->call.out.failed = HF_ERR_NOMEM;
     }
     hf_etcd_free(&memory);
-    ask->call.is_out_over = true;
-    hf_ask_send(etcd, ask);
+    task->call.is_out_over = true;
+    hf_task_send(etcd, task);
 }
 
-void hf_etcd_show_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_show_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    const struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, ask->lease);
+    const struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, task->lease);
     const struct hf_etcd_mark *mark = NULL;
     const Hf__RangeResponse *answer = NULL;
     struct hf_time lapses;
 
-    if (ask->call.end == HF_RPC_ANSWERED && ask->call.status == HF_RPC_OK)
-        answer = hf_etcd_unpack(&ask->call, &hf__range_response__descriptor,
-                                &ask->memory);
+    if (task->call.end == HF_RPC_ANSWERED && task->call.status == HF_RPC_OK)
+        answer = hf_etcd_unpack(&task->call, &hf__range_response__descriptor,
+                                &task->memory);
     if (!answer || !answer->header) {
-        if (ask->call.end == HF_RPC_ANSWERED)
-            hf_ask_fail(etcd, ask, &ask->call);
+        if (task->call.end == HF_RPC_ANSWERED)
+            hf_task_fail(etcd, task, &task->call);
         else
-            hf_ask_again(etcd, ask);
+            hf_task_again(etcd, task);
         return;
     }
-    hf_etcd_see(etcd, ask, answer->header);
+    hf_etcd_see(etcd, task, answer->header);
     if (answer->n_kvs)
         mark = hf_etcd_mark(etcd, answer->kvs[0]);
-    if (!ask->request || (!mark && (!lease || lease->created))) {
-        hf_ask_refuse(etcd, ask, HF_REFUSED_LEASE);
+    if (!task->request || (!mark && (!lease || lease->created))) {
+        hf_task_refuse(etcd, task, HF_REFUSED_LEASE);
         return;
     }
-    ask->request->ttl_ms = mark ? mark->ttl_ms : lease->ttl_ms;
+    task->request->ttl_ms = mark ? mark->ttl_ms : lease->ttl_ms;
     lapses = mark ? hf_time_add(mark->since, hf_span_ms(mark->ttl_ms))
                   : lease->lapses;
-    ask->request->remaining_ms =
+    task->request->remaining_ms =
         hf_time_since(lapses, etcd->now).ns / INT64_C(1000000);
-    hf_ask_refuse(etcd, ask, HF_REFUSED_NOT);
+    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
 }
 
 /* ---- ending -------------------------------------------------------------- */
 
-bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_ask *ask)
+bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task)
 {
-    struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, ask->request->lease);
+    struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, task->request->lease);
 
     if (lease && (lease->is_moving || lease->flights))
         return false;
     if (lease && !lease->created && !lease->is_unsure) {
         hf_etcd_lease_recycle(etcd, lease);
-        hf_ask_refuse(etcd, ask, HF_REFUSED_NOT);
+        hf_task_refuse(etcd, task, HF_REFUSED_NOT);
         return true;
     }
-    free(ask->endings);
-    ask->endings = calloc(1, sizeof(*ask->endings));
-    if (!ask->endings)
+    free(task->endings);
+    task->endings = calloc(1, sizeof(*task->endings));
+    if (!task->endings)
         return false;
-    ask->endings[0].id = ask->request->lease;
-    ask->ending_count = 1;
-    hf_etcd_end_send(etcd, ask);
+    task->endings[0].id = task->request->lease;
+    task->ending_count = 1;
+    hf_etcd_end_send(etcd, task);
     return true;
 }
 
-void hf_etcd_end_send(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_end_send(struct hf_etcd *etcd, struct hf_task *task)
 {
     struct common common;
 
-    hf_ask_reset(ask, HF_ASK_END, "/etcdserverpb.KV/Txn", false);
-    if (common_begin(etcd, &common, ask->ending_count)) {
-        for (size_t i = 0; i < ask->ending_count; i++) {
-            const struct hf_etcd_ending *ending = &ask->endings[i];
+    hf_task_reset(task, HF_TASK_END, "/etcdserverpb.KV/Txn", false);
+    if (common_begin(etcd, &common, task->ending_count)) {
+        for (size_t i = 0; i < task->ending_count; i++) {
+            const struct hf_etcd_ending *ending = &task->endings[i];
             struct hf_build *build = &common.build;
             ProtobufCBinaryData key =
                 hf_build_lease_key(build, "lease/", ending->id);
@@ -334,15 +334,15 @@ void hf_etcd_end_send(struct hf_etcd *etcd, struct hf_ask *ask)
                 hf_build_txn_op(build, txn);
         }
     }
-    common_send(etcd, &common, ask);
+    common_send(etcd, &common, task);
 }
 
 /* The record is gone, by us: so the keys may go, and nobody else ends it. */
-static void ended(struct hf_etcd *etcd, hf_lease_id lease, struct hf_ask *ask)
+static void ended(struct hf_etcd *etcd, hf_lease_id lease, struct hf_task *task)
 {
     hf_etcd_lease_drop(etcd, lease);
     free(hf_table_remove(&etcd->marks, lease));
-    hf_etcd_revoke_send(etcd, lease, ask);
+    hf_etcd_revoke_send(etcd, lease, task);
 }
 
 static void not_ended(struct hf_etcd *etcd, hf_lease_id lease)
@@ -353,72 +353,72 @@ static void not_ended(struct hf_etcd *etcd, hf_lease_id lease)
         mark->is_ending = false;
 }
 
-void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    const Hf__TxnResponse *answer = answer_of(ask);
-    bool is_for_request = ask->is_for_request;
-    hf_lease_id lease = ask->endings[0].id;
+    const Hf__TxnResponse *answer = answer_of(task);
+    bool is_for_request = task->is_for_request;
+    hf_lease_id lease = task->endings[0].id;
 
     if (answer)
-        hf_etcd_see(etcd, ask, answer->header);
+        hf_etcd_see(etcd, task, answer->header);
     if (!is_for_request) {
-        for (size_t i = 0; i < ask->ending_count; i++) {
+        for (size_t i = 0; i < task->ending_count; i++) {
             if (answer && child_of(answer, i)->succeeded)
-                ended(etcd, ask->endings[i].id, NULL);
+                ended(etcd, task->endings[i].id, NULL);
             else
-                not_ended(etcd, ask->endings[i].id);
+                not_ended(etcd, task->endings[i].id);
         }
-        hf_ask_free(ask);
-    } else if (ask->call.end == HF_RPC_UNSENT) {
-        hf_ask_again(etcd, ask);
+        hf_task_free(task);
+    } else if (task->call.end == HF_RPC_UNSENT) {
+        hf_task_again(etcd, task);
     } else if (!answer) {
         struct hf_etcd_lease *own = hf_etcd_lease_find(etcd, lease);
 
         if (own)
             own->is_unsure = own->is_spoilt = true;
-        hf_ask_fail(etcd, ask, &ask->call);
+        hf_task_fail(etcd, task, &task->call);
     } else if (child_of(answer, 0)->succeeded) {
-        ended(etcd, lease, ask);
+        ended(etcd, lease, task);
     } else {
         hf_etcd_lease_drop(etcd, lease);
-        hf_ask_refuse(etcd, ask, HF_REFUSED_LEASE);
+        hf_task_refuse(etcd, task, HF_REFUSED_LEASE);
     }
 }
 
 void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
-                         struct hf_ask *ask)
+                         struct hf_task *task)
 {
     const char *path = "/etcdserverpb.Lease/LeaseRevoke";
     Hf__LeaseRevokeRequest revoke;
 
-    if (ask)
-        hf_ask_reset(ask, HF_ASK_REVOKE, path, false);
+    if (task)
+        hf_task_reset(task, HF_TASK_REVOKE, path, false);
     else
-        ask = hf_ask_new(etcd, HF_ASK_REVOKE, path, false);
-    if (!ask)
+        task = hf_task_new(etcd, HF_TASK_REVOKE, path, false);
+    if (!task)
         return; /* the next sweep will find the keys */
     hf__lease_revoke_request__init(&revoke);
     revoke.id = (int64_t)(lease >> 16);
-    (void)hf_ask_once(etcd, ask, &revoke.base);
+    (void)hf_task_once(etcd, task, &revoke.base);
 }
 
-void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    const struct hf_rpc *call = &ask->call;
+    const struct hf_rpc *call = &task->call;
     const Hf__LeaseRevokeResponse *answer;
 
     if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_OK) {
         answer = hf_etcd_unpack(
-            &ask->call, &hf__lease_revoke_response__descriptor, &ask->memory);
+            &task->call, &hf__lease_revoke_response__descriptor, &task->memory);
         if (answer)
-            hf_etcd_see(etcd, ask, answer->header);
+            hf_etcd_see(etcd, task, answer->header);
     } else if (call->end != HF_RPC_ANSWERED ||
                call->status != HF_RPC_NOT_FOUND) {
-        /* Nobody uses the bag any more. Look soon whether keys are left. */
+        /* Nobody uses the backing lease any more. Look soon whether keys are left. */
         etcd->sweep_at = hf_time_min(etcd->sweep_at,
                                      hf_time_add(etcd->now, hf_span_ms(2000)));
-        hf_ask_fail(etcd, ask, call);
+        hf_task_fail(etcd, task, call);
         return;
     }
-    hf_ask_refuse(etcd, ask, HF_REFUSED_NOT);
+    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
 }

@@ -3,7 +3,7 @@
  * Ends the leases of clients that are gone. Each arbiter reads the records of
  * all leases again and again. A record that did not change for the TTL, by the
  * clock of this arbiter alone, is deleted if it still has not changed, and only
- * then is the bag with the keys revoked. If an arbiter dies in between, another
+ * then is the backing lease with the keys revoked. If an arbiter dies in between, another
  * one finds keys without a record.
  */
 #include <stdio.h>
@@ -81,7 +81,7 @@ struct hf_etcd_mark *hf_etcd_mark(struct hf_etcd *etcd, const Hf__KeyValue *kv)
     if (!mark)
         return NULL;
     mark->scan = etcd->scans;
-    hf_etcd_witness_ttl(etcd, mark->ttl_ms);
+    hf_etcd_last_seen_ttl(etcd, mark->ttl_ms);
     /* Answers may come in another order than that of the commits. */
     if ((uint64_t)kv->mod_revision > mark->changed) {
         mark->changed = (uint64_t)kv->mod_revision;
@@ -118,50 +118,50 @@ static void add_range(struct hf_build *build, Hf__TxnRequest *txn,
 
 /* Read the lease records, and for a sweep all keys that can be on leases. Or
  * read the bookmarks. */
-static bool read_all(struct hf_etcd *etcd, enum hf_ask_kind kind)
+static bool read_all(struct hf_etcd *etcd, enum hf_task_kind kind)
 {
     struct hf_build build = {.etcd = etcd,
                              .left = 16 * (HF_BUILD_OP + strlen(etcd->prefix))};
-    struct hf_ask *ask = hf_ask_new(etcd, kind, "/etcdserverpb.KV/Txn", false);
+    struct hf_task *task = hf_task_new(etcd, kind, "/etcdserverpb.KV/Txn", false);
     void *memory = NULL;
     Hf__TxnRequest *txn;
     bool is_sent;
 
     build.at = hf_etcd_alloc(&memory, build.left);
-    if (!ask || !build.at) {
+    if (!task || !build.at) {
         hf_etcd_free(&memory);
-        hf_ask_free(ask);
+        hf_task_free(task);
         return false;
     }
     txn = hf_build_txn(&build, 0, 3, 0);
-    if (kind == HF_ASK_READERS)
+    if (kind == HF_TASK_READERS)
         add_range(&build, txn, "kv/" HF_STORE_BOOKMARKS, false);
     else
-        add_range(&build, txn, "lease/", kind == HF_ASK_SWEEP);
-    if (kind == HF_ASK_SWEEP) {
+        add_range(&build, txn, "lease/", kind == HF_TASK_SWEEP);
+    if (kind == HF_TASK_SWEEP) {
         add_range(&build, txn, "kv/", true);
         add_range(&build, txn, "more/", true);
     }
-    is_sent = hf_ask_once(etcd, ask, &txn->base);
+    is_sent = hf_task_once(etcd, task, &txn->base);
     hf_etcd_free(&memory);
     return is_sent;
 }
 
-static const Hf__TxnResponse *all_of(struct hf_etcd *etcd, struct hf_ask *ask,
+static const Hf__TxnResponse *all_of(struct hf_etcd *etcd, struct hf_task *task,
                                      size_t count)
 {
     const Hf__TxnResponse *answer = NULL;
 
-    if (ask->call.end == HF_RPC_ANSWERED && ask->call.status == HF_RPC_OK)
-        answer = hf_etcd_unpack(&ask->call, &hf__txn_response__descriptor,
-                                &ask->memory);
+    if (task->call.end == HF_RPC_ANSWERED && task->call.status == HF_RPC_OK)
+        answer = hf_etcd_unpack(&task->call, &hf__txn_response__descriptor,
+                                &task->memory);
     if (!answer || !answer->header || answer->n_responses != count)
         return NULL;
     for (size_t i = 0; i < count; i++) {
         if (answer->responses[i]->is_case != HF__OP_RESPONSE__IS_RANGE)
             return NULL;
     }
-    hf_etcd_see(etcd, ask, answer->header);
+    hf_etcd_see(etcd, task, answer->header);
     return answer;
 }
 
@@ -179,24 +179,24 @@ static bool has_lapsed(const struct hf_etcd *etcd,
     return hf_time_reached(hf_time_add(mark->since, ttl), etcd->now);
 }
 
-static struct hf_ask *end_soon(struct hf_etcd *etcd, struct hf_ask *ask,
+static struct hf_task *end_soon(struct hf_etcd *etcd, struct hf_task *task,
                                struct hf_etcd_mark *mark)
 {
-    if (!ask) {
-        ask = hf_ask_new(etcd, HF_ASK_END, "", false);
-        if (ask)
-            ask->endings = calloc(HF_ETCD_TOGETHER_MAX, sizeof(*ask->endings));
-        if (!ask || !ask->endings) {
-            hf_ask_free(ask);
+    if (!task) {
+        task = hf_task_new(etcd, HF_TASK_END, "", false);
+        if (task)
+            task->endings = calloc(HF_ETCD_TOGETHER_MAX, sizeof(*task->endings));
+        if (!task || !task->endings) {
+            hf_task_free(task);
             return NULL;
         }
     }
     mark->is_ending = true;
-    ask->endings[ask->ending_count++] =
+    task->endings[task->ending_count++] =
         (struct hf_etcd_ending){mark->id, mark->changed};
-    if (ask->ending_count < HF_ETCD_TOGETHER_MAX)
-        return ask;
-    hf_etcd_end_send(etcd, ask);
+    if (task->ending_count < HF_ETCD_TOGETHER_MAX)
+        return task;
+    hf_etcd_end_send(etcd, task);
     return NULL;
 }
 
@@ -232,7 +232,7 @@ static void sweep_soon(struct hf_etcd *etcd)
 static void judge_all(struct hf_etcd *etcd)
 {
     struct hf_span gap = hf_time_since(etcd->now, etcd->scanned_at);
-    struct hf_ask *ask = NULL;
+    struct hf_task *task = NULL;
     struct hf_etcd_mark *mark;
     size_t at = 0;
 
@@ -240,7 +240,7 @@ static void judge_all(struct hf_etcd *etcd)
     while ((mark = hf_table_next(&etcd->marks, &at))) {
         if (mark->scan != etcd->scans && !mark->is_ending) {
             /* Its renewal was overdue, so it was probably not released but
-             * ended. Whoever did that may not have got to revoke the bag. */
+             * ended. Whoever did that may not have got to revoke the backing lease. */
             if (hf_time_since(etcd->now, mark->since).ns / 1000000 >
                 mark->ttl_ms / 2)
                 sweep_soon(etcd);
@@ -254,16 +254,16 @@ static void judge_all(struct hf_etcd *etcd)
         if (gap.ns / 1000000 > mark->ttl_ms / 2)
             mark->since = answered_at(etcd);
         if (!mark->is_ending && has_lapsed(etcd, mark))
-            ask = end_soon(etcd, ask, mark);
+            task = end_soon(etcd, task, mark);
     }
-    if (ask)
-        hf_etcd_end_send(etcd, ask);
+    if (task)
+        hf_etcd_end_send(etcd, task);
     etcd->scanned_at = etcd->now;
 }
 
-void hf_etcd_scan_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_scan_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    const Hf__TxnResponse *answer = all_of(etcd, ask, 1);
+    const Hf__TxnResponse *answer = all_of(etcd, task, 1);
 
     etcd->is_scanning = false;
     if (answer) {
@@ -274,22 +274,22 @@ void hf_etcd_scan_answer(struct hf_etcd *etcd, struct hf_ask *ask)
             is_whole &= hf_etcd_mark(etcd, range->kvs[i]) != NULL;
         if (is_whole) {
             judge_all(etcd);
-            forget_ended(etcd, ask->revision);
+            forget_ended(etcd, task->revision);
         }
     }
-    hf_ask_free(ask);
+    hf_task_free(task);
 }
 
 /* ---- sweeping ------------------------------------------------------------ */
 
-void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    const Hf__TxnResponse *answer = all_of(etcd, ask, 3);
-    struct hf_table bags = {.rows = NULL};
+    const Hf__TxnResponse *answer = all_of(etcd, task, 3);
+    struct hf_table backings = {.rows = NULL};
     bool is_sound = true;
 
     etcd->is_sweeping = false;
-    if (ask->call.end != HF_RPC_ANSWERED || ask->call.status != HF_RPC_OK)
+    if (task->call.end != HF_RPC_ANSWERED || task->call.status != HF_RPC_OK)
         etcd->sweep_at =
             hf_time_min(etcd->sweep_at, hf_time_add(etcd->now, SWEEP_FIRST));
     for (size_t i = 0; answer && i < 3; i++) {
@@ -297,17 +297,17 @@ void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_ask *ask)
 
         for (size_t j = 0; j < range->n_kvs && is_sound; j++) {
             const Hf__KeyValue *kv = range->kvs[j];
-            uint64_t bag = (uint64_t)kv->lease;
+            uint64_t backing = (uint64_t)kv->lease;
 
-            if (!bag || hf_table_find(&bags, bag))
+            if (!backing || hf_table_find(&backings, backing))
                 continue;
             if (i > 0)
-                hf_etcd_revoke_send(etcd, bag << 16, NULL);
-            is_sound = hf_table_add(&bags, bag, etcd);
+                hf_etcd_revoke_send(etcd, backing << 16, NULL);
+            is_sound = hf_table_add(&backings, backing, etcd);
         }
     }
-    hf_table_clear(&bags);
-    hf_ask_free(ask);
+    hf_table_clear(&backings);
+    hf_task_free(task);
 }
 
 /* ---- compaction ---------------------------------------------------------- */
@@ -319,7 +319,7 @@ static void compact(struct hf_etcd *etcd)
     etcd->compact_now = etcd->compact_to;
     etcd->compact_to = etcd->revision;
     if (etcd->compact_now && !hf_etcd_watch_is_behind(etcd))
-        (void)read_all(etcd, HF_ASK_READERS);
+        (void)read_all(etcd, HF_TASK_READERS);
 }
 
 /* How far a bookmark lets us compact, at most `to`. Locks matter more than
@@ -345,30 +345,30 @@ static uint64_t spare(struct hf_etcd *etcd, const Hf__KeyValue *kv, uint64_t to)
     return to;
 }
 
-void hf_etcd_readers_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_readers_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    const Hf__TxnResponse *answer = all_of(etcd, ask, 1);
+    const Hf__TxnResponse *answer = all_of(etcd, task, 1);
     uint64_t to = answer ? etcd->compact_now : 0;
     Hf__CompactRequest message;
 
     for (size_t i = 0; answer && i < answer->responses[0]->range->n_kvs; i++)
         to = spare(etcd, answer->responses[0]->range->kvs[i], to);
-    hf_ask_free(ask);
+    hf_task_free(task);
     if (!to)
         return;
-    ask = hf_ask_new(etcd, HF_ASK_COMPACT, "/etcdserverpb.KV/Compact", false);
-    if (!ask)
+    task = hf_task_new(etcd, HF_TASK_COMPACT, "/etcdserverpb.KV/Compact", false);
+    if (!task)
         return;
     hf__compact_request__init(&message);
     message.revision = (int64_t)to;
-    (void)hf_ask_once(etcd, ask, &message.base);
+    (void)hf_task_once(etcd, task, &message.base);
 }
 
-void hf_etcd_compact_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_compact_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
     /* Another arbiter may have been faster. Otherwise it works next time. */
     (void)etcd;
-    hf_ask_free(ask);
+    hf_task_free(task);
 }
 
 /* ---- time ---------------------------------------------------------------- */
@@ -393,12 +393,12 @@ struct hf_time hf_etcd_scan_tend(struct hf_etcd *etcd)
     if (!etcd->is_scanning && hf_time_reached(next, etcd->now)) {
         etcd->scan_sent_at = etcd->now;
         etcd->scans++;
-        etcd->is_scanning = read_all(etcd, HF_ASK_SCAN);
+        etcd->is_scanning = read_all(etcd, HF_TASK_SCAN);
         next = hf_time_add(etcd->now, scan_every(etcd));
     }
     if (!etcd->is_sweeping && hf_time_reached(etcd->sweep_at, etcd->now)) {
         etcd->sweep_at = hf_time_add(etcd->now, SWEEP_EVERY);
-        etcd->is_sweeping = read_all(etcd, HF_ASK_SWEEP);
+        etcd->is_sweeping = read_all(etcd, HF_TASK_SWEEP);
     }
     if (hf_time_reached(etcd->compact_at, etcd->now)) {
         etcd->compact_at = hf_time_add(etcd->now, etcd->compact_every);

@@ -48,7 +48,7 @@ static const struct hf_field fields[] = {
     HF_FIELD(struct record, cluster, DECIMAL, ALWAYS),
     HF_FIELD(struct record, log_ahead, I64, ALWAYS),
     HF_FIELD_AS("failed", struct record, seal.failed, TEXT, OPTIONAL),
-    HF_FIELD_AS("witness", struct record, seal.witness, U32, OPTIONAL),
+    HF_FIELD_AS("witness", struct record, seal.last_seen, U32, OPTIONAL),
     HF_FIELD_AS("ttl_ms", struct record, seal.ttl_ms, I64, OPTIONAL),
     HF_FIELD_LIST_AS("members", struct record, members, member_count, ALWAYS,
                      member_fields),
@@ -77,7 +77,7 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
     const struct hf_etcd *etcd = build->etcd;
     struct record record = {
         .version = RECORD_VERSION,
-        .identity = etcd->witness.memory.identity,
+        .identity = etcd->last_seen.memory.identity,
         .cluster = etcd->cluster,
         .log_ahead = etcd->log_ahead,
         .members = (struct hf_etcd_member *)(uintptr_t)etcd->members,
@@ -141,7 +141,7 @@ static const char *check_record(const struct hf_etcd *etcd,
 static bool is_same_store(const struct hf_etcd *etcd,
                           const struct record *record)
 {
-    return memcmp(etcd->witness.memory.identity.id, record->identity.id,
+    return memcmp(etcd->last_seen.memory.identity.id, record->identity.id,
                   sizeof(record->identity.id)) == 0;
 }
 
@@ -149,7 +149,7 @@ static bool is_same_store(const struct hf_etcd *etcd,
 static const char *check_memory(const struct hf_etcd *etcd,
                                 const struct record *record)
 {
-    const struct hf_etcd_memory *memory = &etcd->witness.memory;
+    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     const struct hf_etcd_round *round = &etcd->round;
 
     /* What was lost in earlier epochs can do no harm. */
@@ -176,7 +176,7 @@ static const char *check_memory(const struct hf_etcd *etcd,
 static void remember_seal(struct hf_etcd *etcd, const char *failed,
                           uint32_t epoch_min)
 {
-    struct hf_etcd_memory *memory = &etcd->witness.memory;
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
 
     if (memory->identity.epoch_min < epoch_min)
         memory->identity.epoch_min = epoch_min;
@@ -185,7 +185,7 @@ static void remember_seal(struct hf_etcd *etcd, const char *failed,
     snprintf(memory->failed, sizeof(memory->failed), "%s", failed);
     snprintf(etcd->notice, sizeof(etcd->notice),
              "sealing the store: failed check %s", failed);
-    hf_etcd_witness_save(etcd);
+    hf_etcd_last_seen_save(etcd);
 }
 
 void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
@@ -193,7 +193,7 @@ void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
     char failed[HF_ETCD_FAILED_SIZE];
     va_list arguments;
 
-    if (etcd->checks.failed[0] || etcd->witness.memory.failed[0])
+    if (etcd->checks.failed[0] || etcd->last_seen.memory.failed[0])
         return;
     va_start(arguments, format);
     vsnprintf(failed, sizeof(failed), format, arguments);
@@ -205,18 +205,18 @@ void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
 /* The record that is written next has the seal that is remembered. */
 static void plan_seal(struct hf_etcd *etcd)
 {
-    const struct hf_etcd_memory *memory = &etcd->witness.memory;
+    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     struct hf_etcd_seal *seal = &etcd->round.seal;
 
     etcd->round.identity.epoch_min = memory->identity.epoch_min;
     memcpy(seal->failed, memory->failed, sizeof(seal->failed));
-    seal->witness = memory->open_epoch;
+    seal->last_seen = memory->open_epoch;
     if (seal->ttl_ms < memory->ttl_ms)
         seal->ttl_ms = memory->ttl_ms;
 }
 
 /* What the handle knows about leases and revisions may not be true any more.
- * A bag that was empty may be gone, or have its old keys again. */
+ * A backing lease that was empty may be gone, or have its old keys again. */
 static void forget_data(struct hf_etcd *etcd)
 {
     const struct hf_etcd_lease *lease;
@@ -226,7 +226,7 @@ static void forget_data(struct hf_etcd *etcd)
         hf_etcd_lease_drop(etcd, lease->id);
         at = at ? at - 1 : 0;
     }
-    etcd->bag_count = 0;
+    etcd->backing_count = 0;
     etcd->compact_to = etcd->compact_now = 0;
     hf_etcd_marks_free(etcd);
     hf_etcd_watch_refuse_all(etcd);
@@ -236,7 +236,7 @@ static void forget_data(struct hf_etcd *etcd)
 static void adopt(struct hf_etcd *etcd, const struct record *record,
                   const Hf__KeyValue *kv)
 {
-    struct hf_etcd_memory *memory = &etcd->witness.memory;
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
 
     if (record->seal.failed[0] || etcd->round.passed_on != etcd->connection) {
         forget_data(etcd);
@@ -245,7 +245,7 @@ static void adopt(struct hf_etcd *etcd, const struct record *record,
     memory->identity = record->identity;
     memory->failed[0] = '\0';
     memory->heartbeat = memory->commit.revision = 0;
-    hf_etcd_witness_put(
+    hf_etcd_last_seen_put(
         etcd, "", (struct hf_bytes){"store", 5},
         (struct hf_bytes){(const char *)kv->value.data, kv->value.len},
         (uint64_t)kv->mod_revision);
@@ -255,7 +255,7 @@ static void adopt(struct hf_etcd *etcd, const struct record *record,
 static void know(struct hf_etcd *etcd, const struct record *record,
                  const Hf__KeyValue *kv)
 {
-    struct hf_etcd_memory *memory = &etcd->witness.memory;
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     const struct hf_etcd_seal *seal = &record->seal;
     int64_t ttl_ms =
         seal->ttl_ms > memory->ttl_ms ? seal->ttl_ms : memory->ttl_ms;
@@ -275,12 +275,12 @@ static void know(struct hf_etcd *etcd, const struct record *record,
                         hf_span_ms(ttl_ms / 100));
     }
     if (is_new)
-        hf_etcd_witness_save(etcd);
+        hf_etcd_last_seen_save(etcd);
     etcd->identity = record->identity;
     etcd->identity_revision = (uint64_t)kv->mod_revision;
     memcpy(etcd->checks.failed, seal->failed, sizeof(seal->failed));
     etcd->checks.witness_here = memory->open_epoch;
-    etcd->checks.witness_sealer = seal->witness;
+    etcd->checks.witness_sealer = seal->last_seen;
     etcd->checks.members = (uint32_t)etcd->member_count;
 }
 
@@ -288,7 +288,7 @@ static enum hf_etcd_verdict judge_record(struct hf_etcd *etcd,
                                          const struct record *record,
                                          const Hf__KeyValue *kv)
 {
-    struct hf_etcd_memory *memory = &etcd->witness.memory;
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     const char *failed = check_record(etcd, record);
 
     /* A check has failed before this handle had read any record. */
@@ -319,7 +319,7 @@ static enum hf_etcd_verdict judge_record(struct hf_etcd *etcd,
 enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
                                    struct hf_error *error)
 {
-    const struct hf_etcd_memory *memory = &etcd->witness.memory;
+    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
     struct hf_etcd_round *round = &etcd->round;
     enum hf_etcd_verdict verdict;
     struct record record;
@@ -338,7 +338,7 @@ enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
         return HF_VERDICT_ERROR;
     }
     round->identity.epoch_min = FIRST_EPOCH;
-    round->seal = (struct hf_etcd_seal){.witness = 0};
+    round->seal = (struct hf_etcd_seal){.last_seen = 0};
     if (memory->identity.epoch_min && !memory->failed[0])
         remember_seal(
             etcd,

@@ -55,31 +55,31 @@ static void judge(struct hf_etcd *etcd, const Hf__StatusResponse *status)
     note(etcd, why);
 }
 
-void hf_etcd_space_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_space_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
     const Hf__StatusResponse *status = NULL;
 
-    if (ask->call.end == HF_RPC_ANSWERED && ask->call.status == HF_RPC_OK)
-        status = hf_etcd_unpack(&ask->call, &hf__status_response__descriptor,
-                                &ask->memory);
+    if (task->call.end == HF_RPC_ANSWERED && task->call.status == HF_RPC_OK)
+        status = hf_etcd_unpack(&task->call, &hf__status_response__descriptor,
+                                &task->memory);
     if (status)
         judge(etcd, status);
-    hf_ask_free(ask);
+    hf_task_free(task);
 }
 
 struct hf_time hf_etcd_space_tend(struct hf_etcd *etcd)
 {
     Hf__StatusRequest message;
-    struct hf_ask *ask;
+    struct hf_task *task;
 
     if (!hf_time_reached(etcd->space_at, etcd->now))
         return etcd->space_at;
     etcd->space_at = hf_time_add(etcd->now, ASK_EVERY);
     hf__status_request__init(&message);
-    ask = hf_ask_new(etcd, HF_ASK_SPACE, "/etcdserverpb.Maintenance/Status",
+    task = hf_task_new(etcd, HF_TASK_SPACE, "/etcdserverpb.Maintenance/Status",
                      false);
-    if (ask)
-        (void)hf_ask_once(etcd, ask, &message.base);
+    if (task)
+        (void)hf_task_once(etcd, task, &message.base);
     return etcd->space_at;
 }
 
@@ -104,7 +104,7 @@ static bool needs_space(const struct hf_etcd *etcd,
                         const struct hf_store_request *request)
 {
     if (request->kind != HF_STORE_TXN)
-        return request->kind == HF_STORE_LEASE_GRANT && !etcd->bag_count;
+        return request->kind == HF_STORE_LEASE_GRANT && !etcd->backing_count;
     for (size_t i = 0; i < request->branch_count; i++) {
         const struct hf_branch *branch = &request->branches[i];
 
@@ -115,12 +115,12 @@ static bool needs_space(const struct hf_etcd *etcd,
     return false;
 }
 
-bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_ask *ask)
+bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_task *task)
 {
-    if (!etcd->no_space[0] || !needs_space(etcd, ask->request))
+    if (!etcd->no_space[0] || !needs_space(etcd, task->request))
         return false;
-    (void)hf_error_set(&ask->request->error, HF_ERR_NOSPACE, "%s",
+    (void)hf_error_set(&task->request->error, HF_ERR_NOSPACE, "%s",
                        etcd->no_space);
-    hf_ask_answer(etcd, ask, HF_OUTCOME_FAILED);
+    hf_task_answer(etcd, task, HF_OUTCOME_FAILED);
     return true;
 }

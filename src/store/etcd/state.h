@@ -11,14 +11,14 @@
 #include "store/etcd/etcd.h"
 #include "store/etcd/grpc.h"
 #include "store/etcd/table.h"
-#include "store/etcd/witness.h"
+#include "store/etcd/last_seen.h"
 
 enum {
     /* etcd takes transactions of 128 operations and 1.5 MB by default. */
     HF_ETCD_TOGETHER_MAX = 100,
     HF_ETCD_REQUEST_MAX = 1536 * 1024,
     HF_ETCD_MEMBERS_MAX = 16,
-    HF_ETCD_BAGS_FIRST = 8 /* leases that can be granted at once */
+    HF_ETCD_BACKINGS_FIRST = 8 /* leases that can be granted at once */
 };
 
 /* ---- what is asked of etcd ----------------------------------------------- */
@@ -27,33 +27,33 @@ enum {
  * readers of the history begin this many revisions early. */
 enum { HF_ETCD_LOOK_BACK = 1000 };
 
-enum hf_ask_kind {
-    HF_ASK_TXN,     /* for a request: a transaction */
-    HF_ASK_SHOW,    /* for a request: read one lease */
-    HF_ASK_RENEW,   /* many renewals at once */
-    HF_ASK_END,     /* delete the records of leases that are over */
-    HF_ASK_REVOKE,  /* revoke a bag */
-    HF_ASK_BAG,     /* grant a bag */
-    HF_ASK_KEEP,    /* keep bags alive */
-    HF_ASK_SCAN,    /* read all lease records */
-    HF_ASK_SWEEP,   /* look for keys without a lease record */
-    HF_ASK_SPACE,   /* how full is the database? */
-    HF_ASK_WATCH,   /* the stream of all watches */
-    HF_ASK_READERS, /* read the bookmarks */
-    HF_ASK_COMPACT, /* forget old changes */
-    HF_ASK_CHECK,   /* a question of cluster.c */
-    HF_ASK_BIND     /* one that writes */
+enum hf_task_kind {
+    HF_TASK_TXN,     /* for a request: a transaction */
+    HF_TASK_SHOW,    /* for a request: read one lease */
+    HF_TASK_RENEW,   /* many renewals at once */
+    HF_TASK_END,     /* delete the records of leases that are over */
+    HF_TASK_REVOKE,  /* revoke a backing lease */
+    HF_TASK_BACKING,     /* grant a backing lease */
+    HF_TASK_KEEP,    /* keep backing leases alive */
+    HF_TASK_SCAN,    /* read all lease records */
+    HF_TASK_SWEEP,   /* look for keys without a lease record */
+    HF_TASK_SPACE,   /* how full is the database? */
+    HF_TASK_WATCH,   /* the stream of all watches */
+    HF_TASK_READERS, /* read the bookmarks */
+    HF_TASK_COMPACT, /* forget old changes */
+    HF_TASK_CHECK,   /* a question of cluster.c */
+    HF_TASK_BIND     /* one that writes */
 };
 
 /*
  * One call to etcd, or one request of the user, which may wait for a call. For
  * an outstanding request, `link` points to its ask.
  */
-struct hf_ask {
+struct hf_task {
     struct hf_rpc call; /* first */
-    enum hf_ask_kind kind;
+    enum hf_task_kind kind;
     struct hf_store_request *request; /* NULL: none, or cancelled */
-    struct hf_ask *next;              /* in a list */
+    struct hf_task *next;              /* in a list */
     struct hf_time since;
     void *memory;      /* what was read; goes to the request with the answer */
     uint64_t revision; /* of the answer; 0: it does not come from etcd */
@@ -62,7 +62,7 @@ struct hf_ask {
     bool is_reading; /* it changes nothing, so it may be asked again */
     bool is_flat;    /* see txn.c */
     bool is_wide;    /* ask for longer lists, see txn.c */
-    enum hf_ask_probe {
+    enum hf_task_probe {
         HF_PROBE_NOT,
         HF_PROBE_AGAIN,  /* read who the store is, then start again */
         HF_PROBE_COMMIT, /* or answer the request as COMMITTED */
@@ -71,21 +71,21 @@ struct hf_ask {
     size_t branch_count;
     struct hf_etcd_use *uses; /* of leases */
     size_t use_count;
-    struct hf_ask *members;         /* RENEW: the requests */
+    struct hf_task *members;         /* RENEW: the requests */
     struct hf_etcd_ending *endings; /* END: the leases */
     size_t ending_count;
 };
 
-struct hf_ask_list {
-    struct hf_ask *first;
-    struct hf_ask **end;
+struct hf_task_list {
+    struct hf_task *first;
+    struct hf_task **end;
 };
 
 /* ---- leases -------------------------------------------------------------- */
 
 /*
  * A lease that this handle has granted. Its id is that of an etcd lease, the
- * bag, times 65536, and the number of times that the bag was used before.
+ * backing lease, times 65536, and the number of times that the backing lease was used before.
  */
 struct hf_etcd_lease {
     hf_lease_id id;
@@ -95,7 +95,7 @@ struct hf_etcd_lease {
     unsigned int flights;  /* transactions on the way that put keys on it */
     bool is_moving;        /* one of them creates or deletes the record */
     bool is_unsure;        /* what became of one is unknown */
-    bool is_spoilt;        /* its bag must not be used again */
+    bool is_spoilt;        /* its backing lease must not be used again */
     struct hf_etcd_key *keys;
 };
 
@@ -120,7 +120,7 @@ struct hf_etcd_use {
         HF_USE_OPEN, /* the same, and creates its record */
         HF_USE_CLOSE /* deletes its last keys, and its record */
     } kind;
-    size_t place; /* CLOSE: where the answer says whether it did */
+    size_t endpoint; /* CLOSE: where the answer says whether it did */
 };
 
 /* What the records of all leases look like from here, see scan.c. */
@@ -149,7 +149,7 @@ struct hf_etcd_member {
 /* Why the store is sealed, as its record says. */
 struct hf_etcd_seal {
     char failed[HF_ETCD_FAILED_SIZE]; /* "": it is not */
-    uint32_t witness; /* the last open epoch that the sealing handle saw */
+    uint32_t last_seen; /* the last open epoch that the sealing handle saw */
     int64_t ttl_ms;   /* the longest TTL that it knew of */
 };
 
@@ -168,7 +168,7 @@ struct hf_etcd_round {
         HF_STEP_HEARTBEAT,
         HF_STEP_AGREE
     } step;
-    struct hf_ask *ask; /* the question that is on its way */
+    struct hf_task *task; /* the question that is on its way */
     struct hf_time at;  /* NONE: begin the next round; AGREE: stop waiting */
     struct hf_time heartbeat_at;
     bool needs_login;
@@ -218,15 +218,15 @@ struct hf_etcd {
     size_t member_count;
     uint64_t revision; /* the newest that was seen */
     struct hf_etcd_round round;
-    struct hf_etcd_witness witness;
+    struct hf_etcd_last_seen last_seen;
     struct hf_etcd_agree *agree;
     struct hf_store_checks checks; /* see struct hf_store_traits */
     struct hf_time lost_leases_end;
 
-    struct hf_ask_list waiting;
-    struct hf_ask_list renewals;
-    struct hf_ask_list answered;
-    struct hf_store_request *starved; /* no memory for an ask */
+    struct hf_task_list waiting;
+    struct hf_task_list renewals;
+    struct hf_task_list answered;
+    struct hf_store_request *starved; /* no memory for a task */
     bool has_news;                    /* look at `waiting` again */
     struct hf_time give_up_at; /* the same, for those that wait too long */
     struct hf_time wake_at;
@@ -236,14 +236,14 @@ struct hf_etcd {
     struct hf_table leases; /* struct hf_etcd_lease by id */
     struct hf_table keys;   /* struct hf_etcd_key by hash */
     uint8_t hash_key[16];
-    hf_lease_id *bags; /* the next ids of unused bags */
-    size_t bag_count;
-    size_t bag_room;
-    size_t bags_asked;
-    size_t bag_goal;        /* how many to have ready */
-    struct hf_time bags_at; /* not before: etcd gave none */
+    hf_lease_id *backings; /* the next ids of unused backing leases */
+    size_t backing_count;
+    size_t backing_room;
+    size_t backings_asked;
+    size_t backing_goal;        /* how many to have ready */
+    struct hf_time backings_at; /* not before: etcd gave none */
     struct hf_time look_at; /* look for unused leases */
-    struct hf_time keep_at; /* keep the bags alive */
+    struct hf_time keep_at; /* keep the backing leases alive */
 
     /* scan.c */
     struct hf_table marks;
@@ -271,34 +271,34 @@ struct hf_etcd {
 
 /* ---- etcd.c: requests ---------------------------------------------------- */
 
-struct hf_ask *hf_ask_new(struct hf_etcd *etcd, enum hf_ask_kind kind,
+struct hf_task *hf_task_new(struct hf_etcd *etcd, enum hf_task_kind kind,
                           const char *path, bool is_stream);
 /* Make it ready for another call. */
-void hf_ask_reset(struct hf_ask *ask, enum hf_ask_kind kind, const char *path,
+void hf_task_reset(struct hf_task *task, enum hf_task_kind kind, const char *path,
                   bool is_stream);
-void hf_ask_free(struct hf_ask *ask);
-void hf_ask_append(struct hf_ask_list *list, struct hf_ask *ask);
-struct hf_ask *hf_ask_take(struct hf_ask_list *list);
+void hf_task_free(struct hf_task *task);
+void hf_task_append(struct hf_task_list *list, struct hf_task *task);
+struct hf_task *hf_task_take(struct hf_task_list *list);
 /* Start the call. */
-void hf_ask_send(struct hf_etcd *etcd, struct hf_ask *ask);
+void hf_task_send(struct hf_etcd *etcd, struct hf_task *task);
 /* Start the request from the beginning; nothing was executed. */
-void hf_ask_again(struct hf_etcd *etcd, struct hf_ask *ask);
+void hf_task_again(struct hf_etcd *etcd, struct hf_task *task);
 /* Is the store still the one that the request expects? */
-bool hf_ask_is_expected(const struct hf_etcd *etcd, const struct hf_ask *ask);
+bool hf_task_is_expected(const struct hf_etcd *etcd, const struct hf_task *task);
 /* Send a message and let it be the only one. False: no memory. */
-bool hf_ask_once(struct hf_etcd *etcd, struct hf_ask *ask,
+bool hf_task_once(struct hf_etcd *etcd, struct hf_task *task,
                  const ProtobufCMessage *message);
-/* Hand the request to the user. Frees nothing; the ask is in a list then. */
-void hf_ask_answer(struct hf_etcd *etcd, struct hf_ask *ask,
+/* Hand the request to the user. Frees nothing; the task is in a list then. */
+void hf_task_answer(struct hf_etcd *etcd, struct hf_task *task,
                    enum hf_outcome outcome);
 /* REFUSED, or COMMITTED if `refusal` is NOT. */
-void hf_ask_refuse(struct hf_etcd *etcd, struct hf_ask *ask,
+void hf_task_refuse(struct hf_etcd *etcd, struct hf_task *task,
                    enum hf_refusal refusal);
 /* The call has failed: FAILED or UNKNOWN, as its end says. */
-void hf_ask_fail(struct hf_etcd *etcd, struct hf_ask *ask,
+void hf_task_fail(struct hf_etcd *etcd, struct hf_task *task,
                  const struct hf_rpc *call);
 /* This is the revision of the answer to `ask`. */
-void hf_etcd_see(struct hf_etcd *etcd, struct hf_ask *ask,
+void hf_etcd_see(struct hf_etcd *etcd, struct hf_task *task,
                  const Hf__Header *header);
 
 /* ---- pb.c: messages ------------------------------------------------------ */
@@ -345,49 +345,49 @@ enum { HF_BUILD_OP = 512 };
 /* ---- txn.c --------------------------------------------------------------- */
 
 /* False: it has to wait for another transaction of the same lease. */
-bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_ask *ask);
+bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_task *task);
 /* Read the identity and the revision, and go on as ask->probe says. */
-void hf_etcd_probe(struct hf_etcd *etcd, struct hf_ask *ask,
-                   enum hf_ask_probe probe);
+void hf_etcd_probe(struct hf_etcd *etcd, struct hf_task *task,
+                   enum hf_task_probe probe);
 
 /* ---- txn_use.c: what a transaction means for the leases of this handle ----
  */
 
 /* Find out how the transaction uses leases. False: it has to wait. */
-bool hf_etcd_uses_find(struct hf_etcd *etcd, struct hf_ask *ask);
+bool hf_etcd_uses_find(struct hf_etcd *etcd, struct hf_task *task);
 /* It is on its way. */
-void hf_etcd_uses_begin(struct hf_etcd *etcd, struct hf_ask *ask);
+void hf_etcd_uses_begin(struct hf_etcd *etcd, struct hf_task *task);
 /* It was answered. `answer` NULL: not executed, or (`is_unsure`) unknown. */
-void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_ask *ask,
+void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_task *task,
                       const Hf__TxnResponse *answer, bool is_unsure);
 
 /* ---- txn_read.c: from the answer to the branches ------------------------- */
 
-void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_ask *ask);
+void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_task *task);
 /* The answer of one branch: what it read, or (`is_last`) what it wrote. */
-const Hf__TxnResponse *hf_etcd_branch_of(const struct hf_ask *ask,
+const Hf__TxnResponse *hf_etcd_branch_of(const struct hf_task *task,
                                          const Hf__TxnResponse *answer,
                                          size_t branch, bool is_last);
 /* The answer to operation `place`; NULL if that is not a read. */
 const Hf__RangeResponse *hf_etcd_range_at(const Hf__TxnResponse *answer,
-                                          size_t place);
+                                          size_t endpoint);
 /* The record of the store, where a transaction has read it last; or NULL. */
 const Hf__KeyValue *hf_etcd_identity_in(const Hf__TxnResponse *answer);
 /* A record as the user knows it. False: it is none of the user's. */
 bool hf_etcd_record(const struct hf_etcd *etcd, const Hf__KeyValue *from,
                     struct hf_record *to);
 
-/* ---- lease.c: the leases of this handle, and their bags ------------------ */
+/* ---- lease.c: the leases of this handle, and their backing leases ------------------ */
 
 struct hf_etcd_lease *hf_etcd_lease_find(struct hf_etcd *etcd, hf_lease_id id);
-/* Answer a GRANT, or return false: there is no bag yet. */
-bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_ask *ask);
+/* Answer a GRANT, or return false: there is no backing lease yet. */
+bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task);
 /* Forget a lease that is over. */
 void hf_etcd_lease_drop(struct hf_etcd *etcd, hf_lease_id id);
-/* It has neither keys nor a record: its bag can be used again. */
+/* It has neither keys nor a record: its backing lease can be used again. */
 void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
-void hf_etcd_bag_answer(struct hf_etcd *etcd, struct hf_ask *ask);
-void hf_etcd_keep_answer(struct hf_etcd *etcd, struct hf_ask *ask);
+void hf_etcd_backing_answer(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_keep_answer(struct hf_etcd *etcd, struct hf_task *task);
 struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd);
 void hf_etcd_leases_free(struct hf_etcd *etcd);
 
@@ -404,41 +404,41 @@ void hf_etcd_keys_drop(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
 
 /* Answer a LEASE_RENEW, or let it wait for the next common one. False: it has
  * to wait for a transaction. */
-bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_ask *ask);
+bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task);
 void hf_etcd_renew_send(struct hf_etcd *etcd);
-void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_ask *ask);
-void hf_etcd_show_send(struct hf_etcd *etcd, struct hf_ask *ask);
-void hf_etcd_show_answer(struct hf_etcd *etcd, struct hf_ask *ask);
+void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_show_send(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_show_answer(struct hf_etcd *etcd, struct hf_task *task);
 /* End leases whose records are still as in ask->endings; for the request of
  * this ask, if it has one. */
-void hf_etcd_end_send(struct hf_etcd *etcd, struct hf_ask *ask);
-void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_ask *ask);
+void hf_etcd_end_send(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task);
 /* Answer a LEASE_REVOKE, or send it. False: it has to wait. */
-bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_ask *ask);
-/* Revoke the bag of a lease that has no record any more; `ask` has the request
+bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task);
+/* Revoke the backing lease of a lease that has no record any more; `ask` has the request
  * that wants it, or is NULL. */
 void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
-                         struct hf_ask *ask);
-void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_ask *ask);
+                         struct hf_task *task);
+void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 /* ---- space.c: the quota -------------------------------------------------- */
 
 /* Ask for the size if that is due, and return when to call this again. */
 struct hf_time hf_etcd_space_tend(struct hf_etcd *etcd);
-void hf_etcd_space_answer(struct hf_etcd *etcd, struct hf_ask *ask);
+void hf_etcd_space_answer(struct hf_etcd *etcd, struct hf_task *task);
 /* Any call has ended, perhaps for lack of space. */
 void hf_etcd_space_hear(struct hf_etcd *etcd, const struct hf_rpc *call);
 /* True: there is no room for the request, and it was answered as FAILED. */
-bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_ask *ask);
+bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_task *task);
 
 /* ---- scan.c: ending the leases of clients that are gone ------------------ */
 
 /* An answer shows that a record was last changed at `changed`. */
 struct hf_etcd_mark *hf_etcd_mark(struct hf_etcd *etcd, const Hf__KeyValue *kv);
-void hf_etcd_scan_answer(struct hf_etcd *etcd, struct hf_ask *ask);
-void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_ask *ask);
-void hf_etcd_readers_answer(struct hf_etcd *etcd, struct hf_ask *ask);
-void hf_etcd_compact_answer(struct hf_etcd *etcd, struct hf_ask *ask);
+void hf_etcd_scan_answer(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_readers_answer(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_compact_answer(struct hf_etcd *etcd, struct hf_task *task);
 /* Do what is due, and return when to call this again. */
 struct hf_time hf_etcd_scan_tend(struct hf_etcd *etcd);
 void hf_etcd_marks_free(struct hf_etcd *etcd);
@@ -447,7 +447,7 @@ void hf_etcd_marks_free(struct hf_etcd *etcd);
 
 /* Ask the first questions on a new connection. */
 void hf_etcd_greet(struct hf_etcd *etcd);
-void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_ask *answered);
+void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_task *answered);
 /* An answer shows the store's record; NULL: there is none. False: it is not
  * the one that is known, and everything has to be checked again. */
 bool hf_etcd_identify(struct hf_etcd *etcd, const Hf__KeyValue *kv);
@@ -456,7 +456,7 @@ void hf_etcd_doubt(struct hf_etcd *etcd);
 /* Do what is due, and return when to call this again. */
 struct hf_time hf_etcd_round_tend(struct hf_etcd *etcd);
 
-/* ---- agree.c: do the members have the same data? ------------------------- */
+/* ---- compare_members.c: do the members have the same data? ------------------------- */
 
 void hf_etcd_agree_start(struct hf_etcd *etcd);
 struct hf_time hf_etcd_agree_tend(struct hf_etcd *etcd);
@@ -491,8 +491,8 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
 /* ---- watch.c ------------------------------------------------------------- */
 
 /* Answer a WATCH, or keep it until there is something to tell. */
-void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_ask *ask);
-void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_ask *ask);
+void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task);
 /* Open the stream again, on a new connection, and end idle watches. */
 struct hf_time hf_etcd_watch_tend(struct hf_etcd *etcd);
 /* Are there watches that etcd does not tell anything at the moment? */

@@ -28,12 +28,12 @@
 /* As many keys as one transaction of ours can create for one queue: see
  * HF_DO_LIST in txn_read.c. */
 enum { SLACK = HF_STORE_BRANCHES_MAX, SLACK_WIDE = 2048 };
-/* No bag has this id. */
-#define NO_BAG (UINT64_C(0x7fffffffffff) << 16)
+/* No backing lease has this id. */
+#define NO_BACKING (UINT64_C(0x7fffffffffff) << 16)
 
 struct plan {
     struct hf_etcd *etcd;
-    struct hf_ask *ask;
+    struct hf_task *task;
     struct hf_build *build;
 };
 
@@ -51,9 +51,9 @@ static size_t size_of_side(const struct hf_action *actions, size_t count)
 }
 
 /* More than the whole can need, since hf_build_take must not fail. */
-static size_t size_of(const struct hf_etcd *etcd, const struct hf_ask *ask)
+static size_t size_of(const struct hf_etcd *etcd, const struct hf_task *task)
 {
-    const struct hf_store_request *request = ask->request;
+    const struct hf_store_request *request = task->request;
     size_t ops = 16;
     size_t size = 0;
 
@@ -120,7 +120,7 @@ static Hf__Op *read_of(struct plan *plan, const struct hf_action *action)
         return op;
     op->range->range_end = hf_build_end(build, op->range->key);
     op->range->limit =
-        (int64_t)action->limit + (plan->ask->is_wide ? SLACK_WIDE : SLACK);
+        (int64_t)action->limit + (plan->task->is_wide ? SLACK_WIDE : SLACK);
     op->range->sort_order = HF__SORT_ORDER__SORT_ASCEND;
     op->range->sort_target = HF__SORT_TARGET__SORT_CREATE;
     return op;
@@ -137,7 +137,7 @@ static void add_reads(struct plan *plan, Hf__Op **ops, size_t *count,
 
 /* ---- puts on leases ------------------------------------------------------ */
 
-/* The value, and a last line that says which use of the bag this is. */
+/* The value, and a last line that says which use of the backing lease this is. */
 static ProtobufCBinaryData value_of(struct plan *plan,
                                     const struct hf_action *action)
 {
@@ -191,7 +191,7 @@ static void add_lease(struct plan *plan, Hf__TxnRequest *txn, hf_lease_id id,
                 HF__COMPARE_RESULT__COMPARE_GREATER, 0);
     if (lease)
         return;
-    /* Tell the handle that has granted it: its bag has more than that handle
+    /* Tell the handle that has granted it: its backing lease has more than that handle
      * knows of. */
     snprintf(name, sizeof(name), "%016llx/%zu", (unsigned long long)id, branch);
     txn->success[txn->n_success++] = hf_build_put(
@@ -224,8 +224,8 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
     }
     if (!txn->n_compare)
         return NULL;
-    for (size_t i = 0; i < plan->ask->use_count; i++) {
-        const struct hf_etcd_use *use = &plan->ask->uses[i];
+    for (size_t i = 0; i < plan->task->use_count; i++) {
+        const struct hf_etcd_use *use = &plan->task->uses[i];
 
         if (use->kind == HF_USE_OPEN && use->branch == branch &&
             use->is_otherwise == is_otherwise)
@@ -235,7 +235,7 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
     txn->failure[txn->n_failure++] = hf_build_put(
         build,
         hf_build_key(build, "refuse/", (struct hf_bytes){name, strlen(name)}),
-        (ProtobufCBinaryData){0, NULL}, NO_BAG);
+        (ProtobufCBinaryData){0, NULL}, NO_BACKING);
     return hf_build_txn_op(build, txn);
 }
 
@@ -265,18 +265,18 @@ static Hf__Op *put_identity(struct plan *plan)
 
     return hf_build_put(
         build, hf_build_key(build, "store", (struct hf_bytes){0}),
-        hf_etcd_identity_value(build, plan->ask->request->epoch), 0);
+        hf_etcd_identity_value(build, plan->task->request->epoch), 0);
 }
 
 static bool raises_epoch(const struct plan *plan)
 {
-    return hf_etcd_is_new_epoch(plan->etcd, plan->ask->request->epoch);
+    return hf_etcd_is_new_epoch(plan->etcd, plan->task->request->epoch);
 }
 
 static void add_writes(struct plan *plan, Hf__Op **ops, size_t *count,
                        size_t branch, bool is_otherwise)
 {
-    const struct hf_branch *of = &plan->ask->request->branches[branch];
+    const struct hf_branch *of = &plan->task->request->branches[branch];
     const struct hf_action *actions = is_otherwise ? of->otherwise : of->then;
     size_t action_count = is_otherwise ? of->otherwise_count : of->then_count;
     struct hf_build *build = plan->build;
@@ -303,22 +303,22 @@ static void add_writes(struct plan *plan, Hf__Op **ops, size_t *count,
     }
     if (leased)
         ops[(*count)++] = leased;
-    for (size_t i = 0; i < plan->ask->use_count; i++) {
-        struct hf_etcd_use *use = &plan->ask->uses[i];
+    for (size_t i = 0; i < plan->task->use_count; i++) {
+        struct hf_etcd_use *use = &plan->task->uses[i];
 
         if (use->kind != HF_USE_CLOSE || use->branch != branch ||
             use->is_otherwise != is_otherwise)
             continue;
-        use->place = *count;
+        use->endpoint = *count;
         ops[(*count)++] = close_lease(plan, use->lease);
     }
-    if (writes && plan->ask->request->branch_count == 1 && raises_epoch(plan))
+    if (writes && plan->task->request->branch_count == 1 && raises_epoch(plan))
         ops[(*count)++] = put_identity(plan);
 }
 
 static Hf__Op *child(struct plan *plan, size_t branch, bool reads, bool writes)
 {
-    const struct hf_branch *of = &plan->ask->request->branches[branch];
+    const struct hf_branch *of = &plan->task->request->branches[branch];
     Hf__TxnRequest *txn =
         hf_build_txn(plan->build, of->condition_count, 2 * of->then_count + 2,
                      2 * of->otherwise_count + 2);
@@ -339,7 +339,7 @@ static Hf__Op *child(struct plan *plan, size_t branch, bool reads, bool writes)
 
 static Hf__Op *children(struct plan *plan, bool reads, bool writes)
 {
-    size_t count = plan->ask->request->branch_count;
+    size_t count = plan->task->request->branch_count;
     Hf__TxnRequest *txn;
 
     if (count == 1)
@@ -359,8 +359,8 @@ static Hf__Op *read_identity(struct hf_build *build)
 static Hf__TxnRequest *build_nested(struct plan *plan)
 {
     struct hf_build *build = plan->build;
-    bool is_single = plan->ask->request->branch_count == 1;
-    Hf__TxnRequest *txn = hf_build_txn(build, 1, 3 + plan->ask->use_count, 1);
+    bool is_single = plan->task->request->branch_count == 1;
+    Hf__TxnRequest *txn = hf_build_txn(build, 1, 3 + plan->task->use_count, 1);
 
     hf_build_if(build, txn, hf_build_key(build, "store", (struct hf_bytes){0}),
                 HF__COMPARE_TARGET__COMPARE_MOD,
@@ -371,10 +371,10 @@ static Hf__TxnRequest *build_nested(struct plan *plan)
     txn->success[txn->n_success++] = children(plan, is_single, true);
     if (!is_single && raises_epoch(plan))
         txn->success[txn->n_success++] = put_identity(plan);
-    for (size_t i = 0; i < plan->ask->use_count; i++) {
-        if (plan->ask->uses[i].branch == HF_USE_BY_MANY)
+    for (size_t i = 0; i < plan->task->use_count; i++) {
+        if (plan->task->uses[i].branch == HF_USE_BY_MANY)
             txn->success[txn->n_success++] =
-                put_record(plan, plan->ask->uses[i].lease);
+                put_record(plan, plan->task->uses[i].lease);
     }
     txn->failure[txn->n_failure++] = read_identity(build);
     return txn;
@@ -382,9 +382,9 @@ static Hf__TxnRequest *build_nested(struct plan *plan)
 
 static Hf__TxnRequest *build_flat(struct plan *plan)
 {
-    const struct hf_store_request *request = plan->ask->request;
+    const struct hf_store_request *request = plan->task->request;
     struct hf_build *build = plan->build;
-    size_t count = plan->ask->probe ? 0 : request->branch_count;
+    size_t count = plan->task->probe ? 0 : request->branch_count;
     Hf__TxnRequest *txn =
         hf_build_txn(build, HF_STORE_CONDITIONS_MAX, HF_ETCD_TOGETHER_MAX + 1,
                      HF_STORE_ACTIONS_MAX + 1);
@@ -421,45 +421,45 @@ static bool is_flat(const struct hf_store_request *request)
     return reads <= HF_ETCD_TOGETHER_MAX;
 }
 
-static void send_txn(struct hf_etcd *etcd, struct hf_ask *ask)
+static void send_txn(struct hf_etcd *etcd, struct hf_task *task)
 {
-    size_t size = size_of(etcd, ask) + 4096;
+    size_t size = size_of(etcd, task) + 4096;
     struct hf_build build = {.etcd = etcd, .left = size};
-    struct plan plan = {.etcd = etcd, .ask = ask, .build = &build};
+    struct plan plan = {.etcd = etcd, .task = task, .build = &build};
     void *memory = NULL;
     const Hf__TxnRequest *txn;
 
-    hf_ask_reset(ask, HF_ASK_TXN, "/etcdserverpb.KV/Txn", false);
+    hf_task_reset(task, HF_TASK_TXN, "/etcdserverpb.KV/Txn", false);
     build.at = hf_etcd_alloc(&memory, size);
     if (build.at) {
-        txn = ask->is_flat ? build_flat(&plan) : build_nested(&plan);
-        (void)hf_etcd_pack(&ask->call, &txn->base);
+        txn = task->is_flat ? build_flat(&plan) : build_nested(&plan);
+        (void)hf_etcd_pack(&task->call, &txn->base);
     } else {
-        ask->call.out.failed = HF_ERR_NOMEM;
+        task->call.out.failed = HF_ERR_NOMEM;
     }
     hf_etcd_free(&memory);
-    ask->call.is_out_over = true;
-    hf_ask_send(etcd, ask);
+    task->call.is_out_over = true;
+    hf_task_send(etcd, task);
 }
 
-bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_ask *ask)
+bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_task *task)
 {
-    ask->branch_count = ask->request->branch_count;
-    ask->is_reading = !hf_store_txn_writes(ask->request);
-    ask->is_flat = ask->is_reading && is_flat(ask->request);
-    if (!ask->is_reading) {
-        if (!hf_etcd_uses_find(etcd, ask))
+    task->branch_count = task->request->branch_count;
+    task->is_reading = !hf_store_txn_writes(task->request);
+    task->is_flat = task->is_reading && is_flat(task->request);
+    if (!task->is_reading) {
+        if (!hf_etcd_uses_find(etcd, task))
             return false;
-        hf_etcd_uses_begin(etcd, ask);
+        hf_etcd_uses_begin(etcd, task);
     }
-    send_txn(etcd, ask);
+    send_txn(etcd, task);
     return true;
 }
 
-void hf_etcd_probe(struct hf_etcd *etcd, struct hf_ask *ask,
-                   enum hf_ask_probe probe)
+void hf_etcd_probe(struct hf_etcd *etcd, struct hf_task *task,
+                   enum hf_task_probe probe)
 {
-    ask->is_reading = ask->is_flat = true;
-    ask->probe = probe;
-    send_txn(etcd, ask);
+    task->is_reading = task->is_flat = true;
+    task->probe = probe;
+    send_txn(etcd, task);
 }

@@ -9,46 +9,46 @@
 /* ---- the form of the answer ---------------------------------------------- */
 
 static const Hf__TxnResponse *txn_at(const Hf__TxnResponse *answer,
-                                     size_t place)
+                                     size_t endpoint)
 {
     const Hf__OpResponse *response =
-        answer && place < answer->n_responses ? answer->responses[place] : NULL;
+        answer && endpoint < answer->n_responses ? answer->responses[endpoint] : NULL;
 
     return response && response->is_case == HF__OP_RESPONSE__IS_TXN
                ? response->txn
                : NULL;
 }
 
-const Hf__TxnResponse *hf_etcd_branch_of(const struct hf_ask *ask,
+const Hf__TxnResponse *hf_etcd_branch_of(const struct hf_task *task,
                                          const Hf__TxnResponse *answer,
                                          size_t branch, bool is_last)
 {
-    if (ask->is_flat)
+    if (task->is_flat)
         return answer;
-    if (ask->branch_count == 1)
+    if (task->branch_count == 1)
         return txn_at(answer, 0);
     return txn_at(txn_at(answer, is_last), branch);
 }
 
 /* Is everything there that we are going to look at? */
-static bool is_complete(const struct hf_ask *ask, const Hf__TxnResponse *answer)
+static bool is_complete(const struct hf_task *task, const Hf__TxnResponse *answer)
 {
-    if (!answer->header || (ask->is_flat && !answer->n_responses))
+    if (!answer->header || (task->is_flat && !answer->n_responses))
         return false;
     for (size_t i = 0;
-         !ask->is_flat && answer->succeeded && i < ask->branch_count; i++) {
-        if (!hf_etcd_branch_of(ask, answer, i, false) ||
-            !hf_etcd_branch_of(ask, answer, i, true))
+         !task->is_flat && answer->succeeded && i < task->branch_count; i++) {
+        if (!hf_etcd_branch_of(task, answer, i, false) ||
+            !hf_etcd_branch_of(task, answer, i, true))
             return false;
     }
     return true;
 }
 
 const Hf__RangeResponse *hf_etcd_range_at(const Hf__TxnResponse *answer,
-                                          size_t place)
+                                          size_t endpoint)
 {
     const Hf__OpResponse *response =
-        place < answer->n_responses ? answer->responses[place] : NULL;
+        endpoint < answer->n_responses ? answer->responses[endpoint] : NULL;
 
     return response && response->is_case == HF__OP_RESPONSE__IS_RANGE
                ? response->range
@@ -125,7 +125,7 @@ static bool read_list(struct hf_action_result *result, uint32_t limit,
 
 enum reading { READ, READ_NO_MEMORY, READ_MORE };
 
-static enum reading read_action(struct hf_etcd *etcd, struct hf_ask *ask,
+static enum reading read_action(struct hf_etcd *etcd, struct hf_task *task,
                                 const struct hf_action *action,
                                 const Hf__RangeResponse *range,
                                 struct hf_action_result *result)
@@ -137,7 +137,7 @@ static enum reading read_action(struct hf_etcd *etcd, struct hf_ask *ask,
         result->count = range ? (uint64_t)range->count : 0;
         return READ;
     }
-    records = hf_etcd_alloc(&ask->memory, count * sizeof(*records));
+    records = hf_etcd_alloc(&task->memory, count * sizeof(*records));
     if (!records)
         return READ_NO_MEMORY;
     for (size_t i = 0; i < count; i++)
@@ -151,7 +151,7 @@ static enum reading read_action(struct hf_etcd *etcd, struct hf_ask *ask,
 }
 
 /* `*at`: where the reads of this branch are in the answer. */
-static enum reading read_branch(struct hf_etcd *etcd, struct hf_ask *ask,
+static enum reading read_branch(struct hf_etcd *etcd, struct hf_task *task,
                                 struct hf_branch *branch,
                                 const Hf__TxnResponse *reads, size_t *at)
 {
@@ -162,7 +162,7 @@ static enum reading read_branch(struct hf_etcd *etcd, struct hf_ask *ask,
     enum reading worst = READ;
 
     if (count) {
-        results = hf_etcd_alloc(&ask->memory, count * sizeof(*results));
+        results = hf_etcd_alloc(&task->memory, count * sizeof(*results));
         if (!results)
             return READ_NO_MEMORY;
     }
@@ -170,7 +170,7 @@ static enum reading read_branch(struct hf_etcd *etcd, struct hf_ask *ask,
         enum reading one = READ;
 
         if (actions[i].kind == HF_DO_GET || actions[i].kind == HF_DO_LIST)
-            one = read_action(etcd, ask, &actions[i],
+            one = read_action(etcd, task, &actions[i],
                               hf_etcd_range_at(reads, (*at)++), &results[i]);
         if (one == READ_NO_MEMORY)
             return one;
@@ -181,23 +181,23 @@ static enum reading read_branch(struct hf_etcd *etcd, struct hf_ask *ask,
     return worst;
 }
 
-static enum reading read_branches(struct hf_etcd *etcd, struct hf_ask *ask,
+static enum reading read_branches(struct hf_etcd *etcd, struct hf_task *task,
                                   const Hf__TxnResponse *answer)
 {
-    struct hf_store_request *request = ask->request;
+    struct hf_store_request *request = task->request;
     enum reading worst = READ;
     size_t at = 0;
 
     for (size_t i = 0; i < request->branch_count; i++) {
         struct hf_branch *branch = &request->branches[i];
-        const Hf__TxnResponse *last = hf_etcd_branch_of(ask, answer, i, true);
+        const Hf__TxnResponse *last = hf_etcd_branch_of(task, answer, i, true);
         enum reading one;
 
         branch->held = !branch->condition_count || (last && last->succeeded);
-        if (!ask->is_flat)
+        if (!task->is_flat)
             at = 0;
-        one = read_branch(etcd, ask, branch,
-                          hf_etcd_branch_of(ask, answer, i, false), &at);
+        one = read_branch(etcd, task, branch,
+                          hf_etcd_branch_of(task, answer, i, false), &at);
         if (one == READ_NO_MEMORY)
             return one;
         if (one)
@@ -217,26 +217,26 @@ const Hf__KeyValue *hf_etcd_identity_in(const Hf__TxnResponse *answer)
     return range && range->n_kvs ? range->kvs[0] : NULL;
 }
 
-static void probed(struct hf_etcd *etcd, struct hf_ask *ask)
+static void probed(struct hf_etcd *etcd, struct hf_task *task)
 {
-    enum hf_ask_probe probe = ask->probe;
+    enum hf_task_probe probe = task->probe;
 
-    ask->probe = HF_PROBE_NOT;
-    if (!hf_ask_is_expected(etcd, ask))
-        hf_ask_refuse(etcd, ask, HF_REFUSED_IDENTITY);
+    task->probe = HF_PROBE_NOT;
+    if (!hf_task_is_expected(etcd, task))
+        hf_task_refuse(etcd, task, HF_REFUSED_IDENTITY);
     else if (probe == HF_PROBE_AGAIN)
-        hf_ask_again(etcd, ask);
+        hf_task_again(etcd, task);
     else
-        hf_ask_refuse(etcd, ask,
+        hf_task_refuse(etcd, task,
                       probe == HF_PROBE_REFUSE ? HF_REFUSED_LEASE
                                                : HF_REFUSED_NOT);
 }
 
 /* The transaction has raised the epoch if one of its writes was executed. */
-static void note_epoch(struct hf_etcd *etcd, const struct hf_ask *ask,
+static void note_epoch(struct hf_etcd *etcd, const struct hf_task *task,
                        const Hf__TxnResponse *answer)
 {
-    const struct hf_store_request *request = ask->request;
+    const struct hf_store_request *request = task->request;
     const struct hf_branch *branch = request->branches;
     const struct hf_action *actions;
     size_t count;
@@ -255,84 +255,84 @@ static void note_epoch(struct hf_etcd *etcd, const struct hf_ask *ask,
     hf_etcd_doubt(etcd); /* the witness learns the epoch before it is used */
 }
 
-static void executed(struct hf_etcd *etcd, struct hf_ask *ask,
+static void executed(struct hf_etcd *etcd, struct hf_task *task,
                      const Hf__TxnResponse *answer)
 {
     enum reading reading = READ;
 
-    if (ask->request)
-        reading = read_branches(etcd, ask, answer);
-    if (!ask->is_reading)
-        hf_etcd_uses_end(etcd, ask, answer, false);
-    if (ask->request && !ask->is_reading && reading != READ_NO_MEMORY) {
-        hf_etcd_witness_txn(etcd, ask->request, ask->revision);
-        note_epoch(etcd, ask, answer);
+    if (task->request)
+        reading = read_branches(etcd, task, answer);
+    if (!task->is_reading)
+        hf_etcd_uses_end(etcd, task, answer, false);
+    if (task->request && !task->is_reading && reading != READ_NO_MEMORY) {
+        hf_etcd_last_seen_txn(etcd, task->request, task->revision);
+        note_epoch(etcd, task, answer);
     }
     if (reading == READ_NO_MEMORY) {
         struct hf_rpc call = {.end = HF_RPC_LOST,
                               .why = "no memory for what was read"};
 
-        hf_ask_fail(etcd, ask, &call);
-    } else if (reading == READ_MORE && ask->is_reading && !ask->is_wide) {
-        ask->is_wide = true;
-        hf_ask_again(etcd, ask);
+        hf_task_fail(etcd, task, &call);
+    } else if (reading == READ_MORE && task->is_reading && !task->is_wide) {
+        task->is_wide = true;
+        hf_task_again(etcd, task);
     } else {
-        hf_ask_refuse(etcd, ask, HF_REFUSED_NOT);
+        hf_task_refuse(etcd, task, HF_REFUSED_NOT);
     }
 }
 
-static void understood(struct hf_etcd *etcd, struct hf_ask *ask,
+static void understood(struct hf_etcd *etcd, struct hf_task *task,
                        const Hf__TxnResponse *answer)
 {
     bool is_same = true;
 
-    hf_etcd_see(etcd, ask, answer->header);
-    if (ask->is_flat || !answer->succeeded)
+    hf_etcd_see(etcd, task, answer->header);
+    if (task->is_flat || !answer->succeeded)
         is_same = hf_etcd_identify(etcd, hf_etcd_identity_in(answer));
-    if (!is_same || (!ask->is_flat && !answer->succeeded)) {
+    if (!is_same || (!task->is_flat && !answer->succeeded)) {
         /* Another arbiter has changed the record of the store. */
-        hf_etcd_uses_end(etcd, ask, NULL, false);
-        hf_ask_again(etcd, ask);
-    } else if (ask->probe) {
-        probed(etcd, ask);
-    } else if (ask->is_flat && !hf_ask_is_expected(etcd, ask)) {
-        hf_ask_refuse(etcd, ask, HF_REFUSED_IDENTITY);
+        hf_etcd_uses_end(etcd, task, NULL, false);
+        hf_task_again(etcd, task);
+    } else if (task->probe) {
+        probed(etcd, task);
+    } else if (task->is_flat && !hf_task_is_expected(etcd, task)) {
+        hf_task_refuse(etcd, task, HF_REFUSED_IDENTITY);
     } else {
-        executed(etcd, ask, answer);
+        executed(etcd, task, answer);
     }
 }
 
-void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    const struct hf_rpc *call = &ask->call;
+    const struct hf_rpc *call = &task->call;
     const Hf__TxnResponse *answer = NULL;
 
     if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_OK)
-        answer = hf_etcd_unpack(&ask->call, &hf__txn_response__descriptor,
-                                &ask->memory);
-    if (answer && is_complete(ask, answer)) {
-        understood(etcd, ask, answer);
+        answer = hf_etcd_unpack(&task->call, &hf__txn_response__descriptor,
+                                &task->memory);
+    if (answer && is_complete(task, answer)) {
+        understood(etcd, task, answer);
         return;
     }
     if (call->end == HF_RPC_UNSENT ||
-        (ask->is_reading && call->end == HF_RPC_LOST)) {
-        hf_etcd_uses_end(etcd, ask, NULL, false);
-        hf_ask_again(etcd, ask);
+        (task->is_reading && call->end == HF_RPC_LOST)) {
+        hf_etcd_uses_end(etcd, task, NULL, false);
+        hf_task_again(etcd, task);
         return;
     }
     if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_NOT_FOUND) {
-        /* A lease, or its bag. Whose it was is not said. */
-        for (size_t i = 0; i < ask->use_count; i++) {
+        /* A lease, or its backing lease. Whose it was is not said. */
+        for (size_t i = 0; i < task->use_count; i++) {
             struct hf_etcd_lease *lease =
-                hf_etcd_lease_find(etcd, ask->uses[i].lease);
+                hf_etcd_lease_find(etcd, task->uses[i].lease);
 
             if (lease)
                 lease->is_spoilt = true;
         }
-        hf_etcd_uses_end(etcd, ask, NULL, false);
-        ask->probe = HF_PROBE_REFUSE;
-        hf_ask_again(etcd, ask);
+        hf_etcd_uses_end(etcd, task, NULL, false);
+        task->probe = HF_PROBE_REFUSE;
+        hf_task_again(etcd, task);
         return;
     }
-    hf_ask_fail(etcd, ask, call);
+    hf_task_fail(etcd, task, call);
 }

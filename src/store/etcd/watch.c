@@ -36,7 +36,7 @@ struct feed {
     size_t count;
     size_t room;
     size_t whole; /* how many of them are of complete answers */
-    struct hf_ask_list waiting;
+    struct hf_task_list waiting;
     struct hf_time used_at;
     bool is_open; /* etcd knows of it */
     /* A reader of the history needs the changes from this revision on; or 0. */
@@ -46,7 +46,7 @@ struct feed {
 
 struct hf_feeds {
     struct feed *first;
-    struct hf_ask *stream;
+    struct hf_task *stream;
     /*
      * Let etcd cut long answers into pieces. It counts their bytes again after
      * each change that it adds, which takes minutes for 200,000 of them; so
@@ -76,10 +76,10 @@ static void forget_changes(struct feed *feed, size_t count)
 
 static void feed_free(struct feed *feed)
 {
-    struct hf_ask *ask;
+    struct hf_task *task;
 
-    while ((ask = hf_ask_take(&feed->waiting)))
-        hf_ask_free(ask);
+    while ((task = hf_task_take(&feed->waiting)))
+        hf_task_free(task);
     for (size_t i = 0; i < feed->count; i++)
         free(feed->changes[i]);
     free(feed->changes);
@@ -90,12 +90,12 @@ static void feed_free(struct feed *feed)
 static void feed_refuse(struct hf_etcd *etcd, struct feed *feed,
                         uint64_t compacted)
 {
-    struct hf_ask *ask;
+    struct hf_task *task;
 
-    while ((ask = hf_ask_take(&feed->waiting))) {
-        if (ask->request)
-            ask->request->compacted = compacted;
-        hf_ask_refuse(etcd, ask, HF_REFUSED_COMPACTED);
+    while ((task = hf_task_take(&feed->waiting))) {
+        if (task->request)
+            task->request->compacted = compacted;
+        hf_task_refuse(etcd, task, HF_REFUSED_COMPACTED);
     }
 }
 
@@ -186,7 +186,7 @@ static void open_stream(struct hf_etcd *etcd)
     if (!etcd->is_ready || feeds->stream)
         return;
     feeds->stream =
-        hf_ask_new(etcd, HF_ASK_WATCH, "/etcdserverpb.Watch/Watch", true);
+        hf_task_new(etcd, HF_TASK_WATCH, "/etcdserverpb.Watch/Watch", true);
     if (!feeds->stream)
         return;
     for (struct feed *feed = feeds->first; feed; feed = feed->next) {
@@ -195,7 +195,7 @@ static void open_stream(struct hf_etcd *etcd)
             free(feed->changes[--feed->count]);
         feed_open(etcd, feed);
     }
-    hf_ask_send(etcd, feeds->stream);
+    hf_task_send(etcd, feeds->stream);
 }
 
 /* ---- telling ------------------------------------------------------------- */
@@ -229,9 +229,9 @@ static bool copy_change(void **memory, const struct change *from,
 
 /* Answer if one of the changes from `start` on concerns the request. */
 static bool tell(struct hf_etcd *etcd, const struct feed *feed, size_t start,
-                 struct hf_ask *ask)
+                 struct hf_task *task)
 {
-    struct hf_store_request *request = ask->request;
+    struct hf_store_request *request = task->request;
     struct hf_change *changes;
     size_t count = 0;
     size_t end = start;
@@ -245,26 +245,26 @@ static bool tell(struct hf_etcd *etcd, const struct feed *feed, size_t start,
         count += concerns(request, change);
     }
     if (!count && request->until && feed->told >= request->until) {
-        ask->revision = feed->told;
-        hf_ask_refuse(etcd, ask, HF_REFUSED_NOT);
+        task->revision = feed->told;
+        hf_task_refuse(etcd, task, HF_REFUSED_NOT);
         return true;
     }
     if (!count)
         return false;
-    changes = hf_etcd_alloc(&ask->memory, count * sizeof(*changes));
+    changes = hf_etcd_alloc(&task->memory, count * sizeof(*changes));
     count = 0;
     for (size_t i = start; changes && i < end; i++) {
         if (concerns(request, feed->changes[i]) &&
-            !copy_change(&ask->memory, feed->changes[i], &changes[count++]))
+            !copy_change(&task->memory, feed->changes[i], &changes[count++]))
             changes = NULL;
     }
     if (!changes) {
-        hf_ask_fail(etcd, ask,
+        hf_task_fail(etcd, task,
                     &(struct hf_rpc){.end = HF_RPC_UNSENT,
                                      .why = "no memory for changes"});
         return true;
     }
-    hf_ask_refuse(etcd, ask, HF_REFUSED_NOT);
+    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
     request->changes = changes;
     request->change_count = count;
     request->revision = changes[count - 1].revision;
@@ -274,17 +274,17 @@ static bool tell(struct hf_etcd *etcd, const struct feed *feed, size_t start,
 /* There are new changes from `start` on. */
 static void tell_all(struct hf_etcd *etcd, struct feed *feed, size_t start)
 {
-    struct hf_ask_list left = {.end = &left.first};
-    struct hf_ask *ask;
+    struct hf_task_list left = {.end = &left.first};
+    struct hf_task *task;
 
-    while ((ask = hf_ask_take(&feed->waiting))) {
-        if (!ask->request)
-            hf_ask_free(ask);
-        else if (!tell(etcd, feed, start, ask))
-            hf_ask_append(&left, ask);
+    while ((task = hf_task_take(&feed->waiting))) {
+        if (!task->request)
+            hf_task_free(task);
+        else if (!tell(etcd, feed, start, task))
+            hf_task_append(&left, task);
     }
-    while ((ask = hf_ask_take(&left)))
-        hf_ask_append(&feed->waiting, ask);
+    while ((task = hf_task_take(&left)))
+        hf_task_append(&feed->waiting, task);
 }
 
 /* ---- events -------------------------------------------------------------- */
@@ -320,7 +320,7 @@ static bool add_change(struct feed *feed, const struct hf_change *change)
 
 /*
  * etcd does not say why a key was deleted. But a lease ends by the deletion of
- * its record, and then all keys of the bag go together. So a key whose lease
+ * its record, and then all keys of the backing lease go together. So a key whose lease
  * had no record any more was deleted with its lease.
  */
 static bool is_by_lease(const struct hf_feeds *feeds,
@@ -454,21 +454,21 @@ static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
     }
 }
 
-void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
     const Hf__WatchResponse *answer;
     void *memory = NULL;
 
-    while ((answer = hf_etcd_unpack(&ask->call, &hf__watch_response__descriptor,
+    while ((answer = hf_etcd_unpack(&task->call, &hf__watch_response__descriptor,
                                     &memory))) {
         take_answer(etcd, answer);
         hf_etcd_free(&memory);
     }
     hf_etcd_free(&memory);
-    if (ask->call.end == HF_RPC_OPEN)
+    if (task->call.end == HF_RPC_OPEN)
         return;
-    etcd->feeds->is_heavy |= ask->call.is_broken;
-    hf_ask_free(ask);
+    etcd->feeds->is_heavy |= task->call.is_broken;
+    hf_task_free(task);
     etcd->feeds->stream = NULL;
     for (struct feed *feed = etcd->feeds->first; feed; feed = feed->next)
         feed->is_open = false;
@@ -495,7 +495,7 @@ static struct feed *feed_new(struct hf_etcd *etcd, uint64_t after,
     return feed;
 }
 
-void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_ask *ask)
+void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_task *task)
 {
     struct feed *feed;
 
@@ -505,28 +505,28 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_ask *ask)
             goto no_memory;
     }
     feed = etcd->feeds->first;
-    while (feed && (feed->from > ask->request->after ||
-                    (feed->is_paused && !ask->request->until)))
+    while (feed && (feed->from > task->request->after ||
+                    (feed->is_paused && !task->request->until)))
         feed = feed->next;
     if (!feed && is_crowded(etcd->feeds)) {
-        hf_ask_fail(
-            etcd, ask,
+        hf_task_fail(
+            etcd, task,
             &(struct hf_rpc){
                 .end = HF_RPC_UNSENT,
                 .why = "too many clients read old changes; try again later"});
         return;
     }
     if (!feed)
-        feed = feed_new(etcd, ask->request->after,
-                        ask->request->until ? HF_ETCD_LOOK_BACK : 0);
+        feed = feed_new(etcd, task->request->after,
+                        task->request->until ? HF_ETCD_LOOK_BACK : 0);
     if (!feed)
         goto no_memory;
     feed->used_at = etcd->now;
-    if (ask->request->until)
-        feed->needed = ask->request->after + 1;
-    if (tell(etcd, feed, 0, ask))
+    if (task->request->until)
+        feed->needed = task->request->after + 1;
+    if (tell(etcd, feed, 0, task))
         return;
-    hf_ask_append(&feed->waiting, ask);
+    hf_task_append(&feed->waiting, task);
     if (feed->is_paused) {
         feed->is_paused = false;
         if (etcd->feeds->stream)
@@ -535,8 +535,8 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_ask *ask)
     return;
 
 no_memory:
-    hf_ask_fail(
-        etcd, ask,
+    hf_task_fail(
+        etcd, task,
         &(struct hf_rpc){.end = HF_RPC_UNSENT, .why = "no memory for a watch"});
 }
 

@@ -465,7 +465,7 @@ bool hf_sqlite_look(struct hf_sqlite *sq)
 
 /* ---- entering and leaving ---- */
 
-static bool give_back(struct hf_sqlite *sq, int fd, bool *is_locked)
+static bool release_orphan(struct hf_sqlite *sq, int fd, bool *is_locked)
 {
     bool is_free = !*is_locked || !sq->sys->unlock(sq->sys, fd);
 
@@ -485,10 +485,10 @@ void hf_sqlite_leave(struct hf_sqlite *sq)
 
     hf_sqlite_rollback(sq);
     sq->stays = false;
-    is_head_free = give_back(sq, sq->head_fd, &sq->head_is_locked);
+    is_head_free = release_orphan(sq, sq->head_fd, &sq->head_is_locked);
     /* If unlocking fails, close the file: otherwise we would lock out everybody
      * for as long as we run. */
-    if (!give_back(sq, sq->gate_fd, &sq->is_locked) || !is_head_free)
+    if (!release_orphan(sq, sq->gate_fd, &sq->is_locked) || !is_head_free)
         hf_sqlite_detach(sq);
     allow_stops(sq);
 }

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The arbiter: serves locks to many machines. One process, one
+ * loop (serve.c): requests arrive through arbiter/net, src/api translates them,
+ * and src/service decides. Nothing that matters is in memory only.
+ */
+#ifndef ARBITER_ARBITER_H
+#define ARBITER_ARBITER_H
+
+#include <sys/queue.h>
+
+#include "base/sys.h"
+#include "base/timers.h"
+#include "arbiter/config.h"
+#include "arbiter/class_drift.h"
+#include "arbiter/cert_expiry.h"
+#include "arbiter/log.h"
+#include "arbiter/metrics.h"
+#include "arbiter/oidc.h"
+#include "arbiter/health_probe.h"
+#include "arbiter/net/server.h"
+#include "service/classes.h"
+#include "service/service.h"
+#include "api/wire.h"
+
+struct hf_tls;
+
+/* A store, and the lock service on it. */
+struct arbiter_shard {
+    struct hf_service *service;
+    struct hf_map_config config;
+    size_t lists; /* that the service has; see dispatch.c */
+    TAILQ_HEAD(arbiter_works, hf_exchange_work) deferred; /* further ones */
+    struct arbiter_probe probe;
+    char label[HF_CLUSTER_NAME_SIZE +
+               16]; /* for messages: "cluster NAME: " or "" */
+};
+
+struct arbiter {
+    struct hf_sys *sys;
+    struct hf_server *server;
+    struct arbiter_shard *shards; /* one, unless "clusters" names more */
+    size_t shard_count;
+    struct hf_tls *tls; /* NULL: nothing listens with TLS */
+    struct arbiter_expiry expiry;
+    const char *proxies; /* names, separated by commas; or NULL */
+    struct hf_classes classes;
+    const struct hf_yaml_node *persons; /* see persons.h */
+    struct arbiter_oidc oidc;
+    struct hf_time now; /* of this turn of the loop */
+    struct hf_wall wall;
+    struct hf_exchange_work *works; /* all of them, newest first */
+    void *acquires;          /* those that are an ACQUIRE, for tsearch(3) */
+    struct hf_timers timers; /* of works */
+    size_t work_count;
+    size_t work_max; /* more refuses new locks; see status_endpoints.c */
+    struct arbiter_drift drift;
+    struct arbiter_metrics metrics;
+    bool has_cluster; /* the store is on etcd */
+    bool is_trial;    /* --allow-unsafe-etcd */
+    bool is_verbose;
+    bool is_draining;
+};
+
+/* ---- dispatch.c: from a request to its answer ---- */
+
+/* Handle what the server has to say about an exchange. */
+void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange);
+/* The service has answered a request. */
+void arbiter_answered(struct arbiter *arbiter, struct hf_request *request);
+/* Do what is due according to arbiter->timers. */
+void arbiter_tick(struct arbiter *arbiter);
+/* The arbiter is about to stop: tell everybody who waits to ask again. */
+void arbiter_dismiss(struct arbiter *arbiter);
+void arbiter_forget_all(struct arbiter *arbiter);
+
+/* ---- route.c: several clusters ---- */
+
+/* The shard for a request whose identity is set. NULL: `error` says why (USAGE,
+ * UNAVAILABLE). */
+struct arbiter_shard *arbiter_route(const struct arbiter *arbiter,
+                                    const struct hf_request *request,
+                                    struct hf_error *error);
+/* Does it go to one cluster after the other, as a LIST does? */
+bool arbiter_is_joined(const struct hf_request *request);
+/* `shard` has answered one. Returns the next shard to ask, or NULL if the
+ * request now has the whole answer. *sum starts as NULL; the caller clears and
+ * frees it. */
+struct arbiter_shard *arbiter_list_on(const struct arbiter *arbiter,
+                                      struct arbiter_shard *shard,
+                                      struct hf_request *request,
+                                      struct hf_request **sum);
+
+/* ---- status_endpoints.c: what needs no lock service ---- */
+
+/* Answer a page, or refuse a request that may not come this far. False: it is
+ * for arbiter_take. */
+bool arbiter_serve_status(struct arbiter *arbiter, struct hf_exchange *exchange);
+/* Refuse a new lock if there are too many operations. */
+bool arbiter_is_full(struct arbiter *arbiter, struct hf_exchange *exchange);
+
+/* ---- request_log.c: what is remembered of an answer ---- */
+
+/* Count and log it. Call this before the exchange is answered. `request` is
+ * what was answered, NULL if it did not come that far; `why` says why not, or
+ * NULL. */
+void arbiter_log_request(struct arbiter *arbiter,
+                     const struct hf_exchange *exchange, int status,
+                     const struct hf_request *request, const char *why);
+
+/* ---- identity.c ---- */
+
+/*
+ * Who is this? "unix:1000", "spiffe://...", "cert:NAME". Behind a listed proxy
+ * it is the proxy's client. Returns 0, or the HTTP status of the refusal in
+ * `error`.
+ */
+int arbiter_authenticate(const struct arbiter *arbiter,
+                         const struct hf_exchange *exchange,
+                         char to[HF_IDENTITY_SIZE], struct hf_error *error);
+/* The name of the peer itself. False: it has none. */
+bool arbiter_identify(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE]);
+/* Check the setting "proxies", which may be NULL. Errors: CONFIG. */
+enum hf_err arbiter_check_proxies(const char *list, struct hf_error *error);
+/* Does a class say who may use it? */
+bool arbiter_has_rules(const struct hf_classes *classes);
+/* The names of a user of this machine, for such rules; free them. NULL: out of
+ * memory. */
+char *arbiter_names(const struct hf_exchange *exchange);
+/* May it change the store as a whole? */
+bool arbiter_is_operator(const struct hf_peer *peer);
+
+/* ---- serve.c, options.c ---- */
+
+/* Serve until a signal ends it. Returns the exit status. */
+int arbiter_serve(const struct arbiter_options *options);
+
+extern const struct hf_tool arbiter_tool;
+
+#endif

@@ -1,0 +1,341 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/config.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/spelling.h"
+#include "arbiter/oidc.h"
+#include "arbiter/persons.h"
+
+enum { LIST_BYTES_MAX = 4096 };
+
+enum kind { TEXT, LIST, NUMBER, PERSONS };
+
+/* One setting: "tls.key" is `key` within `tls`. */
+struct setting {
+    const char *path;
+    enum kind kind;
+    size_t offset;
+    const char *standard; /* TEXT, LIST */
+    const char *item;     /* LIST: what it is a list of, */
+    size_t list;          /* and its buffer in struct arbiter_config */
+    int64_t least;        /* NUMBER */
+    int64_t most;
+    int64_t standard_number;
+};
+
+#define AT(member) offsetof(struct arbiter_options, member)
+
+static const struct setting settings[] = {
+    {.path = "store",
+     .offset = AT(store),
+     .standard = "sqlite:" ARBITER_DATABASE},
+    {.path = "listen",
+     .kind = LIST,
+     .offset = AT(listen),
+     .item = "an address",
+     .list = offsetof(struct arbiter_config, listen)},
+    {.path = "proxies",
+     .kind = LIST,
+     .offset = AT(proxies),
+     .item = "a name",
+     .list = offsetof(struct arbiter_config, proxies)},
+    {.path = "address", .offset = AT(address)},
+    {.path = "classes", .offset = AT(classes)},
+    {.path = "persons", .kind = PERSONS},
+    {.path = "oidc.issuer", .offset = AT(oidc.issuer)},
+    {.path = "oidc.client", .offset = AT(oidc.client)},
+    {.path = "oidc.algorithm",
+     .offset = AT(oidc.algorithm),
+     .standard = "RS256"},
+    {.path = "oidc.claim", .offset = AT(oidc.claim), .standard = "sub"},
+    {.path = "oidc.scope",
+     .offset = AT(oidc.scope),
+     .standard = "openid profile email"},
+    {.path = "tls.certificate", .offset = AT(certificate)},
+    {.path = "tls.key", .offset = AT(key)},
+    {.path = "tls.client_ca", .offset = AT(client_ca)},
+    {.path = "etcd.prefix", .offset = AT(etcd_prefix)},
+    {.path = "etcd.state", .offset = AT(etcd_state)},
+    {.path = "etcd.ca", .offset = AT(etcd_ca)},
+    {.path = "etcd.certificate", .offset = AT(etcd_certificate)},
+    {.path = "etcd.key", .offset = AT(etcd_key)},
+    {.path = "etcd.user", .offset = AT(etcd_user)},
+    {.path = "etcd.password_file", .offset = AT(etcd_password_file)},
+    {.path = "etcd.quota",
+     .kind = NUMBER,
+     .offset = AT(etcd_quota),
+     .least = 1,
+     .most = 1048576,
+     .standard_number = 2048},
+    {.path = "etcd.history",
+     .kind = NUMBER,
+     .offset = AT(etcd_history),
+     .least = 1,
+     .most = 1048576,
+     .standard_number = 64},
+    {.path = "limits.connections",
+     .kind = NUMBER,
+     .offset = AT(connections),
+     .least = 16,
+     .most = 1000000,
+     .standard_number = 16000},
+    {.path = "limits.operations",
+     .kind = NUMBER,
+     .offset = AT(operations),
+     .least = 1,
+     .most = 500000,
+     .standard_number = 100000},
+};
+enum { SETTINGS = sizeof(settings) / sizeof(settings[0]) };
+
+/* ---- values -------------------------------------------------------------- */
+
+static enum hf_err take_list(struct arbiter_config *config,
+                             const struct setting *setting,
+                             const struct hf_yaml_node *node, const char **to,
+                             struct hf_error *error)
+{
+    const struct hf_yaml_node *item = node->first;
+    struct hf_buf *list = (void *)((char *)config + setting->list);
+
+    if (node->kind == HF_YAML_SCALAR) {
+        *to = node->text;
+        return HF_ERR_OK;
+    }
+    for (; node->kind == HF_YAML_LIST && item; item = item->next) {
+        if (item->kind != HF_YAML_SCALAR)
+            return hf_yaml_error(&config->yaml, item->mark, error,
+                                 "%s: each item is %s", node->name,
+                                 setting->item);
+        (void)hf_buf_printf(list, "%s%s", list->size ? "," : "", item->text);
+    }
+    if (list->failed || !list->size)
+        return hf_yaml_error(&config->yaml, node->mark, error,
+                             "%s takes %s, or a list of them", node->name,
+                             setting->item);
+    *to = list->data;
+    return HF_ERR_OK;
+}
+
+static enum hf_err take_number(const struct arbiter_config *config,
+                               const struct setting *setting,
+                               const struct hf_yaml_node *node,
+                               struct hf_opt_number *to, struct hf_error *error)
+{
+    char *end = NULL;
+    long long number = strtoll(node->text, &end, 10);
+
+    if (!node->size || strspn(node->text, "0123456789") != node->size || *end ||
+        number < setting->least || number > setting->most)
+        return hf_yaml_error(
+            &config->yaml, node->mark, error,
+            "%s: \"%.64s\" is not a number from %lld to %lld", setting->path,
+            node->text, (long long)setting->least, (long long)setting->most);
+    to->is_given = true;
+    to->number = number;
+    return HF_ERR_OK;
+}
+
+/* Check the value even if an option has set it already. */
+static enum hf_err take(struct arbiter_config *config,
+                        const struct setting *setting,
+                        const struct hf_yaml_node *node,
+                        struct arbiter_options *options, struct hf_error *error)
+{
+    char *at = (char *)options + setting->offset;
+    struct hf_opt_number number = {.is_given = false};
+    const char *text = node->text;
+    enum hf_err err;
+
+    if (setting->kind == PERSONS) {
+        options->persons = node;
+        return arbiter_persons_check(&config->yaml, node, error);
+    }
+    if (setting->kind != LIST && node->kind != HF_YAML_SCALAR)
+        return hf_yaml_error(&config->yaml, node->mark, error,
+                             "%s takes one value", setting->path);
+    if (setting->kind == NUMBER) {
+        err = take_number(config, setting, node, &number, error);
+        if (!err && !((struct hf_opt_number *)(void *)at)->is_given)
+            memcpy(at, &number, sizeof(number));
+        return err;
+    }
+    err = setting->kind == LIST ? take_list(config, setting, node, &text, error)
+                                : HF_ERR_OK;
+    if (err)
+        return err;
+    if (!*text)
+        return hf_yaml_error(&config->yaml, node->name_mark, error,
+                             "%s has no value", setting->path);
+    if (!*(const char **)(void *)at)
+        memcpy(at, &text, sizeof(text));
+    return HF_ERR_OK;
+}
+
+/* ---- the file ------------------------------------------------------------ */
+
+/* Does the setting belong to `group` ("" at the top, "tls")? Returns the rest
+ * of its path, or NULL. */
+static const char *within(const struct setting *setting, const char *group)
+{
+    size_t size = strlen(group);
+
+    if (!size)
+        return setting->path;
+    return strncmp(setting->path, group, size) == 0 &&
+                   setting->path[size] == '.'
+               ? setting->path + size + 1
+               : NULL;
+}
+
+static enum hf_err unknown(const struct arbiter_config *config,
+                           const char *group, const struct hf_yaml_node *node,
+                           struct hf_error *error)
+{
+    struct hf_spelling spelling;
+
+    hf_spelling_begin(&spelling, node->name);
+    for (size_t i = 0; i < SETTINGS; i++) {
+        const char *rest = within(&settings[i], group);
+
+        if (rest && !strchr(rest, '.'))
+            hf_spelling_offer(&spelling, rest);
+    }
+    return hf_yaml_error(
+        &config->yaml, node->name_mark, error,
+        "\"%s%s%.64s\" is not a setting of the arbiter%s%s%s", group,
+        *group ? "." : "", node->name, spelling.best ? "; did you mean \"" : "",
+        spelling.best ? spelling.best : "", spelling.best ? "\"?" : "");
+}
+
+static enum hf_err read_group(struct arbiter_config *config, const char *group,
+                              const struct hf_yaml_node *map,
+                              struct arbiter_options *options,
+                              struct hf_error *error)
+{
+    enum hf_err err = HF_ERR_OK;
+
+    for (const struct hf_yaml_node *node = map->first; node && !err;
+         node = node->next) {
+        size_t i = 0;
+        bool is_group = false;
+
+        if (!*group && (strcmp(node->name, "clusters") == 0 ||
+                        strcmp(node->name, "tiers") == 0))
+            continue;
+        for (; i < SETTINGS; i++) {
+            const char *rest = within(&settings[i], group);
+
+            if (rest && strcmp(rest, node->name) == 0 && !strchr(rest, '.'))
+                break;
+            is_group =
+                is_group || (!*group && within(&settings[i], node->name));
+        }
+        if (i < SETTINGS)
+            err = take(config, &settings[i], node, options, error);
+        else if (!is_group || !*node->name)
+            err = unknown(config, group, node, error);
+        else if (node->kind != HF_YAML_MAP)
+            err = hf_yaml_error(&config->yaml, node->mark, error,
+                                "%s takes a mapping of settings", node->name);
+        else
+            err = read_group(config, node->name, node, options, error);
+    }
+    return err;
+}
+
+/* Returns the size, or -1 with errno. One byte more than is allowed is read, so
+ * that the parser notices a file that is too long. */
+static ssize_t slurp(const char *path, char *to, size_t room)
+{
+    FILE *file = fopen(path, "re");
+    size_t size;
+    int errnum;
+
+    if (!file)
+        return -1;
+    size = fread(to, 1, room, file);
+    errnum = ferror(file) ? errno : 0;
+    (void)fclose(file);
+    errno = errnum;
+    return errnum ? -1 : (ssize_t)size;
+}
+
+static enum hf_err read_file(struct arbiter_config *config, const char *path,
+                             bool is_needed, struct arbiter_options *options,
+                             struct hf_error *error)
+{
+    size_t room = HF_YAML_BYTES_MAX + 1;
+    ssize_t size;
+    enum hf_err err;
+
+    config->bytes = malloc(room);
+    if (!config->bytes)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    size = slurp(path, config->bytes, room);
+    if (size < 0 && errno == ENOENT && !is_needed)
+        return HF_ERR_OK;
+    if (size < 0)
+        return hf_error_set_errno(
+            error, errno == EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, errno,
+            "cannot read %s", path);
+    err =
+        hf_yaml_parse(&config->yaml, path, config->bytes, (size_t)size, error);
+    if (err)
+        return err;
+    if (config->yaml.root->kind != HF_YAML_MAP)
+        return hf_yaml_error(&config->yaml, config->yaml.root->mark, error,
+                             "expected a mapping of settings, such as "
+                             "\"listen: unix:/run/holdfast-arbiter/socket\"");
+    err = read_group(config, "", config->yaml.root, options, error);
+    return err ? err : arbiter_config_map(&config->yaml, options, error);
+}
+
+enum hf_err arbiter_config_read(struct arbiter_config *config,
+                                struct arbiter_options *options,
+                                struct hf_error *error)
+{
+    const char *path = options->config ? options->config : ARBITER_CONFIG;
+    enum hf_err err;
+
+    memset(config, 0, sizeof(*config));
+    hf_buf_init(&config->listen, LIST_BYTES_MAX);
+    hf_buf_init(&config->proxies, LIST_BYTES_MAX);
+    err = read_file(config, path, options->config != NULL, options, error);
+    for (size_t i = 0; i < SETTINGS && !err; i++) {
+        const struct setting *setting = &settings[i];
+        char *at = (char *)options + setting->offset;
+        struct hf_opt_number *number = (struct hf_opt_number *)(void *)at;
+
+        if (setting->kind == PERSONS)
+            continue;
+        if (setting->kind != NUMBER) {
+            if (!*(const char **)(void *)at)
+                memcpy(at, &setting->standard, sizeof(setting->standard));
+        } else if (!number->is_given) {
+            number->number = setting->standard_number;
+        }
+    }
+    if (!err && config->yaml.root) {
+        const struct hf_yaml_node *oidc =
+            hf_yaml_find(config->yaml.root, "oidc");
+
+        if (oidc)
+            err = arbiter_oidc_check(&options->oidc, &config->yaml,
+                                     oidc->name_mark, error);
+    }
+    return err;
+}
+
+void arbiter_config_clear(struct arbiter_config *config)
+{
+    hf_yaml_clear(&config->yaml);
+    hf_buf_clear(&config->listen);
+    hf_buf_clear(&config->proxies);
+    free(config->bytes);
+    config->bytes = NULL;
+}

@@ -1,0 +1,717 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * From a request to its answer. Most requests are passed to the service, and
+ * its answer is sent back. ACQUIRE is special in two ways:
+ *
+ * - Without a session the arbiter opens one first, renews it while the client
+ *   waits, and closes it if the key was not granted. So `curl` needs one
+ *   request for a lock.
+ * - A long wait is a row of requests with the same grant id. After ASK_AGAIN
+ *   the client is told to ask again (202), and after a lost connection it does
+ *   so by itself. Its wait goes on meanwhile, for a moment, so that it keeps
+ *   its place in the queue. If nobody asks again, the wait is given up.
+ */
+#include <search.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "arbiter/arbiter.h"
+#include "arbiter/persons.h"
+
+#define ASK_AGAIN hf_span_ms(30000)
+/* The first time sooner, so that the client learns who is in its way. */
+#define ASK_FIRST hf_span_ms(500)
+/* For the next request of a row, and for a client that connects again. */
+#define PATIENCE hf_span_ms(2000)
+
+/* For each shard. A list request may take megabytes, and keeps the store busy. */
+enum { LISTS_MAX = 4 };
+
+enum stage {
+    ASKED,    /* the service has the request */
+    DEFERRED, /* a list request that waits for its turn */
+    OPENING,  /* it opens a session for an ACQUIRE */
+    GRANTED,  /* an ACQUIRE whose answer nobody has got yet */
+};
+
+struct hf_exchange_work {
+    struct hf_wire_call call;          /* first: the service returns its request */
+    struct hf_exchange *exchange; /* NULL: nobody waits for the answer */
+    struct arbiter_shard *shard;
+    struct hf_request *listed; /* LIST: the answers of earlier shards */
+    enum stage stage;
+    char identity[HF_IDENTITY_SIZE];
+    char *names;          /* if a class has rules about names */
+    bool has_own_session; /* opened here, for this ACQUIRE: */
+    struct hf_session_ref opened;
+    int64_t wait_ms;
+    uint8_t grant[HF_GRANT_ID_SIZE]; /* of an ACQUIRE, as the client chose it */
+    struct hf_time due;              /* ask again, or give up */
+    struct hf_time renew_at;         /* the session that was opened here */
+    struct hf_timer timer;           /* the earlier one of these two */
+    bool is_listed;                  /* in arbiter->acquires */
+    TAILQ_ENTRY(hf_exchange_work) turn; /* while DEFERRED */
+    struct hf_exchange_work *next;
+    struct hf_exchange_work **link;
+};
+
+/* ---- works --------------------------------------------------------------- */
+
+static struct hf_exchange_work *work_new(struct arbiter *arbiter)
+{
+    struct hf_exchange_work *work = calloc(1, sizeof(*work));
+
+    if (!work || hf_timers_reserve(&arbiter->timers, arbiter->work_count + 1)) {
+        free(work);
+        return NULL;
+    }
+    work->due = work->renew_at = HF_TIME_NEVER;
+    work->next = arbiter->works;
+    work->link = &arbiter->works;
+    if (work->next)
+        work->next->link = &work->next;
+    arbiter->works = work;
+    arbiter->work_count++;
+    return work;
+}
+
+/* Equal: the same client asks for the same grant. */
+static int by_grant(const void *left, const void *right)
+{
+    const struct hf_exchange_work *a = left, *b = right;
+    int order = memcmp(a->grant, b->grant, sizeof(a->grant));
+
+    if (!order)
+        order = strcmp(a->call.request.key, b->call.request.key);
+    return order ? order : strcmp(a->identity, b->identity);
+}
+
+static void set_timer(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    hf_timers_set(&arbiter->timers, &work->timer,
+                  hf_time_min(work->due, work->renew_at));
+}
+
+static void due_after(struct arbiter *arbiter, struct hf_exchange_work *work,
+                      struct hf_span span)
+{
+    work->due = hf_time_add(arbiter->now, span);
+    set_timer(arbiter, work);
+}
+
+static void plan_renewal(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    work->renew_at =
+        hf_time_add(arbiter->now, hf_span_ms(work->call.request.ttl_ms / 3));
+    set_timer(arbiter, work);
+}
+
+static void work_free(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    if (work->stage == DEFERRED)
+        TAILQ_REMOVE(&work->shard->deferred, work, turn);
+    if (work->is_listed)
+        (void)tdelete(work, &arbiter->acquires, by_grant);
+    hf_timers_set(&arbiter->timers, &work->timer, HF_TIME_NEVER);
+    arbiter->work_count--;
+    *work->link = work->next;
+    if (work->next)
+        work->next->link = work->link;
+    hf_wire_call_clear(&work->call);
+    if (work->listed)
+        hf_request_clear(work->listed);
+    free(work->listed);
+    free(work->names);
+    free(work);
+}
+
+/* Does it read the records of many keys? */
+static bool is_list(const struct hf_exchange_work *work)
+{
+    enum hf_request_kind kind = work->call.request.kind;
+
+    return kind == HF_REQUEST_LIST || kind == HF_REQUEST_FORCE_LIST ||
+           kind == HF_REQUEST_EPOCH_SHOW || kind == HF_REQUEST_QUOTA_LIST;
+}
+
+static void submit(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    if (is_list(work) && work->shard->lists == LISTS_MAX) {
+        work->stage = DEFERRED;
+        TAILQ_INSERT_TAIL(&work->shard->deferred, work, turn);
+        return;
+    }
+    work->shard->lists += is_list(work);
+    work->call.request.identity = work->identity;
+    work->call.request.names = work->names ? work->names : work->identity;
+    hf_service_submit(work->shard->service, &work->call.request, arbiter->now,
+                      arbiter->wall);
+}
+
+static void end_list(struct arbiter *arbiter, struct arbiter_shard *shard)
+{
+    struct hf_exchange_work *next = TAILQ_FIRST(&shard->deferred);
+
+    shard->lists--;
+    if (!next)
+        return;
+    TAILQ_REMOVE(&shard->deferred, next, turn);
+    next->stage = ASKED;
+    submit(arbiter, next);
+}
+
+/* Ask the service for something about a session of `from`, without anybody
+ * who waits for the answer. If memory has run out, the lease ends by itself. */
+static void submit_aside(struct arbiter *arbiter,
+                         const struct hf_exchange_work *from,
+                         enum hf_request_kind kind,
+                         const struct hf_session_ref *session)
+{
+    struct hf_exchange_work *work = work_new(arbiter);
+    struct hf_request *request;
+
+    if (!work)
+        return;
+    work->shard = from->shard;
+    request = &work->call.request;
+    request->kind = kind;
+    request->state_fd = -1;
+    request->uid = from->call.request.uid;
+    request->session = *session;
+    memcpy(request->secret, from->call.request.secret, sizeof(request->secret));
+    memcpy(work->identity, from->identity, sizeof(work->identity));
+    if (kind == HF_REQUEST_RELEASE) {
+        memcpy(work->call.hold.key, from->call.request.key,
+               sizeof(work->call.hold.key));
+        memcpy(work->call.hold.grant, from->call.request.grant,
+               sizeof(work->call.hold.grant));
+        work->call.hold.mode = from->call.request.mode;
+        work->call.hold.token = from->call.request.token;
+        request->holds = &work->call.hold;
+        request->hold_count = 1;
+    }
+    submit(arbiter, work);
+}
+
+static void close_opened(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    if (work->has_own_session)
+        submit_aside(arbiter, work, HF_REQUEST_SESSION_CLOSE, &work->opened);
+    work->has_own_session = false;
+}
+
+/*
+ * The session that was opened here may have the key, and the client was not
+ * told. It may have asked another arbiter of the cluster, which found the grant
+ * and told it: then its job is running. So only an arbiter that is alone with
+ * its store may close the session. Otherwise the lease runs out, unless the
+ * client renews it.
+ */
+static void abandon_opened(struct arbiter *arbiter,
+                           struct hf_exchange_work *work)
+{
+    if (!arbiter->has_cluster)
+        close_opened(arbiter, work);
+}
+
+/* ---- answers ------------------------------------------------------------- */
+
+static void send_body(struct arbiter *arbiter, struct hf_exchange *exchange,
+                      int status, struct hf_buf *body)
+{
+    bool is_problem = status >= 400 && status != 409 && status != 412;
+    char methods[HF_WIRE_METHODS_SIZE];
+    struct hf_http_header headers[] = {
+        {"Content-Type",
+         is_problem ? "application/problem+json" : "application/json"},
+        {NULL, NULL},
+        {NULL, NULL}};
+
+    if (status == 405) {
+        hf_wire_methods(exchange->request, methods);
+        headers[1] = (struct hf_http_header){"Allow", methods};
+    }
+    hf_exchange_answer(exchange, status, status == 204 ? NULL : headers,
+                       body->data, body->size, arbiter->now);
+    hf_buf_clear(body);
+}
+
+static void send_problem(struct arbiter *arbiter, struct hf_exchange *exchange,
+                         int status, const struct hf_error *error)
+{
+    struct hf_buf body;
+
+    hf_buf_init(&body, HF_WIRE_ANSWER_MAX);
+    if (hf_wire_add_problem(error, &status, &body))
+        hf_buf_clear(&body);
+    arbiter_log_request(arbiter, exchange, status, NULL, error->text);
+    send_body(arbiter, exchange, status, &body);
+}
+
+/* Send what the request contains as its answer. */
+static void send_answer(struct arbiter *arbiter, struct hf_exchange_work *work,
+                        int status)
+{
+    struct hf_exchange *exchange = work->exchange;
+    struct hf_request *request = &work->call.request;
+    struct hf_session_ref session = request->session;
+    struct hf_error error;
+    struct hf_buf body;
+    int by_answer;
+    enum hf_err err;
+
+    /* Without the grant, the client has no use for the session. */
+    if (work->has_own_session && request->answer != HF_ANSWER_GRANTED)
+        memset(&request->session, 0, sizeof(request->session));
+    hf_buf_init(&body, HF_WIRE_ANSWER_MAX);
+    err = hf_wire_add_answer(&work->call, &by_answer, &body);
+    request->session = session;
+    work->exchange = NULL;
+    exchange->work = NULL;
+    if (!err) {
+        status = status ? status : by_answer;
+        arbiter_log_request(arbiter, exchange, status, request, NULL);
+        send_body(arbiter, exchange, status, &body);
+        return;
+    }
+    hf_buf_clear(&body);
+    (void)hf_error_set(&error, HF_ERR_NOMEM,
+                       "the answer is too long; ask for less");
+    send_problem(arbiter, exchange, 0, &error);
+}
+
+/* Tell the client to ask again. */
+static void still_waiting(struct arbiter *arbiter,
+                          struct hf_exchange_work *work)
+{
+    work->call.request.answer = HF_ANSWER_BUSY;
+    send_answer(arbiter, work, 202);
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
+/* Also while it opens its session. */
+static bool is_acquire(const struct hf_exchange_work *work)
+{
+    return work->stage == OPENING ||
+           work->call.request.kind == HF_REQUEST_ACQUIRE;
+}
+
+static void start_acquire(struct arbiter *arbiter,
+                          struct hf_exchange_work *work)
+{
+    struct hf_request *request = &work->call.request;
+
+    request->kind = HF_REQUEST_ACQUIRE;
+    request->wait_ms = work->wait_ms;
+    request->tell_early = true;
+    work->stage = ASKED;
+    if (work->exchange && work->wait_ms) {
+        due_after(arbiter, work, ASK_FIRST);
+        hf_exchange_may_wait(work->exchange, arbiter->now);
+    }
+    submit(arbiter, work);
+}
+
+static void give_up(struct arbiter *arbiter, struct hf_exchange_work *work);
+
+/* The ACQUIRE with the grant id of `like`, from the same client; or NULL. */
+static struct hf_exchange_work *
+find_acquire(const struct arbiter *arbiter, const struct hf_exchange_work *like)
+{
+    struct hf_exchange_work **found = tfind(like, &arbiter->acquires, by_grant);
+
+    return found ? *found : NULL;
+}
+
+/* A RELEASE without a token: the client does not want the key any more for
+ * which it is waiting. */
+static void cancel_wait(struct arbiter *arbiter, struct hf_exchange_work *leave)
+{
+    struct hf_exchange_work *work;
+
+    memcpy(leave->grant, leave->call.hold.grant, sizeof(leave->grant));
+    work = find_acquire(arbiter, leave);
+    if (work) {
+        if (work->exchange)
+            still_waiting(arbiter, work);
+        if (work->stage == GRANTED)
+            submit_aside(arbiter, work, HF_REQUEST_RELEASE,
+                         &work->call.request.session);
+        close_opened(arbiter, work);
+        give_up(arbiter, work);
+    }
+    leave->call.request.answer = HF_ANSWER_DONE;
+    send_answer(arbiter, leave, 0);
+    work_free(arbiter, leave);
+}
+
+/*
+ * The client repeats an ACQUIRE that is still known here. There must never be
+ * two operations for one grant: when the first one is given up it would release
+ * what the second one got. So the new exchange takes the place of the old one.
+ */
+static bool take_up(struct arbiter *arbiter, struct hf_exchange_work *again)
+{
+    struct hf_exchange_work *work = find_acquire(arbiter, again);
+
+    if (!work)
+        return false;
+    if (work->exchange)
+        still_waiting(arbiter, work);
+    work->exchange = again->exchange;
+    work->exchange->work = work;
+    work_free(arbiter, again);
+    if (work->stage == GRANTED) {
+        send_answer(arbiter, work, 0);
+        work_free(arbiter, work);
+        return true;
+    }
+    due_after(arbiter, work, ASK_AGAIN);
+    hf_exchange_may_wait(work->exchange, arbiter->now);
+    return true;
+}
+
+static bool is_zero(const uint8_t *bytes, size_t size)
+{
+    while (size && !bytes[size - 1])
+        size--;
+    return size == 0;
+}
+
+static void take_acquire(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    struct hf_request *request = &work->call.request;
+
+    if (is_zero(request->grant, sizeof(request->grant)))
+        (void)arbiter->sys->random(arbiter->sys, request->grant,
+                                   sizeof(request->grant));
+    memcpy(work->grant, request->grant, sizeof(work->grant));
+    if (take_up(arbiter, work))
+        return;
+    if (arbiter_is_full(arbiter, work->exchange)) {
+        work_free(arbiter, work);
+        return;
+    }
+    work->is_listed = tsearch(work, &arbiter->acquires, by_grant) != NULL;
+    if (!work->is_listed) {
+        request->answer = HF_ANSWER_FAILED;
+        (void)hf_error_set(&request->error, HF_ERR_NOMEM, "out of memory");
+        send_answer(arbiter, work, 0);
+        work_free(arbiter, work);
+        return;
+    }
+    work->wait_ms = request->wait_ms;
+    if (request->session.id[0]) {
+        request->ttl_ms = 0; /* the session has its own; promise no other */
+        start_acquire(arbiter, work);
+        return;
+    }
+    work->stage = OPENING;
+    request->kind = HF_REQUEST_SESSION_OPEN;
+    submit(arbiter, work);
+}
+
+/* Does the request need a class that we do not know yet? */
+static bool needs_class(enum hf_request_kind kind)
+{
+    return kind == HF_REQUEST_DESCRIBE || kind == HF_REQUEST_SESSION_OPEN ||
+           kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_NOT_STARTED;
+}
+
+/* An old etcd can grant a lock twice, and only a fence would notice. */
+static bool is_too_risky(const struct arbiter *arbiter,
+                         const struct hf_request *request,
+                         struct hf_error *error)
+{
+    const struct hf_class *class;
+
+    if (!arbiter->has_cluster || !arbiter->is_trial ||
+        request->kind != HF_REQUEST_ACQUIRE)
+        return false;
+    class = hf_classes_find(&arbiter->classes, request->class_name);
+    return class && hf_class_is_risk(class) &&
+           hf_error_set(error, HF_ERR_DENIED,
+                        "class %s needs correctness and has no fence; upgrade "
+                        "etcd, and run the arbiter without --allow-unsafe-etcd",
+                        class->name);
+}
+
+/* May this client make this request? If not, `error` says why. */
+static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
+                  struct hf_error *error)
+{
+    const struct hf_peer *peer = work->exchange->peer;
+    struct hf_request *request = &work->call.request;
+    bool is_personal = hf_request_is_personal(request->kind);
+    int status =
+        arbiter_authenticate(arbiter, work->exchange, work->identity, error);
+
+    if (status)
+        return status;
+    request->sees_all = arbiter_is_operator(peer);
+    request->uid = peer->kind == HF_PEER_UNIX ? peer->uid : request->holder.uid;
+    if ((request->kind == HF_REQUEST_EPOCH_ADVANCE ||
+         request->kind == HF_REQUEST_MAP_MOVE) &&
+        !arbiter_is_operator(peer)) {
+        (void)hf_error_set(
+            error, HF_ERR_DENIED, "only root on the arbiter's machine may %s",
+            request->kind == HF_REQUEST_MAP_MOVE ? "move keys"
+                                                 : "advance the epoch");
+        return 403;
+    }
+    if (needs_class(request->kind) &&
+        hf_classes_need(&arbiter->classes, request->class_name, error))
+        return 404;
+    if (is_too_risky(arbiter, request, error))
+        return 403;
+    if (peer->kind == HF_PEER_UNIX &&
+        (is_personal || arbiter_has_rules(&arbiter->classes)))
+        work->names = arbiter_names(work->exchange);
+    if (is_personal) {
+        int refusal = arbiter_oidc_identify(
+            arbiter, work->exchange, work->identity, &work->names, error);
+
+        if (refusal)
+            return refusal;
+        request->person =
+            arbiter_person(arbiter->persons, work->identity, work->names);
+    }
+    request->identity = work->identity;
+    work->shard = arbiter_route(arbiter, request, error);
+    if (!work->shard)
+        return error->code == HF_ERR_USAGE ? 400 : 503;
+    /* Say whose revision it is, for a WATCH that starts there. */
+    if (request->kind == HF_REQUEST_EPOCH_SHOW)
+        memcpy(request->cluster, work->shard->config.name,
+               sizeof(request->cluster));
+    return 0;
+}
+
+static void take_request(struct arbiter *arbiter, struct hf_exchange *exchange)
+{
+    struct hf_exchange_work *work = work_new(arbiter);
+    struct hf_error error;
+    int status = 503;
+
+    (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
+    if (work) {
+        work->exchange = exchange;
+        switch (hf_wire_read_request(exchange->request, &work->call, &error)) {
+        case HF_WIRE_REQUEST:
+            status = permit(arbiter, work, &error);
+            break;
+        case HF_WIRE_NO_PATH:
+            status = 404;
+            (void)hf_error_set(&error, HF_ERR_USAGE, "there is nothing at %s",
+                               exchange->request->path);
+            break;
+        case HF_WIRE_NO_METHOD:
+            status = 405;
+            (void)hf_error_set(
+                &error, HF_ERR_USAGE, "%s cannot be used with %s",
+                exchange->request->method, exchange->request->path);
+            break;
+        case HF_WIRE_BAD:
+            status = 400;
+            break;
+        }
+    }
+    if (status) {
+        if (work)
+            work_free(arbiter, work);
+        send_problem(arbiter, exchange, status, &error);
+        return;
+    }
+    exchange->work = work;
+    if (work->call.request.kind == HF_REQUEST_ACQUIRE)
+        take_acquire(arbiter, work);
+    else if (work->call.request.kind == HF_REQUEST_RELEASE &&
+             !work->call.hold.token && !hf_key_check(work->call.hold.key, NULL))
+        cancel_wait(arbiter, work);
+    else
+        submit(arbiter, work);
+}
+
+/* ---- when nobody waits --------------------------------------------------- */
+
+/* Nobody has asked again: leave the queue. */
+static void give_up(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    if (work->stage != GRANTED)
+        hf_service_cancel(work->shard->service, &work->call.request,
+                          arbiter->now, arbiter->wall);
+    abandon_opened(arbiter, work);
+    work_free(arbiter, work);
+}
+
+static void take_gone(struct arbiter *arbiter, struct hf_exchange *exchange)
+{
+    struct hf_exchange_work *work = exchange->work;
+
+    if (!work)
+        return;
+    exchange->work = NULL;
+    work->exchange = NULL;
+    /* No limit of connections bounds what clients leave behind. */
+    if (work->stage == DEFERRED)
+        work_free(arbiter, work);
+    else if (work->call.request.kind == HF_REQUEST_WATCH ||
+             work->call.request.kind == HF_REQUEST_SHOW ||
+             work->call.request.kind == HF_REQUEST_RENEW)
+        give_up(arbiter, work);
+    else if (is_acquire(work))
+        due_after(arbiter, work, PATIENCE);
+}
+
+void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange)
+{
+    switch (exchange->news) {
+    case HF_EXCHANGE_REQUEST:
+        take_request(arbiter, exchange);
+        return;
+    case HF_EXCHANGE_GONE:
+        take_gone(arbiter, exchange);
+        return;
+    case HF_EXCHANGE_ROOM:
+        return;
+    }
+}
+
+/* ---- what the service says ----------------------------------------------- */
+
+static void opened(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    struct hf_request *request = &work->call.request;
+
+    if (request->answer != HF_ANSWER_DONE) {
+        request->kind = HF_REQUEST_ACQUIRE;
+        if (work->exchange)
+            send_answer(arbiter, work, 0);
+        work_free(arbiter, work);
+        return;
+    }
+    work->has_own_session = true;
+    work->opened = request->session;
+    plan_renewal(arbiter, work);
+    start_acquire(arbiter, work);
+}
+
+/* Is it certain that the ACQUIRE has got nothing? */
+static bool is_turned_away(const struct hf_request *request)
+{
+    return request->answer == HF_ANSWER_BUSY ||
+           (request->answer == HF_ANSWER_FAILED && !request->unsettled &&
+            (request->error.code == HF_ERR_FROZEN ||
+             request->error.code == HF_ERR_QUOTA));
+}
+
+void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
+{
+    struct hf_exchange_work *work = (struct hf_exchange_work *)request;
+    bool is_granted = request->kind == HF_REQUEST_ACQUIRE &&
+                      request->answer == HF_ANSWER_GRANTED;
+
+    if (work->stage == OPENING) {
+        opened(arbiter, work);
+        return;
+    }
+    if (is_list(work))
+        end_list(arbiter, work->shard);
+    if (arbiter_is_joined(request)) {
+        struct arbiter_shard *next =
+            arbiter_list_on(arbiter, work->shard, request, &work->listed);
+
+        /* A freeze is finished even if its client has gone. */
+        if (next && (work->exchange || !is_list(work))) {
+            work->shard = next;
+            submit(arbiter, work);
+            return;
+        }
+    }
+    if (request->answer == HF_ANSWER_FAILED &&
+        request->error.code == HF_ERR_QUOTA)
+        arbiter->metrics.over_quota[request->over]++;
+    if (request->kind == HF_REQUEST_MAP_MOVE)
+        work->shard->probe.next_at = arbiter->now;
+    /* The key had been granted to an earlier session, whose answer got lost. */
+    if (is_granted && strcmp(request->session.id, work->opened.id) != 0)
+        close_opened(arbiter, work);
+    if (!work->exchange && is_granted) {
+        work->stage = GRANTED;
+        return;
+    }
+    if (work->exchange)
+        send_answer(arbiter, work, 0);
+    if (is_turned_away(request))
+        close_opened(arbiter, work);
+    else if (!is_granted)
+        abandon_opened(arbiter, work);
+    if (request->kind == HF_REQUEST_RELEASE && request->last &&
+        request->answer == HF_ANSWER_DONE)
+        submit_aside(arbiter, work, HF_REQUEST_SESSION_CLOSE,
+                     &request->session);
+    work_free(arbiter, work);
+}
+
+/* ---- time ---------------------------------------------------------------- */
+
+static void due(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    if (work->exchange) {
+        still_waiting(arbiter, work);
+        due_after(arbiter, work, PATIENCE);
+    } else {
+        give_up(arbiter, work);
+    }
+}
+
+void arbiter_tick(struct arbiter *arbiter)
+{
+    struct hf_timer *timer;
+
+    while (
+        (timer = hf_timers_ring(&arbiter->timers, arbiter->now, UINT64_MAX))) {
+        struct hf_exchange_work *work =
+            (void *)((char *)timer - offsetof(struct hf_exchange_work, timer));
+
+        if (hf_time_reached(work->due, arbiter->now)) {
+            due(arbiter, work);
+            continue;
+        }
+        submit_aside(arbiter, work, HF_REQUEST_RENEW,
+                     &work->call.request.session);
+        plan_renewal(arbiter, work);
+    }
+}
+
+void arbiter_dismiss(struct arbiter *arbiter)
+{
+    struct hf_exchange_work *next;
+    struct hf_error error;
+
+    (void)hf_error_set(&error, HF_ERR_UNAVAILABLE,
+                       "the arbiter is stopping; ask again");
+    for (struct hf_exchange_work *work = arbiter->works; work; work = next) {
+        struct hf_exchange *exchange = work->exchange;
+
+        next = work->next;
+        if (!exchange)
+            continue;
+        if (work->call.request.kind == HF_REQUEST_WATCH) {
+            exchange->work = NULL;
+            work->exchange = NULL;
+            send_problem(arbiter, exchange, 503, &error);
+            give_up(arbiter, work);
+        } else if (is_acquire(work) && work->wait_ms) {
+            still_waiting(arbiter, work);
+        }
+    }
+}
+
+void arbiter_forget_all(struct arbiter *arbiter)
+{
+    while (arbiter->works)
+        work_free(arbiter, arbiter->works);
+    hf_timers_clear(&arbiter->timers);
+}

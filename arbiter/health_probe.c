@@ -1,0 +1,163 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/health_probe.h"
+
+#include <string.h>
+
+#include "arbiter/arbiter.h"
+
+#define EVERY hf_span_ms(2000)
+/* A store that has not answered for this long is away. */
+#define PATIENCE hf_span_ms(5000)
+
+static void ask(struct arbiter *arbiter, struct arbiter_shard *shard,
+                enum hf_request_kind kind)
+{
+    struct arbiter_probe *probe = &shard->probe;
+
+    memset(&probe->request, 0, sizeof(probe->request));
+    probe->request.kind = kind;
+    probe->request.identity = "arbiter";
+    probe->request.state_fd = -1;
+    probe->request.limit = 1; /* only the counts matter */
+    probe->request.now = true;
+    probe->request.sees_all = true;
+    probe->is_asked = true;
+    probe->asked_at = arbiter->now;
+    hf_service_submit(shard->service, &probe->request, arbiter->now,
+                      arbiter->wall);
+}
+
+void arbiter_probe_tick(struct arbiter *arbiter, struct arbiter_shard *shard)
+{
+    struct arbiter_probe *probe = &shard->probe;
+
+    if (!probe->is_asked && hf_time_reached(probe->next_at, arbiter->now)) {
+        probe->next_at = hf_time_add(arbiter->now, EVERY);
+        ask(arbiter, shard,
+            arbiter->has_cluster ? HF_REQUEST_MAP_SHOW : HF_REQUEST_EPOCH_SHOW);
+    }
+}
+
+/* Each change is worth one line in the log. */
+static void note(struct arbiter_shard *shard, const struct hf_error *trouble,
+                 bool is_sealed)
+{
+    struct arbiter_probe *probe = &shard->probe;
+
+    if (trouble->code && !probe->trouble.code)
+        arbiter_log(ARBITER_ERROR, "%sstore: %s", shard->label, trouble->text);
+    else if (!trouble->code && probe->trouble.code)
+        arbiter_log(ARBITER_NOTICE, "%sstore: it works again", shard->label);
+    if (is_sealed && !probe->is_sealed)
+        arbiter_log(ARBITER_ERROR,
+                    "%sthe store is sealed; see \"lockctl epoch show\"",
+                    shard->label);
+    probe->trouble = *trouble;
+    probe->is_sealed = is_sealed;
+}
+
+static void note_map(struct arbiter_shard *shard,
+                     const struct hf_map_record *record)
+{
+    struct arbiter_probe *probe = &shard->probe;
+    struct hf_error mismatch = {.code = HF_ERR_OK};
+
+    if (hf_map_check(&shard->config, record, &mismatch) &&
+        !probe->mismatch.code)
+        arbiter_log(ARBITER_ERROR, "%sno new locks: %s", shard->label,
+                    mismatch.text);
+    else if (!mismatch.code && probe->mismatch.code)
+        arbiter_log(ARBITER_NOTICE, "%sthe shard maps agree", shard->label);
+    probe->mismatch = mismatch;
+    probe->has_map = record->version != 0;
+    probe->is_settled = !mismatch.code && hf_map_is_empty(&record->next);
+}
+
+bool arbiter_probe_answered(struct arbiter *arbiter,
+                            struct arbiter_shard *shard,
+                            const struct hf_request *request)
+{
+    struct arbiter_probe *probe = &shard->probe;
+    struct hf_error trouble = {.code = HF_ERR_OK};
+
+    if (request != &probe->request)
+        return false;
+    if (request->map_count) {
+        note_map(shard, &request->maps->record);
+        hf_request_clear(&probe->request);
+        ask(arbiter, shard, HF_REQUEST_EPOCH_SHOW);
+        return true;
+    }
+    if (request->kind == HF_REQUEST_FREEZE_LIST &&
+        request->answer == HF_ANSWER_DONE) {
+        probe->freezes = request->freeze_count;
+        hf_request_clear(&probe->request);
+        ask(arbiter, shard, HF_REQUEST_LIST);
+        return true;
+    }
+    probe->is_asked = false;
+    probe->has_answer = true;
+    if (request->answer != HF_ANSWER_DONE)
+        trouble = request->error;
+    if (trouble.code || request->kind == HF_REQUEST_LIST) {
+        note(shard, &trouble, !trouble.code && probe->is_sealed);
+        probe->held = request->held;
+        probe->waiting = request->waiting;
+        hf_request_clear(&probe->request);
+        return true;
+    }
+    probe->checks = request->epoch.checks;
+    probe->epoch = request->epoch.epoch;
+    note(shard, &trouble, request->epoch.sealed);
+    hf_request_clear(&probe->request);
+    ask(arbiter, shard, HF_REQUEST_FREEZE_LIST);
+    return true;
+}
+
+static bool is_ready(const struct arbiter *arbiter,
+                     const struct arbiter_shard *shard, struct hf_error *why)
+{
+    const struct arbiter_probe *probe = &shard->probe;
+
+    if (arbiter->is_draining)
+        (void)hf_error_set(why, HF_ERR_UNAVAILABLE, "the arbiter is stopping");
+    else if (probe->is_asked &&
+             hf_time_reached(hf_time_add(probe->asked_at, PATIENCE),
+                             arbiter->now))
+        (void)hf_error_set(why, HF_ERR_UNAVAILABLE,
+                           "the store does not answer");
+    else if (!probe->has_answer)
+        (void)hf_error_set(why, HF_ERR_UNAVAILABLE,
+                           "the store has not answered yet");
+    else if (probe->trouble.code)
+        *why = probe->trouble;
+    else if (probe->is_sealed && probe->checks.failed[0])
+        (void)hf_error_set(why, HF_ERR_SEALED, "sealed: failed check %s",
+                           probe->checks.failed);
+    else if (probe->is_sealed && !probe->epoch)
+        (void)hf_error_set(why, HF_ERR_SEALED,
+                           "sealed: the store has no epoch record; "
+                           "if it is new, run lockctl cluster init");
+    else if (probe->is_sealed)
+        (void)hf_error_set(why, HF_ERR_SEALED,
+                           "the store is sealed until its epoch is advanced");
+    else if (probe->mismatch.code)
+        *why = probe->mismatch;
+    else
+        return true;
+    return false;
+}
+
+bool arbiter_is_ready(const struct arbiter *arbiter, struct hf_error *why)
+{
+    for (size_t i = 0; i < arbiter->shard_count; i++) {
+        const struct arbiter_shard *shard = &arbiter->shards[i];
+
+        if (is_ready(arbiter, shard, why))
+            continue;
+        if (shard->config.name[0])
+            (void)hf_error_wrap(why, "cluster %s", shard->config.name);
+        return false;
+    }
+    return true;
+}

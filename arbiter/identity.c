@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "arbiter/arbiter.h"
+#include "arbiter/net/tls_name.h"
+#include "service/names.h"
+
+#define FORWARDED "X-Forwarded-Client-Cert"
+
+enum { GROUPS_MAX = 256 };
+
+/* A blank separates the names of a client, so it becomes %20. */
+static int name_certificate(const char *name, char to[HF_IDENTITY_SIZE])
+{
+    int size = snprintf(to, HF_IDENTITY_SIZE, "cert:");
+
+    for (; *name && size < HF_IDENTITY_SIZE; name++)
+        size += snprintf(to + size, (size_t)(HF_IDENTITY_SIZE - size),
+                         strchr(" %", *name) ? "%%%02X" : "%c", *name);
+    return size;
+}
+
+bool arbiter_identify(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE])
+{
+    int size = -1;
+
+    switch (peer->kind) {
+    case HF_PEER_UNIX:
+        if (peer->uid != (uid_t)-1)
+            size = snprintf(to, HF_IDENTITY_SIZE, "unix:%u", peer->uid);
+        break;
+    case HF_PEER_TLS:
+        if (peer->spiffe)
+            size = snprintf(to, HF_IDENTITY_SIZE, "%s", peer->spiffe);
+        else if (peer->name)
+            size = name_certificate(peer->name, to);
+        break;
+    case HF_PEER_TCP:
+        break;
+    }
+    /* A name that was cut off could be that of somebody else. */
+    return size > 0 && size < HF_IDENTITY_SIZE;
+}
+
+static bool is_listed(const char *list, const char *name)
+{
+    while (list && *list) {
+        size_t size = strcspn(list, ",");
+
+        if (size == strlen(name) && memcmp(list, name, size) == 0)
+            return true;
+        list += size + (list[size] == ',');
+    }
+    return false;
+}
+
+enum hf_err arbiter_check_proxies(const char *list, struct hf_error *error)
+{
+    while (list && *list) {
+        size_t size = strcspn(list, ",");
+
+        if ((strncmp(list, "cert:", strlen("cert:")) != 0 &&
+             strncmp(list, "spiffe://", strlen("spiffe://")) != 0) ||
+            memchr(list, '*', size))
+            return hf_error_set(error, HF_ERR_CONFIG,
+                                "proxies: \"%.*s\" is not the exact name in a "
+                                "certificate; use cert:NAME or spiffe://ID",
+                                (int)size, list);
+        list += size + (list[size] == ',');
+    }
+    return HF_ERR_OK;
+}
+
+static int name_forwarded(const char *header, char to[HF_IDENTITY_SIZE],
+                          struct hf_error *error)
+{
+    struct hf_tls_names names = {NULL};
+    enum hf_err err =
+        header ? hf_tls_names_forwarded(header, &names) : HF_ERR_DENIED;
+    struct hf_peer client = {
+        .kind = HF_PEER_TLS, .spiffe = names.spiffe, .name = names.name};
+    bool is_named = !err && arbiter_identify(&client, to);
+
+    hf_tls_names_clear(&names);
+    if (is_named)
+        return 0;
+    if (err == HF_ERR_NOMEM) {
+        (void)hf_error_set(error, err, "out of memory");
+        return 503;
+    }
+    if (err == HF_ERR_USAGE) {
+        (void)hf_error_set(
+            error, err,
+            FORWARDED " must have one certificate and no other details; in "
+                      "Envoy use SANITIZE_SET with \"cert: true\" alone");
+        return 400;
+    }
+    (void)hf_error_set(error, HF_ERR_DENIED,
+                       "not authenticated: the proxy has forwarded no valid "
+                       "client certificate");
+    return 401;
+}
+
+int arbiter_authenticate(const struct arbiter *arbiter,
+                         const struct hf_exchange *exchange,
+                         char to[HF_IDENTITY_SIZE], struct hf_error *error)
+{
+    const char *header = hf_http_header(exchange->request, FORWARDED);
+    bool is_named = arbiter_identify(exchange->peer, to);
+
+    /* A proxy never acts in its own name: all its clients would share it. */
+    if (is_named && is_listed(arbiter->proxies, to))
+        return name_forwarded(header, to, error);
+    if (header) {
+        (void)hf_error_set(
+            error, HF_ERR_DENIED,
+            "%s may not send " FORWARDED
+            ": it is not in the setting \"proxies\" of the arbiter",
+            is_named ? to : "a client without a name");
+        return 400;
+    }
+    if (is_named)
+        return 0;
+    (void)hf_error_set(
+        error, HF_ERR_DENIED,
+        "not authenticated: the arbiter needs a client certificate, "
+        "or a connection to its Unix socket");
+    return 401;
+}
+
+bool arbiter_is_operator(const struct hf_peer *peer)
+{
+    return peer->kind == HF_PEER_UNIX &&
+           (peer->uid == 0 || peer->uid == geteuid());
+}
+
+bool arbiter_has_rules(const struct hf_classes *classes)
+{
+    for (size_t i = 0; i < classes->known.count; i++) {
+        if (classes->list[i]->allow[0] || classes->list[i]->operators[0])
+            return true;
+    }
+    return false;
+}
+
+char *arbiter_names(const struct hf_exchange *exchange)
+{
+    gid_t groups[GROUPS_MAX];
+    char *names = malloc(HF_NAMES_SIZE);
+
+    groups[0] = exchange->peer->gid;
+    if (names)
+        hf_names_of(
+            exchange->peer->uid, groups,
+            1 + hf_exchange_groups(exchange, groups + 1, GROUPS_MAX - 1),
+            names);
+    return names;
+}

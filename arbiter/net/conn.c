@@ -1,0 +1,266 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/net/conn.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* ---- lists -------------------------------------------------------------- */
+
+static void leave_place(struct hf_conn *conn)
+{
+    struct hf_conn_list *list = &conn->server->places[conn->place];
+
+    *(conn->before ? &conn->before->after : &list->first) = conn->after;
+    *(conn->after ? &conn->after->before : &list->last) = conn->before;
+    if (conn->place == HF_CONN_IDLE)
+        conn->server->count.idle--;
+    else if (conn->place == HF_CONN_WAITING)
+        conn->server->count.waiting--;
+}
+
+static void enter_place(struct hf_conn *conn, enum hf_conn_state place,
+                        struct hf_time now)
+{
+    struct hf_conn_list *list = &conn->server->places[place];
+
+    conn->place = place;
+    conn->since = now;
+    conn->before = list->last;
+    conn->after = NULL;
+    *(list->last ? &list->last->after : &list->first) = conn;
+    list->last = conn;
+    if (place == HF_CONN_IDLE)
+        conn->server->count.idle++;
+    else if (place == HF_CONN_WAITING)
+        conn->server->count.waiting++;
+}
+
+static void move(struct hf_conn *conn, enum hf_conn_state place,
+                 struct hf_time now)
+{
+    leave_place(conn);
+    enter_place(conn, place, now);
+}
+
+static enum hf_conn_state place_of(const struct hf_conn *conn)
+{
+    if (conn->place == HF_CONN_ENDING)
+        return HF_CONN_ENDING;
+    if (hf_conn_unsent(conn) > 0)
+        return HF_CONN_SENDING;
+    if (conn->is_with_caller)
+        return conn->may_wait ? HF_CONN_WAITING : HF_CONN_ASKED;
+    if (!conn->has_asked || !hf_http_reader_is_empty(&conn->reader))
+        return HF_CONN_RECEIVING;
+    return HF_CONN_IDLE;
+}
+
+void hf_conn_settle(struct hf_conn *conn, struct hf_time now)
+{
+    enum hf_conn_state place = place_of(conn);
+
+    if (!conn->is_lost && place != conn->place)
+        move(conn, place, now);
+}
+
+void hf_conn_set_ready(struct hf_conn *conn)
+{
+    struct hf_server *server = conn->server;
+
+    if (conn->is_ready)
+        return;
+    conn->is_ready = true;
+    conn->next_ready = NULL;
+    *(server->last_ready ? &server->last_ready->next_ready
+                         : &server->first_ready) = conn;
+    server->last_ready = conn;
+}
+
+/* ---- from beginning to end ---------------------------------------------- */
+
+struct hf_conn *hf_conn_new(struct hf_server *server, int fd,
+                            struct hf_tls *tls, struct hf_time now)
+{
+    struct hf_conn *conn = calloc(1, sizeof(*conn));
+    /* Edge-triggered, so that no system call is needed for each request to say
+     * what we wait for. EPOLLOUT is added when it is needed: a Unix socket
+     * would report it each time that the client has read something. */
+    struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET,
+                                .data = {.ptr = conn}};
+
+    if (conn && tls)
+        conn->tls = hf_tls_conn_new(tls, fd);
+    if (!conn || (tls && !conn->tls) ||
+        epoll_ctl(server->epoll, EPOLL_CTL_ADD, fd, &event) != 0) {
+        if (conn)
+            hf_tls_conn_free(conn->tls);
+        free(conn);
+        (void)close(fd);
+        return NULL;
+    }
+    conn->server = server;
+    conn->fd = fd;
+    conn->exchange.peer = &conn->peer;
+    hf_http_reader_init(&conn->reader, HF_HTTP_REQUEST,
+                        &server->options.limits);
+    hf_buf_init(&conn->out, HF_OUT_MAX);
+    enter_place(conn, HF_CONN_RECEIVING, now);
+    server->count.connections++;
+    return conn;
+}
+
+void hf_conn_free(struct hf_conn *conn)
+{
+    hf_assert(conn->is_lost && !conn->is_ready);
+    hf_tls_conn_free(conn->tls);
+    hf_http_reader_clear(&conn->reader);
+    hf_buf_clear(&conn->out);
+    free(conn);
+}
+
+void hf_conn_lose(struct hf_conn *conn)
+{
+    if (conn->is_lost)
+        return;
+    if (conn->tls)
+        hf_tls_conn_end(conn->tls);
+    leave_place(conn);
+    /* Closing is not enough while a child has a copy of the descriptor. */
+    (void)epoll_ctl(conn->server->epoll, EPOLL_CTL_DEL, conn->fd, NULL);
+    (void)close(conn->fd);
+    conn->is_lost = true;
+    conn->server->count.connections--;
+    /* Its place is free for somebody who waits to be accepted. */
+    conn->server->resume_at = (struct hf_time){0};
+    hf_conn_set_ready(conn);
+}
+
+/* ---- bytes -------------------------------------------------------------- */
+
+ssize_t hf_conn_read(struct hf_conn *conn, void *to, size_t size)
+{
+    ssize_t done;
+
+    if (conn->tls)
+        return hf_tls_conn_read(conn->tls, to, size);
+    do
+        done = recv(conn->fd, to, size, 0);
+    while (done < 0 && errno == EINTR);
+    return done < 0 ? -errno : done;
+}
+
+static ssize_t write_some(struct hf_conn *conn, const void *from, size_t size)
+{
+    ssize_t done;
+
+    if (conn->tls)
+        return hf_tls_conn_write(conn->tls, from, size);
+    do
+        done = send(conn->fd, from, size, MSG_NOSIGNAL);
+    while (done < 0 && errno == EINTR);
+    return done < 0 ? -errno : done;
+}
+
+/* Write until the socket is full. Returns what was written, or -errno. */
+static ssize_t write_all(struct hf_conn *conn, const char *from, size_t size)
+{
+    size_t total = 0;
+
+    while (total < size) {
+        ssize_t done = write_some(conn, from + total, size - total);
+
+        if (done == -EAGAIN)
+            break;
+        if (done <= 0)
+            return done < 0 ? done : -EPIPE;
+        total += (size_t)done;
+    }
+    return (ssize_t)total;
+}
+
+size_t hf_conn_unsent(const struct hf_conn *conn)
+{
+    return conn->out.size - conn->sent;
+}
+
+/* Ask to be woken when the client has read something, or no longer. */
+static void watch_writes(struct hf_conn *conn, bool is_watched)
+{
+    struct epoll_event event = {.events = EPOLLIN | EPOLLRDHUP | EPOLLET |
+                                          (is_watched ? EPOLLOUT : 0),
+                                .data = {.ptr = conn}};
+
+    if (epoll_ctl(conn->server->epoll, EPOLL_CTL_MOD, conn->fd, &event) != 0)
+        hf_conn_lose(conn);
+}
+
+void hf_conn_send(struct hf_conn *conn, const struct hf_buf *bytes,
+                  struct hf_time now)
+{
+    bool is_first = hf_conn_unsent(conn) == 0;
+    ssize_t done = 0;
+
+    if (conn->is_lost)
+        return;
+    if (is_first)
+        done = write_all(conn, bytes->data, bytes->size);
+    if (done < 0 || hf_buf_add(&conn->out, bytes->data + done,
+                               bytes->size - (size_t)done)) {
+        hf_conn_lose(conn);
+        return;
+    }
+    if (is_first && hf_conn_unsent(conn) > 0)
+        watch_writes(conn, true);
+    else if (is_first)
+        hf_buf_clear(&conn->out);
+    hf_conn_settle(conn, now);
+}
+
+void hf_conn_flush(struct hf_conn *conn, struct hf_time now)
+{
+    size_t unsent = hf_conn_unsent(conn);
+    ssize_t done;
+
+    if (conn->is_lost || unsent == 0)
+        return;
+    done = write_all(conn, conn->out.data + conn->sent, unsent);
+    if (done < 0) {
+        hf_conn_lose(conn);
+        return;
+    }
+    if (done == 0)
+        return;
+    conn->sent += (size_t)done;
+    unsent -= (size_t)done;
+    if (unsent == 0) {
+        conn->sent = 0;
+        hf_buf_clear(&conn->out);
+        watch_writes(conn, false);
+        hf_conn_settle(conn, now);
+        return;
+    }
+    if (conn->sent >= unsent) {
+        memmove(conn->out.data, conn->out.data + conn->sent, unsent);
+        conn->out.size = unsent;
+        conn->sent = 0;
+    }
+    /* The client does read, so its time begins again. */
+    move(conn, HF_CONN_SENDING, now);
+}
+
+void hf_conn_end(struct hf_conn *conn, struct hf_time now)
+{
+    if (conn->is_lost || conn->place == HF_CONN_ENDING)
+        return;
+    if (conn->tls)
+        hf_tls_conn_end(conn->tls);
+    /* With close(2), the kernel would throw our answer away if the client is
+     * still sending. */
+    (void)shutdown(conn->fd, SHUT_WR);
+    move(conn, HF_CONN_ENDING, now);
+    hf_conn_set_ready(conn);
+}

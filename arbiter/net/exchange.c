@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <string.h>
+#include <sys/socket.h>
+
+#include "base/json.h"
+#include "arbiter/net/conn.h"
+
+/* Larger answers are rare, so their memory is not kept. */
+enum { SCRATCH_KEPT = 65536 };
+
+/* Send what was written to the scratch buffer of the server. */
+static void send_scratch(struct hf_conn *conn, struct hf_time now)
+{
+    struct hf_buf *scratch = &conn->server->scratch;
+
+    if (scratch->failed)
+        hf_conn_lose(conn);
+    else if (scratch->size > 0)
+        hf_conn_send(conn, scratch, now);
+    if (scratch->capacity > SCRATCH_KEPT)
+        hf_buf_clear(scratch);
+    hf_buf_reset(scratch);
+}
+
+static void add_head(struct hf_conn *conn, int status,
+                     const struct hf_http_header *headers,
+                     enum hf_http_body kind, size_t body_size)
+{
+    const struct hf_http_message *request = conn->exchange.request;
+
+    conn->has_body = status != 204 && status != 304 &&
+                     (!request || strcmp(request->method, "HEAD") != 0);
+    if (!request || !request->is_kept || kind == HF_HTTP_TO_END ||
+        conn->server->is_draining)
+        conn->is_last = true;
+    /* A header with a line end is a bug of the caller. */
+    hf_assert(hf_http_add_response(&conn->server->scratch, status, headers,
+                                   kind, body_size,
+                                   !conn->is_last) != HF_ERR_USAGE);
+}
+
+/* The caller has done its part. */
+static void finish(struct hf_conn *conn, struct hf_time now)
+{
+    conn->is_with_caller = conn->is_stream = false;
+    conn->may_wait = conn->wants_room = false;
+    conn->exchange.request = NULL;
+    conn->exchange.work = NULL;
+    hf_conn_settle(conn, now);
+    hf_conn_set_ready(conn);
+}
+
+void hf_exchange_answer(struct hf_exchange *exchange, int status,
+                        const struct hf_http_header *headers, const void *body,
+                        size_t body_size, struct hf_time now)
+{
+    struct hf_conn *conn = hf_conn_of(exchange);
+
+    hf_assert(conn->is_with_caller && !conn->is_stream);
+    add_head(conn, status, headers, HF_HTTP_SIZED, body_size);
+    if (conn->has_body)
+        (void)hf_buf_add(&conn->server->scratch, body, body_size);
+    send_scratch(conn, now);
+    finish(conn, now);
+}
+
+void hf_exchange_may_wait(struct hf_exchange *exchange, struct hf_time now)
+{
+    struct hf_conn *conn = hf_conn_of(exchange);
+    struct hf_server *server = conn->server;
+
+    hf_assert(conn->is_with_caller);
+    conn->may_wait = true;
+    hf_conn_settle(conn, now);
+    if (server->count.waiting > 0 &&
+        server->count.waiting + server->options.connections_reserve >
+            server->options.connections_max)
+        hf_conn_shed(server->places[HF_CONN_WAITING].first, now);
+}
+
+/* ---- streams ------------------------------------------------------------ */
+
+void hf_exchange_begin(struct hf_exchange *exchange, int status,
+                       const struct hf_http_header *headers, struct hf_time now)
+{
+    struct hf_conn *conn = hf_conn_of(exchange);
+
+    hf_assert(conn->is_with_caller && !conn->is_stream);
+    conn->is_stream = true;
+    conn->is_chunked = !exchange->request->is_1_0;
+    add_head(conn, status, headers,
+             conn->is_chunked ? HF_HTTP_CHUNKED : HF_HTTP_TO_END, 0);
+    send_scratch(conn, now);
+}
+
+bool hf_exchange_write(struct hf_exchange *exchange, const void *data,
+                       size_t size, struct hf_time now)
+{
+    struct hf_conn *conn = hf_conn_of(exchange);
+    size_t unsent = hf_conn_unsent(conn);
+
+    hf_assert(conn->is_with_caller && conn->is_stream);
+    /* An empty chunk would end the answer. */
+    if (size == 0 || !conn->has_body)
+        return true;
+    if (unsent > 0 && unsent + size > conn->server->options.stream_bytes_max) {
+        conn->wants_room = true;
+        return false;
+    }
+    if (conn->is_chunked)
+        (void)hf_http_add_chunk(&conn->server->scratch, data, size);
+    else
+        (void)hf_buf_add(&conn->server->scratch, data, size);
+    send_scratch(conn, now);
+    return true;
+}
+
+void hf_exchange_end(struct hf_exchange *exchange, bool is_whole,
+                     struct hf_time now)
+{
+    struct hf_conn *conn = hf_conn_of(exchange);
+
+    hf_assert(conn->is_with_caller && conn->is_stream);
+    if (!is_whole)
+        conn->is_last = true;
+    else if (conn->is_chunked && conn->has_body)
+        (void)hf_http_add_chunk(&conn->server->scratch, NULL, 0);
+    send_scratch(conn, now);
+    finish(conn, now);
+}
+
+/* ---- answers of the server itself --------------------------------------- */
+
+void hf_exchange_refuse(struct hf_conn *conn, int status, const char *why,
+                        struct hf_time now)
+{
+    static const struct hf_http_header headers[] = {
+        {"Content-Type", "application/problem+json"}, {0}};
+    static const struct hf_http_header later[] = {
+        {"Content-Type", "application/problem+json"},
+        {"Retry-After", "1"},
+        {0}};
+    const char *code = hf_err_name(status == 403  ? HF_ERR_DENIED
+                                   : status < 500 ? HF_ERR_USAGE
+                                                  : HF_ERR_UNAVAILABLE);
+    struct hf_buf body;
+    struct hf_json json;
+
+    /* The same members as in the refusals of an arbiter. */
+    hf_buf_init(&body, 1024);
+    hf_json_begin(&json, &body);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "title", code);
+    hf_json_u64(&json, "status", (uint64_t)status);
+    hf_json_text(&json, "detail", why);
+    hf_json_text(&json, "code", code);
+    hf_json_object_end(&json);
+    conn->is_last = true;
+    if (hf_json_end(&json)) {
+        hf_conn_lose(conn);
+    } else {
+        add_head(conn, status, status == 503 ? later : headers, HF_HTTP_SIZED,
+                 body.size);
+        if (conn->has_body)
+            (void)hf_buf_add(&conn->server->scratch, body.data, body.size);
+        send_scratch(conn, now);
+        hf_conn_set_ready(conn);
+    }
+    hf_buf_clear(&body);
+}
+
+void hf_exchange_continue(struct hf_conn *conn, struct hf_time now)
+{
+    (void)hf_buf_add_str(&conn->server->scratch,
+                         "HTTP/1.1 100 Continue\r\n\r\n");
+    send_scratch(conn, now);
+}
+
+void hf_conn_shed(struct hf_conn *conn, struct hf_time now)
+{
+    conn->server->count.shed += conn->place != HF_CONN_ENDING;
+    if (conn->is_with_caller && !conn->is_stream)
+        hf_exchange_refuse(conn, 503, "too many clients are waiting", now);
+    hf_conn_lose(conn);
+}
+
+size_t hf_exchange_groups(const struct hf_exchange *exchange, gid_t *to,
+                          size_t max)
+{
+    const struct hf_conn *conn = (const struct hf_conn *)exchange;
+    socklen_t size = (socklen_t)(max * sizeof(*to));
+
+    if (conn->peer.kind != HF_PEER_UNIX ||
+        getsockopt(conn->fd, SOL_SOCKET, SO_PEERGROUPS, to, &size))
+        return 0;
+    return size / sizeof(*to);
+}

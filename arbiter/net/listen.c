@@ -1,0 +1,425 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "arbiter/net/conn.h"
+
+/*
+ * BACKLOG: a thousand jobs may start in the same second. ACCEPT_MAX: accept so
+ * many before others have their turn. FIRST_HANDED: see sd_listen_fds(3).
+ */
+enum { BACKLOG = 4096, ACCEPT_MAX = 64, FIRST_HANDED = 3 };
+
+/* How long to wait before accepting again when nothing could be closed. */
+#define PAUSE hf_span_ms(100)
+
+union address {
+    struct sockaddr any;
+    struct sockaddr_un un;
+    struct sockaddr_in in;
+    struct sockaddr_in6 in6;
+};
+
+/* ---- addresses ---------------------------------------------------------- */
+
+/* Returns its size, or 0 if it is invalid. */
+static socklen_t parse_address(const char *text, uint16_t port,
+                               union address *to)
+{
+    memset(to, 0, sizeof(*to));
+    if (inet_pton(AF_INET, text, &to->in.sin_addr) == 1) {
+        to->in.sin_family = AF_INET;
+        to->in.sin_port = htons(port);
+        return sizeof(to->in);
+    }
+    if (inet_pton(AF_INET6, text, &to->in6.sin6_addr) == 1) {
+        to->in6.sin6_family = AF_INET6;
+        to->in6.sin6_port = htons(port);
+        return sizeof(to->in6);
+    }
+    return 0;
+}
+
+static bool is_loopback(const union address *address)
+{
+    if (address->any.sa_family == AF_INET)
+        return ntohl(address->in.sin_addr.s_addr) >> 24 == 127;
+    return address->any.sa_family == AF_INET6 &&
+           IN6_IS_ADDR_LOOPBACK(&address->in6.sin6_addr);
+}
+
+static void print_address(const union address *address, char *to, size_t room)
+{
+    char text[INET6_ADDRSTRLEN] = "";
+
+    if (address->any.sa_family == AF_INET) {
+        (void)inet_ntop(AF_INET, &address->in.sin_addr, text, sizeof(text));
+        (void)snprintf(to, room, "%s:%u", text, ntohs(address->in.sin_port));
+    } else if (address->any.sa_family == AF_INET6) {
+        (void)inet_ntop(AF_INET6, &address->in6.sin6_addr, text, sizeof(text));
+        (void)snprintf(to, room, "[%s]:%u", text,
+                       ntohs(address->in6.sin6_port));
+    }
+}
+
+/* ---- listeners ---------------------------------------------------------- */
+
+static enum hf_err add_listener(struct hf_server *server, int fd,
+                                struct hf_tls *tls, char *path,
+                                struct hf_error *error)
+{
+    struct hf_listener *listener = &server->listeners[server->listener_count];
+    struct epoll_event event = {.events = EPOLLIN, .data = {.ptr = listener}};
+    struct stat found = {0};
+
+    if (server->listener_count == HF_LISTENERS_MAX)
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "too many addresses to listen on (%d at most)",
+                            HF_LISTENERS_MAX);
+    if (epoll_ctl(server->epoll, EPOLL_CTL_ADD, fd, &event) != 0)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot wait for connections");
+    if (path)
+        (void)lstat(path, &found);
+    *listener = (struct hf_listener){.fd = fd,
+                                     .tls = tls,
+                                     .path = path,
+                                     .device = found.st_dev,
+                                     .inode = found.st_ino};
+    server->listener_count++;
+    return HF_ERR_OK;
+}
+
+static enum hf_err explain(int errnum, const char *what, struct hf_error *error)
+{
+    return hf_error_set_errno(
+        error,
+        errnum == EACCES || errnum == EPERM ? HF_ERR_DENIED : HF_ERR_CONFIG,
+        errnum, "cannot listen on %s", what);
+}
+
+/* Remove a socket that nobody listens on. Returns 0 or an errno. */
+static int remove_stale(const union address *address, socklen_t size)
+{
+    struct stat found;
+    int errnum;
+    int fd;
+
+    if (lstat(address->un.sun_path, &found) != 0)
+        return errno == ENOENT ? 0 : errno;
+    if (!S_ISSOCK(found.st_mode))
+        return EEXIST;
+    fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return errno;
+    errnum = connect(fd, &address->any, size) == 0 ? EADDRINUSE : errno;
+    (void)close(fd);
+    /* EAGAIN: somebody does listen, and is busy. */
+    if (errnum != ECONNREFUSED)
+        return errnum == EAGAIN ? EADDRINUSE : errnum;
+    return unlink(address->un.sun_path) == 0 ? 0 : errno;
+}
+
+/* Returns the socket or -errno. */
+static int open_unix(const union address *address, socklen_t size, mode_t mode)
+{
+    int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    int errnum;
+
+    if (fd < 0)
+        return -errno;
+    /* The file gets this mode without what the umask forbids, so nobody can
+     * connect too early. Then chmod adds the rest. */
+    if (fchmod(fd, mode) == 0 && bind(fd, &address->any, size) == 0 &&
+        chmod(address->un.sun_path, mode) == 0 && listen(fd, BACKLOG) == 0)
+        return fd;
+    errnum = errno;
+    (void)close(fd);
+    return -errnum;
+}
+
+enum hf_err hf_server_listen_unix(struct hf_server *server, const char *path,
+                                  mode_t mode, struct hf_error *error)
+{
+    union address address = {.un = {.sun_family = AF_UNIX}};
+    size_t size = strlen(path);
+    enum hf_err err;
+    char *copy;
+    int fd;
+
+    if (size == 0 || size >= sizeof(address.un.sun_path))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "%s: the path of a socket has 1 to %zu bytes", path,
+                            sizeof(address.un.sun_path) - 1);
+    memcpy(address.un.sun_path, path, size + 1);
+    fd = -remove_stale(&address, sizeof(address.un));
+    if (fd == 0)
+        fd = open_unix(&address, sizeof(address.un), mode);
+    if (fd < 0)
+        return explain(-fd, path, error);
+    copy = strdup(path);
+    err = copy ? add_listener(server, fd, NULL, copy, error)
+               : hf_error_set(error, HF_ERR_NOMEM, "%s: out of memory", path);
+    if (err) {
+        free(copy);
+        (void)close(fd);
+        (void)unlink(path);
+    }
+    return err;
+}
+
+/* Accepted sockets inherit all of these. */
+static void set_tcp_options(int fd)
+{
+    static const struct {
+        int level;
+        int name;
+        int value;
+    } options[] = {
+        /* Without this, an answer can wait 40 ms for an acknowledgement. */
+        {IPPROTO_TCP, TCP_NODELAY, 1},
+        /* Notice within a minute that the machine of a client is gone. */
+        {SOL_SOCKET, SO_KEEPALIVE, 1},
+        {IPPROTO_TCP, TCP_KEEPIDLE, 30},
+        {IPPROTO_TCP, TCP_KEEPINTVL, 10},
+        {IPPROTO_TCP, TCP_KEEPCNT, 3},
+    };
+
+    for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
+        (void)setsockopt(fd, options[i].level, options[i].name,
+                         &options[i].value, sizeof(options[i].value));
+}
+
+static enum hf_err add_tcp(struct hf_server *server, int fd, struct hf_tls *tls,
+                           struct hf_error *error)
+{
+    union address address = {0};
+    socklen_t size = sizeof(address);
+    char text[64] = "";
+    enum hf_err err;
+
+    if (getsockname(fd, &address.any, &size) != 0)
+        return explain(errno, "a socket", error);
+    print_address(&address, text, sizeof(text));
+    if (!tls && !is_loopback(&address))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s: TLS is needed, except on 127.0.0.1 and ::1",
+                            text);
+    set_tcp_options(fd);
+    err = add_listener(server, fd, tls, NULL, error);
+    if (!err)
+        server->port =
+            ntohs(address.any.sa_family == AF_INET ? address.in.sin_port
+                                                   : address.in6.sin6_port);
+    return err;
+}
+
+enum hf_err hf_server_listen_tls(struct hf_server *server, const char *text,
+                                 uint16_t port, struct hf_tls *tls,
+                                 struct hf_error *error)
+{
+    union address address;
+    socklen_t size = parse_address(text, port, &address);
+    char what[64] = "";
+    enum hf_err err;
+    int one = 1;
+    int fd;
+
+    if (size == 0)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "%s is not an IPv4 or IPv6 address", text);
+    print_address(&address, what, sizeof(what));
+    fd = socket(address.any.sa_family,
+                SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+    if (fd < 0)
+        return explain(errno, what, error);
+    /* Otherwise a restart has to wait for old connections. */
+    (void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
+    if (bind(fd, &address.any, size) != 0 || listen(fd, BACKLOG) != 0)
+        err = explain(errno, what, error);
+    else
+        err = add_tcp(server, fd, tls, error);
+    if (err)
+        (void)close(fd);
+    return err;
+}
+
+uint16_t hf_server_port(const struct hf_server *server)
+{
+    return server->port;
+}
+
+/* ---- sockets from systemd ----------------------------------------------- */
+
+int hf_server_handed(void)
+{
+    const char *pid = getenv("LISTEN_PID");
+    const char *fds = getenv("LISTEN_FDS");
+    long count = 0;
+
+    if (pid && fds && strtol(pid, NULL, 10) == (long)getpid())
+        count = strtol(fds, NULL, 10);
+    (void)unsetenv("LISTEN_PID");
+    (void)unsetenv("LISTEN_FDS");
+    (void)unsetenv("LISTEN_FDNAMES");
+    return count > 0 && count <= HF_LISTENERS_MAX ? (int)count : 0;
+}
+
+enum hf_err hf_server_listen_fd(struct hf_server *server, int fd,
+                                struct hf_tls *tls, struct hf_error *error)
+{
+    union address address = {0};
+    socklen_t size = sizeof(address);
+    socklen_t int_size = sizeof(int);
+    int flags = fcntl(fd, F_GETFL);
+    int is_listening = 0;
+    enum hf_err err;
+
+    if (getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &is_listening, &int_size) !=
+            0 ||
+        !is_listening || getsockname(fd, &address.any, &size) != 0 ||
+        fcntl(fd, F_SETFL, flags | O_NONBLOCK) != 0 ||
+        fcntl(fd, F_SETFD, FD_CLOEXEC) != 0)
+        err = hf_error_set(error, HF_ERR_CONFIG,
+                           "descriptor %d is not a socket that listens", fd);
+    else if (address.any.sa_family != AF_UNIX)
+        err = add_tcp(server, fd, tls, error);
+    else if (tls)
+        err = hf_error_set(error, HF_ERR_CONFIG,
+                           "descriptor %d: a Unix socket cannot have TLS", fd);
+    else
+        err = add_listener(server, fd, NULL, NULL, error);
+    if (err)
+        (void)close(fd);
+    return err;
+}
+
+/* ---- accepting ---------------------------------------------------------- */
+
+bool hf_listener_is_one(const struct hf_server *server, const void *what)
+{
+    for (unsigned int i = 0; i < server->listener_count; i++)
+        if (what == &server->listeners[i])
+            return true;
+    return false;
+}
+
+static void watch_all(struct hf_server *server, uint32_t events)
+{
+    for (unsigned int i = 0; i < server->listener_count; i++) {
+        struct hf_listener *listener = &server->listeners[i];
+        struct epoll_event event = {.events = events,
+                                    .data = {.ptr = listener}};
+
+        (void)epoll_ctl(server->epoll, EPOLL_CTL_MOD, listener->fd, &event);
+    }
+}
+
+void hf_listener_resume(struct hf_server *server)
+{
+    server->is_paused = false;
+    watch_all(server, EPOLLIN);
+}
+
+/* Clients queue in the kernel meanwhile. */
+static void pause_all(struct hf_server *server, struct hf_time now)
+{
+    if (!server->is_paused)
+        watch_all(server, 0);
+    server->is_paused = true;
+    server->resume_at = hf_time_add(now, PAUSE);
+}
+
+static void learn_peer(struct hf_conn *conn, const union address *address)
+{
+    struct ucred who = {.uid = (uid_t)-1, .gid = (gid_t)-1};
+    socklen_t size = sizeof(who);
+
+    if (address->any.sa_family == AF_UNIX || address->any.sa_family == 0) {
+        (void)getsockopt(conn->fd, SOL_SOCKET, SO_PEERCRED, &who, &size);
+        conn->peer.kind = HF_PEER_UNIX;
+    } else {
+        conn->peer.kind = conn->tls ? HF_PEER_TLS : HF_PEER_TCP;
+        print_address(address, conn->address, sizeof(conn->address));
+    }
+    conn->peer.uid = who.uid;
+    conn->peer.gid = who.gid;
+    conn->peer.pid = who.pid;
+    conn->peer.address = conn->address;
+}
+
+void hf_listener_accept(struct hf_server *server, struct hf_listener *listener,
+                        struct hf_time now)
+{
+    for (int i = 0; i < ACCEPT_MAX && !server->is_paused; i++) {
+        union address address = {0};
+        socklen_t size = sizeof(address);
+        struct hf_conn *conn;
+        int fd;
+
+        if (server->count.connections >= server->options.connections_max) {
+            /* Only the first one certainly exists. */
+            if (i == 0 && !hf_server_make_room(server, now))
+                pause_all(server, now);
+            if (i > 0 || server->is_paused)
+                return;
+        }
+        fd = accept4(listener->fd, &address.any, &size,
+                     SOCK_CLOEXEC | SOCK_NONBLOCK);
+        if (fd < 0) {
+            /* No descriptors or memory are left. Other errors concern a client
+             * that has gone already. */
+            if ((errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
+                 errno == ENOMEM) &&
+                !hf_server_make_room(server, now))
+                pause_all(server, now);
+            return;
+        }
+        server->count.accepted++;
+        conn = hf_conn_new(server, fd, listener->tls, now);
+        if (conn)
+            learn_peer(conn, &address);
+    }
+}
+
+void hf_listener_empty_all(struct hf_server *server, struct hf_time now)
+{
+    for (unsigned int i = 0; i < server->listener_count; i++) {
+        uint64_t before;
+
+        do {
+            before = server->count.accepted;
+            if (server->count.connections < server->options.connections_max)
+                hf_listener_accept(server, &server->listeners[i], now);
+        } while (server->count.accepted != before);
+    }
+}
+
+void hf_listener_close_all(struct hf_server *server)
+{
+    for (unsigned int i = 0; i < server->listener_count; i++) {
+        struct hf_listener *listener = &server->listeners[i];
+        struct stat found;
+
+        /* Another server may have taken the path. */
+        if (listener->path && lstat(listener->path, &found) == 0 &&
+            found.st_dev == listener->device && found.st_ino == listener->inode)
+            (void)unlink(listener->path);
+        free(listener->path);
+        /* systemd keeps a copy of the sockets that it has passed. */
+        (void)epoll_ctl(server->epoll, EPOLL_CTL_DEL, listener->fd, NULL);
+        (void)close(listener->fd);
+    }
+    server->listener_count = 0;
+}

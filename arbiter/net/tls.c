@@ -1,0 +1,317 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/net/tls.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <openssl/err.h>
+#include <openssl/ssl.h>
+
+#include "arbiter/net/tls_name.h"
+
+/*
+ * A client that comes back within this time need not prove again who it is,
+ * which halves the cost of a connection. Its certificate must still be valid.
+ */
+enum { RESUME_SECONDS = 3600 };
+
+struct hf_tls {
+    SSL_CTX *context;
+    char *chain;
+    char *key;
+    char *client_ca; /* or NULL */
+    bool is_required;
+};
+
+struct hf_tls_conn {
+    SSL *ssl;
+    struct hf_tls_names names;
+};
+
+/* ---- files -------------------------------------------------------------- */
+
+/* Why OpenSSL refused a file. Its first error is the most precise one. */
+static enum hf_err refuse(const char *path, const char *what,
+                          struct hf_error *error)
+{
+    unsigned long code = ERR_peek_error();
+    const char *why = ERR_reason_error_string(code);
+
+    ERR_clear_error();
+    if (ERR_GET_REASON(code) == ERR_R_MALLOC_FAILURE)
+        return hf_error_set(error, HF_ERR_NOMEM, "%s: out of memory", path);
+    return hf_error_set(error, HF_ERR_CONFIG, "%s: %s (%s)", path, what,
+                        why ? why : "no reason given");
+}
+
+/* OpenSSL's own messages do not tell a missing file from a broken one. */
+static enum hf_err check_readable(const char *path, struct hf_error *error)
+{
+    int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK);
+
+    if (fd < 0)
+        return hf_error_set_errno(
+            error, errno == EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, errno,
+            "cannot open %s", path);
+    (void)close(fd);
+    return HF_ERR_OK;
+}
+
+/* Without this, OpenSSL asks for the password of a key on the terminal. */
+static int no_password(char *to, int size, int is_writing, void *data)
+{
+    (void)to;
+    (void)size;
+    (void)is_writing;
+    (void)data;
+    return 0;
+}
+
+static enum hf_err load_own(const struct hf_tls *tls, SSL_CTX *context,
+                            struct hf_error *error)
+{
+    enum hf_err err = check_readable(tls->chain, error);
+
+    if (!err)
+        err = check_readable(tls->key, error);
+    if (err)
+        return err;
+    SSL_CTX_set_default_passwd_cb(context, no_password);
+    if (SSL_CTX_use_certificate_chain_file(context, tls->chain) != 1)
+        return refuse(tls->chain, "this is not a certificate in PEM", error);
+    /* This also compares the key with the certificate. */
+    if (SSL_CTX_use_PrivateKey_file(context, tls->key, SSL_FILETYPE_PEM) != 1)
+        return refuse(tls->key,
+                      "this is not the private key of the certificate, in PEM "
+                      "and without a password",
+                      error);
+    return HF_ERR_OK;
+}
+
+static enum hf_err load_client_ca(const struct hf_tls *tls, SSL_CTX *context,
+                                  struct hf_error *error)
+{
+    STACK_OF(X509_NAME) * names;
+    enum hf_err err;
+
+    if (!tls->client_ca)
+        return HF_ERR_OK;
+    err = check_readable(tls->client_ca, error);
+    if (err)
+        return err;
+    names = SSL_load_client_CA_file(tls->client_ca);
+    if (!names || SSL_CTX_load_verify_file(context, tls->client_ca) != 1) {
+        sk_X509_NAME_pop_free(names, X509_NAME_free);
+        return refuse(tls->client_ca, "this is not a certificate in PEM",
+                      error);
+    }
+    SSL_CTX_set_client_CA_list(context, names);
+    SSL_CTX_set_verify(
+        context,
+        SSL_VERIFY_PEER |
+            (tls->is_required ? SSL_VERIFY_FAIL_IF_NO_PEER_CERT : 0),
+        NULL);
+    return HF_ERR_OK;
+}
+
+static enum hf_err load(const struct hf_tls *tls, SSL_CTX **to,
+                        struct hf_error *error)
+{
+    static const unsigned char session_id[] = "holdfast";
+    SSL_CTX *context = SSL_CTX_new(TLS_server_method());
+    enum hf_err err;
+
+    if (!context ||
+        SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 ||
+        SSL_CTX_set_session_id_context(context, session_id,
+                                       sizeof(session_id) - 1) != 1 ||
+        SSL_CTX_set_num_tickets(context, 1) != 1) {
+        SSL_CTX_free(context);
+        ERR_clear_error();
+        return hf_error_set(error, HF_ERR_NOMEM, "TLS: out of memory");
+    }
+    (void)SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION |
+                                           SSL_OP_NO_COMPRESSION |
+                                           SSL_OP_CIPHER_SERVER_PREFERENCE);
+    /* Idle connections then need no buffers. */
+    (void)SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS |
+                                        SSL_MODE_ENABLE_PARTIAL_WRITE |
+                                        SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    /* Sessions are in tickets, which the clients keep. A reload makes new keys
+     * for the tickets, so a removed CA is forgotten at once. */
+    (void)SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
+    (void)SSL_CTX_set_timeout(context, RESUME_SECONDS);
+    err = load_own(tls, context, error);
+    if (!err)
+        err = load_client_ca(tls, context, error);
+    if (err) {
+        SSL_CTX_free(context);
+        return err;
+    }
+    *to = context;
+    return HF_ERR_OK;
+}
+
+enum hf_err hf_tls_new(const struct hf_tls_files *files, struct hf_tls **to,
+                       struct hf_error *error)
+{
+    struct hf_tls *tls = calloc(1, sizeof(*tls));
+    enum hf_err err;
+
+    if (!tls)
+        return hf_error_set(error, HF_ERR_NOMEM, "TLS: out of memory");
+    tls->chain = strdup(files->chain);
+    tls->key = strdup(files->key);
+    tls->client_ca = files->client_ca ? strdup(files->client_ca) : NULL;
+    tls->is_required = files->is_required;
+    if (!tls->chain || !tls->key || (files->client_ca && !tls->client_ca))
+        err = hf_error_set(error, HF_ERR_NOMEM, "TLS: out of memory");
+    else if (tls->is_required && !tls->client_ca)
+        err = hf_error_set(error, HF_ERR_CONFIG,
+                           "client certificates are required, but no CA for "
+                           "them is given");
+    else
+        err = load(tls, &tls->context, error);
+    if (err) {
+        hf_tls_free(tls);
+        return err;
+    }
+    *to = tls;
+    return HF_ERR_OK;
+}
+
+enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
+{
+    SSL_CTX *context;
+    enum hf_err err = load(tls, &context, error);
+
+    if (err)
+        return err;
+    /* Existing connections keep the old one alive. */
+    SSL_CTX_free(tls->context);
+    tls->context = context;
+    return HF_ERR_OK;
+}
+
+int64_t hf_tls_expires(const struct hf_tls *tls)
+{
+    const X509 *own = SSL_CTX_get0_certificate(tls->context);
+    struct tm tm;
+
+    if (!own || ASN1_TIME_to_tm(X509_get0_notAfter(own), &tm) != 1)
+        return 0;
+    return timegm(&tm);
+}
+
+void hf_tls_free(struct hf_tls *tls)
+{
+    if (!tls)
+        return;
+    SSL_CTX_free(tls->context);
+    free(tls->chain);
+    free(tls->key);
+    free(tls->client_ca);
+    free(tls);
+}
+
+/* ---- connections -------------------------------------------------------- */
+
+struct hf_tls_conn *hf_tls_conn_new(struct hf_tls *tls, int fd)
+{
+    struct hf_tls_conn *conn = calloc(1, sizeof(*conn));
+
+    if (!conn)
+        return NULL;
+    conn->ssl = SSL_new(tls->context);
+    if (!conn->ssl || SSL_set_fd(conn->ssl, fd) != 1) {
+        ERR_clear_error();
+        hf_tls_conn_free(conn);
+        return NULL;
+    }
+    SSL_set_accept_state(conn->ssl);
+    return conn;
+}
+
+void hf_tls_conn_free(struct hf_tls_conn *conn)
+{
+    if (!conn)
+        return;
+    SSL_free(conn->ssl);
+    hf_tls_names_clear(&conn->names);
+    free(conn);
+}
+
+/* The result of a call that transferred nothing. */
+static ssize_t result(const struct hf_tls_conn *conn, int code)
+{
+    int kind = SSL_get_error(conn->ssl, code);
+
+    ERR_clear_error();
+    switch (kind) {
+    case SSL_ERROR_WANT_READ:
+    case SSL_ERROR_WANT_WRITE:
+        return -EAGAIN;
+    case SSL_ERROR_ZERO_RETURN:
+        return 0;
+    case SSL_ERROR_SYSCALL:
+        return -ECONNRESET;
+    default:
+        return -EPROTO;
+    }
+}
+
+ssize_t hf_tls_conn_read(struct hf_tls_conn *conn, void *to, size_t size)
+{
+    size_t done;
+    int code;
+
+    ERR_clear_error();
+    code = SSL_read_ex(conn->ssl, to, size, &done);
+    return code > 0 ? (ssize_t)done : result(conn, code);
+}
+
+ssize_t hf_tls_conn_write(struct hf_tls_conn *conn, const void *from,
+                          size_t size)
+{
+    size_t done;
+    int code;
+
+    ERR_clear_error();
+    code = SSL_write_ex(conn->ssl, from, size, &done);
+    return code > 0 ? (ssize_t)done : result(conn, code);
+}
+
+void hf_tls_conn_end(struct hf_tls_conn *conn)
+{
+    if (!conn->ssl)
+        return;
+    (void)SSL_shutdown(conn->ssl);
+    ERR_clear_error();
+    SSL_free(conn->ssl);
+    conn->ssl = NULL;
+}
+
+enum hf_err hf_tls_conn_peer(struct hf_tls_conn *conn, struct hf_peer *peer)
+{
+    X509 *certificate = SSL_get1_peer_certificate(conn->ssl);
+    enum hf_err err;
+
+    if (!certificate)
+        return HF_ERR_OK;
+    hf_tls_names_clear(&conn->names);
+    err = hf_tls_names_read(certificate, &conn->names);
+    X509_free(certificate);
+    ERR_clear_error();
+    if (err)
+        return err;
+    peer->spiffe = conn->names.spiffe;
+    peer->name = conn->names.name;
+    peer->issuer = conn->names.issuer;
+    peer->expires = conn->names.expires;
+    return HF_ERR_OK;
+}

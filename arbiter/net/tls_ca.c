@@ -1,0 +1,429 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/net/tls_ca.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#include <openssl/err.h>
+#include <openssl/evp.h>
+#include <openssl/pem.h>
+#include <openssl/rand.h>
+#include <openssl/x509v3.h>
+
+/*
+ * OWN_DAYS: there is no reason to change the certificate of the arbiter often:
+ * whoever steals it also gets the authority beside it. HOST_DAYS: an expired
+ * certificate stops all jobs of a host, which does more harm than a stolen one
+ * that can only take locks. EARLY: for hosts whose clock is slow.
+ */
+enum {
+    CA_DAYS = 7300,
+    OWN_DAYS = 3650,
+    HOST_DAYS = 5 * 365,
+    RENEW_DAYS = 30,
+    EARLY_SECONDS = 86400,
+    HOST_NAME_MAX_BYTES = 64, /* of a common name, by X.509 */
+    PEM_MAX = 65536
+};
+
+/* A certificate with its key. Starts zeroed. */
+struct pair {
+    X509 *certificate;
+    EVP_PKEY *key;
+};
+
+static void pair_clear(struct pair *pair)
+{
+    X509_free(pair->certificate);
+    EVP_PKEY_free(pair->key);
+    *pair = (struct pair){NULL, NULL};
+}
+
+/* After a failure of OpenSSL with valid input, only memory can be the reason.
+ */
+static enum hf_err failed(struct hf_error *error, const char *what)
+{
+    unsigned long code = ERR_get_error();
+    const char *why = ERR_reason_error_string(code);
+
+    ERR_clear_error();
+    return hf_error_set(error, HF_ERR_NOMEM, "cannot make %s: %s", what,
+                        why ? why : "out of memory");
+}
+
+/* ---- certificates -------------------------------------------------------- */
+
+static bool extend(X509 *certificate, X509 *issuer, int nid, const char *value)
+{
+    X509V3_CTX context;
+    X509_EXTENSION *extension;
+    bool is_done;
+
+    X509V3_set_ctx(&context, issuer, certificate, NULL, NULL, 0);
+    extension = X509V3_EXT_conf_nid(NULL, &context, nid, value);
+    is_done = extension && X509_add_ext(certificate, extension, -1) == 1;
+    X509_EXTENSION_free(extension);
+    return is_done;
+}
+
+static bool set_serial(X509 *certificate)
+{
+    BIGNUM *number = BN_new();
+    /* 20 bytes at most, and positive (RFC 5280). */
+    bool is_done =
+        number && BN_rand(number, 159, -1, 0) == 1 &&
+        BN_to_ASN1_INTEGER(number, X509_get_serialNumber(certificate));
+
+    BN_free(number);
+    return is_done;
+}
+
+/* What the certificate is for. */
+struct purpose {
+    const char *common_name;
+    const char *constraints;
+    const char *usage;
+    const char *extended; /* or NULL */
+    const char *names;    /* or NULL */
+    int days;
+};
+
+static bool fill(X509 *certificate, const struct purpose *purpose, X509 *issuer)
+{
+    X509_NAME *name = X509_get_subject_name(certificate);
+
+    return X509_set_version(certificate, 2) == 1 && set_serial(certificate) &&
+           X509_gmtime_adj(X509_getm_notBefore(certificate), -EARLY_SECONDS) &&
+           X509_time_adj_ex(X509_getm_notAfter(certificate), purpose->days, 0,
+                            NULL) &&
+           X509_NAME_add_entry_by_txt(
+               name, "CN", MBSTRING_ASC,
+               (const unsigned char *)purpose->common_name, -1, -1, 0) == 1 &&
+           X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) ==
+               1 &&
+           extend(certificate, issuer, NID_basic_constraints,
+                  purpose->constraints) &&
+           extend(certificate, issuer, NID_key_usage, purpose->usage) &&
+           extend(certificate, issuer, NID_subject_key_identifier, "hash") &&
+           extend(certificate, issuer, NID_authority_key_identifier,
+                  "keyid:always") &&
+           (!purpose->extended || extend(certificate, issuer, NID_ext_key_usage,
+                                         purpose->extended)) &&
+           (!purpose->names ||
+            extend(certificate, issuer, NID_subject_alt_name, purpose->names));
+}
+
+/* `by` NULL: it signs itself. */
+static enum hf_err make(const struct purpose *purpose, const struct pair *by,
+                        struct pair *to, struct hf_error *error)
+{
+    to->key = EVP_EC_gen("P-256");
+    to->certificate = X509_new();
+    if (to->key && to->certificate &&
+        X509_set_pubkey(to->certificate, to->key) == 1 &&
+        fill(to->certificate, purpose,
+             by ? by->certificate : to->certificate) &&
+        X509_sign(to->certificate, by ? by->key : to->key, EVP_sha256()) > 0)
+        return HF_ERR_OK;
+    pair_clear(to);
+    return failed(error, "a certificate");
+}
+
+/* ---- files --------------------------------------------------------------- */
+
+/* Append what `write` puts into a BIO. */
+static enum hf_err take_bio(BIO *bio, bool is_written, struct hf_buf *to)
+{
+    char *data = NULL;
+    long size = bio ? BIO_get_mem_data(bio, &data) : 0;
+    enum hf_err err = HF_ERR_NOMEM;
+
+    if (is_written && size > 0)
+        err = hf_buf_add(to, data, (size_t)size);
+    BIO_free(bio);
+    return err;
+}
+
+static enum hf_err add_certificate(X509 *certificate, struct hf_buf *to)
+{
+    BIO *bio = BIO_new(BIO_s_mem());
+
+    return take_bio(bio, bio && PEM_write_bio_X509(bio, certificate) == 1, to);
+}
+
+static enum hf_err add_key(EVP_PKEY *key, struct hf_buf *to)
+{
+    BIO *bio = BIO_new(BIO_s_secmem());
+
+    return take_bio(bio,
+                    bio && PEM_write_bio_PKCS8PrivateKey(bio, key, NULL, NULL,
+                                                         0, NULL, NULL) == 1,
+                    to);
+}
+
+/* Write a file that nobody ever sees half of. Returns 0 or an errno. */
+static int put_file(int folder, const char *name, const struct hf_buf *bytes)
+{
+    static const char fresh[] = "new.pem"; /* the folder is locked */
+    int errnum = 0;
+    int fd;
+
+    (void)unlinkat(folder, fresh, 0);
+    fd = openat(folder, fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (fd < 0)
+        return errno;
+    errno = ENOSPC; /* after a short write */
+    if (write(fd, bytes->data, bytes->size) != (ssize_t)bytes->size ||
+        fsync(fd) != 0)
+        errnum = errno;
+    (void)close(fd);
+    if (!errnum && renameat(folder, fresh, folder, name) != 0)
+        errnum = errno;
+    if (!errnum && fsync(folder) != 0)
+        errnum = errno;
+    return errnum;
+}
+
+static enum hf_err save(int folder, const char *path, const char *name,
+                        const struct pair *pair, struct hf_error *error)
+{
+    struct hf_buf bytes;
+    enum hf_err err;
+    int errnum;
+
+    hf_buf_init(&bytes, PEM_MAX);
+    err = add_certificate(pair->certificate, &bytes);
+    if (!err)
+        err = add_key(pair->key, &bytes);
+    errnum = err ? 0 : put_file(folder, name, &bytes);
+    if (bytes.data)
+        OPENSSL_cleanse(bytes.data, bytes.size);
+    hf_buf_clear(&bytes);
+    if (err)
+        return failed(error, "a file");
+    return errnum ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+                                       "cannot write %s/%s", path, name)
+                  : HF_ERR_OK;
+}
+
+/* A file that does not exist leaves `pair` empty. */
+static enum hf_err load(int folder, const char *path, const char *name,
+                        struct pair *pair, struct hf_error *error)
+{
+    int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
+    FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
+
+    if (fd < 0 && errno == ENOENT)
+        return HF_ERR_OK;
+    if (!file)
+        return hf_error_set_errno(
+            error, errno == EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, errno,
+            "cannot read %s/%s", path, name);
+    pair->certificate = PEM_read_X509(file, NULL, NULL, NULL);
+    pair->key = PEM_read_PrivateKey(file, NULL, NULL, (void *)"");
+    (void)fclose(file);
+    if (pair->certificate && pair->key &&
+        X509_check_private_key(pair->certificate, pair->key) == 1)
+        return HF_ERR_OK;
+    pair_clear(pair);
+    ERR_clear_error();
+    return hf_error_set(error, HF_ERR_CONFIG,
+                        "%s/%s does not contain a certificate and its key",
+                        path, name);
+}
+
+/* Open the folder and keep others out until it is closed. */
+static int open_folder(const char *path, struct hf_error *error)
+{
+    int fd;
+
+    if (mkdir(path, 0700) != 0 && errno != EEXIST) {
+        (void)hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                 "cannot create %s", path);
+        return -1;
+    }
+    fd = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    if (fd >= 0 && flock(fd, LOCK_EX) == 0)
+        return fd;
+    (void)hf_error_set_errno(error,
+                             errno == EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG,
+                             errno, "cannot open %s", path);
+    if (fd >= 0)
+        (void)close(fd);
+    return -1;
+}
+
+/* ---- the authority ------------------------------------------------------- */
+
+static enum hf_err need_authority(int folder, const char *path,
+                                  struct pair *authority,
+                                  struct hf_error *error)
+{
+    static const struct purpose purpose = {
+        .common_name = "Holdfast arbiter CA",
+        .constraints = "critical,CA:TRUE,pathlen:0",
+        .usage = "critical,keyCertSign,cRLSign",
+        .days = CA_DAYS,
+    };
+    enum hf_err err = load(folder, path, HF_TLS_CA_FILE, authority, error);
+
+    if (err || authority->certificate)
+        return err;
+    err = make(&purpose, NULL, authority, error);
+    return err ? err : save(folder, path, HF_TLS_CA_FILE, authority, error);
+}
+
+static bool is_address(const char *name)
+{
+    ASN1_OCTET_STRING *address = a2i_IPADDRESS(name);
+
+    ASN1_OCTET_STRING_free(address);
+    ERR_clear_error();
+    return address != NULL;
+}
+
+/* Is this certificate still good for the name? */
+static bool suits(X509 *own, const struct pair *authority, const char *name)
+{
+    time_t soon = time(NULL) + RENEW_DAYS * 86400;
+    bool is_named = is_address(name)
+                        ? X509_check_ip_asc(own, name, 0) == 1
+                        : X509_check_host(own, name, 0, 0, NULL) == 1;
+    bool is_signed = X509_verify(own, authority->key) == 1;
+
+    ERR_clear_error();
+    return is_named && is_signed &&
+           X509_cmp_time(X509_get0_notAfter(own), &soon) > 0;
+}
+
+/* A name that could be taken for something else in a certificate is refused. */
+static bool is_host(const char *name)
+{
+    size_t size = strlen(name);
+
+    return size > 0 && size <= HOST_NAME_MAX_BYTES && name[0] != '-' &&
+           name[0] != '.' &&
+           strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
+                        "0123456789.-") == size;
+}
+
+static enum hf_err need_own(int folder, const char *path,
+                            const struct pair *authority, const char *name,
+                            struct hf_error *error)
+{
+    char names[HOST_NAME_MAX_BYTES + 8];
+    struct purpose purpose = {
+        .common_name = "Holdfast arbiter",
+        .constraints = "critical,CA:FALSE",
+        .usage = "critical,digitalSignature",
+        .extended = "serverAuth",
+        .names = names,
+        .days = OWN_DAYS,
+    };
+    struct pair own = {NULL, NULL};
+    enum hf_err err;
+
+    if (!is_host(name) && !is_address(name))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "address: \"%.80s\" is not the name or IP address "
+                            "of a host",
+                            name);
+    err = load(folder, path, HF_TLS_OWN_FILE, &own, error);
+    if (!err &&
+        (!own.certificate || !suits(own.certificate, authority, name))) {
+        pair_clear(&own);
+        (void)snprintf(names, sizeof(names), "%s:%s",
+                       is_address(name) ? "IP" : "DNS", name);
+        err = make(&purpose, authority, &own, error);
+        if (!err)
+            err = save(folder, path, HF_TLS_OWN_FILE, &own, error);
+    }
+    pair_clear(&own);
+    return err;
+}
+
+enum hf_err hf_tls_ca_prepare(const char *path, const char *name,
+                              struct hf_error *error)
+{
+    struct pair authority = {NULL, NULL};
+    int folder = open_folder(path, error);
+    enum hf_err err;
+
+    if (folder < 0)
+        return error->code;
+    err = need_authority(folder, path, &authority, error);
+    if (!err)
+        err = need_own(folder, path, &authority, name, error);
+    pair_clear(&authority);
+    (void)close(folder);
+    return err;
+}
+
+/* ---- hosts --------------------------------------------------------------- */
+
+static int64_t expiry_of(const X509 *certificate)
+{
+    struct tm tm;
+
+    return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &tm) == 1
+               ? timegm(&tm)
+               : 0;
+}
+
+enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
+                             struct hf_tls_enrolled *enrolled,
+                             struct hf_error *error)
+{
+    const struct purpose purpose = {
+        .common_name = host,
+        .constraints = "critical,CA:FALSE",
+        .usage = "critical,digitalSignature",
+        .extended = "clientAuth",
+        .days = HOST_DAYS,
+    };
+    struct pair authority = {NULL, NULL};
+    struct pair pair = {NULL, NULL};
+    int folder = -1;
+    enum hf_err err;
+
+    hf_buf_init(&enrolled->ca, PEM_MAX);
+    hf_buf_init(&enrolled->certificate, PEM_MAX);
+    hf_buf_init(&enrolled->key, PEM_MAX);
+    if (!is_host(host))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "\"%.80s\" cannot be the name of a host: use 1 to "
+                            "%d letters, digits, dots and dashes",
+                            host, HOST_NAME_MAX_BYTES);
+    folder = open_folder(path, error);
+    if (folder < 0)
+        return error->code;
+    err = need_authority(folder, path, &authority, error);
+    (void)close(folder);
+    if (!err)
+        err = make(&purpose, &authority, &pair, error);
+    if (!err && (add_certificate(authority.certificate, &enrolled->ca) ||
+                 add_certificate(pair.certificate, &enrolled->certificate) ||
+                 add_key(pair.key, &enrolled->key)))
+        err = failed(error, "a certificate");
+    if (!err)
+        enrolled->expires = expiry_of(pair.certificate);
+    pair_clear(&authority);
+    pair_clear(&pair);
+    return err;
+}
+
+void hf_tls_enrolled_clear(struct hf_tls_enrolled *enrolled)
+{
+    if (enrolled->key.data)
+        OPENSSL_cleanse(enrolled->key.data, enrolled->key.size);
+    hf_buf_clear(&enrolled->ca);
+    hf_buf_clear(&enrolled->certificate);
+    hf_buf_clear(&enrolled->key);
+}

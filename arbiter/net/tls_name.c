@@ -1,0 +1,222 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/net/tls_name.h"
+
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <openssl/bio.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/x509v3.h>
+
+#define SCHEME "spiffe://"
+
+/* From the SPIFFE specification. */
+enum { SPIFFE_MAX = 2048 };
+
+void hf_tls_names_clear(struct hf_tls_names *names)
+{
+    free(names->spiffe);
+    free(names->name);
+    free(names->issuer);
+    *names = (struct hf_tls_names){0};
+}
+
+/* "spiffe://DOMAIN/SEGMENT/..." without anything that could be normalized. */
+static bool is_spiffe(const char *uri)
+{
+    const char *at = uri + strlen(SCHEME);
+    size_t size = strspn(at, "abcdefghijklmnopqrstuvwxyz0123456789.-_");
+
+    if (size == 0 || strlen(uri) > SPIFFE_MAX)
+        return false;
+    for (at += size; *at == '/'; at += size) {
+        at++;
+        size = strspn(at, "abcdefghijklmnopqrstuvwxyz0123456789.-_"
+                          "ABCDEFGHIJKLMNOPQRSTUVWXYZ");
+        if (size == 0 || (size == 1 && at[0] == '.') ||
+            (size == 2 && at[0] == '.' && at[1] == '.'))
+            return false;
+    }
+    return *at == '\0';
+}
+
+/*
+ * Copy a text that has no control characters: a NUL in the middle would make a
+ * name look like another one. Errors: NOMEM, DENIED.
+ */
+static enum hf_err copy(const void *text, int size, char **to)
+{
+    const unsigned char *bytes = text;
+
+    for (int i = 0; i < size; i++)
+        if (bytes[i] < ' ' || bytes[i] == 0x7f)
+            return HF_ERR_DENIED;
+    *to = malloc((size_t)size + 1);
+    if (!*to)
+        return HF_ERR_NOMEM;
+    memcpy(*to, bytes, (size_t)size);
+    (*to)[size] = '\0';
+    return HF_ERR_OK;
+}
+
+/* One of the alternative names. */
+static enum hf_err read_name(const GENERAL_NAME *alternative,
+                             struct hf_tls_names *names, int *uris)
+{
+    int kind;
+    const ASN1_STRING *value = GENERAL_NAME_get0_value(alternative, &kind);
+    const unsigned char *text;
+    int size;
+
+    if (kind != GEN_URI && kind != GEN_DNS)
+        return HF_ERR_OK;
+    text = ASN1_STRING_get0_data(value);
+    size = ASN1_STRING_length(value);
+    if (kind == GEN_DNS)
+        return names->name ? HF_ERR_OK : copy(text, size, &names->name);
+    ++*uris;
+    if (names->spiffe || size < (int)strlen(SCHEME) ||
+        strncasecmp((const char *)text, SCHEME, strlen(SCHEME)) != 0)
+        return HF_ERR_OK;
+    return copy(text, size, &names->spiffe);
+}
+
+static enum hf_err read_alternatives(X509 *certificate,
+                                     struct hf_tls_names *names)
+{
+    GENERAL_NAMES *all =
+        X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    enum hf_err err = HF_ERR_OK;
+    int uris = 0;
+
+    for (int i = 0; !err && i < sk_GENERAL_NAME_num(all); i++)
+        err = read_name(sk_GENERAL_NAME_value(all, i), names, &uris);
+    GENERAL_NAMES_free(all);
+    if (!err && names->spiffe &&
+        (uris != 1 || strncmp(names->spiffe, SCHEME, strlen(SCHEME)) != 0 ||
+         !is_spiffe(names->spiffe)))
+        err = HF_ERR_DENIED;
+    return err;
+}
+
+static enum hf_err read_common_name(const X509 *certificate, char **to)
+{
+    const X509_NAME *subject = X509_get_subject_name(certificate);
+    int at = X509_NAME_get_index_by_NID(subject, NID_commonName, -1);
+    unsigned char *text;
+    enum hf_err err;
+    int size;
+
+    if (at < 0)
+        return HF_ERR_OK;
+    size = ASN1_STRING_to_UTF8(
+        &text, X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, at)));
+    if (size < 0)
+        return HF_ERR_DENIED;
+    err = copy(text, size, to);
+    OPENSSL_free(text);
+    return err;
+}
+
+static enum hf_err read_issuer(const X509 *certificate, char **to)
+{
+    BIO *memory = BIO_new(BIO_s_mem());
+    enum hf_err err = HF_ERR_NOMEM;
+    char *text;
+
+    if (memory && X509_NAME_print_ex(memory, X509_get_issuer_name(certificate),
+                                     0, XN_FLAG_RFC2253) >= 0) {
+        long size = BIO_get_mem_data(memory, &text);
+
+        err = copy(text, (int)size, to);
+    }
+    BIO_free(memory);
+    return err;
+}
+
+enum hf_err hf_tls_names_read(X509 *certificate, struct hf_tls_names *names)
+{
+    enum hf_err err;
+    struct tm end;
+
+    /* The handshake has checked this, unless it resumed an older session. */
+    if (X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0 ||
+        X509_check_ca(certificate) != 0)
+        return HF_ERR_DENIED;
+    if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1)
+        names->expires = timegm(&end);
+    err = read_alternatives(certificate, names);
+    if (!err && !names->name)
+        err = read_common_name(certificate, &names->name);
+    if (!err)
+        err = read_issuer(certificate, &names->issuer);
+    if (err)
+        hf_tls_names_clear(names);
+    return err;
+}
+
+/* Skip the field that begins with `name`, if it is there. */
+static const char *skip_field(const char *at, const char *name)
+{
+    size_t size = strcspn(at, ";,\"");
+
+    return strncmp(at, name, strlen(name)) == 0 && at[size] == ';'
+               ? at + size + 1
+               : at;
+}
+
+/* Decode %XX up to the closing quote, which must end the text. Returns the
+ * size, or 0. */
+static int unquote(const char *at, char *to)
+{
+    int size = 0;
+
+    for (; *at && *at != '"'; at++) {
+        int byte = *at;
+
+        if (*at == '%') {
+            int high = OPENSSL_hexchar2int((unsigned char)at[1]);
+            int low = high < 0 ? -1 : OPENSSL_hexchar2int((unsigned char)at[2]);
+
+            if (low < 0)
+                return 0;
+            byte = high * 16 + low;
+            at += 2;
+        }
+        /* PEM has a colon only if it is encrypted, and OpenSSL would then ask
+         * for a password. */
+        if (byte == ':')
+            return 0;
+        to[size++] = (char)byte;
+    }
+    return strcmp(at, "\"") == 0 ? size : 0;
+}
+
+enum hf_err hf_tls_names_forwarded(const char *header,
+                                   struct hf_tls_names *names)
+{
+    static const char field[] = "Cert=\"";
+    const char *at = skip_field(skip_field(header, "By="), "Hash=");
+    enum hf_err err = HF_ERR_NOMEM;
+    BIO *memory;
+    char *pem;
+
+    if (strncmp(at, field, strlen(field)) != 0)
+        return HF_ERR_USAGE;
+    pem = calloc(1, strlen(at));
+    memory =
+        pem ? BIO_new_mem_buf(pem, unquote(at + strlen(field), pem)) : NULL;
+    if (memory) {
+        X509 *certificate = PEM_read_bio_X509(memory, NULL, NULL, NULL);
+
+        err =
+            certificate ? hf_tls_names_read(certificate, names) : HF_ERR_USAGE;
+        X509_free(certificate);
+    }
+    BIO_free(memory);
+    free(pem);
+    ERR_clear_error();
+    return err;
+}

@@ -1,0 +1,228 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/oidc.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/json.h"
+#include "arbiter/arbiter.h"
+#include "arbiter/persons.h"
+
+#define FETCH_EVERY hf_span_ms(5 * 60000)
+#define FETCH_AFTER_FAILURE hf_span_ms(60000)
+/* However many tokens name an unknown key. */
+#define FETCH_PAUSE hf_span_ms(10000)
+/* Whoever cuts us off from the provider must not keep a withdrawn key alive. */
+#define KEYS_LAST hf_span_ms(60 * 60000)
+#define LOOK_EVERY hf_span_ms(50)
+enum { TEXT_MAX = 512 * 1024 };
+
+enum hf_err arbiter_oidc_check(const struct arbiter_oidc_options *options,
+                               const struct hf_yaml *yaml,
+                               struct hf_yaml_mark mark, struct hf_error *error)
+{
+    static const char known[] =
+        "RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512";
+
+    if (!options->client || !options->issuer ||
+        strncmp(options->issuer, "https://", strlen("https://")) != 0)
+        return hf_yaml_error(
+            yaml, mark, error,
+            "oidc needs a client, and an issuer that starts with https://");
+    if (strchr(options->algorithm, ' ') ||
+        !hf_class_names(known, options->algorithm))
+        return hf_yaml_error(yaml, mark, error, "oidc.algorithm is one of %s",
+                             known);
+    return HF_ERR_OK;
+}
+
+/* ---- keys ---------------------------------------------------------------- */
+
+/* Beside the running program (a build that is not installed), else in libexec.
+ */
+static void find_helper(char path[PATH_MAX])
+{
+    ssize_t size = readlink("/proc/self/exe", path, PATH_MAX - sizeof("-keys"));
+
+    if (size > 0)
+        memcpy(path + size, "-keys", sizeof("-keys"));
+    if (size <= 0 || access(path, X_OK) != 0)
+        snprintf(path, PATH_MAX, "%s/arbiter-keys", HELPER_FOLDER);
+}
+
+/* Returns 0 or an errno. */
+static int spawn(struct arbiter_oidc *oidc, char *path)
+{
+    char *words[] = {path, (char *)(uintptr_t)oidc->options->issuer, NULL};
+    posix_spawn_file_actions_t actions;
+    int errnum = posix_spawn_file_actions_init(&actions);
+
+    if (errnum)
+        return errnum;
+    errnum =
+        posix_spawn_file_actions_adddup2(&actions, oidc->output, STDOUT_FILENO);
+    if (!errnum)
+        errnum =
+            posix_spawn(&oidc->child, path, &actions, NULL, words, environ);
+    (void)posix_spawn_file_actions_destroy(&actions);
+    return errnum;
+}
+
+static void begin_fetch(struct arbiter_oidc *oidc, struct hf_time now)
+{
+    struct hf_error error;
+    char path[PATH_MAX];
+    int errnum;
+
+    oidc->not_before = hf_time_add(now, FETCH_PAUSE);
+    oidc->fetch_at = hf_time_add(now, FETCH_AFTER_FAILURE);
+    find_helper(path);
+    oidc->output = memfd_create("keys", MFD_CLOEXEC);
+    errnum = oidc->output < 0 ? errno : spawn(oidc, path);
+    if (!errnum)
+        return;
+    oidc->child = 0;
+    if (oidc->output >= 0)
+        (void)close(oidc->output);
+    (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, errnum,
+                             "oidc: cannot run %s", path);
+    arbiter_log(ARBITER_ERROR, "%s", error.text);
+}
+
+/* The child has written a key set, or a line that says why not. */
+static void end_fetch(struct arbiter_oidc *oidc, struct hf_time now)
+{
+    char *text = calloc(1, TEXT_MAX + 1);
+    ssize_t size = text ? pread(oidc->output, text, TEXT_MAX, 0) : -1;
+    const char *said = size > 0 ? text : "no answer";
+    struct json_t *keys =
+        arbiter_jwt_keys_new(said, strlen(said), oidc->options->algorithm);
+
+    if (keys) {
+        if (!oidc->keys)
+            arbiter_log(ARBITER_NOTICE, "oidc: got the keys of %s",
+                        oidc->options->issuer);
+        arbiter_jwt_keys_free(oidc->keys);
+        oidc->keys = keys;
+        oidc->keys_until = hf_time_add(now, KEYS_LAST);
+        oidc->fetch_at = hf_time_add(now, FETCH_EVERY);
+    } else {
+        arbiter_log(ARBITER_WARNING, "oidc: got no keys: %.*s",
+                    (int)strcspn(said, "\n"), said);
+    }
+    free(text);
+    (void)close(oidc->output);
+    oidc->child = 0;
+}
+
+struct hf_time arbiter_oidc_tick(struct arbiter_oidc *oidc, struct hf_time now)
+{
+    if (!oidc->options->issuer)
+        return HF_TIME_NEVER;
+    if (oidc->child && waitpid(oidc->child, NULL, WNOHANG) != 0)
+        end_fetch(oidc, now);
+    if (!oidc->child && hf_time_reached(oidc->fetch_at, now))
+        begin_fetch(oidc, now);
+    return oidc->child ? hf_time_add(now, LOOK_EVERY) : oidc->fetch_at;
+}
+
+void arbiter_oidc_clear(struct arbiter_oidc *oidc)
+{
+    if (oidc->child) {
+        (void)kill(oidc->child, SIGKILL);
+        (void)waitpid(oidc->child, NULL, 0);
+        (void)close(oidc->output);
+    }
+    arbiter_jwt_keys_free(oidc->keys);
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
+int arbiter_oidc_identify(struct arbiter *arbiter,
+                          const struct hf_exchange *exchange,
+                          char identity[HF_IDENTITY_SIZE], char **names,
+                          struct hf_error *error)
+{
+    static const char scheme[] = "Bearer ";
+    const char *header = hf_http_header(exchange->request, "Authorization");
+    struct arbiter_oidc *oidc = &arbiter->oidc;
+    bool is_stale = hf_time_reached(oidc->keys_until, arbiter->now);
+    struct hf_buf found;
+    enum hf_err err;
+
+    if (!header)
+        return 0;
+    if (!oidc->options->issuer ||
+        strncasecmp(header, scheme, strlen(scheme)) != 0) {
+        (void)hf_error_set(
+            error, HF_ERR_DENIED,
+            "the arbiter takes no such login; run lockctl logout");
+        return 401;
+    }
+    hf_buf_init(&found, TEXT_MAX);
+    err = arbiter_jwt_check(oidc->options, is_stale ? NULL : oidc->keys,
+                            header + strlen(scheme), arbiter->wall, identity,
+                            &found, error);
+    if (err == HF_ERR_UNAVAILABLE)
+        oidc->fetch_at = oidc->not_before;
+    if (!err && found.failed)
+        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    if (err) {
+        hf_buf_clear(&found);
+        return err == HF_ERR_DENIED ? 401 : 503;
+    }
+    free(*names);
+    *names = hf_buf_take(&found);
+    return 0;
+}
+
+int arbiter_oidc_welcome(struct arbiter *arbiter, struct hf_exchange *exchange,
+                         struct hf_error *error)
+{
+    static const struct hf_http_header headers[] = {
+        {"Content-Type", "application/json"},
+        {"Cache-Control", "no-store"},
+        {NULL, NULL}};
+    const struct arbiter_oidc_options *options = arbiter->oidc.options;
+    char identity[HF_IDENTITY_SIZE] = "";
+    char *names = NULL;
+    const char *person;
+    struct hf_json json;
+    struct hf_buf body;
+    int status;
+
+    if (!options->issuer) {
+        (void)hf_error_set(
+            error, HF_ERR_CONFIG,
+            "the arbiter has no provider to log in at; see oidc in arbiter(8)");
+        return 404;
+    }
+    status = arbiter_oidc_identify(arbiter, exchange, identity, &names, error);
+    free(names);
+    if (status)
+        return status;
+    person = arbiter_person(arbiter->persons, identity, NULL);
+    hf_buf_init(&body, TEXT_MAX);
+    hf_json_begin(&json, &body);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "issuer", options->issuer);
+    hf_json_text(&json, "client", options->client);
+    hf_json_text(&json, "scope", options->scope);
+    hf_json_text(&json, "identity", identity);
+    hf_json_text(&json, "person", person ? person : "");
+    hf_json_object_end(&json);
+    status = hf_json_end(&json) ? 503 : 200;
+    hf_exchange_answer(exchange, status, headers, body.data, body.size,
+                       arbiter->now);
+    hf_buf_clear(&body);
+    return 0;
+}

@@ -1,0 +1,30 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/opts.h"
+#include "arbiter/arbiter.h"
+
+#define OPT(member, kind, ...)                                                 \
+    HF_OPT(struct arbiter_options, member, kind, __VA_ARGS__)
+
+static const struct hf_opt rows[] = {
+#include "arbiter/options.def"
+    HF_OPT_END,
+};
+
+static const char *const usages[] = {"[OPTION]...", "--check [OPTION]...",
+                                     "enroll HOST [OPTION]...", NULL};
+
+static const enum hf_err errors[] = {HF_ERR_USAGE, HF_ERR_UNAVAILABLE,
+                                     HF_ERR_DENIED, HF_ERR_CONFIG, HF_ERR_OK};
+
+static const struct hf_exit exits[] = {
+    {75, "another arbiter uses the same database"}, {0, NULL}};
+
+const struct hf_tool arbiter_tool = {
+    .name = "arbiter",
+    .version = PACKAGE_VERSION,
+    .summary = "Serve locks to many machines, or enroll a host.",
+    .usages = usages,
+    .options = rows,
+    .errors = errors,
+    .exits = exits,
+};

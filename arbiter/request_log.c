@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/utc.h"
+#include "arbiter/arbiter.h"
+
+static const char *outcome_of(int status, const struct hf_request *request)
+{
+    static const char *const names[] = {
+        [HF_ANSWER_DONE] = "done",         [HF_ANSWER_GRANTED] = "granted",
+        [HF_ANSWER_BUSY] = "taken",        [HF_ANSWER_LOST] = "lost",
+        [HF_ANSWER_NOT_HELD] = "not held", [HF_ANSWER_FAILED] = "failed",
+    };
+
+    if (status == 202)
+        return "waiting";
+    return request ? names[request->answer] : "refused";
+}
+
+/* What keeps the client from its key, or why it was refused. */
+static const char *reason_of(const struct hf_request *request, const char *why)
+{
+    if (request && request->answer == HF_ANSWER_FAILED)
+        return request->error.text;
+    return why ? why : "";
+}
+
+static void print_detail(const struct hf_request *request, char *to,
+                         size_t room)
+{
+    const char *key = request->key;
+
+    if (!*key && request->hold_count == 1)
+        key = request->holds[0].key;
+    if (request->answer == HF_ANSWER_GRANTED)
+        (void)snprintf(to, room, " key=%s token=%llu", key,
+                       (unsigned long long)request->token);
+    else if (request->answer == HF_ANSWER_BUSY && request->info_count)
+        (void)snprintf(to, room, " key=%s holder=%s token=%llu", key,
+                       request->infos[0].who.host,
+                       (unsigned long long)request->infos[0].token);
+    else if (*key)
+        (void)snprintf(to, room, " key=%s", key);
+}
+
+/* Every force-release is in the log, with or without --verbose. */
+static void log_force(const struct hf_force *force)
+{
+    const struct hf_force_words *words = &force->words;
+
+    arbiter_log(ARBITER_NOTICE,
+                "force-release %s: key=%s token=%llu asked_by=%s%s%s reason=%s",
+                words->id, force->hold.key,
+                (unsigned long long)force->hold.token, words->asked_by,
+                words->approved_by[0] ? " approved_by=" : "",
+                words->approved_by, words->reason);
+}
+
+static void log_freeze(const struct hf_request *request)
+{
+    const struct hf_freeze *freeze = request->freezes;
+    struct hf_wall until = {hf_span_ms(freeze->until_wall_ms).ns};
+
+    arbiter_log(ARBITER_NOTICE, "%s: prefix=%s by=%s until=%s why=%s",
+                request->kind == HF_REQUEST_THAW ? "thaw" : "freeze",
+                freeze->prefix,
+                request->person ? request->person : request->identity,
+                hf_utc_print(until, 0).text, freeze->why);
+}
+
+void arbiter_log_request(struct arbiter *arbiter,
+                     const struct hf_exchange *exchange, int status,
+                     const struct hf_request *request, const char *why)
+{
+    enum hf_request_kind kind = hf_wire_kind(exchange->request);
+    struct hf_span took =
+        hf_time_since(arbiter->sys->steady(arbiter->sys), exchange->asked_at);
+    char detail[HF_KEY_SIZE + 128] = "";
+    struct hf_error ignored;
+    char name[32];
+    char who[HF_IDENTITY_SIZE];
+
+    arbiter_expiry_see(arbiter, exchange->peer);
+    arbiter_count(&arbiter->metrics, kind, status);
+    if (request && kind == HF_REQUEST_ACQUIRE)
+        arbiter_count_acquire(arbiter, request, status);
+    if (!request || !(request->waited || request->wait_ms))
+        arbiter_count_time(&arbiter->metrics, kind, took);
+    if (request && request->person && request->force_count &&
+        !request->force.dry_run)
+        log_force(request->forces);
+    if (request && status == 200 && request->freeze_count &&
+        kind != HF_REQUEST_FREEZE_LIST && !request->freeze.dry_run)
+        log_freeze(request);
+    if (!arbiter->is_verbose)
+        return;
+    if (arbiter_authenticate(arbiter, exchange, who, &ignored))
+        memcpy(who, "nobody", sizeof("nobody"));
+    arbiter_kind_name(kind, name);
+    if (request)
+        print_detail(request, detail, sizeof(detail));
+    why = reason_of(request, why);
+    arbiter_log(ARBITER_INFO, "%s %s: by=%s status=%d us=%lld%s%s%s", name,
+                outcome_of(status, request), who, status,
+                (long long)(took.ns / 1000), detail, *why ? " why=" : "", why);
+}

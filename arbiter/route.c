@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Which cluster gets a request. Safety does not rest on this: a cluster grants
+ * only the keys that its own map record gives it.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "arbiter/arbiter.h"
+#include "arbiter/store.h"
+
+/* Every cluster has every freeze, so that keys stay frozen when they move. */
+static bool is_for_all(const struct hf_request *request)
+{
+    return request->kind == HF_REQUEST_FREEZE ||
+           request->kind == HF_REQUEST_THAW ||
+           (request->kind == HF_REQUEST_FREEZE_LIST && !request->key[0]);
+}
+
+bool arbiter_is_joined(const struct hf_request *request)
+{
+    return request->kind == HF_REQUEST_LIST ||
+           request->kind == HF_REQUEST_FORCE_LIST ||
+           request->kind == HF_REQUEST_QUOTA_LIST || is_for_all(request);
+}
+
+/* The first shard from `from` on that may have keys of the request, or NULL. */
+static struct arbiter_shard *by_key(const struct arbiter *arbiter,
+                                    struct arbiter_shard *from,
+                                    const struct hf_request *request)
+{
+    bool is_prefix =
+        !request->whole && (!request->key[0] || arbiter_is_joined(request) ||
+                            request->kind == HF_REQUEST_WATCH ||
+                            request->kind == HF_REQUEST_EPOCH_SHOW);
+
+    for (; from < arbiter->shards + arbiter->shard_count; from++) {
+        const struct hf_map_config *config = &from->config;
+
+        if (is_for_all(request))
+            return from;
+        /* A list must also show what has not been drained yet. */
+        if (arbiter_is_joined(request) && !from->probe.is_settled)
+            return from;
+        if (is_prefix ? hf_map_may_own(&config->map, config->name, request->key)
+                      : hf_map_owns(&config->map, config->name, request->key))
+            return from;
+    }
+    return NULL;
+}
+
+/* Each cluster signs the ids of its sessions with a secret of its own. */
+static struct arbiter_shard *by_session(const struct arbiter *arbiter,
+                                        const struct hf_request *request)
+{
+    for (size_t i = 0; i < arbiter->shard_count; i++)
+        if (hf_service_has_session(arbiter->shards[i].service, request))
+            return &arbiter->shards[i];
+    return NULL;
+}
+
+static struct arbiter_shard *by_name(const struct arbiter *arbiter,
+                                     const char *name, struct hf_error *error)
+{
+    const char *all = arbiter->shards->config.clusters;
+
+    for (size_t i = 0; i < arbiter->shard_count; i++)
+        if (strcmp(arbiter->shards[i].config.name, name) == 0)
+            return &arbiter->shards[i];
+    (void)hf_error_set(error, HF_ERR_USAGE,
+                       "the arbiter has no cluster \"%s\"; it has %s", name,
+                       *all ? all : "only one store, so leave out the name");
+    return NULL;
+}
+
+/* An arbiter with an old map must not serve even a cluster that was restored to
+ * that map. */
+static bool has_other_map(const struct arbiter *arbiter, struct hf_error *error)
+{
+    for (size_t i = 0; i < arbiter->shard_count; i++) {
+        const struct arbiter_probe *probe = &arbiter->shards[i].probe;
+
+        if (probe->has_map && probe->mismatch.code && !probe->is_sealed) {
+            *error = probe->mismatch;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* During and after a move there may be clusters that we do not have. */
+static bool knows_all(const struct arbiter *arbiter, struct hf_error *error)
+{
+    for (size_t i = 0; i < arbiter->shard_count; i++) {
+        const struct arbiter_probe *probe = &arbiter->shards[i].probe;
+
+        if (!arbiter_store_is_connected(
+                arbiter->has_cluster,
+                hf_service_store(arbiter->shards[i].service))) {
+            (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
+                               "%sthis arbiter cannot reach etcd to check the "
+                               "session; ask another one",
+                               arbiter->shards[i].label);
+            return false;
+        }
+        if (probe->has_map && !probe->is_settled) {
+            (void)hf_error_set(
+                error, HF_ERR_UNAVAILABLE,
+                "this arbiter does not know the session, but its shard map may "
+                "be outdated; ask another one");
+            return false;
+        }
+    }
+    return true;
+}
+
+struct arbiter_shard *arbiter_route(const struct arbiter *arbiter,
+                                    const struct hf_request *request,
+                                    struct hf_error *error)
+{
+    enum hf_request_kind kind = request->kind;
+    struct arbiter_shard *of_session;
+    struct arbiter_shard *shard;
+
+    if (request->cluster[0])
+        return by_name(arbiter, request->cluster, error);
+    /* "Gone" would stop a job that an arbiter with the right map can renew. */
+    of_session = by_session(arbiter, request);
+    if (request->session.id[0] && !of_session && !knows_all(arbiter, error))
+        return NULL;
+    if (arbiter->shard_count == 1 || kind == HF_REQUEST_DESCRIBE ||
+        kind == HF_REQUEST_RISK || kind == HF_REQUEST_MAP_SHOW)
+        return arbiter->shards;
+    if (kind == HF_REQUEST_ACQUIRE && has_other_map(arbiter, error))
+        return NULL;
+    shard = by_key(arbiter, arbiter->shards, request);
+    hf_assert(shard);
+    if (kind == HF_REQUEST_ACQUIRE && of_session && of_session != shard) {
+        (void)hf_error_set(error, HF_ERR_USAGE,
+                           "the key is in cluster %s, but the session is in "
+                           "cluster %s; use another session for this key",
+                           shard->config.name, of_session->config.name);
+        return NULL;
+    }
+    if (of_session)
+        return of_session;
+    if (request->session.id[0] || arbiter_is_joined(request) ||
+        !by_key(arbiter, shard + 1, request))
+        return shard;
+    (void)hf_error_set(error, HF_ERR_USAGE,
+                       "this concerns several clusters (%s); %s",
+                       shard->config.clusters,
+                       kind == HF_REQUEST_SESSION_OPEN
+                           ? "give the key of the session as \"for_key\""
+                           : "choose one with --cluster");
+    return NULL;
+}
+
+static bool add_forces(struct hf_request *sum, const struct hf_request *part)
+{
+    struct hf_force *all = reallocarray(
+        sum->forces, sum->force_count + part->force_count + 1, sizeof(*all));
+
+    if (!all)
+        return false;
+    sum->forces = all;
+    for (size_t i = 0; i < part->force_count; i++)
+        all[sum->force_count++] = part->forces[i];
+    return true;
+}
+
+static bool add_quotas(struct hf_request *sum, const struct hf_request *part)
+{
+    struct hf_quota_info *all = reallocarray(
+        sum->quotas, sum->quota_count + part->quota_count + 1, sizeof(*all));
+
+    if (!all)
+        return false;
+    sum->quotas = all;
+    for (size_t i = 0; i < part->quota_count; i++)
+        all[sum->quota_count++] = part->quotas[i];
+    return true;
+}
+
+/* The same freeze in several clusters is listed once. */
+static bool add_freezes(struct hf_request *sum, const struct hf_request *part,
+                        size_t clusters)
+{
+    struct hf_freeze *all = reallocarray(
+        sum->freezes, sum->freeze_count + part->freeze_count + 1, sizeof(*all));
+
+    if (!all)
+        return false;
+    sum->freezes = all;
+    for (size_t i = 0; i < part->freeze_count; i++) {
+        const struct hf_freeze *one = &part->freezes[i];
+        size_t at = 0;
+
+        while (at < sum->freeze_count &&
+               (strcmp(all[at].prefix, one->prefix) != 0 ||
+                all[at].until_wall_ms != one->until_wall_ms))
+            at++;
+        if (at == sum->freeze_count) {
+            all[sum->freeze_count++] = *one;
+            all[at].clusters_without = (uint32_t)clusters;
+        }
+        all[at].clusters_without--;
+    }
+    return true;
+}
+
+/* Append the answer in `part` to `sum`, up to the limit for each kind of
+ * record. */
+static bool add_list(struct hf_request *sum, const struct hf_request *part)
+{
+    struct hf_hold_info *all = reallocarray(
+        sum->infos, sum->info_count + part->info_count + 1, sizeof(*all));
+    size_t counts[HF_MIN_HOLD + 1] = {0};
+
+    if (!all)
+        return false;
+    sum->infos = all;
+    for (size_t i = 0; i < sum->info_count; i++)
+        counts[all[i].kind]++;
+    for (size_t i = 0; i < part->info_count; i++) {
+        if (counts[part->infos[i].kind]++ < part->limit)
+            all[sum->info_count++] = part->infos[i];
+        else
+            sum->more = true;
+    }
+    sum->held += part->held;
+    sum->waiting += part->waiting;
+    sum->more = sum->more || part->more;
+    return true;
+}
+
+struct arbiter_shard *arbiter_list_on(const struct arbiter *arbiter,
+                                      struct arbiter_shard *shard,
+                                      struct hf_request *request,
+                                      struct hf_request **sum)
+{
+    if (arbiter->shard_count == 1 || request->cluster[0])
+        return NULL;
+    if (request->answer != HF_ANSWER_DONE) {
+        (void)hf_error_wrap(&request->error, "cluster %s", shard->config.name);
+        return NULL;
+    }
+    if (!*sum)
+        *sum = calloc(1, sizeof(**sum));
+    if (!*sum || !add_list(*sum, request) || !add_forces(*sum, request) ||
+        !add_quotas(*sum, request) ||
+        !add_freezes(*sum, request, arbiter->shard_count)) {
+        request->answer = HF_ANSWER_FAILED;
+        (void)hf_error_set(&request->error, HF_ERR_NOMEM,
+                           "out of memory for the list");
+        return NULL;
+    }
+    hf_request_clear(request);
+    shard = by_key(arbiter, shard + 1, request);
+    if (shard)
+        return shard;
+    request->infos = (*sum)->infos;
+    request->info_count = (*sum)->info_count;
+    request->held = (*sum)->held;
+    request->waiting = (*sum)->waiting;
+    request->more = (*sum)->more;
+    request->forces = (*sum)->forces;
+    request->force_count = (*sum)->force_count;
+    request->freezes = (*sum)->freezes;
+    request->freeze_count = (*sum)->freeze_count;
+    request->quotas = (*sum)->quotas;
+    request->quota_count = (*sum)->quota_count;
+    (*sum)->freezes = NULL;
+    (*sum)->quotas = NULL;
+    (*sum)->forces = NULL;
+    (*sum)->infos = NULL;
+    return NULL;
+}

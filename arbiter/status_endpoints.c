@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What is answered without the lock service: the pages for people and programs
+ * that watch over the arbiter, and requests that may not come any further.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/hex.h"
+#include "arbiter/arbiter.h"
+#include "arbiter/page.h"
+
+enum { PAGE_MAX = 1 << 20, NONCE_BYTES = 16 };
+
+/* The browser executes only what has the nonce of this answer, and speaks only
+ * to this arbiter. */
+#define POLICY                                                                 \
+    "default-src 'none'; script-src 'nonce-%s'; style-src 'nonce-%s'; "        \
+    "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; " \
+    "frame-ancestors 'none'"
+
+struct page {
+    const char *path;
+    const char *type;
+    /* Returns the status. */
+    int (*print)(const struct arbiter *arbiter, const char *nonce,
+                 struct hf_buf *to);
+};
+
+/* ---- pages --------------------------------------------------------------- */
+
+static int print_health(const struct arbiter *arbiter, const char *nonce,
+                        struct hf_buf *to)
+{
+    (void)nonce;
+    (void)arbiter;
+    (void)hf_buf_add_str(to, "ok\n");
+    return 200;
+}
+
+static int print_ready(const struct arbiter *arbiter, const char *nonce,
+                       struct hf_buf *to)
+{
+    struct hf_error why;
+
+    (void)nonce;
+    if (arbiter_is_ready(arbiter, &why)) {
+        (void)hf_buf_add_str(to, "ready\n");
+        return 200;
+    }
+    (void)hf_buf_printf(to, "not ready: %s\n", why.text);
+    return 503;
+}
+
+static int print_metrics(const struct arbiter *arbiter, const char *nonce,
+                         struct hf_buf *to)
+{
+    (void)nonce;
+    (void)arbiter_metrics_print(arbiter, to);
+    return 200;
+}
+
+static int print_openapi(const struct arbiter *arbiter, const char *nonce,
+                         struct hf_buf *to)
+{
+    (void)nonce;
+    (void)arbiter;
+    (void)hf_wire_add_openapi(PACKAGE_VERSION, to);
+    return 200;
+}
+
+static int print_html(const struct arbiter *arbiter, const char *nonce,
+                      struct hf_buf *to)
+{
+    static const char mark[] = "NONCE";
+    const char *at = arbiter_page;
+    const char *next;
+
+    (void)arbiter;
+    while ((next = strstr(at, mark))) {
+        (void)hf_buf_add(to, at, (size_t)(next - at));
+        (void)hf_buf_add_str(to, nonce);
+        at = next + strlen(mark);
+    }
+    (void)hf_buf_add_str(to, at);
+    return 200;
+}
+
+static const struct page pages[] = {
+    {"/", "text/html; charset=utf-8", print_html},
+    {"/healthz", "text/plain; charset=utf-8", print_health},
+    {"/readyz", "text/plain; charset=utf-8", print_ready},
+    {"/metrics", "text/plain; version=0.0.4; charset=utf-8", print_metrics},
+    {"/v1/openapi.json", "application/json", print_openapi},
+};
+
+static void send_page(struct arbiter *arbiter, struct hf_exchange *exchange,
+                      const struct page *page)
+{
+    char policy[512];
+    const struct hf_http_header headers[] = {
+        {"Content-Type", page->type},
+        {"Content-Security-Policy", policy},
+        {"X-Content-Type-Options", "nosniff"},
+        {"Referrer-Policy", "no-referrer"},
+        {"Cache-Control", "no-store"},
+        {NULL, NULL}};
+    uint8_t random[NONCE_BYTES] = {0};
+    char nonce[2 * NONCE_BYTES + 1];
+    struct hf_buf body;
+    int status;
+
+    (void)arbiter->sys->random(arbiter->sys, random, sizeof(random));
+    hf_hex(random, sizeof(random), nonce);
+    (void)snprintf(policy, sizeof(policy), POLICY, nonce, nonce);
+    hf_buf_init(&body, PAGE_MAX);
+    status = page->print(arbiter, nonce, &body);
+    if (body.failed) {
+        status = 503;
+        hf_buf_reset(&body);
+    }
+    hf_exchange_answer(exchange, status, headers, body.data, body.size,
+                       arbiter->now);
+    hf_buf_clear(&body);
+}
+
+/* ---- refusals ------------------------------------------------------------ */
+
+static void refuse(struct arbiter *arbiter, struct hf_exchange *exchange,
+                   int status, enum hf_err code, const char *why)
+{
+    struct hf_http_header headers[] = {
+        {"Content-Type", "application/problem+json"},
+        {NULL, NULL},
+        {NULL, NULL}};
+    struct hf_error error;
+    struct hf_buf body;
+    char after[8];
+    uint8_t jitter = 0;
+
+    if (status == 503) {
+        /* Not all at the same time. */
+        (void)arbiter->sys->random(arbiter->sys, &jitter, sizeof(jitter));
+        (void)snprintf(after, sizeof(after), "%d", 1 + jitter % 8);
+        headers[1] = (struct hf_http_header){"Retry-After", after};
+    }
+    if (status == 405)
+        headers[1] = (struct hf_http_header){"Allow", "GET, HEAD"};
+    arbiter_log_request(arbiter, exchange, status, NULL, why);
+    (void)hf_error_set(&error, code, "%s", why);
+    hf_buf_init(&body, HF_WIRE_ANSWER_MAX);
+    if (hf_wire_add_problem(&error, &status, &body))
+        hf_buf_clear(&body);
+    hf_exchange_answer(exchange, status, headers, body.data, body.size,
+                       arbiter->now);
+    hf_buf_clear(&body);
+}
+
+bool arbiter_is_full(struct arbiter *arbiter, struct hf_exchange *exchange)
+{
+    /* With this one, which may not have any work yet. */
+    if (arbiter->work_count + !exchange->work <= arbiter->work_max)
+        return false;
+    arbiter->metrics.full++;
+    refuse(arbiter, exchange, 503, HF_ERR_UNAVAILABLE,
+           "the arbiter is overloaded and takes no new locks; try again later");
+    return true;
+}
+
+/*
+ * Somebody who forwards the socket to their own machine, to see the page, has a
+ * browser that other web sites can use too. A site that lets its own name lead
+ * to this machine shows itself by that name, which has a dot; one that sends
+ * requests from afar, by the header Origin.
+ */
+static bool is_foreign(const struct hf_exchange *exchange)
+{
+    const char *host = hf_http_header(exchange->request, "Host");
+    const char *origin = hf_http_header(exchange->request, "Origin");
+
+    if (origin) {
+        const char *name = strstr(origin, "://");
+
+        if (!host || !name || strcmp(name + strlen("://"), host) != 0)
+            return true;
+    }
+    return exchange->peer->kind != HF_PEER_TLS && host && strchr(host, '.') &&
+           (strncmp(host, "127.", 4) != 0 ||
+            host[strspn(host, "0123456789.:")]);
+}
+
+bool arbiter_serve_status(struct arbiter *arbiter, struct hf_exchange *exchange)
+{
+    const struct hf_http_message *request = exchange->request;
+
+    if (is_foreign(exchange)) {
+        refuse(arbiter, exchange, 421, HF_ERR_DENIED,
+               "another web site has sent this request; use the name localhost "
+               "with a Unix socket");
+        return true;
+    }
+    for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
+        if (strcmp(request->path, pages[i].path) != 0)
+            continue;
+        if (strcmp(request->method, "GET") == 0 ||
+            strcmp(request->method, "HEAD") == 0)
+            send_page(arbiter, exchange, &pages[i]);
+        else
+            refuse(arbiter, exchange, 405, HF_ERR_USAGE,
+                   "this page can only be read");
+        return true;
+    }
+    if (strcmp(request->path, "/login") == 0 &&
+        strcmp(request->method, "GET") == 0) {
+        struct hf_error error;
+        int status = arbiter_oidc_welcome(arbiter, exchange, &error);
+
+        if (status)
+            refuse(arbiter, exchange, status, error.code, error.text);
+        return true;
+    }
+    /* Whoever opens a session wants a lock. */
+    return hf_wire_kind(request) == HF_REQUEST_SESSION_OPEN &&
+           arbiter_is_full(arbiter, exchange);
+}

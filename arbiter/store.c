@@ -1,0 +1,176 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/store.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "arbiter/log.h"
+#include "arbiter/paths.h"
+#include "service/secret.h"
+#include "store/batch/batch.h"
+#include "store/etcd/etcd.h"
+#include "store/owner/owner.h"
+
+enum { PASSWORD_SIZE = 1024 };
+
+#ifdef ARBITER_HAS_ETCD
+/* The first line of the file. */
+static enum hf_err read_password(const char *path, char to[PASSWORD_SIZE],
+                                 struct hf_error *error)
+{
+    FILE *file = fopen(path, "re");
+    bool is_read;
+
+    if (!file)
+        return hf_error_set_errno(
+            error, errno == EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, errno,
+            "cannot read %s", path);
+    is_read = fgets(to, PASSWORD_SIZE, file) != NULL;
+    (void)fclose(file);
+    if (is_read)
+        to[strcspn(to, "\r\n")] = '\0';
+    return is_read && *to ? HF_ERR_OK
+                          : hf_error_set(error, HF_ERR_CONFIG,
+                                         "%s: there is no password", path);
+}
+
+/* The state file of a cluster, or NULL. One that is too long fails to open. */
+static const char *state_file(const struct arbiter_options *options,
+                              char to[PATH_MAX])
+{
+    const char *folder =
+        options->etcd_state ? options->etcd_state : getenv("STATE_DIRECTORY");
+
+    if (!folder || !*folder) {
+        arbiter_log(ARBITER_WARNING,
+                    "without --etcd-state, this arbiter may not notice data "
+                    "that etcd loses while the arbiter is stopped");
+        return NULL;
+    }
+    snprintf(to, PATH_MAX, "%s/etcd%s%s.json", folder,
+             options->shards.name[0] ? "-" : "", options->shards.name);
+    return to;
+}
+
+static enum hf_err open_cluster(struct hf_sys *sys,
+                                const struct arbiter_options *options,
+                                struct hf_store **store, struct hf_error *error)
+{
+    char password[PASSWORD_SIZE] = "";
+    char state[PATH_MAX];
+    const struct hf_etcd_options etcd = {
+        .state = state_file(options, state),
+        .endpoints = arbiter_cluster(options),
+        .prefix = options->etcd_prefix,
+        .ca = options->etcd_ca,
+        .certificate = options->etcd_certificate,
+        .key = options->etcd_key,
+        .user = options->etcd_user,
+        .password = password,
+        .compact_every = options->etcd_compact_every.span,
+        .quota_bytes = options->etcd_quota.number * 1024 * 1024,
+        .history_bytes = options->etcd_history.number * 1024 * 1024,
+        .allow_unsafe = options->is_unsafe_allowed,
+    };
+    enum hf_err err = HF_ERR_OK;
+
+    if (!options->etcd_user != !options->etcd_password_file)
+        err = hf_error_set(error, HF_ERR_CONFIG,
+                           "etcd: a user needs a password_file, and a "
+                           "password_file a user");
+    if (!err && options->etcd_user)
+        err = read_password(options->etcd_password_file, password, error);
+    if (!err)
+        err = hf_etcd_open(sys, &etcd, store, error);
+    explicit_bzero(password, sizeof(password));
+    if (err)
+        return err;
+    *store = hf_batch_wrap(*store);
+    return *store ? HF_ERR_OK
+                  : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+}
+#else
+static enum hf_err open_cluster(struct hf_sys *sys,
+                                const struct arbiter_options *options,
+                                struct hf_store **store, struct hf_error *error)
+{
+    (void)sys;
+    (void)options;
+    (void)store;
+    return hf_error_set(error, HF_ERR_USAGE,
+                        "store: this arbiter was built without etcd");
+}
+#endif
+
+enum hf_err arbiter_store_open(struct hf_sys *sys,
+                               const struct arbiter_options *options,
+                               struct hf_store **store, struct hf_error *error)
+{
+    char path[PATH_MAX];
+    struct hf_owner_options owner = {.path = path};
+    enum hf_err err;
+
+    if (arbiter_cluster(options))
+        return open_cluster(sys, options, store, error);
+    err = arbiter_database(options, path, error);
+    if (!err)
+        err = hf_owner_open(sys, &owner, store, error);
+    if (!err)
+        arbiter_store_notice(false, "", *store);
+    return err;
+}
+
+void arbiter_store_notice(bool is_cluster, const char *label,
+                          struct hf_store *store)
+{
+    const char *notice = NULL;
+
+#ifdef ARBITER_HAS_ETCD
+    if (is_cluster)
+        notice = hf_etcd_notice(hf_batch_inner(store));
+#endif
+    if (!is_cluster)
+        notice = hf_owner_notice(store);
+    if (notice)
+        arbiter_log(ARBITER_WARNING, "%s%s", label, notice);
+}
+
+enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
+                                 struct hf_sys *sys, struct hf_core_options *to,
+                                 struct hf_error *error)
+{
+    if (!is_cluster)
+        return hf_secret_need(store, sys, to->session_key, error);
+#ifdef ARBITER_HAS_ETCD
+    _Static_assert(sizeof(to->session_key) == HF_ETCD_SECRET_SIZE, "key size");
+    to->session_key_at = hf_etcd_secret(hf_batch_inner(store));
+    if (!hf_secret_wait(store, sys, error))
+        return HF_ERR_OK;
+    if (hf_etcd_is_unusable(hf_batch_inner(store)))
+        return error->code;
+    arbiter_log(ARBITER_ERROR, "%s; starting anyway, and trying again",
+                error->text);
+#endif
+    return HF_ERR_OK;
+}
+
+bool arbiter_store_is_connected(bool is_cluster, const struct hf_store *store)
+{
+#ifdef ARBITER_HAS_ETCD
+    if (is_cluster)
+        return hf_etcd_is_connected(hf_batch_inner(store));
+#endif
+    (void)store;
+    return !is_cluster;
+}
+
+uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store)
+{
+#ifdef ARBITER_HAS_ETCD
+    if (is_cluster)
+        return hf_etcd_commits(hf_batch_inner(store));
+#endif
+    return is_cluster ? 0 : hf_owner_commits(store);
+}

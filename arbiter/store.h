@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The store that the arbiter serves: its own database, or an etcd cluster. */
+#ifndef ARBITER_STORE_H
+#define ARBITER_STORE_H
+
+#include "base/sys.h"
+#include "arbiter/config.h"
+#include "core/core.h"
+#include "store/store.h"
+
+/* Errors: those of hf_owner_open and hf_etcd_open, and CONFIG. */
+enum hf_err arbiter_store_open(struct hf_sys *sys,
+                               const struct arbiter_options *options,
+                               struct hf_store **store, struct hf_error *error);
+/* Log what the store has to say, after `label`. `is_cluster`: it is on etcd. */
+void arbiter_store_notice(bool is_cluster, const char *label,
+                          struct hf_store *store);
+/* Set the session key in `to`. Blocks for some seconds at most. A cluster that
+ * is only away is no error. Errors: those of hf_secret_need. */
+enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
+                                 struct hf_sys *sys, struct hf_core_options *to,
+                                 struct hf_error *error);
+/* False: the session key may be outdated. */
+bool arbiter_store_is_connected(bool is_cluster, const struct hf_store *store);
+/* How many commits have written something since the store was opened. */
+uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store);
+
+#endif

@@ -1,0 +1,94 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "client/call.h"
+#include "client/open.h"
+#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/process.h"
+
+/* Completion must not make the user wait any longer for the store. */
+#define QUIET_GATE_LIMIT hf_span_ms(500)
+
+/* Print what the store found and repaired. */
+static void tell_notices(struct lockctl *ctl)
+{
+    const char *notice;
+
+    while ((notice = hf_open_notice(ctl->transport))) {
+        if (!ctl->is_quiet)
+            lockctl_note("note: %s", notice);
+    }
+}
+
+enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
+                         struct hf_error *error)
+{
+    const struct hf_open_options options = {
+        .store = ctl->options.store,
+        .classes = ctl->options.classes,
+        .read_only = read_only,
+        /* A dry run must fail where the real one would. */
+        .is_strict = ctl->options.is_dry_run,
+        .gate_limit = ctl->is_quiet ? QUIET_GATE_LIMIT : hf_span_ms(0),
+    };
+    enum hf_err err;
+
+    err = hf_open(&ctl->sys, &options, &ctl->transport, error);
+    if (err)
+        return err;
+    tell_notices(ctl);
+    if (ctl->options.cluster && ctl->transport->is_file)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "--cluster needs an arbiter, but the store is %s",
+                            ctl->transport->place);
+    /* A misspelled path would otherwise look like a store without locks. */
+    if (read_only && !ctl->is_quiet && ctl->transport->is_file &&
+        access(ctl->transport->place, F_OK) && errno == ENOENT)
+        lockctl_note("no store at %s: nothing has been locked there",
+                     ctl->transport->place);
+    return HF_ERR_OK;
+}
+
+void lockctl_close(struct lockctl *ctl)
+{
+    if (ctl->transport)
+        ctl->transport->ops->close(ctl->transport);
+    ctl->transport = NULL;
+}
+
+/* An arbiter knows only leases. Of jobs on this host, we can see more. */
+static void look_at_processes(struct hf_request *request)
+{
+    for (size_t i = 0; i < request->info_count; i++) {
+        struct hf_hold_info *info = &request->infos[i];
+        struct process_tree tree;
+
+        if (info->kind == HF_MIN_HOLD)
+            continue;
+        process_tree_read(&info->who, info->age_ms, &tree);
+        if (tree.count > 0 && !tree.has_lost_holder)
+            info->proof = HF_PROOF_LIVES;
+    }
+}
+
+void lockctl_address(const struct lockctl *ctl, struct hf_request *request)
+{
+    if (ctl->options.cluster)
+        (void)snprintf(request->cluster, sizeof(request->cluster), "%s",
+                       ctl->options.cluster);
+}
+
+enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
+                        struct hf_error *error)
+{
+    enum hf_err err;
+
+    lockctl_address(ctl, request);
+    err = hf_ask(&ctl->sys, ctl->transport, request, error);
+    if (!err && !ctl->transport->is_file)
+        look_at_processes(request);
+    tell_notices(ctl);
+    return err;
+}

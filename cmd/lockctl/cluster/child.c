@@ -1,0 +1,200 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockctl/cluster/child.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+static void isolate(void)
+{
+    static const char *const starts[] = {"ETCD",    "HOLDFAST_",     "LOCK_",
+                                         "LISTEN_", "NOTIFY_SOCKET", NULL};
+    char **to = environ;
+
+    for (char **from = environ; *from; from++) {
+        const char *const *start = starts;
+
+        while (*start && strncmp(*from, *start, strlen(*start)) != 0)
+            start++;
+        if (!*start)
+            *to++ = *from;
+    }
+    *to = NULL;
+}
+
+static void exec_ours(char *const *argv)
+{
+    char self[PATH_MAX] = "";
+    char path[2 * PATH_MAX];
+    char *slash = NULL;
+
+    if (readlink("/proc/self/exe", self, sizeof(self) - 1) > 0)
+        slash = strrchr(self, '/');
+    if (slash) {
+        *slash = '\0';
+        snprintf(path, sizeof(path), "%s/%s", self, argv[0]);
+        execv(path, argv);
+    }
+    snprintf(path, sizeof(path), "%s/%s", HELPER_FOLDER, argv[0]);
+    execv(path, argv);
+}
+
+static pid_t start(const struct child *child, const char *const *argv, int out,
+                   int log)
+{
+    char *const *words = (char *const *)(uintptr_t)argv;
+    pid_t parent = getpid();
+    pid_t pid = fork();
+    int in;
+
+    if (pid != 0)
+        return pid;
+    in = child->in ? child->in : open("/dev/null", O_RDONLY | O_CLOEXEC);
+    if (prctl(PR_SET_PDEATHSIG, SIGKILL) || getppid() != parent || in < 0 ||
+        lseek(in, 0, SEEK_SET) < 0 || dup2(in, STDIN_FILENO) < 0 ||
+        dup2(out, STDOUT_FILENO) < 0 || dup2(log, STDERR_FILENO) < 0)
+        _exit(126);
+    if (child->is_isolated)
+        isolate();
+    if (child->is_ours)
+        exec_ours(words);
+    execvp(words[0], words);
+    dprintf(STDERR_FILENO, "%s; is it installed, and in PATH?\n",
+            strerror(errno));
+    _exit(127);
+}
+
+static int status_of(pid_t pid)
+{
+    int status;
+
+    while (waitpid(pid, &status, 0) < 0) {
+        if (errno != EINTR)
+            return -1;
+    }
+    return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
+pid_t child_start(const struct child *child, const char *const *argv)
+{
+    return start(child, argv, child->out, child->out);
+}
+
+void child_stop(pid_t pid)
+{
+    if (pid > 0 && kill(pid, SIGKILL) == 0)
+        (void)status_of(pid);
+}
+
+void child_add_quoted(struct hf_buf *to, const char *before, const char *text)
+{
+    (void)hf_buf_printf(to, "%s'", before);
+    for (; *text; text++) {
+        if (*text == '\'')
+            (void)hf_buf_add_str(to, "'\\''");
+        else
+            (void)hf_buf_add(to, text, 1);
+    }
+    (void)hf_buf_add(to, "'", 1);
+}
+
+/* Without the newlines at the end. */
+static void read_text(int fd, off_t from, char *to, size_t room)
+{
+    ssize_t size = pread(fd, to, room - 1, from);
+
+    while (size > 0 && to[size - 1] == '\n')
+        size--;
+    to[size > 0 ? size : 0] = '\0';
+}
+
+enum hf_err child_explain(const char *name, int log, struct hf_error *error)
+{
+    char text[4096];
+    off_t from = lseek(log, 0, SEEK_END) - (off_t)sizeof(text) + 1;
+    const char *line;
+
+    read_text(log, from > 0 ? from : 0, text, sizeof(text));
+    line = strrchr(text, '\n');
+    line = line ? line + 1 : text;
+    return hf_error_set(error, HF_ERR_UNAVAILABLE, "%s: %.500s", name,
+                        *line ? line : "failed without a message");
+}
+
+/* Files, not pipes: a daemon that the child starts may keep them open. */
+enum hf_err child_run(struct child *child, const char *const *argv,
+                      struct hf_error *error)
+{
+    int out = memfd_create("out", MFD_CLOEXEC);
+    int log = memfd_create("log", MFD_CLOEXEC);
+    enum hf_err err = HF_ERR_OK;
+    pid_t pid = -1;
+
+    child->status = -1;
+    child->text[0] = '\0';
+    if (out >= 0 && log >= 0)
+        pid = start(child, argv, child->out ? child->out : out, log);
+    if (pid < 0) {
+        err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                 "cannot start %s", argv[0]);
+    } else {
+        child->status = status_of(pid);
+        read_text(out, 0, child->text, sizeof(child->text));
+        if (child->status != 0)
+            err = child_explain(argv[0], log, error);
+    }
+    if (out >= 0)
+        close(out);
+    if (log >= 0)
+        close(log);
+    return err;
+}
+
+/* The cleaner waits for the end of a pipe. It may need a second try, because
+ * children of a killed lockctl write until they have died. */
+enum hf_err scratch_init(struct scratch *scratch, struct hf_error *error)
+{
+    const char *top = getenv("TMPDIR");
+    int ends[2];
+
+    if (!top || *top != '/')
+        top = "/var/tmp";
+    snprintf(scratch->path, sizeof(scratch->path), "%s/lockctl.XXXXXX", top);
+    if (!mkdtemp(scratch->path) || pipe2(ends, O_CLOEXEC))
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot make a folder in %s (TMPDIR)", top);
+    scratch->cleaner = fork();
+    if (scratch->cleaner == 0) {
+        if (setsid() >= 0 && dup2(ends[0], STDIN_FILENO) >= 0)
+            execl("/bin/sh", "sh", "-c",
+                  "trap '' TERM; read -r line; rm -rf \"$0\" 2>/dev/null || "
+                  "{ sleep 2; rm -rf \"$0\"; }",
+                  scratch->path, (char *)NULL);
+        _exit(127);
+    }
+    close(ends[0]);
+    scratch->pipe = ends[1];
+    if (scratch->cleaner > 0)
+        return HF_ERR_OK;
+    close(ends[1]);
+    (void)rmdir(scratch->path);
+    return hf_error_set(error, HF_ERR_UNAVAILABLE, "cannot start a process");
+}
+
+void scratch_clear(struct scratch *scratch)
+{
+    if (scratch->cleaner <= 0)
+        return;
+    close(scratch->pipe);
+    (void)status_of(scratch->cleaner);
+    scratch->cleaner = 0;
+}

@@ -1,0 +1,326 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockctl/cluster/config.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/duration.h"
+#include "client/open.h"
+#include "cmd/lockctl/cluster/blob.h"
+
+#define DEFAULT_FILE "/etc/holdfast/clusters.yaml"
+/* With only one, two runs at once could remove each other's snapshot. */
+enum { KEEP_LEAST = 2, KEEP_DEFAULT = 100, KEEP_MOST = 1000000 };
+
+struct setting {
+    const char *name; /* NULL ends a list */
+    const char **to;  /* NULL: not a text; the caller reads it */
+    bool is_required;
+};
+
+static const char *given_file(void)
+{
+    const char *file = getenv("HOLDFAST_CLUSTERS");
+
+    return file && *file ? file : NULL;
+}
+
+bool cluster_config_file_exists(void)
+{
+    return given_file() || access(DEFAULT_FILE, F_OK) == 0 || errno != ENOENT;
+}
+
+static enum hf_err parse_file(struct hf_yaml *yaml, struct hf_error *error)
+{
+    const char *path = given_file();
+    char text[HF_YAML_BYTES_MAX + 1];
+    struct stat status;
+    bool has_failed;
+    size_t size;
+    FILE *file;
+
+    if (!path)
+        path = DEFAULT_FILE;
+    file = fopen(path, "re");
+    if (!file)
+        return hf_error_set_errno(
+            error, HF_ERR_CONFIG, errno,
+            "cannot read %s, which lockctl-cluster(8) describes", path);
+    size = fread(text, 1, sizeof(text), file);
+    has_failed = fstat(fileno(file), &status) || ferror(file);
+    (void)fclose(file);
+    if (has_failed)
+        return hf_error_set(error, HF_ERR_CONFIG, "cannot read %s", path);
+    if (status.st_mode & (S_IWGRP | S_IWOTH))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "others can write to %s; run chmod go-w on it",
+                            path);
+    return hf_yaml_parse(yaml, path, text, size, error);
+}
+
+static bool is_text(const struct hf_yaml_node *node)
+{
+    return node->kind == HF_YAML_SCALAR && node->size &&
+           node->size <= PLACE_SIZE_MAX;
+}
+
+static enum hf_err read_settings(const struct hf_yaml *yaml,
+                                 const struct hf_yaml_node *map,
+                                 const struct setting *settings,
+                                 struct hf_error *error)
+{
+    size_t size = strspn(map->name, "abcdefghijklmnopqrstuvwxyz"
+                                    "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
+    const struct setting *setting;
+
+    if (map->kind != HF_YAML_MAP || !size || size > 63 || map->name[size] ||
+        map->name[0] == '.')
+        return hf_yaml_error(yaml, map->name_mark, error,
+                             "expected a name with settings below it; see "
+                             "lockctl-cluster(8)");
+    for (const struct hf_yaml_node *node = map->first; node;
+         node = node->next) {
+        setting = settings;
+        while (setting->name && strcmp(setting->name, node->name) != 0)
+            setting++;
+        if (!setting->name)
+            return hf_yaml_error(yaml, node->name_mark, error,
+                                 "unknown setting %s; see lockctl-cluster(8)",
+                                 node->name);
+        if (setting->to && !is_text(node))
+            return hf_yaml_error(yaml, node->mark, error,
+                                 "%s takes a text of 1 to %d bytes", node->name,
+                                 PLACE_SIZE_MAX);
+        if (setting->to)
+            *setting->to = node->text;
+    }
+    for (setting = settings; setting->name; setting++) {
+        if (setting->is_required && !hf_yaml_find(map, setting->name))
+            return hf_yaml_error(yaml, map->name_mark, error,
+                                 "%s needs the setting %s", map->name,
+                                 setting->name);
+    }
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_members(struct cluster_config *config,
+                                const struct hf_yaml_node *map,
+                                struct hf_error *error)
+{
+    if (map->kind != HF_YAML_MAP || !map->count ||
+        map->count > CLUSTER_MEMBERS_MAX)
+        return hf_yaml_error(&config->yaml, map->mark, error,
+                             "members takes 1 to %d names with their settings",
+                             CLUSTER_MEMBERS_MAX);
+    for (const struct hf_yaml_node *node = map->first; node;
+         node = node->next) {
+        struct cluster_config_member *member = &config->members[config->member_count++];
+        const struct setting settings[] = {
+            {"client", &member->client, true},
+            {"peer", &member->peer, true},
+            {"data", &member->data, true},
+            {"ssh", &member->ssh, false},
+            {NULL, NULL, false},
+        };
+
+        member->name = node->name;
+        if (read_settings(&config->yaml, node, settings, error))
+            return error->code;
+        if (member->data[0] != '/')
+            return hf_yaml_error(&config->yaml, node->mark, error,
+                                 "data takes an absolute path");
+    }
+    return HF_ERR_OK;
+}
+
+static enum hf_err check_place(const struct cluster_config *config,
+                               const struct hf_yaml_node *node,
+                               struct hf_error *error)
+{
+    if (is_text(node) && (node->text[0] == '/' ||
+                          strncmp(node->text, "s3://", strlen("s3://")) == 0))
+        return HF_ERR_OK;
+    return hf_yaml_error(&config->yaml, node->mark, error,
+                         "expected an absolute path or s3://BUCKET/PREFIX");
+}
+
+static enum hf_err read_witnesses(struct cluster_config *config,
+                                  const struct hf_yaml_node *list,
+                                  struct hf_error *error)
+{
+    if (!list) {
+        config->witnesses[config->witness_count++] = config->snapshots;
+        return HF_ERR_OK;
+    }
+    if (list->kind != HF_YAML_LIST || !list->count ||
+        list->count > CLUSTER_WITNESSES_MAX)
+        return hf_yaml_error(&config->yaml, list->mark, error,
+                             "witnesses takes a list of 1 to %d places",
+                             CLUSTER_WITNESSES_MAX);
+    for (const struct hf_yaml_node *node = list->first; node;
+         node = node->next) {
+        if (check_place(config, node, error))
+            return error->code;
+        config->witnesses[config->witness_count++] = node->text;
+    }
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_keep(struct cluster_config *config, const struct hf_yaml_node *node,
+                             struct hf_error *error)
+{
+    config->keep = config->snapshots[0] == '/' ? KEEP_DEFAULT : 0;
+    if (!node)
+        return HF_ERR_OK;
+    if (!config->keep)
+        return hf_yaml_error(
+            &config->yaml, node->name_mark, error,
+            "keep is for a folder; in S3, use a lifecycle rule");
+    if (is_text(node) && !node->text[strspn(node->text, "0123456789")]) {
+        config->keep = strtoul(node->text, NULL, 10);
+        if (config->keep >= KEEP_LEAST && config->keep <= KEEP_MOST)
+            return HF_ERR_OK;
+    }
+    return hf_yaml_error(&config->yaml, node->mark, error,
+                         "keep takes a number from %d to %d", KEEP_LEAST,
+                         KEEP_MOST);
+}
+
+static enum hf_err read_entry(struct cluster_config *config, const struct hf_yaml_node *map,
+                              struct hf_error *error)
+{
+    const char *ttl = "";
+    const struct setting settings[] = {
+        {"snapshots", &config->snapshots, true},
+        {"longest_ttl", &ttl, true},
+        {"members", NULL, true},
+        {"witnesses", NULL, false},
+        {"keep", NULL, false},
+        {"start", &config->start, false},
+        {"prefix", &config->prefix, false},
+        {"ca", &config->ca, false},
+        {"certificate", &config->certificate, false},
+        {"key", &config->key, false},
+        {NULL, NULL, false},
+    };
+
+    config->name = map->name;
+    /* A member is ready only when most of the others have started. */
+    config->start = "systemctl start --no-block etcd";
+    config->prefix = "/holdfast/";
+    if (read_settings(&config->yaml, map, settings, error) ||
+        check_place(config, hf_yaml_find(map, "snapshots"), error) ||
+        read_keep(config, hf_yaml_find(map, "keep"), error) ||
+        read_members(config, hf_yaml_find(map, "members"), error))
+        return error->code;
+    if (hf_duration_parse(ttl, &config->longest_ttl, error))
+        return hf_yaml_error(&config->yaml,
+                             hf_yaml_find(map, "longest_ttl")->mark, error,
+                             "longest_ttl takes a time such as 90s or 5m");
+    return read_witnesses(config, hf_yaml_find(map, "witnesses"), error);
+}
+
+enum hf_err cluster_config_read(struct cluster_config *config, const char *name,
+                      struct hf_error *error)
+{
+    enum hf_err err = parse_file(&config->yaml, error);
+    const struct hf_yaml_node *root = config->yaml.root;
+    const struct hf_yaml_node *entry;
+
+    if (err)
+        return err;
+    if (root->kind != HF_YAML_MAP || !root->first)
+        return hf_yaml_error(&config->yaml, root->mark, error,
+                             "expected the name of a cluster; see "
+                             "lockctl-cluster(8)");
+    if (!name && root->count > 1)
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "%s has several clusters; choose one with --cluster",
+            config->yaml.file);
+    entry = name ? hf_yaml_find(root, name) : root->first;
+    if (!entry)
+        return hf_error_set(error, HF_ERR_USAGE, "%s has no cluster \"%s\"",
+                            config->yaml.file, name);
+    return read_entry(config, entry, error);
+}
+
+void cluster_config_clear(struct cluster_config *config)
+{
+    hf_yaml_clear(&config->yaml);
+}
+
+enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
+                         const struct cluster_config_member *member, struct child *child,
+                         const char *const *words, struct hf_error *error)
+{
+    char urls[CLUSTER_MEMBERS_MAX * (PLACE_SIZE_MAX + 1)] = "";
+    const char *const options[][3] = {
+        {"--endpoints", urls, "ETCDCTL_ENDPOINTS"},
+        {"--cacert", config->ca, "ETCDCTL_CACERT"},
+        {"--cert", config->certificate, "ETCDCTL_CERT"},
+        {"--key", config->key, "ETCDCTL_KEY"},
+    };
+    const char *argv[16] = {"etcdctl"};
+    size_t count = 1;
+
+    for (size_t i = 0; i < config->member_count; i++) {
+        size_t size = strlen(urls);
+
+        if (!member || member == &config->members[i])
+            snprintf(urls + size, sizeof(urls) - size, "%s%s", size ? "," : "",
+                     config->members[i].client);
+    }
+    for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++) {
+        if (!options[i][1])
+            continue;
+        argv[count++] = options[i][0];
+        argv[count++] = options[i][1];
+        /* etcdctl refuses an option that the environment has too. */
+        (void)unsetenv(options[i][2]);
+    }
+    for (; *words; words++) {
+        hf_assert(count + 1 < sizeof(argv) / sizeof(*argv));
+        argv[count++] = *words;
+    }
+    (void)unsetenv("ETCDCTL_WRITE_OUT"); /* callers read the plain format */
+    child->is_isolated = config->is_scratch;
+    if (!child_run(child, argv, error))
+        return HF_ERR_OK;
+    if (strstr(error->text, "etcdserver: user name is empty") ||
+        strstr(error->text, "etcdserver: authentication failed") ||
+        strstr(error->text, "etcdserver: permission denied"))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s; check ETCDCTL_USER and ETCDCTL_PASSWORD",
+                            error->text);
+    return error->code;
+}
+
+enum hf_err cluster_config_epoch(const struct cluster_config *config, struct lockctl *ctl,
+                       struct hf_epoch_info *info, struct hf_error *error)
+{
+    struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW, .now = true};
+    enum hf_err err;
+
+    lockctl_close(ctl);
+    if (!hf_store_is_remote(&ctl->sys, ctl->options.store))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "this command needs an arbiter; give its socket "
+                            "with --store=unix:PATH");
+    err = lockctl_open(ctl, true, error);
+    if (!err)
+        err = lockctl_call(ctl, &show, error);
+    *info = show.epoch;
+    hf_request_clear(&show);
+    if (!err && (!info->checks.members ||
+                 (info->exists && strcmp(info->name, config->name) != 0)))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s does not serve an etcd cluster named %s; see "
+                            "lockctl cluster status",
+                            ctl->transport->place, config->name);
+    return err;
+}

@@ -1,0 +1,461 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lockctl epoch advance --why TEXT: ends everything that is held. It first
+ * shows what that is, and continues only after the user has typed the number of
+ * the current epoch. lockctl cluster init NAME is the advance to the first one.
+ */
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "client/call.h"
+#include "cmd/lockctl/cluster/epoch.h"
+#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/cluster/snapshot.h"
+#include "cmd/lockctl/cluster/witness.h"
+
+/* Time between two progress messages. */
+#define PROGRESS_EVERY hf_span_ms(5000)
+/* The plan lists no more holds than this. */
+enum { NAMED_MAX = 50 };
+
+struct advancing {
+    struct lockctl *ctl;
+    const char *name; /* cluster init; otherwise NULL */
+    struct hf_request show;
+    struct hf_request list;
+    struct hf_request advance;
+    size_t holds;
+    size_t waiters;
+    const struct cluster_config *config; /* `own_site`, or that of a restore */
+    struct cluster_config own_site;
+    struct witnesses witnesses;
+    int64_t own_wait_ms; /* for leases that the arbiters have not seen */
+};
+
+static void count(struct advancing *advancing)
+{
+    size_t i;
+
+    for (i = 0; i < advancing->list.info_count; i++) {
+        if (advancing->list.infos[i].kind == HF_WAITER)
+            advancing->waiters++;
+        else if (hold_is_hold(&advancing->list.infos[i]))
+            advancing->holds++;
+    }
+}
+
+/* The arbiter decides this; here it is only announced. */
+static bool lacks_witness(const struct advancing *advancing)
+{
+    const struct hf_store_checks *checks = &advancing->show.epoch.checks;
+    const struct lockctl_options *options = &advancing->ctl->options;
+
+    return checks->failed[0] && !checks->witness_here &&
+           !checks->witness_sealer && !advancing->witnesses.highest &&
+           !options->above.number && !options->is_unwitnessed;
+}
+
+/* Print what would end and how long the command would wait, for people. */
+static void print_plan(const struct advancing *advancing, struct hf_buf *to)
+{
+    const struct hf_epoch_info *info = &advancing->show.epoch;
+    size_t named = 0;
+    size_t i;
+
+    epoch_text(to, advancing->ctl->transport->place, info);
+    witnesses_text(&advancing->witnesses, to);
+    (void)hf_buf_printf(to,
+                        "\nAn advance ends %zu hold%s and removes %zu "
+                        "waiter%s from the queues%s%s\n",
+                        advancing->holds, advancing->holds == 1 ? "" : "s",
+                        advancing->waiters, advancing->waiters == 1 ? "" : "s",
+                        advancing->list.more ? ", and more" : "",
+                        advancing->holds > 0 ? ":" : ".");
+    for (i = 0; i < advancing->list.info_count; i++) {
+        const struct hf_hold_info *hold = &advancing->list.infos[i];
+
+        if (!hold_is_hold(hold))
+            continue;
+        if (++named > NAMED_MAX) {
+            (void)hf_buf_add_str(to, "  ...\n");
+            break;
+        }
+        (void)hf_buf_printf(to, "  %s, %s, pid %" PRIu32 ", %s, for %s\n",
+                            hold->key, hold->who.host, hold->who.pid,
+                            hold_state_name(hold_state_of(hold)),
+                            age_print(hold->age_ms).text);
+    }
+    if (info->checks.members || advancing->ctl->options.above.number)
+        (void)hf_buf_printf(to, "It chooses epoch %" PRIu32 ".\n", info->next);
+    if (lacks_witness(advancing))
+        (void)hf_buf_add_str(to,
+                             "No witness knows whether that epoch was used "
+                             "before: it needs --above or --unwitnessed.\n");
+    if (info->longest_lease_ms <= 0)
+        (void)hf_buf_add_str(to, "It does not wait: there is no lease that a "
+                                 "holder may still rely on.\n");
+    else if (advancing->ctl->options.is_now)
+        (void)hf_buf_printf(
+            to,
+            "Without --now it would wait %s for leases to expire. With --now, "
+            "the jobs of current holders may keep writing.\n",
+            age_print(info->longest_lease_ms).text);
+    else
+        (void)hf_buf_printf(to,
+                            "It waits %s, until the last lease that a holder "
+                            "may rely on has expired.\n",
+                            age_print(info->longest_lease_ms).text);
+}
+
+static void print_json(const struct advancing *advancing, const char *outcome,
+                       const struct hf_epoch_info *info)
+{
+    struct hf_buf *to = &advancing->ctl->out;
+    struct hf_json json;
+    size_t i;
+
+    hf_json_begin(&json, to);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "store", advancing->ctl->transport->place);
+    hf_json_text(&json, "outcome", outcome);
+    epoch_json(&json, info);
+    witnesses_json(&advancing->witnesses, &json);
+    hf_json_i64(&json, "waits_ms",
+                advancing->ctl->options.is_now
+                    ? 0
+                    : advancing->show.epoch.longest_lease_ms);
+    hf_json_array(&json, "ends");
+    for (i = 0; i < advancing->list.info_count; i++) {
+        const struct hf_hold_info *hold = &advancing->list.infos[i];
+
+        if (!hold_is_hold(hold))
+            continue;
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "key", hold->key);
+        hold_json(&json, hold, 0);
+        hf_json_object_end(&json);
+    }
+    hf_json_array_end(&json);
+    hf_json_u64(&json, "ends_waiters", advancing->waiters);
+    hf_json_bool(&json, "more", advancing->list.more);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(to, "\n", 1);
+}
+
+/* Show the plan on standard error, and ask for the number of the epoch. */
+static enum hf_err confirm(const struct advancing *advancing,
+                           struct hf_error *error)
+{
+    const char *what =
+        advancing->name ? "name of the cluster" : "current epoch";
+    char expected[HF_HOST_SIZE];
+    char typed[2 * HF_HOST_SIZE];
+    struct hf_buf plan;
+
+    if (advancing->ctl->options.is_yes)
+        return HF_ERR_OK;
+    if (!isatty(STDIN_FILENO))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "%s: "
+                            "without a terminal it needs --yes (--dry-run "
+                            "shows what it would do); nothing was changed",
+                            advancing->name
+                                ? "cluster init asks for the name again"
+                                : "epoch advance ends everything that is held");
+    hf_buf_init(&plan, 1 << 20);
+    print_plan(advancing, &plan);
+    if (!plan.failed)
+        fputs(plan.data, stderr);
+    hf_buf_clear(&plan);
+    if (advancing->name)
+        snprintf(expected, sizeof(expected), "%s", advancing->name);
+    else
+        snprintf(expected, sizeof(expected), "%" PRIu32,
+                 advancing->show.epoch.epoch);
+    fprintf(stderr, "To continue, type the %s%s: ",
+            advancing->name ? "" : "number of the ", what);
+    (void)fflush(stderr);
+    if (!fgets(typed, sizeof(typed), stdin))
+        typed[0] = '\0';
+    typed[strcspn(typed, "\n")] = '\0';
+    if (strcmp(typed, expected) != 0)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "the %s is %s: nothing was changed", what,
+                            expected);
+    return HF_ERR_OK;
+}
+
+void epoch_who_asks(char to[HF_HOST_SIZE])
+{
+    char host[HF_HOST_SIZE] = "";
+    struct user_text user = user_print(geteuid());
+
+    if (gethostname(host, sizeof(host)))
+        host[0] = '\0';
+    host[sizeof(host) - 1] = '\0';
+    snprintf(to, HF_HOST_SIZE, "%.20s on %.40s", user.text, host);
+}
+
+/* Claim the next epoch at the witnesses, and ask the arbiter for that one. */
+static enum hf_err claim(struct advancing *advancing, struct hf_error *error)
+{
+    struct hf_sys *sys = &advancing->ctl->sys;
+    uint32_t next = advancing->show.epoch.next;
+    struct hf_time end =
+        hf_time_add(sys->steady(sys), hf_span_ms(advancing->own_wait_ms));
+
+    if (!advancing->witnesses.count || lacks_witness(advancing))
+        return HF_ERR_OK;
+    while (!advancing->ctl->options.is_now &&
+           !hf_time_reached(end, sys->steady(sys)))
+        (void)poll(NULL, 0, 100);
+    advancing->advance.epoch.above = next - 1;
+    return witnesses_claim(&advancing->witnesses, next, error);
+}
+
+static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
+{
+    struct lockctl *ctl = advancing->ctl;
+    struct hf_request *request = &advancing->advance;
+    int64_t waits_ms = advancing->show.epoch.longest_lease_ms;
+    struct hf_time end;
+    struct hf_time next;
+
+    request->epoch.revision = advancing->show.epoch.revision;
+    request->epoch.above = (uint32_t)ctl->options.above.number;
+    request->epoch.unwitnessed = ctl->options.is_unwitnessed;
+    request->now = ctl->options.is_now;
+    if (advancing->name)
+        snprintf(request->epoch.name, sizeof(request->epoch.name), "%s",
+                 advancing->name);
+    epoch_who_asks(request->epoch.by);
+    if (ctl->options.why)
+        snprintf(request->epoch.why, sizeof(request->epoch.why), "%s",
+                 ctl->options.why);
+    if (!request->now && waits_ms > 0)
+        lockctl_note("sealing the store, then waiting %s for leases to expire. "
+                     "If this is interrupted, the store stays sealed: run it "
+                     "again",
+                     age_print(waits_ms).text);
+    end = hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(waits_ms));
+    lockctl_close(ctl);
+    if (claim(advancing, error) || lockctl_open(ctl, false, error))
+        return error->code;
+    lockctl_address(ctl, request);
+    hf_call_begin(&ctl->sys, ctl->transport, request);
+    next = ctl->sys.steady(&ctl->sys);
+    for (;;) {
+        struct hf_span left;
+
+        next = hf_time_add(next, PROGRESS_EVERY);
+        if (hf_call_wait(&ctl->sys, ctl->transport, request, next))
+            break;
+        left = hf_time_since(end, ctl->sys.steady(&ctl->sys));
+        lockctl_note("sealed; %s left",
+                     age_print(left.ns > 0 ? left.ns / 1000000 : 0).text);
+    }
+    if (request->answer == HF_ANSWER_FAILED) {
+        *error = request->error;
+        return error->code;
+    }
+    /* It is higher than the claim if an arbiter has sealed in between. */
+    if (witnesses_tell(&advancing->witnesses, request->epoch.epoch, error))
+        return hf_error_wrap(error, "the epoch has been advanced");
+    return HF_ERR_OK;
+}
+
+static enum hf_err ask_witnesses(struct advancing *advancing,
+                                 struct hf_error *error)
+{
+    struct hf_epoch_info *info = &advancing->show.epoch;
+    const struct hf_store_checks *checks = &info->checks;
+    struct witnesses *witnesses = &advancing->witnesses;
+    int64_t ttl_ms;
+
+    if (!advancing->config) {
+        advancing->config = &advancing->own_site;
+        if (witnesses_site(&advancing->own_site,
+                           advancing->name ? advancing->name : info->name,
+                           error))
+            return error->code;
+    }
+    witnesses_read(witnesses, advancing->config,
+                   advancing->ctl->options.is_unwitnessed);
+    if (info->next <= witnesses->highest)
+        info->next = witnesses->highest + 1;
+    witnesses->must_remember = checks->failed[0] != '\0';
+    /* An arbiter that knows the last epoch can have missed its last holders. */
+    ttl_ms = advancing->config->longest_ttl.ns / 1000000;
+    if (checks->failed[0] || (advancing->name && witnesses->highest))
+        advancing->own_wait_ms = ttl_ms + ttl_ms / 100;
+    if (info->longest_lease_ms < advancing->own_wait_ms)
+        info->longest_lease_ms = advancing->own_wait_ms;
+    return witnesses_check(witnesses, error);
+}
+
+/* Find out what would end, before the store is opened for writing. */
+static enum hf_err look(struct advancing *advancing, struct hf_error *error)
+{
+    struct lockctl *ctl = advancing->ctl;
+    struct hf_map_info info;
+
+    if (lockctl_open(ctl, true, error))
+        return error->code;
+    /* If the arbiter has several clusters, the name says which one. */
+    if (advancing->name && !ctl->options.cluster &&
+        !lockctl_map(ctl, "", &info, error) && info.config.clusters[0])
+        ctl->options.cluster = advancing->name;
+    if (lockctl_call(ctl, &advancing->show, error) ||
+        lockctl_call(ctl, &advancing->list, error))
+        return error->code;
+    count(advancing);
+    if (advancing->show.epoch.next <= ctl->options.above.number)
+        advancing->show.epoch.next = (uint32_t)ctl->options.above.number + 1;
+    if (!advancing->name && !advancing->show.epoch.exists &&
+        advancing->show.epoch.sealed)
+        return hf_error_set(error, HF_ERR_SEALED,
+                            "%s: the cluster is empty; restore it, or start it "
+                            "with lockctl cluster init NAME",
+                            ctl->transport->place);
+    if (advancing->name &&
+        (advancing->show.epoch.epoch || !advancing->show.epoch.sealed))
+        return hf_error_set(
+            error, HF_ERR_NOT_HELD,
+            "%s is not an empty cluster: nothing was changed; "
+            "%s",
+            ctl->transport->place,
+            ctl->transport->is_file
+                ? "give the arbiter's socket with --store=unix:PATH"
+                : "see lockctl epoch show");
+    if (!advancing->show.epoch.exists && !advancing->show.epoch.sealed)
+        return hf_error_set(error, HF_ERR_NOT_HELD,
+                            "%s: nothing has been locked here, so there is no "
+                            "epoch to advance",
+                            ctl->transport->place);
+    return advancing->show.epoch.checks.members
+               ? ask_witnesses(advancing, error)
+               : HF_ERR_OK;
+}
+
+static int look_and_advance(struct advancing *advancing)
+{
+    struct lockctl *ctl = advancing->ctl;
+    struct hf_error error;
+
+    if (look(advancing, &error))
+        return lockctl_fail(&error);
+    if (ctl->options.is_dry_run) {
+        if (ctl->options.is_json)
+            print_json(advancing,
+                       lacks_witness(advancing) ? "needs-witness"
+                                                : "would-advance",
+                       &advancing->show.epoch);
+        else
+            print_plan(advancing, &ctl->out);
+        return 0;
+    }
+    if (!ctl->options.why) {
+        (void)hf_error_set(&error, HF_ERR_USAGE,
+                           "epoch advance needs --why with the reason, which "
+                           "is stored (--dry-run shows what it would do)");
+        return lockctl_fail(&error);
+    }
+    if (confirm(advancing, &error) || advance(advancing, &error))
+        return lockctl_fail(&error);
+    if (ctl->options.is_json)
+        print_json(advancing, "advanced", &advancing->advance.epoch);
+    else if (advancing->name)
+        (void)hf_buf_printf(&ctl->out,
+                            "cluster %s is ready, with epoch %" PRIu32 "\n",
+                            advancing->name, advancing->advance.epoch.epoch);
+    else
+        (void)hf_buf_printf(&ctl->out,
+                            "epoch %" PRIu32 ": everything held before has "
+                            "ended (%zu hold%s)\n",
+                            advancing->advance.epoch.epoch, advancing->holds,
+                            advancing->holds == 1 ? "" : "s");
+    return 0;
+}
+
+static void init(struct advancing *advancing, struct lockctl *ctl)
+{
+    *advancing = (struct advancing){
+        .ctl = ctl,
+        .show = {.kind = HF_REQUEST_EPOCH_SHOW},
+        .list = {.kind = HF_REQUEST_LIST, .limit = HF_STORE_LIST_MAX},
+        .advance = {.kind = HF_REQUEST_EPOCH_ADVANCE},
+    };
+}
+
+static void clear(struct advancing *advancing)
+{
+    hf_request_clear(&advancing->show);
+    hf_request_clear(&advancing->list);
+    hf_request_clear(&advancing->advance);
+    cluster_config_clear(&advancing->own_site);
+}
+
+static int run(struct lockctl *ctl, const char *name)
+{
+    struct advancing advancing;
+    int status;
+
+    init(&advancing, ctl);
+    advancing.name = name;
+    status = look_and_advance(&advancing);
+    clear(&advancing);
+    return status;
+}
+
+enum hf_err epoch_reopen(struct lockctl *ctl, const struct cluster_config *config,
+                         const struct snapshot *snapshot,
+                         struct hf_epoch_info *info, struct hf_error *error)
+{
+    struct advancing advancing;
+    enum hf_err err;
+
+    init(&advancing, ctl);
+    advancing.config = config;
+    snprintf(advancing.advance.epoch.why, sizeof(advancing.advance.epoch.why),
+             "restored from %s", snapshot->name);
+    lockctl_close(ctl);
+    err = look(&advancing, error);
+    if (!err && !advancing.show.epoch.sealed &&
+        advancing.show.epoch.epoch > snapshot->epoch) {
+        /* By an earlier run or another operator. New jobs may be running. */
+        lockctl_note("the epoch has been advanced already");
+        *info = advancing.show.epoch;
+    } else if (!err) {
+        err = advance(&advancing, error);
+        *info = advancing.advance.epoch;
+    }
+    clear(&advancing);
+    return err;
+}
+
+int lockctl_epoch_advance(struct lockctl *ctl)
+{
+    return run(ctl, NULL);
+}
+
+int lockctl_cluster_init(struct lockctl *ctl)
+{
+    const char *name = ctl->opts.operands[0];
+    size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyz"
+                               "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
+    struct hf_error error;
+
+    if (!size || size > 63 || name[size]) {
+        (void)hf_error_set(&error, HF_ERR_USAGE,
+                           "the name of a cluster has 1 to 63 letters, digits, "
+                           "dots, hyphens and underscores");
+        return lockctl_fail(&error);
+    }
+    ctl->options.why = "cluster init";
+    return run(ctl, name);
+}

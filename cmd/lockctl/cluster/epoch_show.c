@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl epoch show and cluster status; both work on a sealed store. */
+#include <inttypes.h>
+#include <string.h>
+
+#include "base/escape.h"
+#include "base/json.h"
+#include "base/utc.h"
+#include "cmd/lockctl/cluster/epoch.h"
+#include "cmd/lockctl/locks/hold.h"
+
+struct hf_utc_text epoch_at(const struct hf_epoch_info *info)
+{
+    return hf_utc_print((struct hf_wall){hf_span_ms(info->at_wall_ms).ns}, 0);
+}
+
+void epoch_json(struct hf_json *json, const struct hf_epoch_info *info)
+{
+    hf_json_bool(json, "exists", info->exists);
+    hf_json_bool(json, "sealed", info->sealed);
+    if (info->exists) {
+        hf_json_u64(json, "epoch", info->epoch);
+        if (info->name[0])
+            hf_json_text(json, "name", info->name);
+        hf_json_text(json, "store_id", info->store_id);
+        hf_json_text(json, "by", info->by);
+        hf_json_text(json, "why", info->why);
+        hf_json_text(json, "at", epoch_at(info).text);
+        hf_json_decimal(json, "record_revision", info->revision);
+    }
+    hf_json_decimal(json, "store_revision", info->store_revision);
+    hf_json_i64(json, "longest_lease_ms", info->longest_lease_ms);
+    if (!info->checks.members)
+        return;
+    hf_json_text(json, "failed_check", info->checks.failed);
+    hf_json_u64(json, "members", info->checks.members);
+    hf_json_u64(json, "members_agree", info->checks.members_agree);
+    hf_json_u64(json, "witness_here", info->checks.witness_here);
+    hf_json_u64(json, "witness_sealer", info->checks.witness_sealer);
+    hf_json_bool(json, "has_state_file", info->checks.has_state_file);
+    hf_json_u64(json, "next_epoch", info->next);
+}
+
+static void add_line(struct hf_buf *to, const char *name, const char *text)
+{
+    (void)hf_buf_printf(to, "%-9s ", name);
+    (void)hf_escape_add(to, text, strlen(text));
+    (void)hf_buf_add(to, "\n", 1);
+}
+
+static void add_witness(struct hf_buf *to, const char *who, uint32_t epoch)
+{
+    if (epoch)
+        (void)hf_buf_printf(to, "witness   %s: epoch %" PRIu32 "\n", who,
+                            epoch);
+    else
+        (void)hf_buf_printf(to, "witness   %s: remembers nothing\n", who);
+}
+
+static void add_checks(struct hf_buf *to, const struct hf_store_checks *checks)
+{
+    if (!checks->members)
+        return;
+    if (checks->failed[0])
+        add_line(to, "failed", checks->failed);
+    (void)hf_buf_printf(to,
+                        "members   %" PRIu32 " of %" PRIu32
+                        " answered with the same data\n",
+                        checks->members_agree, checks->members);
+    add_witness(to,
+                checks->has_state_file ? "this arbiter"
+                                       : "this arbiter (no state file)",
+                checks->witness_here);
+    if (checks->failed[0])
+        add_witness(to, "the arbiter that sealed it", checks->witness_sealer);
+}
+
+void epoch_text(struct hf_buf *to, const char *place,
+                const struct hf_epoch_info *info)
+{
+    add_line(to, "store", place);
+    if (!info->exists) {
+        add_line(to, "epoch",
+                 info->sealed ? "none: nothing is granted until lockctl "
+                                "cluster init starts the first one"
+                              : "none: nothing has been locked here");
+        if (info->checks.failed[0])
+            add_checks(to, &info->checks);
+        return;
+    }
+    (void)hf_buf_printf(to, "%-9s %" PRIu32 "%s\n", "epoch", info->epoch,
+                        info->sealed
+                            ? ", sealed: nothing is granted or renewed until "
+                              "lockctl epoch advance has finished"
+                            : "");
+    if (info->name[0])
+        add_line(to, "name", info->name);
+    add_line(to, "by", info->by);
+    add_line(to, "why", info->why);
+    add_line(to, "at", time_print(info->at_wall_ms).text);
+    (void)hf_buf_printf(to, "%-9s %" PRIu64 "\n", "revision",
+                        info->store_revision);
+    add_line(to, "id", info->store_id);
+    if (info->longest_lease_ms > 0)
+        (void)hf_buf_printf(to, "%-9s the last one expires in %s\n", "leases",
+                            age_print(info->longest_lease_ms).text);
+    add_checks(to, &info->checks);
+}
+
+static int run(struct lockctl *ctl, bool is_status)
+{
+    struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW};
+    struct hf_error error;
+    struct hf_json json;
+    bool is_sealed;
+
+    if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, &show, &error))
+        return lockctl_fail(&error);
+    if (is_status && !show.epoch.checks.members) {
+        hf_request_clear(&show);
+        (void)hf_error_set(
+            &error, HF_ERR_USAGE,
+            "%s is not an arbiter of an etcd cluster; see lockctl epoch show",
+            ctl->transport->place);
+        return lockctl_fail(&error);
+    }
+    is_sealed = show.epoch.sealed;
+    if (ctl->options.is_json) {
+        hf_json_begin(&json, &ctl->out);
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "store", ctl->transport->place);
+        epoch_json(&json, &show.epoch);
+        hf_json_object_end(&json);
+        (void)hf_json_end(&json);
+        (void)hf_buf_add(&ctl->out, "\n", 1);
+    } else {
+        epoch_text(&ctl->out, ctl->transport->place, &show.epoch);
+    }
+    hf_request_clear(&show);
+    if (!is_status || !is_sealed)
+        return 0;
+    (void)lockctl_flush(ctl);
+    (void)hf_error_set(
+        &error, HF_ERR_SEALED,
+        "the cluster is sealed; see \"Restoring etcd\" in arbiter(8)");
+    return lockctl_fail(&error);
+}
+
+int lockctl_epoch_show(struct lockctl *ctl)
+{
+    return run(ctl, false);
+}
+
+int lockctl_cluster_status(struct lockctl *ctl)
+{
+    return run(ctl, true);
+}

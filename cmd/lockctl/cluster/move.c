@@ -1,0 +1,542 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lockctl cluster move: brings all clusters to the shard map of the arbiter.
+ * It remembers nothing. Each round reads all clusters and takes one step, on
+ * condition that the cluster has not changed. So it can be killed at any moment
+ * and run again. docs/internals/shards.md explains the order of the steps.
+ */
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/siphash.h"
+#include "cmd/lockctl/cluster/epoch.h"
+#include "cmd/lockctl/locks/freeze.h"
+#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/cluster/witness.h"
+
+#define WHY "cluster move"
+#define KEY_BYTES                                                              \
+    "%+-./0123456789:=@ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz"
+/* PAGE: the answer must fit even if all its keys and notes are long. */
+enum { PAUSE_MS = 500, PAGE = 100 };
+
+struct cluster {
+    char name[HF_CLUSTER_NAME_SIZE];
+    struct hf_map_record record;
+    struct hf_epoch_info epoch;
+    char blocker[HF_KEY_SIZE]; /* a key that it must drain, or "" */
+    bool is_drained;
+};
+
+struct move {
+    struct lockctl *ctl;
+    struct hf_map_config config;
+    struct cluster clusters[HF_CLUSTERS_MAX]; /* sorted by name */
+    size_t count;
+    struct hf_error error;
+};
+
+/* ---- reading ------------------------------------------------------------- */
+
+static enum hf_err ask(struct move *move, const struct cluster *cluster,
+                       struct hf_request *request)
+{
+    memcpy(request->cluster, cluster->name, sizeof(request->cluster));
+    if (!lockctl_call(move->ctl, request, &move->error))
+        return HF_ERR_OK;
+    return hf_error_wrap(&move->error, "cluster %s", cluster->name);
+}
+
+enum hf_err lockctl_map(struct lockctl *ctl, const char *cluster,
+                        struct hf_map_info *info, struct hf_error *error)
+{
+    struct hf_request request = {.kind = HF_REQUEST_MAP_SHOW};
+    enum hf_err err;
+
+    memset(info, 0, sizeof(*info));
+    (void)snprintf(request.cluster, sizeof(request.cluster), "%s", cluster);
+    err = lockctl_call(ctl, &request, error);
+    if (!err && request.map_count)
+        *info = request.maps[0];
+    hf_request_clear(&request);
+    return err;
+}
+
+static enum hf_err read_cluster(struct move *move, struct cluster *cluster)
+{
+    struct hf_map_info info;
+    uint64_t before = cluster->epoch.revision;
+
+    do {
+        struct hf_request request = {.kind = HF_REQUEST_EPOCH_SHOW};
+
+        if (ask(move, cluster, &request) ||
+            lockctl_map(move->ctl, cluster->name, &info, &move->error))
+            return move->error.code;
+        cluster->epoch = request.epoch;
+        hf_request_clear(&request);
+    } while (info.revision != cluster->epoch.revision);
+    if (!hf_map_is_same(&info.config.map, &move->config.map))
+        return hf_error_set(
+            &move->error, HF_ERR_CONFIG,
+            "the arbiter has changed its shard map; run this again");
+    if (info.record.version && strcmp(info.record.name, cluster->name) != 0)
+        return hf_map_check(&info.config, &info.record, &move->error);
+    cluster->record = info.record;
+    cluster->is_drained = cluster->is_drained && before == info.revision;
+    return HF_ERR_OK;
+}
+
+static bool is_moving(const struct cluster *cluster)
+{
+    return !hf_map_is_empty(&cluster->record.next);
+}
+
+/* Which stores are behind the names in two maps? */
+static void digest_ids(const struct move *move, const struct hf_map *a,
+                       const struct hf_map *b, uint8_t to[8])
+{
+    uint8_t chain[HF_SIPHASH_KEY_SIZE] = {0};
+
+    for (size_t i = 0; i < move->count; i++) {
+        const struct cluster *cluster = &move->clusters[i];
+        const char *id = cluster->epoch.store_id;
+        uint64_t hash = hf_siphash(chain, id, strlen(id));
+
+        if (hf_map_uses(a, cluster->name) || hf_map_uses(b, cluster->name))
+            for (int byte = 0; byte < 8; byte++)
+                chain[byte] = (uint8_t)(hash >> 8 * byte);
+    }
+    memcpy(to, chain, 8);
+}
+
+static bool has_same_ids(const struct move *move,
+                         const struct hf_map_record *record)
+{
+    uint8_t ids[sizeof(record->ids)];
+
+    digest_ids(move, &record->map, &record->next, ids);
+    return memcmp(ids, record->ids, sizeof(ids)) == 0;
+}
+
+/* Every cluster that may still serve a key must take part. */
+static enum hf_err check_record(struct move *move,
+                                const struct cluster *cluster)
+{
+    const struct hf_map_record *record = &cluster->record;
+    const char *lists[] = {record->map.coord, record->map.entity};
+    char name[HF_CLUSTER_NAME_SIZE];
+
+    if (is_moving(cluster) && !hf_map_is_same(&record->next, &move->config.map))
+        return hf_error_set(
+            &move->error, HF_ERR_CONFIG,
+            "cluster %s is moving to another map; finish that move first "
+            "(coord [%s], entity [%s], entity_keys [%s])",
+            cluster->name, record->next.coord, record->next.entity,
+            record->next.entity_keys);
+    for (size_t i = 0; i < 2; i++)
+        while (hf_map_next(&lists[i], name, sizeof(name)))
+            if (!hf_map_lists(move->config.clusters, name))
+                return hf_error_set(
+                    &move->error, HF_ERR_CONFIG,
+                    "cluster %s has keys by the map in cluster %s; keep it in "
+                    "the setting \"clusters\" until they have moved",
+                    name, cluster->name);
+    if (!has_same_ids(move, record) && !move->ctl->options.is_rebuilt)
+        return hf_error_set(
+            &move->error, HF_ERR_CONFIG,
+            "a name in \"clusters\" points to a different store from the one "
+            "cluster %s knows; correct the addresses, or use --rebuilt if the "
+            "old store is gone for good",
+            cluster->name);
+    return HF_ERR_OK;
+}
+
+static enum hf_err check_epoch(struct move *move, const struct cluster *cluster)
+{
+    const struct hf_epoch_info *epoch = &cluster->epoch;
+    bool is_our_seal = cluster->record.gains && !epoch->checks.failed[0] &&
+                       strcmp(epoch->why, WHY) == 0;
+
+    if (!epoch->exists)
+        return hf_error_set(
+            &move->error, HF_ERR_SEALED,
+            "cluster %s is empty; run lockctl cluster init %s first",
+            cluster->name, cluster->name);
+    if (epoch->sealed && !is_our_seal)
+        return hf_error_set(
+            &move->error, HF_ERR_SEALED,
+            "cluster %s is sealed; see lockctl epoch show --cluster=%s",
+            cluster->name, cluster->name);
+    for (const struct cluster *other = move->clusters; other < cluster; other++)
+        if (strcmp(other->epoch.store_id, epoch->store_id) == 0)
+            return hf_error_set(
+                &move->error, HF_ERR_CONFIG,
+                "%s and %s are the same cluster, or copies of one", other->name,
+                cluster->name);
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_all(struct move *move)
+{
+    for (size_t i = 0; i < move->count; i++)
+        if (read_cluster(move, &move->clusters[i]) ||
+            check_epoch(move, &move->clusters[i]))
+            return move->error.code;
+    for (size_t i = 0; i < move->count; i++)
+        if (check_record(move, &move->clusters[i]))
+            return move->error.code;
+    return HF_ERR_OK;
+}
+
+static bool must_begin(const struct move *move, const struct cluster *cluster)
+{
+    return !has_same_ids(move, &cluster->record) ||
+           (!is_moving(cluster) &&
+            !hf_map_is_same(&cluster->record.map, &move->config.map));
+}
+
+static bool gains(const struct move *move, const struct cluster *cluster)
+{
+    /* Without a map, nobody knows which keys the others have served. */
+    if (hf_map_is_empty(&cluster->record.map))
+        return move->count > 1 && hf_map_uses(&move->config.map, cluster->name);
+    return hf_map_gains(&cluster->record.map, &move->config.map, cluster->name);
+}
+
+/* ---- draining ------------------------------------------------------------ */
+
+/* Read one key (SHOW) or a prefix (LIST), and note a key that must go. */
+static enum hf_err look(struct move *move, struct cluster *cluster,
+                        enum hf_request_kind kind, const char *key,
+                        bool *has_more)
+{
+    struct hf_request request = {.kind = kind, .limit = PAGE};
+    bool must_be_empty = gains(move, cluster);
+    enum hf_err err;
+
+    memcpy(request.key, key, strlen(key) + 1);
+    err = ask(move, cluster, &request);
+    for (size_t i = 0; i < request.info_count && !cluster->blocker[0]; i++)
+        if (must_be_empty || !hf_map_owns(&move->config.map, cluster->name,
+                                          request.infos[i].key))
+            memcpy(cluster->blocker, request.infos[i].key, HF_KEY_SIZE);
+    *has_more = request.more;
+    hf_request_clear(&request);
+    return err;
+}
+
+/*
+ * Set cluster->blocker. A list that is too long is split by the next byte of
+ * the key. The parts need not be read at one moment: a key that is drained
+ * stays so.
+ */
+static enum hf_err find_blocker(struct move *move, struct cluster *cluster)
+{
+    char last_blocker[HF_KEY_SIZE];
+    char prefix[HF_KEY_SIZE] = "";
+    struct hf_error ignored;
+    size_t size = 0;
+    bool has_more;
+
+    /* While the last one is there, no search is needed. */
+    memcpy(last_blocker, cluster->blocker, sizeof(last_blocker));
+    cluster->blocker[0] = '\0';
+    if (last_blocker[0] &&
+        look(move, cluster, HF_REQUEST_SHOW, last_blocker, &has_more))
+        return move->error.code;
+    if (cluster->blocker[0] || move->count == 1 ||
+        hf_map_is_same(&cluster->record.map, &move->config.map))
+        return HF_ERR_OK;
+    do {
+        if (look(move, cluster, HF_REQUEST_LIST, prefix, &has_more))
+            return move->error.code;
+        if (has_more && size < HF_KEY_BYTES_MAX) {
+            if (!hf_key_check(prefix, &ignored) &&
+                look(move, cluster, HF_REQUEST_SHOW, prefix, &has_more))
+                return move->error.code;
+            prefix[size++] = KEY_BYTES[0];
+            continue;
+        }
+        for (; size; size--) {
+            const char last[] = {prefix[size - 1], '\0'};
+
+            prefix[size - 1] = KEY_BYTES[strcspn(KEY_BYTES, last) + 1];
+            if (prefix[size - 1])
+                break;
+        }
+    } while (size && !cluster->blocker[0]);
+    return HF_ERR_OK;
+}
+
+static enum hf_err drain(struct move *move, struct cluster *cluster)
+{
+    char before[HF_KEY_SIZE];
+
+    memcpy(before, cluster->blocker, sizeof(before));
+    if (find_blocker(move, cluster))
+        return move->error.code;
+    cluster->is_drained = !cluster->blocker[0];
+    if (cluster->is_drained)
+        return HF_ERR_OK;
+    if (strcmp(before, cluster->blocker) != 0)
+        lockctl_note("waiting until %s is free in cluster %s", cluster->blocker,
+                     cluster->name);
+    (void)poll(NULL, 0, PAUSE_MS);
+    return HF_ERR_OK;
+}
+
+/* ---- steps --------------------------------------------------------------- */
+
+/* If somebody else was faster, nothing changes, and the next round sees why. */
+static enum hf_err write_record(struct move *move,
+                                const struct cluster *cluster, bool finish)
+{
+    const struct hf_map *to = &move->config.map;
+    struct hf_request request = {.kind = HF_REQUEST_MAP_MOVE,
+                                 .step = {.revision = cluster->epoch.revision,
+                                          .finish = finish,
+                                          .gains = gains(move, cluster)}};
+
+    digest_ids(move, finish ? to : &cluster->record.map, to, request.step.ids);
+    return ask(move, cluster, &request);
+}
+
+/* The highest epoch in which another cluster has granted a key that moves. */
+static uint32_t epoch_of_others(const struct move *move,
+                                const struct cluster *cluster)
+{
+    uint32_t most = 0;
+
+    for (size_t i = 0; i < move->count; i++)
+        if (&move->clusters[i] != cluster &&
+            move->clusters[i].record.epoch > most)
+            most = move->clusters[i].record.epoch;
+    return most;
+}
+
+/* Claim an epoch at the witnesses; `above` rises to just below it. */
+static enum hf_err claim(struct move *move, const struct cluster *cluster,
+                         uint32_t *above)
+{
+    struct cluster_config config = {.name = NULL};
+    struct witnesses witnesses;
+    enum hf_err err = witnesses_site(&config, cluster->epoch.name, &move->error);
+
+    if (!err && config.witness_count) {
+        witnesses_read(&witnesses, &config, false);
+        if (*above < witnesses.highest)
+            *above = witnesses.highest;
+        if (*above < cluster->epoch.next - 1)
+            *above = cluster->epoch.next - 1;
+        err = witnesses_claim(&witnesses, *above + 1, &move->error);
+    }
+    cluster_config_clear(&config);
+    return err;
+}
+
+static enum hf_err finish(struct move *move, const struct cluster *cluster)
+{
+    struct hf_request advance = {
+        .kind = HF_REQUEST_EPOCH_ADVANCE,
+        .now = true, /* it is drained */
+        .epoch = {.revision = cluster->epoch.revision,
+                  .above = epoch_of_others(move, cluster),
+                  .why = WHY}};
+
+    if (!cluster->epoch.sealed &&
+        (!gains(move, cluster) || cluster->epoch.epoch > advance.epoch.above))
+        return write_record(move, cluster, true);
+    if (claim(move, cluster, &advance.epoch.above))
+        return move->error.code;
+    epoch_who_asks(advance.epoch.by);
+    return ask(move, cluster, &advance);
+}
+
+static enum hf_err step(struct move *move, bool *is_done)
+{
+    const struct cluster *end = move->clusters + move->count;
+    struct cluster *cluster;
+
+    /* An advance of ours that was cut off. */
+    for (cluster = move->clusters; cluster < end; cluster++)
+        if (cluster->epoch.sealed)
+            return finish(move, cluster);
+    for (cluster = move->clusters; cluster < end; cluster++)
+        if (must_begin(move, cluster))
+            return write_record(move, cluster, false);
+    for (cluster = move->clusters; cluster < end; cluster++)
+        if (is_moving(cluster) && !cluster->is_drained)
+            return drain(move, cluster);
+    for (cluster = move->clusters; cluster < end; cluster++)
+        if (is_moving(cluster))
+            return finish(move, cluster);
+    *is_done = true;
+    return HF_ERR_OK;
+}
+
+/* ---- the command --------------------------------------------------------- */
+
+static const char *state_of(const struct move *move,
+                            const struct cluster *cluster)
+{
+    if (must_begin(move, cluster))
+        return "not begun";
+    return is_moving(cluster) ? "moving" : "done";
+}
+
+static void map_text(struct hf_buf *to, const struct hf_map *map)
+{
+    (void)hf_buf_printf(to, "  map %s", hf_map_digest(map).text);
+    if (map->coord[0])
+        (void)hf_buf_printf(to, ": coord %s", map->coord);
+    if (map->entity[0])
+        (void)hf_buf_printf(to, "; entity %s for %s", map->entity,
+                            map->entity_keys);
+    (void)hf_buf_add_str(to, "\n");
+}
+
+static void print_text(const struct move *move, struct hf_buf *to)
+{
+    (void)hf_buf_add_str(to, "the arbiter\n");
+    map_text(to, &move->config.map);
+    for (size_t i = 0; i < move->count; i++) {
+        const struct cluster *cluster = &move->clusters[i];
+
+        (void)hf_buf_printf(to, "cluster %s: %s, epoch %" PRIu32 "\n",
+                            cluster->name, state_of(move, cluster),
+                            cluster->epoch.epoch);
+        if (!hf_map_is_same(&cluster->record.map, &move->config.map))
+            map_text(to, &cluster->record.map);
+        if (gains(move, cluster))
+            (void)hf_buf_add_str(
+                to, "  it gains keys: it takes no new locks during the move, "
+                    "and all its locks must end\n");
+        if (cluster->blocker[0])
+            (void)hf_buf_printf(
+                to, "  the move must wait for %s, and perhaps for more keys\n",
+                cluster->blocker);
+    }
+}
+
+static void map_json(struct hf_json *json, const struct hf_map *map)
+{
+    hf_json_object(json, "map");
+    hf_json_text(json, "digest", hf_map_digest(map).text);
+    hf_json_text(json, "coord", map->coord);
+    hf_json_text(json, "entity", map->entity);
+    hf_json_text(json, "entity_keys", map->entity_keys);
+    hf_json_object_end(json);
+}
+
+static void print_json(const struct move *move, struct hf_buf *to)
+{
+    struct hf_json json;
+
+    hf_json_begin(&json, to);
+    hf_json_object(&json, NULL);
+    map_json(&json, &move->config.map);
+    hf_json_array(&json, "clusters");
+    for (size_t i = 0; i < move->count; i++) {
+        const struct cluster *cluster = &move->clusters[i];
+
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "name", cluster->name);
+        hf_json_text(&json, "state", state_of(move, cluster));
+        hf_json_u64(&json, "epoch", cluster->epoch.epoch);
+        hf_json_bool(&json, "gains", gains(move, cluster));
+        if (cluster->blocker[0])
+            hf_json_text(&json, "waits_for", cluster->blocker);
+        map_json(&json, &cluster->record.map);
+        hf_json_object_end(&json);
+    }
+    hf_json_array_end(&json);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add_str(to, "\n");
+}
+
+static enum hf_err plan(struct move *move)
+{
+    for (size_t i = 0; i < move->count; i++)
+        if (find_blocker(move, &move->clusters[i]))
+            return move->error.code;
+    return HF_ERR_OK;
+}
+
+static enum hf_err confirm(struct move *move)
+{
+    struct hf_buf text;
+    char typed[16];
+
+    if (!isatty(STDIN_FILENO))
+        return hf_error_set(
+            &move->error, HF_ERR_USAGE,
+            "without a terminal cluster move needs --yes (--dry-run shows what "
+            "it would do); nothing was changed");
+    if (plan(move))
+        return move->error.code;
+    hf_buf_init(&text, 1 << 20);
+    print_text(move, &text);
+    fprintf(stderr,
+            "%sA move cannot be cancelled. To continue, type \"move\": ",
+            text.failed ? "" : text.data);
+    hf_buf_clear(&text);
+    if (fgets(typed, sizeof(typed), stdin) && strcmp(typed, "move\n") == 0)
+        return HF_ERR_OK;
+    return hf_error_set(&move->error, HF_ERR_USAGE, "nothing was changed");
+}
+
+static enum hf_err run(struct move *move)
+{
+    struct lockctl *ctl = move->ctl;
+    const char *names = move->config.clusters;
+    struct hf_map_info info;
+    bool is_done = false;
+
+    if (ctl->options.cluster)
+        return hf_error_set(
+            &move->error, HF_ERR_USAGE,
+            "a move concerns all clusters: leave out --cluster");
+    if (lockctl_open(ctl, true, &move->error) ||
+        lockctl_map(ctl, "", &info, &move->error))
+        return move->error.code;
+    if (hf_map_is_empty(&info.config.map))
+        return hf_error_set(
+            &move->error, HF_ERR_CONFIG,
+            "the arbiter has no settings \"clusters\" and \"tiers\"; its "
+            "cluster has coord [%s], entity [%s], entity_keys [%s]",
+            info.record.map.coord, info.record.map.entity,
+            info.record.map.entity_keys);
+    move->config = info.config;
+    while (move->count < HF_CLUSTERS_MAX &&
+           hf_map_next(&names, move->clusters[move->count].name,
+                       HF_CLUSTER_NAME_SIZE))
+        move->count++;
+    if (read_all(move) || freeze_check_clusters(ctl, &move->error))
+        return move->error.code;
+    if (ctl->options.is_dry_run)
+        return plan(move);
+    if (!ctl->options.is_yes && confirm(move))
+        return move->error.code;
+    while (!is_done)
+        if (read_all(move) || step(move, &is_done))
+            return hf_error_wrap(&move->error, "the move is not finished");
+    return HF_ERR_OK;
+}
+
+int lockctl_cluster_move(struct lockctl *ctl)
+{
+    struct move move = {.ctl = ctl};
+
+    if (run(&move))
+        return lockctl_fail(&move.error);
+    if (ctl->options.is_json)
+        print_json(&move, &ctl->out);
+    else
+        print_text(&move, &ctl->out);
+    return 0;
+}

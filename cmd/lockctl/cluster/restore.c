@@ -1,0 +1,478 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl cluster restore. etcdutl does the work, in a shell on each member. */
+#include "cmd/lockctl/cluster/restore.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/hex.h"
+#include "client/open.h"
+#include "cmd/lockctl/cluster/epoch.h"
+#include "cmd/lockctl/cluster/witness.h"
+
+/* The new revision is 60,000 for each second since 2026, twice what a cluster
+ * can use. So tokens rise even if an epoch does repeat. */
+#define START_OF_2026_MS INT64_C(1767225600000)
+enum { REVISIONS_PER_MS = 60 };
+/* Half of what a token has room for; reached in the year 2100. */
+#define REVISION_MOST (UINT64_C(1) << 47)
+/* etcd reads all of its database before it answers. */
+#define START_LIMIT hf_span_ms(300000)
+
+/* ---- scripts, which run in the data directory of a member ---------------- */
+
+/* The script of a killed restore may still be running. */
+#define ONE_AT_A_TIME "exec 9<.; flock 9\n"
+/* Says which restore made the data, until that restore has finished. */
+#define MARK "member/holdfast-restore"
+/* etcd keeps its database locked. */
+#define IS_STOPPED                                                             \
+    "{ [ ! -e member/snap/db ] || { exec 8<member/snap/db; flock -n 8; }; }"
+#define STILL_STOPPED                                                          \
+    IS_STOPPED " || fail 'etcd has started meanwhile; see lockctl cluster "    \
+               "status before you stop it'\n"
+
+static const char look_script[] = ONE_AT_A_TIME
+    "[ -w . ] || fail \"cannot write to $data\"\n"
+    "etcdutl snapshot restore --help 2>&1 | grep -q bump-revision ||\n"
+    "    fail 'no etcdutl with --bump-revision is in PATH'\n"
+    "if " IS_STOPPED "; then printf 0; else printf 1; fi\n"
+    "[ ! -e " MARK " ] || cat " MARK;
+
+/* etcdutl verifies the checksum that etcd has put into the snapshot. */
+static const char unpack_script[] = ONE_AT_A_TIME STILL_STOPPED
+    "umask 077; new=holdfast-new-$id\n"
+    "[ ! -e $new ] || fail 'another member has the same data directory'\n"
+    "rm -rf holdfast-new-*; mkdir $new; cat >$new/snapshot\n"
+    "etcdutl snapshot restore $new/snapshot --data-dir=$new/data "
+    "--name=\"$name\" --initial-advertise-peer-urls=\"$peer\" "
+    "--initial-cluster=\"$peers\" --initial-cluster-token=holdfast-$id "
+    "--bump-revision=$bump --mark-compacted\n"
+    "rm $new/snapshot; echo \"$mark\" >$new/data/" MARK "\n"
+    "find $new -exec sync {} +";
+
+/* The subshell finishes even if lockctl or the connection dies. */
+static const char install_script[] = ONE_AT_A_TIME STILL_STOPPED
+    "new=holdfast-new-$id\n"
+    "[ -e $new/data/" MARK " ] || fail 'another restore is running'\n"
+    "(trap '' HUP INT TERM\n"
+    " [ ! -e member ] || mv -T member holdfast-old-$id\n"
+    " mv -T $new/data/member member; sync .)\n"
+    "rm -r $new";
+
+static const char discard_script[] = ONE_AT_A_TIME "rm -rf holdfast-new-$id";
+static const char finish_script[] = "rm -f " MARK;
+
+/* Root must not write where another user can plant symbolic links. */
+static const char as_owner[] =
+    "[ \"$(id -u)\" != 0 ] || [ -O . ] || exec env -i PATH=\"$PATH\" setpriv "
+    "$(stat -c '--reuid=%u --regid=%g' .) --clear-groups sh -ec \"$script\"\n";
+
+static void add_variables(const struct restore *restore,
+                          const struct cluster_config_member *member, struct hf_buf *to)
+{
+    const struct cluster_config *config = restore->config;
+
+    child_add_quoted(to, "name=", member->name);
+    child_add_quoted(to, " data=", member->data);
+    child_add_quoted(to, " peer=", member->peer);
+    for (size_t i = 0; i < config->member_count; i++) {
+        child_add_quoted(to, i ? "," : " peers=", config->members[i].name);
+        child_add_quoted(to, "=", config->members[i].peer);
+    }
+    (void)hf_buf_printf(
+        to, " id=%s bump=%" PRIu64 " mark='%s %" PRIu64 " %s'\n", restore->id,
+        restore->revision - restore->snapshot->revision,
+        restore->snapshot->name, restore->revision, restore->id);
+}
+
+static enum hf_err run_on(const struct restore *restore,
+                          const struct cluster_config_member *member, const char *script,
+                          struct child *child, struct hf_error *error)
+{
+    struct hf_buf inner, text;
+    enum hf_err err;
+
+    hf_buf_init(&inner, 1 << 16);
+    hf_buf_init(&text, 1 << 17);
+    add_variables(restore, member, &inner);
+    (void)hf_buf_printf(&inner, "fail() { echo \"$1\" >&2; exit 1; }\n%s",
+                        script);
+    child_add_quoted(&text, "data=", member->data);
+    if (!hf_buf_add(&inner, "", 1))
+        child_add_quoted(&text, " script=", inner.data);
+    child->is_isolated = true;
+    if (inner.failed ||
+        hf_buf_printf(
+            &text,
+            "\n[ -d \"$data\" ] || { echo \"there is no directory $data; "
+            "create it for the user of etcd\" >&2; exit 1; }\n"
+            "set -e; cd \"$data\"\n%seval \"$script\"",
+            script == restore->config->start ? "" : as_owner))
+        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    else if (member->ssh)
+        err = child_run(child,
+                        CHILD_ARGV("ssh", "-T", "-oConnectTimeout=20",
+                                   "-oServerAliveInterval=20", "--",
+                                   member->ssh, text.data),
+                        error);
+    else
+        err = child_run(child, CHILD_ARGV("sh", "-c", text.data), error);
+    hf_buf_clear(&inner);
+    hf_buf_clear(&text);
+    return err ? hf_error_wrap(error, "member %s", member->name) : HF_ERR_OK;
+}
+
+static enum hf_err run_on_all(const struct restore *restore, const char *script,
+                              int in, struct hf_error *error)
+{
+    for (size_t i = 0; i < restore->config->member_count; i++) {
+        struct child child = {.in = in};
+
+        if (run_on(restore, &restore->config->members[i], script, &child, error))
+            return error->code;
+    }
+    return HF_ERR_OK;
+}
+
+/* ---- steps --------------------------------------------------------------- */
+
+enum hf_err restore_plan(struct restore *restore, struct hf_error *error)
+{
+    struct hf_sys *sys = &restore->ctl->sys;
+    int64_t ms = sys->wall(sys).ns / 1000000 - START_OF_2026_MS;
+    uint8_t id[sizeof(restore->id) / 2];
+
+    if (sys->random(sys, id, sizeof(id)))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE, "no random bytes");
+    hf_hex(id, sizeof(id), restore->id);
+    restore->revision = ms > 0 ? (uint64_t)ms * REVISIONS_PER_MS : 0;
+    if (restore->revision > REVISION_MOST)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "the clock of this machine is far ahead; set it");
+    if (restore->revision <= restore->snapshot->revision)
+        restore->revision = restore->snapshot->revision + 1;
+    return HF_ERR_OK;
+}
+
+enum hf_err restore_install(const struct restore *restore,
+                            struct hf_error *error)
+{
+    struct hf_error ignored;
+
+    if (!run_on_all(restore, unpack_script, restore->snapshot->fd, error) &&
+        !run_on_all(restore, install_script, 0, error))
+        return HF_ERR_OK;
+    /* The copies may have filled a disk that the old data still needs. */
+    (void)run_on_all(restore, discard_script, 0, &ignored);
+    return error->code;
+}
+
+enum hf_err restore_check_members(const struct restore *restore,
+                                  struct hf_error *error)
+{
+    const struct cluster_config *config = restore->config;
+
+    for (size_t i = 0; i < config->member_count; i++) {
+        struct child child = {.in = 0};
+
+        if (cluster_config_etcdctl(config, &config->members[i], &child,
+                         CHILD_ARGV("get", "--", config->prefix), error))
+            return hf_error_wrap(error, "cannot read from member %s",
+                                 config->members[i].name);
+    }
+    return HF_ERR_OK;
+}
+
+enum hf_err restore_check_arbiter(const struct restore *restore,
+                                  struct hf_epoch_info *info,
+                                  struct hf_error *error)
+{
+    if (cluster_config_epoch(restore->config, restore->ctl, info, error))
+        return error->code;
+    if (info->store_revision < restore->revision ||
+        strcmp(info->store_id, restore->snapshot->store_id) != 0)
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "the arbiter does not see the restored data; check "
+                            "its store and prefix, and the data directories");
+    return HF_ERR_OK;
+}
+
+bool restore_retries(const struct restore *restore, struct hf_time first_try,
+                     enum hf_err err)
+{
+    struct hf_sys *sys = &restore->ctl->sys;
+
+    if ((err != HF_ERR_UNAVAILABLE && err != HF_ERR_SEALED) ||
+        hf_time_reached(hf_time_add(first_try, START_LIMIT), sys->steady(sys)))
+        return false;
+    (void)poll(NULL, 0, 100);
+    return true;
+}
+
+/* ---- the command --------------------------------------------------------- */
+
+struct command {
+    struct restore restore;
+    struct cluster_config config;
+    struct snapshot snapshot;
+    struct scratch scratch;
+    struct witnesses witnesses;
+    struct hf_epoch_info epoch;
+    bool is_running[CLUSTER_MEMBERS_MAX];
+    bool is_resumed; /* an earlier run has begun to start the members */
+};
+
+static enum hf_err refuse(const char *who, const char *evidence,
+                          struct hf_error *error)
+{
+    return hf_error_set(error, HF_ERR_BUSY,
+                        "the cluster is alive: %s %s. Nothing was changed. To "
+                        "replace its data, first stop etcd on all members",
+                        who, evidence);
+}
+
+static enum hf_err look_at_members(struct command *command,
+                                   struct hf_error *error)
+{
+    const struct cluster_config *config = &command->config;
+    size_t size = strlen(command->snapshot.name);
+    const char *running = NULL;
+    bool marks_agree = true;
+    char mark[128] = "";
+
+    for (size_t i = 0; i < config->member_count; i++) {
+        struct child child = {.in = 0};
+        const char *line;
+
+        if (run_on(&command->restore, &config->members[i], look_script, &child,
+                   error))
+            return error->code;
+        line = strrchr(child.text, '\n'); /* a login script may print, too */
+        line = line ? line + 1 : child.text;
+        command->is_running[i] = line[0] != '0';
+        if (command->is_running[i])
+            running = config->members[i].name;
+        /* Marks are set and removed from the first member to the last. */
+        marks_agree &= line[1] || command->is_running[i];
+        if (!mark[0])
+            snprintf(mark, sizeof(mark), "%.127s", line + 1);
+        marks_agree &= strcmp(mark, line + 1) == 0;
+    }
+    if (!running)
+        return HF_ERR_OK;
+    if (!marks_agree || strncmp(mark, command->snapshot.name, size) != 0)
+        return refuse(running, "is running", error);
+    command->is_resumed = true;
+    command->restore.revision = strtoull(mark + size, NULL, 10);
+    return HF_ERR_OK;
+}
+
+/* The file may name other machines or directories than those in use. */
+static enum hf_err look_from_outside(struct command *command,
+                                     struct hf_error *error)
+{
+    struct child child = {.in = 0};
+    enum hf_err err = cluster_config_epoch(&command->config, command->restore.ctl,
+                                 &command->epoch, error);
+
+    if (!err)
+        return refuse("the arbiter", "can read it", error);
+    if (err != HF_ERR_UNAVAILABLE && err != HF_ERR_SEALED)
+        return err;
+    if (!cluster_config_etcdctl(&command->config, NULL, &child,
+                      CHILD_ARGV("--command-timeout=1s", "--consistency=s",
+                                 "get", "--", command->config.prefix),
+                      error) ||
+        error->code == HF_ERR_CONFIG)
+        return refuse("a member", "answers", error);
+    return child.status == 127 ? error->code : HF_ERR_OK;
+}
+
+/* Everything that can be checked without changing anything. */
+static enum hf_err prepare(struct command *command, struct hf_error *error)
+{
+    const struct lockctl_options *options = &command->restore.ctl->options;
+
+    if (cluster_config_read(&command->config, options->cluster, error) ||
+        scratch_init(&command->scratch, error) ||
+        snapshot_fetch(&command->snapshot, &command->config, options->snapshot,
+                       &command->scratch, error) ||
+        restore_plan(&command->restore, error) ||
+        look_at_members(command, error) ||
+        (!command->is_resumed && look_from_outside(command, error)))
+        return error->code;
+    witnesses_read(&command->witnesses, &command->config,
+                   options->is_unwitnessed);
+    command->witnesses.must_remember = true;
+    return witnesses_check(&command->witnesses, error);
+}
+
+static void print_plan(const struct command *command, struct hf_buf *to)
+{
+    const struct cluster_config *config = &command->config;
+
+    (void)hf_buf_printf(to, "cluster   %s\n", config->name);
+    snapshot_text(&command->snapshot, to);
+    witnesses_text(&command->witnesses, to);
+    for (size_t i = 0; i < config->member_count; i++) {
+        const struct cluster_config_member *member = &config->members[i];
+
+        (void)hf_buf_printf(to, "member    %s: %s, %s on %s\n", member->name,
+                            command->is_running[i] ? "running" : "stopped",
+                            member->data,
+                            member->ssh ? member->ssh : "this machine");
+    }
+    (void)hf_buf_printf(
+        to,
+        "\n%s\nThe revision rises to %" PRIu64 ". Members are started with: %s"
+        "\nThen the epoch is advanced, which ends all holds.\n",
+        command->is_resumed
+            ? "An interrupted restore has put the snapshot in place already."
+            : "The snapshot replaces the data of each member, which is kept as "
+              "holdfast-old-*.",
+        command->restore.revision, config->start);
+}
+
+static enum hf_err confirm(const struct command *command,
+                           struct hf_error *error)
+{
+    char typed[2 * HF_HOST_SIZE];
+    struct hf_buf plan;
+
+    if (command->restore.ctl->options.is_yes)
+        return HF_ERR_OK;
+    hf_buf_init(&plan, 1 << 20);
+    print_plan(command, &plan);
+    fprintf(stderr, "%sTo continue, type the name of the cluster: ",
+            plan.failed ? "" : plan.data);
+    hf_buf_clear(&plan);
+    if (!fgets(typed, sizeof(typed), stdin))
+        typed[0] = '\0';
+    typed[strcspn(typed, "\n")] = '\0';
+    if (strcmp(typed, command->config.name) == 0)
+        return HF_ERR_OK;
+    return hf_error_set(error, HF_ERR_USAGE,
+                        "the name of the cluster is %s: nothing was changed",
+                        command->config.name);
+}
+
+static enum hf_err start(struct command *command, struct hf_error *error)
+{
+    const struct restore *restore = &command->restore;
+    const struct cluster_config *config = &command->config;
+    struct hf_sys *sys = &restore->ctl->sys;
+    struct hf_time began;
+    enum hf_err err;
+
+    lockctl_note("starting the members");
+    for (size_t i = 0; i < config->member_count; i++) {
+        struct child child = {.in = 0};
+
+        if (!command->is_running[i] &&
+            run_on(restore, &config->members[i], config->start, &child, error))
+            return error->code;
+    }
+    began = sys->steady(sys);
+    do
+        err = restore_check_members(restore, error);
+    while (restore_retries(restore, began, err));
+    if (err)
+        return err;
+    lockctl_note("waiting for the arbiter; start it if it is stopped");
+    began = sys->steady(sys);
+    do
+        err = restore_check_arbiter(restore, &command->epoch, error);
+    while (restore_retries(restore, began, err));
+    return err;
+}
+
+static enum hf_err carry_out(struct command *command, struct hf_error *error)
+{
+    const struct restore *restore = &command->restore;
+
+    if (!command->is_resumed) {
+        lockctl_note("unpacking %s on each member", command->snapshot.name);
+        if (restore_install(restore, error))
+            return error->code;
+    }
+    if (start(command, error) ||
+        epoch_reopen(restore->ctl, &command->config, &command->snapshot,
+                     &command->epoch, error))
+        return error->code;
+    return run_on_all(restore, finish_script, 0, error);
+}
+
+static void print(const struct command *command, struct lockctl *ctl)
+{
+    bool is_dry_run = ctl->options.is_dry_run;
+    struct hf_json json;
+
+    if (ctl->options.is_json) {
+        hf_json_begin(&json, &ctl->out);
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "outcome",
+                     is_dry_run ? "would-restore" : "restored");
+        hf_json_text(&json, "cluster", command->config.name);
+        snapshot_json(&command->snapshot, &json);
+        hf_json_bool(&json, "resumed", command->is_resumed);
+        hf_json_decimal(&json, "revision", command->restore.revision);
+        if (is_dry_run)
+            witnesses_json(&command->witnesses, &json);
+        else
+            hf_json_u64(&json, "epoch", command->epoch.epoch);
+        hf_json_object_end(&json);
+        (void)hf_json_end(&json);
+        (void)hf_buf_add(&ctl->out, "\n", 1);
+    } else if (is_dry_run) {
+        print_plan(command, &ctl->out);
+    } else {
+        (void)hf_buf_printf(
+            &ctl->out,
+            "cluster %s is restored from %s, with epoch %" PRIu32 "\n",
+            command->config.name, command->snapshot.name, command->epoch.epoch);
+    }
+}
+
+static int run(struct command *command, struct lockctl *ctl)
+{
+    bool is_real = !ctl->options.is_dry_run;
+    struct hf_error error;
+
+    if (is_real && !ctl->options.is_yes && !isatty(STDIN_FILENO)) {
+        (void)hf_error_set(&error, HF_ERR_USAGE,
+                           "cluster restore replaces all data: without a "
+                           "terminal it needs --yes (--dry-run shows what it "
+                           "would do); nothing was changed");
+        return lockctl_fail(&error);
+    }
+    if (prepare(command, &error) || (is_real && confirm(command, &error)))
+        return lockctl_fail(&error);
+    if (is_real && carry_out(command, &error)) {
+        int status = lockctl_fail(&error);
+
+        lockctl_note("the restore is not finished: fix that, and run it again");
+        return status;
+    }
+    print(command, ctl);
+    return 0;
+}
+
+int lockctl_cluster_restore(struct lockctl *ctl)
+{
+    struct command command = {.restore = {.ctl = ctl}};
+    int status;
+
+    hf_open_prepare(&ctl->sys, ctl->options.store);
+    command.restore.config = &command.config;
+    command.restore.snapshot = &command.snapshot;
+    status = run(&command, ctl);
+    snapshot_clear(&command.snapshot);
+    scratch_clear(&command.scratch);
+    cluster_config_clear(&command.config);
+    return status;
+}

@@ -1,0 +1,362 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl cluster snapshot, and reading what it wrote. */
+#include "cmd/lockctl/cluster/snapshot.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/hex.h"
+#include "base/utc.h"
+#include "client/open.h"
+#include "cmd/lockctl/cluster/blob.h"
+#include "cmd/lockctl/cluster/witness.h"
+
+static const struct hf_field fields[] = {
+    HF_FIELD(struct snapshot, name, TEXT, ALWAYS),
+    HF_FIELD(struct snapshot, cluster, TEXT, OPTIONAL),
+    HF_FIELD(struct snapshot, at_wall_ms, I64, ALWAYS),
+    HF_FIELD(struct snapshot, store_id, TEXT, ALWAYS),
+    HF_FIELD(struct snapshot, epoch, U32, ALWAYS),
+    HF_FIELD(struct snapshot, revision, DECIMAL, ALWAYS),
+    HF_FIELD(struct snapshot, bytes, U64, ALWAYS),
+    HF_FIELD(struct snapshot, sha256, HEX, ALWAYS),
+    HF_FIELD_IGNORE_OTHERS};
+
+/* What etcdutl snapshot status prints. */
+static const struct hf_field status_fields[] = {
+    HF_FIELD(struct snapshot, revision, U64, ALWAYS), HF_FIELD_IGNORE_OTHERS};
+
+static const char *file_of(const struct cluster_config *config, const char *name,
+                           const char *ending, char to[PLACE_NAME_SIZE])
+{
+    snprintf(to, PLACE_NAME_SIZE, "%s/snapshots/%s.%s", config->name, name,
+             ending);
+    return to;
+}
+
+static enum hf_err checksum(int fd, uint8_t to[32], struct hf_error *error)
+{
+    struct child child = {.in = fd};
+
+    if (child_run(&child, CHILD_ARGV("sha256sum"), error))
+        return error->code;
+    if (!hf_unhex(child.text, 32, to))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "sha256sum has printed no checksum");
+    return HF_ERR_OK;
+}
+
+static enum hf_err open_copy(struct snapshot *snapshot, const char *path,
+                             struct hf_error *error)
+{
+    snapshot->fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+    if (snapshot->fd < 0)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot open %s", path);
+    return HF_ERR_OK;
+}
+
+enum hf_err snapshot_fetch(struct snapshot *snapshot, const struct cluster_config *config,
+                           const char *name, const struct scratch *scratch,
+                           struct hf_error *error)
+{
+    char path[SCRATCH_PATH_SIZE];
+    char file[PLACE_NAME_SIZE];
+    uint8_t sha256[32] = {0};
+
+    snprintf(path, sizeof(path), "%s/snapshot", scratch->path);
+    if (place_read(config->snapshots,
+                   file_of(config, name ? name : "newest", "json", file), fields,
+                   snapshot, error))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE, "no snapshot: %s",
+                            error->text);
+    if (snapshot->name[strspn(snapshot->name, "0123456789T.Z")] ||
+        snapshot->epoch > HF_EPOCH_MAX || snapshot->at_wall_ms < 0) {
+        snapshot->name[0] = '\0';
+        return hf_error_set(error, HF_ERR_DAMAGED, "%s/%s is damaged",
+                            config->snapshots, file);
+    }
+    if (snapshot->cluster[0] && strcmp(snapshot->cluster, config->name) != 0)
+        return hf_error_set(error, HF_ERR_DAMAGED,
+                            "%s/%s is a snapshot of the cluster %s, not of %s",
+                            config->snapshots, file, snapshot->cluster,
+                            config->name);
+    if (open_copy(snapshot, path, error) ||
+        place_get(config->snapshots, file_of(config, snapshot->name, "db", file),
+                  snapshot->fd, error) ||
+        checksum(snapshot->fd, sha256, error))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE, "%s", error->text);
+    if (memcmp(sha256, snapshot->sha256, sizeof(sha256)) != 0)
+        return hf_error_set(error, HF_ERR_DAMAGED,
+                            "%s/%s does not match its checksum; choose an "
+                            "older one with --snapshot",
+                            config->snapshots, file);
+    return HF_ERR_OK;
+}
+
+void snapshot_clear(struct snapshot *snapshot)
+{
+    if (snapshot->fd > 0)
+        close(snapshot->fd);
+    snapshot->fd = 0;
+}
+
+void snapshot_text(const struct snapshot *snapshot, struct hf_buf *to)
+{
+    (void)hf_buf_printf(to,
+                        "snapshot  %s: epoch %" PRIu32 ", revision %" PRIu64
+                        ", %" PRIu64 " bytes\n",
+                        snapshot->name, snapshot->epoch, snapshot->revision,
+                        snapshot->bytes);
+}
+
+void snapshot_json(const struct snapshot *snapshot, struct hf_json *json)
+{
+    (void)hf_field_encode(fields, snapshot, hf_json_value(json, "snapshot"));
+}
+
+/* ---- removing old ones --------------------------------------------------- */
+
+enum { NAME_LENGTH = sizeof("20270104T063000.125Z") - 1 };
+
+/* Including what a killed run has left, but no copy that somebody has made. */
+static int is_snapshot_file(const struct dirent *entry)
+{
+    const char *ending = entry->d_name + NAME_LENGTH;
+
+    return strspn(entry->d_name, "0123456789T.Z") == NAME_LENGTH + 1 &&
+           (!strcmp(ending, ".db") || !strcmp(ending, ".json") ||
+            !fnmatch(".*.part-??????", ending, 0));
+}
+
+/* It counts back from `newest`, so a wrong clock cannot empty the folder. That
+ * order also removes each description before its data. */
+static enum hf_err prune(const struct cluster_config *config, const char *newest,
+                         struct hf_error *error)
+{
+    char folder[PLACE_SIZE_MAX + PLACE_NAME_SIZE];
+    char oldest[NAME_LENGTH];
+    enum hf_err err = HF_ERR_OK;
+    struct dirent **files;
+    size_t kept = 0;
+    int count;
+
+    memcpy(oldest, newest, NAME_LENGTH);
+    snprintf(folder, sizeof(folder), "%s/%s/snapshots", config->snapshots,
+             config->name);
+    count = scandir(folder, &files, is_snapshot_file, alphasort);
+    if (count < 0)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                  "cannot list %s", folder);
+    while (count--) {
+        const char *name = files[count]->d_name;
+        int order = memcmp(name, oldest, NAME_LENGTH);
+        char path[PATH_MAX];
+
+        snprintf(path, sizeof(path), "%s/%s", folder, name);
+        if (kept == config->keep) {
+            if (order < 0 && unlink(path) && errno != ENOENT)
+                err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                         "cannot remove %s", path);
+        } else if (order <= 0 && !strcmp(name + NAME_LENGTH, ".json")) {
+            memcpy(oldest, name, NAME_LENGTH);
+            kept++;
+        }
+        free(files[count]);
+    }
+    free(files);
+    return err;
+}
+
+/* ---- taking one ---------------------------------------------------------- */
+
+/* Data that has failed a check must not become the newest snapshot. */
+static enum hf_err describe(struct lockctl *ctl, const struct cluster_config *config,
+                            struct witnesses *witnesses,
+                            struct snapshot *snapshot, struct hf_error *error)
+{
+    struct hf_wall now = ctl->sys.wall(&ctl->sys);
+    struct hf_utc_text time = hf_utc_print(now, 3);
+    struct hf_epoch_info info;
+    char *to = snapshot->name;
+
+    /* First, so that an advance in between does not look like old data. */
+    witnesses_read(witnesses, config, false);
+    if (cluster_config_epoch(config, ctl, &info, error))
+        return error->code;
+    if (info.sealed)
+        return hf_error_set(error, HF_ERR_SEALED,
+                            "the cluster is sealed, so no snapshot is taken; "
+                            "see lockctl cluster status");
+    if (info.epoch < witnesses->highest)
+        return hf_error_set(
+            error, HF_ERR_UNAVAILABLE,
+            "the cluster serves epoch %" PRIu32 ", but a witness knows %" PRIu32
+            ", so no snapshot is taken. If another cluster has replaced this "
+            "one, stop this one. Otherwise run lockctl epoch advance",
+            info.epoch, witnesses->highest);
+    snprintf(snapshot->cluster, sizeof(snapshot->cluster), "%s", config->name);
+    for (const char *from = time.text; *from; from++) {
+        if (*from != '-' && *from != ':')
+            *to++ = *from;
+    }
+    snapshot->at_wall_ms = now.ns / 1000000;
+    snapshot->epoch = info.epoch;
+    memcpy(snapshot->store_id, info.store_id, sizeof(info.store_id));
+    return HF_ERR_OK;
+}
+
+/* A member that is cut off would send old data. The read rules that out. */
+static enum hf_err save_from(const struct cluster_config *config,
+                             const struct cluster_config_member *member, const char *path,
+                             struct snapshot *snapshot, struct hf_error *error)
+{
+    char key[PLACE_SIZE_MAX + sizeof("store")];
+    struct child child = {.in = 0};
+
+    snprintf(key, sizeof(key), "%sstore", config->prefix);
+    if (cluster_config_etcdctl(config, member, &child, CHILD_ARGV("get", "--", key), error))
+        return error->code;
+    if (!strstr(child.text, snapshot->store_id))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "it does not have the arbiter's store; check "
+                            "client and prefix in %s",
+                            config->yaml.file);
+    if (cluster_config_etcdctl(
+            config, member, &child,
+            CHILD_ARGV("--command-timeout=10m", "snapshot", "save", path),
+            error) ||
+        child_run(&child,
+                  CHILD_ARGV("etcdutl", "snapshot", "status", "-wjson", path),
+                  error))
+        return error->code;
+    return hf_field_decode(status_fields, child.text, strlen(child.text),
+                           snapshot, error);
+}
+
+static enum hf_err save(const struct cluster_config *config, const struct scratch *scratch,
+                        const struct cluster_config_member **source,
+                        struct snapshot *snapshot, struct hf_error *error)
+{
+    char path[SCRATCH_PATH_SIZE];
+
+    snprintf(path, sizeof(path), "%s/snapshot", scratch->path);
+    for (size_t i = 0; i < config->member_count; i++) {
+        if (save_from(config, &config->members[i], path, snapshot, error)) {
+            lockctl_note("member %s: %s", config->members[i].name, error->text);
+            continue;
+        }
+        if (open_copy(snapshot, path, error))
+            return error->code;
+        *source = &config->members[i];
+        snapshot->bytes = (uint64_t)lseek(snapshot->fd, 0, SEEK_END);
+        return checksum(snapshot->fd, snapshot->sha256, error);
+    }
+    return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                        "no member has given a snapshot");
+}
+
+/* A line of the list is "ID, STATUS, NAME, PEER URLS, CLIENT URLS, LEARNER". */
+static bool is_listed(const struct cluster_config_member *member, const char *list)
+{
+    char word[PLACE_SIZE_MAX + 8];
+    const char *peers;
+
+    snprintf(word, sizeof(word), ", %s, ", member->name);
+    peers = strstr(list, word);
+    if (!peers)
+        return false;
+    peers += strlen(word);
+    snprintf(word, sizeof(word), "%s,", member->peer);
+    return memmem(peers, strcspn(peers, " "), word, strlen(word)) != NULL;
+}
+
+/* Members that a restore does not know could go on as a second cluster. Only
+ * now can etcd be asked who they are. */
+static enum hf_err check_members(const struct cluster_config *config,
+                                 const struct cluster_config_member *source,
+                                 struct hf_error *error)
+{
+    struct child child = {.in = 0};
+    bool is_same = true;
+    size_t count = 1;
+
+    if (cluster_config_etcdctl(config, source, &child, CHILD_ARGV("member", "list"), error))
+        return error->code;
+    for (const char *at = child.text; *at; at++)
+        count += *at == '\n';
+    for (size_t i = 0; i < config->member_count; i++)
+        is_same &= is_listed(&config->members[i], child.text);
+    if (is_same && count == config->member_count)
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_CONFIG,
+        "the members in %s are not those of etcd, so a restore would go wrong; "
+        "compare names and peer URLs with etcdctl member list",
+        config->yaml.file);
+}
+
+static enum hf_err publish(const struct cluster_config *config,
+                           const struct cluster_config_member *source,
+                           struct witnesses *witnesses,
+                           const struct snapshot *snapshot,
+                           struct hf_error *error)
+{
+    const char *place = config->snapshots;
+    char file[PLACE_NAME_SIZE];
+    enum hf_err err;
+
+    if (place_put(place, file_of(config, snapshot->name, "db", file),
+                  snapshot->fd, PLACE_REPLACE, error) ||
+        place_write(place, file_of(config, snapshot->name, "json", file), fields,
+                    snapshot, PLACE_REPLACE, error) ||
+        place_write(place, file_of(config, "newest", "json", file), fields,
+                    snapshot, PLACE_REPLACE, error))
+        return error->code;
+    /* A witness may be new, or have missed an advance. */
+    err = witnesses_tell(witnesses, snapshot->epoch, error)
+              ? HF_ERR_UNAVAILABLE
+              : check_members(config, source, error);
+    if (config->keep && prune(config, snapshot->name, error))
+        err = error->code;
+    return err ? hf_error_set(error, err, "the snapshot is saved, but %s",
+                              error->text)
+               : HF_ERR_OK;
+}
+
+int lockctl_cluster_snapshot(struct lockctl *ctl)
+{
+    struct snapshot snapshot = {.fd = 0};
+    struct scratch scratch = {.cleaner = 0};
+    struct cluster_config config = {.name = NULL};
+    const struct cluster_config_member *source = NULL;
+    struct witnesses witnesses;
+    struct hf_error error;
+    int status = 0;
+
+    hf_open_prepare(&ctl->sys, ctl->options.store);
+    if (cluster_config_read(&config, ctl->options.cluster, &error) ||
+        describe(ctl, &config, &witnesses, &snapshot, &error) ||
+        scratch_init(&scratch, &error) ||
+        save(&config, &scratch, &source, &snapshot, &error) ||
+        publish(&config, source, &witnesses, &snapshot, &error)) {
+        status = lockctl_fail(&error);
+    } else if (ctl->options.is_json) {
+        (void)hf_field_encode(fields, &snapshot, &ctl->out);
+        (void)hf_buf_add(&ctl->out, "\n", 1);
+    } else {
+        snapshot_text(&snapshot, &ctl->out);
+    }
+    snapshot_clear(&snapshot);
+    scratch_clear(&scratch);
+    cluster_config_clear(&config);
+    return status;
+}

@@ -1,0 +1,197 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockctl/cluster/witness.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cmd/lockctl/cluster/epoch.h"
+#include "cmd/lockctl/cluster/blob.h"
+
+struct claim {
+    uint32_t epoch;
+    char by[HF_HOST_SIZE];
+};
+
+static const struct hf_field fields[] = {
+    HF_FIELD(struct claim, epoch, U32, ALWAYS),
+    HF_FIELD(struct claim, by, TEXT, OPTIONAL), HF_FIELD_IGNORE_OTHERS};
+
+static void name_file(const char *cluster, uint32_t number,
+                      char to[PLACE_NAME_SIZE])
+{
+    snprintf(to, PLACE_NAME_SIZE, "%s/epochs/%" PRIu32, cluster, number);
+}
+
+/* Find the last file: double the number until one is absent, then bisect. */
+static void read_one(struct witness *witness, const char *cluster)
+{
+    uint32_t absent = 0;
+
+    while (absent != witness->files + 1) {
+        uint32_t number =
+            absent ? (witness->files + absent) / 2 : 2 * witness->files + 1;
+        char name[PLACE_NAME_SIZE];
+        struct claim claim;
+        enum hf_err err;
+
+        name_file(cluster, number, name);
+        err = place_read(witness->place, name, fields, &claim, &witness->error);
+        if (err == HF_ERR_NOT_HELD) {
+            absent = number;
+            continue;
+        }
+        if (!err &&
+            (claim.epoch <= witness->epoch || claim.epoch > HF_EPOCH_MAX))
+            err = hf_error_set(&witness->error, HF_ERR_DAMAGED,
+                               "%s/%s has an impossible epoch", witness->place,
+                               name);
+        if (err)
+            return;
+        witness->files = number;
+        witness->epoch = claim.epoch;
+    }
+    witness->error.code = HF_ERR_OK;
+}
+
+static void warn(const struct witness *witness)
+{
+    if (witness->error.code)
+        lockctl_note("a witness has failed: %s", witness->error.text);
+}
+
+void witnesses_read(struct witnesses *witnesses, const struct cluster_config *config,
+                    bool takes_minority)
+{
+    memset(witnesses, 0, sizeof(*witnesses));
+    witnesses->cluster = config->name;
+    witnesses->count = config->witness_count;
+    witnesses->takes_minority = takes_minority;
+    for (size_t i = 0; i < witnesses->count; i++) {
+        struct witness *witness = &witnesses->all[i];
+
+        witness->place = config->witnesses[i];
+        read_one(witness, config->name);
+        warn(witness);
+        if (witnesses->highest < witness->epoch)
+            witnesses->highest = witness->epoch;
+    }
+}
+
+enum hf_err witnesses_site(struct cluster_config *config, const char *cluster,
+                           struct hf_error *error)
+{
+    enum hf_err err =
+        cluster_config_file_exists() ? cluster_config_read(config, cluster, error) : HF_ERR_OK;
+
+    if (err != HF_ERR_USAGE)
+        return err;
+    lockctl_note("%s, so only the arbiters remember its epochs", error->text);
+    return HF_ERR_OK;
+}
+
+enum hf_err witnesses_check(const struct witnesses *witnesses,
+                            struct hf_error *error)
+{
+    const char *empty = NULL;
+    size_t good = 0;
+
+    for (size_t i = 0; i < witnesses->count; i++) {
+        const struct witness *witness = &witnesses->all[i];
+
+        if (witness->error.code)
+            continue;
+        if (witnesses->must_remember && !witness->epoch)
+            empty = witness->place;
+        else
+            good++;
+    }
+    if (!witnesses->count || witnesses->takes_minority ||
+        2 * good > witnesses->count)
+        return HF_ERR_OK;
+    if (empty)
+        lockctl_note("the witness %s remembers nothing; is it the right place, "
+                     "and mounted?",
+                     empty);
+    return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                        "%zu of %zu witnesses work, so an epoch could repeat. "
+                        "Until more than half do, a restore or an advance "
+                        "needs --unwitnessed",
+                        good, witnesses->count);
+}
+
+enum hf_err witnesses_tell(struct witnesses *witnesses, uint32_t epoch,
+                           struct hf_error *error)
+{
+    struct claim claim = {.epoch = epoch};
+
+    epoch_who_asks(claim.by);
+    for (size_t i = 0; i < witnesses->count; i++) {
+        struct witness *witness = &witnesses->all[i];
+        char name[PLACE_NAME_SIZE];
+        enum hf_err err;
+
+        if (witness->error.code || witness->epoch >= epoch)
+            continue;
+        name_file(witnesses->cluster, witness->files + 1, name);
+        err = place_write(witness->place, name, fields, &claim, PLACE_CREATE,
+                          &witness->error);
+        if (err == HF_ERR_BUSY)
+            return hf_error_set(error, HF_ERR_NOT_HELD,
+                                "somebody else has just claimed an epoch at "
+                                "%s: check the cluster and run this again",
+                                witness->place);
+        warn(witness);
+        if (!err) {
+            witness->files++;
+            witness->epoch = epoch;
+        }
+    }
+    return witnesses_check(witnesses, error);
+}
+
+enum hf_err witnesses_claim(struct witnesses *witnesses, uint32_t epoch,
+                            struct hf_error *error)
+{
+    hf_assert(epoch > witnesses->highest);
+    if (epoch > HF_EPOCH_MAX)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "the cluster has used up its epochs");
+    if (witnesses_check(witnesses, error))
+        return error->code;
+    return witnesses_tell(witnesses, epoch, error);
+}
+
+void witnesses_text(const struct witnesses *witnesses, struct hf_buf *to)
+{
+    for (size_t i = 0; i < witnesses->count; i++) {
+        const struct witness *witness = &witnesses->all[i];
+
+        (void)hf_buf_printf(to, "witness   %s: ", witness->place);
+        if (witness->error.code)
+            (void)hf_buf_add_str(to, "has failed\n");
+        else if (witness->epoch)
+            (void)hf_buf_printf(to, "epoch %" PRIu32 "\n", witness->epoch);
+        else
+            (void)hf_buf_add_str(to, "remembers nothing\n");
+    }
+}
+
+void witnesses_json(const struct witnesses *witnesses, struct hf_json *json)
+{
+    if (!witnesses->count)
+        return;
+    hf_json_array(json, "witnesses");
+    for (size_t i = 0; i < witnesses->count; i++) {
+        const struct witness *witness = &witnesses->all[i];
+
+        hf_json_object(json, NULL);
+        hf_json_text(json, "place", witness->place);
+        if (witness->error.code)
+            hf_json_text(json, "error", witness->error.text);
+        else
+            hf_json_u64(json, "epoch", witness->epoch);
+        hf_json_object_end(json);
+    }
+    hf_json_array_end(json);
+}

@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The keeper of lockctl acquire, and how lockctl release ends it. */
+#include <errno.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/pidfd.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <unistd.h>
+
+#include "base/json.h"
+#include "cmd/lockctl/locks/acquire.h"
+#include "cmd/lockctl/cluster/child.h"
+#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/process.h"
+
+#define KEEPER_NAME "holdfast-keeper"
+/* Longer than lockrun tries to release a key. */
+enum { END_WAIT_MS = 60000 };
+
+static const char *const names[] = {
+    "LOCK_TOKEN",    "LOCK_KEY",   "LOCK_CLASS", "LOCK_SESSION", "LOCK_EPOCH",
+    "LOCK_REVISION", "LOCK_STATE", "LOCK_STORE", "LOCK_SLOT",    NULL};
+
+static void add_shell(struct hf_buf *to)
+{
+    for (size_t i = 0; names[i]; i++) {
+        const char *at = getenv(names[i]);
+
+        if (!at) {
+            (void)hf_buf_printf(to, "unset %s;\n", names[i]);
+            continue;
+        }
+        (void)hf_buf_printf(to, "export %s", names[i]);
+        child_add_quoted(to, "=", at);
+        (void)hf_buf_add_str(to, ";\n");
+    }
+}
+
+static void add_json(struct hf_buf *to)
+{
+    struct hf_json json;
+
+    hf_json_begin(&json, to);
+    hf_json_object(&json, NULL);
+    for (size_t i = 0; names[i]; i++) {
+        const char *value = getenv(names[i]);
+
+        if (value)
+            hf_json_text(&json, names[i], value);
+    }
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(to, "\n", 1);
+}
+
+static void stand_in(int signals)
+{
+    for (;;) {
+        struct pollfd ready[] = {{.fd = KEEPER_OWNER_FD, .events = POLLIN},
+                                 {.fd = signals, .events = POLLIN}};
+        struct signalfd_siginfo arrived;
+
+        if (poll(ready, 2, -1) < 0)
+            continue;
+        if (ready[0].revents)
+            return;
+        if (read(signals, &arrived, sizeof(arrived)) <= 0)
+            continue;
+        if (arrived.ssi_signo == SIGTERM)
+            (void)pidfd_send_signal(KEEPER_OWNER_FD, SIGTERM, NULL, 0);
+        else if (arrived.ssi_code == SI_QUEUE)
+            return; /* a plain SIGUSR1 may be meant for a whole service */
+    }
+}
+
+int lockctl_keeper(struct lockctl *ctl)
+{
+    struct hf_error error;
+    pid_t pid = getpid();
+    sigset_t set;
+    int signals;
+
+    if (pidfd_send_signal(KEEPER_OWNER_FD, 0, NULL, 0) && errno != ESRCH) {
+        (void)hf_error_set(&error, HF_ERR_USAGE,
+                           "only lockctl acquire starts a keeper");
+        return lockctl_fail(&error);
+    }
+    sigfillset(&set);
+    (void)sigprocmask(SIG_BLOCK, &set, NULL);
+    sigemptyset(&set);
+    sigaddset(&set, SIGUSR1);
+    sigaddset(&set, SIGTERM);
+    signals = signalfd(-1, &set, SFD_CLOEXEC);
+    if (signals < 0 || write(KEEPER_WATCHER_FD, &pid, sizeof(pid)) < 0) {
+        (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, errno,
+                                 "cannot keep the key");
+        return lockctl_fail(&error);
+    }
+    (void)hf_buf_add(&ctl->out, "", 1);
+    if (ctl->options.is_json)
+        add_json(&ctl->out);
+    else
+        add_shell(&ctl->out);
+    (void)hf_buf_add(&ctl->out, "", 1);
+    (void)prctl(PR_SET_NAME, KEEPER_NAME);
+    if (lockctl_flush(ctl))
+        stand_in(signals);
+    hf_buf_reset(&ctl->out);
+    (void)!write(KEEPER_WATCHER_FD, "", 1);
+    close(signals);
+    return 0;
+}
+
+pid_t keeper_find(const struct hf_hold_info *hold)
+{
+    struct process_tree tree;
+
+    process_tree_read(&hold->who, hold->age_ms, &tree);
+    for (size_t i = 0; !tree.has_lost_holder && i < tree.count; i++) {
+        /* An ordinary job may have the keeper of another hold below it. */
+        if (strcmp(tree.list[i].name, KEEPER_NAME) == 0 &&
+            process_is_of(tree.list[i].pid, hold->who.session))
+            return (pid_t)tree.list[i].pid;
+    }
+    return 0;
+}
+
+enum hf_err keeper_end(pid_t keeper, const struct hf_hold_info *hold,
+                       struct hf_error *error)
+{
+    struct pollfd lockrun = {.fd = pidfd_open((pid_t)hold->who.pid, 0),
+                             .events = POLLIN};
+    const union sigval nothing = {.sival_ptr = NULL};
+    enum hf_err err = HF_ERR_OK;
+
+    if ((lockrun.fd < 0 || sigqueue(keeper, SIGUSR1, nothing)) &&
+        errno != ESRCH)
+        err = hf_error_set_errno(error, HF_ERR_DENIED, errno,
+                                 "cannot end pid %d, which keeps the key",
+                                 (int)keeper);
+    else if (lockrun.fd >= 0 && poll(&lockrun, 1, END_WAIT_MS) <= 0)
+        err = hf_error_set(
+            error, HF_ERR_UNAVAILABLE,
+            "lockrun (pid %u) has not released the key yet; see lockctl show",
+            (unsigned)hold->who.pid);
+    if (lockrun.fd >= 0)
+        close(lockrun.fd);
+    return err;
+}

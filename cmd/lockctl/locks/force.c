@@ -1,0 +1,378 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lockctl force-release, approve and requests: it takes two persons to end the
+ * hold of somebody else. The arbiter decides; this file shows what is at stake.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/escape.h"
+#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/locks/list.h"
+#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/report/history_reader.h"
+#include "src/cli/table.h"
+
+/* ---- output -------------------------------------------------------------- */
+
+static void add_json(struct hf_json *json, const char *name,
+                     const struct hf_force *force)
+{
+    hf_json_object(json, name);
+    hf_json_text(json, "key", force->hold.key);
+    hold_force_json(json, &force->words);
+    hf_json_text(json, "enforcement", force->fenced ? "fenced" : "advisory");
+    hf_json_text(json, "asked_as", force->asked_as);
+    history_time_json(json, "asked", force->asked_wall_ms);
+    hf_json_text(json, "approved_as", force->approved_as);
+    history_time_json(json, "approved", force->approved_wall_ms);
+    hf_json_i64(json, "open_for_ms", force->remaining_ms);
+    hold_record_json(json, &force->hold);
+    hf_json_object_end(json);
+}
+
+static void print_json(struct lockctl *ctl, const char *outcome,
+                       const struct hf_force *force)
+{
+    struct hf_json json;
+
+    hf_json_begin(&json, &ctl->out);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_text(&json, "outcome", outcome);
+    add_json(&json, "request", force);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(&ctl->out, "\n", 1);
+}
+
+static void add_line(struct hf_buf *to, const char *name, const char *text)
+{
+    if (!*text)
+        return;
+    (void)hf_buf_printf(to, "%-10s", name);
+    (void)hf_escape_add(to, text, strlen(text));
+    (void)hf_buf_add(to, "\n", 1);
+}
+
+/* A recent renewal tells that the job is alive. Left out if it is unknown. */
+static void add_lease(struct lockctl *ctl, const struct hf_hold_info *hold,
+                      struct hf_buf *to)
+{
+    struct hf_request show = {.kind = HF_REQUEST_SHOW};
+    struct hf_error ignored;
+
+    memcpy(show.key, hold->key, sizeof(show.key));
+    (void)lockctl_call(ctl, &show, &ignored);
+    for (size_t i = 0; i < show.info_count; i++) {
+        if (show.infos[i].token == hold->token &&
+            strcmp(show.infos[i].who.session, hold->who.session) == 0)
+            add_line(to, "lease", lease_print(&show.infos[i]).text);
+    }
+    hf_request_clear(&show);
+}
+
+static void describe(struct lockctl *ctl, const struct hf_force *force,
+                     struct hf_buf *to)
+{
+    const struct hf_holder *who = &force->hold.who;
+    char text[512];
+
+    add_line(to, "key", force->hold.key);
+    snprintf(text, sizeof(text), "%" PRIu64, force->hold.token);
+    add_line(to, "token", text);
+    snprintf(text, sizeof(text), "%s, pid %" PRIu32 " (%s), uid %" PRIu32,
+             who->host, who->pid, who->program, who->uid);
+    add_line(to, "holder", text);
+    add_line(to, "note", who->note);
+    add_line(to, "since", time_print(force->hold.who.since_wall_ms).text);
+    add_lease(ctl, &force->hold, to);
+    snprintf(text, sizeof(text), "%s (%s)", who->class_name,
+             force->fenced ? "fenced" : "advisory");
+    add_line(to, "class", text);
+    add_line(
+        to, "effect",
+        force->fenced
+            ? "the hold ends at once; the fence must refuse the job's writes"
+            : "the job is told to stop; the hold ends when it has, or with its "
+              "lease");
+    snprintf(text, sizeof(text), "%s (%s) at %s", force->words.asked_by,
+             force->asked_as, time_print(force->asked_wall_ms).text);
+    add_line(to, "asked by", text);
+    add_line(to, "reason", force->words.reason);
+}
+
+/* Submit FORCE or APPROVE. After that request->forces has one record. */
+static enum hf_err ask(struct lockctl *ctl, struct hf_request *request,
+                       struct hf_error *error)
+{
+    hf_request_clear(request);
+    if (lockctl_call(ctl, request, error))
+        return hf_error_wrap(error, "%s", request->key);
+    if (request->force_count != 1)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "the answer of the arbiter is incomplete; see "
+                            "lockctl requests --all");
+    return HF_ERR_OK;
+}
+
+/* ---- force-release ------------------------------------------------------- */
+
+static enum hf_err force_release(struct lockctl *ctl,
+                                 struct hf_request *request,
+                                 struct hf_error *error)
+{
+    const struct lockctl_options *options = &ctl->options;
+    struct hf_force_input *input = &request->force;
+
+    if (operand_key(ctl, ctl->opts.operands[0], request->key, error))
+        return error->code;
+    if (!options->token || !options->why ||
+        !hf_token_parse(options->token, strlen(options->token), &input->token))
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "force-release needs --reason, and --token with the number of the "
+            "hold to end; \"lockctl show %s\" prints it",
+            request->key);
+    snprintf(input->reason, sizeof(input->reason), "%s", options->why);
+    snprintf(input->session, sizeof(input->session), "%s",
+             options->session ? options->session : "");
+    input->dry_run = options->is_dry_run;
+    if (lockctl_open(ctl, true, error) ||
+        list_find_line(ctl, ctl->opts.operands[0], request->key, error) ||
+        ask(ctl, request, error))
+        return error->code;
+    if (options->is_json) {
+        print_json(ctl, options->is_dry_run ? "would-ask" : "asked",
+                   request->forces);
+        return HF_ERR_OK;
+    }
+    describe(ctl, request->forces, &ctl->out);
+    if (options->is_dry_run)
+        (void)hf_buf_add_str(&ctl->out, "\nThis request would be made.\n");
+    else
+        (void)hf_buf_printf(
+            &ctl->out,
+            "\nThe key is still held. Within 10 minutes, another person must "
+            "run:\n    lockctl approve %s\n",
+            request->forces->words.id);
+    return HF_ERR_OK;
+}
+
+int lockctl_force_release(struct lockctl *ctl)
+{
+    struct hf_request request = {.kind = HF_REQUEST_FORCE};
+    struct hf_error error;
+    enum hf_err err = force_release(ctl, &request, &error);
+
+    hf_request_clear(&request);
+    return err ? lockctl_fail(&error) : 0;
+}
+
+/* ---- approve ------------------------------------------------------------- */
+
+/* Set the key and the id of the approval. */
+static enum hf_err find_request(struct lockctl *ctl, struct hf_request *request,
+                                struct hf_error *error)
+{
+    struct hf_request list = {.kind = HF_REQUEST_FORCE_LIST, .force.all = true};
+    const char *id = ctl->opts.operands[0];
+    enum hf_err err = lockctl_call(ctl, &list, error);
+
+    for (size_t i = 0; i < list.force_count && !err; i++) {
+        const struct hf_force *force = &list.forces[i];
+
+        if (strcmp(force->words.id, id) != 0)
+            continue;
+        memcpy(request->key, force->hold.key, sizeof(request->key));
+        memcpy(request->force.id, force->words.id, sizeof(request->force.id));
+    }
+    hf_request_clear(&list);
+    if (!err && !request->key[0])
+        return hf_error_set(
+            error, HF_ERR_NOT_HELD,
+            "there is no request \"%.64s\": nothing was changed; a request is "
+            "open for 10 minutes, see lockctl requests",
+            id);
+    return err;
+}
+
+static const char *prompt(const char *question, char *to, int size)
+{
+    fputs(question, stderr);
+    (void)fflush(stderr);
+    if (!fgets(to, size, stdin))
+        to[0] = '\0';
+    clearerr(stdin);
+    to[strcspn(to, "\n")] = '\0';
+    return to;
+}
+
+/* Get the key and the digits from the options, or from the terminal. The
+ * arbiter compares the digits. */
+static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
+                           struct hf_error *error)
+{
+    const char *key = ctl->options.key;
+    const char *digits = ctl->options.digits;
+    char typed[2 * HF_KEY_SIZE];
+    struct hf_buf plan;
+
+    if ((!key || !digits) && !isatty(STDIN_FILENO))
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "without a terminal, approve needs --key and --digits (--dry-run "
+            "shows the request); nothing was changed");
+    if (!key || !digits) {
+        hf_buf_init(&plan, 1 << 20);
+        describe(ctl, request->forces, &plan);
+        if (!plan.failed)
+            fprintf(stderr, "%s\n", plan.data);
+        hf_buf_clear(&plan);
+    }
+    if (!key)
+        key = prompt("To approve, type the key: ", typed, sizeof(typed));
+    if (strcmp(key, request->key) != 0)
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "the request is for the key %s: nothing was changed", request->key);
+    if (!digits)
+        digits = prompt("and the last six digits of the token: ", typed,
+                        sizeof(typed));
+    if (strlen(digits) != HF_FORCE_DIGITS_SIZE - 1)
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "exactly six digits are needed: nothing was changed");
+    memcpy(request->force.digits, digits, HF_FORCE_DIGITS_SIZE);
+    return HF_ERR_OK;
+}
+
+static void tell_approved(struct lockctl *ctl, const struct hf_force *force)
+{
+    const char *outcome = force->fenced ? "forced" : "revoked";
+
+    if (ctl->options.is_json) {
+        print_json(ctl, ctl->options.is_dry_run ? "would-approve" : outcome,
+                   force);
+    } else if (ctl->options.is_dry_run) {
+        describe(ctl, force, &ctl->out);
+        (void)hf_buf_add_str(&ctl->out, "\nYou could approve this request.\n");
+    } else {
+        (void)hf_buf_printf(&ctl->out, "%s: %s by %s and %s; %s\n",
+                            force->hold.key, outcome, force->words.asked_by,
+                            force->words.approved_by,
+                            force->fenced ? "the hold has ended"
+                                          : "the hold ends when its job has "
+                                            "stopped or its lease has expired");
+    }
+}
+
+static enum hf_err approve(struct lockctl *ctl, struct hf_request *request,
+                           struct hf_error *error)
+{
+    const struct lockctl_options *options = &ctl->options;
+
+    /* A dry run comes first, so that nobody types in vain. */
+    request->force.dry_run = true;
+    if (lockctl_open(ctl, true, error) || find_request(ctl, request, error) ||
+        ask(ctl, request, error))
+        return error->code;
+    request->force.dry_run = options->is_dry_run;
+    if ((!options->is_dry_run || options->key || options->digits) &&
+        (confirm(ctl, request, error) || ask(ctl, request, error)))
+        return error->code;
+    tell_approved(ctl, request->forces);
+    return HF_ERR_OK;
+}
+
+int lockctl_approve(struct lockctl *ctl)
+{
+    struct hf_request request = {.kind = HF_REQUEST_APPROVE};
+    struct hf_error error;
+    enum hf_err err = approve(ctl, &request, &error);
+
+    hf_request_clear(&request);
+    return err ? lockctl_fail(&error) : 0;
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
+static void print_table(struct lockctl *ctl, const struct hf_request *list)
+{
+    static const struct table_column columns[] = {
+        {.title = "ID"},
+        {.title = "KEY"},
+        {.title = "ASKED", .drop = 2},
+        {.title = "BY"},
+        {.title = "STATE"},
+        {.title = "HOST", .drop = 1},
+        {.title = "TOKEN", .is_right = true, .drop = 3},
+        {.title = "REASON"},
+        {.title = NULL}};
+    struct table table;
+    char text[128];
+
+    table_init(&table, columns);
+    for (size_t i = 0; i < list->force_count; i++) {
+        const struct hf_force *force = &list->forces[i];
+
+        table_add(&table, force->words.id);
+        table_add(&table, force->hold.key);
+        table_add(&table, time_print(force->asked_wall_ms).text);
+        table_add(&table, force->words.asked_by);
+        if (force->words.approved_by[0])
+            snprintf(text, sizeof(text), "approved by %s",
+                     force->words.approved_by);
+        else
+            snprintf(text, sizeof(text), "open, %s left",
+                     age_print(force->remaining_ms).text);
+        table_add(&table, text);
+        table_add(&table, force->hold.who.host);
+        snprintf(text, sizeof(text), "%" PRIu64, force->hold.token);
+        table_add(&table, text);
+        table_add(&table, force->words.reason);
+    }
+    if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
+        ctl->out.failed = HF_ERR_NOMEM;
+    table_clear(&table);
+}
+
+static void print_list(struct lockctl *ctl, const struct hf_request *list)
+{
+    struct hf_json json;
+
+    hf_json_begin(&json, &ctl->out);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_array(&json, "requests");
+    for (size_t i = 0; i < list->force_count; i++)
+        add_json(&json, NULL, &list->forces[i]);
+    hf_json_array_end(&json);
+    hf_json_bool(&json, "more", list->more);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(&ctl->out, "\n", 1);
+}
+
+int lockctl_requests(struct lockctl *ctl)
+{
+    const char *prefix = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
+    struct hf_request list = {.kind = HF_REQUEST_FORCE_LIST,
+                              .force.all = ctl->options.is_all};
+    struct hf_error error;
+    int status = 0;
+
+    if (operand_prefix(ctl, prefix, list.key, &error) ||
+        lockctl_open(ctl, true, &error) || lockctl_call(ctl, &list, &error))
+        status = lockctl_fail(&error);
+    else if (ctl->options.is_json)
+        print_list(ctl, &list);
+    else if (list.force_count)
+        print_table(ctl, &list);
+    if (list.more)
+        lockctl_note("there are more requests; use a longer PREFIX");
+    hf_request_clear(&list);
+    return status;
+}

@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl freeze, thaw and freezes. */
+#include "cmd/lockctl/locks/freeze.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "base/duration.h"
+#include "cli/user.h"
+#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/report/history_reader.h"
+#include "src/cli/table.h"
+
+/* ---- input --------------------------------------------------------------- */
+
+static bool fits(const char *text, const char *format, struct tm *tm)
+{
+    const char *rest = strptime(text, format, tm);
+
+    return rest && !*rest;
+}
+
+static time_t local_seconds(struct tm tm)
+{
+    tm.tm_isdst = -1;
+    return mktime(&tm);
+}
+
+/* A time of day, or a date with one. -1: it is neither. */
+static time_t parse_moment(const char *text, time_t now)
+{
+    static const char *const formats[] = {"%F %R",   "%F %T",   "%FT%R",
+                                          "%FT%T",   "%F %R%z", "%F %T%z",
+                                          "%FT%R%z", "%FT%T%z"};
+    struct tm tm;
+
+    if (localtime_r(&now, &tm) && fits(text, "%R", &tm)) {
+        tm.tm_sec = 0;
+        tm.tm_mday += local_seconds(tm) <= now;
+        return local_seconds(tm);
+    }
+    for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
+        struct tm normal;
+        time_t utc;
+
+        memset(&tm, 0, sizeof(tm));
+        if (!fits(text, formats[i], &tm))
+            continue;
+        normal = tm;
+        utc = timegm(&normal);
+        if (normal.tm_mday != tm.tm_mday)
+            break; /* 30 February */
+        return strchr(formats[i], 'z') ? utc - tm.tm_gmtoff : local_seconds(tm);
+    }
+    return -1;
+}
+
+static enum hf_err read_until(struct lockctl *ctl, int64_t *wall_ms,
+                              struct hf_error *error)
+{
+    const char *text = ctl->options.until;
+    int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
+    time_t moment = parse_moment(text, (time_t)(now_ms / 1000));
+    struct hf_span span;
+
+    /* A bare 18 would be seconds, and is more likely meant as 18:00. */
+    if (moment >= 0)
+        *wall_ms = (int64_t)moment * 1000;
+    else if (text[strspn(text, "0123456789.")] &&
+             !hf_duration_parse(text, &span, error))
+        *wall_ms = now_ms + span.ns / 1000000;
+    else
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "--until: \"%.64s\" is not a time; write 2h, 18:30, or a date and "
+            "time such as 2030-01-31T18:30",
+            text);
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_prefix(struct lockctl *ctl, char prefix[HF_KEY_SIZE],
+                               struct hf_error *error)
+{
+    const char *operand = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
+    bool is_whole;
+
+    /* An unset shell variable must not freeze everything. */
+    if (ctl->options.is_all == (*operand != '\0'))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "give either a PREFIX or --all-keys");
+    if (*operand && !strchr(operand, '/'))
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "write %.128s/ for the keys below it, or " HF_KEY_DEFAULT_HOME
+            "/%.128s for the lock of that name",
+            operand, operand);
+    return operand_keys(ctl, operand, prefix, &is_whole, error);
+}
+
+/* ---- output -------------------------------------------------------------- */
+
+static const char *name_of(const char *prefix)
+{
+    return *prefix ? prefix : "all keys";
+}
+
+static void print_json(struct lockctl *ctl, const struct hf_request *request)
+{
+    struct hf_json json;
+
+    hf_json_begin(&json, &ctl->out);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "store", ctl->transport->place);
+    if (request->kind != HF_REQUEST_FREEZE_LIST)
+        hf_json_bool(&json, "dry_run", ctl->options.is_dry_run);
+    hf_json_array(&json, "freezes");
+    for (size_t i = 0; i < request->freeze_count; i++) {
+        const struct hf_freeze *freeze = &request->freezes[i];
+
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "prefix", freeze->prefix);
+        history_time_json(&json, "since", freeze->since_wall_ms);
+        history_time_json(&json, "until", freeze->until_wall_ms);
+        hf_json_text(&json, "by", freeze->by);
+        hf_json_text(&json, "why", freeze->why);
+        hf_json_u64(&json, "clusters_without", freeze->clusters_without);
+        hf_json_object_end(&json);
+    }
+    hf_json_array_end(&json);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add_str(&ctl->out, "\n");
+}
+
+static void print_table(struct lockctl *ctl, const struct hf_request *list)
+{
+    static const struct table_column columns[] = {
+        {.title = "PREFIX", .folds = true},
+        {.title = "SINCE", .drop = 1},
+        {.title = "UNTIL"},
+        {.title = "BY"},
+        {.title = "WHY"},
+        {.title = NULL},
+    };
+    struct table table;
+
+    table_init(&table, columns);
+    for (size_t i = 0; i < list->freeze_count; i++) {
+        const struct hf_freeze *freeze = &list->freezes[i];
+
+        table_add(&table, name_of(freeze->prefix));
+        table_add(&table, time_print(freeze->since_wall_ms).text);
+        table_add(&table, time_print(freeze->until_wall_ms).text);
+        table_add(&table, freeze->by);
+        table_add(&table, freeze->why);
+    }
+    if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
+        ctl->out.failed = HF_ERR_NOMEM;
+    table_clear(&table);
+}
+
+void freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to)
+{
+    struct hf_request list = {.kind = HF_REQUEST_FREEZE_LIST};
+    const struct hf_freeze *last = NULL;
+    struct hf_error ignored;
+
+    snprintf(list.key, sizeof(list.key), "%s", key);
+    (void)lockctl_call(ctl, &list, &ignored);
+    for (size_t i = 0; i < list.freeze_count; i++)
+        if (!last || list.freezes[i].until_wall_ms > last->until_wall_ms)
+            last = &list.freezes[i];
+    if (last)
+        (void)hf_buf_printf(
+            to, "frozen until %s by %s (%s); without the freeze: ",
+            time_print(last->until_wall_ms).text, last->by, last->why);
+    hf_request_clear(&list);
+}
+
+static enum hf_err check_clusters(const struct hf_request *list,
+                                  struct hf_error *error)
+{
+    for (size_t i = 0; i < list->freeze_count; i++)
+        if (list->freezes[i].clusters_without)
+            return hf_error_set(
+                error, HF_ERR_USAGE,
+                "not every cluster has the freeze of %s; repeat lockctl "
+                "freeze, or lift it with lockctl thaw",
+                name_of(list->freezes[i].prefix));
+    return HF_ERR_OK;
+}
+
+enum hf_err freeze_check_clusters(struct lockctl *ctl, struct hf_error *error)
+{
+    struct hf_request list = {.kind = HF_REQUEST_FREEZE_LIST};
+    enum hf_err err = lockctl_call(ctl, &list, error);
+
+    if (!err)
+        err = check_clusters(&list, error);
+    hf_request_clear(&list);
+    return err;
+}
+
+/* ---- commands ------------------------------------------------------------ */
+
+int lockctl_freezes(struct lockctl *ctl)
+{
+    struct hf_request list = {.kind = HF_REQUEST_FREEZE_LIST};
+    struct hf_error error;
+
+    if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, &list, &error))
+        return lockctl_fail(&error);
+    if (check_clusters(&list, &error))
+        lockctl_note("%s", error.text);
+    if (ctl->options.is_json)
+        print_json(ctl, &list);
+    else if (list.freeze_count)
+        print_table(ctl, &list);
+    else
+        lockctl_note("nothing is frozen");
+    hf_request_clear(&list);
+    return 0;
+}
+
+static int change(struct lockctl *ctl, struct hf_request *request)
+{
+    bool is_dry = ctl->options.is_dry_run;
+    struct hf_error error;
+    int status = 0;
+
+    request->freeze.dry_run = is_dry;
+    if (read_prefix(ctl, request->key, &error) ||
+        lockctl_open(ctl, is_dry, &error) ||
+        lockctl_call(ctl, request, &error)) {
+        status = lockctl_fail(&error);
+    } else if (!request->freeze_count) {
+        lockctl_note("there is no freeze of %s; see lockctl freezes",
+                     name_of(request->key));
+        status = hf_err_status(HF_ERR_NOT_HELD);
+    } else if (ctl->options.is_json) {
+        print_json(ctl, request);
+    } else if (request->kind == HF_REQUEST_THAW) {
+        (void)hf_buf_printf(&ctl->out, "%s the freeze of %s\n",
+                            is_dry ? "would lift" : "lifted",
+                            name_of(request->key));
+    } else {
+        (void)hf_buf_printf(&ctl->out,
+                            "%s %s in %s until %s; running jobs go on\n",
+                            is_dry ? "would freeze" : "froze",
+                            name_of(request->key), ctl->transport->place,
+                            time_print(request->freezes->until_wall_ms).text);
+    }
+    hf_request_clear(request);
+    return status;
+}
+
+int lockctl_freeze(struct lockctl *ctl)
+{
+    struct hf_request request = {.kind = HF_REQUEST_FREEZE};
+    struct hf_freeze_input *input = &request.freeze;
+    struct hf_error error;
+
+    if (!ctl->options.until || !ctl->options.why) {
+        lockctl_note("freeze needs --until and --why; jobs that are refused "
+                     "will show both");
+        return hf_err_status(HF_ERR_USAGE);
+    }
+    if (read_until(ctl, &input->until_wall_ms, &error))
+        return lockctl_fail(&error);
+    snprintf(input->why, sizeof(input->why), "%s", ctl->options.why);
+    snprintf(input->by, sizeof(input->by), "%s", hf_user_name(geteuid()).text);
+    return change(ctl, &request);
+}
+
+int lockctl_thaw(struct lockctl *ctl)
+{
+    struct hf_request request = {.kind = HF_REQUEST_THAW};
+
+    return change(ctl, &request);
+}

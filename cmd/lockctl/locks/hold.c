@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockctl/locks/hold.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/duration.h"
+#include "cli/date.h"
+#include "cli/user.h"
+
+bool hold_is_hold(const struct hf_hold_info *info)
+{
+    return info->kind == HF_HOLD || info->kind == HF_SHARE;
+}
+
+bool hold_is_valid(enum hold_state state)
+{
+    return state == HOLD_LIVE || state == HOLD_LEFT || state == HOLD_LEASE;
+}
+
+enum hold_state hold_state_of(const struct hf_hold_info *info)
+{
+    if (info->lease_known && info->proof == HF_PROOF_DEAD)
+        return HOLD_DEAD;
+    /* Expired, even if processes are still alive. */
+    if (!info->lease_known || info->lease_remaining_ms < 0)
+        return HOLD_LAPSED;
+    if (info->kind == HF_MIN_HOLD)
+        return HOLD_KEPT;
+    if (info->proof != HF_PROOF_LIVES)
+        return HOLD_LEASE;
+    return info->phase == HF_PHASE_LEFT ? HOLD_LEFT : HOLD_LIVE;
+}
+
+const char *hold_state_name(enum hold_state state)
+{
+    switch (state) {
+    case HOLD_LIVE:
+        return "live";
+    case HOLD_LEFT:
+        return "leftovers";
+    case HOLD_DEAD:
+        return "dead";
+    case HOLD_LEASE:
+        return "lease";
+    case HOLD_LAPSED:
+        return "lapsed";
+    case HOLD_KEPT:
+        return "kept";
+    case HOLD_FREE:
+        break;
+    }
+    return "free";
+}
+
+struct age_text age_print(int64_t ms)
+{
+    struct age_text age;
+    int64_t seconds = ms / 1000;
+    int64_t minutes = seconds / 60;
+    int64_t hours = minutes / 60;
+
+    if (minutes == 0)
+        snprintf(age.text, sizeof(age.text), "%" PRId64 "s", seconds);
+    else if (hours == 0)
+        snprintf(age.text, sizeof(age.text), "%" PRId64 "m%02ds", minutes,
+                 (int)(seconds % 60));
+    else if (hours < 24)
+        snprintf(age.text, sizeof(age.text), "%" PRId64 "h%02dm", hours,
+                 (int)(minutes % 60));
+    else
+        snprintf(age.text, sizeof(age.text), "%" PRId64 "d%02dh", hours / 24,
+                 (int)(hours % 24));
+    return age;
+}
+
+struct hf_utc_text time_print(int64_t wall_ms)
+{
+    return wall_ms ? hf_date_print(wall_ms) : (struct hf_utc_text){""};
+}
+
+struct user_text user_print(uint32_t uid)
+{
+    struct hf_user_name name = hf_user_name(uid);
+    struct user_text text;
+    char number[16];
+
+    snprintf(number, sizeof(number), "%" PRIu32, uid);
+    if (strcmp(name.text, number) == 0)
+        snprintf(text.text, sizeof(text.text), "%s", number);
+    else
+        snprintf(text.text, sizeof(text.text), "%s (%s)", number, name.text);
+    return text;
+}
+
+struct hf_utc_text hold_kept_until(const struct hf_hold_info *info,
+                                   struct hf_wall now)
+{
+    struct hf_wall until = {
+        hf_sum_ns(now.ns, hf_span_ms(info->lease_remaining_ms).ns)};
+
+    return time_print(until.ns / 1000000);
+}
+
+struct lease_text lease_print(const struct hf_hold_info *info)
+{
+    int64_t left = info->lease_remaining_ms;
+    int64_t since = info->lease_ttl_ms - left;
+    struct lease_text lease = {"unknown"};
+
+    if (!info->lease_known)
+        return lease;
+    snprintf(lease.text, sizeof(lease.text),
+             left < 0 ? "%s, renewed %s ago, expired %s ago"
+                      : "%s, renewed %s ago, expires in %s",
+             hf_duration_print(hf_span_ms(info->lease_ttl_ms)).text,
+             age_print(since > 0 ? since : 0).text,
+             age_print(left < 0 ? -left : left).text);
+    return lease;
+}
+
+void hold_json(struct hf_json *json, const struct hf_hold_info *info,
+               uint64_t place)
+{
+    hf_json_text(json, "state", hold_state_name(hold_state_of(info)));
+    hf_json_text(json, "mode", hf_mode_names[info->who.mode]);
+    if (info->kind == HF_WAITER)
+        hf_json_u64(json, "place", place);
+    else if (hold_is_hold(info))
+        hf_hold_json_token(json, info->token);
+    hf_hold_json_who(json, info);
+    hf_json_i64(json, "age_ms", info->age_ms);
+    if (info->lease_known) {
+        hf_json_i64(json, "lease_ttl_ms", info->lease_ttl_ms);
+        hf_json_i64(json, "lease_remaining_ms", info->lease_remaining_ms);
+    } else {
+        hf_json_null(json, "lease_ttl_ms");
+        hf_json_null(json, "lease_remaining_ms");
+    }
+    if (info->revoked)
+        hf_json_bool(json, "revoked", true);
+    if (hold_state_of(info) == HOLD_LEFT) {
+        hf_json_text(json, "command_ended", hf_hold_left_at(info).text);
+        hf_json_i64(json, "command_status", info->left.status);
+    }
+    hf_hold_json_ids(json, info);
+}
+
+const char *hold_event_text(enum hf_event_kind kind)
+{
+    switch (kind) {
+    case HF_EVENT_QUEUED:
+        return "queued";
+    case HF_EVENT_LEFT:
+        return "gave up waiting";
+    case HF_EVENT_WAIT_ENDED:
+        return "waiter expired or died";
+    case HF_EVENT_GRANTED:
+        return "granted";
+    case HF_EVENT_HANDED_OVER:
+        return "handed over";
+    case HF_EVENT_RELEASED:
+        return "released";
+    case HF_EVENT_ENDED:
+        return "ended: expired or died";
+    case HF_EVENT_OUTDATED:
+        return "ended by a new epoch";
+    case HF_EVENT_FORCE_ASKED:
+        return "force-release asked";
+    case HF_EVENT_REVOKED:
+        return "revoked";
+    case HF_EVENT_FORCED:
+        return "forced";
+    case HF_EVENT_NOT_STARTED:
+        return "not started";
+    case HF_EVENT_KEPT:
+        return "kept";
+    case HF_EVENT_FREED:
+        break;
+    }
+    return "no longer kept";
+}
+
+void hold_force_json(struct hf_json *json, const struct hf_force_words *force)
+{
+    if (!force->asked_by[0])
+        return;
+    hf_json_text(json, "id", force->id);
+    hf_json_text(json, "asked_by", force->asked_by);
+    hf_json_text(json, "approved_by", force->approved_by);
+    hf_json_text(json, "reason", force->reason);
+}
+
+struct force_text hold_force_text(const struct hf_force_words *force)
+{
+    struct force_text to = {""};
+
+    if (force->asked_by[0])
+        snprintf(to.text, sizeof(to.text), "%s%s%s: %s", force->asked_by,
+                 force->approved_by[0] ? " and " : "", force->approved_by,
+                 force->reason);
+    return to;
+}
+
+void hold_record_json(struct hf_json *json, const struct hf_hold_info *info)
+{
+    hf_json_text(json, "mode", hf_mode_names[info->who.mode]);
+    if (hold_is_hold(info))
+        hf_hold_json_token(json, info->token);
+    hf_hold_json_who(json, info);
+    hf_hold_json_ids(json, info);
+}
+
+void hold_event_json(struct hf_json *json, const struct hf_event *event)
+{
+    hf_json_text(json, "change", hf_event_names[event->kind]);
+    hf_json_text(json, "key", event->info.key);
+    hf_json_decimal(json, "at_revision", event->revision);
+    hold_force_json(json, &event->force);
+    hold_record_json(json, &event->info);
+}

@@ -1,0 +1,362 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockctl/locks/list.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cli/user.h"
+#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/locks/other_users.h"
+#include "src/cli/table.h"
+
+/* On a narrow terminal, those with the highest `drop` are left out first. */
+static const struct table_column columns[] = {
+    {.title = "KEY"},
+    {.title = "STATE"},
+    {.title = "MODE", .drop = 8},
+    {.title = "HOST", .drop = 6},
+    {.title = "PID", .is_right = true, .drop = 1},
+    {.title = "USER", .drop = 5},
+    {.title = "PROGRAM", .drop = 2},
+    {.title = "CLASS", .drop = 9},
+    {.title = "SINCE", .drop = 10},
+    {.title = "AGE", .is_right = true, .drop = 1},
+    {.title = "LEASE", .is_right = true, .drop = 7},
+    {.title = "WAITING", .is_right = true, .drop = 4},
+    {.title = "TOKEN", .is_right = true, .drop = 11},
+    {.title = "NOTE", .drop = 3},
+    {.title = NULL}};
+
+/* Order of the records of one key: holds, --hold-min, waiters. */
+static int rank_of(const struct hf_hold_info *info)
+{
+    if (hold_is_hold(info))
+        return 0;
+    return info->kind == HF_MIN_HOLD ? 1 : 2;
+}
+
+/* By key, then by rank, then by creation. */
+static int compare(const void *a, const void *b)
+{
+    const struct hf_hold_info *left = a;
+    const struct hf_hold_info *right = b;
+    int order = strcmp(left->key, right->key);
+
+    if (order)
+        return order;
+    if (rank_of(left) != rank_of(right))
+        return rank_of(left) < rank_of(right) ? -1 : 1;
+    if (left->created != right->created)
+        return left->created < right->created ? -1 : 1;
+    return memcmp(left->who.grant, right->who.grant, sizeof(left->who.grant));
+}
+
+static int compare_of_all(const void *a, const void *b)
+{
+    const struct hf_hold_info *left = a;
+    const struct hf_hold_info *right = b;
+
+    if (left->who.uid != right->who.uid && strcmp(left->key, right->key) == 0)
+        return left->who.uid < right->who.uid ? -1 : 1;
+    return compare(a, b);
+}
+
+/* Build the lines from the sorted answer. */
+static enum hf_err make_lines(struct list *list, struct hf_error *error)
+{
+    const struct hf_request *from = &list->request;
+    size_t i;
+    size_t of_key = 0; /* first line of the current key */
+
+    list->lines = calloc(from->info_count + 1, sizeof(*list->lines));
+    if (!list->lines)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
+    for (i = 0; i < from->info_count; i++) {
+        const struct hf_hold_info *info = &from->infos[i];
+        size_t at;
+
+        if (i == 0 || strcmp(info->key, from->infos[i - 1].key) != 0 ||
+            (list->is_of_all && info->who.uid != from->infos[i - 1].who.uid))
+            of_key = list->count;
+        /* Its time is over, so it no longer blocks anybody. */
+        if (info->kind == HF_MIN_HOLD && hold_state_of(info) != HOLD_KEPT)
+            continue;
+        if (hold_is_hold(info) || of_key == list->count)
+            list->lines[list->count++].info = info;
+        for (at = of_key; info->kind == HF_WAITER && at < list->count; at++)
+            list->lines[at].waiting++;
+    }
+    return HF_ERR_OK;
+}
+
+static enum hold_state state_of(const struct list_line *line)
+{
+    return line->info->kind == HF_WAITER ? HOLD_FREE
+                                         : hold_state_of(line->info);
+}
+
+static void add_number(struct table *table, uint64_t number)
+{
+    char text[32];
+
+    snprintf(text, sizeof(text), "%" PRIu64, number);
+    table_add(table, text);
+}
+
+static void add_line(struct table *table, const struct list_line *line)
+{
+    const struct hf_hold_info *info = line->info;
+    const struct hf_holder *who = &info->who;
+    bool is_free = info->kind == HF_WAITER;
+    size_t i;
+
+    table_add(table, info->key);
+    table_add(table, hold_state_name(state_of(line)));
+    if (is_free) {
+        for (i = 0; i < 9; i++)
+            table_add(table, "");
+        add_number(table, line->waiting);
+        table_add(table, "");
+        table_add(table, "");
+        return;
+    }
+    table_add(table, hf_mode_names[who->mode]);
+    table_add(table, who->host);
+    add_number(table, who->pid);
+    table_add(table, hf_user_name(who->uid).text);
+    table_add(table, who->program);
+    table_add(table, who->class_name);
+    table_add(table, time_print(info->who.since_wall_ms).text);
+    table_add(table, age_print(info->age_ms).text);
+    if (!info->lease_known)
+        table_add(table, "");
+    else if (info->lease_remaining_ms < 0 || state_of(line) == HOLD_DEAD)
+        table_add(table, "ended");
+    else
+        table_add(table, age_print(info->lease_remaining_ms).text);
+    add_number(table, line->waiting);
+    if (hold_is_hold(info))
+        add_number(table, info->token);
+    else
+        table_add(table, "");
+    table_add(table, who->note);
+}
+
+void list_json(struct lockctl *ctl, const struct list *list)
+{
+    struct hf_json json;
+    size_t i;
+
+    hf_json_begin(&json, &ctl->out);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_array(&json, "holds");
+    for (i = 0; i < list->count; i++) {
+        const struct list_line *line = &list->lines[i];
+
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "key", line->info->key);
+        if (line->info->kind == HF_WAITER)
+            hf_json_text(&json, "state", hold_state_name(HOLD_FREE));
+        else
+            hold_json(&json, line->info, 0);
+        hf_json_u64(&json, "waiting", line->waiting);
+        hf_json_object_end(&json);
+    }
+    hf_json_array_end(&json);
+    hf_json_bool(&json, "more", list->request.more);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(&ctl->out, "\n", 1);
+}
+
+void list_text(struct lockctl *ctl, const struct list *list, size_t width)
+{
+    struct table_column shown[sizeof(columns) / sizeof(columns[0])];
+    struct table table;
+    size_t i;
+
+    if (list->count == 0)
+        return;
+    memcpy(shown, columns, sizeof(shown));
+    for (i = 0; list->is_of_all && shown[i].title; i++) {
+        if (strcmp(shown[i].title, "USER") == 0)
+            shown[i].drop = 1;
+    }
+    table_init(&table, shown);
+    for (i = 0; i < list->count; i++)
+        add_line(&table, &list->lines[i]);
+    if (table_print(&table, width, terminal_is_styled(), &ctl->out))
+        ctl->out.failed = HF_ERR_NOMEM;
+    table_clear(&table);
+}
+
+enum hf_err list_read(struct lockctl *ctl, const char *prefix,
+                      struct list *list, struct hf_error *error)
+{
+    enum hf_err err;
+
+    memset(list, 0, sizeof(*list));
+    list->request.kind = HF_REQUEST_LIST;
+    list->request.limit = HF_STORE_LIST_MAX;
+    memcpy(list->request.key, prefix, strlen(prefix) + 1);
+    err = lockctl_call(ctl, &list->request, error);
+    if (list->request.info_count)
+        qsort(list->request.infos, list->request.info_count,
+              sizeof(*list->request.infos), compare);
+    if (!err)
+        err = make_lines(list, error);
+    if (err)
+        list_clear(list);
+    return err;
+}
+
+static enum hf_err read_other(struct lockctl *ctl, struct history *history,
+                              struct hf_error *error)
+{
+    struct list list;
+    enum hf_err err = list_read(ctl, history->key, &list, error);
+
+    for (size_t i = 0; i < list.request.info_count; i++)
+        history_add(history, &(struct history_run){.info = list.request.infos[i]});
+    history->more = list.request.more || history->failed;
+    list_clear(&list);
+    return err;
+}
+
+static enum hf_err merge(struct list *list, const struct history *others,
+                         struct hf_error *error)
+{
+    struct hf_request *to = &list->request;
+    struct hf_hold_info *infos =
+        others->failed
+            ? NULL
+            : reallocarray(to->infos, to->info_count + others->runs.count,
+                           sizeof(*infos));
+
+    if (!infos)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
+    to->infos = infos;
+    to->more = to->more || others->more;
+    for (size_t i = 0; i < others->runs.count; i++) {
+        infos[to->info_count++] = others->runs.list[i].info;
+        to->waiting += others->runs.list[i].info.kind == HF_WAITER;
+    }
+    qsort(infos, to->info_count, sizeof(*infos), compare_of_all);
+    free(list->lines);
+    list->count = 0;
+    list->is_of_all = true;
+    return make_lines(list, error);
+}
+
+enum hf_err list_read_all(struct lockctl *ctl, const char *prefix,
+                          struct list *list, struct hf_error *error)
+{
+    struct history others = {.key = prefix};
+    enum hf_err err = list_read(ctl, prefix, list, error);
+
+    if (err)
+        return err;
+    others_read(ctl, read_other, &others);
+    if (others.runs.count || others.failed)
+        err = merge(list, &others, error);
+    history_clear(&others);
+    if (err)
+        list_clear(list);
+    return err;
+}
+
+enum hf_err list_find_line(struct lockctl *ctl, const char *operand,
+                           char key[HF_KEY_SIZE], struct hf_error *error)
+{
+    size_t size = strlen(key);
+    const char *found = NULL;
+    bool is_clear = true;
+    struct list list;
+    enum hf_err err;
+
+    if (operand[0] != '/')
+        return HF_ERR_OK;
+    err = list_read(ctl, key, &list, error);
+    if (err)
+        return err;
+    for (size_t i = 0; i < list.count; i++) {
+        const char *its = list.lines[i].info->key;
+
+        if (its[size] && hf_key_command_size(its) != size)
+            continue;
+        is_clear = is_clear && its[size] && (!found || !strcmp(found, its));
+        found = its;
+    }
+    if (found && is_clear)
+        memcpy(key, found, strlen(found) + 1);
+    list_clear(&list);
+    return HF_ERR_OK;
+}
+
+void list_clear(struct list *list)
+{
+    free(list->lines);
+    hf_request_clear(&list->request);
+    memset(list, 0, sizeof(*list));
+}
+
+/* ---- order ------------------------------------------------------------- */
+
+/* The records are sorted by key already. Also makes the other orders stable. */
+static int by_key(const void *a, const void *b)
+{
+    const struct list_line *left = a;
+    const struct list_line *right = b;
+
+    return left->info < right->info ? -1 : left->info > right->info;
+}
+
+/* Oldest first. */
+static int by_age(const void *a, const void *b)
+{
+    int64_t left = ((const struct list_line *)a)->info->age_ms;
+    int64_t right = ((const struct list_line *)b)->info->age_ms;
+
+    return left > right ? -1 : left < right ? 1 : by_key(a, b);
+}
+
+/* Longest queue first. */
+static int by_waiting(const void *a, const void *b)
+{
+    uint64_t left = ((const struct list_line *)a)->waiting;
+    uint64_t right = ((const struct list_line *)b)->waiting;
+
+    return left > right ? -1 : left < right ? 1 : by_key(a, b);
+}
+
+static int64_t lease_of(const struct list_line *line)
+{
+    if (line->info->kind == HF_WAITER || !line->info->lease_known)
+        return INT64_MAX;
+    return line->info->lease_remaining_ms;
+}
+
+/* Next to expire first. */
+static int by_lease(const void *a, const void *b)
+{
+    int64_t left = lease_of(a);
+    int64_t right = lease_of(b);
+
+    return left < right ? -1 : left > right ? 1 : by_key(a, b);
+}
+
+void list_sort(struct list *list, enum list_order order)
+{
+    static int (*const compares[])(const void *a, const void *b) = {
+        [LIST_BY_KEY] = by_key,
+        [LIST_BY_AGE] = by_age,
+        [LIST_BY_WAITING] = by_waiting,
+        [LIST_BY_LEASE] = by_lease,
+    };
+
+    if (list->count)
+        qsort(list->lines, list->count, sizeof(*list->lines), compares[order]);
+}

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl quota: what each namespace may use, and what it uses. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/json.h"
+#include "cmd/lockctl/operand.h"
+#include "src/cli/table.h"
+
+static int by_name(const void *left, const void *right)
+{
+    const struct hf_quota_info *a = left, *b = right;
+    int order = strcmp(a->class_name, b->class_name);
+
+    if (!order)
+        order = strcmp(a->name, b->name);
+    return order ? order : strcmp(a->cluster, b->cluster);
+}
+
+static void print_json(struct lockctl *ctl, const struct hf_request *list)
+{
+    struct hf_json json;
+
+    hf_json_begin(&json, &ctl->out);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_array(&json, "quotas");
+    for (size_t i = 0; i < list->quota_count; i++) {
+        const struct hf_quota_info *row = &list->quotas[i];
+
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "namespace", row->name);
+        hf_json_text(&json, "class", row->class_name);
+        hf_json_text(&json, "cluster", row->cluster);
+        hf_json_u64(&json, "holds", row->used[HF_QUOTA_HOLDS]);
+        hf_json_u64(&json, "waiters", row->used[HF_QUOTA_WAITERS]);
+        hf_json_u64(&json, "refused", row->refused);
+        hf_json_object(&json, "quota");
+        for (int kind = 0; kind < HF_QUOTA_KINDS; kind++) {
+            if (row->limits[kind])
+                hf_json_i64(&json, hf_quota_names[kind], row->limits[kind]);
+            else
+                hf_json_null(&json, hf_quota_names[kind]);
+        }
+        hf_json_object_end(&json);
+        hf_json_object_end(&json);
+    }
+    hf_json_array_end(&json);
+    hf_json_bool(&json, "more", list->more);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add_str(&ctl->out, "\n");
+}
+
+static void add_count(struct table *table, uint64_t used, int64_t limit)
+{
+    char text[48];
+
+    if (limit)
+        snprintf(text, sizeof(text), "%" PRIu64 "/%" PRId64, used, limit);
+    else
+        snprintf(text, sizeof(text), "%" PRIu64, used);
+    table_add(table, text);
+}
+
+static void print_table(struct lockctl *ctl, const struct hf_request *list)
+{
+    bool has_clusters = list->quotas->cluster[0] != '\0';
+    const struct table_column columns[] = {
+        {.title = "NAMESPACE", .folds = true},
+        {.title = "CLASS"},
+        {.title = "HOLDS", .is_right = true},
+        {.title = "WAITERS", .is_right = true},
+        {.title = "MAX-RATE", .is_right = true},
+        {.title = "REFUSED", .is_right = true},
+        {.title = has_clusters ? "CLUSTER" : NULL},
+        {.title = NULL},
+    };
+    struct table table;
+
+    table_init(&table, columns);
+    for (size_t i = 0; i < list->quota_count; i++) {
+        const struct hf_quota_info *row = &list->quotas[i];
+        char rate[24] = "-";
+
+        if (row->limits[HF_QUOTA_RATE])
+            snprintf(rate, sizeof(rate), "%" PRId64 "/s",
+                     row->limits[HF_QUOTA_RATE]);
+        table_add(&table, row->name[0] ? row->name : "-");
+        table_add(&table, row->class_name);
+        for (int kind = HF_QUOTA_HOLDS; kind <= HF_QUOTA_WAITERS; kind++)
+            add_count(&table, row->used[kind], row->limits[kind]);
+        table_add(&table, rate);
+        add_count(&table, row->refused, 0);
+        if (has_clusters)
+            table_add(&table, row->cluster);
+    }
+    if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
+        ctl->out.failed = HF_ERR_NOMEM;
+    table_clear(&table);
+}
+
+int lockctl_quota(struct lockctl *ctl)
+{
+    struct hf_request list = {.kind = HF_REQUEST_QUOTA_LIST};
+    const char *prefix = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
+    struct hf_error error;
+
+    if (operand_prefix(ctl, prefix, list.key, &error) ||
+        lockctl_open(ctl, true, &error) || lockctl_call(ctl, &list, &error))
+        return lockctl_fail(&error);
+    if (list.quota_count)
+        qsort(list.quotas, list.quota_count, sizeof(*list.quotas), by_name);
+    if (ctl->options.is_json)
+        print_json(ctl, &list);
+    else if (list.quota_count)
+        print_table(ctl, &list);
+    else if (*prefix)
+        lockctl_note("no class with a quota is in use in %s", list.key);
+    else
+        lockctl_note("no class has a quota");
+    if (list.more && !ctl->options.is_json)
+        lockctl_note("namespaces may be missing; give one as PREFIX to see it");
+    hf_request_clear(&list);
+    return 0;
+}

@@ -1,0 +1,359 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lockctl release KEY --token TOKEN: ends exactly that hold. It first checks
+ * that the kernel does not report the job as alive, because a running job must
+ * not lose its lock. The store then compares the token once more.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/lockctl/locks/acquire.h"
+#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/locks/list.h"
+#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/locks/process.h"
+#include "api/token.h"
+
+enum { STATUS_NOT_HELD = 1 };
+
+enum outcome {
+    RELEASED,
+    ENDED, /* the store had already ended it: lease expired, or job dead */
+    WOULD_RELEASE,
+    NOT_HELD,
+    ALIVE
+};
+
+struct releasing {
+    struct lockctl *ctl;
+    uint64_t token;
+    struct hf_request show;
+    struct hf_request list;
+    struct hf_request release;
+    const struct hf_hold_info *hold;  /* with this token, or NULL */
+    const struct hf_hold_info *other; /* of the same key, with another token */
+    bool is_ambiguous;                /* shared holds may have the same token */
+};
+
+static void find(struct releasing *releasing)
+{
+    const struct hf_request *show = &releasing->show;
+    const char *session = getenv("LOCK_SESSION");
+    size_t i;
+
+    for (i = 0; i < show->info_count; i++) {
+        const struct hf_hold_info *info = &show->infos[i];
+
+        if (!hold_is_hold(info))
+            continue;
+        if (info->token != releasing->token) {
+            releasing->other = info;
+            continue;
+        }
+        releasing->is_ambiguous = releasing->hold != NULL;
+        releasing->hold = info;
+        if (session && strcmp(session, info->who.session) == 0) {
+            releasing->is_ambiguous = false;
+            return;
+        }
+    }
+}
+
+/* Describe the holder: "host, pid 7 (sh), since ..., with token 5". */
+static void describe(const struct hf_hold_info *info, char *to, size_t size)
+{
+    snprintf(to, size,
+             "%s, pid %" PRIu32 " (%s), since %s, with token %" PRIu64,
+             info->who.host, info->who.pid, info->who.program,
+             time_print(info->who.since_wall_ms).text, info->token);
+}
+
+/* How to end the job: by a signal to its lockrun, or if that is gone, to the
+ * processes that it started. */
+static const char *how_to_stop(const struct hf_hold_info *info, char *to,
+                               size_t size)
+{
+    struct process_tree tree;
+    int at = snprintf(to, size, "kill");
+
+    process_tree_read(&info->who, info->age_ms, &tree);
+    if (tree.count == 0)
+        snprintf(to, size, "%s",
+                 tree.has_lost_holder
+                     ? "its lockrun is gone, and its processes cannot be found "
+                       "from here"
+                 : tree.is_hidden
+                     ? "its processes cannot be seen from here, because /proc "
+                       "hides those of other users"
+                     : "its processes cannot be seen from here, because they "
+                       "are in another pid namespace, such as a container");
+    else if (!tree.has_lost_holder)
+        snprintf(to, size,
+                 "kill %" PRIu32 ", or kill -9 %" PRIu32 " if it ignores that",
+                 info->who.pid, info->who.pid);
+    for (size_t i = 0; tree.has_lost_holder && i < tree.count; i++)
+        at +=
+            snprintf(to + at, size - (size_t)at, " %" PRIu32, tree.list[i].pid);
+    return to;
+}
+
+static void sentence(const struct releasing *releasing, enum outcome outcome,
+                     struct hf_error *error)
+{
+    const struct hf_hold_info *info = releasing->hold;
+    char who[512] = "";
+    char how[256];
+
+    if (outcome == NOT_HELD)
+        info = releasing->other;
+    if (info)
+        describe(info, who, sizeof(who));
+    switch (outcome) {
+    case RELEASED:
+        (void)hf_error_set(error, HF_ERR_OK, "%s: released; it was held by %s",
+                           releasing->show.key, who);
+        return;
+    case ENDED:
+        (void)hf_error_set(
+            error, HF_ERR_OK, "%s: ended, because %s; it was held by %s",
+            releasing->show.key,
+            info->proof == HF_PROOF_DEAD ? "its holder was dead"
+                                         : "its lease had expired",
+            who);
+        return;
+    case WOULD_RELEASE:
+        (void)hf_error_set(error, HF_ERR_OK,
+                           "%s: would be released; it is held by %s",
+                           releasing->show.key, who);
+        return;
+    case NOT_HELD:
+        if (info)
+            (void)hf_error_set(error, HF_ERR_NOT_HELD,
+                               "%s: token %" PRIu64 " does not match the "
+                               "current hold: nothing was changed; it is held "
+                               "by %s",
+                               releasing->show.key, releasing->token, who);
+        else
+            (void)hf_error_set(error, HF_ERR_NOT_HELD,
+                               "%s: nobody holds it, with token %" PRIu64
+                               " or any other: nothing was changed",
+                               releasing->show.key, releasing->token);
+        return;
+    case ALIVE:
+        (void)hf_error_set(
+            error, HF_ERR_BUSY,
+            "%s: the job is still running: nothing was changed; to free the "
+            "key, end the job (on %s: %s); it is held by %s",
+            releasing->show.key, info->who.host,
+            how_to_stop(info, how, sizeof(how)), who);
+        return;
+    }
+}
+
+static int tell(struct releasing *releasing, enum outcome outcome)
+{
+    static const char *const names[] = {
+        [RELEASED] = "released",
+        [ENDED] = "ended",
+        [WOULD_RELEASE] = "would-release",
+        [NOT_HELD] = "not-held",
+        [ALIVE] = "alive",
+    };
+    struct lockctl *ctl = releasing->ctl;
+    const struct hf_hold_info *info =
+        outcome == NOT_HELD ? releasing->other : releasing->hold;
+    struct hf_error error;
+    struct hf_json json;
+
+    sentence(releasing, outcome, &error);
+    if (ctl->options.is_json) {
+        hf_json_begin(&json, &ctl->out);
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "store", ctl->transport->place);
+        hf_json_text(&json, "key", releasing->show.key);
+        hf_json_decimal(&json, "token", releasing->token);
+        hf_json_text(&json, "outcome", names[outcome]);
+        hf_json_text(&json, "text", error.text);
+        if (info) {
+            hf_json_object(&json, "holder");
+            hold_json(&json, info, 0);
+            hf_json_object_end(&json);
+        } else {
+            hf_json_null(&json, "holder");
+        }
+        hf_json_object_end(&json);
+        (void)hf_json_end(&json);
+        (void)hf_buf_add(&ctl->out, "\n", 1);
+        return hf_err_status(error.code);
+    }
+    if (error.code)
+        return lockctl_fail(&error);
+    (void)hf_buf_printf(&ctl->out, "%s\n", error.text);
+    return 0;
+}
+
+/*
+ * Is this the only hold of its session? Then the session record must be deleted
+ * too, because nobody else will do that.
+ */
+static bool is_last(const struct releasing *releasing)
+{
+    const struct hf_request *list = &releasing->list;
+    size_t count = 0;
+    size_t i;
+
+    for (i = 0; i < list->info_count; i++) {
+        if (strcmp(list->infos[i].who.session, releasing->hold->who.session) ==
+            0)
+            count++;
+    }
+    return !list->more && count == 1;
+}
+
+static bool hold_is_over(const struct hf_hold_info *hold)
+{
+    enum hold_state state = hold_state_of(hold);
+
+    return state == HOLD_DEAD || state == HOLD_LAPSED;
+}
+
+static enum hf_err release(struct releasing *releasing, enum outcome *outcome,
+                           struct hf_error *error)
+{
+    const struct hf_hold_info *hold = releasing->hold;
+    struct hf_request *request = &releasing->release;
+    struct hf_hold_ref ref = {
+        .mode = hold->who.mode == HF_SHARED ? HF_SHARED : HF_EXCLUSIVE,
+        .token = releasing->token,
+    };
+    enum hf_err err;
+
+    memcpy(ref.key, hold->key, sizeof(ref.key));
+    memcpy(ref.grant, hold->who.grant, sizeof(ref.grant));
+    memcpy(request->session.id, hold->who.session, sizeof(request->session.id));
+    request->session.lease = hold->lease;
+    request->holds = &ref;
+    request->hold_count = 1;
+    request->last = is_last(releasing);
+    err = lockctl_call(releasing->ctl, request, error);
+    request->holds = NULL;
+    request->hold_count = 0;
+    if (err)
+        return err;
+    if (request->answer != HF_ANSWER_NOT_HELD) {
+        *outcome = RELEASED;
+        return HF_ERR_OK;
+    }
+    releasing->other = request->info_count ? request->infos : NULL;
+    /*
+     * Before it handles a request, the embedded store ends holds whose lease
+     * has expired or whose processes are dead. Then nothing is left to release.
+     */
+    *outcome = hold_is_over(hold) && !releasing->other ? ENDED : NOT_HELD;
+    return HF_ERR_OK;
+}
+
+/* The hold is from lockctl acquire. Only its lockrun can release it. */
+static int release_kept(struct releasing *releasing, pid_t keeper)
+{
+    struct hf_request *after = &releasing->release;
+    struct hf_error error;
+
+    if (releasing->is_ambiguous) {
+        (void)hf_error_set(&error, HF_ERR_USAGE,
+                           "several shared holds have this token: nothing was "
+                           "changed; set LOCK_SESSION as acquire printed it");
+        return lockctl_fail(&error);
+    }
+    if (releasing->ctl->options.is_dry_run)
+        return tell(releasing, WOULD_RELEASE);
+    after->kind = HF_REQUEST_SHOW;
+    memcpy(after->key, releasing->show.key, sizeof(after->key));
+    if (keeper_end(keeper, releasing->hold, &error) ||
+        lockctl_call(releasing->ctl, after, &error))
+        return lockctl_fail(&error);
+    for (size_t i = 0; i < after->info_count; i++) {
+        if (!hold_is_hold(&after->infos[i]) ||
+            strcmp(after->infos[i].who.session, releasing->hold->who.session) !=
+                0)
+            continue;
+        (void)hf_error_set(
+            &error, HF_ERR_UNAVAILABLE,
+            "could not release the key; it is free when its lease expires");
+        return lockctl_fail(&error);
+    }
+    return tell(releasing, RELEASED);
+}
+
+static int look_and_release(struct releasing *releasing)
+{
+    struct lockctl *ctl = releasing->ctl;
+    bool is_dry_run = ctl->options.is_dry_run;
+    enum outcome outcome = WOULD_RELEASE;
+    pid_t keeper;
+    struct hf_error error;
+
+    if (lockctl_open(ctl, is_dry_run, &error) ||
+        list_find_line(ctl, ctl->opts.operands[0], releasing->show.key,
+                       &error) ||
+        lockctl_call(ctl, &releasing->show, &error))
+        return lockctl_fail(&error);
+    find(releasing);
+    if (!releasing->hold)
+        return tell(releasing, NOT_HELD);
+    keeper = keeper_find(releasing->hold);
+    if (keeper)
+        return release_kept(releasing, keeper);
+    if (releasing->hold->lease_known &&
+        releasing->hold->proof == HF_PROOF_LIVES)
+        return tell(releasing, ALIVE);
+    if (!ctl->transport->is_file) {
+        (void)hf_error_set(
+            &error, HF_ERR_DENIED,
+            "the arbiter cannot tell whether the job is running: nothing was "
+            "changed; end the job, wait for its lease to expire, or ask a "
+            "second person with lockctl force-release %s --token %" PRIu64
+            " --reason TEXT",
+            releasing->show.key, releasing->token);
+        return lockctl_fail(&error);
+    }
+    if (lockctl_call(ctl, &releasing->list, &error))
+        return lockctl_fail(&error);
+    if (hold_state_of(releasing->hold) == HOLD_LEASE)
+        lockctl_note("cannot tell whether this job is still running; if it is, "
+                     "only a fence can refuse its writes");
+    if (!is_dry_run && release(releasing, &outcome, &error))
+        return lockctl_fail(&error);
+    return tell(releasing, outcome);
+}
+
+int lockctl_release(struct lockctl *ctl)
+{
+    struct releasing releasing = {
+        .ctl = ctl,
+        .show = {.kind = HF_REQUEST_SHOW},
+        .list = {.kind = HF_REQUEST_LIST, .limit = HF_STORE_LIST_MAX},
+        .release = {.kind = HF_REQUEST_RELEASE},
+    };
+    const char *token = ctl->options.token;
+    struct hf_error error;
+    int status;
+
+    if (operand_key(ctl, ctl->opts.operands[0], releasing.show.key, &error))
+        return lockctl_fail(&error);
+    if (!token || !hf_token_parse(token, strlen(token), &releasing.token)) {
+        (void)hf_error_set(&error, HF_ERR_USAGE,
+                           "release needs --token with the number of the hold "
+                           "to end; \"lockctl show %s\" prints it",
+                           releasing.show.key);
+        return lockctl_fail(&error);
+    }
+    status = look_and_release(&releasing);
+    hf_request_clear(&releasing.show);
+    hf_request_clear(&releasing.list);
+    hf_request_clear(&releasing.release);
+    return status;
+}

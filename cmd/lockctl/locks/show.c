@@ -1,0 +1,620 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl show KEY: shows who holds a key, who waits, and why it is stuck. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/escape.h"
+#include "client/deadline.h"
+#include "cli/user.h"
+#include "cmd/lockctl/locks/freeze.h"
+#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/locks/list.h"
+#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/locks/other_users.h"
+#include "cmd/lockctl/report/history_reader.h"
+#include "cmd/lockctl/locks/process.h"
+#include "cmd/lockctl/report/refused.h"
+#include "src/cli/table.h"
+#include "cmd/lockctl/locks/waiters.h"
+#include "cmd/lockctl/locks/why.h"
+#include "api/token.h"
+
+/* Everything that is shown about the key. */
+struct shown {
+    struct lockctl *ctl;
+    struct hf_request show;
+    struct hf_request epoch;
+    struct list list;  /* all keys, if this one has no records */
+    struct list below; /* the same: the keys below it, for its slots */
+    struct history history;  /* the same: its last holds */
+    struct list all;   /* for root: keys that begin like it, of all users */
+    struct history refused;
+    struct hf_wall wall;
+    struct hf_buf why;
+    struct process_tree tree; /* of the exclusive holder */
+};
+
+/* "name      text", the text escaped. */
+static void add_line(struct hf_buf *to, const char *name, const char *text)
+{
+    (void)hf_buf_printf(to, "%-9s ", name);
+    (void)hf_escape_add(to, text, strlen(text));
+    (void)hf_buf_add(to, "\n", 1);
+}
+
+/* Time until the holder's lockrun kills the job if the lease is not renewed.
+ * lockrun's own deadline is earlier by the time that its request took. */
+static int64_t deadline_ms(const struct hf_hold_info *info)
+{
+    struct hf_deadline deadline = {.ttl = hf_span_ms(info->lease_ttl_ms)};
+    int64_t gone_ms = info->lease_ttl_ms - info->lease_remaining_ms;
+
+    return hf_deadline_kill_at(&deadline).ns / 1000000 - gone_ms;
+}
+
+static void add_deadline(struct hf_buf *to, const struct hf_hold_info *info)
+{
+    int64_t left_ms = deadline_ms(info);
+
+    if (!hold_is_valid(hold_state_of(info)))
+        return;
+    (void)hf_buf_printf(to,
+                        left_ms < 0 ? "%-9s passed %s ago\n"
+                                    : "%-9s in %s, unless the lease is "
+                                      "renewed\n",
+                        "deadline",
+                        age_print(left_ms < 0 ? -left_ms : left_ms).text);
+}
+
+static void deadline_json(struct hf_json *json, const struct hf_hold_info *info)
+{
+    if (hold_is_valid(hold_state_of(info)))
+        hf_json_i64(json, "deadline_in_ms", deadline_ms(info));
+    else
+        hf_json_null(json, "deadline_in_ms");
+}
+
+/* The processes of a holder. Those of the exclusive one were read before. */
+static const struct process_tree *tree_of(const struct shown *shown,
+                                          const struct hf_hold_info *info,
+                                          struct process_tree *own)
+{
+    if (info->kind == HF_HOLD)
+        return &shown->tree;
+    *own = (struct process_tree){.count = 0};
+    process_tree_read(&info->who, info->age_ms, own);
+    return own;
+}
+
+static void add_processes(struct hf_buf *to, const struct process_tree *tree)
+{
+    size_t i;
+
+    if (tree->is_hidden)
+        add_line(to, "processes",
+                 "cannot be seen from here: /proc hides those of other users");
+    if (tree->count == 0)
+        return;
+    (void)hf_buf_printf(to, "%-9s ", "processes");
+    for (i = 0; i < tree->count; i++) {
+        const struct process *process = &tree->list[i];
+
+        (void)hf_buf_printf(to, "%s%" PRIu32 " ", i ? ", " : "", process->pid);
+        (void)hf_escape_add(to, process->name, strlen(process->name));
+        if (process->state == 'T' || process->state == 't')
+            (void)hf_buf_add_str(to, " (stopped)");
+        else if (process->state == 'D')
+            (void)hf_buf_add_str(to, " (uninterruptible)");
+        else if (process->state == 'Z')
+            (void)hf_buf_add_str(to, " (zombie)");
+    }
+    (void)hf_buf_add_str(to, tree->more ? ", ...\n" : "\n");
+}
+
+static void add_holder(const struct shown *shown,
+                       const struct hf_hold_info *info)
+{
+    struct hf_buf *to = &shown->ctl->out;
+    const struct hf_holder *who = &info->who;
+    struct process_tree own;
+    char text[256];
+
+    (void)hf_buf_add(to, "\n", 1);
+    snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", user %s, %s", who->host,
+             who->pid, user_print(who->uid).text,
+             who->uid == geteuid() ? "which is you" : "not you");
+    add_line(to, "holder", text);
+    add_line(to, "program", who->program);
+    if (who->note[0])
+        add_line(to, "note", who->note);
+    snprintf(text, sizeof(text), "%s, %s", who->class_name,
+             hf_mode_names[who->mode]);
+    add_line(to, "class", text);
+    snprintf(text, sizeof(text), "%s, %s ago",
+             time_print(info->who.since_wall_ms).text,
+             age_print(info->age_ms).text);
+    add_line(to, "since", text);
+    snprintf(text, sizeof(text), "%s (%s)", lease_print(info).text,
+             hold_state_name(hold_state_of(info)));
+    add_line(to, "lease", text);
+    add_deadline(to, info);
+    snprintf(text, sizeof(text),
+             "%" PRIu64 " (epoch %" PRIu32 ", revision %" PRIu64 ")",
+             info->token, hf_token_epoch(info->token),
+             hf_token_revision(info->token));
+    add_line(to, "token", text);
+    add_line(to, "session", who->session);
+    add_processes(to, tree_of(shown, info, &own));
+}
+
+static void add_min_hold(const struct shown *shown,
+                      const struct hf_hold_info *info)
+{
+    struct hf_buf *to = &shown->ctl->out;
+    char text[256];
+
+    (void)hf_buf_add(to, "\n", 1);
+    snprintf(text, sizeof(text), "until %s (%s more), for every job",
+             hold_kept_until(info, shown->wall).text,
+             age_print(info->lease_remaining_ms).text);
+    add_line(to, "kept", text);
+    snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", user %s", info->who.host,
+             info->who.pid, user_print(info->who.uid).text);
+    add_line(to, "by", text);
+}
+
+static void add_queue(const struct shown *shown)
+{
+    struct hf_buf *to = &shown->ctl->out;
+    struct table table;
+    uint64_t place = 0;
+    size_t i;
+
+    if (shown->show.waiting == 0)
+        return;
+    table_init(&table, waiters_columns);
+    for (i = 0; i < shown->show.info_count; i++) {
+        if (shown->show.infos[i].kind == HF_WAITER)
+            waiters_add(&table, &shown->show.infos[i], ++place, "");
+    }
+    (void)hf_buf_printf(to, "\nqueue     %" PRIu64 "\n", shown->show.waiting);
+    if (table_print(&table, terminal_width(), terminal_is_styled(), to))
+        to->failed = HF_ERR_NOMEM;
+    table_clear(&table);
+    if (place < shown->show.waiting)
+        (void)hf_buf_printf(to, "... and %" PRIu64 " more\n",
+                            shown->show.waiting - place);
+}
+
+/* Was this the program, or its script: "/usr/bin/python3 /srv/job.py"? */
+static bool runs(const struct hf_hold_info *info, const char *path)
+{
+    const char *program = info->who.program;
+    size_t size = strcspn(program, " ");
+
+    return path[0] == '/' &&
+           ((strlen(path) == size && memcmp(program, path, size) == 0) ||
+            (program[size] && strcmp(program + size + 1, path) == 0));
+}
+
+/* Is the last part of the command's name the same? */
+static bool has_name(const char *key, const char *asked)
+{
+    const char *name = strrchr(asked, '/');
+    size_t size = hf_key_command_size(key);
+    size_t name_size = strlen(name);
+
+    return size >= name_size &&
+           memcmp(key + size - name_size, name, name_size) == 0;
+}
+
+/* Could the key of line i be meant? That of a job without --key names its
+ * command, and has one more part for the rest of the line. */
+static bool is_alike(const struct shown *shown, size_t i)
+{
+    const struct list_line *lines = shown->list.lines;
+    const char *asked = shown->show.key;
+    const char *key = lines[i].info->key;
+    size_t size = strlen(asked);
+
+    /* There is one line for each shared hold. */
+    if (i > 0 && strcmp(key, lines[i - 1].info->key) == 0)
+        return false;
+    return has_name(key, asked) ||
+           (strncmp(key, asked, size) == 0 && key[size] == '/') ||
+           runs(lines[i].info, shown->ctl->opts.operands[0]);
+}
+
+/* Line i of `below`, if it is a slot of the key; or NULL. */
+static const struct hf_hold_info *slot_of(const struct shown *shown, size_t i)
+{
+    const struct hf_hold_info *info = shown->below.lines[i].info;
+
+    return info->kind != HF_WAITER && hf_key_slot_of(info->key, shown->show.key)
+               ? info
+               : NULL;
+}
+
+static void add_slots(const struct shown *shown)
+{
+    for (size_t i = 0; i < shown->below.count; i++) {
+        const struct hf_hold_info *info = slot_of(shown, i);
+        char name[16];
+        char text[512];
+
+        if (!info)
+            continue;
+        snprintf(name, sizeof(name), "slot %u", hf_key_slot(info->key));
+        snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", %s, for %s (%s)",
+                 info->who.host, info->who.pid, info->who.program,
+                 age_print(info->age_ms).text,
+                 hold_state_name(hold_state_of(info)));
+        add_line(&shown->ctl->out, name, text);
+    }
+}
+
+/* The member is there only if a slot is in use. */
+static void slots_json(const struct shown *shown, struct hf_json *json)
+{
+    size_t count = 0;
+
+    for (size_t i = 0; i < shown->below.count; i++) {
+        const struct hf_hold_info *info = slot_of(shown, i);
+
+        if (!info)
+            continue;
+        if (count++ == 0)
+            hf_json_array(json, "slots");
+        hf_json_object(json, NULL);
+        hf_json_u64(json, "slot", hf_key_slot(info->key));
+        hold_json(json, info, 0);
+        hf_json_object_end(json);
+    }
+    if (count)
+        hf_json_array_end(json);
+}
+
+/* The "why" sentence of a key with slots. False: none is taken. */
+static bool judge_slots(struct shown *shown)
+{
+    size_t size = strlen(shown->show.key);
+    uint64_t waiting = 0;
+    size_t taken = 0;
+
+    for (size_t i = 0; i < shown->below.count; i++) {
+        const struct list_line *line = &shown->below.lines[i];
+        enum hold_state state = hold_state_of(line->info);
+
+        taken +=
+            slot_of(shown, i) && (hold_is_valid(state) || state == HOLD_KEPT);
+        if (strcmp(line->info->key + size, HF_KEY_SLOT_QUEUE) == 0)
+            waiting = line->waiting +
+                      (hold_is_hold(line->info) && hold_is_valid(state));
+    }
+    if (taken)
+        (void)hf_buf_printf(&shown->why,
+                            "it has slots: %zu taken, %" PRIu64
+                            " waiting for the next one",
+                            taken, waiting);
+    return taken && !shown->why.failed;
+}
+
+static void add_alike(const struct shown *shown)
+{
+    for (size_t i = 0; i < shown->list.count; i++) {
+        if (is_alike(shown, i))
+            add_line(&shown->ctl->out, "see also",
+                     shown->list.lines[i].info->key);
+    }
+}
+
+static void alike_json(const struct shown *shown, struct hf_json *json)
+{
+    hf_json_array(json, "see_also");
+    for (size_t i = 0; i < shown->list.count; i++) {
+        if (is_alike(shown, i))
+            hf_json_text(json, NULL, shown->list.lines[i].info->key);
+    }
+    hf_json_array_end(json);
+}
+
+/* The last hold of a key that has no records now, or NULL. */
+static const struct history_run *last_of(const struct shown *shown)
+{
+    size_t i = shown->history.runs.count;
+
+    while (i-- > 0) {
+        if (hold_is_hold(&shown->history.runs.list[i].info) &&
+            shown->history.runs.list[i].has_ended)
+            return &shown->history.runs.list[i];
+    }
+    return NULL;
+}
+
+static void add_last(const struct shown *shown)
+{
+    const struct history_run *last = last_of(shown);
+    struct hf_buf text;
+
+    if (!last)
+        return;
+    hf_buf_init(&text, 4096);
+    history_describe(last, &text);
+    if (text.failed)
+        shown->ctl->out.failed = text.failed;
+    else
+        add_line(&shown->ctl->out, last->info.token ? "last held" : "last try",
+                 text.data);
+    hf_buf_clear(&text);
+}
+
+static void add_refused(const struct shown *shown)
+{
+    const struct hf_hold_info *info =
+        refused_find(&shown->refused, shown->show.key, 0);
+
+    if (info->refused)
+        (void)hf_buf_printf(
+            &shown->ctl->out, "%-9s %" PRIu32 " in the past day, last at %s\n",
+            "refused", info->refused, time_print(info->who.since_wall_ms).text);
+}
+
+/* Line i of `all`, if another user holds a lock of this name; or NULL. */
+static const struct hf_hold_info *other_of(const struct shown *shown, size_t i)
+{
+    const struct hf_hold_info *info = shown->all.lines[i].info;
+    size_t size = strlen(shown->show.key);
+
+    return info->who.uid != 0 && hold_is_hold(info) &&
+                   (!info->key[size] || hf_key_command_size(info->key) == size)
+               ? info
+               : NULL;
+}
+
+static void add_others(const struct shown *shown)
+{
+    char text[2 * HF_KEY_SIZE];
+
+    for (size_t i = 0; i < shown->all.count; i++) {
+        const struct hf_hold_info *info = other_of(shown, i);
+
+        if (!info)
+            continue;
+        (void)hf_buf_add(&shown->ctl->out, "\n", 1);
+        snprintf(text, sizeof(text),
+                 "%s holds a separate lock of this name (%s)",
+                 hf_user_name(info->who.uid).text,
+                 hold_state_name(hold_state_of(info)));
+        add_line(&shown->ctl->out, "user", text);
+        snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", for %s",
+                 info->who.program, info->who.pid,
+                 age_print(info->age_ms).text);
+        add_line(&shown->ctl->out, "program", text);
+        snprintf(text, sizeof(text), "sudo -u '#%" PRIu32 "' lockctl show %s",
+                 info->who.uid, info->key);
+        add_line(&shown->ctl->out, "details", text);
+    }
+}
+
+static void others_json(const struct shown *shown, struct hf_json *json)
+{
+    hf_json_array(json, "other_users");
+    for (size_t i = 0; i < shown->all.count; i++) {
+        const struct hf_hold_info *info = other_of(shown, i);
+
+        if (!info)
+            continue;
+        hf_json_object(json, NULL);
+        hf_json_text(json, "key", info->key);
+        hold_json(json, info, 0);
+        hf_json_object_end(json);
+    }
+    hf_json_array_end(json);
+}
+
+static void print_text(const struct shown *shown)
+{
+    struct hf_buf *to = &shown->ctl->out;
+    size_t i;
+
+    add_line(to, "key", shown->show.key);
+    add_line(to, "why", shown->why.data);
+    add_refused(shown);
+    for (i = 0; i < shown->show.info_count; i++) {
+        const struct hf_hold_info *info = &shown->show.infos[i];
+
+        if (hold_is_hold(info))
+            add_holder(shown, info);
+        else if (hold_state_of(info) == HOLD_KEPT)
+            add_min_hold(shown, info);
+    }
+    add_queue(shown);
+    add_slots(shown);
+    add_last(shown);
+    add_alike(shown);
+    add_others(shown);
+}
+
+static void processes_json(struct hf_json *json,
+                           const struct process_tree *tree)
+{
+    size_t i;
+
+    hf_json_array(json, "processes");
+    for (i = 0; i < tree->count; i++) {
+        char state[2] = {tree->list[i].state, '\0'};
+
+        hf_json_object(json, NULL);
+        hf_json_u64(json, "pid", tree->list[i].pid);
+        hf_json_text(json, "state", state);
+        hf_json_text(json, "name", tree->list[i].name);
+        hf_json_object_end(json);
+    }
+    hf_json_array_end(json);
+}
+
+static bool is_of(enum hf_hold_kind kind, const struct hf_hold_info *info)
+{
+    return kind == info->kind || (kind == HF_HOLD && info->kind == HF_SHARE);
+}
+
+static void infos_json(const struct shown *shown, struct hf_json *json,
+                       enum hf_hold_kind kind, const char *name)
+{
+    struct process_tree own;
+    uint64_t place = 0;
+    size_t i;
+
+    hf_json_array(json, name);
+    for (i = 0; i < shown->show.info_count; i++) {
+        const struct hf_hold_info *info = &shown->show.infos[i];
+
+        if (!is_of(kind, info))
+            continue;
+        hf_json_object(json, NULL);
+        hold_json(json, info, ++place);
+        if (kind == HF_HOLD) {
+            deadline_json(json, info);
+            processes_json(json, tree_of(shown, info, &own));
+        }
+        hf_json_object_end(json);
+    }
+    hf_json_array_end(json);
+}
+
+static void print_json(const struct shown *shown)
+{
+    struct hf_buf *to = &shown->ctl->out;
+    struct hf_json json;
+
+    hf_json_begin(&json, to);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "store", shown->ctl->transport->place);
+    hf_json_bool(&json, "sealed", shown->epoch.epoch.sealed);
+    hf_json_text(&json, "key", shown->show.key);
+    hf_json_text(&json, "why", shown->why.data);
+    refused_json(&json, refused_find(&shown->refused, shown->show.key, 0));
+    infos_json(shown, &json, HF_HOLD, "holders");
+    infos_json(shown, &json, HF_WAITER, "waiters");
+    infos_json(shown, &json, HF_MIN_HOLD, "kept");
+    hf_json_u64(&json, "waiting", shown->show.waiting);
+    hf_json_bool(&json, "more", shown->show.more);
+    if (last_of(shown))
+        history_json(&json, "last", last_of(shown));
+    else
+        hf_json_null(&json, "last");
+    slots_json(shown, &json);
+    alike_json(shown, &json);
+    if (others_are_seen(shown->ctl))
+        others_json(shown, &json);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(to, "\n", 1);
+}
+
+/* What else to say about a key that has no records: keys with the same name,
+ * and who held it last. */
+static enum hf_err look_around(struct shown *shown, struct hf_error *error)
+{
+    enum hf_err err = list_read(shown->ctl, "", &shown->list, error);
+
+    if (!err)
+        err = list_read(shown->ctl, shown->show.key, &shown->below, error);
+    if (err)
+        return err;
+    shown->history.key = shown->show.key;
+    shown->history.is_whole = true;
+    return history_read_all(shown->ctl, &shown->history, error);
+}
+
+/* Look at the holder's processes, and write the "why" sentence. */
+static void judge(struct shown *shown)
+{
+    const struct hf_request *show = &shown->show;
+    struct why why = {
+        .infos = show->infos,
+        .info_count = show->info_count,
+        .waiting = show->waiting,
+        .wall = shown->wall,
+        .is_sealed = shown->epoch.epoch.sealed,
+    };
+    size_t i;
+
+    for (i = 0; i < show->info_count; i++) {
+        const struct hf_hold_info *info = &show->infos[i];
+
+        if (info->kind != HF_HOLD)
+            continue;
+        process_tree_read(&info->who, info->age_ms, &shown->tree);
+        if (shown->tree.has_lost_holder)
+            why.gone_pid = info->who.pid;
+    }
+    if (!why.gone_pid && shown->tree.count &&
+        (shown->tree.list[0].state == 'T' || shown->tree.list[0].state == 't'))
+        why.stopped_pid = shown->tree.list[0].pid;
+    for (i = 0; i < shown->list.count; i++) {
+        const struct hf_hold_info *info = shown->list.lines[i].info;
+
+        if (!is_alike(shown, i) || !hold_is_hold(info) ||
+            !hold_is_valid(hold_state_of(info)))
+            continue;
+        why.alike_count++;
+        why.alike_key = info->key;
+    }
+    hf_buf_init(&shown->why, 4096);
+    for (i = 0; i < shown->all.count && !shown->why.size; i++) {
+        if (other_of(shown, i))
+            (void)hf_buf_add_str(&shown->why,
+                                 "held by another user; root's own lock is ");
+    }
+    freeze_explain(shown->ctl, show->key, &shown->why);
+    if ((why.is_sealed || !judge_slots(shown)) && why_print(&why, &shown->why))
+        shown->ctl->out.failed = HF_ERR_NOMEM;
+}
+
+/* The epoch of the cluster that has the key. */
+static enum hf_err ask_epoch(struct shown *shown, struct hf_error *error)
+{
+    memcpy(shown->epoch.key, shown->show.key, sizeof(shown->epoch.key));
+    shown->epoch.whole = true;
+    return lockctl_call(shown->ctl, &shown->epoch, error);
+}
+
+int lockctl_show(struct lockctl *ctl)
+{
+    struct shown shown = {.ctl = ctl,
+                          .show = {.kind = HF_REQUEST_SHOW},
+                          .epoch = {.kind = HF_REQUEST_EPOCH_SHOW}};
+    struct hf_error error;
+
+    if (operand_key(ctl, ctl->opts.operands[0], shown.show.key, &error) ||
+        lockctl_open(ctl, true, &error) ||
+        list_find_line(ctl, ctl->opts.operands[0], shown.show.key, &error) ||
+        ask_epoch(&shown, &error) || lockctl_call(ctl, &shown.show, &error) ||
+        (others_are_seen(ctl) &&
+         list_read_all(ctl, shown.show.key, &shown.all, &error)) ||
+        (shown.show.info_count == 0 && look_around(&shown, &error)))
+        return lockctl_fail(&error);
+    shown.refused.key = shown.show.key;
+    refused_read(ctl, &shown.refused);
+    shown.wall = ctl->sys.wall(&ctl->sys);
+    judge(&shown);
+    if (ctl->out.failed)
+        ;
+    else if (ctl->options.is_json)
+        print_json(&shown);
+    else
+        print_text(&shown);
+    hf_buf_clear(&shown.why);
+    hf_request_clear(&shown.show);
+    hf_request_clear(&shown.epoch);
+    list_clear(&shown.list);
+    list_clear(&shown.all);
+    list_clear(&shown.below);
+    history_clear(&shown.history);
+    history_clear(&shown.refused);
+    return 0;
+}

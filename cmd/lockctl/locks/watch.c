@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl watch [PREFIX|KEY]: prints each change, with its cause. */
+#include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/escape.h"
+#include "client/call.h"
+#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/operand.h"
+#include "src/cli/table.h"
+
+/* Width of the longest cause. */
+enum { CAUSE_WIDTH = 22 };
+/* How often to check that somebody still reads our output. */
+enum { LOOK_MS = 500 };
+
+struct watching {
+    struct lockctl *ctl;
+    struct hf_request request;
+    uint64_t told; /* changes printed so far, for --count */
+};
+
+/* The time of a change, or that of now if it is unknown. */
+static struct hf_utc_text time_text(const struct watching *watching,
+                                    int64_t wall_ms)
+{
+    struct lockctl *ctl = watching->ctl;
+    struct hf_wall wall = {hf_span_ms(wall_ms).ns};
+
+    if (wall_ms == 0)
+        wall = ctl->sys.wall(&ctl->sys);
+    return ctl->options.is_json ? hf_utc_print(wall, 3)
+                                : time_print(wall.ns / 1000000);
+}
+
+/* ---- as text --------------------------------------------------------------
+ */
+
+/* Append "  NAME TEXT", unless the line would become too wide. The caller adds
+ * the most important pieces first. */
+static void add_piece(struct hf_buf *line, size_t width, const char *name,
+                      const char *text)
+{
+    struct hf_buf piece;
+
+    if (!*text)
+        return;
+    hf_buf_init(&piece, 4096);
+    (void)hf_buf_printf(&piece, "  %s", name);
+    (void)hf_escape_add(&piece, text, strlen(text));
+    if (piece.failed)
+        line->failed = piece.failed;
+    else if (width == 0 ||
+             text_width(line->data) + text_width(piece.data) <= width)
+        (void)hf_buf_add(line, piece.data, piece.size);
+    hf_buf_clear(&piece);
+}
+
+static void add_text(const struct watching *watching,
+                     const struct hf_event *event)
+{
+    const struct hf_hold_info *info = &event->info;
+    struct hf_buf *to = &watching->ctl->out;
+    size_t width = terminal_width();
+    struct hf_buf line;
+    char number[32];
+
+    hf_buf_init(&line, 8192);
+    (void)hf_buf_printf(&line, "%s  %-*s  %s",
+                        time_text(watching, event->wall_ms).text, CAUSE_WIDTH,
+                        hold_event_text(event->kind), info->key);
+    if (!line.failed) {
+        add_piece(&line, 0, "request ", event->force.id);
+        add_piece(&line, 0, "by ", hold_force_text(&event->force).text);
+        snprintf(number, sizeof(number), "%" PRIu32, info->who.pid);
+        add_piece(&line, width, "pid ", number);
+        snprintf(number, sizeof(number), "%" PRIu64, info->token);
+        add_piece(&line, width, "token ", hold_is_hold(info) ? number : "");
+        add_piece(&line, width, "", info->who.host);
+        add_piece(&line, width, "", info->who.program);
+        add_piece(&line, width, "",
+                  info->who.mode == HF_SHARED ? "shared" : "");
+        add_piece(&line, width, "", info->who.note);
+    }
+    if (line.failed)
+        to->failed = HF_ERR_NOMEM;
+    else
+        (void)hf_buf_printf(to, "%s\n", line.data);
+    hf_buf_clear(&line);
+}
+
+/* ---- as JSON lines --------------------------------------------------------
+ */
+
+static void add_json(const struct watching *watching,
+                     const struct hf_event *event)
+{
+    struct hf_json json;
+
+    hf_json_begin(&json, &watching->ctl->out);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "time", time_text(watching, event->wall_ms).text);
+    hold_event_json(&json, event);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(&watching->ctl->out, "\n", 1);
+}
+
+/* A line about the watch itself. */
+static void add_state_json(const struct watching *watching, const char *state)
+{
+    struct hf_json json;
+
+    hf_json_begin(&json, &watching->ctl->out);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "time", time_text(watching, 0).text);
+    hf_json_text(&json, "change", state);
+    hf_json_text(&json, "store", watching->ctl->transport->place);
+    hf_json_decimal(&json, "at_revision", watching->request.after);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(&watching->ctl->out, "\n", 1);
+}
+
+/* ---- watching -------------------------------------------------------------
+ */
+
+/* Start at the current revision. */
+static enum hf_err begin(struct watching *watching, struct hf_error *error)
+{
+    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW};
+    enum hf_err err;
+
+    /* Each cluster has its own revisions. */
+    memcpy(epoch.key, watching->request.key, sizeof(epoch.key));
+    epoch.whole = watching->request.whole;
+    lockctl_address(watching->ctl, &watching->request);
+    err = lockctl_call(watching->ctl, &epoch, error);
+    watching->request.after = epoch.epoch.store_revision;
+    watching->request.most = hf_call_page_size(watching->ctl->transport);
+    hf_request_clear(&epoch);
+    return err;
+}
+
+/* Print the answer. False if --count is reached. */
+static bool tell(struct watching *watching)
+{
+    const struct hf_request *request = &watching->request;
+    const struct hf_opt_number *count = &watching->ctl->options.count;
+    size_t i;
+
+    for (i = 0; i < request->event_count; i++) {
+        if (count->is_given && watching->told >= (uint64_t)count->number)
+            break;
+        if (watching->ctl->options.is_json)
+            add_json(watching, &request->events[i]);
+        else
+            add_text(watching, &request->events[i]);
+        watching->told++;
+    }
+    return !count->is_given || watching->told < (uint64_t)count->number;
+}
+
+/* The store no longer knows all changes: say so, and start again. */
+static enum hf_err begin_again(struct watching *watching,
+                               struct hf_error *error)
+{
+    enum hf_err err = begin(watching, error);
+
+    if (err)
+        return err;
+    if (watching->ctl->options.is_json)
+        add_state_json(watching, "missed");
+    else
+        lockctl_note("note: changes were lost, because the store was restored "
+                     "or no longer has them; run lockctl ls to see what is "
+                     "held now");
+    return HF_ERR_OK;
+}
+
+/* Has the reader of our output gone? A write would fail, but there may be
+ * nothing to write for hours. */
+static bool is_unread(void)
+{
+    struct pollfd out = {.fd = STDOUT_FILENO};
+
+    return poll(&out, 1, 0) == 1 && out.revents & (POLLERR | POLLHUP);
+}
+
+/* Wait for an answer. False if nobody reads our output any more. */
+static bool wait_for(struct watching *watching)
+{
+    struct lockctl *ctl = watching->ctl;
+    struct hf_request *request = &watching->request;
+
+    hf_call_begin(&ctl->sys, ctl->transport, request);
+    while (!hf_call_wait(
+        &ctl->sys, ctl->transport, request,
+        hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(LOOK_MS)))) {
+        if (!is_unread())
+            continue;
+        hf_call_cancel(&ctl->sys, ctl->transport, request);
+        return false;
+    }
+    return true;
+}
+
+static int watch(struct watching *watching)
+{
+    struct hf_request *request = &watching->request;
+    struct hf_error error;
+    bool goes_on = true;
+
+    while (goes_on) {
+        if (!lockctl_flush(watching->ctl))
+            return hf_err_status(HF_ERR_UNAVAILABLE);
+        if (!wait_for(watching)) {
+            /* A write would have ended us the same way. */
+            (void)raise(SIGPIPE);
+            return hf_err_status(HF_ERR_UNAVAILABLE);
+        }
+        if (request->answer == HF_ANSWER_FAILED)
+            return lockctl_fail(&request->error);
+        goes_on = tell(watching);
+        hf_call_next_page(request);
+        if (request->missed && begin_again(watching, &error))
+            return lockctl_fail(&error);
+        hf_request_clear(request);
+    }
+    return 0;
+}
+
+int lockctl_watch(struct lockctl *ctl)
+{
+    struct watching watching = {.ctl = ctl,
+                                .request = {.kind = HF_REQUEST_WATCH}};
+    const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
+    struct hf_request *request = &watching.request;
+    struct hf_error error;
+    int status;
+
+    if (operand_keys(ctl, what, request->key, &request->whole, &error))
+        return lockctl_fail(&error);
+    if (lockctl_open(ctl, true, &error) || begin(&watching, &error))
+        return lockctl_fail(&error);
+    if (ctl->options.is_json)
+        add_state_json(&watching, "watching");
+    else
+        lockctl_note("watching %s; press ^C to stop", ctl->transport->place);
+    status = watch(&watching);
+    hf_request_clear(request);
+    return status;
+}

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl history [KEY|PREFIX]: shows who held a key in the past. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cli/user.h"
+#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/report/history_reader.h"
+#include "src/cli/table.h"
+
+/* On a narrow terminal, those with the highest `drop` are left out first. */
+static const struct table_column columns[] = {
+    {.title = "KEY", .folds = true},
+    {.title = "SINCE"},
+    {.title = "RAN", .is_right = true},
+    {.title = "WAITED", .is_right = true, .drop = 2},
+    {.title = "OUTCOME"},
+    {.title = "MODE", .drop = 7},
+    {.title = "HOST", .drop = 3},
+    {.title = "PID", .is_right = true, .drop = 6},
+    {.title = "USER", .drop = 1},
+    {.title = "PROGRAM", .drop = 4},
+    {.title = "TOKEN", .is_right = true, .drop = 8},
+    {.title = "NOTE", .drop = 5},
+    {.title = "FORCED BY"},
+    {.title = NULL}};
+
+static void print_text(struct lockctl *ctl, const struct history *history)
+{
+    struct hf_user_name user = {""};
+    struct table table;
+
+    table_init(&table, columns);
+    for (size_t i = 0; i < history->runs.count; i++) {
+        const struct history_run *run = &history->runs.list[i];
+        const struct hf_holder *who = &run->info.who;
+        char number[32];
+
+        table_add(&table,
+                  history->is_whole && !hf_key_slot_of(run->info.key, history->key)
+                      ? ""
+                      : run->info.key);
+        table_add(&table, time_print(who->since_wall_ms).text);
+        table_add(&table, history_ran(run).text);
+        table_add(&table, history_waited(run).text);
+        table_add(&table, history_outcome(run).text);
+        table_add(&table, hf_mode_names[who->mode]);
+        table_add(&table, who->host);
+        snprintf(number, sizeof(number), "%" PRIu32, who->pid);
+        table_add(&table, number);
+        /* Most runs have the user of the one before. */
+        if (i == 0 || who->uid != history->runs.list[i - 1].info.who.uid)
+            user = hf_user_name(who->uid);
+        table_add(&table, user.text);
+        table_add(&table, who->program);
+        snprintf(number, sizeof(number), "%" PRIu64, run->info.token);
+        table_add(&table, run->info.token ? number : "");
+        table_add(&table, who->note);
+        table_add(&table, hold_force_text(&run->force).text);
+    }
+    if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
+        ctl->out.failed = HF_ERR_NOMEM;
+    table_clear(&table);
+}
+
+static void print_json(struct lockctl *ctl, const struct history *history)
+{
+    struct hf_json json;
+
+    hf_json_begin(&json, &ctl->out);
+    hf_json_object(&json, NULL);
+    hf_json_text(&json, "store", ctl->transport->place);
+    history_time_json(&json, "from", history->first_ms);
+    hf_json_array(&json, "runs");
+    for (size_t i = 0; i < history->runs.count; i++)
+        history_json(&json, NULL, &history->runs.list[i]);
+    hf_json_array_end(&json);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(&ctl->out, "\n", 1);
+}
+
+/* Keep the runs that --failed, --since and --count ask for. */
+static void choose(const struct lockctl_options *options, int64_t now_ms,
+                   struct history_runs *runs)
+{
+    int64_t from_ms = now_ms - hf_span_to_ms_up(options->since.span);
+    size_t kept = 0;
+
+    for (size_t i = 0; i < runs->count; i++) {
+        int64_t ended_ms = runs->list[i].ended_ms;
+
+        if (options->is_failed && !history_has_failed(&runs->list[i]))
+            continue;
+        if (!options->since.is_given || ended_ms == 0 || ended_ms >= from_ms)
+            runs->list[kept++] = runs->list[i];
+    }
+    runs->count = kept;
+    if (options->count.is_given && (uint64_t)options->count.number < kept) {
+        runs->count = (size_t)options->count.number;
+        memmove(runs->list, runs->list + kept - runs->count,
+                runs->count * sizeof(*runs->list));
+    }
+}
+
+int lockctl_history(struct lockctl *ctl)
+{
+    const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
+    char key[HF_KEY_SIZE];
+    struct history history = {.key = key, .with_slots = true, .with_trail = true};
+    struct hf_error error;
+
+    if (ctl->options.since.is_given)
+        history.from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 -
+                       hf_span_to_ms_up(ctl->options.since.span);
+    if (operand_keys(ctl, what, key, &history.is_whole, &error) ||
+        lockctl_open(ctl, true, &error))
+        return lockctl_fail(&error);
+    if (history_read_all(ctl, &history, &error)) {
+        history_clear(&history);
+        return lockctl_fail(&error);
+    }
+    choose(&ctl->options, ctl->sys.wall(&ctl->sys).ns / 1000000, &history.runs);
+    if (ctl->options.is_json)
+        print_json(ctl, &history);
+    else if (history.runs.count)
+        print_text(ctl, &history);
+    if (history.runs.count == 0 && history.first_ms && !ctl->options.is_failed)
+        lockctl_note("nothing found since %s, when the history of %s starts; "
+                     "runs that were refused immediately are only counted: see "
+                     "lockctl jobs",
+                     time_print(history.first_ms).text, ctl->transport->place);
+    history_clear(&history);
+    return 0;
+}

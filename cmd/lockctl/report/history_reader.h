@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The holds that the store remembers, and the waits that did not lead to one.
+ * They are rebuilt from the changes that `lockctl watch` prints, as far back as
+ * the store still has them.
+ */
+#ifndef LOCKCTL_REPORT_HISTORY_READER_H
+#define LOCKCTL_REPORT_HISTORY_READER_H
+
+#include "base/json.h"
+#include "base/utc.h"
+#include "cmd/lockctl/lockctl.h"
+
+/* As queued_ms: a last run whose changes the history does not have. */
+enum { HISTORY_FORGOTTEN = -1 };
+
+struct history_run {
+    struct hf_hold_info info;
+    struct hf_force_words force; /* if it was forced or revoked */
+    bool is_from_trail;          /* so it may have ended long ago */
+    bool has_ended;
+    enum hf_event_kind end; /* the event that ended it */
+    int64_t ended_ms;        /* wall clock; 0: not yet, or unknown */
+    /* When a holder began to wait. 0: it is not known to have waited. */
+    int64_t queued_ms;
+    uint32_t owner; /* of the store, if it is that of another user; else 0 */
+};
+
+struct history_runs {
+    struct history_run *list;
+    size_t count;
+    size_t capacity;
+};
+
+struct history {
+    /* The caller sets these two: a key, or the start of keys. */
+    const char *key;
+    bool is_whole;
+    bool with_slots;       /* a whole key stands for its slots too */
+    bool with_trail;       /* the caller also wants the audit trail (trail.h) */
+    int64_t from_ms;       /* but no runs of it that ended before this; or 0 */
+    struct history_runs runs; /* those that have ended; after history_read, all */
+    struct history_runs open;
+    int64_t first_ms; /* time of the first change, or 0 */
+    bool more;        /* there were too many keys to read all last runs */
+    bool failed;      /* out of memory */
+};
+
+/* Read all changes that the store still has, and what exists now, and sort the
+ * runs by their start. Call history_clear afterwards. */
+enum hf_err history_read(struct lockctl *ctl, struct history *history,
+                      struct hf_error *error);
+/* The same, and for root the runs of all other users (other_users.h). */
+enum hf_err history_read_all(struct lockctl *ctl, struct history *history,
+                          struct hf_error *error);
+/* Add a copy to past->runs, or set past->failed. */
+void history_add(struct history *history, const struct history_run *run);
+void history_clear(struct history *history);
+
+struct history_text {
+    char text[48];
+};
+
+/* Is it a hold whose job is known to have failed, died or lost its lease? */
+bool history_has_failed(const struct history_run *run);
+/* "ok", "exit 3", "SIGKILL" and so on; history_state if no outcome is known. */
+struct history_text history_outcome(const struct history_run *run);
+/* How long it has held the key, and how long it waited; "" if unknown. */
+struct history_text history_ran(const struct history_run *run);
+struct history_text history_waited(const struct history_run *run);
+/* How it ended, or its state now. The words for JSON never change. */
+const char *history_state(const struct history_run *run, bool is_json);
+/* Append a sentence without a full stop: when, by whom, how it ended. */
+void history_describe(const struct history_run *run, struct hf_buf *to);
+/* Add a member with all fields of the run; and a time, or null for 0. */
+void history_json(struct hf_json *json, const char *name,
+               const struct history_run *run);
+void history_time_json(struct hf_json *json, const char *name, int64_t wall_ms);
+
+#endif

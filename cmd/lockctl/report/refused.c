@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockctl/report/refused.h"
+
+#include <string.h>
+
+#include "client/call.h"
+#include "client/local_refusals.h"
+#include "cmd/lockctl/locks/other_users.h"
+
+enum { DAY_MS = 86400000 };
+
+int64_t refused_span_ms(const struct lockctl *ctl)
+{
+    const struct hf_opt_span *since = &ctl->options.since;
+
+    return since->is_given ? hf_span_to_ms_up(since->span) : DAY_MS;
+}
+
+static enum hf_err read_store(struct lockctl *ctl, struct history *to,
+                              struct hf_error *error)
+{
+    struct hf_request list = {.kind = HF_REQUEST_LIST,
+                              .limit = HF_STORE_LIST_MAX,
+                              .refused_ms = (uint64_t)refused_span_ms(ctl)};
+    enum hf_err err;
+
+    memcpy(list.key, to->key, strlen(to->key) + 1);
+    lockctl_address(ctl, &list);
+    err = ctl->transport->is_file
+              ? hf_local_refusals_list(ctl->transport, &list, error)
+              : hf_ask(&ctl->sys, ctl->transport, &list, error);
+    for (size_t i = 0; i < list.info_count; i++) {
+        const struct history_run run = {.info = list.infos[i]};
+
+        if (run.info.refused)
+            history_add(to, &run);
+    }
+    hf_request_clear(&list);
+    return err;
+}
+
+void refused_read(struct lockctl *ctl, struct history *to)
+{
+    struct hf_error error;
+
+    if (read_store(ctl, to, &error))
+        lockctl_note("refused runs are not counted: %s", error.text);
+    if (to->failed)
+        ctl->out.failed = HF_ERR_NOMEM;
+}
+
+void refused_read_all(struct lockctl *ctl, struct history *to)
+{
+    bool was_quiet = ctl->is_quiet;
+
+    /* The caller has already said which stores are left out. */
+    ctl->is_quiet = true;
+    others_read(ctl, read_store, to);
+    ctl->is_quiet = was_quiet;
+    refused_read(ctl, to);
+}
+
+const struct hf_hold_info *refused_find(const struct history *in, const char *key,
+                                        uint32_t owner)
+{
+    static const struct hf_hold_info none;
+
+    for (size_t i = 0; i < in->runs.count; i++) {
+        const struct history_run *run = &in->runs.list[i];
+
+        if (run->owner == owner && strcmp(run->info.key, key) == 0)
+            return &run->info;
+    }
+    return &none;
+}
+
+void refused_json(struct hf_json *json, const struct hf_hold_info *info)
+{
+    hf_json_u64(json, "refused", info->refused);
+    history_time_json(json, "last_refused", info->who.since_wall_ms);
+}

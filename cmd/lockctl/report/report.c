@@ -1,0 +1,105 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockctl/report/report.h"
+
+#include <stdlib.h>
+
+#include "client/open.h"
+#include "cmd/lockctl/class/text.h"
+#include "cmd/lockctl/operand.h"
+
+static enum hf_err read_runs(struct lockctl *ctl, struct report *report,
+                             struct hf_error *error)
+{
+    const struct lockctl_options *options = &ctl->options;
+
+    report->from_ms =
+        report->now_ms - (options->since.is_given
+                              ? hf_span_to_ms_up(options->since.span)
+                              : 86400000);
+    report->keys_least = options->keys.is_given ? options->keys.number : 100;
+    report->rows_most =
+        options->count.is_given ? (size_t)options->count.number : 20;
+    report->history.key = report->prefix;
+    report->history.with_trail = true;
+    report->history.from_ms = report->from_ms;
+    if (history_read_all(ctl, &report->history, error))
+        return error->code;
+    if (!report_add_up(report))
+        return hf_error_set(
+            error, HF_ERR_NOMEM,
+            "out of memory for the report; use a longer PREFIX");
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_parts(struct lockctl *ctl, struct report *report,
+                              struct hf_error *error)
+{
+    const struct lockctl_options *options = &ctl->options;
+    bool has_runs = ctl->opts.command->id != LOCKCTL_RISK;
+
+    if (options->is_json && options->is_html)
+        return hf_error_set(error, HF_ERR_USAGE, "use either --json or --html");
+    if (ctl->opts.operand_count &&
+        operand_prefix(ctl, ctl->opts.operands[0], report->prefix, error))
+        return error->code;
+    report->place = class_folder(ctl);
+    if (has_runs ||
+        (!options->classes && hf_store_is_remote(&ctl->sys, options->store))) {
+        if (lockctl_open(ctl, true, error))
+            return error->code;
+        report->place = ctl->transport->place;
+    }
+    report->now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
+    if (report->has[REPORT_RISK] && report_read_risks(ctl, report, error))
+        return error->code;
+    return has_runs ? read_runs(ctl, report, error) : HF_ERR_OK;
+}
+
+static int run(struct lockctl *ctl, struct report *report)
+{
+    struct hf_error error;
+    int status = 0;
+
+    if (read_parts(ctl, report, &error))
+        status = lockctl_fail(&error);
+    else if (ctl->options.is_json)
+        report_print_json(report, &ctl->out);
+    else if (ctl->options.is_html)
+        report_print_html(report, &ctl->out);
+    else
+        report_print_text(report, &ctl->out);
+    free(report->risks);
+    free(report->keys.list);
+    free(report->namespaces.list);
+    history_clear(&report->history);
+    return status;
+}
+
+int lockctl_risk(struct lockctl *ctl)
+{
+    struct report report = {.has = {[REPORT_RISK] = true}};
+    int status = run(ctl, &report);
+
+    return status ? status : report.overdue > 0;
+}
+
+int lockctl_report_contention(struct lockctl *ctl)
+{
+    struct report report = {.has = {[REPORT_CONTENTION] = true}};
+
+    return run(ctl, &report);
+}
+
+int lockctl_report_per_record(struct lockctl *ctl)
+{
+    struct report report = {.has = {[REPORT_PER_RECORD] = true}};
+
+    return run(ctl, &report);
+}
+
+int lockctl_report_all(struct lockctl *ctl)
+{
+    struct report report = {.has = {true, true, true}};
+
+    return run(ctl, &report);
+}

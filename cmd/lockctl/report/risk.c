@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the risk register. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "cmd/lockctl/class/text.h"
+#include "cmd/lockctl/report/report.h"
+
+static enum hf_err ask_arbiter(struct lockctl *ctl, struct report *report,
+                               struct hf_error *error)
+{
+    struct hf_request request = {.kind = HF_REQUEST_RISK};
+    enum hf_err err = lockctl_call(ctl, &request, error);
+
+    report->risks = request.risks;
+    report->risk_count = request.risk_count;
+    report->has_hidden = request.more;
+    request.risks = NULL;
+    hf_request_clear(&request);
+    return err;
+}
+
+/* A bad file is an error: a register without it would look complete. */
+static enum hf_err read_files(struct lockctl *ctl, struct report *report,
+                              struct class_files *files, struct hf_error *error)
+{
+    const char *folder = class_folder(ctl);
+
+    if (class_files_read(folder, files, error))
+        return error->code;
+    if (files->is_missing && ctl->options.classes)
+        return hf_error_set(error, HF_ERR_CONFIG, "there is no directory %s",
+                            folder);
+    for (size_t i = 0; i < files->count; i++) {
+        char name[HF_CLASS_NAME_SIZE];
+        struct hf_class_review review;
+
+        if (!class_of_file(files->names[i], name, error) ||
+            hf_class_review_read(&ctl->sys, folder, name, &review, error))
+            return error->code;
+        if (hf_class_is_risk(&review.class))
+            report->risks[report->risk_count++] = review.class;
+    }
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_folder(struct lockctl *ctl, struct report *report,
+                               struct hf_error *error)
+{
+    struct class_files *files = calloc(1, sizeof(*files));
+    enum hf_err err;
+
+    report->risks = calloc(CLASS_FILES_MAX, sizeof(*report->risks));
+    if (files && report->risks)
+        err = read_files(ctl, report, files, error);
+    else
+        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    free(files);
+    return err;
+}
+
+static int by_expiry(const void *left, const void *right)
+{
+    const struct hf_class *a = left, *b = right;
+    int order = strcmp(a->waiver.expires, b->waiver.expires);
+
+    return order ? order : strcmp(a->name, b->name);
+}
+
+int64_t report_days_left(const struct report *report,
+                         const struct hf_class *class)
+{
+    return hf_waiver_end(&class->waiver) / 86400 - 1 -
+           report->now_ms / 86400000;
+}
+
+enum hf_err report_read_risks(struct lockctl *ctl, struct report *report,
+                              struct hf_error *error)
+{
+    enum hf_err err = ctl->transport && !ctl->transport->is_file
+                          ? ask_arbiter(ctl, report, error)
+                          : read_folder(ctl, report, error);
+
+    if (err || !report->risks)
+        return err;
+    qsort(report->risks, report->risk_count, sizeof(*report->risks), by_expiry);
+    for (size_t i = 0; i < report->risk_count; i++)
+        report->overdue += report_days_left(report, &report->risks[i]) < 0;
+    return HF_ERR_OK;
+}

@@ -1,0 +1,284 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Adds up past runs. They are sorted by namespace and key, so each of
+ * these is a stretch of the list.
+ */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/report/report.h"
+
+/* The wait is from `asked` to `granted`, and the hold from there to `ended`. */
+struct times {
+    int64_t asked;
+    int64_t granted;
+    int64_t ended;
+};
+
+static bool is_going_on(const struct history_run *run)
+{
+    return !run->has_ended && hold_is_valid(hold_state_of(&run->info));
+}
+
+/* The holder of KEY/next-slot does not run: it is the first in line. */
+static bool is_turn(const struct history_run *run)
+{
+    const char *last = strrchr(run->info.key, '/');
+
+    return hold_is_hold(&run->info) && last &&
+           strcmp(last, HF_KEY_SLOT_QUEUE) == 0;
+}
+
+static bool has_held(const struct history_run *run)
+{
+    return hold_is_hold(&run->info) && !is_turn(run);
+}
+
+/* 0: unknown. The store knows only when a death was noticed. */
+static int64_t end_of(const struct report *report, const struct history_run *run)
+{
+    if (is_going_on(run))
+        return report->now_ms;
+    return run->end == HF_EVENT_WAIT_ENDED ? 0 : run->ended_ms;
+}
+
+static int64_t clamp(int64_t ms, int64_t least, int64_t most)
+{
+    return MIN(MAX(ms, least), most);
+}
+
+/* In order and within the period, whatever clocks and clients have said. */
+static struct times times_of(const struct report *report,
+                             const struct history_run *run)
+{
+    int64_t since =
+        clamp(run->info.who.since_wall_ms, report->from_ms, report->now_ms);
+    struct times times = {since, since,
+                          clamp(end_of(report, run), since, report->now_ms)};
+
+    if (!has_held(run))
+        times.granted = times.ended;
+    if (hold_is_hold(&run->info) && run->queued_ms > 0)
+        times.asked = clamp(run->queued_ms, report->from_ms, since);
+    return times;
+}
+
+static void choose_period(struct report *report)
+{
+    struct history_runs *runs = &report->history.runs;
+    int64_t first_ms = report->now_ms;
+    size_t kept = 0;
+
+    for (size_t i = 0; i < runs->count; i++) {
+        const struct history_run *run = &runs->list[i];
+
+        if (run->end == HF_EVENT_NOT_STARTED)
+            continue;
+        if (run->info.who.since_wall_ms < report->from_ms &&
+            end_of(report, run) < report->from_ms)
+            continue;
+        first_ms = MIN(first_ms, times_of(report, run).asked);
+        if (run->queued_ms == HISTORY_FORGOTTEN &&
+            run->info.who.since_wall_ms < report->now_ms)
+            report->is_partial = true;
+        runs->list[kept++] = *run;
+    }
+    runs->count = kept;
+    if (kept)
+        report->from_ms = first_ms;
+}
+
+/* ---- order --------------------------------------------------------------- */
+
+typedef int order_fn(const void *left, const void *right);
+
+static int compare(int64_t a, int64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+/* Equal names in the stores of two users have nothing to do with each other. */
+static int by_namespace(const void *left, const void *right)
+{
+    const struct history_run *a = left, *b = right;
+    size_t a_size = hf_key_namespace_size(a->info.key);
+    size_t b_size = hf_key_namespace_size(b->info.key);
+    int order = memcmp(a->info.key, b->info.key, MIN(a_size, b_size));
+
+    if (!order)
+        order = compare((int64_t)a_size, (int64_t)b_size);
+    return order ? order : compare(a->owner, b->owner);
+}
+
+static int by_key(const void *left, const void *right)
+{
+    const struct history_run *a = left, *b = right;
+    int order = by_namespace(a, b);
+
+    return order ? order : strcmp(a->info.key, b->info.key);
+}
+
+static int by_waiting(const void *left, const void *right)
+{
+    const struct report_row *a = left, *b = right;
+    int order = compare(b->sum.waited_ms, a->sum.waited_ms);
+
+    if (!order)
+        order = compare(b->sum.waits, a->sum.waits);
+    return order ? order : by_key(a->first, b->first);
+}
+
+static int by_key_count(const void *left, const void *right)
+{
+    const struct report_row *a = left, *b = right;
+    int order = compare(b->sum.keys, a->sum.keys);
+
+    return order ? order : by_key(a->first, b->first);
+}
+
+/* How many runs are equal to the first one? `count` is at least 1. */
+static size_t stretch(const struct history_run *runs, size_t count,
+                      order_fn *order)
+{
+    size_t size = 1;
+
+    while (size < count && order(runs, &runs[size]) == 0)
+        size++;
+    return size;
+}
+
+/* ---- sums ---------------------------------------------------------------- */
+
+static struct report_sum sum_of(const struct report *report,
+                                const struct history_run *runs, size_t count)
+{
+    struct report_sum sum = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        const struct history_run *run = &runs[i];
+        struct times times = times_of(report, run);
+
+        sum.keys += i == 0 || by_key(run - 1, run) != 0;
+        /* The release of the last holder is also the grant of a waiter. */
+        sum.commits += run->has_ended ? 2 : 1;
+        sum.held_ms = hf_sum_ns(sum.held_ms, times.ended - times.granted);
+        sum.waited_ms = hf_sum_ns(sum.waited_ms, times.granted - times.asked);
+        sum.longest_ms = MAX(sum.longest_ms, times.granted - times.asked);
+        if (has_held(run)) {
+            sum.holds++;
+            sum.waits += run->queued_ms > 0 &&
+                         run->info.who.since_wall_ms >= report->from_ms;
+            continue;
+        }
+        sum.waits++;
+        sum.waiting += is_going_on(run);
+        sum.gave_up += !is_going_on(run) && !is_turn(run);
+        sum.untimed += !end_of(report, run);
+    }
+    return sum;
+}
+
+int64_t report_step_ms(const struct report *report)
+{
+    return (report->now_ms - report->from_ms) / REPORT_STEPS + 1;
+}
+
+static void plot_key(struct report *report, const struct history_run *runs,
+                     size_t count)
+{
+    int64_t step_ms = report_step_ms(report);
+    int64_t first = REPORT_STEPS - 1;
+
+    for (size_t i = 0; i < count; i++) {
+        struct times times = times_of(report, &runs[i]);
+        int64_t from = times.asked - report->from_ms;
+        int64_t to = times.granted - report->from_ms;
+
+        first = MIN(first, from / step_ms);
+        for (int64_t step = from / step_ms; step * step_ms < to; step++)
+            report->waited_ms[step] +=
+                MIN(to, (step + 1) * step_ms) - MAX(from, step * step_ms);
+    }
+    report->new_keys[first]++;
+}
+
+/* The hold that covers most of a wait; NULL if none is known. */
+static const struct hf_holder *in_the_way(const struct report *report,
+                                          const struct history_run *runs,
+                                          size_t count,
+                                          const struct history_run *waiter)
+{
+    struct times wait = times_of(report, waiter);
+    const struct hf_holder *holder = NULL;
+    int64_t most = -1;
+
+    for (size_t i = 0; i < count; i++) {
+        struct times hold = times_of(report, &runs[i]);
+        int64_t ms =
+            MIN(hold.ended, wait.granted) - MAX(hold.granted, wait.asked);
+
+        if (&runs[i] != waiter && has_held(&runs[i]) && ms > most) {
+            most = ms;
+            holder = &runs[i].info.who;
+        }
+    }
+    return holder;
+}
+
+static void add_key(struct report *report, const struct history_run *runs,
+                    size_t count)
+{
+    struct report_row row = {.sum = sum_of(report, runs, count), .first = runs};
+
+    for (size_t i = 0; i < count; i++) {
+        struct report_sum one = sum_of(report, &runs[i], 1);
+
+        if (!one.waits || one.longest_ms < row.sum.longest_ms)
+            continue;
+        row.waiter = &runs[i].info.who;
+        row.holder = in_the_way(report, runs, count, &runs[i]);
+        report->keys.list[report->keys.count++] = row;
+        return;
+    }
+}
+
+static void rank(struct report_rows *rows, order_fn *order, size_t most)
+{
+    qsort(rows->list, rows->count, sizeof(*rows->list), order);
+    rows->shown = MIN(rows->count, most);
+}
+
+bool report_add_up(struct report *report)
+{
+    struct history_run *runs = report->history.runs.list;
+    size_t count;
+
+    choose_period(report);
+    count = report->history.runs.count;
+    if (count == 0)
+        return true;
+    report->keys.list = calloc(count, sizeof(struct report_row));
+    report->namespaces.list = calloc(count, sizeof(struct report_row));
+    if (!report->keys.list || !report->namespaces.list)
+        return false;
+    qsort(runs, count, sizeof(*runs), by_key);
+    report->total = sum_of(report, runs, count);
+    for (size_t i = 0, size; i < count; i += size) {
+        size = stretch(runs + i, count - i, by_key);
+        add_key(report, runs + i, size);
+        plot_key(report, runs + i, size);
+    }
+    for (size_t i = 0, size; i < count; i += size) {
+        struct report_row row = {.first = runs + i};
+
+        size = stretch(runs + i, count - i, by_namespace);
+        row.sum = sum_of(report, runs + i, size);
+        if (row.sum.keys >= report->keys_least)
+            report->namespaces.list[report->namespaces.count++] = row;
+    }
+    rank(&report->keys, by_waiting, report->rows_most);
+    rank(&report->namespaces, by_key_count, report->rows_most);
+    return true;
+}

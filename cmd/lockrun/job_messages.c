@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cmd/lockrun/job_messages.h"
+
+#include "base/buf.h"
+#include "base/proc.h"
+#include "cmd/lockrun/event.h"
+#include "job/proc.h"
+
+/* The most processes that one message names. */
+enum { NAMED_MAX = 5, NAMES_BYTES = 1024 };
+
+static void name_process(struct tree *tree, pid_t pid, bool with_place,
+                         struct hf_buf *to)
+{
+    struct hf_proc_about about;
+    char place[64];
+
+    (void)hf_buf_printf(to, "pid %d", (int)pid);
+    if (!tree_can_walk(tree) || !hf_proc_about(pid, &about))
+        return;
+    (void)hf_buf_printf(to, " (%s", about.name);
+    if (with_place) {
+        proc_wait_place(pid, place);
+        (void)hf_buf_printf(to, ", state %c%s%s", about.state,
+                            place[0] ? ", waiting in " : "", place);
+    }
+    (void)hf_buf_printf(to, ")");
+}
+
+static void name_processes(struct tree *tree, const struct pids *pids,
+                           bool with_place, struct hf_buf *to)
+{
+    for (size_t i = 0; i < pids->count && i < NAMED_MAX; i++) {
+        if (i > 0)
+            (void)hf_buf_add_str(to, ", ");
+        name_process(tree, pids->list[i], with_place, to);
+    }
+    if (pids->count > NAMED_MAX)
+        (void)hf_buf_printf(to, " and %zu more", pids->count - NAMED_MAX);
+    /* Out of memory: the message is just shorter. */
+    if (!to->data)
+        (void)hf_buf_add_str(to, "?");
+}
+
+void job_tell_refused(struct job *job, struct pids *refused)
+{
+    for (size_t i = 0; i < refused->count; i++) {
+        struct hf_buf name;
+
+        if (pids_has(&job->told, refused->list[i]))
+            continue;
+        pids_add(&job->told, refused->list[i]);
+        hf_buf_init(&name, NAMES_BYTES);
+        name_process(&job->tree, refused->list[i], false, &name);
+        say(job->say,
+            "could not stop %s: not permitted, it runs as another user",
+            name.data ? name.data : "a process");
+        hf_buf_clear(&name);
+    }
+    pids_clear(refused);
+}
+
+void job_tell_stuck(struct job *job)
+{
+    struct pids living = {.list = NULL};
+    struct pids new = {.list = NULL};
+    struct hf_buf names;
+
+    tree_list(&job->tree, &living);
+    for (size_t i = 0; i < living.count; i++) {
+        if (!pids_has(&job->told, living.list[i])) {
+            pids_add(&job->told, living.list[i]);
+            pids_add(&new, living.list[i]);
+        }
+    }
+    if (new.count > 0) {
+        hf_buf_init(&names, NAMES_BYTES);
+        name_processes(&job->tree, &new, true, &names);
+        say(job->say, "could not stop %s: still there 5s after SIGKILL",
+            names.data ? names.data : "a process");
+        hf_buf_clear(&names);
+    } else if (!tree_can_walk(&job->tree)) {
+        say(job->say,
+            "could not stop the whole job: /proc does not show its processes");
+    }
+    pids_clear(&living);
+    pids_clear(&new);
+}
+
+void job_event_ended(const struct job *job)
+{
+    struct event event;
+
+    if (!event_begin(&event, job->say->events, EVENT_COMMAND_ENDED))
+        return;
+    hf_json_i64(&event.json, "status", job->status);
+    event_end(&event);
+}
+
+static void event_leftovers(struct job *job, const struct pids *living)
+{
+    struct hf_proc_about about;
+    struct event event;
+
+    if (!event_begin(&event, job->say->events, EVENT_LEFTOVERS))
+        return;
+    hf_json_text(&event.json, "leftover", leftover_names[job->leftover]);
+    hf_json_u64(&event.json, "count", living->count);
+    hf_json_array(&event.json, "processes");
+    for (size_t i = 0; i < living->count && i < NAMED_MAX; i++) {
+        bool is_known = tree_can_walk(&job->tree);
+
+        if (is_known && !hf_proc_about(living->list[i], &about))
+            continue;
+        hf_json_object(&event.json, NULL);
+        hf_json_i64(&event.json, "pid", living->list[i]);
+        if (is_known) {
+            hf_json_text(&event.json, "state", (char[]){about.state, '\0'});
+            hf_json_text(&event.json, "name", about.name);
+        }
+        hf_json_object_end(&event.json);
+    }
+    hf_json_array_end(&event.json);
+    event_end(&event);
+}
+
+void job_tell_leftovers(struct job *job)
+{
+    struct pids living = {.list = NULL};
+    struct hf_buf names;
+
+    tree_list(&job->tree, &living);
+    if (living.count > 0) {
+        bool is_one = living.count == 1;
+
+        job->has_leftovers = true;
+        hf_buf_init(&names, NAMES_BYTES);
+        name_processes(&job->tree, &living, false, &names);
+        if (job->leftover == LEFTOVER_KILL)
+            say_step(job->say, "the command left %s running: sent SIGTERM",
+                     names.data ? names.data : "processes");
+        else
+            say(job->say,
+                "the command exited with %d, but %zu of its processes %s still "
+                "running: %s; the lock is held until %s (see --leftover)",
+                job->status, living.count, is_one ? "is" : "are",
+                names.data ? names.data : "?",
+                is_one ? "it exits" : "they exit");
+        hf_buf_clear(&names);
+        event_leftovers(job, &living);
+    }
+    pids_clear(&living);
+}

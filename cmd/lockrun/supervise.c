@@ -1,0 +1,511 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The second part of a run: the job and its lease, until both have ended. */
+#include <string.h>
+#include <unistd.h>
+
+#include "base/duration.h"
+#include "base/hex.h"
+#include "cmd/lockrun/environment.h"
+#include "cmd/lockrun/hooks.h"
+#include "cmd/lockrun/limits.h"
+#include "cmd/lockrun/run_event.h"
+#include "cmd/lockrun/unlocked.h"
+
+/* After the lease has expired, wait at least this long for killed processes to
+ * go. */
+#define GIVE_UP_AFTER hf_span_ms(5000)
+
+/* A longer delay than this is reported as a stall, not as jitter. */
+#define STOOD_STILL hf_span_ms(1000)
+
+/* Reasons for which a job was stopped. */
+static const char guarded_reason[] =
+    "lockrun was stalled when the lease was about to expire";
+static const char late_reason[] =
+    "the lease was about to expire before the command had started";
+static const char max_run_reason[] = "--max-run reached";
+static const char hold_max_reason[] = "hold_max of its class reached";
+
+static const char *too_long_reason(const struct run *run)
+{
+    return run->options->max_run.is_given ? max_run_reason : hold_max_reason;
+}
+
+static enum hf_err tell_phase(struct run *run, enum hf_lease_phase phase,
+                              const char *cgroup)
+{
+    run_turn(run);
+    return hf_session_job(run->session, phase, cgroup, run->now, run->wall);
+}
+
+static struct hf_span grace_of(const struct run *run)
+{
+    if (hf_session_token(run->session))
+        return hf_session_deadline(run->session)->grace;
+    return run->options->grace.is_given ? run->options->grace.span
+                                        : hf_deadline_default_grace(limits_ttl(
+                                              run->options, &run->rules));
+}
+
+/* It is named after the session; a job without one gets a random name. */
+static const char *make_cgroup(struct run *run)
+{
+    uint8_t random[HF_SESSION_ID_SIZE / 2];
+    char name[HF_SESSION_ID_SIZE];
+
+    if (!run->is_unlocked)
+        return job_make_cgroup(&run->job, hf_session_id(run->session));
+    if (run->sys->random(run->sys, random, sizeof(random)))
+        return NULL;
+    hf_hex(random, sizeof(random), name);
+    return job_make_cgroup(&run->job, name);
+}
+
+/* The session file, if the store has its own notes in it. An arbiter does not:
+ * the file then has nothing but LOCK_STATE. */
+static int store_fd(const struct run *run)
+{
+    return hf_session_is_local(run->session) ? hf_session_state_fd(run->session)
+                                             : -1;
+}
+
+static struct guardian_limits limits_of(const struct run *run)
+{
+    const struct hf_deadline *deadline = hf_session_deadline(run->session);
+
+    /* Early enough that the guardian does not end a job that may go on. */
+    if (run->is_unlocked || unlocked_may_go_on(run))
+        return (struct guardian_limits){HF_TIME_NEVER, HF_TIME_NEVER,
+                                        HF_TIME_NEVER};
+    return (struct guardian_limits){
+        .term_at = hf_deadline_term_at(deadline),
+        .kill_at = hf_deadline_kill_at(deadline),
+        .over_at = hf_time_add(deadline->sent_at, deadline->ttl),
+    };
+}
+
+/* Returns 0 if the job was started, otherwise an exit status; then no process
+ * of the job is left. */
+static int start_in(struct run *run, struct spawn *spawn, size_t words_added)
+{
+    const struct guardian_orders orders = {
+        .sys = run->sys,
+        .state_fd = store_fd(run),
+        .grace = grace_of(run),
+        .limits = limits_of(run),
+        .leaves = run->options->leftover == LEFTOVER_LEAVE,
+    };
+    bool needs_no_cgroup = false;
+    struct hf_error error = {.text = ""};
+    const char *cgroup = make_cgroup(run);
+    int status;
+
+    /* Without a cgroup the guardian records this itself, right before it starts
+     * the command. */
+    if (cgroup && tell_phase(run, HF_PHASE_STARTED, cgroup))
+        return run_fail(run, hf_session_error(run->session));
+    status = job_start(&run->job, &orders, spawn, words_added, &needs_no_cgroup,
+                       &error);
+    if (needs_no_cgroup) {
+        job_drop_cgroup(&run->job);
+        cgroup = NULL;
+        if (tell_phase(run, HF_PHASE_NOTHING_STARTED, NULL))
+            return run_fail(run, hf_session_error(run->session));
+        status = job_start(&run->job, &orders, spawn, words_added,
+                           &needs_no_cgroup, &error);
+    }
+    if (status)
+        run_set_reason(run, error.text);
+    if (status)
+        say(&run->say, "%s", error.text);
+    /* The guardian has written this to the session file; update the session
+     * too. */
+    else if (!cgroup && !guardian_saw_all_gone(&run->job.guardian))
+        (void)!tell_phase(run, HF_PHASE_STARTED, NULL);
+    return status;
+}
+
+static int start_job(struct run *run)
+{
+    const struct environment_words words = {
+        .token = run->is_unlocked ? 0 : hf_session_token(run->session),
+        .key = run->key,
+        .class_name = run->rules.name,
+        .session = hf_session_id(run->session),
+        .state = hf_session_state_path(run->session),
+        .store = run_named_store(run),
+    };
+    struct environment environment;
+    struct activation activation;
+    struct hf_error error;
+    struct spawn spawn = {
+        .activation = &activation,
+        .program = &run->program,
+        .argv = run->options->command,
+        .signals = &run->signals,
+        /* With --leftover=leave the job does not inherit the session file: its
+         * lock would make abandoned processes look like a running job. */
+        .session_fd =
+            run->options->leftover == LEFTOVER_LEAVE ? -1 : store_fd(run),
+        .closed = run->closed,
+    };
+    int status;
+
+    if (!run->is_unlocked) {
+        say_step(&run->say, "acquired the key, token %llu",
+                 (unsigned long long)words.token);
+        run_event_granted(run);
+    }
+    if (environment_make(&environment, environ, &words, &error))
+        return run_fail(run, &error);
+    activation_find(&activation, environment.list, getpid());
+    spawn.envp = environment.list;
+    if (!run->is_unlocked)
+        keeper_write(&run->keeper, run->session, run->sys, &run->say);
+    if (program_sends_work_away(run->program.absolute))
+        say(&run->say,
+            "%s starts its work outside of lockrun's process tree: lockrun "
+            "cannot stop that work, and it may continue after the key is "
+            "released",
+            run->program.name);
+    if (run->options->output == OUTPUT_ON_FAILURE)
+        spawn.output_fd = output_start(&run->output, &run->say);
+    if (spawn.output_fd)
+        tree_spare(&run->job.tree, run->output.pid);
+    status = start_in(run, &spawn, environment.added);
+    if (spawn.output_fd)
+        close(spawn.output_fd);
+    environment_clear(&environment);
+    if (status)
+        return status;
+    if (run->job.guardian.was_late) {
+        say(&run->say,
+            "%s: the lease was about to expire before %s had started (slow "
+            "file system, or everything was stopped): killed it",
+            run->key, run->program.absolute);
+        run_event_reason(run, EVENT_LOST, late_reason);
+        return 0;
+    }
+    say_step(&run->say, "started %s, pid %d", run->program.absolute,
+             (int)run->job.pid);
+    run_event_started(run);
+    return 0;
+}
+
+static void tell_renewed(const struct run *run)
+{
+    const struct hf_class *rules = &run->rules;
+    struct hf_span stood = hf_session_stood(run->session);
+
+    if (stood.ns < STOOD_STILL.ns) {
+        say_step(&run->say, "renewed the lease again");
+        return;
+    }
+    say(&run->say,
+        "%s: lockrun was stalled for %s (stopped, or the machine was "
+        "overloaded), past the time to end the job; nobody took the key, so "
+        "the job continues. A longer --ttl tolerates longer stalls: class %s "
+        "allows %s",
+        run->key, hf_duration_print(hf_span_ms(stood.ns / 1000000)).text,
+        rules->name, hf_duration_print(hf_span_ms(rules->ttl_max_ms)).text);
+}
+
+static void hear(struct run *run, enum hf_news news)
+{
+    const struct hf_deadline *deadline = hf_session_deadline(run->session);
+    struct hf_time end = hf_time_add(deadline->sent_at, deadline->ttl);
+    struct hf_time later = hf_time_add(run->now, GIVE_UP_AFTER);
+    struct hf_span left;
+
+    switch (news) {
+    case HF_NEWS_DOUBT:
+        say_step(&run->say, "could not renew the lease (%s); retrying",
+                 hf_session_error(run->session)->text);
+        run_event_reason(run, EVENT_DOUBT,
+                         hf_session_error(run->session)->text);
+        hooks_doubt(run, hf_session_error(run->session)->text);
+        break;
+    case HF_NEWS_RENEWED:
+        /* Too late: the guardian is already ending the job. */
+        if (guardian_has_asked(&run->job.guardian) ||
+            run->job.guardian.was_late)
+            break;
+        run_event(run, EVENT_RENEWED);
+        tell_renewed(run);
+        break;
+    case HF_NEWS_TERM:
+        left = hf_time_since(hf_deadline_kill_at(deadline), run->now);
+        if (left.ns > deadline->grace.ns) /* the hold was revoked */
+            left = deadline->grace;
+        say(&run->say,
+            "%s: the lease is about to expire (%s): sent SIGTERM to the job, "
+            "SIGKILL follows in %s",
+            run->key, hf_session_error(run->session)->text,
+            hf_duration_print(hf_span_ms(hf_span_to_ms_up(left))).text);
+        run_event_stopping(run, hf_session_error(run->session)->text, left);
+        job_ask(&run->job, HF_TIME_NEVER);
+        break;
+    case HF_NEWS_KILL:
+        say(&run->say, "sent SIGKILL to the job: %s",
+            hf_session_error(run->session)->text);
+        run_event_reason(run, EVENT_LOST, hf_session_error(run->session)->text);
+        job_kill(&run->job, later.ns > end.ns ? later : end, run->now);
+        break;
+    case HF_NEWS_NONE:
+    case HF_NEWS_READY:
+    case HF_NEWS_GRANTED:
+    case HF_NEWS_BUSY:
+    case HF_NEWS_PLACE_LOST:
+    case HF_NEWS_RELEASED:
+    case HF_NEWS_ENDED:
+    case HF_NEWS_FAILED:
+        break;
+    }
+}
+
+static void hear_all(struct run *run)
+{
+    enum hf_news news = run_next_news(run);
+    struct guardian_limits limits;
+
+    while (news != HF_NEWS_NONE) {
+        if (!run->is_unlocked &&
+            (news == HF_NEWS_TERM || news == HF_NEWS_KILL)) {
+            if (unlocked_may_go_on(run))
+                unlocked_begin(run);
+            else
+                run->is_stopping = true;
+        }
+        if (!run->is_unlocked)
+            hear(run, news);
+        news = run_next_news(run);
+    }
+    limits = limits_of(run);
+    /* Once the lease is lost the guardian keeps the old deadline. */
+    if (!run->is_stopping)
+        job_set_limits(&run->job, &limits);
+    if (hf_session_token(run->session))
+        keeper_write(&run->keeper, run->session, run->sys, &run->say);
+}
+
+static void take_signals(struct run *run)
+{
+    struct arrived arrived;
+    bool has_child_news = false;
+
+    while (signals_next(&run->signals, &arrived)) {
+        if (arrived.number == SIGTERM || arrived.number == SIGINT)
+            run->was_told_to_end = true;
+        if (signal_ends(arrived.number))
+            run->last_signal = arrived.number;
+        if (arrived.number == SIGCHLD)
+            has_child_news = true;
+        else
+            job_signal(&run->job, &arrived, run->now);
+    }
+    run_turn(run);
+    if (has_child_news || run->job.events_fd >= 0)
+        job_look(&run->job, run->now);
+    if (has_child_news)
+        hooks_look(run);
+    if (job_wants_stop(&run->job, run->now)) {
+        job_stand_still(&run->job);
+        run_turn(run);
+        job_look(&run->job, run->now);
+    }
+}
+
+static void tell_of_guardian(struct run *run)
+{
+    if (run->told_of_guardian || !run->job.was_guarded)
+        return;
+    run->told_of_guardian = true;
+    say(&run->say,
+        "%s: lockrun was stalled (stopped or stuck) when the lease was about "
+        "to expire: its guardian sent %s to the job",
+        run->key,
+        guardian_has_killed(&run->job.guardian) ? "SIGKILL" : "SIGTERM");
+    run_event_reason(run, EVENT_LOST, guarded_reason);
+}
+
+static void tell_of_leftovers(struct run *run)
+{
+    if (run->told_of_leftovers || !run->job.has_leftovers)
+        return;
+    run->told_of_leftovers = true;
+    run_turn(run);
+    if (hf_session_left(run->session, run->job.status, run->now, run->wall))
+        say_step(&run->say, "%s", hf_session_error(run->session)->text);
+}
+
+static void check_max_run(struct run *run)
+{
+    if (run->is_over_max_run || !hf_time_reached(run->max_run_at, run->now))
+        return;
+    run->is_over_max_run = true;
+    run->max_run_at = HF_TIME_NEVER;
+    say(&run->say, "%s: %s: sent SIGTERM to the job, SIGKILL follows in %s",
+        run->key, too_long_reason(run), hf_duration_print(grace_of(run)).text);
+    run_event_stopping(run, too_long_reason(run), grace_of(run));
+    job_ask(&run->job, hf_time_add(run->now, grace_of(run)));
+}
+
+/* The main loop: runs until no process of the job is left, or those that are
+ * left cannot be killed. */
+static void supervise_job(struct run *run)
+{
+    /* The job may have changed state while it was started. */
+    job_look(&run->job, run->now);
+    while (!run->job.is_gone && !run->job.given_up) {
+        hear_all(run);
+        check_max_run(run);
+        job_tick(&run->job, run->now);
+        tell_of_leftovers(run);
+        if (run->job.is_gone || run->job.given_up)
+            break;
+        run_wait(run, hf_time_min(job_wake_at(&run->job), run->max_run_at),
+                 run->job.events_fd);
+        take_signals(run);
+        tell_of_guardian(run);
+    }
+    /*
+     * lockrun woke up after the deadline and the job is gone: perhaps the next
+     * holder killed it. The exit status depends on whether the key was taken,
+     * so ask the store.
+     */
+    run_turn(run);
+    if (run->job.is_gone &&
+        hf_time_reached(hf_deadline_kill_at(hf_session_deadline(run->session)),
+                        run->now))
+        hear_all(run);
+    /* The job may have gone before the first look at it; then nothing was
+     * reported. */
+    if (!hf_session_is_lost(run->session))
+        tell_of_guardian(run);
+}
+
+static void set_max_run(struct run *run)
+{
+    struct hf_span most = hf_span_ms(run->rules.hold_max_ms);
+
+    run->max_run_at = HF_TIME_NEVER;
+    if (run->options->max_run.is_given)
+        run->max_run_at = hf_time_add(run->now, run->options->max_run.span);
+    else if (most.ns > 0)
+        run->max_run_at = hf_time_add(run->now, most);
+}
+
+/* ---- the end ------------------------------------------------------------ */
+
+static void release_orphan(struct run *run)
+{
+    keeper_close(&run->keeper, run->session, run->sys);
+    if (tell_phase(run, HF_PHASE_GONE, NULL))
+        say_step(&run->say, "%s", hf_session_error(run->session)->text);
+    /* There is nothing to release, or nobody to wait for. */
+    if (run->is_unlocked && (!hf_session_is_lost(run->session) ||
+                             hf_session_in_doubt(run->session)))
+        return;
+    hf_session_release(run->session, run->now, run->wall);
+    run_see_session_out(run);
+    if (hf_session_error(run->session)->code)
+        say(&run->say, "could not release %s: %s", run->key,
+            hf_session_error(run->session)->text);
+    else
+        say_step(&run->say, "released the key");
+    if (!hf_session_error(run->session)->code)
+        run_event(run, EVENT_RELEASED);
+}
+
+static bool is_lost(const struct run *run)
+{
+    return run->job.was_guarded || run->job.guardian.was_late ||
+           (hf_session_is_lost(run->session) && !run->is_unlocked);
+}
+
+static int status_of(const struct run *run)
+{
+    if (is_lost(run))
+        return hf_err_status(HF_ERR_LOST);
+    return run->is_over_max_run ? STATUS_MAX_RUN : run->job.status;
+}
+
+/* Why the job was stopped. */
+static const char *reason_of(const struct run *run)
+{
+    if (hf_session_is_lost(run->session) && !run->is_unlocked)
+        return hf_session_error(run->session)->text;
+    if (run->job.guardian.was_late)
+        return late_reason;
+    return run->job.was_guarded ? guarded_reason : too_long_reason(run);
+}
+
+static enum hf_ending ending_of(const struct run *run)
+{
+    if (is_lost(run))
+        return HF_ENDING_LOST;
+    if (run->is_over_max_run)
+        return HF_ENDING_MAX_RUN;
+    return run->job.died_of ? HF_ENDING_SIGNAL : HF_ENDING_EXIT;
+}
+
+static void set_result(struct run *run, struct hf_time granted_at,
+                       enum hf_ending ending, int status)
+{
+    const struct hf_result result = {
+        .ending = (int)ending,
+        .status = (uint32_t)status,
+        .ran_ms = hf_time_since(run->now, granted_at).ns / 1000000,
+        .waited_ms = hf_time_since(granted_at, run->asked_at).ns / 1000000,
+    };
+
+    hf_session_set_result(run->session, &result);
+}
+
+int run_job(struct run *run)
+{
+    struct hf_time granted_at = run->now;
+    int status;
+    int number;
+
+    job_init(&run->job, &run->say, run->options->leftover);
+    if (run->say.events)
+        memory_begin(&run->memory);
+    /* --max-run counts from the grant. */
+    run_turn(run);
+    set_max_run(run);
+    number = run->ended_by = run_take_ending_signal(run);
+    status = number ? STATUS_SIGNAL + number : start_job(run);
+    if (status) {
+        if (!run->cause)
+            run->cause = number ? "signal" : "exec";
+        set_result(run, granted_at, HF_ENDING_NOT_STARTED, status);
+        release_orphan(run);
+        return status;
+    }
+    run_turn(run);
+    supervise_job(run);
+    status = status_of(run);
+    if (is_lost(run))
+        run->cause = hf_err_name(HF_ERR_LOST);
+    else if (run->is_over_max_run)
+        run->cause = "max-run";
+    else
+        run->ended_by = run->job.died_of;
+    set_result(run, granted_at, ending_of(run), status);
+    if (run->cause) {
+        run_set_reason(run, reason_of(run));
+        hooks_lost(run, reason_of(run), status);
+    }
+    if (run->job.is_gone) {
+        release_orphan(run);
+        if (is_lost(run))
+            say(&run->say, "the job has ended");
+    } else {
+        say(&run->say,
+            "%s: the lease has expired, but some processes of the job could "
+            "not be stopped",
+            run->key);
+    }
+    return status;
+}

@@ -1,0 +1,113 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/class.h"
+
+#include <string.h>
+
+const struct hf_class hf_class_batch = {
+    .name = "batch",
+    .ttl_min_ms = 5000,
+    .ttl_default_ms = 60000,
+    .ttl_max_ms = 600000,
+    .wait_default_ms = 0,
+    .wait_max_ms = INT64_C(86400000),
+    .hold_max_ms = 0,
+    .shared = true,
+    .key = "local/batch/{command path}",
+};
+
+/* -1 if they are not digits. */
+static int two_digits(const char *text)
+{
+    if (strspn(text, "0123456789") < 2)
+        return -1;
+    return (text[0] - '0') * 10 + text[1] - '0';
+}
+
+/* In this century, every fourth year is a leap year. */
+static int days_in(int year, int month)
+{
+    if (month == 2)
+        return year % 4 ? 28 : 29;
+    return month == 4 || month == 6 || month == 9 || month == 11 ? 30 : 31;
+}
+
+int64_t hf_waiver_end(const struct hf_waiver *waiver)
+{
+    const char *date = waiver->expires;
+    int64_t days = 10957; /* from 1970 to 2000 */
+    int year, month, day;
+
+    if (strlen(date) != 10 || two_digits(date) != 20 || date[4] != '-' ||
+        date[7] != '-')
+        return 0;
+    year = two_digits(date + 2);
+    month = two_digits(date + 5);
+    day = two_digits(date + 8);
+    if (year < 0 || month < 1 || month > 12 || day < 1 ||
+        day > days_in(year, month))
+        return 0;
+    days += year * 365 + (year + 3) / 4 + day;
+    while (--month)
+        days += days_in(year, month);
+    return days * 86400;
+}
+
+const char *const hf_quota_names[] = {"holds", "waiters", "rate"};
+
+bool hf_class_has_quota(const struct hf_class *class)
+{
+    return class->quota[HF_QUOTA_HOLDS] || class->quota[HF_QUOTA_WAITERS] ||
+           class->quota[HF_QUOTA_RATE];
+}
+
+enum hf_err hf_class_check_name(const char *name, struct hf_error *error)
+{
+    size_t size = strlen(name);
+    size_t i;
+
+    if (size == 0 || size >= HF_CLASS_NAME_SIZE)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "class: a name has 1 to %d characters",
+                            HF_CLASS_NAME_SIZE - 1);
+    for (i = 0; i < size; i++) {
+        char c = name[i];
+        bool letter = c >= 'a' && c <= 'z';
+        bool inner = (c >= '0' && c <= '9') || c == '-';
+
+        if (!letter && !(i > 0 && inner))
+            return hf_error_set(error, HF_ERR_USAGE,
+                                "class: byte %zu of the name is not allowed; "
+                                "a name consists of a-z 0-9 - and starts with "
+                                "a letter",
+                                i + 1);
+    }
+    return HF_ERR_OK;
+}
+
+/* Does the pattern, of `size` bytes, fit a word in `names`? */
+static bool fits_any(const char *pattern, size_t size, const char *names)
+{
+    bool is_open = pattern[size - 1] == '*';
+
+    while (*(names += strspn(names, " "))) {
+        size_t name = strcspn(names, " ");
+
+        if (is_open ? name >= size - 1 && !memcmp(names, pattern, size - 1)
+                    : name == size && !memcmp(names, pattern, size))
+            return true;
+        names += name;
+    }
+    return false;
+}
+
+bool hf_class_names(const char *list, const char *names)
+{
+    while (*(list += strspn(list, " "))) {
+        size_t size = strcspn(list, " ");
+
+        if (fits_any(list, size, names))
+            return true;
+        list += size;
+    }
+    return false;
+}

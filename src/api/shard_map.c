@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "api/shard_map.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/siphash.h"
+#include "api/key.h"
+
+/* Part of the format: with another hash, keys would have other clusters. */
+static const uint8_t hash_key[HF_SIPHASH_KEY_SIZE] = {0};
+
+bool hf_map_next(const char **list, char *to, size_t room)
+{
+    size_t size = strcspn(*list, ",");
+
+    if (!**list)
+        return false;
+    (void)snprintf(to, room, "%.*s", (int)size, *list);
+    *list += size + ((*list)[size] == ',');
+    return true;
+}
+
+bool hf_map_lists(const char *list, const char *item)
+{
+    char one[HF_MAP_LIST_SIZE];
+
+    while (hf_map_next(&list, one, sizeof(one)))
+        if (strcmp(one, item) == 0)
+            return true;
+    return false;
+}
+
+bool hf_map_is_empty(const struct hf_map *map)
+{
+    return !map->coord[0];
+}
+
+bool hf_map_is_same(const struct hf_map *a, const struct hf_map *b)
+{
+    return strcmp(a->coord, b->coord) == 0 &&
+           strcmp(a->entity, b->entity) == 0 &&
+           strcmp(a->entity_keys, b->entity_keys) == 0;
+}
+
+struct hf_map_digest hf_map_digest(const struct hf_map *map)
+{
+    struct hf_map_digest digest = {"none"};
+    char text[sizeof(*map)];
+
+    (void)snprintf(text, sizeof(text), "%s %s %s", map->coord, map->entity,
+                   map->entity_keys);
+    if (!hf_map_is_empty(map))
+        (void)snprintf(digest.text, sizeof(digest.text), "%08x",
+                       (unsigned)hf_siphash(hash_key, text, strlen(text)));
+    return digest;
+}
+
+bool hf_map_uses(const struct hf_map *map, const char *cluster)
+{
+    return hf_map_lists(map->coord, cluster) ||
+           hf_map_lists(map->entity, cluster);
+}
+
+bool hf_map_is_entity(const struct hf_map *map, const char *key)
+{
+    const char *list = map->entity_keys;
+    char prefix[HF_MAP_LIST_SIZE];
+
+    while (hf_map_next(&list, prefix, sizeof(prefix)))
+        if (strncmp(key, prefix, strlen(prefix)) == 0)
+            return true;
+    return false;
+}
+
+static const char *tier_of(const struct hf_map *map, const char *key)
+{
+    return hf_map_is_entity(map, key) ? map->entity : map->coord;
+}
+
+/* Rendezvous hashing (Thaler and Ravishankar, 1998): the highest score wins. So
+ * a new cluster takes keys from the others, and none move between those. */
+bool hf_map_owns(const struct hf_map *map, const char *cluster, const char *key)
+{
+    const char *list = tier_of(map, key);
+    char name[HF_CLUSTER_NAME_SIZE];
+    uint64_t best = 0;
+    bool owns = true;
+
+    while (hf_map_next(&list, name, sizeof(name))) {
+        char text[HF_CLUSTER_NAME_SIZE + HF_KEY_SIZE];
+        uint64_t score;
+
+        (void)snprintf(text, sizeof(text), "%s %.*s", name, HF_KEY_BYTES_MAX,
+                       key);
+        score = hf_siphash(hash_key, text, strlen(text));
+        if (score >= best) {
+            best = score;
+            owns = strcmp(name, cluster) == 0;
+        }
+    }
+    return owns;
+}
+
+bool hf_map_may_own(const struct hf_map *map, const char *cluster,
+                    const char *prefix)
+{
+    const char *list = map->entity_keys;
+    char longer[HF_MAP_LIST_SIZE];
+
+    if (hf_map_is_empty(map) || hf_map_lists(tier_of(map, prefix), cluster))
+        return true;
+    while (hf_map_next(&list, longer, sizeof(longer)))
+        if (strncmp(longer, prefix, strlen(prefix)) == 0)
+            return hf_map_lists(map->entity, cluster);
+    return false;
+}
+
+/* It wins new keys if it is new among the rivals, or if one of them has left.
+ */
+static bool gains_at(const struct hf_map *from, const struct hf_map *to,
+                     const char *cluster, const char *prefix)
+{
+    const char *before = tier_of(from, prefix);
+    const char *after = tier_of(to, prefix);
+    char name[HF_CLUSTER_NAME_SIZE];
+
+    if (!hf_map_lists(after, cluster))
+        return false;
+    if (!hf_map_lists(before, cluster))
+        return true;
+    while (hf_map_next(&before, name, sizeof(name)))
+        if (!hf_map_lists(after, name))
+            return true;
+    return false;
+}
+
+bool hf_map_gains(const struct hf_map *from, const struct hf_map *to,
+                  const char *cluster)
+{
+    const char *lists[] = {from->entity_keys, to->entity_keys};
+    char prefix[HF_MAP_LIST_SIZE];
+
+    /* A key has the tiers of the longest of these prefixes that it begins with.
+     */
+    for (size_t i = 0; i < 2; i++)
+        while (hf_map_next(&lists[i], prefix, sizeof(prefix)))
+            if (gains_at(from, to, cluster, prefix))
+                return true;
+    return gains_at(from, to, cluster, "");
+}
+
+bool hf_map_admits(const struct hf_map_record *record, const char *key)
+{
+    return !record->gains && hf_map_owns(&record->map, record->name, key) &&
+           hf_map_owns(&record->next, record->name, key);
+}
+
+enum hf_err hf_map_check(const struct hf_map_config *config,
+                         const struct hf_map_record *record,
+                         struct hf_error *error)
+{
+    if (config->name[0] && record->name[0] &&
+        strcmp(config->name, record->name) != 0)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "the addresses of cluster %s lead to cluster %s; "
+                            "correct the setting \"clusters\" of the arbiter",
+                            config->name, record->name);
+    if (hf_map_is_same(&config->map, &record->map) ||
+        (!hf_map_is_empty(&record->next) &&
+         hf_map_is_same(&config->map, &record->next)))
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_UNAVAILABLE,
+        "this arbiter has another shard map (%s) than the cluster (%s); "
+        "compare them with lockctl cluster move --dry-run",
+        hf_map_digest(&config->map).text, hf_map_digest(&record->map).text);
+}

@@ -1,0 +1,235 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Answers: written by the arbiter, read by clients. */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/hex.h"
+#include "api/fields.h"
+
+/* ---- writing ------------------------------------------------------------ */
+
+static int status_of(enum hf_err code)
+{
+    switch (code) {
+    case HF_ERR_USAGE:
+        return 400;
+    case HF_ERR_DENIED:
+        return 403;
+    case HF_ERR_CONFIG:
+    case HF_ERR_NOT_HELD:
+        return 404; /* an unknown class; no such hold to force */
+    case HF_ERR_LOST:
+        return 410;
+    case HF_ERR_FROZEN:
+        return 423;
+    case HF_ERR_QUOTA:
+        return 429;
+    case HF_ERR_UNAVAILABLE:
+    case HF_ERR_SEALED:
+    case HF_ERR_NOMEM:
+    case HF_ERR_NOSPACE:
+    case HF_ERR_DAMAGED:
+        return 503;
+    default:
+        return 500;
+    }
+}
+
+static enum hf_err add_problem(const struct hf_error *error,
+                               const struct hf_request *request, int *status,
+                               struct hf_buf *body)
+{
+    struct hf_wire_problem problem = {
+        .status = (uint32_t)(*status ? *status : status_of(error->code)),
+        .code = (int)error->code,
+        .unsettled = request && request->unsettled,
+        .revoked = request && request->revoked,
+    };
+
+    *status = (int)problem.status;
+    snprintf(problem.title, sizeof(problem.title), "%s",
+             hf_err_name(error->code));
+    snprintf(problem.detail, sizeof(problem.detail), "%s", error->text);
+    return hf_field_encode(hf_wire_problem_fields, &problem, body);
+}
+
+enum hf_err hf_wire_add_problem(const struct hf_error *error, int *status,
+                                struct hf_buf *body)
+{
+    return add_problem(error, NULL, status, body);
+}
+
+enum hf_err hf_wire_add_answer(const struct hf_wire_call *call, int *status,
+                               struct hf_buf *body)
+{
+    const struct hf_wire_row *row = &hf_wire_rows[call->request.kind];
+    struct hf_error lost;
+
+    *status = 0;
+    switch (call->request.answer) {
+    case HF_ANSWER_DONE:
+        *status = row->out->name && call->request.kind != HF_REQUEST_RELEASE
+                      ? 200
+                      : 204;
+        break;
+    case HF_ANSWER_GRANTED:
+        *status = 201;
+        break;
+    case HF_ANSWER_BUSY:
+        *status = 409;
+        break;
+    case HF_ANSWER_NOT_HELD:
+        *status = 412;
+        break;
+    case HF_ANSWER_LOST:
+        (void)hf_error_set(&lost, HF_ERR_LOST, "there is no such session");
+        return hf_wire_add_problem(&lost, status, body);
+    case HF_ANSWER_FAILED:
+        return add_problem(&call->request.error, &call->request, status, body);
+    }
+    return *status == 204 ? HF_ERR_OK : hf_field_encode(row->out, call, body);
+}
+
+/* ---- reading ------------------------------------------------------------ */
+
+bool hf_wire_read_problem(int status, const char *body, size_t size,
+                          struct hf_error *error)
+{
+    struct hf_wire_problem problem;
+    struct hf_error why;
+
+    if (hf_field_decode(hf_wire_problem_fields, body, size, &problem, &why) ||
+        problem.code == HF_ERR_OK) {
+        (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
+                           "the arbiter answered with status %d and no reason; "
+                           "is it an arbiter?",
+                           status);
+        return false;
+    }
+    (void)hf_error_set(error, (enum hf_err)problem.code, "%s", problem.detail);
+    return problem.unsettled;
+}
+
+/* The holds of a renewal are in the client's memory, in the same order. */
+static void copy_is_held(struct hf_request *request, const struct hf_wire_call *call)
+{
+    for (size_t i = 0; i < request->hold_count; i++)
+        request->holds[i].stands =
+            i < call->request.hold_count && call->request.holds[i].stands &&
+            call->request.holds[i].token == request->holds[i].token;
+}
+
+static bool read_members(struct hf_request *request, const char *body,
+                         size_t size)
+{
+    const struct hf_wire_row *row = &hf_wire_rows[request->kind];
+    struct hf_wire_call *call = calloc(1, sizeof(*call));
+    struct hf_hold_ref *holds = request->holds;
+    size_t count = request->hold_count;
+    enum hf_err err = HF_ERR_NOMEM;
+
+    if (!call) {
+        (void)hf_error_set(&request->error, err, "out of memory");
+        return false;
+    }
+    call->request = *request;
+    call->request.holds = NULL;
+    call->request.hold_count = 0;
+    err = hf_field_decode(row->out, body, size, call, &request->error);
+    if (!err) {
+        if (request->kind == HF_REQUEST_RENEW)
+            copy_is_held(request, call);
+        free(call->request.holds);
+        *request = call->request;
+        request->holds = holds;
+        request->hold_count = count;
+    } else {
+        (void)hf_error_wrap(&request->error, "the answer of the arbiter");
+    }
+    free(call);
+    if (request->session.id[0])
+        (void)hf_hex_u64(request->session.id, &request->session.lease);
+    return !err;
+}
+
+/* The session is gone, or its job must stop so that it can go. */
+static void read_lost(struct hf_request *request, const char *body, size_t size)
+{
+    struct hf_wire_problem problem;
+    struct hf_error why;
+
+    request->answer = HF_ANSWER_LOST;
+    if (hf_field_decode(hf_wire_problem_fields, body, size, &problem, &why) ||
+        !problem.revoked)
+        return;
+    request->answer = HF_ANSWER_FAILED;
+    request->revoked = true;
+    (void)hf_error_set(&request->error, HF_ERR_LOST, "%s", problem.detail);
+}
+
+static void read_answer(struct hf_request *request, int status,
+                        const char *body, size_t size)
+{
+    const struct hf_wire_row *row = &hf_wire_rows[request->kind];
+
+    switch (status) {
+    case 200:
+    case 201:
+    case 202:
+    case 204:
+        request->answer = request->kind == HF_REQUEST_ACQUIRE
+                              ? HF_ANSWER_GRANTED
+                              : HF_ANSWER_DONE;
+        break;
+    case 409:
+        request->answer = HF_ANSWER_BUSY;
+        break;
+    case 412:
+        request->answer = HF_ANSWER_NOT_HELD;
+        break;
+    case 410:
+        read_lost(request, body, size);
+        return;
+    default:
+        request->answer = HF_ANSWER_FAILED;
+        request->unsettled =
+            hf_wire_read_problem(status, body, size, &request->error);
+        return;
+    }
+    if (!row->out->name || status == 204)
+        return;
+    if (!read_members(request, body, size)) {
+        request->answer = HF_ANSWER_FAILED;
+        request->error.code = HF_ERR_UNAVAILABLE;
+    }
+}
+
+/* A proxy, or another server on that port, may answer anything. */
+static bool is_possible(const struct hf_request *request, int status)
+{
+    if (request->answer == HF_ANSWER_FAILED)
+        return true;
+    if (request->kind == HF_REQUEST_DESCRIBE)
+        return status == 200;
+    if (request->answer == HF_ANSWER_GRANTED)
+        return status == 202 || (request->token && request->session.id[0]);
+    if (request->kind == HF_REQUEST_RENEW && request->answer == HF_ANSWER_DONE)
+        return request->ttl_ms > 0 && request->ttl_ms <= HF_TTL_MOST_MS;
+    if (request->answer == HF_ANSWER_NOT_HELD)
+        return request->kind != HF_REQUEST_ACQUIRE;
+    return true;
+}
+
+void hf_wire_read_answer(struct hf_request *request, int status,
+                         const char *body, size_t size)
+{
+    read_answer(request, status, body, size);
+    if (is_possible(request, status))
+        return;
+    request->answer = HF_ANSWER_FAILED;
+    (void)hf_error_set(
+        &request->error, HF_ERR_UNAVAILABLE,
+        "an answer with status %d does not fit the request; is it an arbiter?",
+        status);
+}

@@ -1,0 +1,209 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "cli/time_range.h"
+
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+
+#include "base/duration.h"
+
+enum { DAY_S = 86400 };
+
+struct written {
+    struct tm date;  /* tm_mday 0: none */
+    int days_ago;    /* -1: not said */
+    int64_t day_ms;  /* since midnight */
+    int64_t unit_ms; /* of the last digit; 0: there is no time of day */
+    bool has_offset;
+    int offset_s;
+};
+
+static bool skip(const char **at, const char *word)
+{
+    if (strncasecmp(*at, word, strlen(word)) != 0)
+        return false;
+    *at += strlen(word);
+    return true;
+}
+
+/* The number in `least` to `most` digits, or -1. */
+static int digits(const char **at, int least, int most)
+{
+    int number = 0;
+    int count = 0;
+
+    for (; count < most && isdigit((unsigned char)**at); count++)
+        number = 10 * number + *(*at)++ - '0';
+    return count < least ? -1 : number;
+}
+
+static bool read_date(const char **at, struct tm *date)
+{
+    struct tm normal;
+
+    date->tm_year = digits(at, 4, 4) - 1900;
+    date->tm_mon = skip(at, "-") ? digits(at, 2, 2) - 1 : -1;
+    date->tm_mday = skip(at, "-") ? digits(at, 2, 2) : -1;
+    normal = *date;
+    return timegm(&normal) >= 0 && normal.tm_mon == date->tm_mon &&
+           normal.tm_mday == date->tm_mday;
+}
+
+static bool read_offset(const char **at, struct written *to)
+{
+    int sign = **at == '-' ? -1 : 1;
+    int hours;
+    int minutes;
+
+    to->has_offset = true;
+    if (skip(at, "Z") || skip(at, "UTC"))
+        return true;
+    if (!skip(at, "+") && !skip(at, "-"))
+        return false;
+    hours = digits(at, 2, 2);
+    minutes = skip(at, ":") || **at ? digits(at, 2, 2) : 0;
+    to->offset_s = sign * (hours * 3600 + minutes * 60);
+    return hours >= 0 && hours < 24 && minutes >= 0 && minutes < 60;
+}
+
+static bool read_time(const char **at, struct written *to)
+{
+    int hour = digits(at, 1, 2);
+    int minute = skip(at, ":") ? digits(at, 2, 2) : -1;
+    bool has_second = skip(at, ":");
+    int second = has_second ? digits(at, 2, 2) : 0;
+
+    to->day_ms = (hour * 3600 + minute * 60 + second) * INT64_C(1000);
+    to->unit_ms = has_second ? 1000 : 60000;
+    if (has_second && (skip(at, ".") || skip(at, ","))) {
+        while (to->unit_ms > 1 && isdigit((unsigned char)**at)) {
+            to->unit_ms /= 10;
+            to->day_ms += to->unit_ms * digits(at, 1, 1);
+        }
+        *at += strspn(*at, "0123456789");
+    }
+    (void)skip(at, " ");
+    return hour >= 0 && hour < 24 && minute >= 0 && minute < 60 &&
+           second >= 0 && second < 60 && (!**at || read_offset(at, to));
+}
+
+static bool read_written(const char *at, struct written *to)
+{
+    if (skip(&at, "today"))
+        to->days_ago = 0;
+    else if (skip(&at, "yesterday"))
+        to->days_ago = 1;
+    else if (strspn(at, "0123456789") != 4)
+        return read_time(&at, to) && !*at;
+    else if (!read_date(&at, &to->date))
+        return false;
+    return !*at ||
+           ((skip(&at, " ") || skip(&at, "T")) && read_time(&at, to) && !*at);
+}
+
+static int64_t offset_at(const struct written *written, time_t time)
+{
+    struct tm local;
+
+    if (written->has_offset)
+        return written->offset_s;
+    return localtime_r(&time, &local) ? local.tm_gmtoff : 0;
+}
+
+/* When did the clocks show `shown`? mktime(3) would guess if that was never or
+ * twice. Returns how often; found[0] is the first time that they reached it. */
+static int find_shown(const struct written *written, time_t shown,
+                      int64_t found[2])
+{
+    int count = 0;
+
+    found[0] = found[1] = shown - offset_at(written, shown - DAY_S);
+    for (int side = -DAY_S; side <= DAY_S; side += 2 * DAY_S) {
+        time_t time = shown - offset_at(written, shown + side);
+
+        if (time + offset_at(written, time) == shown &&
+            (!count || found[0] != time))
+            found[count++] = time;
+    }
+    return count;
+}
+
+static enum hf_err place(struct written *written, time_t now,
+                         struct hf_time_range *moment, struct hf_error *error)
+{
+    time_t shown_now = now + offset_at(written, now);
+    time_t shown = shown_now - shown_now % DAY_S + written->day_ms / 1000;
+    int64_t found[2];
+    int count;
+
+    if (written->date.tm_mday)
+        shown = timegm(&written->date) + written->day_ms / 1000;
+    else if (written->days_ago < 0 ? shown > shown_now : written->days_ago)
+        shown -= DAY_S;
+    count = find_shown(written, shown, found);
+    if (written->unit_ms && count == 0)
+        return hf_error_set(
+            error, HF_ERR_USAGE,
+            "the clocks were put forward and skipped this time");
+    if (written->unit_ms && count == 2)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "the clocks were put back and showed this time "
+                            "twice; write \"%s\" or \"%s\"",
+                            hf_local_time_print(found[0] * 1000).text,
+                            hf_local_time_print(found[1] * 1000).text);
+    moment->first_ms = found[0] * 1000 + written->day_ms % 1000;
+    moment->last_ms = moment->first_ms + written->unit_ms - 1;
+    if (!written->unit_ms) {
+        (void)find_shown(written, shown + DAY_S, found);
+        moment->last_ms = found[0] * 1000 - 1;
+    }
+    return HF_ERR_OK;
+}
+
+/* "now" and "90m ago" */
+static bool read_age(const char *text, struct hf_span *age)
+{
+    size_t size = strcspn(text, " ");
+    char number[32];
+
+    age->ns = 0;
+    snprintf(number, sizeof(number), "%.*s", (int)size, text);
+    return strcmp(text, "now") == 0 ||
+           (size < sizeof(number) && strcmp(text + size, " ago") == 0 &&
+            !hf_duration_parse(number, age, NULL));
+}
+
+enum hf_err hf_time_range_parse(const char *text, int64_t now_ms,
+                            struct hf_time_range *moment, struct hf_error *error)
+{
+    struct written written = {.days_ago = -1};
+    struct hf_span span;
+
+    tzset();
+    if (read_age(text, &span)) {
+        moment->first_ms = moment->last_ms = now_ms - span.ns / 1000000;
+    } else if (text[0] == '@' && !hf_duration_parse(text + 1, &span, NULL)) {
+        moment->first_ms = span.ns / 1000000;
+        moment->last_ms = moment->first_ms + (strchr(text, '.') ? 0 : 999);
+    } else if (!read_written(text, &written)) {
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "\"%.64s\" is not a time; try \"yesterday 02:13\", "
+                            "\"90m ago\" or 2026-06-01T02:13:00Z",
+                            text);
+    } else if (place(&written, now_ms / 1000, moment, error)) {
+        return hf_error_wrap(error, "\"%.64s\"", text);
+    }
+    return HF_ERR_OK;
+}
+
+struct hf_local_time_text hf_local_time_print(int64_t ms)
+{
+    struct hf_local_time_text out = {"?"};
+    time_t time = ms / 1000;
+    struct tm local;
+
+    if (localtime_r(&time, &local))
+        (void)strftime(out.text, sizeof(out.text), "%F %T %z", &local);
+    return out;
+}

@@ -1,0 +1,87 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/call.h"
+
+#include <poll.h>
+
+/* Longer than any store may take for an answer: the embedded one waits 10 s for
+ * other processes, and a cluster as long for a new leader. */
+#define ANSWER_LIMIT hf_span_ms(30000)
+
+void hf_call_begin(struct hf_sys *sys, struct hf_transport *transport,
+                  struct hf_request *request)
+{
+    request->state_fd = -1;
+    transport->ops->submit(transport, request, sys->steady(sys),
+                           sys->wall(sys));
+}
+
+/* Timeout for poll(2), in milliseconds, rounded up; -1 is none. */
+static int patience(struct hf_time then, struct hf_time now)
+{
+    int64_t ms = hf_span_to_ms_up(hf_time_since(then, now));
+
+    if (ms == INT64_MAX)
+        return -1;
+    if (ms < 0)
+        return 0;
+    return ms > 60000 ? 60000 : (int)ms;
+}
+
+bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
+                 const struct hf_request *request, struct hf_time until)
+{
+    const struct hf_transport_ops *ops = transport->ops;
+
+    for (;;) {
+        struct hf_time now = sys->steady(sys);
+        struct hf_request *answered = ops->next(transport, now, sys->wall(sys));
+        struct pollfd watched = {.fd = ops->fd(transport), .events = POLLIN};
+
+        if (answered == request)
+            return true;
+        if (answered)
+            continue;
+        if (hf_time_reached(until, now))
+            return false;
+        (void)poll(&watched, 1,
+                   patience(hf_time_min(until, ops->wake_at(transport)), now));
+    }
+}
+
+void hf_call_cancel(struct hf_sys *sys, struct hf_transport *transport,
+                   struct hf_request *request)
+{
+    transport->ops->cancel(transport, request, sys->steady(sys),
+                           sys->wall(sys));
+}
+
+enum hf_err hf_ask(struct hf_sys *sys, struct hf_transport *transport,
+                   struct hf_request *request, struct hf_error *error)
+{
+    hf_call_begin(sys, transport, request);
+    if (!hf_call_wait(sys, transport, request,
+                     hf_time_add(sys->steady(sys), ANSWER_LIMIT))) {
+        hf_call_cancel(sys, transport, request);
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "the lock store did not answer within 30 s");
+    }
+    if (request->answer != HF_ANSWER_FAILED)
+        return HF_ERR_OK;
+    if (error)
+        *error = request->error;
+    return request->error.code;
+}
+
+uint32_t hf_call_page_size(const struct hf_transport *transport)
+{
+    return transport->is_file ? 0 : 1000;
+}
+
+void hf_call_next_page(struct hf_request *watch)
+{
+    if (!watch->more || watch->revision != watch->after)
+        watch->skip = 0;
+    watch->after = watch->missed ? watch->compacted : watch->revision;
+    for (size_t i = 0; i < watch->event_count; i++)
+        watch->skip += watch->events[i].revision > watch->after;
+}

@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * MIN_HOLD: for `keep_ms` from now, nobody else gets this key, even if its holder
+ * dies or releases it. This is a separate record, the minimum hold. Its own lease is
+ * never renewed and does not end if a process dies. Every grant requires that
+ * there is no such record.
+ */
+#include <string.h>
+
+#include "core/op.h"
+
+enum { START, LOOK, LEASE, PHASE, PUT, REVOKE };
+enum { RETRIES_MAX = 3 };
+
+static const struct hf_hold_ref *hold_of(const struct hf_op *op)
+{
+    return &op->request->holds[0];
+}
+
+static const char *path_of(const struct hf_op *op)
+{
+    return hold_of(op)->mode == HF_SHARED ? op->paths.share : op->paths.hold;
+}
+
+/* In a shared service anybody can know the token: see whose hold it is. */
+static void look(struct hf_op *op)
+{
+    hf_txn_begin(&op->txn);
+    (void)hf_txn_get(&op->txn, HF_THEN, path_of(op));
+    op->state = LOOK;
+    hf_op_send(op, &op->txn.send);
+}
+
+static void get_lease(struct hf_op *op)
+{
+    hf_store_request_clear(&op->txn.send.store);
+    op->txn.send.store.kind = HF_STORE_LEASE_GRANT;
+    op->txn.send.store.ttl_ms = op->request->keep_ms;
+    op->state = LEASE;
+    hf_op_send(op, &op->txn.send);
+}
+
+static void keep_start(struct hf_op *op)
+{
+    struct hf_request *request = op->request;
+    struct hf_holder *who = &request->holder;
+    struct hf_error error;
+
+    if (request->hold_count != 1 || !request->holds ||
+        request->keep_ms < HF_TTL_LEAST_MS ||
+        request->keep_ms > HF_TTL_MOST_MS) {
+        hf_op_fail(op, HF_ERR_USAGE,
+                   "a request to keep a key needs one hold and a time from 1 s "
+                   "to 24 h");
+        return;
+    }
+    if (hf_key_check(hold_of(op)->key, &error)) {
+        hf_op_fail_with(op, &error);
+        return;
+    }
+    who->version = HF_RECORD_VERSION;
+    who->epoch = hf_token_epoch(hold_of(op)->token);
+    who->mode = (int)hold_of(op)->mode;
+    who->uid = request->uid;
+    hf_since_now(op->core, who);
+    memcpy(who->grant, hold_of(op)->grant, sizeof(who->grant));
+    memcpy(who->session, request->session.id, sizeof(who->session));
+    if (hf_record_encode_holder(who, &op->u.keep.value)) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
+        return;
+    }
+    hf_op_paths(op, hold_of(op)->key, NULL, hold_of(op)->grant);
+    if (op->core->options.is_shared)
+        look(op);
+    else
+        get_lease(op);
+}
+
+static void lease_request(struct hf_op *op, enum hf_store_kind kind, int state)
+{
+    hf_store_request_clear(&op->txn.send.store);
+    op->txn.send.store.kind = kind;
+    op->txn.send.store.lease = op->u.keep.lease;
+    op->txn.send.store.phase = HF_PHASE_STARTED;
+    op->txn.send.store.cgroup = NULL;
+    op->state = state;
+    hf_op_send(op, &op->txn.send);
+}
+
+static void put_min_hold(struct hf_op *op)
+{
+    const struct hf_hold_ref *hold = hold_of(op);
+
+    hf_txn_begin(&op->txn);
+    hf_txn_if_unchanged(&op->txn, path_of(op), hf_token_revision(hold->token));
+    hf_txn_put(&op->txn, HF_THEN, op->paths.min_hold, op->u.keep.value.text,
+               op->u.keep.value.size, op->u.keep.lease);
+    op->state = PUT;
+    hf_op_send(op, &op->txn.send);
+}
+
+/* It failed: answer the client and revoke the lease. */
+static void give_up(struct hf_op *op, const struct hf_error *error)
+{
+    if (op->request) {
+        op->request->error = *error;
+        hf_op_reply(op, HF_ANSWER_FAILED);
+    }
+    if (op->u.keep.lease)
+        lease_request(op, HF_STORE_LEASE_REVOKE, REVOKE);
+    else
+        hf_op_end(op);
+}
+
+static void not_held(struct hf_op *op)
+{
+    struct hf_error error;
+
+    (void)hf_error_set(&error, HF_ERR_LOST,
+                       "the key is no longer held, so it cannot be kept");
+    give_up(op, &error);
+}
+
+static void looked(struct hf_op *op)
+{
+    const struct hf_record *hold = hf_txn_record(&op->txn, 0);
+    struct hf_holder who;
+
+    if (hold && !hf_record_decode_holder(hold->value, &who, NULL) &&
+        strcmp(who.session, op->request->session.id) == 0)
+        get_lease(op);
+    else
+        not_held(op);
+}
+
+static void was_put(struct hf_op *op)
+{
+    if (!op->txn.branch.held) {
+        not_held(op);
+        return;
+    }
+    hf_op_reply(op, HF_ANSWER_DONE);
+    hf_op_end(op);
+}
+
+static void keep_answer(struct hf_op *op, struct hf_send *send)
+{
+    struct hf_store_request *store = &send->store;
+    struct hf_error error = store->error;
+
+    if (op->state == REVOKE) {
+        hf_op_end(op);
+        return;
+    }
+    if (op->state == LEASE && store->outcome == HF_OUTCOME_COMMITTED)
+        op->u.keep.lease = store->lease;
+    if (!op->request) {
+        give_up(op, &error);
+        return;
+    }
+    if (store->outcome == HF_OUTCOME_UNKNOWN && op->state == PUT &&
+        ++op->u.keep.retries <= RETRIES_MAX) {
+        put_min_hold(op); /* putting the same record again is harmless */
+        return;
+    }
+    if (store->outcome != HF_OUTCOME_COMMITTED) {
+        if (store->outcome == HF_OUTCOME_REFUSED)
+            (void)hf_error_set(&error, HF_ERR_UNAVAILABLE,
+                               "the store ended the lease that keeps the key");
+        give_up(op, &error);
+        return;
+    }
+    switch (op->state) {
+    case LOOK:
+        looked(op);
+        return;
+    case LEASE:
+        lease_request(op, HF_STORE_LEASE_PHASE, PHASE);
+        return;
+    case PHASE:
+        put_min_hold(op);
+        return;
+    default:
+        was_put(op);
+        return;
+    }
+}
+
+static void keep_nothing(struct hf_op *op)
+{
+    (void)op;
+}
+
+const struct hf_op_kind hf_op_min_hold = {
+    .name = "MIN_HOLD",
+    .size = sizeof(((struct hf_op *)0)->u.keep),
+    .start = keep_start,
+    .answer = keep_answer,
+    .timer = keep_nothing,
+    .gone = keep_nothing,
+};

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/wait_queues.h"
+
+#include <search.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/*
+ * The wait queues are in a balanced tree of the C library. Unlike a hash table it has
+ * no bad keys, which a client could choose, and no moment when it grows.
+ */
+static int compare(const void *a, const void *b)
+{
+    return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Find the wait queue of this key, or create it. */
+static struct hf_wait_queue *line_of(struct hf_queues *keys, const char *key)
+{
+    struct hf_wait_queue **found = tfind(&key, &keys->tree, compare);
+    static const char root[] = HF_PATH_ROOT "wait/";
+    size_t size = strlen(key) + 1;
+    size_t row_size = sizeof(root) + size + 2 + 2 * HF_GRANT_ID_SIZE;
+    struct hf_wait_queue *queue;
+    char *texts;
+
+    if (found)
+        return *found;
+    queue = calloc(1, sizeof(*queue) + size + row_size);
+    if (!queue)
+        return NULL;
+    texts = (char *)(queue + 1);
+    memcpy(texts, key, size);
+    queue->key = texts;
+    queue->row = texts + size;
+    queue->row_grant =
+        queue->row + snprintf(queue->row, row_size, "%s%s//", root, key);
+    if (tsearch(queue, &keys->tree, compare))
+        return queue;
+    free(queue);
+    return NULL;
+}
+
+struct hf_waiter *hf_queues_add(struct hf_queues *keys, const char *key)
+{
+    struct hf_waiter *waiter;
+
+    if (hf_timers_reserve(&keys->timers, keys->waiters + 1))
+        return NULL;
+    waiter = calloc(1, sizeof(*waiter));
+    if (!waiter)
+        return NULL;
+    waiter->queue = line_of(keys, key);
+    if (!waiter->queue) {
+        free(waiter);
+        return NULL;
+    }
+    waiter->queue->count++;
+    keys->waiters++;
+    return waiter;
+}
+
+/* Rows that one transaction created are in the order of their paths. */
+static bool is_behind(const struct hf_waiter *a, const struct hf_waiter *b)
+{
+    return a->created != b->created
+               ? a->created > b->created
+               : memcmp(a->grant, b->grant, sizeof(a->grant)) > 0;
+}
+
+void hf_queues_position(struct hf_waiter *waiter, uint64_t created)
+{
+    struct hf_wait_queue *queue = waiter->queue;
+    struct hf_waiter *before;
+
+    if (waiter->placed && waiter->created == created)
+        return;
+    hf_queues_displace(waiter);
+    waiter->created = created;
+    waiter->placed = true;
+    /* Who comes last is nearly always the last one. */
+    before = queue->last;
+    while (before && is_behind(before, waiter))
+        before = before->prev;
+    waiter->prev = before;
+    waiter->next = before ? before->next : queue->first;
+    *(before ? &before->next : &queue->first) = waiter;
+    *(waiter->next ? &waiter->next->prev : &queue->last) = waiter;
+}
+
+void hf_queues_displace(struct hf_waiter *waiter)
+{
+    struct hf_wait_queue *queue = waiter->queue;
+
+    if (!waiter->placed)
+        return;
+    *(waiter->prev ? &waiter->prev->next : &queue->first) = waiter->next;
+    *(waiter->next ? &waiter->next->prev : &queue->last) = waiter->prev;
+    waiter->placed = false;
+}
+
+void hf_queues_remove(struct hf_queues *keys, struct hf_waiter *waiter)
+{
+    struct hf_wait_queue *queue = waiter->queue;
+
+    hf_queues_displace(waiter);
+    hf_timers_set(&keys->timers, &waiter->timer, HF_TIME_NEVER);
+    free(waiter);
+    keys->waiters--;
+    if (--queue->count > 0)
+        return;
+    (void)tdelete(queue, &keys->tree, compare);
+    queue->buried = keys->graveyard;
+    keys->graveyard = queue;
+}
+
+void hf_queues_bury(struct hf_queues *keys)
+{
+    while (keys->graveyard) {
+        struct hf_wait_queue *queue = keys->graveyard;
+
+        keys->graveyard = queue->buried;
+        hf_store_request_clear(&queue->watch.store);
+        free(queue);
+    }
+}
+
+void hf_queues_clear(struct hf_queues *keys)
+{
+    /* Each node of the tree begins with the pointer to its wait queue. */
+    while (keys->tree) {
+        const struct hf_wait_queue *queue = *(struct hf_wait_queue **)keys->tree;
+
+        hf_queues_remove(keys, queue->first);
+    }
+    hf_queues_bury(keys);
+    hf_timers_clear(&keys->timers);
+}

@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "job/signal_sentinel.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "base/proc.h"
+#include "job/descriptors.h"
+#include "job/proc.h"
+
+static _Noreturn void listen(struct received *received, struct hf_sys *sys,
+                             pid_t lockrun)
+{
+    sigset_t all;
+    siginfo_t info;
+
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (getppid() != lockrun)
+        _exit(0);
+    hf_proc_rename("holdfast-group", lockrun);
+    descriptors_close_all_but(NULL, 0);
+    (void)!chdir("/");
+    sigfillset(&all);
+    for (;;) {
+        int number = sigwaitinfo(&all, &info);
+
+        if (number > 0)
+            received_note(received, number, info.si_pid, sys->steady(sys));
+    }
+}
+
+void sentinel_start(struct sentinel *sentinel, struct hf_sys *sys)
+{
+    pid_t lockrun = getpid();
+    struct received *received = mmap(NULL, sizeof(*received), PROT_READ | PROT_WRITE,
+                               MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+
+    if (received == MAP_FAILED)
+        return;
+    /* A fork without SIGCHLD at the end: waiting for children means waiting for
+     * the job. The order of the arguments differs between processors, but all
+     * are 0. */
+    sentinel->pid = (pid_t)syscall(SYS_clone, 0L, 0L, 0L, 0L, 0L);
+    if (sentinel->pid == 0)
+        listen(received, sys, lockrun);
+    sentinel->received = received;
+    if (sentinel->pid < 0)
+        sentinel_stop(sentinel);
+}
+
+void sentinel_stop(struct sentinel *sentinel)
+{
+    if (!sentinel->received)
+        return;
+    if (sentinel->pid > 0) {
+        (void)kill(sentinel->pid, SIGKILL);
+        while (waitpid(sentinel->pid, NULL, __WCLONE) < 0 && errno == EINTR)
+            continue;
+    }
+    (void)munmap(sentinel->received, sizeof(*sentinel->received));
+    *sentinel = (struct sentinel){.received = NULL};
+}
+
+bool sentinel_got(struct sentinel *sentinel, int number, pid_t sender,
+                 struct hf_time since)
+{
+    int64_t at;
+
+    if (!sentinel->received ||
+        !received_has(sentinel->received, sentinel->pid, number, sender, since))
+        return false;
+    at = sentinel->received->at[number];
+    if (at == sentinel->told[number])
+        return proc_is_pending(sentinel->pid, number);
+    sentinel->told[number] = at;
+    return true;
+}
