@@ -9,19 +9,19 @@
 
 #include <sys/queue.h>
 
-#include "base/sys.h"
-#include "base/timers.h"
-#include "arbiter/config.h"
-#include "arbiter/class_drift.h"
+#include "api/wire.h"
 #include "arbiter/cert_expiry.h"
+#include "arbiter/class_drift.h"
+#include "arbiter/config.h"
+#include "arbiter/health_probe.h"
 #include "arbiter/log.h"
 #include "arbiter/metrics.h"
-#include "arbiter/oidc.h"
-#include "arbiter/health_probe.h"
 #include "arbiter/net/server.h"
+#include "arbiter/oidc.h"
+#include "base/sys.h"
+#include "base/timers.h"
 #include "service/classes.h"
 #include "service/service.h"
-#include "api/wire.h"
 
 struct hf_tls;
 
@@ -95,7 +95,8 @@ struct arbiter_shard *arbiter_list_on(const struct arbiter *arbiter,
 
 /* Answer a page, or refuse a request that may not come this far. False: it is
  * for arbiter_take. */
-bool arbiter_serve_status(struct arbiter *arbiter, struct hf_exchange *exchange);
+bool arbiter_serve_status(struct arbiter *arbiter,
+                          struct hf_exchange *exchange);
 /* Refuse a new lock if there are too many operations. */
 bool arbiter_is_full(struct arbiter *arbiter, struct hf_exchange *exchange);
 
@@ -105,8 +106,8 @@ bool arbiter_is_full(struct arbiter *arbiter, struct hf_exchange *exchange);
  * what was answered, NULL if it did not come that far; `why` says why not, or
  * NULL. */
 void arbiter_log_request(struct arbiter *arbiter,
-                     const struct hf_exchange *exchange, int status,
-                     const struct hf_request *request, const char *why);
+                         const struct hf_exchange *exchange, int status,
+                         const struct hf_request *request, const char *why);
 
 /* ---- identity.c ---- */
 

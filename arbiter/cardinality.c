@@ -36,8 +36,8 @@ uint64_t cardinality_keys(const struct cardinality_row *row, struct hf_time now)
     return current > last ? current : last;
 }
 
-static struct cardinality_row *row_of(struct cardinality *cardinality, const char *name,
-                                 struct hf_time now)
+static struct cardinality_row *row_of(struct cardinality *cardinality,
+                                      const char *name, struct hf_time now)
 {
     struct cardinality_row *rows = cardinality->rows;
     uint32_t hash = hash_of(name);
@@ -51,8 +51,8 @@ static struct cardinality_row *row_of(struct cardinality *cardinality, const cha
     for (size_t i = 0; i < CARDINALITY_ROWS; i++) {
         size_t at = (hash + i) % CARDINALITY_ROWS;
 
-        if (i == 0 ||
-            cardinality_keys(&rows[at], now) < cardinality_keys(&rows[least], now))
+        if (i == 0 || cardinality_keys(&rows[at], now) <
+                          cardinality_keys(&rows[least], now))
             least = at;
     }
     cardinality->names[least] = hash;
@@ -61,8 +61,8 @@ static struct cardinality_row *row_of(struct cardinality *cardinality, const cha
     return &rows[least];
 }
 
-void cardinality_add(struct cardinality *cardinality, const char *name, const char *key,
-                struct hf_time now)
+void cardinality_add(struct cardinality *cardinality, const char *name,
+                     const char *key, struct hf_time now)
 {
     struct cardinality_row *row = row_of(cardinality, name, now);
     uint32_t hash = hash_of(key);

@@ -10,8 +10,8 @@
 #ifndef ARBITER_CARDINALITY_H
 #define ARBITER_CARDINALITY_H
 
-#include "base/time.h"
 #include "api/key.h"
+#include "base/time.h"
 
 /* A further namespace takes the place of the one with the fewest keys. */
 enum { CARDINALITY_ROWS = 128, CARDINALITY_HASHES = 128 };
@@ -31,9 +31,10 @@ struct cardinality {
 };
 
 /* `name` is the namespace, shorter than HF_KEY_SIZE. */
-void cardinality_add(struct cardinality *cardinality, const char *name, const char *key,
-                struct hf_time now);
+void cardinality_add(struct cardinality *cardinality, const char *name,
+                     const char *key, struct hf_time now);
 /* The keys of this hour or of the last one, whichever had more. */
-uint64_t cardinality_keys(const struct cardinality_row *row, struct hf_time now);
+uint64_t cardinality_keys(const struct cardinality_row *row,
+                          struct hf_time now);
 
 #endif

@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "base/utc.h"
 #include "arbiter/arbiter.h"
 #include "arbiter/net/tls.h"
+#include "base/utc.h"
 
 #define NS_PER_S INT64_C(1000000000)
 /* FORGET: after its certificate has expired, a host may be gone for good. */

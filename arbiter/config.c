@@ -6,9 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/spelling.h"
 #include "arbiter/oidc.h"
 #include "arbiter/persons.h"
+#include "base/spelling.h"
 
 enum { LIST_BYTES_MAX = 4096 };
 

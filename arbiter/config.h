@@ -6,9 +6,9 @@
 #ifndef ARBITER_CONFIG_H
 #define ARBITER_CONFIG_H
 
-#include "cli/opts.h"
-#include "base/yaml.h"
 #include "api/shard_map.h"
+#include "base/yaml.h"
+#include "cli/opts.h"
 
 #define ARBITER_CONFIG "/etc/holdfast/arbiter.yaml"
 #define ARBITER_DATABASE "/var/lib/holdfast-arbiter/lock.db"

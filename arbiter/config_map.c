@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "arbiter/config.h"
 #include "api/key.h"
+#include "arbiter/config.h"
 
 /* Insert an item into a sorted list, so that the order in the file does not
  * matter. False: there is no room. */

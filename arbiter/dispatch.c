@@ -24,7 +24,8 @@
 /* For the next request of a row, and for a client that connects again. */
 #define PATIENCE hf_span_ms(2000)
 
-/* For each shard. A list request may take megabytes, and keeps the store busy. */
+/* For each shard. A list request may take megabytes, and keeps the store busy.
+ */
 enum { LISTS_MAX = 4 };
 
 enum stage {
@@ -35,7 +36,7 @@ enum stage {
 };
 
 struct hf_exchange_work {
-    struct hf_wire_call call;          /* first: the service returns its request */
+    struct hf_request request;    /* first: the service returns its request */
     struct hf_exchange *exchange; /* NULL: nobody waits for the answer */
     struct arbiter_shard *shard;
     struct hf_request *listed; /* LIST: the answers of earlier shards */
@@ -44,7 +45,8 @@ struct hf_exchange_work {
     char *names;          /* if a class has rules about names */
     bool has_own_session; /* opened here, for this ACQUIRE: */
     struct hf_session_ref opened;
-    int64_t wait_ms;
+    struct hf_acquire_in *asked; /* while the request is a SESSION_OPEN */
+    int64_t ttl_ms;
     uint8_t grant[HF_GRANT_ID_SIZE]; /* of an ACQUIRE, as the client chose it */
     struct hf_time due;              /* ask again, or give up */
     struct hf_time renew_at;         /* the session that was opened here */
@@ -82,7 +84,7 @@ static int by_grant(const void *left, const void *right)
     int order = memcmp(a->grant, b->grant, sizeof(a->grant));
 
     if (!order)
-        order = strcmp(a->call.request.key, b->call.request.key);
+        order = strcmp(a->request.key, b->request.key);
     return order ? order : strcmp(a->identity, b->identity);
 }
 
@@ -101,8 +103,7 @@ static void due_after(struct arbiter *arbiter, struct hf_exchange_work *work,
 
 static void plan_renewal(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
-    work->renew_at =
-        hf_time_add(arbiter->now, hf_span_ms(work->call.request.ttl_ms / 3));
+    work->renew_at = hf_time_add(arbiter->now, hf_span_ms(work->ttl_ms / 3));
     set_timer(arbiter, work);
 }
 
@@ -117,21 +118,19 @@ static void work_free(struct arbiter *arbiter, struct hf_exchange_work *work)
     *work->link = work->next;
     if (work->next)
         work->next->link = work->link;
-    hf_wire_call_clear(&work->call);
+    hf_wire_clear(&work->request);
     if (work->listed)
         hf_request_clear(work->listed);
     free(work->listed);
     free(work->names);
+    free(work->asked);
     free(work);
 }
 
 /* Does it read the records of many keys? */
 static bool is_list(const struct hf_exchange_work *work)
 {
-    enum hf_request_kind kind = work->call.request.kind;
-
-    return kind == HF_REQUEST_LIST || kind == HF_REQUEST_FORCE_LIST ||
-           kind == HF_REQUEST_EPOCH_SHOW || kind == HF_REQUEST_QUOTA_LIST;
+    return hf_request_row(&work->request)->effect == HF_EFFECT_SCANS;
 }
 
 static void submit(struct arbiter *arbiter, struct hf_exchange_work *work)
@@ -142,9 +141,9 @@ static void submit(struct arbiter *arbiter, struct hf_exchange_work *work)
         return;
     }
     work->shard->lists += is_list(work);
-    work->call.request.identity = work->identity;
-    work->call.request.names = work->names ? work->names : work->identity;
-    hf_service_submit(work->shard->service, &work->call.request, arbiter->now,
+    work->request.caller.identity = work->identity;
+    work->request.caller.names = work->names ? work->names : work->identity;
+    hf_service_submit(work->shard->service, &work->request, arbiter->now,
                       arbiter->wall);
 }
 
@@ -173,22 +172,18 @@ static void submit_aside(struct arbiter *arbiter,
     if (!work)
         return;
     work->shard = from->shard;
-    request = &work->call.request;
+    request = &work->request;
     request->kind = kind;
-    request->state_fd = -1;
-    request->uid = from->call.request.uid;
+    request->caller.uid = from->request.caller.uid;
     request->session = *session;
-    memcpy(request->secret, from->call.request.secret, sizeof(request->secret));
+    memcpy(request->secret, from->request.secret, sizeof(request->secret));
     memcpy(work->identity, from->identity, sizeof(work->identity));
     if (kind == HF_REQUEST_RELEASE) {
-        memcpy(work->call.hold.key, from->call.request.key,
-               sizeof(work->call.hold.key));
-        memcpy(work->call.hold.grant, from->call.request.grant,
-               sizeof(work->call.hold.grant));
-        work->call.hold.mode = from->call.request.mode;
-        work->call.hold.token = from->call.request.token;
-        request->holds = &work->call.hold;
-        request->hold_count = 1;
+        memcpy(work->request.key, from->request.key, sizeof(work->request.key));
+        memcpy(work->request.in.hold.grant, from->request.out.acquire.grant,
+               sizeof(work->request.in.hold.grant));
+        work->request.in.hold.mode = from->request.in.acquire.mode;
+        work->request.in.hold.token = from->request.out.acquire.token;
     }
     submit(arbiter, work);
 }
@@ -253,7 +248,7 @@ static void send_answer(struct arbiter *arbiter, struct hf_exchange_work *work,
                         int status)
 {
     struct hf_exchange *exchange = work->exchange;
-    struct hf_request *request = &work->call.request;
+    struct hf_request *request = &work->request;
     struct hf_session_ref session = request->session;
     struct hf_error error;
     struct hf_buf body;
@@ -264,7 +259,7 @@ static void send_answer(struct arbiter *arbiter, struct hf_exchange_work *work,
     if (work->has_own_session && request->answer != HF_ANSWER_GRANTED)
         memset(&request->session, 0, sizeof(request->session));
     hf_buf_init(&body, HF_WIRE_ANSWER_MAX);
-    err = hf_wire_add_answer(&work->call, &by_answer, &body);
+    err = hf_wire_add_answer(&work->request, &by_answer, &body);
     request->session = session;
     work->exchange = NULL;
     exchange->work = NULL;
@@ -284,7 +279,7 @@ static void send_answer(struct arbiter *arbiter, struct hf_exchange_work *work,
 static void still_waiting(struct arbiter *arbiter,
                           struct hf_exchange_work *work)
 {
-    work->call.request.answer = HF_ANSWER_BUSY;
+    work->request.answer = HF_ANSWER_BUSY;
     send_answer(arbiter, work, 202);
 }
 
@@ -293,20 +288,19 @@ static void still_waiting(struct arbiter *arbiter,
 /* Also while it opens its session. */
 static bool is_acquire(const struct hf_exchange_work *work)
 {
-    return work->stage == OPENING ||
-           work->call.request.kind == HF_REQUEST_ACQUIRE;
+    return work->stage == OPENING || work->request.kind == HF_REQUEST_ACQUIRE;
 }
 
 static void start_acquire(struct arbiter *arbiter,
                           struct hf_exchange_work *work)
 {
-    struct hf_request *request = &work->call.request;
+    struct hf_request *request = &work->request;
 
-    request->kind = HF_REQUEST_ACQUIRE;
-    request->wait_ms = work->wait_ms;
-    request->tell_early = true;
+    request->in.acquire.tell_early = true;
+    /* A client that has chosen no id needs it to ask again. */
+    memcpy(request->out.acquire.grant, work->grant, sizeof(work->grant));
     work->stage = ASKED;
-    if (work->exchange && work->wait_ms) {
+    if (work->exchange && request->in.acquire.wait_ms) {
         due_after(arbiter, work, ASK_FIRST);
         hf_exchange_may_wait(work->exchange, arbiter->now);
     }
@@ -330,18 +324,18 @@ static void cancel_wait(struct arbiter *arbiter, struct hf_exchange_work *leave)
 {
     struct hf_exchange_work *work;
 
-    memcpy(leave->grant, leave->call.hold.grant, sizeof(leave->grant));
+    memcpy(leave->grant, leave->request.in.hold.grant, sizeof(leave->grant));
     work = find_acquire(arbiter, leave);
     if (work) {
         if (work->exchange)
             still_waiting(arbiter, work);
         if (work->stage == GRANTED)
             submit_aside(arbiter, work, HF_REQUEST_RELEASE,
-                         &work->call.request.session);
+                         &work->request.session);
         close_opened(arbiter, work);
         give_up(arbiter, work);
     }
-    leave->call.request.answer = HF_ANSWER_DONE;
+    leave->request.answer = HF_ANSWER_DONE;
     send_answer(arbiter, leave, 0);
     work_free(arbiter, leave);
 }
@@ -381,12 +375,12 @@ static bool is_zero(const uint8_t *bytes, size_t size)
 
 static void take_acquire(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
-    struct hf_request *request = &work->call.request;
+    struct hf_request *request = &work->request;
 
-    if (is_zero(request->grant, sizeof(request->grant)))
-        (void)arbiter->sys->random(arbiter->sys, request->grant,
-                                   sizeof(request->grant));
-    memcpy(work->grant, request->grant, sizeof(work->grant));
+    if (is_zero(request->in.acquire.grant, sizeof(request->in.acquire.grant)))
+        (void)arbiter->sys->random(arbiter->sys, request->in.acquire.grant,
+                                   sizeof(request->in.acquire.grant));
+    memcpy(work->grant, request->in.acquire.grant, sizeof(work->grant));
     if (take_up(arbiter, work))
         return;
     if (arbiter_is_full(arbiter, work->exchange)) {
@@ -394,29 +388,24 @@ static void take_acquire(struct arbiter *arbiter, struct hf_exchange_work *work)
         return;
     }
     work->is_listed = tsearch(work, &arbiter->acquires, by_grant) != NULL;
-    if (!work->is_listed) {
+    if (!request->session.id[0])
+        work->asked = malloc(sizeof(*work->asked));
+    if (!work->is_listed || (!request->session.id[0] && !work->asked)) {
         request->answer = HF_ANSWER_FAILED;
         (void)hf_error_set(&request->error, HF_ERR_NOMEM, "out of memory");
         send_answer(arbiter, work, 0);
         work_free(arbiter, work);
         return;
     }
-    work->wait_ms = request->wait_ms;
     if (request->session.id[0]) {
-        request->ttl_ms = 0; /* the session has its own; promise no other */
         start_acquire(arbiter, work);
         return;
     }
     work->stage = OPENING;
+    *work->asked = request->in.acquire;
     request->kind = HF_REQUEST_SESSION_OPEN;
+    request->in.open = (struct hf_open_in){.ttl_ms = work->asked->ttl_ms};
     submit(arbiter, work);
-}
-
-/* Does the request need a class that we do not know yet? */
-static bool needs_class(enum hf_request_kind kind)
-{
-    return kind == HF_REQUEST_DESCRIBE || kind == HF_REQUEST_SESSION_OPEN ||
-           kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_NOT_STARTED;
 }
 
 /* An old etcd can grant a lock twice, and only a fence would notice. */
@@ -437,22 +426,32 @@ static bool is_too_risky(const struct arbiter *arbiter,
                         class->name);
 }
 
+/* Only the client knows which user of another host it is. */
+static uint32_t claimed_uid(const struct hf_request *request)
+{
+    if (request->kind == HF_REQUEST_ACQUIRE ||
+        request->kind == HF_REQUEST_NOT_STARTED)
+        return request->in.acquire.holder.uid;
+    return request->kind == HF_REQUEST_MIN_HOLD ? request->in.hold.holder.uid
+                                                : 0;
+}
+
 /* May this client make this request? If not, `error` says why. */
 static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
                   struct hf_error *error)
 {
     const struct hf_peer *peer = work->exchange->peer;
-    struct hf_request *request = &work->call.request;
-    bool is_personal = hf_request_is_personal(request->kind);
+    struct hf_request *request = &work->request;
+    bool is_personal = hf_request_row(request)->sender == HF_SENDER_PERSON;
     int status =
         arbiter_authenticate(arbiter, work->exchange, work->identity, error);
 
     if (status)
         return status;
-    request->sees_all = arbiter_is_operator(peer);
-    request->uid = peer->kind == HF_PEER_UNIX ? peer->uid : request->holder.uid;
-    if ((request->kind == HF_REQUEST_EPOCH_ADVANCE ||
-         request->kind == HF_REQUEST_MAP_MOVE) &&
+    request->caller.sees_all = arbiter_is_operator(peer);
+    request->caller.uid =
+        peer->kind == HF_PEER_UNIX ? peer->uid : claimed_uid(request);
+    if (hf_request_row(request)->sender == HF_SENDER_ROOT &&
         !arbiter_is_operator(peer)) {
         (void)hf_error_set(
             error, HF_ERR_DENIED, "only root on the arbiter's machine may %s",
@@ -460,7 +459,7 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
                                                  : "advance the epoch");
         return 403;
     }
-    if (needs_class(request->kind) &&
+    if (hf_request_row(request)->names_class &&
         hf_classes_need(&arbiter->classes, request->class_name, error))
         return 404;
     if (is_too_risky(arbiter, request, error))
@@ -474,10 +473,10 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
 
         if (refusal)
             return refusal;
-        request->person =
+        request->caller.person =
             arbiter_person(arbiter->persons, work->identity, work->names);
     }
-    request->identity = work->identity;
+    request->caller.identity = work->identity;
     work->shard = arbiter_route(arbiter, request, error);
     if (!work->shard)
         return error->code == HF_ERR_USAGE ? 400 : 503;
@@ -497,7 +496,8 @@ static void take_request(struct arbiter *arbiter, struct hf_exchange *exchange)
     (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
     if (work) {
         work->exchange = exchange;
-        switch (hf_wire_read_request(exchange->request, &work->call, &error)) {
+        switch (
+            hf_wire_read_request(exchange->request, &work->request, &error)) {
         case HF_WIRE_REQUEST:
             status = permit(arbiter, work, &error);
             break;
@@ -524,10 +524,11 @@ static void take_request(struct arbiter *arbiter, struct hf_exchange *exchange)
         return;
     }
     exchange->work = work;
-    if (work->call.request.kind == HF_REQUEST_ACQUIRE)
+    if (work->request.kind == HF_REQUEST_ACQUIRE)
         take_acquire(arbiter, work);
-    else if (work->call.request.kind == HF_REQUEST_RELEASE &&
-             !work->call.hold.token && !hf_key_check(work->call.hold.key, NULL))
+    else if (work->request.kind == HF_REQUEST_RELEASE &&
+             !work->request.in.hold.token &&
+             !hf_key_check(work->request.key, NULL))
         cancel_wait(arbiter, work);
     else
         submit(arbiter, work);
@@ -539,8 +540,8 @@ static void take_request(struct arbiter *arbiter, struct hf_exchange *exchange)
 static void give_up(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
     if (work->stage != GRANTED)
-        hf_service_cancel(work->shard->service, &work->call.request,
-                          arbiter->now, arbiter->wall);
+        hf_service_cancel(work->shard->service, &work->request, arbiter->now,
+                          arbiter->wall);
     abandon_opened(arbiter, work);
     work_free(arbiter, work);
 }
@@ -556,9 +557,7 @@ static void take_gone(struct arbiter *arbiter, struct hf_exchange *exchange)
     /* No limit of connections bounds what clients leave behind. */
     if (work->stage == DEFERRED)
         work_free(arbiter, work);
-    else if (work->call.request.kind == HF_REQUEST_WATCH ||
-             work->call.request.kind == HF_REQUEST_SHOW ||
-             work->call.request.kind == HF_REQUEST_RENEW)
+    else if (hf_request_row(&work->request)->effect == HF_EFFECT_READS)
         give_up(arbiter, work);
     else if (is_acquire(work))
         due_after(arbiter, work, PATIENCE);
@@ -582,10 +581,16 @@ void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange)
 
 static void opened(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
-    struct hf_request *request = &work->call.request;
+    struct hf_request *request = &work->request;
 
+    work->ttl_ms = request->out.open.ttl_ms;
+    memset(&request->out, 0, sizeof(request->out));
+    request->kind = HF_REQUEST_ACQUIRE;
+    request->in.acquire = *work->asked;
+    request->out.acquire.ttl_ms = work->ttl_ms;
+    free(work->asked);
+    work->asked = NULL;
     if (request->answer != HF_ANSWER_DONE) {
-        request->kind = HF_REQUEST_ACQUIRE;
         if (work->exchange)
             send_answer(arbiter, work, 0);
         work_free(arbiter, work);
@@ -647,7 +652,7 @@ void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
         close_opened(arbiter, work);
     else if (!is_granted)
         abandon_opened(arbiter, work);
-    if (request->kind == HF_REQUEST_RELEASE && request->last &&
+    if (request->kind == HF_REQUEST_RELEASE && request->in.hold.last &&
         request->answer == HF_ANSWER_DONE)
         submit_aside(arbiter, work, HF_REQUEST_SESSION_CLOSE,
                      &request->session);
@@ -679,8 +684,7 @@ void arbiter_tick(struct arbiter *arbiter)
             due(arbiter, work);
             continue;
         }
-        submit_aside(arbiter, work, HF_REQUEST_RENEW,
-                     &work->call.request.session);
+        submit_aside(arbiter, work, HF_REQUEST_RENEW, &work->request.session);
         plan_renewal(arbiter, work);
     }
 }
@@ -698,12 +702,14 @@ void arbiter_dismiss(struct arbiter *arbiter)
         next = work->next;
         if (!exchange)
             continue;
-        if (work->call.request.kind == HF_REQUEST_WATCH) {
+        if (work->request.kind == HF_REQUEST_WATCH) {
             exchange->work = NULL;
             work->exchange = NULL;
             send_problem(arbiter, exchange, 503, &error);
             give_up(arbiter, work);
-        } else if (is_acquire(work) && work->wait_ms) {
+        } else if (is_acquire(work) &&
+                   (work->asked ? work->asked : &work->request.in.acquire)
+                       ->wait_ms) {
             still_waiting(arbiter, work);
         }
     }

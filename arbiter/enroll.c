@@ -9,9 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/utc.h"
-#include "arbiter/paths.h"
 #include "arbiter/net/tls_ca.h"
+#include "arbiter/paths.h"
+#include "base/utc.h"
 
 enum { FILE_MAX = 65536 };
 

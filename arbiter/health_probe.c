@@ -16,11 +16,12 @@ static void ask(struct arbiter *arbiter, struct arbiter_shard *shard,
 
     memset(&probe->request, 0, sizeof(probe->request));
     probe->request.kind = kind;
-    probe->request.identity = "arbiter";
-    probe->request.state_fd = -1;
-    probe->request.limit = 1; /* only the counts matter */
-    probe->request.now = true;
-    probe->request.sees_all = true;
+    probe->request.caller.identity = "arbiter";
+    if (kind == HF_REQUEST_LIST)
+        probe->request.in.list.limit = 1; /* only the counts matter */
+    if (kind == HF_REQUEST_EPOCH_SHOW)
+        probe->request.in.epoch_show.skip_leases = true;
+    probe->request.caller.sees_all = true;
     probe->is_asked = true;
     probe->asked_at = arbiter->now;
     hf_service_submit(shard->service, &probe->request, arbiter->now,
@@ -82,15 +83,15 @@ bool arbiter_probe_answered(struct arbiter *arbiter,
 
     if (request != &probe->request)
         return false;
-    if (request->map_count) {
-        note_map(shard, &request->maps->record);
+    if (request->out.maps.count) {
+        note_map(shard, &request->out.maps.items->record);
         hf_request_clear(&probe->request);
         ask(arbiter, shard, HF_REQUEST_EPOCH_SHOW);
         return true;
     }
     if (request->kind == HF_REQUEST_FREEZE_LIST &&
         request->answer == HF_ANSWER_DONE) {
-        probe->freezes = request->freeze_count;
+        probe->freezes = request->out.freezes.count;
         hf_request_clear(&probe->request);
         ask(arbiter, shard, HF_REQUEST_LIST);
         return true;
@@ -101,14 +102,14 @@ bool arbiter_probe_answered(struct arbiter *arbiter,
         trouble = request->error;
     if (trouble.code || request->kind == HF_REQUEST_LIST) {
         note(shard, &trouble, !trouble.code && probe->is_sealed);
-        probe->held = request->held;
-        probe->waiting = request->waiting;
+        probe->held = request->out.records.held;
+        probe->waiting = request->out.records.waiting;
         hf_request_clear(&probe->request);
         return true;
     }
-    probe->checks = request->epoch.checks;
-    probe->epoch = request->epoch.epoch;
-    note(shard, &trouble, request->epoch.sealed);
+    probe->checks = request->out.epoch.checks;
+    probe->epoch = request->out.epoch.epoch;
+    note(shard, &trouble, request->out.epoch.sealed);
     hf_request_clear(&probe->request);
     ask(arbiter, shard, HF_REQUEST_FREEZE_LIST);
     return true;

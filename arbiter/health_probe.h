@@ -6,8 +6,8 @@
 #ifndef ARBITER_HEALTH_PROBE_H
 #define ARBITER_HEALTH_PROBE_H
 
-#include "base/sys.h"
 #include "api/request.h"
+#include "base/sys.h"
 
 struct arbiter;
 struct arbiter_shard;

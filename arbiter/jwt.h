@@ -6,8 +6,8 @@
 #ifndef ARBITER_JWT_H
 #define ARBITER_JWT_H
 
-#include "arbiter/config.h"
 #include "api/request.h"
+#include "arbiter/config.h"
 
 struct json_t;
 

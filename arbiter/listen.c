@@ -6,8 +6,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "arbiter/paths.h"
 #include "arbiter/net/tls_ca.h"
+#include "arbiter/paths.h"
 
 /* Everybody on the machine may connect: the kernel says who they are. */
 enum { SOCKET_MODE = 0666, FIRST_HANDED = 3 };

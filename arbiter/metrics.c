@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "arbiter/arbiter.h"
-#include "arbiter/store.h"
 #include "arbiter/net/tls.h"
+#include "arbiter/store.h"
 
 /* The statuses that an arbiter sends; the last one stands for all others. */
 static const int statuses[ARBITER_STATUSES] = {
@@ -59,10 +59,10 @@ void arbiter_count_acquire(struct arbiter *arbiter,
     const struct hf_class *class;
     char name[HF_KEY_SIZE];
 
-    metrics->waits_given_up += status == 409 && request->wait_ms;
+    metrics->waits_given_up += status == 409 && request->in.acquire.wait_ms;
     if (status != 201)
         return;
-    metrics->waits_granted += request->waited;
+    metrics->waits_granted += request->out.acquire.waited;
     class = hf_classes_find(&arbiter->classes, request->class_name);
     /* The entity tier is the right place for many keys. */
     if (!class || class->entity)

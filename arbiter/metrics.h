@@ -3,10 +3,10 @@
 #ifndef ARBITER_METRICS_H
 #define ARBITER_METRICS_H
 
+#include "api/request.h"
+#include "arbiter/cardinality.h"
 #include "base/buf.h"
 #include "base/time.h"
-#include "arbiter/cardinality.h"
-#include "api/request.h"
 
 struct arbiter;
 

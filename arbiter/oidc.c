@@ -13,9 +13,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/json.h"
 #include "arbiter/arbiter.h"
 #include "arbiter/persons.h"
+#include "base/json.h"
 
 #define FETCH_EVERY hf_span_ms(5 * 60000)
 #define FETCH_AFTER_FAILURE hf_span_ms(60000)

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/opts.h"
 #include "arbiter/arbiter.h"
+#include "cli/opts.h"
 
 #define OPT(member, kind, ...)                                                 \
     HF_OPT(struct arbiter_options, member, kind, __VA_ARGS__)

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/utc.h"
 #include "arbiter/arbiter.h"
+#include "base/utc.h"
 
 static const char *outcome_of(int status, const struct hf_request *request)
 {
@@ -31,15 +31,18 @@ static void print_detail(const struct hf_request *request, char *to,
 {
     const char *key = request->key;
 
-    if (!*key && request->hold_count == 1)
-        key = request->holds[0].key;
+    if (!*key && request->kind == HF_REQUEST_RENEW &&
+        request->in.renew.hold_count == 1)
+        key = request->in.renew.holds[0].key;
     if (request->answer == HF_ANSWER_GRANTED)
         (void)snprintf(to, room, " key=%s token=%llu", key,
-                       (unsigned long long)request->token);
-    else if (request->answer == HF_ANSWER_BUSY && request->info_count)
-        (void)snprintf(to, room, " key=%s holder=%s token=%llu", key,
-                       request->infos[0].who.host,
-                       (unsigned long long)request->infos[0].token);
+                       (unsigned long long)request->out.acquire.token);
+    else if (request->answer == HF_ANSWER_BUSY &&
+             request->out.acquire.blockers.info_count)
+        (void)snprintf(
+            to, room, " key=%s holder=%s token=%llu", key,
+            request->out.acquire.blockers.infos[0].who.host,
+            (unsigned long long)request->out.acquire.blockers.infos[0].token);
     else if (*key)
         (void)snprintf(to, room, " key=%s", key);
 }
@@ -59,19 +62,20 @@ static void log_force(const struct hf_force *force)
 
 static void log_freeze(const struct hf_request *request)
 {
-    const struct hf_freeze *freeze = request->freezes;
+    const struct hf_freeze *freeze = request->out.freezes.items;
     struct hf_wall until = {hf_span_ms(freeze->until_wall_ms).ns};
 
     arbiter_log(ARBITER_NOTICE, "%s: prefix=%s by=%s until=%s why=%s",
                 request->kind == HF_REQUEST_THAW ? "thaw" : "freeze",
                 freeze->prefix,
-                request->person ? request->person : request->identity,
+                request->caller.person ? request->caller.person
+                                       : request->caller.identity,
                 hf_utc_print(until, 0).text, freeze->why);
 }
 
 void arbiter_log_request(struct arbiter *arbiter,
-                     const struct hf_exchange *exchange, int status,
-                     const struct hf_request *request, const char *why)
+                         const struct hf_exchange *exchange, int status,
+                         const struct hf_request *request, const char *why)
 {
     enum hf_request_kind kind = hf_wire_kind(exchange->request);
     struct hf_span took =
@@ -85,13 +89,15 @@ void arbiter_log_request(struct arbiter *arbiter,
     arbiter_count(&arbiter->metrics, kind, status);
     if (request && kind == HF_REQUEST_ACQUIRE)
         arbiter_count_acquire(arbiter, request, status);
-    if (!request || !(request->waited || request->wait_ms))
+    if (!request || request->kind != HF_REQUEST_ACQUIRE ||
+        !(request->out.acquire.waited || request->in.acquire.wait_ms))
         arbiter_count_time(&arbiter->metrics, kind, took);
-    if (request && request->person && request->force_count &&
-        !request->force.dry_run)
-        log_force(request->forces);
-    if (request && status == 200 && request->freeze_count &&
-        kind != HF_REQUEST_FREEZE_LIST && !request->freeze.dry_run)
+    if (request && (kind == HF_REQUEST_FORCE || kind == HF_REQUEST_APPROVE) &&
+        request->out.forces.count && !request->in.force.dry_run)
+        log_force(request->out.forces.items);
+    if (request && status == 200 &&
+        (kind == HF_REQUEST_FREEZE || kind == HF_REQUEST_THAW) &&
+        request->out.freezes.count && !request->in.freeze.dry_run)
         log_freeze(request);
     if (!arbiter->is_verbose)
         return;

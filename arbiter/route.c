@@ -12,16 +12,16 @@
 /* Every cluster has every freeze, so that keys stay frozen when they move. */
 static bool is_for_all(const struct hf_request *request)
 {
-    return request->kind == HF_REQUEST_FREEZE ||
-           request->kind == HF_REQUEST_THAW ||
-           (request->kind == HF_REQUEST_FREEZE_LIST && !request->key[0]);
+    const struct hf_request_row *row = hf_request_row(request);
+
+    return row->route == HF_ROUTE_ALL &&
+           (row->effect == HF_EFFECT_WRITES || !request->key[0]);
 }
 
 bool arbiter_is_joined(const struct hf_request *request)
 {
-    return request->kind == HF_REQUEST_LIST ||
-           request->kind == HF_REQUEST_FORCE_LIST ||
-           request->kind == HF_REQUEST_QUOTA_LIST || is_for_all(request);
+    return hf_request_row(request)->route == HF_ROUTE_MERGE ||
+           is_for_all(request);
 }
 
 /* The first shard from `from` on that may have keys of the request, or NULL. */
@@ -31,8 +31,7 @@ static struct arbiter_shard *by_key(const struct arbiter *arbiter,
 {
     bool is_prefix =
         !request->whole && (!request->key[0] || arbiter_is_joined(request) ||
-                            request->kind == HF_REQUEST_WATCH ||
-                            request->kind == HF_REQUEST_EPOCH_SHOW);
+                            hf_request_row(request)->route == HF_ROUTE_PREFIX);
 
     for (; from < arbiter->shards + arbiter->shard_count; from++) {
         const struct hf_map_config *config = &from->config;
@@ -128,8 +127,8 @@ struct arbiter_shard *arbiter_route(const struct arbiter *arbiter,
     of_session = by_session(arbiter, request);
     if (request->session.id[0] && !of_session && !knows_all(arbiter, error))
         return NULL;
-    if (arbiter->shard_count == 1 || kind == HF_REQUEST_DESCRIBE ||
-        kind == HF_REQUEST_RISK || kind == HF_REQUEST_MAP_SHOW)
+    if (arbiter->shard_count == 1 ||
+        hf_request_row(request)->route == HF_ROUTE_ANY)
         return arbiter->shards;
     if (kind == HF_REQUEST_ACQUIRE && has_other_map(arbiter, error))
         return NULL;
@@ -156,52 +155,27 @@ struct arbiter_shard *arbiter_route(const struct arbiter *arbiter,
     return NULL;
 }
 
-static bool add_forces(struct hf_request *sum, const struct hf_request *part)
-{
-    struct hf_force *all = reallocarray(
-        sum->forces, sum->force_count + part->force_count + 1, sizeof(*all));
-
-    if (!all)
-        return false;
-    sum->forces = all;
-    for (size_t i = 0; i < part->force_count; i++)
-        all[sum->force_count++] = part->forces[i];
-    return true;
-}
-
-static bool add_quotas(struct hf_request *sum, const struct hf_request *part)
-{
-    struct hf_quota_info *all = reallocarray(
-        sum->quotas, sum->quota_count + part->quota_count + 1, sizeof(*all));
-
-    if (!all)
-        return false;
-    sum->quotas = all;
-    for (size_t i = 0; i < part->quota_count; i++)
-        all[sum->quota_count++] = part->quotas[i];
-    return true;
-}
-
 /* The same freeze in several clusters is listed once. */
 static bool add_freezes(struct hf_request *sum, const struct hf_request *part,
                         size_t clusters)
 {
     struct hf_freeze *all = reallocarray(
-        sum->freezes, sum->freeze_count + part->freeze_count + 1, sizeof(*all));
+        sum->out.freezes.items,
+        sum->out.freezes.count + part->out.freezes.count + 1, sizeof(*all));
 
     if (!all)
         return false;
-    sum->freezes = all;
-    for (size_t i = 0; i < part->freeze_count; i++) {
-        const struct hf_freeze *one = &part->freezes[i];
+    sum->out.freezes.items = all;
+    for (size_t i = 0; i < part->out.freezes.count; i++) {
+        const struct hf_freeze *one = &part->out.freezes.items[i];
         size_t at = 0;
 
-        while (at < sum->freeze_count &&
+        while (at < sum->out.freezes.count &&
                (strcmp(all[at].prefix, one->prefix) != 0 ||
                 all[at].until_wall_ms != one->until_wall_ms))
             at++;
-        if (at == sum->freeze_count) {
-            all[sum->freeze_count++] = *one;
+        if (at == sum->out.freezes.count) {
+            all[sum->out.freezes.count++] = *one;
             all[at].clusters_without = (uint32_t)clusters;
         }
         all[at].clusters_without--;
@@ -214,24 +188,37 @@ static bool add_freezes(struct hf_request *sum, const struct hf_request *part,
 static bool add_list(struct hf_request *sum, const struct hf_request *part)
 {
     struct hf_hold_info *all = reallocarray(
-        sum->infos, sum->info_count + part->info_count + 1, sizeof(*all));
+        sum->out.records.infos,
+        sum->out.records.info_count + part->out.records.info_count + 1,
+        sizeof(*all));
     size_t counts[HF_MIN_HOLD + 1] = {0};
 
     if (!all)
         return false;
-    sum->infos = all;
-    for (size_t i = 0; i < sum->info_count; i++)
+    sum->out.records.infos = all;
+    for (size_t i = 0; i < sum->out.records.info_count; i++)
         counts[all[i].kind]++;
-    for (size_t i = 0; i < part->info_count; i++) {
-        if (counts[part->infos[i].kind]++ < part->limit)
-            all[sum->info_count++] = part->infos[i];
+    for (size_t i = 0; i < part->out.records.info_count; i++) {
+        if (counts[part->out.records.infos[i].kind]++ < part->in.list.limit)
+            all[sum->out.records.info_count++] = part->out.records.infos[i];
         else
-            sum->more = true;
+            sum->out.records.more = true;
     }
-    sum->held += part->held;
-    sum->waiting += part->waiting;
-    sum->more = sum->more || part->more;
+    sum->out.records.held += part->out.records.held;
+    sum->out.records.waiting += part->out.records.waiting;
+    sum->out.records.more = sum->out.records.more || part->out.records.more;
     return true;
+}
+
+static bool merge(struct hf_request *sum, const struct hf_request *part,
+                  size_t clusters)
+{
+    sum->kind = part->kind;
+    if (part->kind == HF_REQUEST_LIST)
+        return add_list(sum, part);
+    if (is_for_all(part))
+        return add_freezes(sum, part, clusters);
+    return hf_request_merge(sum, part);
 }
 
 struct arbiter_shard *arbiter_list_on(const struct arbiter *arbiter,
@@ -247,9 +234,7 @@ struct arbiter_shard *arbiter_list_on(const struct arbiter *arbiter,
     }
     if (!*sum)
         *sum = calloc(1, sizeof(**sum));
-    if (!*sum || !add_list(*sum, request) || !add_forces(*sum, request) ||
-        !add_quotas(*sum, request) ||
-        !add_freezes(*sum, request, arbiter->shard_count)) {
+    if (!*sum || !merge(*sum, request, arbiter->shard_count)) {
         request->answer = HF_ANSWER_FAILED;
         (void)hf_error_set(&request->error, HF_ERR_NOMEM,
                            "out of memory for the list");
@@ -259,20 +244,7 @@ struct arbiter_shard *arbiter_list_on(const struct arbiter *arbiter,
     shard = by_key(arbiter, shard + 1, request);
     if (shard)
         return shard;
-    request->infos = (*sum)->infos;
-    request->info_count = (*sum)->info_count;
-    request->held = (*sum)->held;
-    request->waiting = (*sum)->waiting;
-    request->more = (*sum)->more;
-    request->forces = (*sum)->forces;
-    request->force_count = (*sum)->force_count;
-    request->freezes = (*sum)->freezes;
-    request->freeze_count = (*sum)->freeze_count;
-    request->quotas = (*sum)->quotas;
-    request->quota_count = (*sum)->quota_count;
-    (*sum)->freezes = NULL;
-    (*sum)->quotas = NULL;
-    (*sum)->forces = NULL;
-    (*sum)->infos = NULL;
+    request->out = (*sum)->out;
+    memset(&(*sum)->out, 0, sizeof((*sum)->out));
     return NULL;
 }

@@ -13,10 +13,10 @@
 
 #include "arbiter/arbiter.h"
 #include "arbiter/listen.h"
-#include "arbiter/sd_notify.h"
-#include "arbiter/paths.h"
-#include "arbiter/store.h"
 #include "arbiter/net/tls.h"
+#include "arbiter/paths.h"
+#include "arbiter/sd_notify.h"
+#include "arbiter/store.h"
 
 /* OPS_MAX: beyond --operations, room for renewals and releases. */
 enum { OPS_MAX = 1000000, FILES_RESERVE = 64 };

@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/hex.h"
 #include "arbiter/arbiter.h"
 #include "arbiter/page.h"
+#include "base/hex.h"
 
 enum { PAGE_MAX = 1 << 20, NONCE_BYTES = 16 };
 

@@ -3,8 +3,8 @@
 #ifndef ARBITER_STORE_H
 #define ARBITER_STORE_H
 
-#include "base/sys.h"
 #include "arbiter/config.h"
+#include "base/sys.h"
 #include "core/core.h"
 #include "store/store.h"
 

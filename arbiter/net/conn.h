@@ -6,9 +6,9 @@
 #ifndef ARBITER_NET_CONN_H
 #define ARBITER_NET_CONN_H
 
-#include "base/buf.h"
 #include "arbiter/net/server.h"
 #include "arbiter/net/tls.h"
+#include "base/buf.h"
 
 /*
  * Each connection is in one of these lists, which is in the order of `since`.

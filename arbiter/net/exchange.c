@@ -2,8 +2,8 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/json.h"
 #include "arbiter/net/conn.h"
+#include "base/json.h"
 
 /* Larger answers are rare, so their memory is not kept. */
 enum { SCRATCH_KEPT = 65536 };

@@ -20,10 +20,10 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "arbiter/net/peer.h"
 #include "base/err.h"
 #include "base/time.h"
 #include "http/http.h"
-#include "arbiter/net/peer.h"
 
 struct hf_server;
 struct hf_tls;

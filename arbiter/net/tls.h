@@ -12,8 +12,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "base/err.h"
 #include "arbiter/net/peer.h"
+#include "base/err.h"
 
 /* PEM files. The paths are copied. */
 struct hf_tls_files {

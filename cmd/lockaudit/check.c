@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "audit/check.h"
-#include "cli/time_range.h"
 #include "base/json.h"
+#include "cli/time_range.h"
 #include "cmd/lockaudit/source.h"
 
 /* Four times the largest record of a store. */

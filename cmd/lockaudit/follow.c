@@ -43,8 +43,9 @@ enum hf_err follow_bookmark(struct follow *follow, bool remove,
 {
     struct follow_ends *ends = follow->ends;
     struct hf_request request = {.kind = HF_REQUEST_BOOKMARK,
-                                 .after = resume_after(&follow->place.last),
-                                 .last = remove};
+                                 .in.bookmark.after =
+                                     resume_after(&follow->place.last),
+                                 .in.bookmark.remove = remove};
 
     if (ends->transport->is_file)
         return HF_ERR_OK;
@@ -52,7 +53,7 @@ enum hf_err follow_bookmark(struct follow *follow, bool remove,
     snprintf(request.key, sizeof(request.key), "%s", ends->name);
     if (hf_ask(ends->sys, ends->transport, &request, error))
         return error->code;
-    follow->place.bookmark = request.after;
+    follow->place.bookmark = request.in.bookmark.after;
     follow->place.bookmark_at = hf_time_add(now_of(follow), BOOKMARK_EVERY);
     return HF_ERR_OK;
 }
@@ -61,13 +62,14 @@ enum hf_err follow_bookmark(struct follow *follow, bool remove,
 static enum hf_err look(const struct follow *follow,
                         struct hf_epoch_info *store, struct hf_error *error)
 {
-    struct hf_request request = {.kind = HF_REQUEST_EPOCH_SHOW, .now = true};
+    struct hf_request request = {.kind = HF_REQUEST_EPOCH_SHOW,
+                                 .in.epoch_show.skip_leases = true};
     struct follow_ends *ends = follow->ends;
     enum hf_err err;
 
     memcpy(request.cluster, follow->cluster, sizeof(request.cluster));
     err = hf_ask(ends->sys, ends->transport, &request, error);
-    *store = request.epoch;
+    *store = request.out.epoch;
     if (!err && !store->exists)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the store %s has not been used yet",
@@ -86,27 +88,28 @@ static enum hf_err watch(struct follow *follow, struct hf_request *request,
     bool is_file = ends->transport->is_file;
 
     memcpy(request->cluster, follow->cluster, sizeof(request->cluster));
-    request->after = follow->place.after;
-    request->skip = follow->place.skip;
-    request->until = follow->place.target;
-    request->most = BATCH;
+    request->in.watch.after = follow->place.after;
+    request->in.watch.skip = follow->place.skip;
+    request->in.watch.until = follow->place.target;
+    request->in.watch.most = BATCH;
     hf_call_begin(ends->sys, ends->transport, request);
     if (!hf_call_wait(ends->sys, ends->transport, request,
-                     hf_time_add(now_of(follow),
-                                 is_file ? hf_span_ms(0) : SILENCE_MAX))) {
+                      hf_time_add(now_of(follow),
+                                  is_file ? hf_span_ms(0) : SILENCE_MAX))) {
         hf_call_cancel(ends->sys, ends->transport, request);
         hf_request_clear(request);
         /* The embedded store answers at once if it has changes. An arbiter is
          * silent if the last revisions were made by other users of its etcd;
          * the bookmark makes one that it sees. */
-        request->revision = is_file ? request->until : request->after;
+        request->out.watch.revision =
+            is_file ? request->in.watch.until : request->in.watch.after;
         return follow_bookmark(follow, false, error);
     }
     if (request->answer == HF_ANSWER_FAILED) {
         *error = request->error;
         return error->code;
     }
-    if (request->event_count > BATCH)
+    if (request->out.watch.event_count > BATCH)
         return hf_error_set(
             error, HF_ERR_UNAVAILABLE,
             "the arbiter sends more changes than were asked for");
@@ -251,14 +254,15 @@ static void add_answer(struct follow *follow, const struct hf_epoch_info *store,
 {
     struct follow_place *place = &follow->place;
 
-    for (size_t i = 0; i < answer->event_count; i++)
-        add_change(follow, store, &answer->events[i]);
-    if (answer->more ||
-        (!answer->event_count && answer->revision < place->target))
+    for (size_t i = 0; i < answer->out.watch.event_count; i++)
+        add_change(follow, store, &answer->out.watch.events[i]);
+    if (answer->out.watch.more || (!answer->out.watch.event_count &&
+                                   answer->out.watch.revision < place->target))
         return;
-    add_start(follow, answer->revision >= store->revision ? store->epoch : 0,
+    add_start(follow,
+              answer->out.watch.revision >= store->revision ? store->epoch : 0,
               wall_ms_of(follow));
-    place->after = answer->revision;
+    place->after = answer->out.watch.revision;
     place->skip = 0;
     add_epoch(follow, store);
     if (place->after >= place->target &&
@@ -301,18 +305,19 @@ static enum hf_err gather(struct follow *follow, struct hf_epoch_info *store,
 
     /* The second look shows that no restore came in between. */
     if (place->after >= place->target)
-        request->revision = place->after;
+        request->out.watch.revision = place->after;
     else if (watch(follow, request, error) || look(follow, store, error))
         return error->code;
     if (store->epoch != epoch ||
         strcmp(store->store_id, place->last.lineage) != 0)
         return HF_ERR_OK;
-    if (!request->missed)
+    if (!request->out.watch.missed)
         add_answer(follow, store, request);
-    else if (request->compacted > place->after)
+    else if (request->out.watch.compacted > place->after)
         jump(place,
-             request->compacted >= store->revision ? epoch : place->epoch,
-             request->compacted, "compacted");
+             request->out.watch.compacted >= store->revision ? epoch
+                                                             : place->epoch,
+             request->out.watch.compacted, "compacted");
     return HF_ERR_OK;
 }
 

@@ -29,8 +29,8 @@ struct follow_place {
     const char *gap; /* the cause of one that has no row yet */
     uint64_t target; /* the store's revision at `target_at`; 0: none */
     struct hf_time target_at;
-    int64_t target_ms; /* the same time on the wall clock */
-    int64_t min_hold_ms;  /* the next change was not before this; or 0 */
+    int64_t target_ms;   /* the same time on the wall clock */
+    int64_t min_hold_ms; /* the next change was not before this; or 0 */
     struct hf_time checkpoint_at; /* not before */
     struct hf_time bookmark_at;   /* not before; 0: none was set */
     uint64_t bookmark;

@@ -28,7 +28,7 @@ struct reading {
     uint32_t skipped;    /* changes of that revision, which may have more */
     const char *gap;     /* the row that is due before the store's next one */
     bool is_restore_due; /* its gap lies ahead in the store's changes */
-    int64_t min_hold_ms;    /* see hf_audit_row_narrow */
+    int64_t min_hold_ms; /* see hf_audit_row_narrow */
 };
 
 static enum hf_err give_fact(struct source *source, const char *change,
@@ -159,7 +159,7 @@ static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
 static enum hf_err give_gaps(struct reading *reading, uint64_t revision,
                              int64_t time_ms, struct hf_error *error)
 {
-    const struct hf_epoch_info *store = &reading->epoch.epoch;
+    const struct hf_epoch_info *store = &reading->epoch.out.epoch;
     struct hf_audit_row row = {.at.epoch = store->restored_epoch,
                                .change = "missed",
                                .cause = "restored",
@@ -179,8 +179,7 @@ static enum hf_err give_gaps(struct reading *reading, uint64_t revision,
 }
 
 static struct hf_audit_row row_of(const struct reading *reading,
-                                  const struct hf_event *event,
-                                  int64_t seen_ms)
+                                  const struct hf_event *event, int64_t seen_ms)
 {
     struct hf_audit_row row;
 
@@ -196,30 +195,30 @@ static bool is_grant(const struct hf_event *event)
 }
 
 static enum hf_err give_events(struct reading *reading,
-                                const struct hf_request *watch,
-                                struct hf_error *error)
+                               const struct hf_request *watch,
+                               struct hf_error *error)
 {
     size_t timed = 0;
 
-    for (size_t i = 0; i < watch->event_count; i++) {
-        const struct hf_event *event = &watch->events[i];
+    for (size_t i = 0; i < watch->out.watch.event_count; i++) {
+        const struct hf_event *event = &watch->out.watch.events[i];
         /* Whatever the store has reported is over by "now". */
         int64_t seen_ms = reading->now_ms - 1;
         struct hf_audit_row row;
 
-        if (event->revision > watch->until)
+        if (event->revision > watch->in.watch.until)
             break;
         if (event->revision == reading->seam.revision &&
             reading->skipped++ <= reading->seam.index)
             continue;
         /* etcd has no time for an expiry, but it was before what follows. */
-        while (timed < watch->event_count &&
-               (timed <= i || !is_grant(&watch->events[timed])))
+        while (timed < watch->out.watch.event_count &&
+               (timed <= i || !is_grant(&watch->out.watch.events[timed])))
             timed++;
         if (event->wall_ms || is_grant(event))
             seen_ms = 0;
-        else if (timed < watch->event_count)
-            seen_ms = watch->events[timed].info.who.since_wall_ms;
+        else if (timed < watch->out.watch.event_count)
+            seen_ms = watch->out.watch.events[timed].info.who.since_wall_ms;
         row = row_of(reading, event, seen_ms);
         if (!reading->transport->is_file)
             hf_audit_row_narrow(event, &reading->min_hold_ms, &row);
@@ -235,20 +234,21 @@ static enum hf_err read_changes(struct reading *reading, bool *is_complete,
 {
     struct hf_transport *transport = reading->transport;
     struct hf_request watch = {.kind = HF_REQUEST_WATCH,
-                               .after = reading->seam.revision,
-                               .until = reading->epoch.epoch.store_revision};
+                               .in.watch.after = reading->seam.revision,
+                               .in.watch.until =
+                                   reading->epoch.out.epoch.store_revision};
     /* The embedded store answers at once as long as it has changes. */
     struct hf_span quiet = hf_span_ms(transport->is_file ? 0 : QUIET_MS);
     struct hf_sys *sys = reading->sys;
     enum hf_err err = HF_ERR_OK;
 
     memcpy(watch.cluster, reading->epoch.cluster, sizeof(watch.cluster));
-    watch.most = hf_call_page_size(transport);
-    watch.after -= reading->seam.epoch && watch.after;
-    while (!err && watch.after < watch.until) {
+    watch.in.watch.most = hf_call_page_size(transport);
+    watch.in.watch.after -= reading->seam.epoch && watch.in.watch.after;
+    while (!err && watch.in.watch.after < watch.in.watch.until) {
         hf_call_begin(sys, transport, &watch);
         if (!hf_call_wait(sys, transport, &watch,
-                         hf_time_add(sys->steady(sys), quiet))) {
+                          hf_time_add(sys->steady(sys), quiet))) {
             hf_call_cancel(sys, transport, &watch);
             hf_request_clear(&watch);
             break;
@@ -257,20 +257,22 @@ static enum hf_err read_changes(struct reading *reading, bool *is_complete,
             err = hf_error_set(error, watch.error.code, "%s", watch.error.text);
         else
             err = give_events(reading, &watch, error);
-        if (watch.missed && watch.compacted > reading->seam.revision &&
-            !reading->gap)
+        if (watch.out.watch.missed &&
+            watch.out.watch.compacted > reading->seam.revision && !reading->gap)
             reading->gap = "missed";
-        if (watch.missed && watch.compacted > reading->epoch.epoch.revision)
+        if (watch.out.watch.missed &&
+            watch.out.watch.compacted > reading->epoch.out.epoch.revision)
             reading->is_restore_due = false;
         hf_call_next_page(&watch);
         hf_request_clear(&watch);
     }
-    *is_complete = transport->is_file || watch.after >= watch.until;
+    *is_complete =
+        transport->is_file || watch.in.watch.after >= watch.in.watch.until;
     if (!err && !*is_complete)
         fprintf(stderr,
                 "lockaudit: the arbiter has not reported revisions %" PRIu64
                 " to %" PRIu64 "\n",
-                watch.after + 1, watch.until);
+                watch.in.watch.after + 1, watch.in.watch.until);
     return err ? err : give_gaps(reading, UINT64_MAX, reading->now_ms, error);
 }
 
@@ -300,11 +302,11 @@ static enum hf_err read_store(struct reading *reading, struct hf_error *error)
 
     /* A sealed store may have lost its last changes. */
     if (err || !is_complete || !reading->source->asked_ms ||
-        reading->epoch.epoch.sealed)
+        reading->epoch.out.epoch.sealed)
         return err;
-    for (size_t i = 0; !err && i < list->info_count; i++)
-        err = give_current(reading, &list->infos[i], error);
-    if (err || list->more)
+    for (size_t i = 0; !err && i < list->out.records.info_count; i++)
+        err = give_current(reading, &list->out.records.infos[i], error);
+    if (err || list->out.records.more)
         return err;
     return give_fact(reading->source, "present", &reading->seam,
                      reading->now_ms - 1, error);
@@ -334,7 +336,7 @@ static enum hf_err find_key(struct reading *reading, struct hf_error *error)
 /* Lists and watches silently leave out the keys that we may not see. */
 static bool is_hidden(struct reading *reading, struct hf_error *error)
 {
-    struct hf_request show = {.kind = HF_REQUEST_SHOW, .limit = 1};
+    struct hf_request show = {.kind = HF_REQUEST_SHOW, .in.list.limit = 1};
     enum hf_err err;
 
     if (reading->transport->is_file || !reading->source->is_whole)
@@ -352,17 +354,17 @@ static enum hf_err ask_store(struct reading *reading, struct hf_error *error)
     struct hf_request *list = &reading->list;
 
     reading->epoch.kind = HF_REQUEST_EPOCH_SHOW;
-    reading->epoch.now = true;
+    reading->epoch.in.epoch_show.skip_leases = true;
     reading->epoch.whole = reading->source->is_whole;
     memcpy(reading->epoch.key, reading->source->key, HF_KEY_SIZE);
     list->kind = HF_REQUEST_LIST;
-    list->limit = HF_STORE_LIST_MAX;
+    list->in.list.limit = HF_STORE_LIST_MAX;
     memcpy(list->key, reading->source->key, HF_KEY_SIZE);
     memcpy(list->cluster, reading->epoch.cluster, sizeof(list->cluster));
     if (is_hidden(reading, error) ||
         hf_ask(reading->sys, reading->transport, &reading->epoch, error))
         return error->code;
-    if (!reading->source->asked_ms || reading->epoch.epoch.sealed)
+    if (!reading->source->asked_ms || reading->epoch.out.epoch.sealed)
         return HF_ERR_OK;
     return hf_ask(reading->sys, reading->transport, list, error);
 }
@@ -372,7 +374,7 @@ static enum hf_err read_both(struct lockaudit *audit, struct reading *reading,
 {
     const struct hf_open_options options = {.store = audit->store,
                                             .read_only = true};
-    const struct hf_epoch_info *epoch = &reading->epoch.epoch;
+    const struct hf_epoch_info *epoch = &reading->epoch.out.epoch;
     struct hf_error away;
     enum hf_err err =
         hf_open(reading->sys, &options, &reading->transport, &away);

@@ -66,9 +66,9 @@ static enum hf_err find_clusters(struct tail *tail, struct hf_error *error)
     if (tail->audit->cluster || !hf_time_reached(tail->map_at, now_of(tail)))
         return HF_ERR_OK;
     err = hf_ask(tail->ends.sys, tail->ends.transport, &request, error);
-    if (!err && request.map_count &&
-        strcmp(tail->clusters, request.maps->config.clusters) != 0)
-        set_clusters(tail, request.maps->config.clusters);
+    if (!err && request.out.maps.count &&
+        strcmp(tail->clusters, request.out.maps.items->config.clusters) != 0)
+        set_clusters(tail, request.out.maps.items->config.clusters);
     hf_request_clear(&request);
     /* USAGE: this kind of store has no map. */
     if (err && err != HF_ERR_USAGE && !tail->map_at.ns)

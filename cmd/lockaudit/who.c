@@ -58,9 +58,10 @@ static void add_span(const struct question *question,
         (void)hf_buf_printf(out, "  since  %s\n",
                             hf_local_time_print(span->since_ms).text);
     if (span->end[0])
-        (void)hf_buf_printf(
-            out, "  until  %s%s (%s)\n", hf_local_time_print(span->until_ms).text,
-            span->is_bound ? " or earlier" : "", words_of_end(span).text);
+        (void)hf_buf_printf(out, "  until  %s%s (%s)\n",
+                            hf_local_time_print(span->until_ms).text,
+                            span->is_bound ? " or earlier" : "",
+                            words_of_end(span).text);
     else
         (void)hf_buf_printf(
             out, "  until  %s\n",
@@ -77,7 +78,8 @@ static void add_text(const struct question *question, enum verdict verdict,
 {
     const struct hf_spans *spans = &question->spans;
     const char *key = question->source.key;
-    struct hf_local_time_text first = hf_local_time_print(spans->window.first_ms);
+    struct hf_local_time_text first =
+        hf_local_time_print(spans->window.first_ms);
     struct hf_local_time_text last = hf_local_time_print(spans->window.last_ms);
 
     (void)hf_escape_add(out, key, strlen(key));

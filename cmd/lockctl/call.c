@@ -61,8 +61,8 @@ void lockctl_close(struct lockctl *ctl)
 /* An arbiter knows only leases. Of jobs on this host, we can see more. */
 static void look_at_processes(struct hf_request *request)
 {
-    for (size_t i = 0; i < request->info_count; i++) {
-        struct hf_hold_info *info = &request->infos[i];
+    for (size_t i = 0; i < request->out.records.info_count; i++) {
+        struct hf_hold_info *info = &request->out.records.infos[i];
         struct process_tree tree;
 
         if (info->kind == HF_MIN_HOLD)
@@ -81,7 +81,7 @@ void lockctl_address(const struct lockctl *ctl, struct hf_request *request)
 }
 
 enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
-                        struct hf_error *error)
+                         struct hf_error *error)
 {
     enum hf_err err;
 

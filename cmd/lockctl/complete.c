@@ -7,8 +7,8 @@
 #include <string.h>
 
 #include "cmd/lockctl/class/text.h"
-#include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/list.h"
 
 static bool begins_with(const char *text, const char *prefix)
 {

@@ -5,11 +5,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "cli/table.h"
 #include "client/config.h"
 #include "client/open.h"
 #include "client/remote_rules.h"
 #include "cmd/lockctl/class/text.h"
-#include "src/cli/table.h"
 
 static const struct table_column columns[] = {{.title = "SETTING"},
                                               {.title = "VALUE"},

@@ -11,8 +11,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "cli/opts.h"
 #include "base/sys.h"
+#include "cli/opts.h"
 #include "client/transport.h"
 
 struct lockctl_options {
@@ -92,7 +92,7 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
 void lockctl_close(struct lockctl *ctl);
 /* hf_ask (client/call.h). Notes about repairs go to standard error. */
 enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
-                        struct hf_error *error);
+                         struct hf_error *error);
 /* Address the request to the cluster of --cluster. lockctl_call does that
  * itself. */
 void lockctl_address(const struct lockctl *ctl, struct hf_request *request);

@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "client/open.h"
-#include "cmd/lockctl/locks/acquire.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/acquire.h"
 
 /* Enough for 3,072 records with long texts, in JSON. */
 enum { OUT_LIMIT = 16 << 20 };

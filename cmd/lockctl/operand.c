@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "api/request.h"
 #include "client/command_key.h"
 #include "client/open.h"
-#include "api/request.h"
 
 /* The key that lockrun gives to the command at `path`. */
 static enum hf_err key_of_command(struct lockctl *ctl, const char *path,

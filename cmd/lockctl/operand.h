@@ -10,8 +10,8 @@
 
 #include <stdbool.h>
 
-#include "cmd/lockctl/lockctl.h"
 #include "api/key.h"
+#include "cmd/lockctl/lockctl.h"
 
 /* KEY: one key. Errors: USAGE. */
 enum hf_err operand_key(struct lockctl *ctl, const char *operand,

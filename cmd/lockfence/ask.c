@@ -11,8 +11,8 @@
 static void note_holder(const struct hf_request *show,
                         struct ask_answer *answer)
 {
-    for (size_t i = 0; i < show->info_count; i++) {
-        const struct hf_hold_info *info = &show->infos[i];
+    for (size_t i = 0; i < show->out.records.info_count; i++) {
+        const struct hf_hold_info *info = &show->out.records.infos[i];
 
         if (info->kind == HF_WAITER || info->token <= answer->token)
             continue;
@@ -37,9 +37,9 @@ static enum hf_err ask_both(struct hf_sys *sys, struct hf_transport *transport,
     if (!err)
         err = hf_ask(sys, transport, &epoch, error);
     /* Without an epoch record, no token was ever issued. */
-    if (!err && epoch.epoch.exists)
-        answer->issued =
-            (uint64_t)epoch.epoch.epoch << 48 | epoch.epoch.store_revision;
+    if (!err && epoch.out.epoch.exists)
+        answer->issued = (uint64_t)epoch.out.epoch.epoch << 48 |
+                         epoch.out.epoch.store_revision;
     hf_request_clear(&show);
     hf_request_clear(&epoch);
     return err;

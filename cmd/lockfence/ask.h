@@ -11,9 +11,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "api/request.h"
 #include "base/err.h"
 #include "base/sys.h"
-#include "api/request.h"
 
 struct ask_answer {
     bool is_held;

@@ -191,8 +191,8 @@ enum hf_err command_filter(const struct lockfence_run *run)
         return err;
     hf_buf_init(&filter.in, LINE_BYTES_MAX + CHUNK_BYTES);
     hf_buf_init(&filter.out, LINE_BYTES_MAX + CHUNK_BYTES);
-    err = hf_fence_path_find(&filter.place, run->sys,
-                              run->options->filter.mark, run->error);
+    err = hf_fence_path_find(&filter.place, run->sys, run->options->filter.mark,
+                             run->error);
     if (!err)
         err = hf_fence_path_is_local(&filter.place, run->sys, run->error);
     if (!err)

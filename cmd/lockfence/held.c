@@ -13,9 +13,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "api/token.h"
 #include "client/state_file.h"
 #include "cmd/lockfence/commands.h"
-#include "api/token.h"
 
 enum { HELD = 0, NOT_HELD = 1, CANNOT_TELL = 2 };
 

@@ -11,9 +11,9 @@
 
 #include "base/duration.h"
 #include "base/proc.h"
-#include "client/call.h"
 #include "cli/date.h"
 #include "cli/user.h"
+#include "client/call.h"
 
 static const char *const relations[] = {
     [HF_HOLD] = "is held by",
@@ -114,7 +114,7 @@ void busy_show(const struct hf_open_options *store, const char *key,
     struct hf_open_options looking = *store;
     struct hf_transport *transport;
 
-    *request = (struct hf_request){.kind = HF_REQUEST_SHOW, .limit = 1};
+    *request = (struct hf_request){.kind = HF_REQUEST_SHOW, .in.list.limit = 1};
     looking.read_only = true;
     if (hf_open(sys, &looking, &transport, NULL))
         return;
@@ -129,11 +129,11 @@ void busy_look(const struct hf_open_options *store, const char *key,
     struct hf_request request;
 
     busy_show(store, key, sys, &request);
-    for (size_t i = 0; i < request.info_count; i++) {
-        if (request.infos[i].kind == info->kind &&
-            memcmp(request.infos[i].who.grant, info->who.grant,
+    for (size_t i = 0; i < request.out.records.info_count; i++) {
+        if (request.out.records.infos[i].kind == info->kind &&
+            memcmp(request.out.records.infos[i].who.grant, info->who.grant,
                    sizeof(info->who.grant)) == 0)
-            *info = request.infos[i];
+            *info = request.out.records.infos[i];
     }
     hf_request_clear(&request);
 }

@@ -6,11 +6,11 @@
 #ifndef LOCKRUN_BUSY_H
 #define LOCKRUN_BUSY_H
 
+#include "api/request.h"
 #include "base/buf.h"
 #include "base/sys.h"
 #include "base/time.h"
 #include "client/open.h"
-#include "api/request.h"
 
 /* Longer descriptions are truncated. */
 enum { BUSY_BYTES_MAX = 1500 };

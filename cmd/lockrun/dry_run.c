@@ -180,9 +180,10 @@ static enum hf_err add_holder(struct hf_transport *transport, const char *key,
     err = hf_ask(sys, transport, &show, error);
     if (!err) {
         hf_buf_init(&text, BUSY_BYTES_MAX);
-        if (show.info_count > 0 && !busy_is_over(&show.infos[0])) {
+        if (show.out.records.info_count > 0 &&
+            !busy_is_over(&show.out.records.infos[0])) {
             (void)hf_buf_add_str(&text, "the key ");
-            busy_describe(&show.infos[0], sys, &text);
+            busy_describe(&show.out.records.infos[0], sys, &text);
         }
         (void)hf_buf_add_str(out, "now      ");
         add_escaped(out, text.data ? text.data : "free");
@@ -203,14 +204,15 @@ static enum hf_err add_freezes(struct hf_transport *transport, const char *key,
 
     memcpy(list.key, key, sizeof(list.key));
     err = hf_ask(sys, transport, &list, error);
-    for (size_t i = 0; i < list.freeze_count; i++) {
-        struct hf_wall until = {hf_span_ms(list.freezes[i].until_wall_ms).ns};
+    for (size_t i = 0; i < list.out.freezes.count; i++) {
+        struct hf_wall until = {
+            hf_span_ms(list.out.freezes.items[i].until_wall_ms).ns};
 
         (void)hf_buf_printf(out, "frozen   until %s by ",
                             hf_utc_print(until, 0).text);
-        add_escaped(out, list.freezes[i].by);
+        add_escaped(out, list.out.freezes.items[i].by);
         (void)hf_buf_add_str(out, ": ");
-        add_escaped(out, list.freezes[i].why);
+        add_escaped(out, list.out.freezes.items[i].why);
         (void)hf_buf_add_str(out, "\n");
     }
     hf_request_clear(&list);
@@ -231,23 +233,23 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
            strlen(options->class_name) + 1);
     err = hf_ask(sys, transport, &describe, error);
     if (!err)
-        err = limits_judge(options, &describe.rules, error);
+        err = limits_judge(options, &describe.out.rules, error);
     if (!err)
-        err = limits_judge_cron(options, &describe.rules, transport->is_file,
-                                error);
+        err = limits_judge_cron(options, &describe.out.rules,
+                                transport->is_file, error);
     if (!err)
-        err = naming_key(options, program, &describe.rules, key, error);
+        err = naming_key(options, program, &describe.out.rules, key, error);
     if (!err) {
-        add_class(options, &describe.rules, out);
+        add_class(options, &describe.out.rules, out);
         add_mode(options, out);
-        add_times(options, &describe.rules, out);
+        add_times(options, &describe.out.rules, out);
         (void)hf_buf_printf(out, "key      %s\nstore    ", key);
         add_escaped(out, transport->place);
         if (name.from)
             (void)hf_buf_printf(out, ", named by %s", name.from);
         (void)hf_buf_add_str(out, "\n");
-        err = limits_slots(options, &describe.rules)
-                  ? add_slots(transport, key, sys, options, &describe.rules,
+        err = limits_slots(options, &describe.out.rules)
+                  ? add_slots(transport, key, sys, options, &describe.out.rules,
                               out, error)
                   : add_holder(transport, key, sys, options, out, error);
     }

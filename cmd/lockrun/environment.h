@@ -9,9 +9,9 @@
 
 #include <stdint.h>
 
+#include "api/request.h"
 #include "base/buf.h"
 #include "base/err.h"
-#include "api/request.h"
 
 /* Only for hooks. */
 struct environment_event {

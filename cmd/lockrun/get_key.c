@@ -125,10 +125,10 @@ static bool holder_went(struct run *run)
     struct hf_hold_info holder;
 
     /* An arbiter cannot see that a holder is dead. */
-    if (run->has_seen_dying || busy->info_count == 0 ||
+    if (run->has_seen_dying || busy->out.acquire.blockers.info_count == 0 ||
         !hf_session_is_local(run->session))
         return false;
-    holder = busy->infos[0];
+    holder = busy->out.acquire.blockers.infos[0];
     while (busy_is_dying(&holder) && !hf_time_reached(limit, run->now)) {
         busy_look(&run->store, run->key, run->sys, &holder);
         if (holder.lease_known && holder.proof == HF_PROOF_DEAD)
@@ -150,7 +150,9 @@ static int tell_busy(struct run *run)
     const struct hf_request *busy = hf_session_busy(run->session);
     const struct lockrun_options *options = run->options;
     const char *store = hf_store_name(options->store).text;
-    struct hf_hold_info *holder = busy->info_count > 0 ? &busy->infos[0] : NULL;
+    struct hf_hold_info *holder = busy->out.acquire.blockers.info_count > 0
+                                      ? &busy->out.acquire.blockers.infos[0]
+                                      : NULL;
     struct hf_hold_info outer;
     struct hf_buf text;
     const char *what;
@@ -172,14 +174,16 @@ static int tell_busy(struct run *run)
         (void)hf_buf_add_str(&text, "is taken");
     }
     /* Without waiting there is no place in the queue. */
-    if (busy->waiting > 0 && has_waited(run) && busy->place == 1)
+    if (busy->out.acquire.blockers.waiting > 0 && has_waited(run) &&
+        busy->out.acquire.position == 1)
         (void)hf_buf_add_str(&text, "; gave up waiting (next in line)");
-    else if (busy->waiting > 0 && has_waited(run))
+    else if (busy->out.acquire.blockers.waiting > 0 && has_waited(run))
         (void)hf_buf_printf(&text, "; gave up waiting (number %llu in line)",
-                            (unsigned long long)busy->place);
-    else if (busy->waiting > 0)
-        (void)hf_buf_printf(&text, "; %llu waiting",
-                            (unsigned long long)busy->waiting);
+                            (unsigned long long)busy->out.acquire.position);
+    else if (busy->out.acquire.blockers.waiting > 0)
+        (void)hf_buf_printf(
+            &text, "; %llu waiting",
+            (unsigned long long)busy->out.acquire.blockers.waiting);
 
     what = text.data ? text.data : run->key;
     run_set_reason(run, what);
@@ -219,9 +223,12 @@ static void tell_waiting(const struct run *run)
     const struct hf_request *busy = hf_session_busy(run->session);
 
     say_step(&run->say, "waiting for %s", run->key);
-    if (busy->info_count > 0 || busy->waiting > 0)
+    if (busy->out.acquire.blockers.info_count > 0 ||
+        busy->out.acquire.blockers.waiting > 0)
         run_event_busy(run, EVENT_WAITING,
-                       busy->info_count > 0 ? &busy->infos[0] : NULL);
+                       busy->out.acquire.blockers.info_count > 0
+                           ? &busy->out.acquire.blockers.infos[0]
+                           : NULL);
 }
 
 /* Called whenever nothing has happened; acts when waiting has begun. Returns 0,
@@ -234,8 +241,9 @@ static int look_at_holder(struct run *run)
     if (run->knows_holder || run->slots.is_choosing)
         return 0;
     /* So far we only wait for the answer of an arbiter. */
-    if (!hf_session_is_local(run->session) && !busy->info_count &&
-        !busy->waiting)
+    if (!hf_session_is_local(run->session) &&
+        !busy->out.acquire.blockers.info_count &&
+        !busy->out.acquire.blockers.waiting)
         return 0;
     run->knows_holder = true;
     /* Are we about to wait for the lockrun that runs us? */

@@ -2,8 +2,8 @@
 /*
  * The job: the command and all its descendants, until the last one has exited.
  * Forwards signals, reports the command's exit, ends the job on request, and
- * reports processes that do not end. Knows nothing of leases; supervise.c, which
- * calls it, does.
+ * reports processes that do not end. Knows nothing of leases; supervise.c,
+ * which calls it, does.
  */
 #ifndef LOCKRUN_JOB_H
 #define LOCKRUN_JOB_H
@@ -15,10 +15,10 @@
 #include "cmd/lockrun/leftover.h"
 #include "cmd/lockrun/say.h"
 #include "job/guardian.h"
+#include "job/signal_sentinel.h"
 #include "job/signals.h"
 #include "job/spawn.h"
 #include "job/tree.h"
-#include "job/signal_sentinel.h"
 
 /* A signal that was perhaps sent to every process of the job. */
 enum { HELD_KINDS = 7 };
@@ -58,8 +58,8 @@ struct job {
     struct held held[HELD_KINDS];
     struct sentinel sentinel;
     struct hf_time sentinel_at; /* when to start it */
-    int passed_on;             /* the last signal forwarded to the command */
-    bool was_told_to_end;      /* SIGTERM or SIGINT was forwarded */
+    int passed_on;              /* the last signal forwarded to the command */
+    bool was_told_to_end;       /* SIGTERM or SIGINT was forwarded */
     bool told_group; /* the last signal went to our whole process group */
 
     bool is_stopped;             /* the command, by job control */

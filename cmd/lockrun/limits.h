@@ -7,9 +7,9 @@
 #ifndef LOCKRUN_LIMITS_H
 #define LOCKRUN_LIMITS_H
 
+#include "api/request.h"
 #include "base/err.h"
 #include "cmd/lockrun/options.h"
-#include "api/request.h"
 
 /* The TTL of the lease to request. */
 struct hf_span limits_ttl(const struct lockrun_options *options,

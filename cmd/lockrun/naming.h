@@ -6,8 +6,8 @@
 #ifndef LOCKRUN_NAMING_H
 #define LOCKRUN_NAMING_H
 
-#include "cmd/lockrun/options.h"
 #include "api/request.h"
+#include "cmd/lockrun/options.h"
 #include "job/program.h"
 
 /*

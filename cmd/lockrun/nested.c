@@ -98,9 +98,9 @@ static char *const *outer_environment(struct run *run,
 
 const struct hf_hold_info *nested_among(const struct hf_request *who)
 {
-    for (size_t i = 0; i < who->info_count; i++) {
-        if (is_outer(&who->infos[i]))
-            return &who->infos[i];
+    for (size_t i = 0; i < who->out.records.info_count; i++) {
+        if (is_outer(&who->out.records.infos[i]))
+            return &who->out.records.infos[i];
     }
     return NULL;
 }
@@ -109,9 +109,9 @@ bool nested_find(const struct run *run, struct hf_hold_info *outer)
 {
     const struct hf_request *busy = hf_session_busy(run->session);
 
-    if (busy->info_count == 0)
+    if (busy->out.acquire.blockers.info_count == 0)
         return false;
-    *outer = busy->infos[0];
+    *outer = busy->out.acquire.blockers.infos[0];
     if (is_outer(outer))
         return true;
     /* The key is shared, and the store named only the first holder: check

@@ -17,10 +17,10 @@ static enum hf_err find_key(struct run *run, struct hf_error *error)
              run->options->class_name);
     err = hf_ask(run->sys, run->transport, &request, error);
     if (!err)
-        err = naming_key(run->options, &run->program, &request.rules, run->key,
-                         error);
+        err = naming_key(run->options, &run->program, &request.out.rules,
+                         run->key, error);
     /* Runs with slots are listed by slot, and never under the key itself. */
-    if (!err && limits_slots(run->options, &request.rules)) {
+    if (!err && limits_slots(run->options, &request.out.rules)) {
         size_t size = strlen(run->key);
 
         snprintf(run->key + size, sizeof(run->key) - size, HF_KEY_SLOT "1");
@@ -32,8 +32,9 @@ static enum hf_err find_key(struct run *run, struct hf_error *error)
 void run_record_not_started(struct run *run, int status)
 {
     struct hf_request request = {.kind = HF_REQUEST_NOT_STARTED,
-                                 .mode = (enum hf_mode)run->options->mode,
-                                 .result.status = (uint32_t)status};
+                                 .in.acquire.mode =
+                                     (enum hf_mode)run->options->mode,
+                                 .in.acquire.status = (uint32_t)status};
     /* A shell line or a variable in place of a command may have a password. */
     bool is_private = strpbrk(run->program.name, " \t\n=") != NULL;
     struct hf_error error;
@@ -43,11 +44,12 @@ void run_record_not_started(struct run *run, int status)
         return;
     snprintf(request.class_name, sizeof(request.class_name), "%s",
              run->options->class_name);
-    (void)run->sys->random(run->sys, request.grant, sizeof(request.grant));
-    naming_holder(run->options, &run->program, &request.holder);
+    (void)run->sys->random(run->sys, request.in.acquire.grant,
+                           sizeof(request.in.acquire.grant));
+    naming_holder(run->options, &run->program, &request.in.acquire.holder);
     if (is_private)
-        snprintf(request.holder.program, sizeof(request.holder.program),
-                 "(not shown)");
+        snprintf(request.in.acquire.holder.program,
+                 sizeof(request.in.acquire.holder.program), "(not shown)");
     err = hf_open(run->sys, &run->store, &run->transport, &error);
     if (!err)
         err = find_key(run, &error);

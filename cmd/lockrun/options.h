@@ -9,11 +9,11 @@
 
 #include <stdbool.h>
 
+#include "api/request.h"
 #include "base/err.h"
 #include "cli/opts.h"
 #include "client/config.h"
 #include "cmd/lockrun/leftover.h"
-#include "api/request.h"
 
 enum { OUTPUT_DEFAULT, OUTPUT_ON_FAILURE, OUTPUT_ALWAYS };
 enum { LOG_TO_NONE, LOG_TO_JOURNAL, LOG_TO_SYSLOG };

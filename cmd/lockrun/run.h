@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One run of lockrun: acquires the key (get_key.c), runs the job (supervise.c) and
- * releases the key. The session (client/session.h) makes all decisions about
- * the lease, and job.h all about processes; this part connects the two.
+ * One run of lockrun: acquires the key (get_key.c), runs the job (supervise.c)
+ * and releases the key. The session (client/session.h) makes all decisions
+ * about the lease, and job.h all about processes; this part connects the two.
  */
 #ifndef LOCKRUN_RUN_H
 #define LOCKRUN_RUN_H
@@ -13,12 +13,12 @@
 #include "cmd/lockrun/event.h"
 #include "cmd/lockrun/hook.h"
 #include "cmd/lockrun/job.h"
-#include "cmd/lockrun/state_writer.h"
 #include "cmd/lockrun/oom.h"
 #include "cmd/lockrun/options.h"
 #include "cmd/lockrun/output.h"
 #include "cmd/lockrun/say.h"
 #include "cmd/lockrun/slots.h"
+#include "cmd/lockrun/state_writer.h"
 #include "cmd/lockrun/watch.h"
 #include "job/program.h"
 #include "job/signals.h"
@@ -95,7 +95,8 @@ void run_record_not_started(struct run *run, int status);
 /* Runs the job under the key, and releases the key. Returns the exit status. */
 int run_job(struct run *run);
 
-/* ---- for get_key.c and supervise.c ----------------------------------------- */
+/* ---- for get_key.c and supervise.c -----------------------------------------
+ */
 
 enum { STATUS_MAX_RUN = 124, STATUS_SIGNAL = 128 };
 

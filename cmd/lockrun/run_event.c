@@ -40,9 +40,9 @@ void run_event_busy(const struct run *run, enum event_kind kind,
         return;
     hf_json_text(&event.json, "mode", hf_mode_names[run->options->mode]);
     hf_json_text(&event.json, "class", run->rules.name);
-    if (busy->waiting > 0) {
-        hf_json_u64(&event.json, "place", busy->place);
-        hf_json_u64(&event.json, "waiting", busy->waiting);
+    if (busy->out.acquire.blockers.waiting > 0) {
+        hf_json_u64(&event.json, "place", busy->out.acquire.position);
+        hf_json_u64(&event.json, "waiting", busy->out.acquire.blockers.waiting);
     }
     if (holder)
         add_holder(&event.json, holder);

@@ -44,28 +44,28 @@ enum hf_err slots_list(const struct slots *slots, struct hf_sys *sys,
     enum hf_err err;
 
     *list = (struct hf_request){.kind = HF_REQUEST_LIST,
-                                .limit = HF_STORE_LIST_MAX};
+                                .in.list.limit = HF_STORE_LIST_MAX};
     snprintf(list->key, sizeof(list->key), "%s" HF_KEY_SLOT, slots->key);
     err = hf_ask(sys, transport, list, error);
-    if (!err && list->more)
+    if (!err && list->out.records.more)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "cannot read all slots of %.200s; see lockctl ls",
                             slots->key);
-    for (size_t i = 0; i < list->info_count; i++) {
-        if (hf_key_slot_of(list->infos[i].key, slots->key))
-            list->infos[kept++] = list->infos[i];
+    for (size_t i = 0; i < list->out.records.info_count; i++) {
+        if (hf_key_slot_of(list->out.records.infos[i].key, slots->key))
+            list->out.records.infos[kept++] = list->out.records.infos[i];
     }
-    list->info_count = kept;
+    list->out.records.info_count = kept;
     return err;
 }
 
 const struct hf_hold_info *slots_holder(const struct hf_request *list,
                                         unsigned slot)
 {
-    for (size_t i = 0; i < list->info_count; i++) {
-        if (hf_key_slot(list->infos[i].key) == slot &&
-            !busy_is_over(&list->infos[i]))
-            return &list->infos[i];
+    for (size_t i = 0; i < list->out.records.info_count; i++) {
+        if (hf_key_slot(list->out.records.infos[i].key) == slot &&
+            !busy_is_over(&list->out.records.infos[i]))
+            return &list->out.records.infos[i];
     }
     return NULL;
 }
@@ -221,7 +221,7 @@ static void wait_for(struct run *run, const struct hf_hold_info *holder)
 /* Even for a free slot we queue, rather than overtake a waiter. */
 static bool must_queue(struct run *run)
 {
-    struct hf_request show = {.kind = HF_REQUEST_SHOW, .limit = 1};
+    struct hf_request show = {.kind = HF_REQUEST_SHOW, .in.list.limit = 1};
     bool is_taken;
 
     if (run->slots.turns[TURN_OF_ALL].session)
@@ -230,8 +230,8 @@ static bool must_queue(struct run *run)
         return true;
     snprintf(show.key, sizeof(show.key), "%s" HF_KEY_SLOT_QUEUE,
              run->slots.key);
-    is_taken =
-        hf_ask(run->sys, run->transport, &show, NULL) || show.info_count > 0;
+    is_taken = hf_ask(run->sys, run->transport, &show, NULL) ||
+               show.out.records.info_count > 0;
     hf_request_clear(&show);
     run_turn(run);
     return is_taken;
@@ -244,8 +244,9 @@ static const struct hf_hold_info *of_this_host(const struct slots *slots,
 {
     const struct hf_hold_info *found = NULL;
 
-    for (size_t i = 0; slots->is_one_per_host && i < list->info_count; i++) {
-        const struct hf_hold_info *info = &list->infos[i];
+    for (size_t i = 0;
+         slots->is_one_per_host && i < list->out.records.info_count; i++) {
+        const struct hf_hold_info *info = &list->out.records.infos[i];
 
         if (info->kind == HF_WAITER || strcmp(info->who.host, slots->host) != 0)
             continue;

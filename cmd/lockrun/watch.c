@@ -27,9 +27,9 @@ struct hf_time watch_wake_at(const struct watch *watch)
 
 static const struct hf_hold_info *holder_of(const struct hf_request *request)
 {
-    for (size_t i = 0; i < request->info_count; i++) {
-        if (request->infos[i].kind != HF_WAITER)
-            return &request->infos[i];
+    for (size_t i = 0; i < request->out.records.info_count; i++) {
+        if (request->out.records.infos[i].kind != HF_WAITER)
+            return &request->out.records.infos[i];
     }
     return NULL;
 }
@@ -49,7 +49,7 @@ void watch_tick(struct watch *watch, const char *key, struct hf_sys *sys,
                 const struct say *say_)
 {
     struct hf_time now = sys->steady(sys);
-    struct hf_request request = {.kind = HF_REQUEST_SHOW, .limit = 1};
+    struct hf_request request = {.kind = HF_REQUEST_SHOW, .in.list.limit = 1};
     const struct hf_hold_info *holder;
 
     if (!watch->transport || !hf_time_reached(watch->next_at, now))

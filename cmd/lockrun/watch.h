@@ -7,10 +7,10 @@
 #ifndef LOCKRUN_WATCH_H
 #define LOCKRUN_WATCH_H
 
+#include "api/request.h"
 #include "base/sys.h"
 #include "client/open.h"
 #include "cmd/lockrun/say.h"
-#include "api/request.h"
 
 struct watch {
     struct hf_transport *transport; /* NULL: --watch is off */

@@ -10,8 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "base/err.h"
 #include "api/key.h"
+#include "base/err.h"
 
 enum {
     HF_CLASS_NAME_SIZE = 65,

@@ -93,25 +93,26 @@ const struct hf_field hf_wire_problem_fields[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
-/* ---- the members of a struct hf_wire_call ------------------------------------ */
+/* ---- the members of a struct hf_request ------------------------------------
+ */
 
-#define CALL(name, member, kind, need)                                         \
-    HF_FIELD_AS(name, struct hf_wire_call, member, kind, need)
+#define MEMBER(name, member, kind, need)                                       \
+    HF_FIELD_AS(name, struct hf_request, member, kind, need)
 
-#define CLASS CALL("class", request.class_name, TEXT, OPTIONAL)
-#define CLUSTER CALL("cluster", request.cluster, TEXT, OPTIONAL)
-#define TTL CALL("ttl_ms", request.ttl_ms, I64, OPTIONAL)
-#define SESSION CALL("session", request.session.id, TEXT, OPTIONAL)
-#define SECRET CALL("secret", request.secret, HEX, OPTIONAL)
-#define UNSURE CALL("unsure", request.session.was_unsure, BOOL, OPTIONAL)
-#define HOLDERS                                                                \
-    HF_FIELD_LIST_AS("holders", struct hf_wire_call, request.infos,                 \
-                     request.info_count, OPTIONAL, info_fields)
-#define WAITING CALL("waiting", request.waiting, U64, OPTIONAL)
+#define CLASS MEMBER("class", class_name, TEXT, OPTIONAL)
+#define CLUSTER MEMBER("cluster", cluster, TEXT, OPTIONAL)
+#define TTL(at) MEMBER("ttl_ms", at.ttl_ms, I64, OPTIONAL)
+#define SESSION MEMBER("session", session.id, TEXT, OPTIONAL)
+#define SECRET MEMBER("secret", secret, HEX, OPTIONAL)
+#define UNSURE MEMBER("unsure", session.was_unsure, BOOL, OPTIONAL)
+#define HOLDERS(at)                                                            \
+    HF_FIELD_LIST_AS("holders", struct hf_request, at.infos, at.info_count,    \
+                     OPTIONAL, info_fields)
+#define WAITING(at) MEMBER("waiting", at.waiting, U64, OPTIONAL)
 #define HOLD                                                                   \
-    CALL("token", hold.token, DECIMAL, OPTIONAL),                              \
-        CALL("grant", hold.grant, HEX, OPTIONAL),                              \
-        HF_FIELD_NAMES_AS("mode", struct hf_wire_call, hold.mode, OPTIONAL,         \
+    MEMBER("token", in.hold.token, DECIMAL, OPTIONAL),                         \
+        MEMBER("grant", in.hold.grant, HEX, OPTIONAL),                         \
+        HF_FIELD_NAMES_AS("mode", struct hf_request, in.hold.mode, OPTIONAL,   \
                           hf_mode_names)
 
 static const struct hf_field nothing[] = {HF_FIELD_END};
@@ -128,20 +129,20 @@ static const struct hf_field nothing[] = {HF_FIELD_END};
 #define JOB_out nothing
 
 static const struct hf_field DESCRIBE_out[] = {
-    CALL("class", request.rules.name, TEXT, ALWAYS),
-    CALL("ttl_min_ms", request.rules.ttl_min_ms, I64, ALWAYS),
-    CALL("ttl_default_ms", request.rules.ttl_default_ms, I64, ALWAYS),
-    CALL("ttl_max_ms", request.rules.ttl_max_ms, I64, ALWAYS),
-    CALL("wait_default_ms", request.rules.wait_default_ms, I64, OPTIONAL),
-    CALL("wait_max_ms", request.rules.wait_max_ms, I64, OPTIONAL),
-    CALL("hold_max_ms", request.rules.hold_max_ms, I64, OPTIONAL),
-    CALL("hold_min_ms", request.rules.hold_min_ms, I64, OPTIONAL),
-    CALL("slots", request.rules.slots, I64, OPTIONAL),
-    CALL("one_per_host", request.rules.one_per_host, BOOL, OPTIONAL),
-    CALL("shared", request.rules.shared, BOOL, OPTIONAL),
-    CALL("fails_open", request.rules.fails_open, BOOL, OPTIONAL),
-    CALL("fenced", request.rules.fenced, BOOL, OPTIONAL),
-    CALL("key", request.rules.key, TEXT, OPTIONAL),
+    MEMBER("class", out.rules.name, TEXT, ALWAYS),
+    MEMBER("ttl_min_ms", out.rules.ttl_min_ms, I64, ALWAYS),
+    MEMBER("ttl_default_ms", out.rules.ttl_default_ms, I64, ALWAYS),
+    MEMBER("ttl_max_ms", out.rules.ttl_max_ms, I64, ALWAYS),
+    MEMBER("wait_default_ms", out.rules.wait_default_ms, I64, OPTIONAL),
+    MEMBER("wait_max_ms", out.rules.wait_max_ms, I64, OPTIONAL),
+    MEMBER("hold_max_ms", out.rules.hold_max_ms, I64, OPTIONAL),
+    MEMBER("hold_min_ms", out.rules.hold_min_ms, I64, OPTIONAL),
+    MEMBER("slots", out.rules.slots, I64, OPTIONAL),
+    MEMBER("one_per_host", out.rules.one_per_host, BOOL, OPTIONAL),
+    MEMBER("shared", out.rules.shared, BOOL, OPTIONAL),
+    MEMBER("fails_open", out.rules.fails_open, BOOL, OPTIONAL),
+    MEMBER("fenced", out.rules.fenced, BOOL, OPTIONAL),
+    MEMBER("key", out.rules.key, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -154,16 +155,16 @@ static const struct hf_field risk_fields[] = {
 };
 #define RISK_in nothing
 static const struct hf_field RISK_out[] = {
-    HF_FIELD_LIST_AS("risks", struct hf_wire_call, request.risks, request.risk_count,
-                     ALWAYS, risk_fields),
-    CALL("more", request.more, BOOL, OPTIONAL),
+    HF_FIELD_LIST_AS("risks", struct hf_request, out.risks.items,
+                     out.risks.count, ALWAYS, risk_fields),
+    MEMBER("more", out.risks.more, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
 static const struct hf_field SESSION_OPEN_in[] = {
-    SECRET, CLASS, TTL, CALL("for_key", request.key, TEXT, OPTIONAL),
+    SECRET, CLASS, TTL(in.open), MEMBER("for_key", key, TEXT, OPTIONAL),
     HF_FIELD_END};
-static const struct hf_field SESSION_OPEN_out[] = {SESSION, TTL,
+static const struct hf_field SESSION_OPEN_out[] = {SESSION, TTL(out.open),
                                                    HF_FIELD_IGNORE_OTHERS};
 
 static const struct hf_field SESSION_CLOSE_in[] = {SECRET, HF_FIELD_END};
@@ -172,24 +173,24 @@ static const struct hf_field ACQUIRE_in[] = {
     SECRET,
     CLASS,
     SESSION,
-    TTL,
-    HF_FIELD_NAMES_AS("mode", struct hf_wire_call, request.mode, OPTIONAL,
+    TTL(in.acquire),
+    HF_FIELD_NAMES_AS("mode", struct hf_request, in.acquire.mode, OPTIONAL,
                       hf_mode_names),
-    CALL("wait_ms", request.wait_ms, I64, OPTIONAL),
-    CALL("grant", request.grant, HEX, OPTIONAL),
-    WHO(struct hf_wire_call, request.holder.),
+    MEMBER("wait_ms", in.acquire.wait_ms, I64, OPTIONAL),
+    MEMBER("grant", in.acquire.grant, HEX, OPTIONAL),
+    WHO(struct hf_request, in.acquire.holder.),
     HF_FIELD_END,
 };
 static const struct hf_field ACQUIRE_out[] = {
-    CALL("token", request.token, DECIMAL, OPTIONAL),
-    CALL("grant", request.grant, HEX, OPTIONAL),
+    MEMBER("token", out.acquire.token, DECIMAL, OPTIONAL),
+    MEMBER("grant", out.acquire.grant, HEX, OPTIONAL),
     SESSION,
-    TTL,
+    TTL(out.acquire),
     UNSURE,
-    CALL("waited", request.waited, BOOL, OPTIONAL),
-    CALL("place", request.place, U64, OPTIONAL),
-    WAITING,
-    HOLDERS,
+    MEMBER("waited", out.acquire.waited, BOOL, OPTIONAL),
+    MEMBER("place", out.acquire.position, U64, OPTIONAL),
+    WAITING(out.acquire.blockers),
+    HOLDERS(out.acquire.blockers),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -197,8 +198,8 @@ static const struct hf_field MIN_HOLD_in[] = {
     SECRET,
     SESSION,
     HOLD,
-    CALL("keep_ms", request.keep_ms, I64, ALWAYS),
-    WHO(struct hf_wire_call, request.holder.),
+    MEMBER("keep_ms", in.hold.keep_ms, I64, ALWAYS),
+    WHO(struct hf_request, in.hold.holder.),
     HF_FIELD_END,
 };
 
@@ -207,14 +208,15 @@ static const struct hf_field renewed_fields[] = {
     HF_FIELD(struct hf_hold_ref, token, DECIMAL, ALWAYS),
     HF_FIELD(struct hf_hold_ref, grant, HEX, ALWAYS),
     HF_FIELD_NAMES(struct hf_hold_ref, mode, OPTIONAL, hf_mode_names),
-    HF_FIELD(struct hf_hold_ref, stands, BOOL, OPTIONAL),
+    HF_FIELD_AS("stands", struct hf_hold_ref, is_held, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 #define HOLDS                                                                  \
-    HF_FIELD_LIST_AS("holds", struct hf_wire_call, request.holds,                   \
-                     request.hold_count, OPTIONAL, renewed_fields)
+    HF_FIELD_LIST_AS("holds", struct hf_request, in.renew.holds,               \
+                     in.renew.hold_count, OPTIONAL, renewed_fields)
 static const struct hf_field RENEW_in[] = {SECRET, HOLDS, HF_FIELD_END};
-static const struct hf_field RENEW_out[] = {TTL, HOLDS, HF_FIELD_IGNORE_OTHERS};
+static const struct hf_field RENEW_out[] = {TTL(out.renew), HOLDS,
+                                            HF_FIELD_IGNORE_OTHERS};
 
 static const struct hf_field RELEASE_in[] = {
     SECRET,
@@ -222,47 +224,47 @@ static const struct hf_field RELEASE_in[] = {
     HOLD,
     SESSION,
     UNSURE,
-    CALL("last", request.last, BOOL, OPTIONAL),
-    RESULT(struct hf_wire_call, request.result.),
+    MEMBER("last", in.hold.last, BOOL, OPTIONAL),
+    RESULT(struct hf_request, in.hold.result.),
     HF_FIELD_END,
 };
 
 static const struct hf_field NOT_STARTED_in[] = {
     CLASS,
-    HF_FIELD_NAMES_AS("mode", struct hf_wire_call, request.mode, OPTIONAL,
+    HF_FIELD_NAMES_AS("mode", struct hf_request, in.acquire.mode, OPTIONAL,
                       hf_mode_names),
-    CALL("grant", request.grant, HEX, OPTIONAL),
-    CALL("status", request.result.status, U32, OPTIONAL),
-    WHO(struct hf_wire_call, request.holder.),
+    MEMBER("grant", in.acquire.grant, HEX, OPTIONAL),
+    MEMBER("status", in.acquire.status, U32, OPTIONAL),
+    WHO(struct hf_request, in.acquire.holder.),
     HF_FIELD_END,
 };
 #define NOT_STARTED_out nothing
 
 static const struct hf_field FORCE_in[] = {
     CLUSTER,
-    CALL("token", request.force.token, DECIMAL, ALWAYS),
-    CALL("reason", request.force.reason, TEXT, ALWAYS),
-    CALL("session", request.force.session, TEXT, OPTIONAL),
-    CALL("dry_run", request.force.dry_run, BOOL, OPTIONAL),
+    MEMBER("token", in.force.token, DECIMAL, ALWAYS),
+    MEMBER("reason", in.force.reason, TEXT, ALWAYS),
+    MEMBER("session", in.force.session, TEXT, OPTIONAL),
+    MEMBER("dry_run", in.force.dry_run, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field APPROVE_in[] = {
     CLUSTER,
-    CALL("id", request.force.id, TEXT, ALWAYS),
-    CALL("digits", request.force.digits, TEXT, OPTIONAL),
-    CALL("dry_run", request.force.dry_run, BOOL, OPTIONAL),
+    MEMBER("id", in.force.id, TEXT, ALWAYS),
+    MEMBER("digits", in.force.digits, TEXT, OPTIONAL),
+    MEMBER("dry_run", in.force.dry_run, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field FORCE_LIST_in[] = {
     CLUSTER,
-    CALL("prefix", request.key, TEXT, OPTIONAL),
-    CALL("all", request.force.all, BOOL, OPTIONAL),
+    MEMBER("prefix", key, TEXT, OPTIONAL),
+    MEMBER("all", in.force.all, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field FORCE_LIST_out[] = {
-    HF_FIELD_LIST_AS("requests", struct hf_wire_call, request.forces,
-                     request.force_count, ALWAYS, force_fields),
-    CALL("more", request.more, BOOL, OPTIONAL),
+    HF_FIELD_LIST_AS("requests", struct hf_request, out.forces.items,
+                     out.forces.count, ALWAYS, force_fields),
+    MEMBER("more", out.forces.more, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 #define FORCE_out FORCE_LIST_out
@@ -271,90 +273,90 @@ static const struct hf_field FORCE_LIST_out[] = {
 static const struct hf_field SHOW_in[] = {CLUSTER, HF_FIELD_END};
 static const struct hf_field LIST_in[] = {
     CLUSTER,
-    CALL("prefix", request.key, TEXT, OPTIONAL),
-    CALL("limit", request.limit, U32, OPTIONAL),
-    CALL("ended", request.ended, BOOL, OPTIONAL),
-    CALL("refused_ms", request.refused_ms, U64, OPTIONAL),
+    MEMBER("prefix", key, TEXT, OPTIONAL),
+    MEMBER("limit", in.list.limit, U32, OPTIONAL),
+    MEMBER("ended", in.list.ended, BOOL, OPTIONAL),
+    MEMBER("refused_ms", in.list.refused_ms, U64, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field LIST_out[] = {
-    HOLDERS,
-    WAITING,
-    CALL("held", request.held, U64, OPTIONAL),
-    CALL("more", request.more, BOOL, OPTIONAL),
+    HOLDERS(out.records),
+    WAITING(out.records),
+    MEMBER("held", out.records.held, U64, OPTIONAL),
+    MEMBER("more", out.records.more, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
 static const struct hf_field WATCH_in[] = {
     CLUSTER,
-    CALL("prefix", request.key, TEXT, OPTIONAL),
-    CALL("whole", request.whole, BOOL, OPTIONAL),
-    CALL("after", request.after, U64, ALWAYS),
-    CALL("until", request.until, U64, OPTIONAL),
-    CALL("skip", request.skip, U32, OPTIONAL),
-    CALL("most", request.most, U32, OPTIONAL),
-    CALL("not_started", request.ended, BOOL, OPTIONAL),
+    MEMBER("prefix", key, TEXT, OPTIONAL),
+    MEMBER("whole", whole, BOOL, OPTIONAL),
+    MEMBER("after", in.watch.after, U64, ALWAYS),
+    MEMBER("until", in.watch.until, U64, OPTIONAL),
+    MEMBER("skip", in.watch.skip, U32, OPTIONAL),
+    MEMBER("most", in.watch.most, U32, OPTIONAL),
+    MEMBER("not_started", in.watch.not_started, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field WATCH_out[] = {
-    HF_FIELD_LIST_AS("events", struct hf_wire_call, request.events,
-                     request.event_count, ALWAYS, event_fields),
-    CALL("revision", request.revision, U64, OPTIONAL),
-    CALL("more", request.more, BOOL, OPTIONAL),
-    CALL("missed", request.missed, BOOL, OPTIONAL),
-    CALL("compacted", request.compacted, U64, OPTIONAL),
+    HF_FIELD_LIST_AS("events", struct hf_request, out.watch.events,
+                     out.watch.event_count, ALWAYS, event_fields),
+    MEMBER("revision", out.watch.revision, U64, OPTIONAL),
+    MEMBER("more", out.watch.more, BOOL, OPTIONAL),
+    MEMBER("missed", out.watch.missed, BOOL, OPTIONAL),
+    MEMBER("compacted", out.watch.compacted, U64, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
 static const struct hf_field BOOKMARK_in[] = {
     CLUSTER,
-    CALL("name", request.key, TEXT, ALWAYS),
-    CALL("after", request.after, U64, OPTIONAL),
-    CALL("remove", request.last, BOOL, OPTIONAL),
+    MEMBER("name", key, TEXT, ALWAYS),
+    MEMBER("after", in.bookmark.after, U64, OPTIONAL),
+    MEMBER("remove", in.bookmark.remove, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 #define BOOKMARK_out nothing
 
 static const struct hf_field EPOCH_SHOW_in[] = {
     CLUSTER,
-    CALL("skip_leases", request.now, BOOL, OPTIONAL),
-    CALL("prefix", request.key, TEXT, OPTIONAL),
-    CALL("whole", request.whole, BOOL, OPTIONAL),
+    MEMBER("skip_leases", in.epoch_show.skip_leases, BOOL, OPTIONAL),
+    MEMBER("prefix", key, TEXT, OPTIONAL),
+    MEMBER("whole", whole, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field EPOCH_SHOW_out[] = {
     CLUSTER,
-    CALL("exists", request.epoch.exists, BOOL, ALWAYS),
-    CALL("epoch", request.epoch.epoch, U32, ALWAYS),
-    CALL("sealed", request.epoch.sealed, BOOL, OPTIONAL),
-    CALL("store_id", request.epoch.store_id, TEXT, OPTIONAL),
-    CALL("by", request.epoch.by, TEXT, OPTIONAL),
-    CALL("why", request.epoch.why, TEXT, OPTIONAL),
-    CALL("at_ms", request.epoch.at_wall_ms, I64, OPTIONAL),
-    CALL("record_revision", request.epoch.revision, U64, OPTIONAL),
-    CALL("revision", request.epoch.store_revision, U64, OPTIONAL),
-    CALL("restored_epoch", request.epoch.restored_epoch, U32, OPTIONAL),
-    CALL("restored_after", request.epoch.restored_after, U64, OPTIONAL),
-    CALL("longest_lease_ms", request.epoch.longest_lease_ms, I64, OPTIONAL),
-    CALL("next_epoch", request.epoch.next, U32, OPTIONAL),
-    CALL("failed_check", request.epoch.checks.failed, TEXT, OPTIONAL),
-    CALL("witness_here", request.epoch.checks.witness_here, U32, OPTIONAL),
-    CALL("witness_sealer", request.epoch.checks.witness_sealer, U32, OPTIONAL),
-    CALL("members", request.epoch.checks.members, U32, OPTIONAL),
-    CALL("members_agree", request.epoch.checks.members_agree, U32, OPTIONAL),
-    CALL("has_state_file", request.epoch.checks.has_state_file, BOOL, OPTIONAL),
-    CALL("name", request.epoch.name, TEXT, OPTIONAL),
+    MEMBER("exists", out.epoch.exists, BOOL, ALWAYS),
+    MEMBER("epoch", out.epoch.epoch, U32, ALWAYS),
+    MEMBER("sealed", out.epoch.sealed, BOOL, OPTIONAL),
+    MEMBER("store_id", out.epoch.store_id, TEXT, OPTIONAL),
+    MEMBER("by", out.epoch.by, TEXT, OPTIONAL),
+    MEMBER("why", out.epoch.why, TEXT, OPTIONAL),
+    MEMBER("at_ms", out.epoch.at_wall_ms, I64, OPTIONAL),
+    MEMBER("record_revision", out.epoch.revision, U64, OPTIONAL),
+    MEMBER("revision", out.epoch.store_revision, U64, OPTIONAL),
+    MEMBER("restored_epoch", out.epoch.restored_epoch, U32, OPTIONAL),
+    MEMBER("restored_after", out.epoch.restored_after, U64, OPTIONAL),
+    MEMBER("longest_lease_ms", out.epoch.longest_lease_ms, I64, OPTIONAL),
+    MEMBER("next_epoch", out.epoch.next, U32, OPTIONAL),
+    MEMBER("failed_check", out.epoch.checks.failed, TEXT, OPTIONAL),
+    MEMBER("witness_here", out.epoch.checks.witness_here, U32, OPTIONAL),
+    MEMBER("witness_sealer", out.epoch.checks.witness_sealer, U32, OPTIONAL),
+    MEMBER("members", out.epoch.checks.members, U32, OPTIONAL),
+    MEMBER("members_agree", out.epoch.checks.members_agree, U32, OPTIONAL),
+    MEMBER("has_state_file", out.epoch.checks.has_state_file, BOOL, OPTIONAL),
+    MEMBER("name", out.epoch.name, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field EPOCH_ADVANCE_in[] = {
     CLUSTER,
-    CALL("record_revision", request.epoch.revision, U64, OPTIONAL),
-    CALL("by", request.epoch.by, TEXT, OPTIONAL),
-    CALL("why", request.epoch.why, TEXT, OPTIONAL),
-    CALL("name", request.epoch.name, TEXT, OPTIONAL),
-    CALL("above", request.epoch.above, U32, OPTIONAL),
-    CALL("unwitnessed", request.epoch.unwitnessed, BOOL, OPTIONAL),
-    CALL("now", request.now, BOOL, OPTIONAL),
+    MEMBER("record_revision", in.advance.revision, U64, OPTIONAL),
+    MEMBER("by", in.advance.by, TEXT, OPTIONAL),
+    MEMBER("why", in.advance.why, TEXT, OPTIONAL),
+    MEMBER("name", in.advance.name, TEXT, OPTIONAL),
+    MEMBER("above", in.advance.above, U32, OPTIONAL),
+    MEMBER("unwitnessed", in.advance.unwitnessed, BOOL, OPTIONAL),
+    MEMBER("now", in.advance.now, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 
@@ -368,16 +370,16 @@ static const struct hf_field map_fields[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field MAP_SHOW_out[] = {
-    HF_FIELD_LIST_AS("maps", struct hf_wire_call, request.maps, request.map_count,
+    HF_FIELD_LIST_AS("maps", struct hf_request, out.maps.items, out.maps.count,
                      ALWAYS, map_fields),
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field MAP_MOVE_in[] = {
     CLUSTER,
-    CALL("record_revision", request.step.revision, U64, ALWAYS),
-    CALL("finish", request.step.finish, BOOL, OPTIONAL),
-    CALL("gains", request.step.gains, BOOL, OPTIONAL),
-    CALL("ids", request.step.ids, HEX, ALWAYS),
+    MEMBER("record_revision", in.step.revision, U64, ALWAYS),
+    MEMBER("finish", in.step.finish, BOOL, OPTIONAL),
+    MEMBER("gains", in.step.gains, BOOL, OPTIONAL),
+    MEMBER("ids", in.step.ids, HEX, ALWAYS),
     HF_FIELD_END,
 };
 
@@ -392,23 +394,23 @@ static const struct hf_field freeze_fields[] = {
 };
 static const struct hf_field FREEZE_in[] = {
     CLUSTER,
-    CALL("prefix", request.key, TEXT, ALWAYS),
-    CALL("until_ms", request.freeze.until_wall_ms, I64, ALWAYS),
-    CALL("why", request.freeze.why, TEXT, ALWAYS),
-    CALL("dry_run", request.freeze.dry_run, BOOL, OPTIONAL),
+    MEMBER("prefix", key, TEXT, ALWAYS),
+    MEMBER("until_ms", in.freeze.until_wall_ms, I64, ALWAYS),
+    MEMBER("why", in.freeze.why, TEXT, ALWAYS),
+    MEMBER("dry_run", in.freeze.dry_run, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field THAW_in[] = {
     CLUSTER,
-    CALL("prefix", request.key, TEXT, ALWAYS),
-    CALL("dry_run", request.freeze.dry_run, BOOL, OPTIONAL),
+    MEMBER("prefix", key, TEXT, ALWAYS),
+    MEMBER("dry_run", in.freeze.dry_run, BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 static const struct hf_field FREEZE_LIST_in[] = {
-    CLUSTER, CALL("for_key", request.key, TEXT, OPTIONAL), HF_FIELD_END};
+    CLUSTER, MEMBER("for_key", key, TEXT, OPTIONAL), HF_FIELD_END};
 static const struct hf_field FREEZE_LIST_out[] = {
-    HF_FIELD_LIST_AS("freezes", struct hf_wire_call, request.freezes,
-                     request.freeze_count, ALWAYS, freeze_fields),
+    HF_FIELD_LIST_AS("freezes", struct hf_request, out.freezes.items,
+                     out.freezes.count, ALWAYS, freeze_fields),
     HF_FIELD_IGNORE_OTHERS,
 };
 #define FREEZE_out FREEZE_LIST_out
@@ -429,16 +431,16 @@ static const struct hf_field quota_fields[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field QUOTA_LIST_in[] = {
-    CLUSTER, CALL("prefix", request.key, TEXT, OPTIONAL), HF_FIELD_END};
+    CLUSTER, MEMBER("prefix", key, TEXT, OPTIONAL), HF_FIELD_END};
 static const struct hf_field QUOTA_LIST_out[] = {
-    HF_FIELD_LIST_AS("quotas", struct hf_wire_call, request.quotas,
-                     request.quota_count, ALWAYS, quota_fields),
-    CALL("more", request.more, BOOL, OPTIONAL),
+    HF_FIELD_LIST_AS("quotas", struct hf_request, out.quotas.items,
+                     out.quotas.count, ALWAYS, quota_fields),
+    MEMBER("more", out.quotas.more, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
 const struct hf_wire_row hf_wire_rows[HF_REQUEST_COUNT] = {
-#define HF_REQUEST(name, method, path, text)                                   \
+#define HF_REQUEST(name, op, method, path, ...)                                \
     [HF_REQUEST_##name] = {method, path, name##_in, name##_out},
 #include "api/request.def"
 #undef HF_REQUEST

@@ -3,8 +3,8 @@
 #ifndef HF_API_FIELDS_H
 #define HF_API_FIELDS_H
 
-#include "base/field.h"
 #include "api/wire.h"
+#include "base/field.h"
 
 struct hf_wire_row {
     const char *method; /* "": not on the wire */

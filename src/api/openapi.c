@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/json.h"
 #include "api/fields.h"
+#include "base/json.h"
 
 /* What the tables do not say about a text: how it must look. */
 static const struct format {
@@ -19,12 +19,6 @@ static const struct format {
             "(/[A-Za-z0-9_@:+=%-][A-Za-z0-9._@:+=%-]{0,99}){2,4}"},
     {"session", "[0-9a-f]{32}"},
     {"class", "[a-z][a-z0-9-]{0,63}"},
-};
-
-static const char *const meanings[HF_REQUEST_COUNT] = {
-#define HF_REQUEST(name, method, path, text) [HF_REQUEST_##name] = text,
-#include "api/request.def"
-#undef HF_REQUEST
 };
 
 /* Add the pattern of a text with this name, if there is one. A member may also
@@ -246,7 +240,7 @@ static void add_operation(struct hf_json *json, enum hf_request_kind kind)
     method[i] = '\0';
     hf_json_object(json, method);
     hf_json_text(json, "operationId", hf_request_name(kind));
-    hf_json_text(json, "summary", meanings[kind]);
+    hf_json_text(json, "summary", hf_request_rows[kind].meaning);
     add_parameters(json, row);
     if (!hf_wire_has_query(row) && row->in->name) {
         hf_json_object(json, "requestBody");

@@ -4,6 +4,23 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/fields.h"
+
+enum { NO_CLASS, CLASS };
+const struct hf_request_row hf_request_rows[HF_REQUEST_COUNT] = {
+#define HF_REQUEST(name, op, method, path, sender, effect, route, priority,    \
+                   class, meaning)                                             \
+    {#name,                                                                    \
+     meaning,                                                                  \
+     HF_SENDER_##sender,                                                       \
+     HF_EFFECT_##effect,                                                       \
+     HF_ROUTE_##route,                                                         \
+     HF_PRIORITY_##priority,                                                   \
+     class},
+#include "api/request.def"
+#undef HF_REQUEST
+};
+
 const char *const hf_mode_names[] = {
     [HF_EXCLUSIVE] = "exclusive",
     [HF_SHARED] = "shared",
@@ -61,33 +78,78 @@ enum hf_err hf_bookmark_check(const char *name, struct hf_error *error)
 
 void hf_request_clear(struct hf_request *request)
 {
-    free((char *)(uintptr_t)request->state_path);
-    free(request->infos);
-    free(request->events);
-    free(request->risks);
-    free(request->forces);
-    free(request->maps);
-    free(request->freezes);
-    free(request->quotas);
+    for (const struct hf_field *field = hf_wire_rows[request->kind].out;
+         field->name; field++) {
+        void *items;
+
+        if (field->kind != HF_FIELD_LIST ||
+            field->offset < offsetof(struct hf_request, out))
+            continue;
+        memcpy(&items, (char *)request + field->offset, sizeof(items));
+        free(items);
+    }
+    if (request->kind == HF_REQUEST_SESSION_OPEN)
+        free((char *)(uintptr_t)request->out.open.state_path);
     memset(&request->answer, 0,
            sizeof(*request) - offsetof(struct hf_request, answer));
-    request->state_fd = -1;
 }
 
-bool hf_request_is_personal(enum hf_request_kind kind)
+static bool append_list(const struct hf_field *field, char *sum,
+                        const char *part)
 {
-    return kind == HF_REQUEST_FORCE || kind == HF_REQUEST_APPROVE ||
-           kind == HF_REQUEST_FREEZE || kind == HF_REQUEST_THAW;
+    char *all, *added;
+    size_t count, more;
+
+    memcpy(&all, sum + field->offset, sizeof(all));
+    memcpy(&count, sum + field->count_offset, sizeof(count));
+    memcpy(&added, part + field->offset, sizeof(added));
+    memcpy(&more, part + field->count_offset, sizeof(more));
+    if (!more)
+        return true;
+    all = realloc(all, (count + more) * field->item_size);
+    if (!all)
+        return false;
+    memcpy(all + count * field->item_size, added, more * field->item_size);
+    count += more;
+    memcpy(sum + field->offset, &all, sizeof(all));
+    memcpy(sum + field->count_offset, &count, sizeof(count));
+    return true;
+}
+
+bool hf_request_merge(struct hf_request *sum, const struct hf_request *part)
+{
+    for (const struct hf_field *field = hf_wire_rows[sum->kind].out;
+         field->name; field++) {
+        if (field->kind == HF_FIELD_BOOL)
+            ((char *)sum)[field->offset] |= ((const char *)part)[field->offset];
+        if (field->kind == HF_FIELD_LIST &&
+            !append_list(field, (char *)sum, (const char *)part))
+            return false;
+    }
+    return true;
+}
+
+void hf_request_set_hold(struct hf_request *request,
+                         const struct hf_hold_ref *hold)
+{
+    memcpy(request->key, hold->key, sizeof(request->key));
+    memcpy(request->in.hold.grant, hold->grant, sizeof(hold->grant));
+    request->in.hold.mode = hold->mode;
+    request->in.hold.token = hold->token;
+}
+
+struct hf_hold_ref hf_request_hold(const struct hf_request *request)
+{
+    struct hf_hold_ref hold = {.mode = request->in.hold.mode,
+                               .token = request->in.hold.token};
+
+    memcpy(hold.key, request->key, sizeof(hold.key));
+    memcpy(hold.grant, request->in.hold.grant, sizeof(hold.grant));
+    return hold;
 }
 
 const char *hf_request_name(enum hf_request_kind kind)
 {
-    static const char *const names[] = {
-#define HF_REQUEST(name, method, path, text) [HF_REQUEST_##name] = #name,
-#include "api/request.def"
-#undef HF_REQUEST
-    };
-
     hf_assert(kind < HF_REQUEST_COUNT);
-    return names[kind];
+    return hf_request_rows[kind].name;
 }

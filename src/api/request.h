@@ -13,20 +13,55 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/err.h"
-#include "base/time.h"
 #include "api/class.h"
 #include "api/key.h"
 #include "api/shard_map.h"
 #include "api/token.h"
+#include "base/err.h"
+#include "base/time.h"
 #include "store/store.h"
 
 enum hf_request_kind {
-#define HF_REQUEST(name, method, path, text) HF_REQUEST_##name,
+#define HF_REQUEST(name, ...) HF_REQUEST_##name,
 #include "api/request.def"
 #undef HF_REQUEST
     HF_REQUEST_COUNT
 };
+
+/* What request.def says about a kind of request. */
+struct hf_request_row {
+    const char *name;
+    const char *meaning;
+    /* Who may send it to an arbiter. Classes may ask for more. */
+    enum hf_sender {
+        HF_SENDER_ANYONE, /* with an identity */
+        HF_SENDER_OWNER,  /* of the session that it names */
+        HF_SENDER_PERSON, /* an operator; a login counts */
+        HF_SENDER_ROOT    /* on the arbiter's socket */
+    } sender;
+    enum hf_effect {
+        HF_EFFECT_READS,
+        HF_EFFECT_SCANS, /* reads the records of many keys */
+        HF_EFFECT_WRITES
+    } effect;
+    /* Which of several clusters gets it, unless it names one or a session. */
+    enum hf_route {
+        HF_ROUTE_ANY,
+        HF_ROUTE_KEY,    /* the one that has the key */
+        HF_ROUTE_PREFIX, /* the one that has all keys with the prefix */
+        HF_ROUTE_MERGE,  /* each that may have keys with the prefix */
+        HF_ROUTE_ALL     /* each; but one is enough to read about a key */
+    } route;
+    /* Under load, an arbiter serves them in this order. */
+    enum hf_priority {
+        HF_PRIORITY_URGENT,
+        HF_PRIORITY_GRANT,
+        HF_PRIORITY_LOOK,
+        HF_PRIORITIES
+    } priority;
+    bool names_class;
+};
+extern const struct hf_request_row hf_request_rows[HF_REQUEST_COUNT];
 
 enum hf_mode { HF_EXCLUSIVE, HF_SHARED };
 extern const char *const hf_mode_names[]; /* "exclusive", "shared", NULL */
@@ -126,13 +161,13 @@ struct hf_hold_info {
     uint32_t refused;        /* only from a LIST with `refused_ms` */
 };
 
-/* Identifies a hold in MIN_HOLD, RENEW and RELEASE. */
+/* Identifies a hold. */
 struct hf_hold_ref {
     char key[HF_KEY_SIZE];
     enum hf_mode mode;
     uint8_t grant[HF_GRANT_ID_SIZE];
     uint64_t token;
-    bool stands; /* answer of RENEW: the hold still exists */
+    bool is_held; /* answer of RENEW: the hold still exists */
 };
 
 /* Who wants a hold ended, and why. */
@@ -155,16 +190,6 @@ struct hf_force {
     int64_t remaining_ms; /* how long it stays open, as of the answer */
 };
 
-struct hf_force_input {
-    uint64_t token;                    /* FORCE */
-    char session[HF_SESSION_ID_SIZE];  /* FORCE: of the hold; may be "" */
-    char reason[HF_NOTE_SIZE];         /* FORCE */
-    char id[HF_FORCE_ID_SIZE];         /* APPROVE */
-    char digits[HF_FORCE_DIGITS_SIZE]; /* APPROVE: the last of the token */
-    bool dry_run; /* both: check, and change nothing; needs no digits */
-    bool all;     /* FORCE_LIST: also the approved ones */
-};
-
 /* Nothing is granted below `prefix` (hf_key_is_below) for a while. */
 struct hf_freeze {
     char prefix[HF_KEY_SIZE];
@@ -173,13 +198,6 @@ struct hf_freeze {
     int64_t since_wall_ms;
     int64_t until_wall_ms;
     uint32_t clusters_without; /* how many of an arbiter's clusters lack it */
-};
-
-struct hf_freeze_input {
-    int64_t until_wall_ms;   /* FREEZE: within the next 365 days */
-    char why[HF_NOTE_SIZE];  /* FREEZE */
-    char by[HF_PERSON_SIZE]; /* FREEZE: unless the transport knows who asks */
-    bool dry_run;            /* check, and change nothing */
 };
 
 /* "tenant/namespace/" with its NUL. */
@@ -238,11 +256,8 @@ struct hf_epoch_info {
     uint32_t restored_epoch;
     uint64_t restored_after;
     int64_t longest_lease_ms; /* how long an advance would wait for leases */
-    /* Of the cluster. An advance takes it only for the first epoch. */
-    char name[HF_HOST_SIZE];
-    uint32_t next;    /* the epoch that an advance would choose */
-    uint32_t above;   /* input of an advance: choose a higher epoch than this */
-    bool unwitnessed; /* input: advance although no witness knows an epoch */
+    char name[HF_HOST_SIZE];  /* of the cluster */
+    uint32_t next;            /* the epoch that an advance would choose */
     struct hf_store_checks checks; /* all zero unless the store is a cluster */
 };
 
@@ -257,162 +272,281 @@ enum hf_answer {
                         unless `unsettled` is set */
 };
 
-struct hf_request {
-    enum hf_request_kind kind;
+/* ---- the input and the answer of each request ---------------------------- */
 
-    /* Set by the transport, never by the client. `identity` says who asks, if
-     * several identities share the service: "unix:1000", the name in a
-     * certificate. It belongs to the transport. */
+/* SESSION_OPEN. `key` may say for which key it is. The answer sets `session`.
+ */
+struct hf_open_in {
+    int64_t ttl_ms;    /* 0: the class's default */
+    uint8_t random[8]; /* for the session id */
+};
+struct hf_open_out {
+    int64_t ttl_ms;
+    bool local;             /* the store is on this machine */
+    const char *state_path; /* NULL if there is none; owned by the request */
+    int state_fd;           /* -1 if there is none; owned by the store */
+};
+
+struct hf_job_in {
+    enum hf_lease_phase phase;
+    struct hf_lease_left left; /* with the phase LEFT */
+    const char *cgroup;
+};
+
+/* The answer of LIST and SHOW, and of a RELEASE that is NOT_HELD. */
+struct hf_records {
+    struct hf_hold_info *infos;
+    size_t info_count;
+    uint64_t held; /* these two also count what is beyond the limit */
+    uint64_t waiting;
+    bool more; /* there are more records than returned */
+};
+
+/* ACQUIRE, and NOT_STARTED, which says what would have been asked for. */
+struct hf_acquire_in {
+    enum hf_mode mode;
+    int64_t wait_ms; /* 0: try once */
+    int64_t ttl_ms;  /* of the session, if the arbiter has to open one */
+    /* 128 random bits. A request that is repeated has the same, and finds its
+     * position in the queue, or its hold. */
+    uint8_t grant[HF_GRANT_ID_SIZE];
+    /* The client sets host, pid, pid_namespace, program and note. */
+    struct hf_holder holder;
+    /* Set `blockers` and `position` also when the wait begins. */
+    bool tell_early;
+    uint32_t status; /* NOT_STARTED: the exit status */
+};
+struct hf_acquire_out {
+    /* BUSY: infos[0] is the holder that is in the way. */
+    struct hf_records blockers;
+    uint64_t position; /* BUSY: ours in the queue; 1 is next */
+    uint64_t token;
+    /* The id in the record. A shared service does not use that of the input. */
+    uint8_t grant[HF_GRANT_ID_SIZE];
+    int64_t ttl_ms; /* of the session, if the arbiter has opened it */
+    bool waited;    /* it was granted after a wait in the queue */
+};
+
+/* RELEASE and MIN_HOLD: one hold of `key`; see hf_request_set_hold. */
+struct hf_hold_in {
+    enum hf_mode mode;
+    uint8_t grant[HF_GRANT_ID_SIZE];
+    uint64_t token;
+    struct hf_holder holder; /* as for ACQUIRE */
+    int64_t keep_ms;         /* MIN_HOLD: 1 s to 24 h */
+    bool last;               /* RELEASE: the session has no other hold */
+    struct hf_result result; /* RELEASE: recorded unless UNKNOWN */
+};
+
+struct hf_renew_in {
+    /* The holds to check, in the caller's memory. The answer sets is_held. */
+    struct hf_hold_ref *holds;
+    size_t hold_count;
+    struct hf_time stand_until; /* see struct hf_store_request */
+};
+struct hf_renew_out {
+    int64_t ttl_ms;
+};
+
+/* LIST, with a prefix in `key`. A SHOW on this machine obeys `limit`. */
+struct hf_list_in {
+    uint32_t limit; /* most records of each kind, 1 to 1024 */
+    bool ended;     /* the last runs (core/last_run.h) instead of holds */
+    /* Unless 0: instead of holds, the keys that were refused in this time
+     * (api/refusals.h): how often, and in who.since_wall_ms when last. */
+    uint64_t refused_ms;
+};
+
+/* WATCH, with a prefix in `key`. */
+struct hf_watch_in {
+    uint64_t after; /* report the changes after this revision */
+    /* Having read up to this revision, answer even without an event. 0: never.
+     */
+    uint64_t until;
+    /* Leave out the first `skip` events of the revision `after` + 1, and return
+     * up to `most` (0: any number). */
+    uint32_t skip;
+    uint32_t most;
+    bool not_started; /* also report HF_EVENT_NOT_STARTED */
+};
+struct hf_watch_out {
+    /* The changes in (after, revision], in order. To continue, ask again with
+     * `after` = revision. */
+    struct hf_event *events;
+    size_t event_count;
+    uint64_t revision;
+    /* The revision of the last event may be incomplete, and `revision` is the
+     * one before. */
+    bool more;
+    /* There are no events, because the store knows only the changes after
+     * `compacted`. Read the state again, and continue from the revision of an
+     * EPOCH_SHOW that was made before. */
+    bool missed;
+    uint64_t compacted;
+};
+
+/* BOOKMARK, with its name in `key`. */
+struct hf_bookmark_in {
+    uint64_t after; /* keep the changes after this revision */
+    bool remove;
+};
+
+/* FORCE and APPROVE; FORCE_LIST, with a prefix in `key`. */
+struct hf_force_in {
+    uint64_t token;                    /* FORCE */
+    char session[HF_SESSION_ID_SIZE];  /* FORCE: of the hold; may be "" */
+    char reason[HF_NOTE_SIZE];         /* FORCE */
+    char id[HF_FORCE_ID_SIZE];         /* APPROVE */
+    char digits[HF_FORCE_DIGITS_SIZE]; /* APPROVE: the last of the token */
+    bool dry_run; /* both: check, and change nothing; needs no digits */
+    bool all;     /* FORCE_LIST: also the approved ones */
+};
+/* One; or for FORCE_LIST the approved ones, then the open ones, oldest first.
+ */
+struct hf_force_out {
+    struct hf_force *items;
+    size_t count;
+    bool more;
+};
+
+/* FREEZE and THAW, with a prefix in `key`. */
+struct hf_freeze_in {
+    int64_t until_wall_ms;   /* FREEZE: within the next 365 days */
+    char why[HF_NOTE_SIZE];  /* FREEZE */
+    char by[HF_PERSON_SIZE]; /* FREEZE: unless the transport knows who asks */
+    bool dry_run;            /* check, and change nothing */
+};
+/* FREEZE: the new one. THAW: the one that was lifted, if any. FREEZE_LIST: all,
+ * or those that cover `key`. */
+struct hf_freeze_out {
+    struct hf_freeze *items;
+    size_t count;
+};
+
+struct hf_epoch_show_in {
+    bool skip_leases; /* leave out longest_lease_ms */
+};
+
+struct hf_advance_in {
+    uint64_t revision; /* of the epoch record that the operator saw */
+    char by[HF_HOST_SIZE];
+    char why[HF_NOTE_SIZE];
+    char name[HF_HOST_SIZE]; /* of the cluster; only for its first epoch */
+    uint32_t above;          /* choose a higher epoch than this */
+    bool unwitnessed;        /* advance although no witness knows an epoch */
+    bool now;                /* do not wait for leases */
+};
+
+struct hf_risk_out {
+    struct hf_class *items;
+    size_t count;
+    bool more; /* the client may not see all */
+};
+
+struct hf_map_out {
+    struct hf_map_info *items; /* one */
+    size_t count;
+};
+
+struct hf_quota_out {
+    struct hf_quota_info *items;
+    size_t count;
+    bool more;
+};
+
+/* Who asks. The transport sets it, never the client, and owns the texts. */
+struct hf_caller {
     uint32_t uid;
     bool sees_all; /* also the keys that classes reserve */
+    /* If several identities share the service: "unix:1000", or the name in a
+     * certificate. */
     const char *identity;
-    /* All names that class rules may use for the client (hf_class_names). NULL:
-     * none. Belongs to the transport. */
+    /* All names that class rules may use for it (hf_class_names), or NULL. */
     const char *names;
-    /* The human being behind `identity`, or NULL. Belongs to the transport. */
-    const char *person;
+    const char *person; /* the human being behind `identity`, or NULL */
+};
+
+struct hf_request {
+    enum hf_request_kind kind; /* change it only after hf_request_clear */
+    struct hf_caller caller;
+
+    /* What it is about. `cluster` is one of an arbiter's; if it is "", the
+     * session or the key decides. */
+    char cluster[HF_CLUSTER_NAME_SIZE];
+    char class_name[HF_CLASS_NAME_SIZE];
+    char key[HF_KEY_SIZE];
+    bool whole; /* for HF_ROUTE_PREFIX: `key` is one key, not a prefix */
+    struct hf_session_ref session;
     /* A session that was opened with a secret can be used only with it, so not
      * by other processes that have the same identity. All zero: none. */
     uint8_t secret[HF_SECRET_SIZE];
 
-    /* ---- input ---- */
-    /* Which cluster of an arbiter that has several. "": the session decides, or
-     * `key` (also for SESSION_OPEN and EPOCH_SHOW). */
-    char cluster[HF_CLUSTER_NAME_SIZE];
-    char class_name[HF_CLASS_NAME_SIZE]; /* DESCRIBE, SESSION_OPEN, ACQUIRE */
-    struct hf_session_ref
-        session;           /* all but DESCRIBE, LIST, SHOW, WATCH, EPOCH */
-    int64_t ttl_ms;        /* SESSION_OPEN; 0: the class's default */
-    char key[HF_KEY_SIZE]; /* ACQUIRE, SHOW; LIST, WATCH: a prefix */
-    bool whole;            /* WATCH: `key` is one key, not a prefix */
-    /* LIST: the last runs (core/last_run.h) instead of holds. WATCH: also report
-     * NOT_STARTED. */
-    bool ended;
-    bool last; /* RELEASE: this is the last hold of the session */
-    bool now; /* EPOCH_ADVANCE: do not wait for leases; EPOCH_SHOW: read none */
-    /* ACQUIRE: set infos, place and waiting as for BUSY also when the wait
-     * begins, for whoever reads them then. */
-    bool tell_early;
-    /* WATCH: report changes after it. BOOKMARK: keep them; `key` is the name of
-     * the bookmark, and `last` removes it. */
-    uint64_t after;
-    /* WATCH, in pages: leave out the first `skip` events of the revision
-     * `after` + 1, and return up to `most` (0: any number). With `more` in the
-     * answer, the revision of the last event may be incomplete, and `revision`
-     * is the one before. */
-    uint32_t skip;
-    uint32_t most;
-    /* WATCH: having read up to this revision, answer even without an event.
-     * 0: never. */
-    uint64_t until;
-    /* LIST, unless 0: instead of holds, the keys that were refused in this time
-     * (core/refusals.h): how often, and in who.since_wall_ms when last. */
-    uint64_t refused_ms;
-    enum hf_mode mode; /* ACQUIRE */
-    uint32_t limit;    /* LIST: most records, 1 to 1024; local SHOW: waiters */
-    int64_t wait_ms;   /* ACQUIRE: 0 means try once */
-    /* ACQUIRE: 128 random bits. A request that is repeated has the same, and
-     * finds its place in the queue, or its hold. After GRANTED: the id in the
-     * record; a shared service has changed it. */
-    uint8_t grant[HF_GRANT_ID_SIZE];
-    uint8_t random[8]; /* SESSION_OPEN: random bytes for the session id */
-    /* RENEW: the holds to check; MIN_HOLD, RELEASE: one hold. Caller's memory. */
-    struct hf_hold_ref *holds;
-    size_t hold_count;
-    struct hf_time stand_until; /* RENEW: see struct hf_store_request */
-    int64_t keep_ms; /* MIN_HOLD: how long to keep holds[0], 1 s to 24 h */
-    enum hf_lease_phase phase; /* JOB */
-    struct hf_lease_left left; /* JOB, with the phase LEFT */
-    const char *cgroup;        /* JOB */
-    /* RELEASE: recorded unless its ending is UNKNOWN. Set `holder` with it.
-     * NOT_STARTED: only the status; class_name, key, mode, grant and holder are
-     * as for ACQUIRE. */
-    struct hf_result result;
-
-    /* ---- input or answer ----
-     * One place for the texts of all kinds, because a service may keep ten
-     * thousand requests that wait. The answer FAILED always puts `error` here,
-     * so set the input again before you submit the request again. */
+    /* No answer changes the input, so a request can be submitted again. */
     union {
-        /* ACQUIRE, MIN_HOLD: the client sets host, pid, pid_namespace, program and
-         * note; the service sets the rest. */
-        struct hf_holder holder;
-        /* EPOCH_SHOW: the answer. EPOCH_ADVANCE: the revision of the record
-         * that the operator saw, and who advances it and why; then the answer.
-         */
-        struct hf_epoch_info epoch;
-        /* FREEZE, THAW: with the prefix in `key`. */
-        struct hf_freeze_input freeze;
-        struct hf_map_step step;     /* MAP_MOVE; NOT_HELD if it is outdated */
-        struct hf_force_input force; /* with `key`, or a prefix there */
-        struct hf_class rules;       /* DESCRIBE: the answer */
-        struct hf_error error;       /* FAILED */
-    };
+        struct hf_hold_in hold; /* the largest first, for initializers */
+        struct hf_open_in open;
+        struct hf_job_in job;
+        struct hf_acquire_in acquire;
+        struct hf_renew_in renew;
+        struct hf_list_in list;
+        struct hf_watch_in watch;
+        struct hf_bookmark_in bookmark;
+        struct hf_force_in force;
+        struct hf_freeze_in freeze;
+        struct hf_epoch_show_in epoch_show;
+        struct hf_advance_in advance;
+        struct hf_map_step step; /* MAP_MOVE; NOT_HELD if it is outdated */
+    } in;
 
-    /* ---- answer ---- */
+    struct hf_error error; /* FAILED */
     enum hf_answer answer;
     bool unsettled; /* FAILED: perhaps it was granted; close the session */
-    bool revoked;   /* FAILED, RENEW: stop the job, then release its key */
+    bool revoked;   /* FAILED: stop the job, then release its key */
     uint8_t over;   /* FAILED with QUOTA: enum hf_quota_kind; not on the wire */
-    uint64_t token;
-    bool waited; /* GRANTED after waiting in the queue */
-    /* SESSION_OPEN: `session` and `ttl_ms` as granted, and these: */
-    bool local;             /* the store is on this machine */
-    const char *state_path; /* NULL if there is none; owned by the request */
-    int state_fd;           /* -1 if there is none; owned by the store */
-    /* SESSION_OPEN, RENEW: when the store request behind this answer was sent.
-     * The local deadline is counted from then. */
+    /* When the request behind this answer was sent. A local deadline is counted
+     * from then. */
     struct hf_time sent_at;
     /* When the answer arrived, from a transport whose calls may block. Use this
      * time, not an earlier one, to handle the answer. 0: not set. */
     struct hf_time answered_at;
-    /* BUSY: infos[0] is the holder that blocks us, `place` is ours in the queue
-     * (1 is next), `waiting` the number of waiters; see also `tell_early`.
-     * LIST, SHOW: all records; `held` and `waiting` count also those that are
-     * beyond the limit. */
-    struct hf_hold_info *infos;
-    size_t info_count;
-    uint64_t place;
-    uint64_t waiting;
-    uint64_t held;
-    bool more; /* LIST, SHOW: there are more records than returned */
-    /* WATCH: the changes in (after, revision], in order, at least one. To
-     * continue, ask again with `after` = revision. `missed`: there are no
-     * events, because the store no longer knows all changes, only those after
-     * `compacted`. Then read the state again, and continue from the revision of
-     * an EPOCH_SHOW that was made before. */
-    struct hf_event *events;
-    size_t event_count;
-    uint64_t revision;
-    bool missed;
-    uint64_t compacted;
-    /* FORCE, APPROVE: one. FORCE_LIST: the approved ones, then the open ones,
-     * oldest first; see `more`. */
-    struct hf_force *forces;
-    size_t force_count;
-    struct hf_class *risks; /* RISK; `more`: the client may not see all */
-    size_t risk_count;
-    struct hf_map_info *maps; /* MAP_SHOW: one */
-    size_t map_count;
-    /* FREEZE: the new one. THAW: the one that was lifted, if any. FREEZE_LIST:
-     * all, or those that cover `key`. */
-    struct hf_freeze *freezes;
-    size_t freeze_count;
-    struct hf_quota_info *quotas; /* QUOTA_LIST; see `more` */
-    size_t quota_count;
+    union {
+        struct hf_class rules; /* DESCRIBE */
+        struct hf_open_out open;
+        struct hf_acquire_out acquire;
+        struct hf_renew_out renew;
+        struct hf_records records;
+        struct hf_watch_out watch;
+        struct hf_force_out forces;
+        struct hf_freeze_out freezes;
+        struct hf_epoch_info epoch; /* EPOCH_SHOW, EPOCH_ADVANCE */
+        struct hf_risk_out risks;
+        struct hf_map_out maps;
+        struct hf_quota_out quotas;
+    } out;
 
-    /* ---- used by the service; zero before submit ---- */
+    /* Used by the service; zero before submit. */
     struct hf_op *op;         /* what handles it, */
     struct hf_waiter *waiter; /* or what remains of that while it waits */
     struct hf_request *link;
 };
 
+static inline const struct hf_request_row *
+hf_request_row(const struct hf_request *request)
+{
+    return &hf_request_rows[request->kind];
+}
+
+/* Set or get the hold of a RELEASE or MIN_HOLD. */
+void hf_request_set_hold(struct hf_request *request,
+                         const struct hf_hold_ref *hold);
+struct hf_hold_ref hf_request_hold(const struct hf_request *request);
 /* Is this a valid name of a bookmark? Error: USAGE. */
 enum hf_err hf_bookmark_check(const char *name, struct hf_error *error);
 /* Free the memory of the answer, and zero its fields. The input stays. */
 void hf_request_clear(struct hf_request *request);
-/* Does it matter which person asks? Only then does a login count. */
-bool hf_request_is_personal(enum hf_request_kind kind);
+/* Add the answer of `part` to that of `sum`, which has the same kind: lists are
+ * appended, and a flag is set if either has it. False: out of memory. */
+bool hf_request_merge(struct hf_request *sum, const struct hf_request *part);
 const char *hf_request_name(enum hf_request_kind kind);
 
 #endif

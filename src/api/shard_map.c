@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/siphash.h"
 #include "api/key.h"
+#include "base/siphash.h"
 
 /* Part of the format: with another hash, keys would have other clusters. */
 static const uint8_t hash_key[HF_SIPHASH_KEY_SIZE] = {0};

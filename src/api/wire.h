@@ -7,8 +7,8 @@
 #ifndef HF_API_WIRE_H
 #define HF_API_WIRE_H
 
-#include "base/buf.h"
 #include "api/request.h"
+#include "base/buf.h"
 #include "http/http.h"
 
 /* The most that a request or an answer may have as its body. */
@@ -24,7 +24,7 @@ enum hf_err hf_wire_add_request(const struct hf_request *request,
 /*
  * Read the answer into the request. A status or a body that no arbiter sends
  * makes it FAILED with UNAVAILABLE. The status 202 (still waiting) is for the
- * caller: the request then gets `infos`, `place` and `waiting`, and no answer.
+ * caller: the request then gets `blockers` and `position`, and no answer.
  */
 void hf_wire_read_answer(struct hf_request *request, int status,
                          const char *body, size_t size);
@@ -35,16 +35,8 @@ bool hf_wire_read_problem(int status, const char *body, size_t size,
 
 /* ---- for the arbiter ---------------------------------------------------- */
 
-/*
- * A request with the memory for what it points to: `hold` for MIN_HOLD and RELEASE,
- * and an array of holds for RENEW.
- */
-struct hf_wire_call {
-    struct hf_request request;
-    struct hf_hold_ref hold;
-};
-
-void hf_wire_call_clear(struct hf_wire_call *call);
+/* hf_request_clear, and free what hf_wire_read_request has allocated. */
+void hf_wire_clear(struct hf_request *request);
 
 /* What hf_wire_read_request found. */
 enum hf_wire_found {
@@ -60,13 +52,13 @@ enum hf_request_kind hf_wire_kind(const struct hf_http_message *message);
 enum { HF_WIRE_METHODS_SIZE = 64 };
 void hf_wire_methods(const struct hf_http_message *message,
                      char to[HF_WIRE_METHODS_SIZE]);
-/* `call` is all zero before. It has no identity yet. */
+/* `request` is all zero before. It has no identity yet. */
 enum hf_wire_found hf_wire_read_request(const struct hf_http_message *message,
-                                        struct hf_wire_call *call,
+                                        struct hf_request *request,
                                         struct hf_error *error);
 /* The status, and the body appended to `body`. Errors: NOMEM, USAGE (longer
  * than `body` may be). */
-enum hf_err hf_wire_add_answer(const struct hf_wire_call *call, int *status,
+enum hf_err hf_wire_add_answer(const struct hf_request *request, int *status,
                                struct hf_buf *body);
 /* The body for an error, as in RFC 9457 (application/problem+json). If *status
  * is 0 it becomes the one for that error. */

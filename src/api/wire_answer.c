@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/hex.h"
 #include "api/fields.h"
+#include "base/hex.h"
 
 /* ---- writing ------------------------------------------------------------ */
 
@@ -60,18 +60,17 @@ enum hf_err hf_wire_add_problem(const struct hf_error *error, int *status,
     return add_problem(error, NULL, status, body);
 }
 
-enum hf_err hf_wire_add_answer(const struct hf_wire_call *call, int *status,
+enum hf_err hf_wire_add_answer(const struct hf_request *request, int *status,
                                struct hf_buf *body)
 {
-    const struct hf_wire_row *row = &hf_wire_rows[call->request.kind];
+    const struct hf_wire_row *row = &hf_wire_rows[request->kind];
     struct hf_error lost;
 
     *status = 0;
-    switch (call->request.answer) {
+    switch (request->answer) {
     case HF_ANSWER_DONE:
-        *status = row->out->name && call->request.kind != HF_REQUEST_RELEASE
-                      ? 200
-                      : 204;
+        *status =
+            row->out->name && request->kind != HF_REQUEST_RELEASE ? 200 : 204;
         break;
     case HF_ANSWER_GRANTED:
         *status = 201;
@@ -86,9 +85,10 @@ enum hf_err hf_wire_add_answer(const struct hf_wire_call *call, int *status,
         (void)hf_error_set(&lost, HF_ERR_LOST, "there is no such session");
         return hf_wire_add_problem(&lost, status, body);
     case HF_ANSWER_FAILED:
-        return add_problem(&call->request.error, &call->request, status, body);
+        return add_problem(&request->error, request, status, body);
     }
-    return *status == 204 ? HF_ERR_OK : hf_field_encode(row->out, call, body);
+    return *status == 204 ? HF_ERR_OK
+                          : hf_field_encode(row->out, request, body);
 }
 
 /* ---- reading ------------------------------------------------------------ */
@@ -112,42 +112,36 @@ bool hf_wire_read_problem(int status, const char *body, size_t size,
 }
 
 /* The holds of a renewal are in the client's memory, in the same order. */
-static void copy_is_held(struct hf_request *request, const struct hf_wire_call *call)
+static enum hf_err read_renewal(struct hf_request *request, const char *body,
+                                size_t size)
 {
-    for (size_t i = 0; i < request->hold_count; i++)
-        request->holds[i].stands =
-            i < call->request.hold_count && call->request.holds[i].stands &&
-            call->request.holds[i].token == request->holds[i].token;
+    struct hf_renew_in asked = request->in.renew;
+    const struct hf_renew_in *got = &request->in.renew;
+    enum hf_err err = hf_field_decode(hf_wire_rows[HF_REQUEST_RENEW].out, body,
+                                      size, request, &request->error);
+
+    for (size_t i = 0; !err && i < asked.hold_count; i++)
+        asked.holds[i].is_held = i < got->hold_count && got->holds[i].is_held &&
+                                 got->holds[i].token == asked.holds[i].token;
+    free(got->holds);
+    request->in.renew = asked;
+    return err;
 }
 
 static bool read_members(struct hf_request *request, const char *body,
                          size_t size)
 {
     const struct hf_wire_row *row = &hf_wire_rows[request->kind];
-    struct hf_wire_call *call = calloc(1, sizeof(*call));
-    struct hf_hold_ref *holds = request->holds;
-    size_t count = request->hold_count;
-    enum hf_err err = HF_ERR_NOMEM;
+    struct hf_session_ref session = request->session;
+    enum hf_err err =
+        request->kind == HF_REQUEST_RENEW
+            ? read_renewal(request, body, size)
+            : hf_field_decode(row->out, body, size, request, &request->error);
 
-    if (!call) {
-        (void)hf_error_set(&request->error, err, "out of memory");
-        return false;
-    }
-    call->request = *request;
-    call->request.holds = NULL;
-    call->request.hold_count = 0;
-    err = hf_field_decode(row->out, body, size, call, &request->error);
-    if (!err) {
-        if (request->kind == HF_REQUEST_RENEW)
-            copy_is_held(request, call);
-        free(call->request.holds);
-        *request = call->request;
-        request->holds = holds;
-        request->hold_count = count;
-    } else {
+    if (err) {
+        request->session = session;
         (void)hf_error_wrap(&request->error, "the answer of the arbiter");
     }
-    free(call);
     if (request->session.id[0])
         (void)hf_hex_u64(request->session.id, &request->session.lease);
     return !err;
@@ -213,9 +207,11 @@ static bool is_possible(const struct hf_request *request, int status)
     if (request->kind == HF_REQUEST_DESCRIBE)
         return status == 200;
     if (request->answer == HF_ANSWER_GRANTED)
-        return status == 202 || (request->token && request->session.id[0]);
+        return status == 202 ||
+               (request->out.acquire.token && request->session.id[0]);
     if (request->kind == HF_REQUEST_RENEW && request->answer == HF_ANSWER_DONE)
-        return request->ttl_ms > 0 && request->ttl_ms <= HF_TTL_MOST_MS;
+        return request->out.renew.ttl_ms > 0 &&
+               request->out.renew.ttl_ms <= HF_TTL_MOST_MS;
     if (request->answer == HF_ANSWER_NOT_HELD)
         return request->kind != HF_REQUEST_ACQUIRE;
     return true;

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/fields.h"
 #include "base/hex.h"
 #include "base/json.h"
-#include "api/fields.h"
 
 #define ROOT "/v1/"
 enum { LIST_LIMIT = 100 };
@@ -16,13 +16,13 @@ const char *hf_wire_method(enum hf_request_kind kind)
     return hf_wire_rows[kind].method;
 }
 
-void hf_wire_call_clear(struct hf_wire_call *call)
+void hf_wire_clear(struct hf_request *request)
 {
-    if (call->request.holds != &call->hold)
-        free(call->request.holds);
-    call->request.holds = NULL;
-    call->request.hold_count = 0;
-    hf_request_clear(&call->request);
+    if (request->kind == HF_REQUEST_RENEW) {
+        free(request->in.renew.holds);
+        request->in.renew = (struct hf_renew_in){0};
+    }
+    hf_request_clear(request);
 }
 
 bool hf_wire_has_query(const struct hf_wire_row *row)
@@ -33,7 +33,7 @@ bool hf_wire_has_query(const struct hf_wire_row *row)
 
 /* Where the last part of the path belongs: KEY, SESSION or CLASS. NULL: the
  * path has no such part. */
-static char *named(const struct hf_wire_row *row, struct hf_wire_call *call,
+static char *named(const struct hf_wire_row *row, struct hf_request *request,
                    size_t *size)
 {
     const char *slash = strchr(row->path, '/');
@@ -41,23 +41,24 @@ static char *named(const struct hf_wire_row *row, struct hf_wire_call *call,
     if (!slash)
         return NULL;
     if (strcmp(slash, "/SESSION") == 0) {
-        *size = sizeof(call->request.session.id);
-        return call->request.session.id;
+        *size = sizeof(request->session.id);
+        return request->session.id;
     }
     if (strcmp(slash, "/CLASS") == 0) {
-        *size = sizeof(call->request.class_name);
-        return call->request.class_name;
+        *size = sizeof(request->class_name);
+        return request->class_name;
     }
     hf_assert(strcmp(slash, "/KEY") == 0);
-    *size = sizeof(call->request.key);
-    return call->request.key;
+    *size = sizeof(request->key);
+    return request->key;
 }
 
 /* ---- writing ------------------------------------------------------------ */
 
 /* Turn the members of a flat JSON object that we have written into a query. */
 static enum hf_err add_query(const struct hf_field *fields,
-                             const struct hf_wire_call *call, struct hf_buf *to)
+                             const struct hf_request *request,
+                             struct hf_buf *to)
 {
     const char *before = "?";
 
@@ -67,7 +68,7 @@ static enum hf_err add_query(const struct hf_field *fields,
         char *value;
 
         hf_buf_init(&json, HF_WIRE_REQUEST_MAX);
-        if (hf_field_encode(one, call, &json)) {
+        if (hf_field_encode(one, request, &json)) {
             enum hf_err err = json.failed ? json.failed : HF_ERR_USAGE;
 
             hf_buf_clear(&json);
@@ -97,31 +98,21 @@ enum hf_err hf_wire_add_request(const struct hf_request *request,
                                 struct hf_buf *target, struct hf_buf *body)
 {
     const struct hf_wire_row *row = &hf_wire_rows[request->kind];
-    struct hf_wire_call *call = malloc(sizeof(*call));
     const char *name;
     size_t size;
     enum hf_err err;
 
-    if (!call)
-        return HF_ERR_NOMEM;
-    call->request = *request;
-    memset(&call->hold, 0, sizeof(call->hold));
-    if (request->hold_count == 1)
-        call->hold = request->holds[0];
-    if (request->kind == HF_REQUEST_MIN_HOLD || request->kind == HF_REQUEST_RELEASE)
-        memcpy(call->request.key, call->hold.key, sizeof(call->hold.key));
     hf_buf_add_str(target, ROOT);
     hf_buf_add(target, row->path, strcspn(row->path, "/"));
-    name = named(row, call, &size);
+    name = named(row, (struct hf_request *)request, &size);
     if (name) {
         hf_buf_add_str(target, "/");
         (void)hf_http_add_encoded(target, name);
     }
     if (hf_wire_has_query(row))
-        err = add_query(row->in, call, target);
+        err = add_query(row->in, request, target);
     else
-        err = hf_field_encode(row->in, call, body);
-    free(call);
+        err = hf_field_encode(row->in, request, body);
     return target->failed ? target->failed : err;
 }
 
@@ -190,7 +181,8 @@ static enum hf_err query_to_json(const struct hf_field *fields,
 
 static enum hf_err read_members(const struct hf_wire_row *row,
                                 const struct hf_http_message *message,
-                                struct hf_wire_call *call, struct hf_error *error)
+                                struct hf_request *request,
+                                struct hf_error *error)
 {
     const char *query = message->query;
     const char *name;
@@ -205,9 +197,9 @@ static enum hf_err read_members(const struct hf_wire_row *row,
                                 "into its body, as JSON",
                                 name);
         if (!message->body_size)
-            return hf_field_decode(row->in, "{}", 2, call, error);
-        return hf_field_decode(row->in, message->body, message->body_size, call,
-                               error);
+            return hf_field_decode(row->in, "{}", 2, request, error);
+        return hf_field_decode(row->in, message->body, message->body_size,
+                               request, error);
     }
     if (message->body_size)
         return hf_error_set(error, HF_ERR_USAGE,
@@ -218,12 +210,12 @@ static enum hf_err read_members(const struct hf_wire_row *row,
     if (err)
         (void)hf_error_set(error, err, "cannot read the query");
     else
-        err = hf_field_decode(row->in, json.data, json.size, call, error);
+        err = hf_field_decode(row->in, json.data, json.size, request, error);
     hf_buf_clear(&json);
     return err;
 }
 
-static bool has_grant(const struct hf_hold_ref *hold)
+static bool has_grant(const struct hf_hold_in *hold)
 {
     static const uint8_t none[HF_GRANT_ID_SIZE];
 
@@ -231,24 +223,15 @@ static bool has_grant(const struct hf_hold_ref *hold)
 }
 
 /* Set what the members imply. */
-static enum hf_err complete(struct hf_wire_call *call, struct hf_error *error)
+static enum hf_err complete(struct hf_request *request, struct hf_error *error)
 {
-    struct hf_request *request = &call->request;
-
-    request->state_fd = -1;
     if (!request->class_name[0])
         memcpy(request->class_name, hf_class_batch.name,
                sizeof(request->class_name));
-    if (request->limit == 0)
-        request->limit = LIST_LIMIT;
-    if (request->kind == HF_REQUEST_MIN_HOLD ||
-        request->kind == HF_REQUEST_RELEASE) {
-        memcpy(call->hold.key, request->key, sizeof(call->hold.key));
-        request->holds = &call->hold;
-        request->hold_count = 1;
-    }
-    if (request->kind == HF_REQUEST_RELEASE && !call->hold.token &&
-        !has_grant(&call->hold))
+    if (request->kind == HF_REQUEST_LIST && !request->in.list.limit)
+        request->in.list.limit = LIST_LIMIT;
+    if (request->kind == HF_REQUEST_RELEASE && !request->in.hold.token &&
+        !has_grant(&request->in.hold))
         return hf_error_set(
             error, HF_ERR_USAGE,
             "\"token\" is missing: which grant do you release?");
@@ -309,7 +292,7 @@ void hf_wire_methods(const struct hf_http_message *message,
 }
 
 enum hf_wire_found hf_wire_read_request(const struct hf_http_message *message,
-                                        struct hf_wire_call *call,
+                                        struct hf_request *request,
                                         struct hf_error *error)
 {
     enum hf_request_kind kind = HF_REQUEST_COUNT;
@@ -322,10 +305,10 @@ enum hf_wire_found hf_wire_read_request(const struct hf_http_message *message,
     if (found != HF_WIRE_REQUEST)
         return found;
     row = &hf_wire_rows[kind];
-    if (read_members(row, message, call, error))
+    request->kind = kind;
+    if (read_members(row, message, request, error))
         return HF_WIRE_BAD;
-    call->request.kind = kind;
-    name = named(row, call, &size);
+    name = named(row, request, &size);
     if (name && strlen(rest) >= size) {
         (void)hf_error_set(error, HF_ERR_USAGE,
                            "\"%.64s...\" is too long: at most %zu bytes are "
@@ -335,5 +318,5 @@ enum hf_wire_found hf_wire_read_request(const struct hf_http_message *message,
     }
     if (name)
         memcpy(name, rest, strlen(rest) + 1);
-    return complete(call, error) ? HF_WIRE_BAD : HF_WIRE_REQUEST;
+    return complete(request, error) ? HF_WIRE_BAD : HF_WIRE_REQUEST;
 }

@@ -9,10 +9,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "audit/row.h"
-#include "base/err.h"
 #include "api/key.h"
 #include "api/request.h"
+#include "audit/row.h"
+#include "base/err.h"
 
 /* What a change means for the holds of its key. */
 enum hf_audit_effect {

@@ -7,8 +7,8 @@
 #ifndef HF_AUDIT_ROW_H
 #define HF_AUDIT_ROW_H
 
-#include "base/field.h"
 #include "api/request.h"
+#include "base/field.h"
 
 enum {
     HF_AUDIT_LINEAGE_SIZE = 33,

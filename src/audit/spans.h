@@ -6,8 +6,8 @@
 #ifndef HF_AUDIT_SPANS_H
 #define HF_AUDIT_SPANS_H
 
-#include "cli/time_range.h"
 #include "audit/row.h"
+#include "cli/time_range.h"
 
 /* About 160 MB; twice as many as the embedded store can remember. */
 enum { HF_SPANS_MAX = 100000 };

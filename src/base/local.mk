@@ -14,6 +14,7 @@ src_base_libhf_base_a_SOURCES = \
 	src/base/field.c \
 	src/base/field.h \
 	src/base/field_decode.c \
+	src/base/filesystems.def \
 	src/base/hex.c \
 	src/base/hex.h \
 	src/base/json.c \

@@ -6,8 +6,8 @@
 
 #include <stdio.h>
 
-#include "cli/opts_row.h"
 #include "base/spelling.h"
+#include "cli/opts_row.h"
 
 enum { OF_COMMAND, OF_TOOL, TABLES };
 

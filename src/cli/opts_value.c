@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "base/duration.h"
-#include "cli/opts_row.h"
 #include "base/spelling.h"
+#include "cli/opts_row.h"
 
 enum hf_err hf_opt_wrong(const struct hf_opt_match *match,
                          struct hf_error *error, const char *format, ...)

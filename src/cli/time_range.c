@@ -175,7 +175,8 @@ static bool read_age(const char *text, struct hf_span *age)
 }
 
 enum hf_err hf_time_range_parse(const char *text, int64_t now_ms,
-                            struct hf_time_range *moment, struct hf_error *error)
+                                struct hf_time_range *moment,
+                                struct hf_error *error)
 {
     struct written written = {.days_ago = -1};
     struct hf_span span;

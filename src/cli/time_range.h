@@ -21,7 +21,8 @@ struct hf_time_range {
  * the clocks were changed.
  */
 enum hf_err hf_time_range_parse(const char *text, int64_t now_ms,
-                            struct hf_time_range *moment, struct hf_error *error);
+                                struct hf_time_range *moment,
+                                struct hf_error *error);
 
 struct hf_local_time_text {
     char text[48];

@@ -8,9 +8,8 @@
 #define ANSWER_LIMIT hf_span_ms(30000)
 
 void hf_call_begin(struct hf_sys *sys, struct hf_transport *transport,
-                  struct hf_request *request)
+                   struct hf_request *request)
 {
-    request->state_fd = -1;
     transport->ops->submit(transport, request, sys->steady(sys),
                            sys->wall(sys));
 }
@@ -28,7 +27,7 @@ static int patience(struct hf_time then, struct hf_time now)
 }
 
 bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
-                 const struct hf_request *request, struct hf_time until)
+                  const struct hf_request *request, struct hf_time until)
 {
     const struct hf_transport_ops *ops = transport->ops;
 
@@ -49,7 +48,7 @@ bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
 }
 
 void hf_call_cancel(struct hf_sys *sys, struct hf_transport *transport,
-                   struct hf_request *request)
+                    struct hf_request *request)
 {
     transport->ops->cancel(transport, request, sys->steady(sys),
                            sys->wall(sys));
@@ -60,7 +59,7 @@ enum hf_err hf_ask(struct hf_sys *sys, struct hf_transport *transport,
 {
     hf_call_begin(sys, transport, request);
     if (!hf_call_wait(sys, transport, request,
-                     hf_time_add(sys->steady(sys), ANSWER_LIMIT))) {
+                      hf_time_add(sys->steady(sys), ANSWER_LIMIT))) {
         hf_call_cancel(sys, transport, request);
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the lock store did not answer within 30 s");
@@ -79,9 +78,12 @@ uint32_t hf_call_page_size(const struct hf_transport *transport)
 
 void hf_call_next_page(struct hf_request *watch)
 {
-    if (!watch->more || watch->revision != watch->after)
-        watch->skip = 0;
-    watch->after = watch->missed ? watch->compacted : watch->revision;
-    for (size_t i = 0; i < watch->event_count; i++)
-        watch->skip += watch->events[i].revision > watch->after;
+    if (!watch->out.watch.more ||
+        watch->out.watch.revision != watch->in.watch.after)
+        watch->in.watch.skip = 0;
+    watch->in.watch.after = watch->out.watch.missed ? watch->out.watch.compacted
+                                                    : watch->out.watch.revision;
+    for (size_t i = 0; i < watch->out.watch.event_count; i++)
+        watch->in.watch.skip +=
+            watch->out.watch.events[i].revision > watch->in.watch.after;
 }

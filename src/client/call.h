@@ -23,12 +23,12 @@ enum hf_err hf_ask(struct hf_sys *sys, struct hf_transport *transport,
 
 /* The parts of hf_ask, for requests that may take longer. */
 void hf_call_begin(struct hf_sys *sys, struct hf_transport *transport,
-                  struct hf_request *request);
+                   struct hf_request *request);
 /* False: there is no answer by `until`. */
 bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
-                 const struct hf_request *request, struct hf_time until);
+                  const struct hf_request *request, struct hf_time until);
 void hf_call_cancel(struct hf_sys *sys, struct hf_transport *transport,
-                   struct hf_request *request);
+                    struct hf_request *request);
 
 /* `most` for a WATCH: an arbiter cannot send answers of any size. */
 uint32_t hf_call_page_size(const struct hf_transport *transport);

@@ -9,10 +9,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "api/request.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/sys.h"
-#include "api/request.h"
 
 /* What a class costs on the embedded store. */
 struct hf_class_cost {

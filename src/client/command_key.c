@@ -13,7 +13,7 @@ enum hf_err hf_command_key(struct hf_sys *sys, struct hf_transport *transport,
 {
     struct hf_request batch = {.kind = HF_REQUEST_DESCRIBE,
                                .class_name = "batch",
-                               .rules = hf_class_batch};
+                               .out.rules = hf_class_batch};
     struct utsname here = {.nodename = ""};
     char user[16];
     struct hf_key_words words = {
@@ -24,5 +24,5 @@ enum hf_err hf_command_key(struct hf_sys *sys, struct hf_transport *transport,
         err = hf_ask(sys, transport, &batch, error);
     (void)uname(&here);
     snprintf(user, sizeof(user), "%u", (unsigned int)geteuid());
-    return err ? err : hf_key_expand(batch.rules.key, &words, key, error);
+    return err ? err : hf_key_expand(batch.out.rules.key, &words, key, error);
 }

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/hold_json.h"
 
-#include "base/hex.h"
 #include "api/token.h"
+#include "base/hex.h"
 
 struct hf_utc_text hf_hold_since(const struct hf_hold_info *info)
 {

@@ -7,9 +7,9 @@
 #ifndef HF_CLIENT_HOLD_JSON_H
 #define HF_CLIENT_HOLD_JSON_H
 
+#include "api/request.h"
 #include "base/json.h"
 #include "base/utc.h"
-#include "api/request.h"
 
 /* The start of the hold or wait, as in RFC 3339; "" if it was not recorded. */
 struct hf_utc_text hf_hold_since(const struct hf_hold_info *info);

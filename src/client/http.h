@@ -43,7 +43,8 @@ struct hf_http_client_ops {
                    struct hf_time now);
     /* Closes its connection, which the arbiter notices. */
     void (*cancel)(struct hf_http_client *client, struct hf_http_call *call);
-    struct hf_http_call *(*next)(struct hf_http_client *client, struct hf_time now);
+    struct hf_http_call *(*next)(struct hf_http_client *client,
+                                 struct hf_time now);
     int (*fd)(struct hf_http_client *client);
     struct hf_time (*wake_at)(struct hf_http_client *client);
     /* Send a request now, without waiting for the answer or for anything else.

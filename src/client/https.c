@@ -29,8 +29,8 @@ struct https_client {
     size_t count;
     size_t current;
     struct hf_config config;
-    struct hf_time read_at; /* when to read that again */
-    struct hf_http_call *first;   /* answered */
+    struct hf_time read_at;     /* when to read that again */
+    struct hf_http_call *first; /* answered */
     struct hf_http_call **end;
 };
 
@@ -329,7 +329,7 @@ static void pump(struct https_client *client)
 }
 
 static struct hf_http_call *https_next(struct hf_http_client *self,
-                                 struct hf_time now)
+                                       struct hf_time now)
 {
     struct https_client *client = own(self);
     struct hf_http_call *call;

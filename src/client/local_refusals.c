@@ -4,8 +4,8 @@
 #include <string.h>
 #include <sys/resource.h>
 
+#include "api/refusals.h"
 #include "client/local_transport.h"
-#include "core/refusals.h"
 #include "store/sqlite/sqlite.h"
 
 /* A writer that was stopped must not hold up the others. */
@@ -57,7 +57,8 @@ void hf_local_refusals_add(struct hf_transport *transport, const char *key)
 }
 
 enum hf_err hf_local_refusals_list(struct hf_transport *transport,
-                                struct hf_request *list, struct hf_error *error)
+                                   struct hf_request *list,
+                                   struct hf_error *error)
 {
     struct hf_sys *sys = ((struct hf_local *)transport)->sys;
     struct hf_refusals_set set;

@@ -20,42 +20,6 @@ static struct hf_local *local_of(struct hf_transport *transport)
     return (struct hf_local *)transport;
 }
 
-/* Does this request name a class? */
-static bool names_class(enum hf_request_kind kind)
-{
-    switch (kind) {
-    case HF_REQUEST_DESCRIBE:
-    case HF_REQUEST_SESSION_OPEN:
-    case HF_REQUEST_ACQUIRE:
-    case HF_REQUEST_NOT_STARTED:
-        return true;
-    case HF_REQUEST_SESSION_CLOSE:
-    case HF_REQUEST_JOB:
-    case HF_REQUEST_MIN_HOLD:
-    case HF_REQUEST_RENEW:
-    case HF_REQUEST_RELEASE:
-    case HF_REQUEST_FORCE:
-    case HF_REQUEST_APPROVE:
-    case HF_REQUEST_FORCE_LIST:
-    case HF_REQUEST_LIST:
-    case HF_REQUEST_RISK:
-    case HF_REQUEST_SHOW:
-    case HF_REQUEST_WATCH:
-    case HF_REQUEST_BOOKMARK:
-    case HF_REQUEST_EPOCH_SHOW:
-    case HF_REQUEST_EPOCH_ADVANCE:
-    case HF_REQUEST_MAP_SHOW:
-    case HF_REQUEST_MAP_MOVE:
-    case HF_REQUEST_FREEZE:
-    case HF_REQUEST_THAW:
-    case HF_REQUEST_FREEZE_LIST:
-    case HF_REQUEST_QUOTA_LIST:
-    case HF_REQUEST_COUNT:
-        break;
-    }
-    return false;
-}
-
 /* Our names, if a class has rules about names. NULL: none has, or no memory;
  * then the rules fit nobody. */
 static const char *own_names(struct hf_local *local)
@@ -87,8 +51,8 @@ static void local_submit(struct hf_transport *transport,
     struct hf_error error;
 
     /* The transport sets the user, because the client is not trusted. */
-    request->uid = geteuid();
-    if (names_class(request->kind) &&
+    request->caller.uid = geteuid();
+    if (hf_request_row(request)->names_class &&
         hf_classes_need(&local->classes, request->class_name, &error)) {
         request->error = error;
         request->answer = HF_ANSWER_FAILED;
@@ -97,7 +61,7 @@ static void local_submit(struct hf_transport *transport,
         local->end = &request->link;
         return;
     }
-    request->names = own_names(local);
+    request->caller.names = own_names(local);
     hf_service_submit(local->service, request, now, wall);
 }
 

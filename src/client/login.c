@@ -12,10 +12,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "api/wire.h"
 #include "base/siphash.h"
 #include "client/https.h"
 #include "client/provider.h"
-#include "api/wire.h"
 
 enum { WORD_SIZE = 256, FILE_MAX = 3 * HF_LOGIN_TOKEN_SIZE };
 /* Between two polls, as RFC 8628 says; and the most that we agree to. */
@@ -295,8 +295,8 @@ static enum hf_err greet(struct hf_sys *sys, struct hf_http_client *http,
     if (call.status == 0)
         *error = call.error;
     else if (call.status != 200)
-        (void)hf_wire_read_problem(call.status, call.answer.data, call.answer.size,
-                                   error);
+        (void)hf_wire_read_problem(call.status, call.answer.data,
+                                   call.answer.size, error);
     else
         error->code = hf_field_decode(welcome_fields, call.answer.data,
                                       call.answer.size, welcome, error);

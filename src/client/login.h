@@ -8,8 +8,8 @@
 #ifndef HF_CLIENT_LOGIN_H
 #define HF_CLIENT_LOGIN_H
 
-#include "base/sys.h"
 #include "api/request.h"
+#include "base/sys.h"
 
 /* The head of a request to the arbiter has 16 KB at most. */
 enum { HF_LOGIN_TOKEN_SIZE = 12 * 1024 };

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/un.h>
 
+#include "api/wire.h"
 #include "client/https.h"
 #include "client/lease_file.h"
-#include "api/wire.h"
 
 enum { TARGET_MAX = 8192 };
 
@@ -88,7 +88,10 @@ static struct trip *trip_new(struct remote *remote, struct hf_request *request,
     if (!trip)
         return NULL;
     trip->request = request;
-    trip->until = hf_time_add(now, hf_span_ms(request->wait_ms));
+    trip->until =
+        request->kind == HF_REQUEST_ACQUIRE
+            ? hf_time_add(now, hf_span_ms(request->in.acquire.wait_ms))
+            : now;
     trip->interval = RETRY_FIRST;
     trip->at = HF_TIME_NEVER;
     trip->give_up = now;
@@ -144,11 +147,11 @@ static void go(struct remote *remote, struct trip *trip, struct hf_time now)
     enum hf_err err;
 
     if (request->kind == HF_REQUEST_ACQUIRE)
-        request->wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
+        request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
     memcpy(request->secret, remote->secret, sizeof(request->secret));
     hf_buf_reset(&trip->call.target);
     hf_buf_reset(&trip->call.body);
-    trip->call.as_person = hf_request_is_personal(request->kind);
+    trip->call.as_person = hf_request_row(request)->sender == HF_SENDER_PERSON;
     trip->call.method = hf_wire_method(request->kind);
     err = hf_wire_add_request(request, &trip->call.target, &trip->call.body);
     if (err) {
@@ -191,15 +194,16 @@ static void open_later(struct remote *remote, struct hf_request *request,
                        struct hf_time now)
 {
     memset(&request->session, 0, sizeof(request->session));
-    if (!request->ttl_ms)
-        request->ttl_ms = remote->ttl_default_ms;
-    remote->ttl_ms = request->ttl_ms;
+    remote->ttl_ms = request->in.open.ttl_ms ? request->in.open.ttl_ms
+                                             : remote->ttl_default_ms;
+    request->out.open.ttl_ms = remote->ttl_ms;
     request->sent_at = now;
     /* Without a file the job runs all the same, and knows no deadline. */
     if (remote->file.fd < 0)
         (void)hf_lease_file_make(&remote->file, remote->sys);
-    request->state_fd = remote->file.fd;
-    request->state_path = remote->file.path ? strdup(remote->file.path) : NULL;
+    request->out.open.state_fd = remote->file.fd;
+    request->out.open.state_path =
+        remote->file.path ? strdup(remote->file.path) : NULL;
     request->answer = HF_ANSWER_DONE;
     deliver(remote, request);
 }
@@ -240,14 +244,14 @@ static void remote_submit(struct hf_transport *transport,
         return;
     }
     if (request->kind == HF_REQUEST_ACQUIRE)
-        request->ttl_ms = remote->ttl_ms;
+        request->in.acquire.ttl_ms = remote->ttl_ms;
     switch (request->kind) {
     case HF_REQUEST_RENEW:
         /* The arbiter renews a session without a hold while we wait. */
         if (!request->session.id[0])
             return;
         /* Before the job starts, no deadline presses. */
-        if (!request->stand_until.ns)
+        if (!request->in.renew.stand_until.ns)
             trip->give_up = hf_time_add(now, TRY_FOR);
         break;
     case HF_REQUEST_DESCRIBE:
@@ -267,13 +271,13 @@ static void remote_submit(struct hf_transport *transport,
 /* Leave the queue, or let go of what was granted just now. */
 static void leave(struct remote *remote, const struct hf_request *acquire)
 {
-    struct hf_hold_ref hold = {.mode = acquire->mode};
-    struct hf_request request = {
-        .kind = HF_REQUEST_RELEASE, .holds = &hold, .hold_count = 1};
+    struct hf_hold_ref hold = {.mode = acquire->in.acquire.mode};
+    struct hf_request request = {.kind = HF_REQUEST_RELEASE};
     struct hf_http_call call = {.method = hf_wire_method(request.kind)};
 
     memcpy(hold.key, acquire->key, sizeof(hold.key));
-    memcpy(hold.grant, acquire->grant, sizeof(hold.grant));
+    memcpy(hold.grant, acquire->in.acquire.grant, sizeof(hold.grant));
+    hf_request_set_hold(&request, &hold);
     hf_buf_init(&call.target, TARGET_MAX);
     hf_buf_init(&call.body, HF_WIRE_REQUEST_MAX);
     if (!hf_wire_add_request(&request, &call.target, &call.body))
@@ -316,8 +320,8 @@ static void learn(struct remote *remote, const struct hf_request *request)
     if (request->answer != HF_ANSWER_DONE)
         return;
     if (request->kind == HF_REQUEST_DESCRIBE)
-        remote->ttl_default_ms = request->rules.ttl_default_ms;
-    if (request->kind == HF_REQUEST_RELEASE && request->last)
+        remote->ttl_default_ms = request->out.rules.ttl_default_ms;
+    if (request->kind == HF_REQUEST_RELEASE && request->in.hold.last)
         memcpy(remote->ended, request->session.id, sizeof(remote->ended));
 }
 

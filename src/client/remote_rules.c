@@ -8,9 +8,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "api/wire.h"
 #include "base/json.h"
 #include "base/utc.h"
-#include "api/wire.h"
 
 enum { NAME_SIZE = HF_CLASS_NAME_SIZE + 32, BYTES_MAX = 8192 };
 
@@ -105,8 +105,8 @@ enum hf_err hf_rules_remember(struct hf_sys *sys, const char *place,
                               const struct hf_class *rules,
                               struct hf_error *error)
 {
-    const struct hf_wire_call call = {
-        .request = {.kind = HF_REQUEST_DESCRIBE, .rules = *rules}};
+    const struct hf_request describe = {.kind = HF_REQUEST_DESCRIBE,
+                                        .out.rules = *rules};
     char name[NAME_SIZE];
     struct hf_buf text;
     int err = -EINVAL;
@@ -114,7 +114,7 @@ enum hf_err hf_rules_remember(struct hf_sys *sys, const char *place,
 
     hf_buf_init(&text, BYTES_MAX);
     if (name_file(place, rules->name, name) &&
-        !hf_wire_add_answer(&call, &status, &text))
+        !hf_wire_add_answer(&describe, &status, &text))
         err = put(sys, name, false, &text);
     hf_buf_clear(&text);
     return outcome(err, error);
@@ -155,9 +155,9 @@ bool hf_rules_recall(struct hf_sys *sys, const char *place,
     if (size <= 0)
         return false;
     hf_wire_read_answer(&request, 200, text, (size_t)size);
-    if (request.answer != HF_ANSWER_DONE || !request.rules.fails_open)
+    if (request.answer != HF_ANSWER_DONE || !request.out.rules.fails_open)
         return false;
-    *rules = request.rules;
+    *rules = request.out.rules;
     return true;
 }
 

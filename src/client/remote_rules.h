@@ -14,8 +14,8 @@
 
 #include <limits.h>
 
-#include "base/sys.h"
 #include "api/request.h"
+#include "base/sys.h"
 
 void hf_rules_folder(char to[PATH_MAX]);
 /* Errors: CONFIG, with the folder and the reason. */

@@ -108,9 +108,8 @@ static void begin(struct hf_session *session, struct hf_request *request,
 {
     hf_request_clear(request);
     memset(request, 0, sizeof(*request));
-    request->state_fd = -1;
     request->kind = kind;
-    request->uid = session->options.uid;
+    request->caller.uid = session->options.uid;
     request->session = session->ref;
     memcpy(request->class_name, session->options.class_name,
            sizeof(request->class_name));
@@ -155,8 +154,9 @@ static void open_session(struct hf_session *session, struct hf_time now,
 {
     memset(&session->ref, 0, sizeof(session->ref));
     begin(session, &session->main, HF_REQUEST_SESSION_OPEN);
-    session->main.ttl_ms = session->options.ttl_ms;
-    pick_random(session, 0, session->main.random, sizeof(session->main.random));
+    session->main.in.open.ttl_ms = session->options.ttl_ms;
+    pick_random(session, 0, session->main.in.open.random,
+                sizeof(session->main.in.open.random));
     move(session, OPENING);
     submit(session, &session->main, &session->main_out, now, wall);
 }
@@ -169,13 +169,14 @@ static void acquire(struct hf_session *session, struct hf_time now,
 
     begin(session, request, HF_REQUEST_ACQUIRE);
     memcpy(request->key, session->want.key, sizeof(request->key));
-    request->mode = session->want.mode;
-    request->wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
-    if (request->wait_ms > session->rules.wait_max_ms)
-        request->wait_ms = session->rules.wait_max_ms;
-    request->tell_early = true;
-    request->holder = session->options.holder;
-    pick_random(session, 8, request->grant, sizeof(request->grant));
+    request->in.acquire.mode = session->want.mode;
+    request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
+    if (request->in.acquire.wait_ms > session->rules.wait_max_ms)
+        request->in.acquire.wait_ms = session->rules.wait_max_ms;
+    request->in.acquire.tell_early = true;
+    request->in.acquire.holder = session->options.holder;
+    pick_random(session, 8, request->in.acquire.grant,
+                sizeof(request->in.acquire.grant));
     move(session, ACQUIRING);
     submit(session, request, &session->main_out, now, wall);
 }
@@ -186,11 +187,11 @@ static void renew(struct hf_session *session, struct hf_time now,
     begin(session, &session->renew, HF_REQUEST_RENEW);
     /* While verifying there is no job yet, so it may block. */
     if (session->state != VERIFYING)
-        session->renew.stand_until =
+        session->renew.in.renew.stand_until =
             hf_lease_block_until(&session->lease, session->state == HELD, now);
     if (session->state != ACQUIRING) {
-        session->renew.holds = &session->hold;
-        session->renew.hold_count = 1;
+        session->renew.in.renew.holds = &session->hold;
+        session->renew.in.renew.hold_count = 1;
     }
     hf_lease_sent(&session->lease);
     submit(session, &session->renew, &session->renew_out, now, wall);
@@ -245,13 +246,14 @@ static void opened(struct hf_session *session, struct hf_time now,
 
     session->openings++;
     session->ref = request->session;
-    session->local = request->local;
+    session->local = request->out.open.local;
     free(session->state_path);
-    session->state_path = (char *)(uintptr_t)request->state_path;
-    request->state_path = NULL;
-    session->state_fd = request->state_fd;
+    session->state_path = (char *)(uintptr_t)request->out.open.state_path;
+    request->out.open.state_path = NULL;
+    session->state_fd = request->out.open.state_fd;
     hf_lease_begin(&session->lease, request->sent_at,
-                   hf_span_ms(request->ttl_ms), session->options.grace);
+                   hf_span_ms(request->out.open.ttl_ms),
+                   session->options.grace);
     acquire(session, now, wall);
 }
 
@@ -276,10 +278,9 @@ static void hold(struct hf_session *session, struct hf_time now,
         return;
     }
     begin(session, &session->main, HF_REQUEST_MIN_HOLD);
-    session->main.holds = &session->hold;
-    session->main.hold_count = 1;
-    session->main.holder = session->options.holder;
-    session->main.keep_ms = hold_min_ms(session);
+    hf_request_set_hold(&session->main, &session->hold);
+    session->main.in.hold.holder = session->options.holder;
+    session->main.in.hold.keep_ms = hold_min_ms(session);
     move(session, KEEPING);
     submit(session, &session->main, &session->main_out, now, wall);
 }
@@ -303,11 +304,12 @@ static void granted(struct hf_session *session, struct hf_time now,
 
     session->ref = request->session;
     session->hold = (struct hf_hold_ref){
-        .mode = request->mode,
-        .token = request->token,
+        .mode = request->in.acquire.mode,
+        .token = request->out.acquire.token,
     };
     memcpy(session->hold.key, request->key, sizeof(session->hold.key));
-    memcpy(session->hold.grant, request->grant, sizeof(session->hold.grant));
+    memcpy(session->hold.grant, request->out.acquire.grant,
+           sizeof(session->hold.grant));
     if (session->renew_out)
         hf_lease_unsent(&session->lease);
     withdraw(session, &session->renew, &session->renew_out, now, wall);
@@ -361,8 +363,8 @@ static void main_answered(struct hf_session *session, struct hf_time now,
         session->kept = true;
         verify_and_hold(session, now, wall);
     } else if (session->state == DESCRIBING) {
-        session->rules = request->rules;
-        session->local = request->local;
+        session->rules = request->out.rules;
+        session->local = request->out.open.local;
         move(session, CHOOSING);
         tell(session, HF_NEWS_READY);
     } else {
@@ -399,12 +401,12 @@ static void renewed(struct hf_session *session, struct hf_time now,
 {
     const struct hf_request *request = &session->renew;
     bool is_news = hf_lease_renewed(&session->lease, request->sent_at,
-                                    hf_span_ms(request->ttl_ms), now);
+                                    hf_span_ms(request->out.renew.ttl_ms), now);
 
     session->ref = request->session;
     if (session->state == ACQUIRING)
         return;
-    if (!session->hold.stands) {
+    if (!session->hold.is_held) {
         if (session->state == VERIFYING)
             rejoin(session, now, wall);
         else
@@ -619,7 +621,7 @@ static void begin_job(struct hf_session *session, enum hf_lease_phase phase,
 {
     withdraw(session, &session->job, &session->job_out, now, wall);
     begin(session, &session->job, HF_REQUEST_JOB);
-    session->job.phase = phase;
+    session->job.in.job.phase = phase;
 }
 
 enum hf_err hf_session_job(struct hf_session *session,
@@ -627,7 +629,7 @@ enum hf_err hf_session_job(struct hf_session *session,
                            struct hf_time now, struct hf_wall wall)
 {
     begin_job(session, phase, now, wall);
-    session->job.cgroup = cgroup;
+    session->job.in.job.cgroup = cgroup;
     return tell_job(session, now, wall);
 }
 
@@ -635,7 +637,7 @@ enum hf_err hf_session_left(struct hf_session *session, int status,
                             struct hf_time now, struct hf_wall wall)
 {
     begin_job(session, HF_PHASE_LEFT, now, wall);
-    session->job.left = (struct hf_lease_left){
+    session->job.in.job.left = (struct hf_lease_left){
         .wall_ms = wall.ns / 1000000,
         .status = status,
     };
@@ -660,11 +662,10 @@ void hf_session_release(struct hf_session *session, struct hf_time now,
     }
     hf_assert(session->state == HELD);
     begin(session, &session->main, HF_REQUEST_RELEASE);
-    session->main.holds = &session->hold;
-    session->main.hold_count = 1;
-    session->main.last = true;
-    session->main.result = session->result;
-    session->main.holder = session->options.holder;
+    hf_request_set_hold(&session->main, &session->hold);
+    session->main.in.hold.last = true;
+    session->main.in.hold.result = session->result;
+    session->main.in.hold.holder = session->options.holder;
     move(session, RELEASING);
     submit(session, &session->main, &session->main_out, now, wall);
 }

@@ -14,11 +14,11 @@
 
 #include <stdbool.h>
 
+#include "api/request.h"
 #include "base/err.h"
 #include "base/time.h"
 #include "client/deadline.h"
 #include "client/transport.h"
-#include "api/request.h"
 
 enum hf_news {
     HF_NEWS_NONE,

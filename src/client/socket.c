@@ -16,8 +16,8 @@ enum { HEAD_MAX = 16384, ANSWER_MAX = 1 << 20, READ_SIZE = 16384 };
 
 struct conn {
     int fd;
-    bool has_served;    /* an answer has arrived through it before */
-    bool is_full;       /* the socket takes no more bytes for now */
+    bool has_served;           /* an answer has arrived through it before */
+    bool is_full;              /* the socket takes no more bytes for now */
     struct hf_http_call *call; /* NULL: idle */
     struct hf_http_reader reader;
     struct hf_buf out;
@@ -107,7 +107,8 @@ static void answered(struct socket_client *client, struct hf_http_call *call)
     client->end = &call->link;
 }
 
-static void failed(struct socket_client *client, struct hf_http_call *call, int errnum)
+static void failed(struct socket_client *client, struct hf_http_call *call,
+                   int errnum)
 {
     call->status = 0;
     (void)hf_error_set_errno(&call->error, HF_ERR_UNAVAILABLE, errnum,
@@ -151,7 +152,8 @@ static int send_more(struct socket_client *client, struct conn *conn)
     return watch(client, conn, EPOLL_CTL_MOD, false);
 }
 
-static enum hf_err write_request(const struct hf_http_call *call, struct hf_buf *to)
+static enum hf_err write_request(const struct hf_http_call *call,
+                                 struct hf_buf *to)
 {
     static const struct hf_http_header json[] = {
         {"Content-Type", "application/json"}, {NULL, NULL}};
@@ -183,8 +185,8 @@ static void start(struct socket_client *client, struct hf_http_call *call)
         broken(client, conn, errnum);
 }
 
-static void socket_submit(struct hf_http_client *client, struct hf_http_call *call,
-                          struct hf_time now)
+static void socket_submit(struct hf_http_client *client,
+                          struct hf_http_call *call, struct hf_time now)
 {
     call->status = 0;
     call->sent_at = now;
@@ -192,7 +194,8 @@ static void socket_submit(struct hf_http_client *client, struct hf_http_call *ca
     start(own(client), call);
 }
 
-static void socket_cancel(struct hf_http_client *client, struct hf_http_call *call)
+static void socket_cancel(struct hf_http_client *client,
+                          struct hf_http_call *call)
 {
     struct hf_http_call **at = &own(client)->first;
 
@@ -209,7 +212,8 @@ static void socket_cancel(struct hf_http_client *client, struct hf_http_call *ca
         own(client)->end = at;
 }
 
-static void socket_tell(struct hf_http_client *client, struct hf_http_call *call)
+static void socket_tell(struct hf_http_client *client,
+                        struct hf_http_call *call)
 {
     struct conn *conn = conn_new(own(client));
 
@@ -274,7 +278,7 @@ static void receive(struct socket_client *client, struct conn *conn)
 }
 
 static struct hf_http_call *socket_next(struct hf_http_client *client,
-                                  struct hf_time now)
+                                        struct hf_time now)
 {
     struct socket_client *self = own(client);
     struct epoll_event event;

@@ -9,8 +9,8 @@
 
 #include <stdbool.h>
 
-#include "base/time.h"
 #include "api/request.h"
+#include "base/time.h"
 
 struct hf_transport;
 

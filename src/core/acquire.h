@@ -27,8 +27,8 @@ struct hf_acquire_seen {
     const struct hf_record *session;
     const struct hf_record *hold;
     const struct hf_record *min_hold; /* --hold-min keeps the key */
-    const struct hf_record *share; /* our own */
-    const struct hf_record *wait;  /* our own */
+    const struct hf_record *share;    /* our own */
+    const struct hf_record *wait;     /* our own */
     const struct hf_action_result *shares;
     const struct hf_action_result *waits;
 };

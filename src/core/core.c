@@ -9,31 +9,9 @@
 #include "core/op.h"
 
 static const struct hf_op_kind *const kinds[] = {
-    [HF_REQUEST_DESCRIBE] = &hf_op_describe,
-    [HF_REQUEST_RISK] = &hf_op_risk,
-    [HF_REQUEST_SESSION_OPEN] = &hf_op_session_open,
-    [HF_REQUEST_SESSION_CLOSE] = &hf_op_session_close,
-    [HF_REQUEST_JOB] = &hf_op_job,
-    [HF_REQUEST_ACQUIRE] = &hf_op_acquire,
-    [HF_REQUEST_MIN_HOLD] = &hf_op_min_hold,
-    [HF_REQUEST_RENEW] = &hf_op_renew,
-    [HF_REQUEST_RELEASE] = &hf_op_release,
-    [HF_REQUEST_NOT_STARTED] = &hf_op_not_started,
-    [HF_REQUEST_FORCE] = &hf_op_force,
-    [HF_REQUEST_APPROVE] = &hf_op_approve,
-    [HF_REQUEST_FORCE_LIST] = &hf_op_force_list,
-    [HF_REQUEST_LIST] = &hf_op_list,
-    [HF_REQUEST_SHOW] = &hf_op_show,
-    [HF_REQUEST_WATCH] = &hf_op_watch,
-    [HF_REQUEST_BOOKMARK] = &hf_op_bookmark,
-    [HF_REQUEST_EPOCH_SHOW] = &hf_op_epoch_show,
-    [HF_REQUEST_EPOCH_ADVANCE] = &hf_op_epoch_advance,
-    [HF_REQUEST_MAP_SHOW] = &hf_op_map,
-    [HF_REQUEST_MAP_MOVE] = &hf_op_map,
-    [HF_REQUEST_FREEZE] = &hf_op_freeze,
-    [HF_REQUEST_THAW] = &hf_op_freeze,
-    [HF_REQUEST_FREEZE_LIST] = &hf_op_freeze,
-    [HF_REQUEST_QUOTA_LIST] = &hf_op_quota,
+#define HF_REQUEST(name, op, ...) &hf_op_##op,
+#include "api/request.def"
+#undef HF_REQUEST
 };
 
 /* An operation sends at most three requests in a step: its own, a read of the

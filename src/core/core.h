@@ -14,11 +14,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "api/class.h"
+#include "api/request.h"
 #include "base/err.h"
 #include "base/siphash.h"
 #include "base/time.h"
-#include "api/class.h"
-#include "api/request.h"
 #include "store/store.h"
 
 struct hf_core;

@@ -41,12 +41,13 @@ const char *hf_last_run_prefix(struct hf_wall now, enum hf_period period)
 }
 
 void hf_last_run_path(char to[HF_PATH_SIZE], struct hf_wall now,
-                 enum hf_period period, const char *key)
+                      enum hf_period period, const char *key)
 {
     snprintf(to, HF_PATH_SIZE, "%s%s", hf_last_run_prefix(now, period), key);
 }
 
-enum hf_err hf_last_run_encode(const struct hf_hold_info *info, struct hf_value *to)
+enum hf_err hf_last_run_encode(const struct hf_hold_info *info,
+                               struct hf_value *to)
 {
     struct hf_buf buf;
 
@@ -62,7 +63,7 @@ enum hf_err hf_last_run_encode(const struct hf_hold_info *info, struct hf_value 
 }
 
 enum hf_err hf_last_run_info(const struct hf_record *record,
-                        struct hf_hold_info *info)
+                             struct hf_hold_info *info)
 {
     const size_t skip = strlen(ROOT "0/");
     struct hf_bytes path = record->key;

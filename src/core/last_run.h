@@ -19,11 +19,12 @@ enum hf_period { HF_PERIOD_CURRENT, HF_PERIOD_STALE, HF_PERIOD_PREVIOUS };
 const char *hf_last_run_prefix(struct hf_wall now, enum hf_period period);
 /* `key` may be the start of keys. */
 void hf_last_run_path(char to[HF_PATH_SIZE], struct hf_wall now,
-                 enum hf_period period, const char *key);
+                      enum hf_period period, const char *key);
 /* Uses `who`, `token` and `result`. Errors: NOMEM. */
-enum hf_err hf_last_run_encode(const struct hf_hold_info *info, struct hf_value *to);
+enum hf_err hf_last_run_encode(const struct hf_hold_info *info,
+                               struct hf_value *to);
 /* Errors: DAMAGED (it is no such record), NOMEM. */
 enum hf_err hf_last_run_info(const struct hf_record *record,
-                        struct hf_hold_info *info);
+                             struct hf_hold_info *info);
 
 #endif

@@ -13,10 +13,10 @@
 #include "base/timers.h"
 #include "core/core.h"
 #include "core/freeze.h"
-#include "core/wait_queues.h"
 #include "core/quota.h"
 #include "core/record.h"
 #include "core/txn.h"
+#include "core/wait_queues.h"
 
 struct hf_op;
 
@@ -40,28 +40,13 @@ struct hf_op_kind {
     void (*gone)(struct hf_op *op);
 };
 
-extern const struct hf_op_kind hf_op_describe;
-extern const struct hf_op_kind hf_op_risk;
-extern const struct hf_op_kind hf_op_session_open;
-extern const struct hf_op_kind hf_op_session_close;
-extern const struct hf_op_kind hf_op_job;
-extern const struct hf_op_kind hf_op_acquire;
-extern const struct hf_op_kind hf_op_min_hold;
-extern const struct hf_op_kind hf_op_renew;
-extern const struct hf_op_kind hf_op_release;
-extern const struct hf_op_kind hf_op_not_started;
-extern const struct hf_op_kind hf_op_force;
-extern const struct hf_op_kind hf_op_approve;
-extern const struct hf_op_kind hf_op_force_list;
-extern const struct hf_op_kind hf_op_list;
-extern const struct hf_op_kind hf_op_show;
-extern const struct hf_op_kind hf_op_watch;
-extern const struct hf_op_kind hf_op_bookmark;
-extern const struct hf_op_kind hf_op_epoch_show;
-extern const struct hf_op_kind hf_op_epoch_advance;
-extern const struct hf_op_kind hf_op_map;
-extern const struct hf_op_kind hf_op_freeze;
-extern const struct hf_op_kind hf_op_quota;
+/* Several requests may have the same operation. */
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wredundant-decls"
+#define HF_REQUEST(name, op, ...) extern const struct hf_op_kind hf_op_##op;
+#include "api/request.def"
+#undef HF_REQUEST
+#pragma GCC diagnostic pop
 extern const struct hf_op_kind hf_op_seal; /* internal, without a request */
 
 enum { HF_HANDOFF_MAX = 6 };
@@ -110,9 +95,11 @@ struct hf_release {
     struct hf_store_identity expect; /* the store that the token is from */
     unsigned retries;
     size_t next_count;
-    struct hf_next_holder *next_holders; /* HF_HANDOFF_MAX of them; allocated when needed */
+    struct hf_next_holder
+        *next_holders; /* HF_HANDOFF_MAX of them; allocated when needed */
     struct hf_result result;
-    struct hf_value ran; /* see core/last_run.h; without text: none is written */
+    struct hf_value
+        ran; /* see core/last_run.h; without text: none is written */
     char ran_path[HF_PATH_SIZE];
     char (*stale)[HF_PATH_SIZE]; /* paths to sweep; allocated when needed */
 };
@@ -242,8 +229,9 @@ struct hf_core {
     size_t op_count;         /* of both */
     struct hf_timers timers; /* of the operations */
     struct hf_queues queues;
-    struct hf_refusals_set *refusals; /* all sets; NULL until the first refusal */
-    struct hf_op *graveyard;    /* ended in this step; freed in the next */
+    struct hf_refusals_set
+        *refusals;           /* all sets; NULL until the first refusal */
+    struct hf_op *graveyard; /* ended in this step; freed in the next */
     struct hf_seal seal;
     struct hf_space *spaces; /* the most recently used first */
     /* The last leases that renewals have found revoked; see op_renew.c. */
@@ -298,7 +286,7 @@ void hf_op_end(struct hf_op *op);
 
 /* ---- op_list.c ---- */
 
-/* An ACQUIRE is about to be answered with BUSY: count it (core/refusals.h). */
+/* An ACQUIRE is about to be answered with BUSY: count it (api/refusals.h). */
 void hf_list_count_refusal(const struct hf_op *op);
 
 /* ---- seal.c ---- */
@@ -371,7 +359,8 @@ bool hf_policy_shows_class(const struct hf_op *op,
 bool hf_policy_allows_look(struct hf_op *op);
 /* May the client learn about all keys with this prefix? */
 bool hf_policy_shows_all(const struct hf_op *op, const char *prefix);
-/* Is the request allowed? False: the operation has failed and ended. */
+/* Is this SESSION_OPEN, ACQUIRE or NOT_STARTED allowed? False: the operation
+ * has failed and ended. */
 bool hf_policy_allows(struct hf_op *op, const struct hf_class *class);
 
 /* ---- op_wait.c ---- */
@@ -394,10 +383,11 @@ void hf_wait_over(struct hf_op *op);
  */
 void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
                     enum hf_mode mode, const struct hf_action_result *rows);
-/* Set release->next holders to the waiters that get the key next, with their encoded
- * holds: the head of the queue and, if it is shared, the shared waiters that
- * directly follow it, at most HF_HANDOFF_MAX. If memory runs out there may be
- * none; the waiters then find the free key when they poll. */
-void hf_queue_next_holders(struct hf_op *op, const struct hf_action_result *rows);
+/* Set release->next holders to the waiters that get the key next, with their
+ * encoded holds: the head of the queue and, if it is shared, the shared waiters
+ * that directly follow it, at most HF_HANDOFF_MAX. If memory runs out there may
+ * be none; the waiters then find the free key when they poll. */
+void hf_queue_next_holders(struct hf_op *op,
+                           const struct hf_action_result *rows);
 
 #endif

@@ -106,20 +106,20 @@ static enum hf_err encode_session(struct hf_op *op)
     const struct hf_request *request = op->request;
     struct hf_session_record session = {
         .version = HF_RECORD_VERSION,
-        .uid = request->uid,
-        .pid = request->holder.pid,
+        .uid = request->caller.uid,
+        .pid = request->in.acquire.holder.pid,
         .since_wall_ms = acquire->since_wall_ms,
     };
 
     if (acquire->session_value.text)
         return HF_ERR_OK;
-    memcpy(session.host, request->holder.host, sizeof(session.host));
+    memcpy(session.host, request->in.acquire.holder.host, sizeof(session.host));
     return hf_record_encode_session(&session, &acquire->session_value);
 }
 
 bool hf_acquire_encode(struct hf_op *op)
 {
-    struct hf_holder *holder = &op->request->holder;
+    struct hf_holder *holder = &op->request->in.acquire.holder;
 
     holder->epoch = op->core->seal.epoch;
     hf_since_now(op->core, holder);
@@ -134,20 +134,21 @@ static bool prepare(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
     struct hf_request *request = op->request;
-    struct hf_holder *holder = &request->holder;
+    struct hf_holder *holder = &request->in.acquire.holder;
     const struct hf_class *class = hf_policy_class(op);
 
     if (!class || !hf_policy_allows(op, class) || !hf_quota_begin(op, class))
         return false;
     acquire->prepared = true;
     acquire->session = request->session;
-    acquire->mode = request->mode;
-    acquire->until = hf_time_add(op->core->now, hf_span_ms(request->wait_ms));
+    acquire->mode = request->in.acquire.mode;
+    acquire->until =
+        hf_time_add(op->core->now, hf_span_ms(request->in.acquire.wait_ms));
     acquire->since_wall_ms = op->core->wall.ns / 1000000;
     hf_policy_name_grant(op, acquire->grant);
     holder->version = HF_RECORD_VERSION;
-    holder->mode = (int)request->mode;
-    holder->uid = request->uid;
+    holder->mode = (int)request->in.acquire.mode;
+    holder->uid = request->caller.uid;
     memcpy(holder->grant, acquire->grant, sizeof(acquire->grant));
     memcpy(holder->session, request->session.id, sizeof(request->session.id));
     memcpy(holder->class_name, class->name, sizeof(class->name));
@@ -287,7 +288,8 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
         release_orphan(op, revision);
         return;
     }
-    if (!hf_token_make(op->core->seal.epoch, revision, &request->token)) {
+    if (!hf_token_make(op->core->seal.epoch, revision,
+                       &request->out.acquire.token)) {
         hf_op_reply(op, HF_ANSWER_FAILED);
         (void)hf_error_set(&request->error, HF_ERR_UNAVAILABLE,
                            "the store has used up its revisions or epochs");
@@ -295,8 +297,9 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
         return;
     }
     request->session = acquire->session;
-    memcpy(request->grant, acquire->grant, sizeof(request->grant));
-    request->waited = acquire->waits;
+    memcpy(request->out.acquire.grant, acquire->grant,
+           sizeof(request->out.acquire.grant));
+    request->out.acquire.waited = acquire->waits;
     acquire->has_key = true;
     hf_op_reply(op, HF_ANSWER_GRANTED);
     hf_op_end(op);
@@ -334,14 +337,16 @@ void hf_acquire_tell_who(struct hf_op *op, const struct hf_acquire_seen *seen)
         who = &seen->shares->records[0];
     if (!who && seen->waits->record_count > 0)
         who = &seen->waits->records[0];
-    request->waiting = seen->waits->count;
-    request->place = place_of(op, seen);
-    free(request->infos);
-    request->info_count = 0;
-    request->infos = who ? calloc(1, sizeof(*request->infos)) : NULL;
-    if (request->infos && !hf_record_info(who, request->infos, &ignored)) {
-        hf_since_age(op->core, request->infos);
-        request->info_count = 1;
+    request->out.acquire.blockers.waiting = seen->waits->count;
+    request->out.acquire.position = place_of(op, seen);
+    free(request->out.acquire.blockers.infos);
+    request->out.acquire.blockers.info_count = 0;
+    request->out.acquire.blockers.infos =
+        who ? calloc(1, sizeof(*request->out.acquire.blockers.infos)) : NULL;
+    if (request->out.acquire.blockers.infos &&
+        !hf_record_info(who, request->out.acquire.blockers.infos, &ignored)) {
+        hf_since_age(op->core, request->out.acquire.blockers.infos);
+        request->out.acquire.blockers.info_count = 1;
     }
 }
 
@@ -372,7 +377,7 @@ void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen)
     if (op->request) {
         op->request->session = op->u.acquire.session;
         hf_acquire_tell_who(op, seen);
-        if (!op->request->info_count && seen->hold &&
+        if (!op->request->out.acquire.blockers.info_count && seen->hold &&
             hf_record_check_version(seen->hold, &error)) {
             hf_op_fail_with(op, &error);
             return;

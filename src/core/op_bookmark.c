@@ -17,7 +17,7 @@ static void bookmark_start(struct hf_op *op)
     struct hf_error error;
 
     /* Others could fill the store, and their trail would lack reserved keys. */
-    if (op->core->options.is_shared && !request->sees_all) {
+    if (op->core->options.is_shared && !request->caller.sees_all) {
         hf_op_fail(op, HF_ERR_DENIED,
                    "only root and the arbiter's user may keep an audit trail, "
                    "through the arbiter's Unix socket");
@@ -29,9 +29,10 @@ static void bookmark_start(struct hf_op *op)
     }
     snprintf(path, sizeof(op->u.bookmark.path), HF_STORE_BOOKMARKS "%.*s",
              HF_BOOKMARK_NAME_MAX, request->key);
-    snprintf(value, sizeof(op->u.bookmark.value), "%" PRIu64, request->after);
+    snprintf(value, sizeof(op->u.bookmark.value), "%" PRIu64,
+             request->in.bookmark.after);
     hf_txn_begin(&op->txn);
-    if (request->last)
+    if (request->in.bookmark.remove)
         hf_txn_delete(&op->txn, HF_THEN, path);
     else
         hf_txn_put(&op->txn, HF_THEN, path, value, strlen(value), 0);

@@ -26,10 +26,10 @@ static void describe_start(struct hf_op *op)
 
     if (!class)
         return;
-    op->request->rules = *class;
+    op->request->out.rules = *class;
     if (op->core->options.is_shared && !class->fleet)
-        name_host(&op->request->rules);
-    op->request->local = op->core->options.traits.local;
+        name_host(&op->request->out.rules);
+    op->request->out.open.local = op->core->options.traits.local;
     hf_op_reply(op, HF_ANSWER_DONE);
     hf_op_end(op);
 }
@@ -39,16 +39,18 @@ static void risk_start(struct hf_op *op)
     const struct hf_core_classes *classes = op->core->classes;
     struct hf_request *request = op->request;
 
-    request->risks = calloc(classes->count + 1, sizeof(*request->risks));
-    if (!request->risks) {
+    request->out.risks.items =
+        calloc(classes->count + 1, sizeof(*request->out.risks.items));
+    if (!request->out.risks.items) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
         return;
     }
     for (size_t i = 0; i < classes->count; i++) {
         if (!hf_policy_shows_class(op, classes->list[i]))
-            request->more = true;
+            request->out.risks.more = true;
         else if (hf_class_is_risk(classes->list[i]))
-            request->risks[request->risk_count++] = *classes->list[i];
+            request->out.risks.items[request->out.risks.count++] =
+                *classes->list[i];
     }
     hf_op_reply(op, HF_ANSWER_DONE);
     hf_op_end(op);

@@ -19,7 +19,8 @@ enum { RETRIES_MAX = 5 };
 
 static bool ignores_leases(const struct hf_op *op)
 {
-    return op->kind == &hf_op_epoch_show && op->request->now;
+    return op->kind == &hf_op_epoch_show &&
+           op->request->in.epoch_show.skip_leases;
 }
 
 static void read_all(struct hf_op *op)
@@ -49,7 +50,7 @@ static void advance_start(struct hf_op *op)
 
 static bool tell(struct hf_op *op)
 {
-    struct hf_epoch_info *info = &op->request->epoch;
+    struct hf_epoch_info *info = &op->request->out.epoch;
     const struct hf_record *found = hf_txn_record(&op->txn, READ_EPOCH);
     struct hf_epoch_record *record = &op->u.epoch.record;
     const struct hf_store_identity *identity = &op->txn.send.store.identity;
@@ -77,12 +78,9 @@ static bool tell(struct hf_op *op)
     info->restored_epoch = record->restored_epoch;
     info->restored_after = record->restored_after;
     hf_hex(record->store_id, sizeof(record->store_id), info->store_id);
-    /* For an advance, these are input. */
-    if (op->kind == &hf_op_epoch_show) {
-        memcpy(info->name, record->name, sizeof(info->name));
-        memcpy(info->by, record->by, sizeof(info->by));
-        memcpy(info->why, record->why, sizeof(info->why));
-    }
+    memcpy(info->name, record->name, sizeof(info->name));
+    memcpy(info->by, record->by, sizeof(info->by));
+    memcpy(info->why, record->why, sizeof(info->why));
     return true;
 }
 
@@ -92,8 +90,9 @@ static uint32_t next_epoch(const struct hf_op *op)
     uint32_t least = op->u.epoch.identity.epoch_min;
     uint32_t past = op->u.epoch.record.epoch;
 
-    if (op->request->epoch.above > past)
-        past = op->request->epoch.above;
+    if (op->kind == &hf_op_epoch_advance &&
+        op->request->in.advance.above > past)
+        past = op->request->in.advance.above;
     if (past > HF_EPOCH_MAX)
         past = HF_EPOCH_MAX;
     return past + 1 > least ? past + 1 : least;
@@ -102,7 +101,8 @@ static uint32_t next_epoch(const struct hf_op *op)
 /* Say what an advance would choose. False: it must not, and has failed. */
 static bool choose(struct hf_op *op)
 {
-    struct hf_epoch_info *info = &op->request->epoch;
+    struct hf_epoch_info *info = &op->request->out.epoch;
+    const struct hf_advance_in *in = &op->request->in.advance;
     const struct hf_store_checks *checks = op->core->options.traits.checks;
 
     info->next = next_epoch(op);
@@ -110,13 +110,13 @@ static bool choose(struct hf_op *op)
         info->checks = *checks;
     if (op->kind == &hf_op_epoch_show)
         return true;
-    if (info->above >= HF_EPOCH_MAX) {
+    if (in->above >= HF_EPOCH_MAX) {
         hf_op_fail(op, HF_ERR_USAGE, "there is no epoch above %u",
-                   (unsigned)info->above);
+                   (unsigned)in->above);
         return false;
     }
     if (checks && checks->failed[0] && !checks->witness_here &&
-        !checks->witness_sealer && !info->above && !info->unwitnessed) {
+        !checks->witness_sealer && !in->above && !in->unwitnessed) {
         hf_op_fail(
             op, HF_ERR_SEALED,
             "no witness knows which epochs were used before the data was lost, "
@@ -172,7 +172,7 @@ static void next_lease(struct hf_op *op)
     struct hf_store_request *store = &op->txn.send.store;
 
     if (op->u.epoch.next == op->u.epoch.count) {
-        op->request->epoch.longest_lease_ms = op->u.epoch.longest_ms;
+        op->request->out.epoch.longest_lease_ms = op->u.epoch.longest_ms;
         if (op->kind == &hf_op_epoch_show) {
             hf_op_reply(op, HF_ANSWER_DONE);
             hf_op_end(op);
@@ -192,7 +192,7 @@ static void next_lease(struct hf_op *op)
 static bool encode(struct hf_op *op)
 {
     struct hf_epoch_record *record = &op->u.epoch.record;
-    const struct hf_epoch_info *asked = &op->request->epoch;
+    const struct hf_advance_in *asked = &op->request->in.advance;
 
     record->version = HF_RECORD_VERSION;
     record->at_wall_ms = op->core->wall.ns / 1000000;
@@ -263,7 +263,7 @@ static void advance(struct hf_op *op)
 
 static void wait_or_advance(struct hf_op *op)
 {
-    if (op->request->now || op->u.epoch.longest_ms <= 0) {
+    if (op->request->in.advance.now || op->u.epoch.longest_ms <= 0) {
         advance(op);
         return;
     }
@@ -276,32 +276,32 @@ static void wait_or_advance(struct hf_op *op)
  * who has seen that there is none. */
 static bool may_create(const struct hf_op *op, uint64_t seen)
 {
-    return !op->request->epoch.exists && !seen &&
+    return !op->request->out.epoch.exists && !seen &&
            !op->core->options.traits.keeps_epoch;
 }
 
 static void was_read(struct hf_op *op)
 {
     struct hf_request *request = op->request;
-    uint64_t seen = request->epoch.revision;
+    uint64_t seen = request->in.advance.revision;
 
     op->u.epoch.identity = op->txn.send.store.identity;
     if (op->u.epoch.is_ours)
         seen = op->u.epoch.revision; /* of the seal that we have put */
     if (!tell(op) || !choose(op))
         return;
-    request->epoch.store_revision = op->txn.send.store.revision;
+    request->out.epoch.store_revision = op->txn.send.store.revision;
     if (ignores_leases(op)) {
         hf_op_reply(op, HF_ANSWER_DONE);
         hf_op_end(op);
         return;
     }
     if (op->kind == &hf_op_epoch_advance && !may_create(op, seen) &&
-        (!request->epoch.exists || request->epoch.revision != seen)) {
+        (!request->out.epoch.exists || request->out.epoch.revision != seen)) {
         hf_op_fail(op, HF_ERR_NOT_HELD,
                    "somebody else has changed the epoch record (the epoch is "
                    "%u now); nothing was changed: check it and run this again",
-                   (unsigned)request->epoch.epoch);
+                   (unsigned)request->out.epoch.epoch);
         return;
     }
     /* Measure the leases only when they can no longer be renewed. */
@@ -327,15 +327,17 @@ static void was_written(struct hf_op *op)
         read_all(op);
         return;
     }
-    request->epoch.epoch = op->u.epoch.record.epoch;
-    request->epoch.at_wall_ms = op->u.epoch.record.at_wall_ms;
-    request->epoch.sealed = false;
-    request->epoch.checks.failed[0] = '\0';
-    request->epoch.next = request->epoch.epoch + 1;
-    memcpy(request->epoch.name, op->u.epoch.record.name,
-           sizeof(request->epoch.name));
-    request->epoch.revision = op->u.epoch.revision;
-    request->epoch.store_revision = op->u.epoch.revision;
+    request->out.epoch.epoch = op->u.epoch.record.epoch;
+    request->out.epoch.at_wall_ms = op->u.epoch.record.at_wall_ms;
+    memcpy(request->out.epoch.by, request->in.advance.by, HF_HOST_SIZE);
+    memcpy(request->out.epoch.why, request->in.advance.why, HF_NOTE_SIZE);
+    request->out.epoch.sealed = false;
+    request->out.epoch.checks.failed[0] = '\0';
+    request->out.epoch.next = request->out.epoch.epoch + 1;
+    memcpy(request->out.epoch.name, op->u.epoch.record.name,
+           sizeof(request->out.epoch.name));
+    request->out.epoch.revision = op->u.epoch.revision;
+    request->out.epoch.store_revision = op->u.epoch.revision;
     hf_op_reply(op, HF_ANSWER_DONE);
     hf_op_end(op);
 }

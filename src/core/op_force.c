@@ -53,7 +53,7 @@ static void look(struct hf_op *op)
 static void force_start(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
-    const char *reason = request->force.reason;
+    const char *reason = request->in.force.reason;
     struct hf_error error;
 
     if (op->state != START) {
@@ -65,8 +65,9 @@ static void force_start(struct hf_op *op)
         hf_op_fail(op, HF_ERR_USAGE, "a force-release needs a reason");
     } else if (hf_policy_allows_person(op) && hf_policy_allows_look(op)) {
         hf_op_paths(op, request->key, NULL, NULL);
-        name_records(op, request->kind == HF_REQUEST_APPROVE ? request->force.id
-                                                             : "");
+        name_records(op, request->kind == HF_REQUEST_APPROVE
+                             ? request->in.force.id
+                             : "");
         look(op);
     }
 }
@@ -76,14 +77,14 @@ static void done(struct hf_op *op)
 {
     struct hf_request *request = op->request;
 
-    request->forces = malloc(sizeof(*request->forces));
-    if (!request->forces) {
+    request->out.forces.items = malloc(sizeof(*request->out.forces.items));
+    if (!request->out.forces.items) {
         hf_op_fail(op, HF_ERR_NOMEM,
                    "out of memory for the answer; see lockctl requests --all");
         return;
     }
-    request->forces[0] = op->u.force.record;
-    request->force_count = 1;
+    request->out.forces.items[0] = op->u.force.record;
+    request->out.forces.count = 1;
     hf_op_reply(op, HF_ANSWER_DONE);
     hf_op_end(op);
 }
@@ -213,17 +214,18 @@ static void ask(struct hf_op *op)
         done(op);
         return;
     }
-    if (!find_hold(op, request->force.token, request->force.session,
+    if (!find_hold(op, request->in.force.token, request->in.force.session,
                    &force->hold) ||
         !hf_policy_allows_force(op, force))
         return;
     force->fenced = hf_policy_is_fenced(op, force->hold.who.class_name);
     force->asked_wall_ms = op->core->wall.ns / 1000000;
     force->remaining_ms = HF_FORCE_OPEN_MS;
-    memcpy(force->words.reason, request->force.reason, HF_NOTE_SIZE);
-    snprintf(force->words.asked_by, HF_PERSON_SIZE, "%s", request->person);
-    snprintf(force->asked_as, HF_IDENTITY_SIZE, "%s", request->identity);
-    if (request->force.dry_run) {
+    memcpy(force->words.reason, request->in.force.reason, HF_NOTE_SIZE);
+    snprintf(force->words.asked_by, HF_PERSON_SIZE, "%s",
+             request->caller.person);
+    snprintf(force->asked_as, HF_IDENTITY_SIZE, "%s", request->caller.identity);
+    if (request->in.force.dry_run) {
         done(op);
     } else if (op->u.force.lease) {
         put_request(op);
@@ -257,7 +259,7 @@ static void approved_before(struct hf_op *op)
     const struct hf_force *force = &op->u.force.record;
 
     if (op->u.force.unsure &&
-        strcmp(force->approved_as, op->request->identity) == 0)
+        strcmp(force->approved_as, op->request->caller.identity) == 0)
         done(op);
     else
         hf_op_fail(op, HF_ERR_NOT_HELD,
@@ -313,21 +315,23 @@ static void approve(struct hf_op *op)
     force->fenced =
         force->fenced && hf_policy_is_fenced(op, hold.who.class_name);
     snprintf(digits, sizeof(digits), "%06" PRIu64, hold.token % 1000000);
-    if (strcmp(digits, request->force.digits) != 0 &&
-        (request->force.digits[0] || !request->force.dry_run)) {
+    if (strcmp(digits, request->in.force.digits) != 0 &&
+        (request->in.force.digits[0] || !request->in.force.dry_run)) {
         hf_op_fail(op, HF_ERR_USAGE,
                    "these are not the last six digits of the token: nothing "
                    "was changed");
         return;
     }
-    if (request->force.dry_run) {
+    if (request->in.force.dry_run) {
         force->remaining_ms = remaining_ms(op, force);
         done(op);
         return;
     }
     force->approved_wall_ms = op->core->wall.ns / 1000000;
-    snprintf(force->words.approved_by, HF_PERSON_SIZE, "%s", request->person);
-    snprintf(force->approved_as, HF_IDENTITY_SIZE, "%s", request->identity);
+    snprintf(force->words.approved_by, HF_PERSON_SIZE, "%s",
+             request->caller.person);
+    snprintf(force->approved_as, HF_IDENTITY_SIZE, "%s",
+             request->caller.identity);
     carry_out(op, asked->changed);
 }
 
@@ -359,7 +363,7 @@ static void force_answer(struct hf_op *op, struct hf_send *send)
         try_again(op, &send->store);
     } else if (op->state == WRITE) {
         hf_trace(op, "done for %s: the hold is still that grant",
-                 op->request->person);
+                 op->request->caller.person);
         done(op);
     } else if (op->state == LEASE) {
         leased(op);
@@ -402,7 +406,7 @@ static void list_start(struct hf_op *op)
     hf_path_of(forcing->event, "event/force", op->request->key);
     hf_path_of(forcing->request, "request", op->request->key);
     hf_txn_begin(&op->txn);
-    if (op->request->force.all)
+    if (op->request->in.force.all)
         (void)hf_txn_list(&op->txn, HF_THEN, forcing->event, HF_STORE_LIST_MAX);
     (void)hf_txn_list(&op->txn, HF_THEN, forcing->request, HF_STORE_LIST_MAX);
     hf_op_send(op, &op->txn.send);
@@ -419,14 +423,14 @@ static enum hf_err gather(struct hf_op *op, const struct hf_action_result *list,
 
     if (count == 0)
         return HF_ERR_OK;
-    forces = realloc(request->forces,
-                     (request->force_count + count) * sizeof(*forces));
+    forces = realloc(request->out.forces.items,
+                     (request->out.forces.count + count) * sizeof(*forces));
     if (!forces)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
-    request->forces = forces;
-    request->more = request->more || list->count > count;
+    request->out.forces.items = forces;
+    request->out.forces.more = request->out.forces.more || list->count > count;
     for (size_t i = list->record_count - count; i < list->record_count; i++) {
-        struct hf_force *force = &forces[request->force_count];
+        struct hf_force *force = &forces[request->out.forces.count];
 
         if (hf_force_decode(&list->records[i], force, error))
             return error->code;
@@ -435,7 +439,7 @@ static enum hf_err gather(struct hf_op *op, const struct hf_action_result *list,
         if (!force->words.approved_by[0])
             force->remaining_ms = remaining_ms(op, force);
         if (force->words.approved_by[0] || force->remaining_ms > 0)
-            request->force_count++;
+            request->out.forces.count++;
     }
     return HF_ERR_OK;
 }

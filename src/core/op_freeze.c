@@ -22,13 +22,14 @@ static int64_t now_ms(const struct hf_op *op)
 
 static bool writes(const struct hf_request *request)
 {
-    return request->kind != HF_REQUEST_FREEZE_LIST && !request->freeze.dry_run;
+    return request->kind != HF_REQUEST_FREEZE_LIST &&
+           !request->in.freeze.dry_run;
 }
 
 static enum hf_err check_input(const struct hf_op *op, struct hf_error *error)
 {
     const struct hf_request *request = op->request;
-    const struct hf_freeze_input *input = &request->freeze;
+    const struct hf_freeze_in *input = &request->in.freeze;
     size_t size = strlen(request->key);
     char key[HF_KEY_SIZE + 1];
 
@@ -96,9 +97,9 @@ static void list(struct hf_op *op, struct hf_freezes *freezes)
 
         if (one.until_wall_ms > now_ms(op) && hf_policy_shows(op, one.prefix) &&
             (!request->key[0] || hf_key_is_below(request->key, one.prefix)))
-            freezes->list[request->freeze_count++] = one;
+            freezes->list[request->out.freezes.count++] = one;
     }
-    request->freezes = freezes->list;
+    request->out.freezes.items = freezes->list;
     freezes->list = NULL;
     done(op);
 }
@@ -109,13 +110,13 @@ static void describe(const struct hf_op *op, struct hf_freeze *freeze)
 
     *freeze =
         (struct hf_freeze){.since_wall_ms = now_ms(op),
-                           .until_wall_ms = request->freeze.until_wall_ms};
+                           .until_wall_ms = request->in.freeze.until_wall_ms};
     memcpy(freeze->prefix, request->key, sizeof(freeze->prefix));
-    memcpy(freeze->why, request->freeze.why, sizeof(freeze->why));
+    memcpy(freeze->why, request->in.freeze.why, sizeof(freeze->why));
     snprintf(freeze->by, sizeof(freeze->by), "%s",
-             request->person     ? request->person
-             : request->identity ? request->identity
-                                 : request->freeze.by);
+             request->caller.person     ? request->caller.person
+             : request->caller.identity ? request->caller.identity
+                                        : request->in.freeze.by);
 }
 
 /* Apply the request, and drop the freezes that have ended. The answer gets the
@@ -127,9 +128,10 @@ static enum hf_err apply(struct hf_op *op, struct hf_freezes *freezes)
     bool has_changed = false;
     size_t count = 0;
 
-    if (!request->freezes)
-        request->freezes = malloc(sizeof(*request->freezes));
-    if (!all || !request->freezes) {
+    if (!request->out.freezes.items)
+        request->out.freezes.items =
+            malloc(sizeof(*request->out.freezes.items));
+    if (!all || !request->out.freezes.items) {
         free(all);
         return HF_ERR_NOMEM;
     }
@@ -140,12 +142,12 @@ static enum hf_err apply(struct hf_op *op, struct hf_freezes *freezes)
             all[count++] = freezes->list[i];
             continue;
         }
-        *request->freezes = freezes->list[i];
+        *request->out.freezes.items = freezes->list[i];
         has_changed = true;
     }
     if (request->kind == HF_REQUEST_FREEZE) {
-        describe(op, request->freezes);
-        all[count++] = *request->freezes;
+        describe(op, request->out.freezes.items);
+        all[count++] = *request->out.freezes.items;
         has_changed = true;
     }
     free(freezes->list);
@@ -153,7 +155,7 @@ static enum hf_err apply(struct hf_op *op, struct hf_freezes *freezes)
     freezes->count = count;
     if (!has_changed)
         return HF_ERR_NOT_HELD;
-    request->freeze_count = 1;
+    request->out.freezes.count = 1;
     return HF_ERR_OK;
 }
 
@@ -178,7 +180,7 @@ static void write_records(struct hf_op *op, bool is_empty)
 /* The operators of one class must not keep root from freezing. */
 static bool leaves_room(const struct hf_op *op)
 {
-    return !op->core->options.is_shared || op->request->sees_all ||
+    return !op->core->options.is_shared || op->request->caller.sees_all ||
            op->request->kind == HF_REQUEST_THAW ||
            op->u.freeze.value.size <= HF_STORE_VALUE_BYTES_MAX / 4 * 3;
 }

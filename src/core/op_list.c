@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/refusals.h"
 #include "core/force.h"
-#include "core/op.h"
 #include "core/last_run.h"
-#include "core/refusals.h"
+#include "core/op.h"
 
 enum { START, READ, LEASES };
 enum { READ_HOLDS, READ_SHARES, READ_WAITS, READ_MIN_HOLDS, READ_REVOKED };
@@ -38,7 +38,8 @@ static void list_ended(struct hf_op *op)
         char *prefix = op->u.looking.ran[i];
 
         hf_last_run_path(prefix, op->core->wall, periods[i], op->request->key);
-        (void)hf_txn_list(&op->txn, HF_THEN, prefix, op->request->limit);
+        (void)hf_txn_list(&op->txn, HF_THEN, prefix,
+                          op->request->in.list.limit);
     }
     hf_op_send(op, &op->txn.send);
 }
@@ -49,12 +50,13 @@ void hf_list_count_refusal(const struct hf_op *op)
     const char *key = op->request->key;
 
     /* A service that is not shared ends with its one client. */
-    if (!core->options.is_shared || op->request->wait_ms)
+    if (!core->options.is_shared || op->request->in.acquire.wait_ms)
         return;
     if (!core->refusals)
         core->refusals = calloc(HF_REFUSALS_SETS, sizeof(*core->refusals));
     if (core->refusals)
-        hf_refusals_add(&core->refusals[hf_refusals_set_of(key)], key, core->wall);
+        hf_refusals_add(&core->refusals[hf_refusals_set_of(key)], key,
+                        core->wall);
 }
 
 static void list_refused(struct hf_op *op)
@@ -68,16 +70,17 @@ static void list_refused(struct hf_op *op)
             return;
         }
     }
-    for (size_t i = 0; i < request->info_count; i++) {
-        if (hf_policy_shows(op, request->infos[i].key))
-            request->infos[shown++] = request->infos[i];
+    for (size_t i = 0; i < request->out.records.info_count; i++) {
+        if (hf_policy_shows(op, request->out.records.infos[i].key))
+            request->out.records.infos[shown++] = request->out.records.infos[i];
     }
-    request->more = shown > request->limit;
-    request->info_count = request->more ? request->limit : shown;
+    request->out.records.more = shown > request->in.list.limit;
+    request->out.records.info_count =
+        request->out.records.more ? request->in.list.limit : shown;
     /* An empty list, unlike none, would tell of hidden keys. */
     if (!shown) {
-        free(request->infos);
-        request->infos = NULL;
+        free(request->out.records.infos);
+        request->out.records.infos = NULL;
     }
     hf_op_reply(op, HF_ANSWER_DONE);
     hf_op_end(op);
@@ -86,20 +89,20 @@ static void list_refused(struct hf_op *op)
 static void list_start(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
-    uint32_t limit = request->limit;
+    uint32_t limit = request->in.list.limit;
 
     if (limit < 1 || limit > HF_STORE_LIST_MAX) {
         hf_op_fail(op, HF_ERR_USAGE, "the limit of a list must be from 1 to %d",
                    HF_STORE_LIST_MAX);
         return;
     }
-    if (request->refused_ms) {
+    if (request->in.list.refused_ms) {
         list_refused(op);
         return;
     }
     if (!hf_seal_known(op))
         return;
-    if (request->ended) {
+    if (request->in.list.ended) {
         list_ended(op);
         return;
     }
@@ -115,7 +118,8 @@ static void list_start(struct hf_op *op)
 /* Each waiter that is shown costs a request for its lease. */
 static uint32_t waiters_to_show(const struct hf_op *op)
 {
-    uint32_t limit = op->core->options.is_shared ? 0 : op->request->limit;
+    uint32_t limit =
+        op->core->options.is_shared ? 0 : op->request->in.list.limit;
 
     return limit && limit < SHOW_MAX ? limit : SHOW_MAX;
 }
@@ -152,15 +156,16 @@ static void next_lease(struct hf_op *op)
     struct hf_store_request *store = &op->txn.send.store;
     size_t *next = &op->u.looking.next;
 
-    while (*next < request->info_count && request->infos[*next].lease == 0)
+    while (*next < request->out.records.info_count &&
+           request->out.records.infos[*next].lease == 0)
         (*next)++;
-    if (*next == request->info_count) {
+    if (*next == request->out.records.info_count) {
         finish(op);
         return;
     }
     hf_store_request_clear(store);
     store->kind = HF_STORE_LEASE_SHOW;
-    store->lease = request->infos[*next].lease;
+    store->lease = request->out.records.infos[*next].lease;
     op->state = LEASES;
     hf_op_send(op, &op->txn.send);
 }
@@ -172,17 +177,19 @@ static void recount(const struct hf_op *op)
 
     if (request->kind != HF_REQUEST_LIST || hf_policy_shows(op, NULL))
         return;
-    request->more = request->more && hf_policy_shows(op, request->key);
-    request->held = request->waiting = 0;
-    if (!request->info_count) {
-        free(request->infos);
-        request->infos = NULL;
+    request->out.records.more =
+        request->out.records.more && hf_policy_shows(op, request->key);
+    request->out.records.held = request->out.records.waiting = 0;
+    if (!request->out.records.info_count) {
+        free(request->out.records.infos);
+        request->out.records.infos = NULL;
     }
-    for (size_t i = 0; !request->ended && i < request->info_count; i++) {
-        enum hf_hold_kind kind = request->infos[i].kind;
+    for (size_t i = 0;
+         !request->in.list.ended && i < request->out.records.info_count; i++) {
+        enum hf_hold_kind kind = request->out.records.infos[i].kind;
 
-        request->held += kind == HF_HOLD || kind == HF_SHARE;
-        request->waiting += kind == HF_WAITER;
+        request->out.records.held += kind == HF_HOLD || kind == HF_SHARE;
+        request->out.records.waiting += kind == HF_WAITER;
     }
 }
 
@@ -192,22 +199,26 @@ static void gather(struct hf_op *op)
     struct hf_request *request = op->request;
     size_t place;
     size_t total = 0;
-    size_t lists = request->ended ? 2 : READ_REVOKED;
+    size_t lists = request->in.list.ended ? 2 : READ_REVOKED;
 
     for (place = READ_HOLDS; place < lists; place++) {
         const struct hf_action_result *list = hf_txn_list_of(&op->txn, place);
 
         total += list->record_count;
-        request->more = request->more || list->count > list->record_count;
+        request->out.records.more =
+            request->out.records.more || list->count > list->record_count;
     }
-    if (!request->ended) {
-        request->waiting = hf_txn_list_of(&op->txn, READ_WAITS)->count;
-        request->held = hf_txn_list_of(&op->txn, READ_HOLDS)->count +
-                        hf_txn_list_of(&op->txn, READ_SHARES)->count;
+    if (!request->in.list.ended) {
+        request->out.records.waiting =
+            hf_txn_list_of(&op->txn, READ_WAITS)->count;
+        request->out.records.held =
+            hf_txn_list_of(&op->txn, READ_HOLDS)->count +
+            hf_txn_list_of(&op->txn, READ_SHARES)->count;
     }
-    free(request->infos);
-    request->infos = total ? calloc(total, sizeof(*request->infos)) : NULL;
-    if (total && !request->infos) {
+    free(request->out.records.infos);
+    request->out.records.infos =
+        total ? calloc(total, sizeof(*request->out.records.infos)) : NULL;
+    if (total && !request->out.records.infos) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
         return;
     }
@@ -216,11 +227,12 @@ static void gather(struct hf_op *op)
         size_t i;
 
         for (i = 0; i < list->record_count; i++) {
-            struct hf_hold_info *info = &request->infos[request->info_count];
+            struct hf_hold_info *info =
+                &request->out.records.infos[request->out.records.info_count];
             struct hf_error error = {.code = HF_ERR_NOMEM,
                                      .text = "out of memory for the list"};
             enum hf_err err =
-                request->ended
+                request->in.list.ended
                     ? hf_last_run_info(&list->records[i], info)
                     : hf_record_info(&list->records[i], info, &error);
 
@@ -234,10 +246,10 @@ static void gather(struct hf_op *op)
                 continue;
             hf_since_age(op->core, info);
             info->revoked =
-                op->core->options.is_shared && !request->ended &&
+                op->core->options.is_shared && !request->in.list.ended &&
                 hf_force_has_revoked(hf_txn_list_of(&op->txn, READ_REVOKED),
                                      info->who.session);
-            request->info_count++;
+            request->out.records.info_count++;
         }
     }
     recount(op);
@@ -254,7 +266,7 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
     }
     if (op->state == LEASES) {
         size_t at = op->u.looking.next++;
-        struct hf_hold_info *info = &op->request->infos[at];
+        struct hf_hold_info *info = &op->request->out.records.infos[at];
 
         if (store->outcome == HF_OUTCOME_COMMITTED) {
             info->lease_known = true;

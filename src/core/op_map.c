@@ -38,8 +38,8 @@ static void show(struct hf_op *op, const struct hf_record *epoch,
     }
     *info = (struct hf_map_info){*op->core->options.map, *record,
                                  epoch ? epoch->changed : 0};
-    op->request->maps = info;
-    op->request->map_count = 1;
+    op->request->out.maps.items = info;
+    op->request->out.maps.count = 1;
     hf_op_reply(op, HF_ANSWER_DONE);
     hf_op_end(op);
 }
@@ -77,7 +77,7 @@ static bool take_step(const struct hf_map_config *config,
 static void move(struct hf_op *op, const struct hf_record *found,
                  struct hf_map_record *record)
 {
-    const struct hf_map_step *step = &op->request->step;
+    const struct hf_map_step *step = &op->request->in.step;
     struct hf_store_identity identity = op->txn.send.store.identity;
     struct hf_epoch_record epoch;
     struct hf_error error;

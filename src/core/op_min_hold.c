@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * MIN_HOLD: for `keep_ms` from now, nobody else gets this key, even if its holder
- * dies or releases it. This is a separate record, the minimum hold. Its own lease is
- * never renewed and does not end if a process dies. Every grant requires that
- * there is no such record.
+ * MIN_HOLD: for `keep_ms` from now, nobody else gets this key, even if its
+ * holder dies or releases it. This is a separate record, the minimum hold. Its
+ * own lease is never renewed and does not end if a process dies. Every grant
+ * requires that there is no such record.
  */
 #include <string.h>
 
@@ -12,9 +12,9 @@
 enum { START, LOOK, LEASE, PHASE, PUT, REVOKE };
 enum { RETRIES_MAX = 3 };
 
-static const struct hf_hold_ref *hold_of(const struct hf_op *op)
+static const struct hf_hold_in *hold_of(const struct hf_op *op)
 {
-    return &op->request->holds[0];
+    return &op->request->in.hold;
 }
 
 static const char *path_of(const struct hf_op *op)
@@ -35,7 +35,7 @@ static void get_lease(struct hf_op *op)
 {
     hf_store_request_clear(&op->txn.send.store);
     op->txn.send.store.kind = HF_STORE_LEASE_GRANT;
-    op->txn.send.store.ttl_ms = op->request->keep_ms;
+    op->txn.send.store.ttl_ms = op->request->in.hold.keep_ms;
     op->state = LEASE;
     hf_op_send(op, &op->txn.send);
 }
@@ -43,25 +43,24 @@ static void get_lease(struct hf_op *op)
 static void keep_start(struct hf_op *op)
 {
     struct hf_request *request = op->request;
-    struct hf_holder *who = &request->holder;
+    struct hf_holder *who = &request->in.hold.holder;
     struct hf_error error;
 
-    if (request->hold_count != 1 || !request->holds ||
-        request->keep_ms < HF_TTL_LEAST_MS ||
-        request->keep_ms > HF_TTL_MOST_MS) {
+    if (request->in.hold.keep_ms < HF_TTL_LEAST_MS ||
+        request->in.hold.keep_ms > HF_TTL_MOST_MS) {
         hf_op_fail(op, HF_ERR_USAGE,
-                   "a request to keep a key needs one hold and a time from 1 s "
+                   "a request to keep a key needs a time from 1 s "
                    "to 24 h");
         return;
     }
-    if (hf_key_check(hold_of(op)->key, &error)) {
+    if (hf_key_check(op->request->key, &error)) {
         hf_op_fail_with(op, &error);
         return;
     }
     who->version = HF_RECORD_VERSION;
     who->epoch = hf_token_epoch(hold_of(op)->token);
     who->mode = (int)hold_of(op)->mode;
-    who->uid = request->uid;
+    who->uid = request->caller.uid;
     hf_since_now(op->core, who);
     memcpy(who->grant, hold_of(op)->grant, sizeof(who->grant));
     memcpy(who->session, request->session.id, sizeof(who->session));
@@ -69,7 +68,7 @@ static void keep_start(struct hf_op *op)
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
         return;
     }
-    hf_op_paths(op, hold_of(op)->key, NULL, hold_of(op)->grant);
+    hf_op_paths(op, op->request->key, NULL, hold_of(op)->grant);
     if (op->core->options.is_shared)
         look(op);
     else
@@ -89,7 +88,7 @@ static void lease_request(struct hf_op *op, enum hf_store_kind kind, int state)
 
 static void put_min_hold(struct hf_op *op)
 {
-    const struct hf_hold_ref *hold = hold_of(op);
+    const struct hf_hold_in *hold = hold_of(op);
 
     hf_txn_begin(&op->txn);
     hf_txn_if_unchanged(&op->txn, path_of(op), hf_token_revision(hold->token));

@@ -1,21 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * NOT_STARTED: record a failure as the last run of a key (core/last_run.h). The key
- * is not taken, not even for a moment: that could turn away a job that works.
- * Allowed for those who may lock the key.
+ * NOT_STARTED: record a failure as the last run of a key (core/last_run.h). The
+ * key is not taken, not even for a moment: that could turn away a job that
+ * works. Allowed for those who may lock the key.
  */
 #include <string.h>
 
-#include "core/op.h"
 #include "core/last_run.h"
+#include "core/op.h"
 
 static void start(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
     struct hf_value *value = &op->u.not_started.value;
-    struct hf_hold_info info = {.who = request->holder,
-                                .result = {.ending = HF_ENDING_NOT_STARTED,
-                                           .status = request->result.status}};
+    struct hf_hold_info info = {
+        .who = request->in.acquire.holder,
+        .result = {.ending = HF_ENDING_NOT_STARTED,
+                   .status = request->in.acquire.status}};
     const struct hf_class *class = hf_policy_class(op);
 
     if (!class || !hf_policy_allows(op, class) || !hf_seal_need(op) ||
@@ -27,8 +28,8 @@ static void start(struct hf_op *op)
     }
     info.who.version = HF_RECORD_VERSION;
     info.who.epoch = op->core->seal.epoch;
-    info.who.mode = (int)request->mode;
-    info.who.uid = request->uid;
+    info.who.mode = (int)request->in.acquire.mode;
+    info.who.uid = request->caller.uid;
     memcpy(info.who.class_name, class->name, sizeof(info.who.class_name));
     hf_policy_name_grant(op, info.who.grant);
     hf_since_now(op->core, &info.who);
@@ -37,7 +38,7 @@ static void start(struct hf_op *op)
         return;
     }
     hf_last_run_path(op->u.not_started.path, op->core->wall, HF_PERIOD_CURRENT,
-                request->key);
+                     request->key);
     hf_txn_begin(&op->txn);
     hf_txn_if_unchanged(&op->txn, HF_PATH_ROOT "epoch",
                         op->core->seal.revision);

@@ -31,7 +31,7 @@ static void quota_start(struct hf_op *op)
 static bool find_spaces(struct hf_op *op, const struct hf_action_result *list)
 {
     if (list->count > list->record_count)
-        op->request->more = true;
+        op->request->out.quotas.more = true;
     for (size_t i = 0; i < list->record_count; i++) {
         const struct hf_class *class;
         struct hf_hold_info info;
@@ -55,7 +55,7 @@ static void add_row(struct hf_op *op, const struct hf_class *class,
 
     if (!class || !hf_class_has_quota(class))
         return;
-    row = &op->request->quotas[op->request->quota_count++];
+    row = &op->request->out.quotas.items[op->request->out.quotas.count++];
     memcpy(row->class_name, class->name, sizeof(row->class_name));
     memcpy(row->limits, class->quota, sizeof(row->limits));
     if (map)
@@ -78,10 +78,11 @@ static bool make_rows(struct hf_op *op)
             return false;
     for (space = op->core->spaces; space; space = space->next)
         count++;
-    request->more = request->more || count >= HF_SPACES_MAX;
-    request->quotas =
-        calloc(count + op->core->classes->count + 1, sizeof(*request->quotas));
-    if (!request->quotas)
+    request->out.quotas.more =
+        request->out.quotas.more || count >= HF_SPACES_MAX;
+    request->out.quotas.items = calloc(count + op->core->classes->count + 1,
+                                       sizeof(*request->out.quotas.items));
+    if (!request->out.quotas.items)
         return false;
     for (space = op->core->spaces; space; space = space->next)
         if ((strncmp(space->name, request->key, strlen(request->key)) == 0 ||
@@ -89,7 +90,7 @@ static bool make_rows(struct hf_op *op)
             hf_policy_shows_all(op, space->name))
             add_row(op, hf_policy_find_class(op->core, space->class_name),
                     space);
-    op->u.quota.left = request->quota_count;
+    op->u.quota.left = request->out.quotas.count;
     return true;
 }
 
@@ -101,11 +102,11 @@ static void add_unused_classes(struct hf_op *op)
     for (size_t i = 0; i < classes->count && !request->key[0]; i++) {
         size_t row = 0;
 
-        while (row < request->quota_count &&
-               strcmp(request->quotas[row].class_name,
+        while (row < request->out.quotas.count &&
+               strcmp(request->out.quotas.items[row].class_name,
                       classes->list[i]->name) != 0)
             row++;
-        if (row == request->quota_count &&
+        if (row == request->out.quotas.count &&
             hf_policy_shows_class(op, classes->list[i]))
             add_row(op, classes->list[i], NULL);
     }
@@ -121,7 +122,7 @@ static void quota_answer(struct hf_op *op, struct hf_send *send)
         return;
     }
     if (op->state == COUNT) {
-        hf_space_counted(&op->txn, 0, request->quotas[*left].used);
+        hf_space_counted(&op->txn, 0, request->out.quotas.items[*left].used);
     } else if (make_rows(op)) {
         add_unused_classes(op);
     } else {
@@ -134,7 +135,7 @@ static void quota_answer(struct hf_op *op, struct hf_send *send)
         return;
     }
     hf_txn_begin(&op->txn);
-    (void)hf_space_count(&op->txn, request->quotas[--*left].name,
+    (void)hf_space_count(&op->txn, request->out.quotas.items[--*left].name,
                          op->u.quota.paths);
     op->state = COUNT;
     hf_op_send(op, &op->txn.send);

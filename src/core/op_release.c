@@ -7,14 +7,14 @@
  * waiter's row is attached to its lease, so an unchanged row proves that the
  * lease exists.
  *
- * If the client says how its job ended, that is put as well (core/last_run.h). A
- * store that does not take it is asked again without: a full one can delete.
+ * If the client says how its job ended, that is put as well (core/last_run.h).
+ * A store that does not take it is asked again without: a full one can delete.
  */
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/op.h"
 #include "core/last_run.h"
+#include "core/op.h"
 
 enum { START, LOOK, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP };
 enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_MIN_HOLD };
@@ -52,7 +52,7 @@ static void note_result(struct hf_op *op, const struct hf_holder *who)
     if (!info.result.ending || !hf_result_is_valid(&info.result))
         return;
     hf_last_run_path(release->ran_path, op->core->wall, HF_PERIOD_CURRENT,
-                release->hold.key);
+                     release->hold.key);
     (void)hf_last_run_encode(&info, &release->ran);
 }
 
@@ -60,16 +60,18 @@ static void note_result(struct hf_op *op, const struct hf_holder *who)
 static void note_own_result(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
-    struct hf_holder who = request->holder;
+    struct hf_holder who = request->in.hold.holder;
 
-    op->u.release.result = request->result;
-    if (op->core->options.is_shared || !hf_result_is_valid(&request->result))
+    op->u.release.result = request->in.hold.result;
+    if (op->core->options.is_shared ||
+        !hf_result_is_valid(&request->in.hold.result))
         return;
     who.version = HF_RECORD_VERSION;
-    who.mode = (int)request->holds[0].mode;
-    who.uid = request->uid;
-    who.since_wall_ms = op->core->wall.ns / 1000000 - request->result.ran_ms;
-    memcpy(who.grant, request->holds[0].grant, sizeof(who.grant));
+    who.mode = (int)request->in.hold.mode;
+    who.uid = request->caller.uid;
+    who.since_wall_ms =
+        op->core->wall.ns / 1000000 - request->in.hold.result.ran_ms;
+    memcpy(who.grant, request->in.hold.grant, sizeof(who.grant));
     memcpy(who.class_name, request->class_name, sizeof(who.class_name));
     note_result(op, &who);
 }
@@ -171,8 +173,9 @@ static void put_next_holders(struct hf_op *op)
 
         hf_txn_if_unchanged(&op->txn, next_holder->path, next_holder->revision);
         hf_txn_delete(&op->txn, HF_THEN, next_holder->path);
-        hf_txn_put(&op->txn, HF_THEN, next_holder->hold, next_holder->value.text,
-                   next_holder->value.size, next_holder->lease);
+        hf_txn_put(&op->txn, HF_THEN, next_holder->hold,
+                   next_holder->value.text, next_holder->value.size,
+                   next_holder->lease);
     }
 }
 
@@ -180,7 +183,8 @@ static void put_next_holders(struct hf_op *op)
 static void hand_off(struct hf_op *op)
 {
     const struct hf_release *release = &op->u.release;
-    bool overwritten = strcmp(release->next_holders[0].hold, op->paths.hold) == 0;
+    bool overwritten =
+        strcmp(release->next_holders[0].hold, op->paths.hold) == 0;
 
     if (hf_is_frozen(op)) {
         release_alone(op, true);
@@ -232,13 +236,9 @@ static void release_start(struct hf_op *op)
             pass_on_shared(op);
         return;
     }
-    if (request->hold_count != 1 || !request->holds) {
-        hf_op_fail(op, HF_ERR_USAGE, "a release needs exactly one hold");
-        return;
-    }
-    release->hold = request->holds[0];
+    release->hold = hf_request_hold(request);
     release->session = request->session;
-    release->last = request->last;
+    release->last = request->in.hold.last;
     if (hf_key_check(release->hold.key, &error)) {
         hf_op_fail_with(op, &error);
         return;
@@ -281,10 +281,12 @@ static void not_held(struct hf_op *op)
                  : "the token is not that of the hold");
 
     if (request && who && hf_policy_shows(op, op->u.release.hold.key)) {
-        request->infos = calloc(1, sizeof(*request->infos));
-        if (request->infos && !hf_record_info(who, request->infos, &ignored)) {
-            hf_since_age(op->core, request->infos);
-            request->info_count = 1;
+        request->out.records.infos =
+            calloc(1, sizeof(*request->out.records.infos));
+        if (request->out.records.infos &&
+            !hf_record_info(who, request->out.records.infos, &ignored)) {
+            hf_since_age(op->core, request->out.records.infos);
+            request->out.records.info_count = 1;
         }
     }
     hf_op_reply(op, HF_ANSWER_NOT_HELD);

@@ -28,7 +28,7 @@ static void keepalive(struct hf_op *op)
     store->kind = HF_STORE_LEASE_RENEW;
     store->lease = op->request->session.lease;
     store->expect = op->core->seal.identity;
-    store->stand_until = op->request->stand_until;
+    store->stand_until = op->request->in.renew.stand_until;
     op->state = KEEPALIVE;
     hf_op_send(op, &op->txn.send);
     op->u.renew.sent_at = op->txn.send.sent_at;
@@ -54,13 +54,13 @@ static void renew_start(struct hf_op *op)
     const struct hf_request *request = op->request;
     size_t i;
 
-    if (request->hold_count > HF_RENEW_HOLDS_MAX) {
+    if (request->in.renew.hold_count > HF_RENEW_HOLDS_MAX) {
         hf_op_fail(op, HF_ERR_USAGE, "a renewal can check at most %d holds",
                    HF_RENEW_HOLDS_MAX);
         return;
     }
-    for (i = 0; i < request->hold_count; i++)
-        request->holds[i].stands = false;
+    for (i = 0; i < request->in.renew.hold_count; i++)
+        request->in.renew.holds[i].is_held = false;
     if (!hf_seal_need(op))
         return;
     if (find_revoked(op))
@@ -74,7 +74,9 @@ static size_t page_end(const struct hf_op *op)
 {
     size_t end = op->u.renew.first + HF_RENEW_PAGE;
 
-    return end < op->request->hold_count ? end : op->request->hold_count;
+    return end < op->request->in.renew.hold_count
+               ? end
+               : op->request->in.renew.hold_count;
 }
 
 static void look(struct hf_op *op, int state)
@@ -85,13 +87,13 @@ static void look(struct hf_op *op, int state)
     hf_op_paths(op, "", request->session.id, NULL);
     hf_txn_begin(&op->txn);
     op->txn.send.store.expect = op->core->seal.identity;
-    op->txn.send.store.stand_until = request->stand_until;
+    op->txn.send.store.stand_until = request->in.renew.stand_until;
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.epoch);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.session);
     for (i = op->u.renew.first; i < page_end(op); i++) {
         char *path = op->u.renew.paths[i % HF_RENEW_PAGE];
 
-        hf_path_of_hold(path, &request->holds[i]);
+        hf_path_of_hold(path, &request->in.renew.holds[i]);
         (void)hf_txn_get(&op->txn, HF_THEN, path);
     }
     if (op->core->options.is_shared) {
@@ -112,11 +114,12 @@ static enum hf_err judge_hold(const struct hf_record *hold,
     struct hf_holder who;
     enum hf_err err;
 
-    ref->stands = false;
+    ref->is_held = false;
     if (!hold || hold->changed != hf_token_revision(ref->token))
         return HF_ERR_OK;
     err = hf_record_decode_holder(hold->value, &who, error);
-    ref->stands = !err && memcmp(who.grant, ref->grant, sizeof(who.grant)) == 0;
+    ref->is_held =
+        !err && memcmp(who.grant, ref->grant, sizeof(who.grant)) == 0;
     return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
 }
 
@@ -155,14 +158,15 @@ static void looked(struct hf_op *op)
                     : NULL;
         struct hf_error error;
 
-        if (judge_hold(hold, &request->holds[i], &error)) {
+        if (judge_hold(hold, &request->in.renew.holds[i], &error)) {
             hf_op_fail_with(op, &error);
             return;
         }
-        if (!request->holds[i].stands)
-            hf_trace(op, "%s is no longer held", request->holds[i].key);
+        if (!request->in.renew.holds[i].is_held)
+            hf_trace(op, "%s is no longer held",
+                     request->in.renew.holds[i].key);
     }
-    if (i < request->hold_count) {
+    if (i < request->in.renew.hold_count) {
         op->u.renew.first = i;
         look(op, op->state);
         return;
@@ -218,7 +222,7 @@ static void renew_answer(struct hf_op *op, struct hf_send *send)
     switch (store->outcome) {
     case HF_OUTCOME_COMMITTED:
         if (op->state == KEEPALIVE) {
-            op->request->ttl_ms = store->ttl_ms;
+            op->request->out.renew.ttl_ms = store->ttl_ms;
             look(op, LOOK);
         } else if (revocation(op)) {
             refuse_revoked(op);

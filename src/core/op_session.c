@@ -29,8 +29,9 @@ static void open_start(struct hf_op *op)
     if (!class || !hf_policy_allows(op, class))
         return;
     lease_begin(op, HF_STORE_LEASE_GRANT);
-    op->txn.send.store.ttl_ms =
-        request->ttl_ms ? request->ttl_ms : class->ttl_default_ms;
+    op->txn.send.store.ttl_ms = request->in.open.ttl_ms
+                                    ? request->in.open.ttl_ms
+                                    : class->ttl_default_ms;
     hf_op_send(op, &op->txn.send);
 }
 
@@ -67,21 +68,22 @@ static void open_answer(struct hf_op *op, struct hf_send *send)
     if (op->core->options.is_shared) {
         hf_policy_name_session(op, store->lease, request->session.id);
     } else {
-        hf_hex(request->random, sizeof(request->random), random);
+        hf_hex(request->in.open.random, sizeof(request->in.open.random),
+               random);
         snprintf(request->session.id, sizeof(request->session.id), "%016llx%s",
                  (unsigned long long)store->lease, random);
     }
     request->session.lease = store->lease;
     request->session.revision = 0;
-    request->ttl_ms = store->ttl_ms;
-    request->local = op->core->options.traits.local;
+    request->out.open.ttl_ms = store->ttl_ms;
+    request->out.open.local = op->core->options.traits.local;
     request->sent_at = send->sent_at;
-    request->state_fd = -1;
+    request->out.open.state_fd = -1;
     if (store->state_path) {
-        free((char *)(uintptr_t)request->state_path);
-        request->state_path = strdup(store->state_path);
-        request->state_fd = store->state_fd;
-        if (!request->state_path) {
+        free((char *)(uintptr_t)request->out.open.state_path);
+        request->out.open.state_path = strdup(store->state_path);
+        request->out.open.state_fd = store->state_fd;
+        if (!request->out.open.state_path) {
             hf_op_fail(op, HF_ERR_NOMEM, "out of memory for a session");
             return;
         }
@@ -136,9 +138,9 @@ const struct hf_op_kind hf_op_session_close = {
 static void job_start(struct hf_op *op)
 {
     lease_begin(op, HF_STORE_LEASE_PHASE);
-    op->txn.send.store.phase = op->request->phase;
-    op->txn.send.store.left = op->request->left;
-    op->txn.send.store.cgroup = op->request->cgroup;
+    op->txn.send.store.phase = op->request->in.job.phase;
+    op->txn.send.store.left = op->request->in.job.left;
+    op->txn.send.store.cgroup = op->request->in.job.cgroup;
     hf_op_send(op, &op->txn.send);
 }
 

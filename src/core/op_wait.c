@@ -142,7 +142,7 @@ void hf_wait_enqueued(struct hf_op *op)
         return;
     }
     hf_queue_ahead(acquire, op->paths.wait, acquire->mode, seen.waits);
-    if (op->request && op->request->tell_early)
+    if (op->request && op->request->in.acquire.tell_early)
         hf_acquire_tell_who(op, &seen);
     acquire->saw_free = may_go(op, &seen);
     if (acquire->saw_free)
@@ -420,7 +420,8 @@ static void judge_look(struct hf_op *op, const struct hf_acquire_seen *seen)
         hf_acquire_retry(op);
         return;
     }
-    if (op->request && op->request->tell_early && !op->request->infos)
+    if (op->request && op->request->in.acquire.tell_early &&
+        !op->request->out.acquire.blockers.infos)
         hf_acquire_tell_who(op, seen);
     again = seen->wait->changed != acquire->wait_revision;
     acquire->wait_revision = seen->wait->changed;

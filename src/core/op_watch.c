@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "core/force.h"
-#include "core/op.h"
 #include "core/last_run.h"
+#include "core/op.h"
 
 /* A page must fit into an answer of an arbiter. */
 enum { PAGE_BYTES_MAX = 1000000 };
@@ -46,7 +46,7 @@ static void watch_on(struct hf_op *op, uint64_t after)
     store->kind = HF_STORE_WATCH;
     store->prefix = hf_bytes_of(HF_PATH_ROOT);
     store->after = after;
-    store->until = op->request->until;
+    store->until = op->request->in.watch.until;
     hf_send_watch(op->core, op, &op->txn.send);
 }
 
@@ -58,7 +58,7 @@ static void watch_start(struct hf_op *op)
         hf_op_fail_with(op, &error);
         return;
     }
-    watch_on(op, op->request->after);
+    watch_on(op, op->request->in.watch.after);
 }
 
 static bool is_same_grant(const struct hf_hold_info *a,
@@ -219,15 +219,17 @@ static size_t bytes_of(const struct seen *seen)
 static void judge_step(struct hf_request *request, const struct step *step,
                        size_t *bytes)
 {
-    uint32_t skip =
-        step->seen->change->revision == request->after + 1 ? request->skip : 0;
+    uint32_t skip = step->seen->change->revision == request->in.watch.after + 1
+                        ? request->in.watch.skip
+                        : 0;
     int is_put;
     size_t i;
 
     for (is_put = 0; is_put < 2; is_put++) {
         for (i = 0; i < step->count; i++) {
             const struct seen *seen = &step->seen[i];
-            struct hf_event *event = &request->events[request->event_count];
+            struct hf_event *event =
+                &request->out.watch.events[request->out.watch.event_count];
 
             if (!(seen->is_record || seen->is_force || seen->is_not_started) ||
                 seen->change->is_delete == (is_put == 1) ||
@@ -240,17 +242,18 @@ static void judge_step(struct hf_request *request, const struct step *step,
                 continue;
             }
             *bytes += bytes_of(seen);
-            request->more =
-                request->most && (request->event_count == request->most ||
-                                  *bytes > PAGE_BYTES_MAX);
-            if (request->more)
+            request->out.watch.more =
+                request->in.watch.most &&
+                (request->out.watch.event_count == request->in.watch.most ||
+                 *bytes > PAGE_BYTES_MAX);
+            if (request->out.watch.more)
                 return;
             event->revision = seen->change->revision;
             event->wall_ms = seen->change->wall_ms;
             event->info = seen->info;
             event->force = seen->force;
             add_result(step, event);
-            request->event_count++;
+            request->out.watch.event_count++;
         }
     }
 }
@@ -303,13 +306,15 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
     bool is_whole;
     size_t i;
 
-    request->events = calloc(store->change_count, sizeof(*request->events));
-    is_whole = seen && request->events;
-    for (i = 0; is_whole && !request->more && i < store->change_count; i++) {
+    request->out.watch.events =
+        calloc(store->change_count, sizeof(*request->out.watch.events));
+    is_whole = seen && request->out.watch.events;
+    for (i = 0; is_whole && !request->out.watch.more && i < store->change_count;
+         i++) {
         is_whole = !see(&store->changes[i], &seen[i]);
         if (!hf_policy_shows(op, seen[i].info.key))
             seen[i].is_record = seen[i].is_force = false;
-        else if (request->ended)
+        else if (request->in.watch.not_started)
             seen[i].is_not_started = seen[i].is_result && !seen[i].info.token;
         step.count++;
         step.has_details |= seen[i].is_result || seen[i].is_force;
@@ -327,7 +332,7 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
 
 static void tell(struct hf_op *op, uint64_t revision)
 {
-    op->request->revision = revision;
+    op->request->out.watch.revision = revision;
     hf_op_reply(op, HF_ANSWER_DONE);
     hf_op_end(op);
 }
@@ -340,16 +345,19 @@ static void changed(struct hf_op *op, const struct hf_store_request *store)
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the changes");
         return;
     }
-    if (op->request->more)
-        revision =
-            op->request->events[op->request->event_count - 1].revision - 1;
-    if (op->request->event_count > 0 ||
-        (op->request->until && revision >= op->request->until)) {
+    if (op->request->out.watch.more)
+        revision = op->request->out.watch
+                       .events[op->request->out.watch.event_count - 1]
+                       .revision -
+                   1;
+    if (op->request->out.watch.event_count > 0 ||
+        (op->request->in.watch.until &&
+         revision >= op->request->in.watch.until)) {
         tell(op, revision);
         return;
     }
-    free(op->request->events);
-    op->request->events = NULL;
+    free(op->request->out.watch.events);
+    op->request->out.watch.events = NULL;
     watch_on(op, revision);
 }
 
@@ -362,8 +370,8 @@ static void watch_answer(struct hf_op *op, struct hf_send *send)
         changed(op, store);
         return;
     case HF_OUTCOME_REFUSED:
-        op->request->missed = true;
-        op->request->compacted = store->compacted;
+        op->request->out.watch.missed = true;
+        op->request->out.watch.compacted = store->compacted;
         tell(op, store->revision);
         return;
     case HF_OUTCOME_UNKNOWN:

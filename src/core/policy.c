@@ -18,7 +18,7 @@ static void name_session(const struct hf_core *core,
     static const uint8_t none[HF_SECRET_SIZE];
     char text[16 + HF_IDENTITY_SIZE + HF_SECRET_SIZE];
     int size = snprintf(text, sizeof(text), "%016llx%s",
-                        (unsigned long long)lease, request->identity);
+                        (unsigned long long)lease, request->caller.identity);
 
     hf_assert(size < 16 + HF_IDENTITY_SIZE);
     if (memcmp(request->secret, none, sizeof(none)) != 0) {
@@ -52,12 +52,12 @@ void hf_policy_name_grant(const struct hf_op *op,
     char text[1 + HF_GRANT_ID_SIZE + HF_IDENTITY_SIZE];
     size_t size;
 
-    memcpy(grant, request->grant, HF_GRANT_ID_SIZE);
+    memcpy(grant, request->in.acquire.grant, HF_GRANT_ID_SIZE);
     if (!op->core->options.is_shared)
         return;
-    size = strlen(request->identity);
+    size = strlen(request->caller.identity);
     memcpy(text + 1, grant, HF_GRANT_ID_SIZE);
-    memcpy(text + 1 + HF_GRANT_ID_SIZE, request->identity, size);
+    memcpy(text + 1 + HF_GRANT_ID_SIZE, request->caller.identity, size);
     for (int half = 0; half < 2; half++) {
         uint64_t made;
 
@@ -82,42 +82,6 @@ bool hf_policy_owns(const struct hf_op *op, const char *session)
     return strcmp(id, session) == 0;
 }
 
-/* Does the request need a session? RELEASE can do without. */
-static bool needs_session(enum hf_request_kind kind)
-{
-    switch (kind) {
-    case HF_REQUEST_SESSION_CLOSE:
-    case HF_REQUEST_JOB:
-    case HF_REQUEST_ACQUIRE:
-    case HF_REQUEST_MIN_HOLD:
-    case HF_REQUEST_RENEW:
-        return true;
-    case HF_REQUEST_DESCRIBE:
-    case HF_REQUEST_SESSION_OPEN:
-    case HF_REQUEST_RELEASE:
-    case HF_REQUEST_NOT_STARTED:
-    case HF_REQUEST_FORCE:
-    case HF_REQUEST_APPROVE:
-    case HF_REQUEST_FORCE_LIST:
-    case HF_REQUEST_LIST:
-    case HF_REQUEST_RISK:
-    case HF_REQUEST_SHOW:
-    case HF_REQUEST_WATCH:
-    case HF_REQUEST_BOOKMARK:
-    case HF_REQUEST_EPOCH_SHOW:
-    case HF_REQUEST_EPOCH_ADVANCE:
-    case HF_REQUEST_MAP_SHOW:
-    case HF_REQUEST_MAP_MOVE:
-    case HF_REQUEST_FREEZE:
-    case HF_REQUEST_THAW:
-    case HF_REQUEST_FREEZE_LIST:
-    case HF_REQUEST_QUOTA_LIST:
-    case HF_REQUEST_COUNT:
-        break;
-    }
-    return false;
-}
-
 bool hf_policy_allows_session(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
@@ -125,7 +89,7 @@ bool hf_policy_allows_session(struct hf_op *op)
     hf_lease_id lease;
 
     if (!op->core->options.is_shared ||
-        (!needs_session(request->kind) && !session->id[0]))
+        (hf_request_row(request)->sender != HF_SENDER_OWNER && !session->id[0]))
         return true;
     if (hf_policy_owns(op, session->id) && hf_hex_u64(session->id, &lease) &&
         lease == session->lease)
@@ -167,7 +131,7 @@ const struct hf_class *hf_policy_class(struct hf_op *op)
  * key, so it tells nothing about it. */
 static bool allows_client(struct hf_op *op, const struct hf_class *class)
 {
-    const char *names = op->request->names;
+    const char *names = op->request->caller.names;
 
     if (!class->allow[0] || (names && hf_class_names(class->allow, names)))
         return true;
@@ -199,9 +163,10 @@ static bool allows_key(struct hf_op *op, const struct hf_class *class)
 
 bool hf_policy_shows_class(const struct hf_op *op, const struct hf_class *class)
 {
-    const char *names = op->request->names ? op->request->names : "";
+    const char *names =
+        op->request->caller.names ? op->request->caller.names : "";
 
-    return op->request->sees_all || !class->allow[0] ||
+    return op->request->caller.sees_all || !class->allow[0] ||
            hf_class_names(class->allow, names) ||
            hf_class_names(class->operators, names);
 }
@@ -211,7 +176,7 @@ bool hf_policy_shows(const struct hf_op *op, const char *key)
     const struct hf_core_classes *classes = op->core->classes;
     bool is_hidden = false;
 
-    if (!op->core->options.is_shared || op->request->sees_all)
+    if (!op->core->options.is_shared || op->request->caller.sees_all)
         return true;
     for (size_t i = 0; i < classes->count; i++) {
         const struct hf_class *class = classes->list[i];
@@ -248,8 +213,8 @@ static bool is_operator(const struct hf_op *op, const char *class_name)
         if (strcmp(class->name, class_name) == 0 && class->operators[0])
             operators = class->operators;
     }
-    return op->request && op->request->names &&
-           hf_class_names(operators, op->request->names);
+    return op->request && op->request->caller.names &&
+           hf_class_names(operators, op->request->caller.names);
 }
 
 /* How many of the keys below a prefix a class reserves. */
@@ -293,7 +258,7 @@ bool hf_policy_allows_freeze(struct hf_op *op)
     const struct hf_request *request = op->request;
     bool is_reserved = false;
 
-    if (!op->core->options.is_shared || request->sees_all)
+    if (!op->core->options.is_shared || request->caller.sees_all)
         return true;
     for (size_t i = 0; i < classes->count; i++)
         if (reach_of(classes->list[i], request->key) == ALL)
@@ -307,7 +272,7 @@ bool hf_policy_allows_freeze(struct hf_op *op)
         hf_op_fail(op, HF_ERR_DENIED,
                    "%s is not among the operators of class %s, which may lock "
                    "these keys; ask one of them",
-                   request->identity, class->name);
+                   request->caller.identity, class->name);
         return false;
     }
     return true;
@@ -327,12 +292,12 @@ bool hf_policy_allows_person(struct hf_op *op)
         hf_op_fail(op, HF_ERR_USAGE,
                    "only an arbiter can force a release; on this machine, end "
                    "the job or use lockctl release");
-    else if (!op->request->person)
+    else if (!op->request->caller.person)
         hf_op_fail(op, HF_ERR_DENIED,
                    "the arbiter does not know which person %s is; use lockctl "
                    "login, or list it for "
                    "one of the persons in its configuration",
-                   op->request->identity);
+                   op->request->caller.identity);
     else
         return true;
     return false;
@@ -345,11 +310,11 @@ bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force)
     if (!is_operator(op, force->hold.who.class_name))
         hf_op_fail(op, HF_ERR_DENIED,
                    "%s is not among the operators of class %s; ask one of them",
-                   request->identity, force->hold.who.class_name);
+                   request->caller.identity, force->hold.who.class_name);
     /* The identity too, because the person may have been renamed. */
     else if (request->kind == HF_REQUEST_APPROVE &&
-             (strcmp(request->person, force->words.asked_by) == 0 ||
-              strcmp(request->identity, force->asked_as) == 0))
+             (strcmp(request->caller.person, force->words.asked_by) == 0 ||
+              strcmp(request->caller.identity, force->asked_as) == 0))
         hf_op_fail(op, HF_ERR_DENIED,
                    "you are %s, who asked for this as %s; another person must "
                    "approve it",
@@ -361,7 +326,7 @@ bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force)
 
 static bool allows_session(struct hf_op *op, const struct hf_class *class)
 {
-    int64_t ttl_ms = op->request->ttl_ms;
+    int64_t ttl_ms = op->request->in.open.ttl_ms;
 
     if (ttl_ms == 0 ||
         (ttl_ms >= class->ttl_min_ms && ttl_ms <= class->ttl_max_ms))
@@ -395,7 +360,7 @@ static bool allows_slot(struct hf_op *op, const struct hf_class *class)
     unsigned slot = hf_key_slot(key);
 
     if (!class->slots ||
-        (op->request->mode == HF_EXCLUSIVE &&
+        (op->request->in.acquire.mode == HF_EXCLUSIVE &&
          (slot ? slot <= class->slots : hf_key_is_slot_queue(key))))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
@@ -414,17 +379,18 @@ static bool allows_acquire(struct hf_op *op, const struct hf_class *class)
         hf_op_fail_with(op, &error);
         return false;
     }
-    if (request->mode == HF_SHARED && !class->shared) {
+    if (request->in.acquire.mode == HF_SHARED && !class->shared) {
         hf_op_fail(op, HF_ERR_DENIED,
                    "class %s does not allow shared holds (mode: exclusive)",
                    class->name);
         return false;
     }
-    if (request->wait_ms < 0 || request->wait_ms > class->wait_max_ms) {
+    if (request->in.acquire.wait_ms < 0 ||
+        request->in.acquire.wait_ms > class->wait_max_ms) {
         hf_op_fail(op, HF_ERR_USAGE,
                    "a wait of %lld ms is out of range for class %s: 0 to %lld "
                    "ms",
-                   (long long)request->wait_ms, class->name,
+                   (long long)request->in.acquire.wait_ms, class->name,
                    (long long)class->wait_max_ms);
         return false;
     }
@@ -433,39 +399,12 @@ static bool allows_acquire(struct hf_op *op, const struct hf_class *class)
 
 bool hf_policy_allows(struct hf_op *op, const struct hf_class *class)
 {
-    switch (op->request->kind) {
-    case HF_REQUEST_SESSION_OPEN:
-        return allows_client(op, class) && allows_session(op, class);
-    case HF_REQUEST_NOT_STARTED:
-    case HF_REQUEST_ACQUIRE:
-        return allows_client(op, class) && allows_acquire(op, class) &&
-               allows_key(op, class) && allows_tier(op, class);
-    case HF_REQUEST_DESCRIBE:
-    case HF_REQUEST_SESSION_CLOSE:
-    case HF_REQUEST_JOB:
-    case HF_REQUEST_MIN_HOLD:
-    case HF_REQUEST_RENEW:
-    case HF_REQUEST_RELEASE:
-    case HF_REQUEST_FORCE:
-    case HF_REQUEST_APPROVE:
-    case HF_REQUEST_FORCE_LIST:
-    case HF_REQUEST_LIST:
-    case HF_REQUEST_RISK:
-    case HF_REQUEST_SHOW:
-    case HF_REQUEST_WATCH:
-    case HF_REQUEST_BOOKMARK:
-    case HF_REQUEST_EPOCH_SHOW:
-    case HF_REQUEST_EPOCH_ADVANCE:
-    case HF_REQUEST_MAP_SHOW:
-    case HF_REQUEST_MAP_MOVE:
-    case HF_REQUEST_FREEZE:
-    case HF_REQUEST_THAW:
-    case HF_REQUEST_FREEZE_LIST:
-    case HF_REQUEST_QUOTA_LIST:
-    case HF_REQUEST_COUNT:
-        break;
-    }
-    return true;
+    if (!allows_client(op, class))
+        return false;
+    if (op->request->kind == HF_REQUEST_SESSION_OPEN)
+        return allows_session(op, class);
+    return allows_acquire(op, class) && allows_key(op, class) &&
+           allows_tier(op, class);
 }
 
 bool hf_policy_allows_here(struct hf_op *op)

@@ -70,8 +70,9 @@ void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
     acquire->deep = rows->count > rows->record_count;
 }
 
-static void name_next_holder(struct hf_op *op, struct hf_next_holder *next_holder,
-                      const struct hf_record *row, struct hf_holder *who)
+static void name_next_holder(struct hf_op *op,
+                             struct hf_next_holder *next_holder,
+                             const struct hf_record *row, struct hf_holder *who)
 {
     char path[HF_PATH_SIZE];
 
@@ -92,7 +93,8 @@ static void name_next_holder(struct hf_op *op, struct hf_next_holder *next_holde
     hf_since_now(op->core, who);
 }
 
-void hf_queue_next_holders(struct hf_op *op, const struct hf_action_result *rows)
+void hf_queue_next_holders(struct hf_op *op,
+                           const struct hf_action_result *rows)
 {
     struct hf_release *release = &op->u.release;
     struct hf_holder who;
@@ -100,7 +102,8 @@ void hf_queue_next_holders(struct hf_op *op, const struct hf_action_result *rows
 
     release->next_count = 0;
     if (!release->next_holders)
-        release->next_holders = calloc(HF_HANDOFF_MAX, sizeof(*release->next_holders));
+        release->next_holders =
+            calloc(HF_HANDOFF_MAX, sizeof(*release->next_holders));
     if (!release->next_holders)
         return;
     for (i = 0; i < rows->record_count; i++) {

@@ -18,8 +18,8 @@
 #ifndef HF_CORE_RECORD_H
 #define HF_CORE_RECORD_H
 
-#include "base/buf.h"
 #include "api/request.h"
+#include "base/buf.h"
 
 #define HF_PATH_ROOT "holdfast/"
 #define HF_PATH_MAP HF_PATH_ROOT "map"
@@ -110,8 +110,8 @@ enum hf_err hf_record_decode_map(const struct hf_record *found,
                                  struct hf_map_record *map,
                                  struct hf_error *error);
 
-/* Decode a hold, share, waiter or minimum hold, and check that its path is right.
- * Errors: DAMAGED, NOMEM. */
+/* Decode a hold, share, waiter or minimum hold, and check that its path is
+ * right. Errors: DAMAGED, NOMEM. */
 enum hf_err hf_record_info(const struct hf_record *record,
                            struct hf_hold_info *info, struct hf_error *error);
 

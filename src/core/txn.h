@@ -14,8 +14,9 @@ struct hf_op;
 /* A request to the store. */
 struct hf_send {
     struct hf_store_request store; /* first, so that it can be cast back */
-    struct hf_op *op; /* NULL: it is the watch of a line, see core/wait_queues.h */
-    bool out;         /* the store has it */
+    struct hf_op
+        *op;  /* NULL: it is the watch of a line, see core/wait_queues.h */
+    bool out; /* the store has it */
     struct hf_time sent_at;
 };
 

@@ -7,8 +7,8 @@
 #include <string.h>
 
 /*
- * The wait queues are in a balanced tree of the C library. Unlike a hash table it has
- * no bad keys, which a client could choose, and no moment when it grows.
+ * The wait queues are in a balanced tree of the C library. Unlike a hash table
+ * it has no bad keys, which a client could choose, and no moment when it grows.
  */
 static int compare(const void *a, const void *b)
 {
@@ -130,7 +130,8 @@ void hf_queues_clear(struct hf_queues *keys)
 {
     /* Each node of the tree begins with the pointer to its wait queue. */
     while (keys->tree) {
-        const struct hf_wait_queue *queue = *(struct hf_wait_queue **)keys->tree;
+        const struct hf_wait_queue *queue =
+            *(struct hf_wait_queue **)keys->tree;
 
         hf_queues_remove(keys, queue->first);
     }

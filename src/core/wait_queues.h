@@ -19,10 +19,10 @@ struct hf_wait_queue {
     const char *key;         /* first, so that a key alone can be compared */
     struct hf_waiter *first; /* those that have a place, in order */
     struct hf_waiter *last;
-    size_t count;           /* of its waiters, with a place or without */
-    struct hf_send watch;   /* on the row of the first waiter */
-    char *row;              /* the path of that row, */
-    char *row_grant;        /* which ends with the grant id */
+    size_t count;                 /* of its waiters, with a place or without */
+    struct hf_send watch;         /* on the row of the first waiter */
+    char *row;                    /* the path of that row, */
+    char *row_grant;              /* which ends with the grant id */
     struct hf_wait_queue *buried; /* the next in keys->graveyard */
 };
 
@@ -59,9 +59,11 @@ struct hf_queues {
 };
 
 /* The wait queue that this watch belongs to. */
-static inline struct hf_wait_queue *hf_wait_queue_of_watch(struct hf_send *watch)
+static inline struct hf_wait_queue *
+hf_wait_queue_of_watch(struct hf_send *watch)
 {
-    return (struct hf_wait_queue *)((char *)watch - offsetof(struct hf_wait_queue, watch));
+    return (struct hf_wait_queue *)((char *)watch -
+                                    offsetof(struct hf_wait_queue, watch));
 }
 
 /* Create a waiter for this key, without a place. NULL if out of memory. */
@@ -70,8 +72,8 @@ struct hf_waiter *hf_queues_add(struct hf_queues *keys, const char *key);
 void hf_queues_position(struct hf_waiter *waiter, uint64_t created);
 /* Take its place away. */
 void hf_queues_displace(struct hf_waiter *waiter);
-/* Free the waiter. If it was the last one, its wait queue is no longer found, and
- * freed by hf_queues_bury: its watch may still have to be cancelled. */
+/* Free the waiter. If it was the last one, its wait queue is no longer found,
+ * and freed by hf_queues_bury: its watch may still have to be cancelled. */
 void hf_queues_remove(struct hf_queues *keys, struct hf_waiter *waiter);
 void hf_queues_bury(struct hf_queues *keys);
 /* Free everything. */

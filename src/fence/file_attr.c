@@ -19,9 +19,8 @@ struct room {
     char other_value[VALUE_MAX];
 };
 
-static enum hf_err not_kept(const struct hf_fence_path *place,
-                            const char *what, int errnum,
-                            struct hf_error *error)
+static enum hf_err not_kept(const struct hf_fence_path *place, const char *what,
+                            int errnum, struct hf_error *error)
 {
     return hf_fence_io_error(error, errnum,
                              "cannot keep %s of %s, so nothing was changed",

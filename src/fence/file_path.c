@@ -16,7 +16,7 @@ static const struct {
     enum verdict verdict;
 } file_systems[] = {
 #define HF_FS(name, magic, verdict) {name, magic, verdict},
-#include "store/sqlite/fs.def"
+#include "base/filesystems.def"
 #undef HF_FS
 };
 
@@ -83,9 +83,8 @@ static enum hf_err resolve(const char *path, char *to, bool *exists,
     return HF_ERR_OK;
 }
 
-enum hf_err hf_fence_path_find(struct hf_fence_path *place,
-                                struct hf_sys *sys, const char *path,
-                                struct hf_error *error)
+enum hf_err hf_fence_path_find(struct hf_fence_path *place, struct hf_sys *sys,
+                               const char *path, struct hf_error *error)
 {
     char *slash;
     enum hf_err err;
@@ -155,8 +154,8 @@ static bool is_mount_point(const struct hf_fence_path *place)
            folder.stx_mnt_id != file.stx_mnt_id;
 }
 
-enum hf_err hf_fence_path_look(struct hf_fence_path *place,
-                                struct hf_sys *sys, struct hf_error *error)
+enum hf_err hf_fence_path_look(struct hf_fence_path *place, struct hf_sys *sys,
+                               struct hf_error *error)
 {
     int result = sys->lstat(sys, place->folder, place->name, &place->stat);
 
@@ -183,7 +182,7 @@ enum hf_err hf_fence_path_look(struct hf_fence_path *place,
 }
 
 enum hf_err hf_fence_path_may_write(const struct hf_fence_path *place,
-                                     struct hf_error *error)
+                                    struct hf_error *error)
 {
     if (!place->exists)
         return HF_ERR_OK;
@@ -202,7 +201,7 @@ enum hf_err hf_fence_path_may_write(const struct hf_fence_path *place,
 }
 
 enum hf_err hf_fence_path_is_local(const struct hf_fence_path *place,
-                                    struct hf_sys *sys, struct hf_error *error)
+                                   struct hf_sys *sys, struct hf_error *error)
 {
     uint64_t type;
     int result = sys->fs_type(sys, place->folder, &type);

@@ -186,8 +186,7 @@ int hf_fence_stage_show(struct hf_fence_stage *stage,
 }
 
 void hf_fence_stage_clear(struct hf_fence_stage *stage,
-                          const struct hf_fence_path *place,
-                          struct hf_sys *sys)
+                          const struct hf_fence_path *place, struct hf_sys *sys)
 {
     if (stage->fd < 0)
         return;
@@ -238,8 +237,7 @@ static void sweep_named(const struct hf_fence_path *place, struct hf_sys *sys)
 }
 
 void hf_fence_stage_sweep(const struct hf_fence_stage *stage,
-                          const struct hf_fence_path *place,
-                          struct hf_sys *sys)
+                          const struct hf_fence_path *place, struct hf_sys *sys)
 {
     char name[HF_FENCE_MARK_NAME_MAX + 1];
 

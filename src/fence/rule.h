@@ -23,9 +23,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "base/err.h"
 #include "api/key.h"
 #include "api/token.h"
+#include "base/err.h"
 
 /* An id has 1 to 128 characters of [A-Za-z0-9._@:+=%-]. The size includes the
  * NUL. */

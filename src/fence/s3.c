@@ -97,8 +97,7 @@ enum hf_err hf_s3_do(struct hf_s3 *s3, const struct hf_s3_call *call,
 {
     struct hf_s3_headers headers = {.count = 0};
     struct hf_s3_url place;
-    enum hf_err failed =
-        hf_s3_url_make(s3->config, call->name, &place, error);
+    enum hf_err failed = hf_s3_url_make(s3->config, call->name, &place, error);
 
     if (failed)
         return failed;

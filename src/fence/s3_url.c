@@ -152,8 +152,8 @@ static enum hf_err aws_endpoint(const char *region, struct endpoint *endpoint,
 }
 
 enum hf_err hf_s3_url_make(const struct hf_s3_config *config,
-                             const struct hf_s3_name *name,
-                             struct hf_s3_url *place, struct hf_error *error)
+                           const struct hf_s3_name *name,
+                           struct hf_s3_url *place, struct hf_error *error)
 {
     struct endpoint endpoint;
     struct hf_buf path;

@@ -33,7 +33,7 @@ struct hf_s3_url {
 /* Error: CONFIG: the endpoint is not an http or https URL, or has parts that
  * are not supported. */
 enum hf_err hf_s3_url_make(const struct hf_s3_config *config,
-                             const struct hf_s3_name *name,
-                             struct hf_s3_url *place, struct hf_error *error);
+                           const struct hf_s3_name *name,
+                           struct hf_s3_url *place, struct hf_error *error);
 
 #endif

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Reads and writes HTTP/1.1 messages. No I/O: bytes go in, messages come out.
- * The server (arbiter/net/server.h) reads requests with it, our own client reads
- * responses. It is strict: what two programs could understand differently is
- * refused, and then the connection must be closed. docs/internals/net.md lists
- * what is refused.
+ * The server (arbiter/net/server.h) reads requests with it, our own client
+ * reads responses. It is strict: what two programs could understand differently
+ * is refused, and then the connection must be closed. docs/internals/net.md
+ * lists what is refused.
  */
 #ifndef HF_HTTP_HTTP_H
 #define HF_HTTP_HTTP_H

@@ -219,8 +219,8 @@ bool guardian_has_killed(const struct guardian *guardian)
 bool guardian_got(const struct guardian *guardian, int number, pid_t sender,
                   struct hf_time since)
 {
-    return guardian->page && received_has(&guardian->page->received, guardian->pid,
-                                       number, sender, since);
+    return guardian->page && received_has(&guardian->page->received,
+                                          guardian->pid, number, sender, since);
 }
 
 void guardian_changed(struct guardian *guardian,

@@ -98,7 +98,7 @@ static void drain_signals(struct guard *guard)
 
     while (read(guard->signal_fd, &info, sizeof(info)) > 0)
         received_note(&guard->page->received, (int)info.ssi_signo,
-                   (pid_t)info.ssi_pid, guard->now);
+                      (pid_t)info.ssi_pid, guard->now);
 }
 
 /* ---- starting the job --------------------------------------------------- */

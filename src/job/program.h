@@ -10,9 +10,9 @@
 #include <limits.h>
 #include <stdbool.h>
 
-#include "base/err.h"
 #include "api/key.h"
 #include "api/request.h"
+#include "base/err.h"
 
 struct program {
     const char *name; /* as given */

@@ -5,7 +5,7 @@
 #include "job/proc.h"
 
 void received_note(struct received *received, int number, pid_t sender,
-                struct hf_time now)
+                   struct hf_time now)
 {
     if (number <= 0 || number >= RECEIVED_SIGNALS)
         return;
@@ -13,8 +13,8 @@ void received_note(struct received *received, int number, pid_t sender,
     received->from[number] = sender;
 }
 
-bool received_has(const struct received *received, pid_t pid, int number, pid_t sender,
-               struct hf_time since)
+bool received_has(const struct received *received, pid_t pid, int number,
+                  pid_t sender, struct hf_time since)
 {
     hf_assert(number > 0 && number < RECEIVED_SIGNALS);
     /* The process may not have run since the signal was sent. */

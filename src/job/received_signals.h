@@ -24,10 +24,10 @@ struct received {
 
 /* For the process that got the signal; it blocks all of them. */
 void received_note(struct received *received, int number, pid_t sender,
-                struct hf_time now);
+                   struct hf_time now);
 /* Whether process `pid`, which notes its signals in `heard`, has got this one
  * from `sender` since `since`. */
-bool received_has(const struct received *received, pid_t pid, int number, pid_t sender,
-               struct hf_time since);
+bool received_has(const struct received *received, pid_t pid, int number,
+                  pid_t sender, struct hf_time since);
 
 #endif

@@ -37,8 +37,9 @@ static _Noreturn void listen(struct received *received, struct hf_sys *sys,
 void sentinel_start(struct sentinel *sentinel, struct hf_sys *sys)
 {
     pid_t lockrun = getpid();
-    struct received *received = mmap(NULL, sizeof(*received), PROT_READ | PROT_WRITE,
-                               MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    struct received *received =
+        mmap(NULL, sizeof(*received), PROT_READ | PROT_WRITE,
+             MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
     if (received == MAP_FAILED)
         return;
@@ -67,7 +68,7 @@ void sentinel_stop(struct sentinel *sentinel)
 }
 
 bool sentinel_got(struct sentinel *sentinel, int number, pid_t sender,
-                 struct hf_time since)
+                  struct hf_time since)
 {
     int64_t at;
 

@@ -16,7 +16,8 @@
 struct sentinel {
     struct received *received; /* NULL: there is no sentinel */
     pid_t pid;
-    int64_t told[RECEIVED_SIGNALS]; /* the time of what sentinel_got has reported */
+    int64_t
+        told[RECEIVED_SIGNALS]; /* the time of what sentinel_got has reported */
 };
 
 /*
@@ -29,6 +30,6 @@ void sentinel_stop(struct sentinel *sentinel);
 /* Whether `sender` has sent signal `number` to the group since `since`. Reports
  * each signal once. */
 bool sentinel_got(struct sentinel *sentinel, int number, pid_t sender,
-                 struct hf_time since);
+                  struct hf_time since);
 
 #endif

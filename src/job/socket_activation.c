@@ -5,7 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-static const char *const names[ACTIVATION_MAX] = {"LISTEN_PID=", "WATCHDOG_PID="};
+static const char *const names[ACTIVATION_MAX] = {"LISTEN_PID=",
+                                                  "WATCHDOG_PID="};
 
 static bool begins_with(const char *text, const char *start)
 {
@@ -23,7 +24,8 @@ static void drop(char **environment, const char *name)
     *to = NULL;
 }
 
-void activation_find(struct activation *activation, char **environment, pid_t lockrun)
+void activation_find(struct activation *activation, char **environment,
+                     pid_t lockrun)
 {
     bool has_sockets = false;
 

@@ -17,7 +17,7 @@ struct activation {
     int count;
     struct {
         char text[ACTIVATION_BYTES]; /* NAME=PID */
-        char *number;            /* the PID in `text` */
+        char *number;                /* the PID in `text` */
     } list[ACTIVATION_MAX];
 };
 
@@ -27,7 +27,8 @@ struct activation {
  * as long as the list. If LISTEN_PID is among them, removes LISTEN_PIDFDID,
  * which identifies the same process in another way.
  */
-void activation_find(struct activation *activation, char **environment, pid_t lockrun);
+void activation_find(struct activation *activation, char **environment,
+                     pid_t lockrun);
 /* Makes them name `pid`. Calls no function, so that a child that shares its
  * parent's memory can use it. */
 void activation_readdress(struct activation *activation, pid_t pid);

@@ -12,9 +12,9 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#include "job/socket_activation.h"
 #include "job/program.h"
 #include "job/signals.h"
+#include "job/socket_activation.h"
 
 /* The lowest descriptor that the session file gets in the job, if possible. */
 enum { SESSION_FD_LEAST = 700 };
@@ -23,7 +23,8 @@ struct spawn {
     const struct program *program;
     char *const *argv;
     char *const *envp;
-    struct activation *activation; /* variables in envp that get the command's pid */
+    struct activation
+        *activation; /* variables in envp that get the command's pid */
     const struct signals *signals;
     int cgroup_fd;  /* directory of the cgroup to start in; -1: ours */
     int session_fd; /* inherited as a high descriptor; -1: none */

@@ -148,11 +148,12 @@ static void finish(struct holdfast_session *session, enum hf_news news)
     const struct hf_request *busy = hf_session_busy(session->dialogue);
     struct hf_error error = *hf_session_error(session->dialogue);
 
-    if (news == HF_NEWS_BUSY && busy->info_count > 0)
-        (void)hf_error_set(&error, HF_ERR_BUSY,
-                           "%s is taken by %s (pid %u) on %s",
-                           session->want.key, busy->infos->who.program,
-                           busy->infos->who.pid, busy->infos->who.host);
+    if (news == HF_NEWS_BUSY && busy->out.acquire.blockers.info_count > 0)
+        (void)hf_error_set(
+            &error, HF_ERR_BUSY, "%s is taken by %s (pid %u) on %s",
+            session->want.key, busy->out.acquire.blockers.infos->who.program,
+            busy->out.acquire.blockers.infos->who.pid,
+            busy->out.acquire.blockers.infos->who.host);
     else if (news == HF_NEWS_BUSY)
         (void)hf_error_set(&error, HF_ERR_BUSY, "%s is taken",
                            session->want.key);

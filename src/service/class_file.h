@@ -9,9 +9,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "api/class.h"
 #include "base/buf.h"
 #include "base/err.h"
-#include "api/class.h"
 
 enum hf_class_field_kind {
     HF_CLASS_FIELD_SPAN,     /* int64_t, milliseconds, from least to most */

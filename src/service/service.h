@@ -7,8 +7,8 @@
 #ifndef HF_SERVICE_SERVICE_H
 #define HF_SERVICE_SERVICE_H
 
-#include "core/core.h"
 #include "api/request.h"
+#include "core/core.h"
 #include "store/store.h"
 
 struct hf_service;

@@ -20,7 +20,6 @@ src_store_libhf_sqlite_a_SOURCES = \
 	src/store/sqlite/edit.c \
 	src/store/sqlite/edit.h \
 	src/store/sqlite/fs.c \
-	src/store/sqlite/fs.def \
 	src/store/sqlite/gate.c \
 	src/store/sqlite/gate.h \
 	src/store/sqlite/handle.h \

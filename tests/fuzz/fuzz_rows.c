@@ -11,8 +11,8 @@
 
 #include "core/record.h"
 #include "service/service.h"
-#include "tests/sim/store/sim.h"
 #include "tests/fuzz/fuzz.h"
+#include "tests/sim/store/sim.h"
 
 #define KEY "t/n/k"
 
@@ -157,20 +157,21 @@ static bool open_session(struct bed *bed, struct hf_session_ref *session)
     return done;
 }
 
-static void release_orphan(struct bed *bed, struct hf_request *acquired)
+static void renew_and_release(struct bed *bed, struct hf_request *acquired)
 {
-    struct hf_hold_ref hold = {
-        .key = KEY, .mode = acquired->mode, .token = acquired->token};
+    struct hf_hold_ref hold = {.key = KEY,
+                               .mode = acquired->in.acquire.mode,
+                               .token = acquired->out.acquire.token};
     struct hf_request renew = {.kind = HF_REQUEST_RENEW,
                                .session = acquired->session,
-                               .holds = &hold,
-                               .hold_count = 1};
-    struct hf_request release = {
-        .kind = HF_REQUEST_RELEASE, .holds = &hold, .hold_count = 1};
+                               .in.renew.holds = &hold,
+                               .in.renew.hold_count = 1};
+    struct hf_request release = {.kind = HF_REQUEST_RELEASE};
 
-    memcpy(hold.grant, acquired->grant, sizeof(hold.grant));
+    memcpy(hold.grant, acquired->out.acquire.grant, sizeof(hold.grant));
     ask(bed, &renew);
-    must(renew.answer == HF_ANSWER_DONE && hold.stands);
+    must(renew.answer == HF_ANSWER_DONE && hold.is_held);
+    hf_request_set_hold(&release, &hold);
     release.session = renew.session;
     ask(bed, &release);
     must(release.answer == HF_ANSWER_DONE);
@@ -184,9 +185,9 @@ static void acquire(struct bed *bed, enum hf_mode mode, int64_t wait_ms,
     struct hf_request request = {.kind = HF_REQUEST_ACQUIRE,
                                  .class_name = "both",
                                  .key = KEY,
-                                 .mode = mode,
-                                 .wait_ms = wait_ms,
-                                 .grant = {0xaa, number}};
+                                 .in.acquire.mode = mode,
+                                 .in.acquire.wait_ms = wait_ms,
+                                 .in.acquire.grant = {0xaa, number}};
 
     if (!open_session(bed, &request.session))
         return;
@@ -194,22 +195,23 @@ static void acquire(struct bed *bed, enum hf_mode mode, int64_t wait_ms,
     if (request.answer == HF_ANSWER_GRANTED) {
         must(!bed->has_hold && !bed->has_floor);
         must(mode == HF_SHARED || !bed->has_share);
-        release_orphan(bed, &request);
+        renew_and_release(bed, &request);
     }
-    must(request.answer != HF_ANSWER_BUSY || request.info_count <= 1);
+    must(request.answer != HF_ANSWER_BUSY ||
+         request.out.acquire.blockers.info_count <= 1);
     hf_request_clear(&request);
 }
 
 static void look(struct bed *bed, enum hf_request_kind kind, const char *key)
 {
-    struct hf_request request = {.kind = kind, .limit = 100};
+    struct hf_request request = {.kind = kind, .in.list.limit = 100};
 
     snprintf(request.key, sizeof(request.key), "%s", key);
     ask(bed, &request);
-    for (size_t i = 0; i < request.info_count; i++)
-        must(!hf_key_check(request.infos[i].key, NULL));
-    for (size_t i = 0; i < request.event_count; i++)
-        must(!hf_key_check(request.events[i].info.key, NULL));
+    for (size_t i = 0; i < request.out.records.info_count; i++)
+        must(!hf_key_check(request.out.records.infos[i].key, NULL));
+    for (size_t i = 0; i < request.out.watch.event_count; i++)
+        must(!hf_key_check(request.out.watch.events[i].info.key, NULL));
     hf_request_clear(&request);
 }
 
@@ -224,8 +226,8 @@ static void watch(struct bed *bed)
             break;
     }
     hf_service_cancel(bed->service, &request, bed->now, wall);
-    for (size_t i = 0; i < request.event_count; i++)
-        must(!hf_key_check(request.events[i].info.key, NULL));
+    for (size_t i = 0; i < request.out.watch.event_count; i++)
+        must(!hf_key_check(request.out.watch.events[i].info.key, NULL));
     hf_request_clear(&request);
 }
 
@@ -233,10 +235,11 @@ static void watch(struct bed *bed)
 static void advance(struct bed *bed)
 {
     struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW};
-    struct hf_request request = {.kind = HF_REQUEST_EPOCH_ADVANCE, .now = true};
+    struct hf_request request = {.kind = HF_REQUEST_EPOCH_ADVANCE,
+                                 .in.advance.now = true};
 
     ask(bed, &show);
-    request.epoch = show.epoch;
+    request.in.advance.revision = show.out.epoch.revision;
     ask(bed, &request);
     hf_request_clear(&show);
     hf_request_clear(&request);

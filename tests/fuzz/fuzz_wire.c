@@ -8,14 +8,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/fuzz/fuzz.h"
 #include "api/wire.h"
+#include "tests/fuzz/fuzz.h"
 
 enum { BYTES_MAX = 1 << 20 };
 
 /* False: it is refused. */
 static bool read_request(const char *line, const char *body, size_t size,
-                         struct hf_wire_call *call)
+                         struct hf_request *call)
 {
     const struct hf_http_limits limits = {BYTES_MAX, BYTES_MAX};
     enum hf_wire_found found = HF_WIRE_NO_PATH;
@@ -35,33 +35,35 @@ static bool read_request(const char *line, const char *body, size_t size,
     if (hf_http_read(&reader, &message) == HF_HTTP_WHOLE) {
         found = hf_wire_read_request(message, call, &error);
         must(found != HF_WIRE_BAD || fuzz_is_told(&error, HF_ERR_USAGE));
-        must(found != HF_WIRE_REQUEST ||
-             hf_wire_kind(message) == call->request.kind);
+        must(found != HF_WIRE_REQUEST || hf_wire_kind(message) == call->kind);
     }
     /* Only the arbiter says who is asking. */
-    must(!call->request.identity && !call->request.names && !call->request.uid);
+    must(!call->caller.identity && !call->caller.names && !call->caller.uid);
     hf_http_reader_clear(&reader);
     hf_buf_clear(&text);
     return found == HF_WIRE_REQUEST;
 }
 
-static void write_again(const struct hf_wire_call *call)
+static void write_again(const struct hf_request *request)
 {
-    const struct hf_request *request = &call->request;
     struct hf_buf line, body;
-    struct hf_wire_call same;
+    struct hf_request same;
 
     hf_buf_init(&line, BYTES_MAX);
     hf_buf_init(&body, BYTES_MAX);
     must(!hf_buf_printf(&line, "%s ", hf_wire_method(request->kind)));
     must(!hf_wire_add_request(request, &line, &body));
     must(read_request(line.data, body.data, body.size, &same));
-    must(same.request.kind == request->kind);
-    must(!strcmp(same.request.key, request->key));
-    must(same.hold.token == call->hold.token);
-    must(same.request.wait_ms == request->wait_ms);
-    must(same.request.hold_count == request->hold_count);
-    hf_wire_call_clear(&same);
+    must(same.kind == request->kind);
+    must(!strcmp(same.key, request->key));
+    if (request->kind == HF_REQUEST_RELEASE ||
+        request->kind == HF_REQUEST_MIN_HOLD)
+        must(same.in.hold.token == request->in.hold.token);
+    if (request->kind == HF_REQUEST_ACQUIRE)
+        must(same.in.acquire.wait_ms == request->in.acquire.wait_ms);
+    if (request->kind == HF_REQUEST_RENEW)
+        must(same.in.renew.hold_count == request->in.renew.hold_count);
+    hf_wire_clear(&same);
     hf_buf_clear(&line);
     hf_buf_clear(&body);
 }
@@ -70,16 +72,19 @@ static void read_answer(enum hf_request_kind kind, int status, const char *body,
                         size_t size)
 {
     struct hf_hold_ref hold = {.key = "a/b", .token = 7};
-    struct hf_request request = {.kind = kind, .holds = &hold, .hold_count = 1};
+    struct hf_request request = {
+        .kind = kind, .in.renew.holds = &hold, .in.renew.hold_count = 1};
 
     hf_wire_read_answer(&request, status, body, size);
-    must(request.holds == &hold && request.hold_count == 1 && hold.token == 7);
+    must(request.in.renew.holds == &hold && request.in.renew.hold_count == 1 &&
+         hold.token == 7);
     if (request.answer == HF_ANSWER_FAILED)
         must(request.error.code != HF_ERR_OK);
     if (request.answer == HF_ANSWER_GRANTED && status != 202)
-        must(request.token && request.session.id[0]);
+        must(request.out.acquire.token && request.session.id[0]);
     if (kind == HF_REQUEST_RENEW && request.answer == HF_ANSWER_DONE)
-        must(request.ttl_ms > 0 && request.ttl_ms <= HF_TTL_MOST_MS);
+        must(request.out.renew.ttl_ms > 0 &&
+             request.out.renew.ttl_ms <= HF_TTL_MOST_MS);
     if (kind == HF_REQUEST_DESCRIBE)
         must(request.answer == HF_ANSWER_FAILED ||
              (request.answer == HF_ANSWER_DONE && size));
@@ -91,7 +96,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct fuzz_input input = {data, size};
     const uint8_t *end = size ? memchr(data, '\n', size) : NULL;
     struct hf_error error;
-    struct hf_wire_call call;
+    struct hf_request call;
     char *line;
     long status;
 
@@ -106,9 +111,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                         (const char *)input.data, input.size);
     /* Clients write only keys that are valid. */
     if (read_request(line, (const char *)input.data, input.size, &call) &&
-        (!call.request.key[0] || !hf_key_check(call.request.key, &error)))
+        (!call.key[0] || !hf_key_check(call.key, &error)))
         write_again(&call);
-    hf_wire_call_clear(&call);
+    hf_wire_clear(&call);
     free(line);
     return 0;
 }

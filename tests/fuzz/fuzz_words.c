@@ -9,9 +9,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "api/token.h"
 #include "base/duration.h"
 #include "base/utc.h"
-#include "api/token.h"
 #include "tests/fuzz/fuzz.h"
 
 static void token(const char *text)

@@ -123,22 +123,24 @@ void load_acquire(struct load *load, struct load_client *client,
     struct hf_request *acquire = &client->acquire;
 
     memset(client, 0, sizeof(*client));
-    client->open = (struct hf_request){.kind = HF_REQUEST_SESSION_OPEN,
-                                       .class_name = "batch",
-                                       .ttl_ms = hf_class_batch.ttl_max_ms};
+    client->open =
+        (struct hf_request){.kind = HF_REQUEST_SESSION_OPEN,
+                            .class_name = "batch",
+                            .in.open.ttl_ms = hf_class_batch.ttl_max_ms};
     ask(load, &client->open);
     hf_assert(client->open.answer == HF_ANSWER_DONE);
-    *acquire = (struct hf_request){.kind = HF_REQUEST_ACQUIRE,
-                                   .class_name = "batch",
-                                   .session = client->open.session,
-                                   .wait_ms = wait_ms,
-                                   .holder = {.host = "host.example",
-                                              .pid = 1234,
-                                              .program = "/usr/bin/job",
-                                              .note = "nightly"}};
+    *acquire =
+        (struct hf_request){.kind = HF_REQUEST_ACQUIRE,
+                            .class_name = "batch",
+                            .session = client->open.session,
+                            .in.acquire.wait_ms = wait_ms,
+                            .in.acquire.holder = {.host = "host.example",
+                                                  .pid = 1234,
+                                                  .program = "/usr/bin/job",
+                                                  .note = "nightly"}};
     snprintf(acquire->key, sizeof(acquire->key), "%s", key);
     load->grants++;
-    memcpy(acquire->grant, &load->grants, sizeof(load->grants));
+    memcpy(acquire->in.acquire.grant, &load->grants, sizeof(load->grants));
     ask(load, acquire);
 }
 
@@ -151,15 +153,14 @@ void load_release(struct load *load, struct load_client *client)
 {
     struct hf_request release = {.kind = HF_REQUEST_RELEASE,
                                  .session = client->acquire.session,
-                                 .holds = &client->hold,
-                                 .hold_count = 1,
-                                 .last = true};
+                                 .in.hold.last = true};
 
     hf_assert(load_has_key(client));
-    client->hold.token = client->acquire.token;
+    client->hold.token = client->acquire.out.acquire.token;
     memcpy(client->hold.key, client->acquire.key, sizeof(client->hold.key));
-    memcpy(client->hold.grant, client->acquire.grant,
+    memcpy(client->hold.grant, client->acquire.out.acquire.grant,
            sizeof(client->hold.grant));
+    hf_request_set_hold(&release, &client->hold);
     ask(load, &release);
     hf_assert(release.answer == HF_ANSWER_DONE);
     hf_request_clear(&release);

@@ -96,15 +96,15 @@ struct hf_time sim_admin_wake_at(const struct sim_run *run)
 static void ask(struct sim_run *run, enum hf_request_kind kind)
 {
     struct sim_admin *admin = run->admin;
-    uint64_t seen = admin->request.epoch.revision;
+    uint64_t seen = admin->request.out.epoch.revision;
 
     hf_request_clear(&admin->request);
-    admin->request = (struct hf_request){.kind = kind, .state_fd = -1};
+    admin->request = (struct hf_request){.kind = kind};
     if (kind == HF_REQUEST_EPOCH_ADVANCE) {
-        admin->request.epoch.revision = seen;
-        admin->request.now = admin->hasty;
-        snprintf(admin->request.epoch.by, sizeof(admin->request.epoch.by),
-                 "admin");
+        admin->request.in.advance.revision = seen;
+        admin->request.in.advance.now = admin->hasty;
+        snprintf(admin->request.in.advance.by,
+                 sizeof(admin->request.in.advance.by), "admin");
     }
     hf_service_submit(admin->service, &admin->request, clock_now(run),
                       sim_wall(run));
@@ -128,7 +128,7 @@ static void was_shown(struct sim_run *run)
         try_again(run, "cannot see the epoch");
         return;
     }
-    if (!admin->request.epoch.exists) {
+    if (!admin->request.out.epoch.exists) {
         sim_say(run, "admin sees no epoch to advance");
         admin->state = IDLE;
         admin->wanted = false;
@@ -137,7 +137,7 @@ static void was_shown(struct sim_run *run)
     admin->hasty = sim_random_chance(run, 16384);
     admin->was_hasty |= admin->hasty;
     sim_say(run, "admin advances epoch %" PRIu32 "%s",
-            admin->request.epoch.epoch,
+            admin->request.out.epoch.epoch,
             admin->hasty ? " without waiting for deadlines" : "");
     admin->state = ADVANCING;
     ask(run, HF_REQUEST_EPOCH_ADVANCE);
@@ -153,7 +153,7 @@ static void was_advanced(struct sim_run *run)
     }
     run->counts.advances++;
     sim_say(run, "admin has advanced the epoch to %" PRIu32,
-            admin->request.epoch.epoch);
+            admin->request.out.epoch.epoch);
     admin->state = IDLE;
     admin->wanted = false;
     admin->was_hasty = false;

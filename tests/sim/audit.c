@@ -33,8 +33,7 @@ static const char *const kind_names[] = {[HF_EVENT_QUEUED] = "queued",
                                          [HF_EVENT_LEFT] = "left",
                                          [HF_EVENT_WAIT_ENDED] = "wait ended",
                                          [HF_EVENT_GRANTED] = "granted",
-                                         [HF_EVENT_HANDED_OVER] =
-                                             "handed over",
+                                         [HF_EVENT_HANDED_OVER] = "handed over",
                                          [HF_EVENT_RELEASED] = "released",
                                          [HF_EVENT_ENDED] = "ended",
                                          [HF_EVENT_OUTDATED] = "outdated",
@@ -132,8 +131,7 @@ static void was_told(struct sim_run *run, const struct hf_event *event)
         sim_broken(run,
                    "audit: \"%s\" of %s is reported at @%" PRIu64
                    ", but did not happen like that, or was reported before",
-                   kind_names[event->kind], event->info.key,
-                   event->revision);
+                   kind_names[event->kind], event->info.key, event->revision);
         return;
     }
     audit->truths[i].told = true;
@@ -178,13 +176,13 @@ static void was_answered(struct sim_run *run)
         audit->tries_at = hf_time_add(run->now, hf_span_ms(1000));
         return;
     }
-    if (request->missed) {
+    if (request->out.watch.missed) {
         run->counts.audits_missed++;
         start_afresh(run);
         return;
     }
-    for (size_t i = 0; i < request->event_count; i++) {
-        const struct hf_event *event = &request->events[i];
+    for (size_t i = 0; i < request->out.watch.event_count; i++) {
+        const struct hf_event *event = &request->out.watch.events[i];
 
         if (event->revision < last || event->revision <= audit->after)
             sim_broken(run, "audit: @%" PRIu64 " is reported after @%" PRIu64,
@@ -194,8 +192,8 @@ static void was_answered(struct sim_run *run)
             was_told(run, event);
         run->counts.audits++;
     }
-    pass_to(run, request->revision);
-    audit->after = request->revision;
+    pass_to(run, request->out.watch.revision);
+    audit->after = request->out.watch.revision;
 }
 
 static void ask(struct sim_run *run)
@@ -203,8 +201,8 @@ static void ask(struct sim_run *run)
     struct sim_audit *audit = run->audit;
 
     hf_request_clear(&audit->request);
-    audit->request = (struct hf_request){
-        .kind = HF_REQUEST_WATCH, .after = audit->after, .state_fd = -1};
+    audit->request = (struct hf_request){.kind = HF_REQUEST_WATCH,
+                                         .in.watch.after = audit->after};
     audit->out = true;
     hf_service_submit(audit->service, &audit->request, clock_now(run),
                       sim_wall(run));

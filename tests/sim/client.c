@@ -267,7 +267,7 @@ static void want_key(struct sim_run *run, struct sim_process *process,
 }
 
 static void release_orphan(struct sim_run *run, struct sim_process *process,
-                      struct hf_time now)
+                           struct hf_time now)
 {
     sim_job_stop(run, process);
     process->releasing = true;
@@ -301,13 +301,14 @@ static void was_granted(struct sim_run *run, struct sim_process *process,
     process->token = hf_session_token(process->session);
     /* After --hold-min, the last request was the one that wrote the floor. */
     memcpy(process->grant,
-           request->hold_count ? request->holds[0].grant : request->grant,
+           request->kind == HF_REQUEST_MIN_HOLD ? request->in.hold.grant
+                                                : request->out.acquire.grant,
            sizeof(process->grant));
     snprintf(process->session_id, sizeof(process->session_id), "%s",
              hf_session_id(process->session));
     note_deadline(run, process);
     run->counts.grants++;
-    if (request->waited)
+    if (request->out.acquire.waited)
         run->counts.grants_after_wait++;
     sim_say(run, "%s granted %s token %" PRIu32 ":%" PRIu64 " until %.6f",
             sim_process_name(process), sim_key_name(process->key),

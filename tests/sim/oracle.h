@@ -8,10 +8,10 @@
 #ifndef HF_TESTS_SIM_ORACLE_H
 #define HF_TESTS_SIM_ORACLE_H
 
-#include "core/record.h"
 #include "api/request.h"
-#include "tests/sim/store/sim.h"
+#include "core/record.h"
 #include "tests/sim/plan.h"
+#include "tests/sim/store/sim.h"
 
 struct sim_run;
 struct sim_process;

@@ -13,10 +13,10 @@
 #include "api/class.h"
 #include "core/core.h"
 #include "fence/rule.h"
-#include "tests/sim/store/random.h"
-#include "tests/sim/store/sim.h"
 #include "tests/sim/oracle.h"
 #include "tests/sim/plan.h"
+#include "tests/sim/store/random.h"
+#include "tests/sim/store/sim.h"
 
 struct hf_service;
 struct sim_client;

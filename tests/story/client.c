@@ -41,10 +41,9 @@ void story_start_request(struct client *client, struct hf_request *request,
 {
     memset(request, 0, sizeof(*request));
     request->kind = kind;
-    request->state_fd = -1;
     memcpy(request->class_name, "batch", 6);
     request->session = client->session;
-    request->identity = client->identity;
+    request->caller.identity = client->identity;
 }
 
 static void do_open(struct story *story, struct client *client)
@@ -53,10 +52,11 @@ static void do_open(struct story *story, struct client *client)
     char text[LINE_MAX_];
 
     story_start_request(client, &request, HF_REQUEST_SESSION_OPEN);
-    request.random[0] = ++story->grants;
-    request.ttl_ms = strcmp(story_word(story, 2), "->") != 0
-                         ? story_duration_ms(story, story_word(story, 2))
-                         : 6000;
+    request.in.open.random[0] = ++story->grants;
+    request.in.open.ttl_ms =
+        strcmp(story_word(story, 2), "->") != 0
+            ? story_duration_ms(story, story_word(story, 2))
+            : 6000;
     if (!story_ask(story, client, &request)) {
         compare(story, "silence");
         return;
@@ -81,23 +81,24 @@ static void acquired(struct story *story, struct client *client)
     snprintf(got, sizeof(got), "%s", plain_answer(request, text));
     if (request->answer == HF_ANSWER_GRANTED) {
         client->session = request->session;
-        client->hold.token = request->token;
+        client->hold.token = request->out.acquire.token;
         memcpy(client->hold.key, request->key, sizeof(request->key));
-        client->hold.mode = request->mode;
-        memcpy(client->hold.grant, request->grant, sizeof(request->grant));
+        client->hold.mode = request->in.acquire.mode;
+        memcpy(client->hold.grant, request->out.acquire.grant,
+               sizeof(request->out.acquire.grant));
         if (sscanf(want, "granted T%d", &name) == 1 && name < TOKENS_MAX) {
-            story->tokens[name] = request->token;
+            story->tokens[name] = request->out.acquire.token;
             snprintf(got, sizeof(got), "granted T%d", name);
         }
     }
     if (request->answer == HF_ANSWER_BUSY) {
         client->session = request->session;
-        if (request->info_count)
+        if (request->out.acquire.blockers.info_count)
             snprintf(got, sizeof(got), "busy c%u",
-                     (unsigned)request->infos[0].who.pid);
+                     (unsigned)request->out.acquire.blockers.infos[0].who.pid);
         if (strstr(want, "place"))
             snprintf(got + strlen(got), sizeof(got) - strlen(got), " place %u",
-                     (unsigned)request->place);
+                     (unsigned)request->out.acquire.position);
     }
     if (strcmp(want, got) != 0)
         story_wrong(story, want, got);
@@ -113,21 +114,22 @@ static void do_acquire(struct story *story, struct client *client, int number)
     story_start_request(client, request, HF_REQUEST_ACQUIRE);
     snprintf(request->key, sizeof(request->key), "t/n/%s",
              story_word(story, 2));
-    request->mode = story_has(story, "shared") ? HF_SHARED : HF_EXCLUSIVE;
+    request->in.acquire.mode =
+        story_has(story, "shared") ? HF_SHARED : HF_EXCLUSIVE;
     for (i = 3; i < story->count; i++) {
         if (strcmp(story->words[i], "wait") == 0)
-            request->wait_ms =
+            request->in.acquire.wait_ms =
                 story_duration_ms(story, story_word(story, i + 1));
     }
     if (story_has(story, "two-slots"))
         memcpy(request->class_name, "two-slots", sizeof("two-slots"));
     if (story_has(story, "again"))
-        memcpy(request->grant, client->grant, sizeof(client->grant));
+        memcpy(request->in.acquire.grant, client->grant, sizeof(client->grant));
     else
-        request->grant[0] = ++story->grants;
-    request->grant[1] = 1;
-    memcpy(client->grant, request->grant, sizeof(client->grant));
-    request->holder.pid = (uint32_t)number;
+        request->in.acquire.grant[0] = ++story->grants;
+    request->in.acquire.grant[1] = 1;
+    memcpy(client->grant, request->in.acquire.grant, sizeof(client->grant));
+    request->in.acquire.holder.pid = (uint32_t)number;
     hf_service_submit(client->service, request, story->now, story_wall);
     client->waiting = true;
     client->answered = false;
@@ -162,14 +164,14 @@ static void do_renew(struct story *story, struct client *client)
     char text[LINE_MAX_];
 
     story_start_request(client, &request, HF_REQUEST_RENEW);
-    request.holds = &client->hold;
-    request.hold_count = client->hold.token ? 1 : 0;
+    request.in.renew.holds = &client->hold;
+    request.in.renew.hold_count = client->hold.token ? 1 : 0;
     if (!story_ask(story, client, &request)) {
         compare(story, "silence");
         return;
     }
-    if (request.answer == HF_ANSWER_DONE && request.hold_count)
-        compare(story, client->hold.stands ? "stands" : "gone");
+    if (request.answer == HF_ANSWER_DONE && request.in.renew.hold_count)
+        compare(story, client->hold.is_held ? "stands" : "gone");
     else
         compare(story, plain_answer(&request, text));
     hf_request_clear(&request);
@@ -185,14 +187,13 @@ static void do_release(struct story *story, struct client *client)
     story_start_request(client, &request, HF_REQUEST_RELEASE);
     if (sscanf(story_word(story, 2), "T%d", &name) == 1)
         hold.token = story->tokens[name];
-    request.holds = &hold;
-    request.hold_count = 1;
-    request.last = story_has(story, "last");
+    hf_request_set_hold(&request, &hold);
+    request.in.hold.last = story_has(story, "last");
     if (!story_ask(story, client, &request)) {
         compare(story, "silence");
         return;
     }
-    if (request.last)
+    if (request.in.hold.last)
         client->session.revision = 0;
     compare(story, plain_answer(&request, text));
     hf_request_clear(&request);
@@ -204,9 +205,8 @@ static void do_keep(struct story *story, struct client *client)
     char text[LINE_MAX_];
 
     story_start_request(client, &request, HF_REQUEST_MIN_HOLD);
-    request.holds = &client->hold;
-    request.hold_count = 1;
-    request.keep_ms = story_duration_ms(story, story_word(story, 2));
+    hf_request_set_hold(&request, &client->hold);
+    request.in.hold.keep_ms = story_duration_ms(story, story_word(story, 2));
     if (!story_ask(story, client, &request)) {
         compare(story, "silence");
         return;
@@ -223,24 +223,24 @@ static void do_force(struct story *story, struct client *client,
     char text[LINE_MAX_];
 
     story_start_request(client, &request, kind);
-    request.person = client->identity;
-    request.names = "unix:0";
+    request.caller.person = client->identity;
+    request.caller.names = "unix:0";
     memcpy(request.key,
            kind == HF_REQUEST_FORCE ? other->hold.key : other->asked.hold.key,
            HF_KEY_SIZE);
-    request.force =
-        (struct hf_force_input){.token = other->hold.token, .reason = "stuck"};
+    request.in.force =
+        (struct hf_force_in){.token = other->hold.token, .reason = "stuck"};
     if (story_has(story, "by-session"))
-        memcpy(request.force.session, other->session.id, HF_SESSION_ID_SIZE);
-    memcpy(request.force.id, other->asked.words.id, HF_FORCE_ID_SIZE);
-    snprintf(request.force.digits, HF_FORCE_DIGITS_SIZE, "%06u",
+        memcpy(request.in.force.session, other->session.id, HF_SESSION_ID_SIZE);
+    memcpy(request.in.force.id, other->asked.words.id, HF_FORCE_ID_SIZE);
+    snprintf(request.in.force.digits, HF_FORCE_DIGITS_SIZE, "%06u",
              (unsigned)(other->asked.hold.token % 1000000));
     if (!story_ask(story, client, &request)) {
         compare(story, "silence");
         return;
     }
-    if (kind == HF_REQUEST_FORCE && request.force_count)
-        client->asked = request.forces[0];
+    if (kind == HF_REQUEST_FORCE && request.out.forces.count)
+        client->asked = request.out.forces.items[0];
     compare(story, plain_answer(&request, text));
     hf_request_clear(&request);
 }
@@ -253,7 +253,7 @@ static void do_plain(struct story *story, struct client *client,
 
     story_start_request(client, &request, kind);
     if (kind == HF_REQUEST_JOB)
-        request.phase =
+        request.in.job.phase =
             story_has(story, "gone") ? HF_PHASE_GONE : HF_PHASE_STARTED;
     if (!story_ask(story, client, &request)) {
         compare(story, "silence");
@@ -273,14 +273,17 @@ static void do_advance(struct story *story, struct client *client)
         compare(story, "silence");
         return;
     }
+    request.in.advance.revision = request.out.epoch.revision;
+    hf_request_clear(&request);
     request.kind = HF_REQUEST_EPOCH_ADVANCE;
-    request.now = story_has(story, "now");
+    request.in.advance.now = story_has(story, "now");
     if (!story_ask(story, client, &request)) {
         compare(story, "silence");
         return;
     }
     if (request.answer == HF_ANSWER_DONE) {
-        snprintf(text, sizeof(text), "epoch %u", (unsigned)request.epoch.epoch);
+        snprintf(text, sizeof(text), "epoch %u",
+                 (unsigned)request.out.epoch.epoch);
         compare(story, text);
     } else {
         compare(story, plain_answer(&request, text));
@@ -299,7 +302,7 @@ static void do_watches(struct story *story, struct client *client)
     if (!story_ask(story, client, &request) || request.answer != HF_ANSWER_DONE)
         story_wrong(story, "EPOCH_SHOW", "no answer");
     story_start_request(client, &client->watch, HF_REQUEST_WATCH);
-    client->watch.after = request.epoch.store_revision;
+    client->watch.in.watch.after = request.out.epoch.store_revision;
     hf_request_clear(&request);
     client->watch.whole = story->count > 2;
     if (client->watch.whole)
@@ -332,9 +335,9 @@ static void do_freeze(struct story *story, struct client *client,
 
     story_start_request(client, &request, kind);
     memcpy(request.key, "t/n/", sizeof("t/n/"));
-    request.sees_all = true;
-    request.freeze =
-        (struct hf_freeze_input){.until_wall_ms = 60000, .why = "repair"};
+    request.caller.sees_all = true;
+    request.in.freeze =
+        (struct hf_freeze_in){.until_wall_ms = 60000, .why = "repair"};
     compare(story, story_ask(story, client, &request)
                        ? plain_answer(&request, text)
                        : "silence");

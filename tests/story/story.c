@@ -209,13 +209,13 @@ static void note_news(struct story *story, struct client *client)
 
     if (watch->answer != HF_ANSWER_DONE)
         story_wrong(story, "a watch", watch->error.text);
-    for (i = 0; i < watch->event_count; i++)
+    for (i = 0; i < watch->out.watch.event_count; i++)
         snprintf(client->news + strlen(client->news),
                  sizeof(client->news) - strlen(client->news), "%s%s c%u",
                  client->news[0] ? " " : "",
-                 hf_event_names[watch->events[i].kind],
-                 (unsigned)watch->events[i].info.who.pid);
-    if (watch->missed) {
+                 hf_event_names[watch->out.watch.events[i].kind],
+                 (unsigned)watch->out.watch.events[i].info.who.pid);
+    if (watch->out.watch.missed) {
         snprintf(client->news + strlen(client->news),
                  sizeof(client->news) - strlen(client->news), "%smissed",
                  client->news[0] ? " " : "");
@@ -223,9 +223,9 @@ static void note_news(struct story *story, struct client *client)
         hf_request_clear(watch);
         return;
     }
-    if (watch->revision <= watch->after)
+    if (watch->out.watch.revision <= watch->in.watch.after)
         story_wrong(story, "a later revision", "an old revision");
-    watch->after = watch->revision;
+    watch->in.watch.after = watch->out.watch.revision;
     hf_request_clear(watch);
     hf_service_submit(client->service, watch, story->now, story_wall);
 }
@@ -378,17 +378,18 @@ static void do_key(struct story *story)
         story_wrong(story, "SHOW", "no answer");
         return;
     }
-    for (i = 0; i < request.info_count; i++) {
-        if (request.infos[i].kind != HF_WAITER)
+    for (i = 0; i < request.out.records.info_count; i++) {
+        if (request.out.records.infos[i].kind != HF_WAITER)
             snprintf(got, sizeof(got), "c%u",
-                     (unsigned)request.infos[i].who.pid);
+                     (unsigned)request.out.records.infos[i].who.pid);
     }
     if (strcmp(story_word(story, 4), got) != 0)
         story_wrong(story, "holder", got);
     if (strcmp(story_word(story, 5), "waiting") == 0 &&
         (uint64_t)(int)strtol(story_word(story, 6), NULL, 10) !=
-            request.waiting) {
-        snprintf(got, sizeof(got), "%u waiting", (unsigned)request.waiting);
+            request.out.records.waiting) {
+        snprintf(got, sizeof(got), "%u waiting",
+                 (unsigned)request.out.records.waiting);
         story_wrong(story, "queue", got);
     }
     hf_request_clear(&request);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cli/opts.h"
 #include "arbiter/arbiter.h"
+#include "cli/opts.h"
 #include "tests/lib/cmocka_all.h"
 
 static void the_table_of_options_is_right(void **state)

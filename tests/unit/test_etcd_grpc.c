@@ -633,11 +633,12 @@ static void bad_addresses_are_refused(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        assert_int_equal(hf_endpoints_read(bad[i], &endpoints, &error), HF_ERR_USAGE);
+        assert_int_equal(hf_endpoints_read(bad[i], &endpoints, &error),
+                         HF_ERR_USAGE);
         assert_string_not_equal(error.text, "");
     }
-    assert_int_equal(hf_endpoints_read("https://[::1]:2379", &endpoints, &error),
-                     HF_ERR_OK);
+    assert_int_equal(
+        hf_endpoints_read("https://[::1]:2379", &endpoints, &error), HF_ERR_OK);
     assert_string_equal(endpoints.at[0].host, "::1");
     assert_string_equal(endpoints.at[0].authority, "[::1]:2379");
     assert_true(endpoints.is_https);

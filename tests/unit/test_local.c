@@ -8,11 +8,11 @@
 #include <unistd.h>
 
 #include "core/record.h"
-#include "tests/sim/store/sim.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
 #include "tests/lib/nth_malloc.h"
 #include "tests/lib/sys_fake.h"
+#include "tests/sim/store/sim.h"
 
 #define KEY "t/n/k"
 
@@ -128,18 +128,19 @@ static void the_uid_of_a_holder_comes_from_the_process(void **state)
     struct hf_request acquire = {.kind = HF_REQUEST_ACQUIRE,
                                  .class_name = "batch",
                                  .key = KEY,
-                                 .uid = 4711,
-                                 .grant = {1},
-                                 .holder = {.uid = 4711, .pid = 5}};
+                                 .caller.uid = 4711,
+                                 .in.acquire.grant = {1},
+                                 .in.acquire.holder = {.uid = 4711, .pid = 5}};
     struct hf_request show = {.kind = HF_REQUEST_SHOW, .key = KEY};
 
     get_key(bed, &open, &acquire);
     ask(bed, bed->transport, &show);
     assert_int_equal(show.answer, HF_ANSWER_DONE);
-    assert_int_equal(show.info_count, 1);
-    assert_int_equal(show.infos[0].who.pid, 5);
-    assert_int_equal(show.infos[0].who.uid, geteuid());
-    assert_int_equal(show.infos[0].token, acquire.token);
+    assert_int_equal(show.out.records.info_count, 1);
+    assert_int_equal(show.out.records.infos[0].who.pid, 5);
+    assert_int_equal(show.out.records.infos[0].who.uid, geteuid());
+    assert_int_equal(show.out.records.infos[0].token,
+                     acquire.out.acquire.token);
     hf_request_clear(&show);
     hf_request_clear(&acquire);
     hf_request_clear(&open);
@@ -151,8 +152,8 @@ static int64_t age_ms(struct bed *bed, struct hf_transport *transport)
     int64_t age;
 
     ask(bed, transport, &show);
-    assert_int_equal(show.info_count, 1);
-    age = show.infos[0].age_ms;
+    assert_int_equal(show.out.records.info_count, 1);
+    age = show.out.records.infos[0].age_ms;
     hf_request_clear(&show);
     return age;
 }
@@ -166,7 +167,7 @@ static void an_age_needs_no_clock_of_another_host(void **state)
     struct hf_request acquire = {.kind = HF_REQUEST_ACQUIRE,
                                  .class_name = "batch",
                                  .key = KEY,
-                                 .grant = {1}};
+                                 .in.acquire.grant = {1}};
     struct hf_transport *reader = open_over(bed, true);
     struct hf_store *store = hf_sim_open(bed->world);
     struct hf_transport *remote;
@@ -201,7 +202,7 @@ static void a_class_is_learned_when_a_request_names_it(void **state)
     assert_int_equal(bed->fake.count[FAKE_OPEN], 0);
     ask(bed, bed->transport, request);
     assert_int_equal(request->answer, HF_ANSWER_DONE);
-    assert_int_equal(request->rules.ttl_default_ms, 33000);
+    assert_int_equal(request->out.rules.ttl_default_ms, 33000);
     hf_request_clear(request);
     free(request);
 }
@@ -258,18 +259,18 @@ static void reading_creates_no_files(void **state)
 {
     struct bed *bed = *state;
     struct hf_transport *reader = open_over(bed, true);
-    struct hf_request list = {.kind = HF_REQUEST_LIST, .limit = 10};
+    struct hf_request list = {.kind = HF_REQUEST_LIST, .in.list.limit = 10};
     struct hf_request show = {.kind = HF_REQUEST_SHOW, .key = KEY};
     struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW};
 
     ask(bed, reader, &list);
     assert_int_equal(list.answer, HF_ANSWER_DONE);
-    assert_int_equal(list.info_count, 0);
+    assert_int_equal(list.out.records.info_count, 0);
     ask(bed, reader, &show);
     assert_int_equal(show.answer, HF_ANSWER_DONE);
     ask(bed, reader, &epoch);
     assert_int_equal(epoch.answer, HF_ANSWER_DONE);
-    assert_false(epoch.epoch.exists);
+    assert_false(epoch.out.epoch.exists);
     assert_int_equal(hf_sim_world_commits(bed->world), 0);
     reader->ops->close(reader);
     /* The other client creates the record. */
@@ -283,26 +284,25 @@ static void reading_creates_no_files(void **state)
 static void an_advance_keeps_who_asked_and_why(void **state)
 {
     struct bed *bed = *state;
-    struct hf_request list = {.kind = HF_REQUEST_LIST, .limit = 1};
+    struct hf_request list = {.kind = HF_REQUEST_LIST, .in.list.limit = 1};
     struct hf_request before = {.kind = HF_REQUEST_EPOCH_SHOW};
     struct hf_request after = {.kind = HF_REQUEST_EPOCH_SHOW};
     struct hf_request advance = {
         .kind = HF_REQUEST_EPOCH_ADVANCE,
-        .now = true,
-        .epoch = {.by = "an operator", .why = "a drill"}};
+        .in.advance = {.now = true, .by = "an operator", .why = "a drill"}};
 
     ask(bed, bed->transport, &list);
     ask(bed, bed->transport, &before);
-    assert_string_equal(before.epoch.by, "store");
-    advance.epoch.revision = before.epoch.revision;
+    assert_string_equal(before.out.epoch.by, "store");
+    advance.in.advance.revision = before.out.epoch.revision;
     ask(bed, bed->transport, &advance);
     assert_int_equal(advance.answer, HF_ANSWER_DONE);
     ask(bed, bed->transport, &after);
-    assert_int_equal(after.epoch.epoch, before.epoch.epoch + 1);
-    assert_string_equal(after.epoch.by, "an operator");
-    assert_string_equal(after.epoch.why, "a drill");
-    assert_string_equal(advance.epoch.why, "a drill");
-    assert_int_equal(advance.epoch.at_wall_ms, after.epoch.at_wall_ms);
+    assert_int_equal(after.out.epoch.epoch, before.out.epoch.epoch + 1);
+    assert_string_equal(after.out.epoch.by, "an operator");
+    assert_string_equal(after.out.epoch.why, "a drill");
+    assert_string_equal(advance.out.epoch.why, "a drill");
+    assert_int_equal(advance.out.epoch.at_wall_ms, after.out.epoch.at_wall_ms);
     hf_request_clear(&list);
     hf_request_clear(&before);
     hf_request_clear(&advance);
@@ -339,8 +339,8 @@ static void without_memory_no_hold_is_left_out(void **state)
     struct hf_request acquire = {.kind = HF_REQUEST_ACQUIRE,
                                  .class_name = "batch",
                                  .key = KEY,
-                                 .grant = {1},
-                                 .holder = {.pid = 5}};
+                                 .in.acquire.grant = {1},
+                                 .in.acquire.holder = {.pid = 5}};
     unsigned int refused = 0;
     bool has_failed = true;
 
@@ -355,7 +355,7 @@ static void without_memory_no_hold_is_left_out(void **state)
         has_failed = nth_malloc_end();
         assert_ptr_equal(answered, &show);
         if (show.answer == HF_ANSWER_DONE)
-            assert_int_equal(show.info_count, 1);
+            assert_int_equal(show.out.records.info_count, 1);
         else
             assert_int_equal(show.error.code, HF_ERR_NOMEM);
         refused += show.answer != HF_ANSWER_DONE;
@@ -376,28 +376,28 @@ static void without_memory_no_hold_is_lost(void **state)
     struct hf_request acquire = {.kind = HF_REQUEST_ACQUIRE,
                                  .class_name = "batch",
                                  .key = KEY,
-                                 .grant = {1},
-                                 .holder = {.pid = 5}};
+                                 .in.acquire.grant = {1},
+                                 .in.acquire.holder = {.pid = 5}};
     struct hf_hold_ref hold = {.key = KEY, .grant = {1}};
     unsigned int refused = 0;
     bool has_failed = true;
 
     get_key(bed, &open, &acquire);
-    hold.mode = acquire.mode;
-    hold.token = acquire.token;
+    hold.mode = acquire.in.acquire.mode;
+    hold.token = acquire.out.acquire.token;
     for (unsigned int n = 1; has_failed; n++) {
         struct hf_request renew = {.kind = HF_REQUEST_RENEW,
                                    .session = acquire.session,
-                                   .holds = &hold,
-                                   .hold_count = 1};
+                                   .in.renew.holds = &hold,
+                                   .in.renew.hold_count = 1};
 
-        hold.stands = false;
+        hold.is_held = false;
         nth_malloc_fail(n);
         submit(bed, bed->transport, &renew);
         assert_ptr_equal(next(bed, bed->transport), &renew);
         has_failed = nth_malloc_end();
         if (renew.answer == HF_ANSWER_DONE)
-            assert_true(hold.stands);
+            assert_true(hold.is_held);
         else
             assert_int_equal(renew.error.code, HF_ERR_NOMEM);
         refused += renew.answer != HF_ANSWER_DONE;

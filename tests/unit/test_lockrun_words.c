@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "cmd/lockrun/environment.h"
-#include "job/socket_activation.h"
 #include "job/pids.h"
 #include "job/program.h"
+#include "job/socket_activation.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
 #include "tests/lib/nth_malloc.h"

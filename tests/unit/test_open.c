@@ -43,7 +43,7 @@ static void opens(const char *store, const char *folder)
     assert_true(transport->is_file);
     assert_null(hf_open_notice(transport));
     assert_int_equal(hf_ask(&sys, transport, &epoch, &error), HF_ERR_OK);
-    assert_true(epoch.epoch.exists);
+    assert_true(epoch.out.epoch.exists);
     hf_request_clear(&epoch);
     transport->ops->close(transport);
 }

@@ -42,14 +42,14 @@ static uint64_t acquire(struct owner_lab *lab, struct hf_transport *transport)
     struct hf_request request = {.kind = HF_REQUEST_ACQUIRE,
                                  .class_name = "batch",
                                  .key = KEY,
-                                 .grant = {(uint8_t)++lab->grants}};
+                                 .in.acquire.grant = {(uint8_t)++lab->grants}};
     enum hf_answer answer = ask(lab, transport, &open);
     uint64_t token = 0;
 
     if (answer == HF_ANSWER_DONE) {
         request.session = open.session;
         answer = ask(lab, transport, &request);
-        token = request.token;
+        token = request.out.acquire.token;
         lab->error = request.error;
     } else {
         lab->error = open.error;

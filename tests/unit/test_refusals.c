@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/refusals.h"
+#include "api/refusals.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -15,13 +15,13 @@ static struct hf_wall at(int64_t minutes)
 static uint64_t count(const struct hf_refusals_set *set, const char *prefix,
                       int64_t now, uint64_t back)
 {
-    struct hf_request list = {.refused_ms = back * 60000};
+    struct hf_request list = {.in.list.refused_ms = back * 60000};
     uint64_t sum = 0;
 
     snprintf(list.key, sizeof(list.key), "%s", prefix);
     assert_int_equal(hf_refusals_list(set, at(now), &list), HF_ERR_OK);
-    for (size_t i = 0; i < list.info_count; i++)
-        sum += list.infos[i].refused;
+    for (size_t i = 0; i < list.out.records.info_count; i++)
+        sum += list.out.records.infos[i].refused;
     hf_request_clear(&list);
     return sum;
 }

@@ -47,7 +47,7 @@ static void script_submit(struct hf_transport *transport,
     pass(script, now);
     request->sent_at = now;
     if (request->kind == HF_REQUEST_RENEW)
-        script->stand_until = request->stand_until;
+        script->stand_until = request->in.renew.stand_until;
     script->asked[script->asked_count++ % ASKED_MAX] = request->kind;
     script->out[script->out_count++] = request;
 }
@@ -78,25 +78,26 @@ static void answer(const struct script *script, struct hf_request *request)
     request->answer = HF_ANSWER_DONE;
     switch (request->kind) {
     case HF_REQUEST_DESCRIBE:
-        request->rules = hf_class_batch;
-        request->local = script->local;
+        request->out.rules = hf_class_batch;
+        request->out.open.local = script->local;
         break;
     case HF_REQUEST_SESSION_OPEN:
         memcpy(request->session.id, "s", 2);
         request->session.lease = 5;
-        request->local = script->local;
-        request->state_fd = -1;
+        request->out.open.local = script->local;
+        request->out.open.state_fd = -1;
+        request->out.open.ttl_ms = request->in.open.ttl_ms;
         break;
     case HF_REQUEST_ACQUIRE:
         request->answer = script->acquisition;
-        request->token = 1234;
+        request->out.acquire.token = 1234;
         request->session.revision = 9;
         break;
     case HF_REQUEST_RENEW:
         request->answer = script->renewal;
-        request->ttl_ms = 6000;
-        if (request->hold_count)
-            request->holds[0].stands = script->stands;
+        request->out.renew.ttl_ms = 6000;
+        if (request->in.renew.hold_count)
+            request->in.renew.holds[0].is_held = script->stands;
         if (script->renewal == HF_ANSWER_FAILED)
             (void)hf_error_set(&request->error, HF_ERR_UNAVAILABLE, "away");
         break;

@@ -32,7 +32,7 @@ static char *bytes_of(const struct hf_request *request)
     return bytes;
 }
 
-static enum hf_wire_found read_bytes(const char *bytes, struct hf_wire_call *call,
+static enum hf_wire_found read_bytes(const char *bytes, struct hf_request *call,
                                      struct hf_error *error)
 {
     const struct hf_http_message *message;
@@ -49,8 +49,14 @@ static enum hf_wire_found read_bytes(const char *bytes, struct hf_wire_call *cal
     return found;
 }
 
-static void fill(struct hf_request *request, struct hf_hold_ref *holds)
+static void fill(struct hf_request *request, enum hf_request_kind kind,
+                 struct hf_hold_ref *holds)
 {
+    const struct hf_holder who = {.host = "db \"1\" \xc3\xa4",
+                                  .pid = 4,
+                                  .pid_namespace = 4026531836,
+                                  .note = "a&b=c %41"};
+
     static const char session[] = "00000000000000070123456789abcdef";
 
     memset(request, 0, sizeof(*request));
@@ -65,24 +71,46 @@ static void fill(struct hf_request *request, struct hf_hold_ref *holds)
     memcpy(request->session.id, session, sizeof(session));
     request->session.was_unsure = true;
     memcpy(request->key, holds[0].key, sizeof(request->key));
-    request->ttl_ms = 15000;
-    request->wait_ms = 7;
-    request->mode = HF_SHARED;
-    request->grant[15] = 9;
-    memcpy(request->holder.host, "db \"1\" \xc3\xa4", 10);
-    request->holder.pid = 4;
-    request->holder.pid_namespace = 4026531836;
-    memcpy(request->holder.note, "a&b=c %41", 10);
-    request->holds = holds;
-    request->hold_count = 1;
-    request->keep_ms = 5000;
-    request->last = true;
-    request->limit = 12;
-    request->after = 99;
     request->whole = true;
-    request->now = true;
-    request->epoch.revision = 3;
-    memcpy(request->epoch.why, "restored", 9);
+    request->kind = kind;
+    switch (kind) {
+    case HF_REQUEST_SESSION_OPEN:
+        request->in.open.ttl_ms = 15000;
+        break;
+    case HF_REQUEST_ACQUIRE:
+    case HF_REQUEST_NOT_STARTED:
+        request->in.acquire = (struct hf_acquire_in){.ttl_ms = 15000,
+                                                     .wait_ms = 7,
+                                                     .mode = HF_SHARED,
+                                                     .grant[15] = 9,
+                                                     .holder = who};
+        break;
+    case HF_REQUEST_MIN_HOLD:
+    case HF_REQUEST_RELEASE:
+        request->in.hold =
+            (struct hf_hold_in){.keep_ms = 5000, .last = true, .holder = who};
+        hf_request_set_hold(request, holds);
+        break;
+    case HF_REQUEST_RENEW:
+        request->in.renew =
+            (struct hf_renew_in){.holds = holds, .hold_count = 2};
+        break;
+    case HF_REQUEST_LIST:
+        request->in.list.limit = 12;
+        break;
+    case HF_REQUEST_WATCH:
+        request->in.watch.after = 99;
+        break;
+    case HF_REQUEST_BOOKMARK:
+        request->in.bookmark = (struct hf_bookmark_in){99, true};
+        break;
+    case HF_REQUEST_EPOCH_ADVANCE:
+        request->in.advance = (struct hf_advance_in){
+            .revision = 3, .why = "restored", .now = true};
+        break;
+    default:
+        break;
+    }
 }
 
 /* What the arbiter reads is what the client meant: writing it again gives the
@@ -92,7 +120,7 @@ static void each_request_arrives_as_it_was_sent(void **state)
     struct hf_hold_ref holds[2];
     struct hf_request request;
     struct hf_error error;
-    struct hf_wire_call call;
+    struct hf_request call;
 
     (void)state;
     for (int kind = 0; kind < HF_REQUEST_COUNT; kind++) {
@@ -101,20 +129,17 @@ static void each_request_arrives_as_it_was_sent(void **state)
 
         if (kind == HF_REQUEST_JOB)
             continue;
-        fill(&request, holds);
-        request.kind = (enum hf_request_kind)kind;
-        if (kind == HF_REQUEST_RENEW)
-            request.hold_count = 2;
+        fill(&request, (enum hf_request_kind)kind, holds);
         first = bytes_of(&request);
         assert_int_equal(read_bytes(first, &call, &error), HF_WIRE_REQUEST);
-        assert_int_equal(call.request.kind, kind);
-        if (call.request.session.id[0])
-            assert_int_equal(call.request.session.lease, 7);
-        second = bytes_of(&call.request);
+        assert_int_equal(call.kind, kind);
+        if (call.session.id[0])
+            assert_int_equal(call.session.lease, 7);
+        second = bytes_of(&call);
         assert_string_equal(first, second);
         free(first);
         free(second);
-        hf_wire_call_clear(&call);
+        hf_wire_clear(&call);
     }
 }
 
@@ -122,7 +147,7 @@ static void check_request(const char *head, const char *body,
                           enum hf_wire_found wanted, const char *says)
 {
     struct hf_error error = {.text = ""};
-    struct hf_wire_call call;
+    struct hf_request call;
     char bytes[2048];
 
     snprintf(bytes, sizeof(bytes),
@@ -133,7 +158,7 @@ static void check_request(const char *head, const char *body,
     if (!strstr(error.text, says))
         fail_msg("%s %s: \"%s\" does not say \"%s\"", head, body, error.text,
                  says);
-    hf_wire_call_clear(&call);
+    hf_wire_clear(&call);
 }
 
 static void requests_are_read_strictly(void **state)
@@ -173,7 +198,7 @@ static void requests_are_read_strictly(void **state)
 }
 
 /* Write the answer as the arbiter, and read it as the client. */
-static void answer(const struct hf_wire_call *call, struct hf_request *to)
+static void answer(const struct hf_request *call, struct hf_request *to)
 {
     struct hf_buf body;
     int status;
@@ -189,41 +214,41 @@ static void answers_arrive(void **state)
     struct hf_hold_info info = {.kind = HF_SHARE, .key = "t/n/k", .token = 5};
     struct hf_hold_ref holds[2];
     struct hf_request request;
-    struct hf_wire_call call;
+    struct hf_request call;
 
     (void)state;
     memset(&call, 0, sizeof(call));
-    fill(&request, holds);
-    request.kind = HF_REQUEST_ACQUIRE;
-    call.request = request;
-    call.request.answer = HF_ANSWER_GRANTED;
-    call.request.token = UINT64_C(28147497671065601);
+    fill(&request, HF_REQUEST_ACQUIRE, holds);
+    call = request;
+    call.answer = HF_ANSWER_GRANTED;
+    call.out.acquire.token = UINT64_C(28147497671065601);
     answer(&call, &request);
     assert_int_equal(request.answer, HF_ANSWER_GRANTED);
-    assert_true(request.token == UINT64_C(28147497671065601));
-    assert_ptr_equal(request.holds, holds);
+    assert_true(request.out.acquire.token == UINT64_C(28147497671065601));
+    assert_int_equal(request.in.acquire.wait_ms, 7);
 
     info.who.mode = HF_SHARED;
     memcpy(info.who.host, "db1", 4);
-    call.request.answer = HF_ANSWER_BUSY;
-    call.request.infos = &info;
-    call.request.info_count = 1;
-    call.request.place = 3;
+    call.answer = HF_ANSWER_BUSY;
+    call.out.acquire.blockers.infos = &info;
+    call.out.acquire.blockers.info_count = 1;
+    call.out.acquire.position = 3;
     answer(&call, &request);
     assert_int_equal(request.answer, HF_ANSWER_BUSY);
-    assert_int_equal(request.info_count, 1);
-    assert_string_equal(request.infos[0].who.host, "db1");
-    assert_int_equal(request.place, 3);
+    assert_int_equal(request.out.acquire.blockers.info_count, 1);
+    assert_string_equal(request.out.acquire.blockers.infos[0].who.host, "db1");
+    assert_int_equal(request.out.acquire.position, 3);
     hf_request_clear(&request);
 
-    call.request.answer = HF_ANSWER_FAILED;
-    call.request.unsettled = true;
-    (void)hf_error_set(&call.request.error, HF_ERR_SEALED, "sealed: \"x\"");
+    call.answer = HF_ANSWER_FAILED;
+    call.unsettled = true;
+    (void)hf_error_set(&call.error, HF_ERR_SEALED, "sealed: \"x\"");
     answer(&call, &request);
     assert_int_equal(request.answer, HF_ANSWER_FAILED);
     assert_int_equal(request.error.code, HF_ERR_SEALED);
     assert_string_equal(request.error.text, "sealed: \"x\"");
     assert_true(request.unsettled);
+    assert_string_equal(request.in.acquire.holder.note, "a&b=c %41");
     hf_request_clear(&request);
 }
 
@@ -232,23 +257,22 @@ static void a_renewal_tells_which_holds_are_gone(void **state)
     struct hf_hold_ref here[2];
     struct hf_hold_ref there[2];
     struct hf_request request;
-    struct hf_wire_call call;
+    struct hf_request call;
 
     (void)state;
     memset(&call, 0, sizeof(call));
-    fill(&request, here);
-    request.kind = HF_REQUEST_RENEW;
-    request.hold_count = 2;
-    call.request = request;
+    fill(&request, HF_REQUEST_RENEW, here);
+    call = request;
     memcpy(there, here, sizeof(there));
-    there[1].stands = true;
-    call.request.holds = there;
-    call.request.answer = HF_ANSWER_DONE;
+    there[1].is_held = true;
+    call.in.renew.holds = there;
+    call.out.renew.ttl_ms = 15000;
+    call.answer = HF_ANSWER_DONE;
     answer(&call, &request);
     assert_int_equal(request.answer, HF_ANSWER_DONE);
-    assert_ptr_equal(request.holds, here);
-    assert_false(here[0].stands);
-    assert_true(here[1].stands);
+    assert_ptr_equal(request.in.renew.holds, here);
+    assert_false(here[0].is_held);
+    assert_true(here[1].is_held);
     hf_request_clear(&request);
 }
 
@@ -260,8 +284,7 @@ static void an_answer_of_something_else_is_a_failure(void **state)
 
     (void)state;
     for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++) {
-        fill(&request, holds);
-        request.kind = HF_REQUEST_DESCRIBE;
+        fill(&request, HF_REQUEST_DESCRIBE, holds);
         hf_wire_read_answer(&request, i % 2 ? 200 : 502, bodies[i],
                             strlen(bodies[i]));
         assert_int_equal(request.answer, HF_ANSWER_FAILED);

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/table.h"
 #include "cmd/lockctl/class/text.h"
-#include "src/cli/table.h"
 
 /* The fields that the list shows. */
 static const char *const told[] = {"ttl.default",  "ttl.max",  "mode",

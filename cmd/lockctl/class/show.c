@@ -3,8 +3,8 @@
  * cost. */
 #include <stdio.h>
 
+#include "cli/table.h"
 #include "cmd/lockctl/class/text.h"
-#include "src/cli/table.h"
 
 static const struct table_column columns[] = {{.title = "FIELD"},
                                               {.title = "VALUE"},

@@ -118,7 +118,8 @@ static enum hf_err read_members(struct cluster_config *config,
                              CLUSTER_MEMBERS_MAX);
     for (const struct hf_yaml_node *node = map->first; node;
          node = node->next) {
-        struct cluster_config_member *member = &config->members[config->member_count++];
+        struct cluster_config_member *member =
+            &config->members[config->member_count++];
         const struct setting settings[] = {
             {"client", &member->client, true},
             {"peer", &member->peer, true},
@@ -170,7 +171,8 @@ static enum hf_err read_witnesses(struct cluster_config *config,
     return HF_ERR_OK;
 }
 
-static enum hf_err read_keep(struct cluster_config *config, const struct hf_yaml_node *node,
+static enum hf_err read_keep(struct cluster_config *config,
+                             const struct hf_yaml_node *node,
                              struct hf_error *error)
 {
     config->keep = config->snapshots[0] == '/' ? KEEP_DEFAULT : 0;
@@ -190,7 +192,8 @@ static enum hf_err read_keep(struct cluster_config *config, const struct hf_yaml
                          KEEP_MOST);
 }
 
-static enum hf_err read_entry(struct cluster_config *config, const struct hf_yaml_node *map,
+static enum hf_err read_entry(struct cluster_config *config,
+                              const struct hf_yaml_node *map,
                               struct hf_error *error)
 {
     const char *ttl = "";
@@ -225,7 +228,7 @@ static enum hf_err read_entry(struct cluster_config *config, const struct hf_yam
 }
 
 enum hf_err cluster_config_read(struct cluster_config *config, const char *name,
-                      struct hf_error *error)
+                                struct hf_error *error)
 {
     enum hf_err err = parse_file(&config->yaml, error);
     const struct hf_yaml_node *root = config->yaml.root;
@@ -255,8 +258,10 @@ void cluster_config_clear(struct cluster_config *config)
 }
 
 enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
-                         const struct cluster_config_member *member, struct child *child,
-                         const char *const *words, struct hf_error *error)
+                                   const struct cluster_config_member *member,
+                                   struct child *child,
+                                   const char *const *words,
+                                   struct hf_error *error)
 {
     char urls[CLUSTER_MEMBERS_MAX * (PLACE_SIZE_MAX + 1)] = "";
     const char *const options[][3] = {
@@ -300,10 +305,13 @@ enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
     return error->code;
 }
 
-enum hf_err cluster_config_epoch(const struct cluster_config *config, struct lockctl *ctl,
-                       struct hf_epoch_info *info, struct hf_error *error)
+enum hf_err cluster_config_epoch(const struct cluster_config *config,
+                                 struct lockctl *ctl,
+                                 struct hf_epoch_info *info,
+                                 struct hf_error *error)
 {
-    struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW, .now = true};
+    struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW,
+                              .in.epoch_show.skip_leases = true};
     enum hf_err err;
 
     lockctl_close(ctl);
@@ -314,7 +322,7 @@ enum hf_err cluster_config_epoch(const struct cluster_config *config, struct loc
     err = lockctl_open(ctl, true, error);
     if (!err)
         err = lockctl_call(ctl, &show, error);
-    *info = show.epoch;
+    *info = show.out.epoch;
     hf_request_clear(&show);
     if (!err && (!info->checks.members ||
                  (info->exists && strcmp(info->name, config->name) != 0)))

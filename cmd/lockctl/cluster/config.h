@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A cluster configuration says where the members, snapshots and witnesses of one etcd cluster
- * are. It is an entry of clusters.yaml, see lockctl-cluster(8).
+ * A cluster configuration says where the members, snapshots and witnesses of
+ * one etcd cluster are. It is an entry of clusters.yaml, see
+ * lockctl-cluster(8).
  */
 #ifndef LOCKCTL_CLUSTER_CONFIG_H
 #define LOCKCTL_CLUSTER_CONFIG_H
@@ -42,21 +43,26 @@ struct cluster_config {
 /* Has this machine got the file? */
 bool cluster_config_file_exists(void);
 /*
- * Read the entry `name`, or the only one if that is NULL. Clear the cluster configuration
- * afterwards in any case. Errors: CONFIG, NOMEM; USAGE: no such entry.
+ * Read the entry `name`, or the only one if that is NULL. Clear the cluster
+ * configuration afterwards in any case. Errors: CONFIG, NOMEM; USAGE: no such
+ * entry.
  */
 enum hf_err cluster_config_read(struct cluster_config *config, const char *name,
-                      struct hf_error *error);
+                                struct hf_error *error);
 void cluster_config_clear(struct cluster_config *config);
 
 /* Run etcdctl with up to 6 `words` against one member, or any if NULL.
  * Errors: UNAVAILABLE; CONFIG: etcd answers, but refuses the user. */
 enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
-                         const struct cluster_config_member *member, struct child *child,
-                         const char *const *words, struct hf_error *error);
+                                   const struct cluster_config_member *member,
+                                   struct child *child,
+                                   const char *const *words,
+                                   struct hf_error *error);
 /* Ask the arbiter for the epoch, on a new connection. CONFIG: it serves
  * something else. */
-enum hf_err cluster_config_epoch(const struct cluster_config *config, struct lockctl *ctl,
-                       struct hf_epoch_info *info, struct hf_error *error);
+enum hf_err cluster_config_epoch(const struct cluster_config *config,
+                                 struct lockctl *ctl,
+                                 struct hf_epoch_info *info,
+                                 struct hf_error *error);
 
 #endif

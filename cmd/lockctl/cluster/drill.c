@@ -10,11 +10,11 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "cmd/lockctl/cluster/blob.h"
 #include "cmd/lockctl/cluster/drill_cluster.h"
 #include "cmd/lockctl/cluster/epoch.h"
-#include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/cluster/blob.h"
 #include "cmd/lockctl/cluster/witness.h"
+#include "cmd/lockctl/locks/hold.h"
 
 #define KEY_OPTION "--key=holdfast/drill/job"
 enum { LIMIT_MS = 15 * 60 * 1000, AGE_MOST_MS = 2 * 60 * 60 * 1000 };
@@ -101,7 +101,7 @@ static enum hf_err start(struct drill *drill, struct hf_error *error)
 
 static enum hf_err advance(struct drill *drill, struct hf_error *error)
 {
-    struct hf_request list = {.kind = HF_REQUEST_LIST, .limit = 1};
+    struct hf_request list = {.kind = HF_REQUEST_LIST, .in.list.limit = 1};
     struct drill_cluster *cluster = &drill->cluster;
     struct witnesses copy;
     enum hf_err err;
@@ -112,9 +112,9 @@ static enum hf_err advance(struct drill *drill, struct hf_error *error)
                      &drill->epoch, error))
         return error->code;
     err = lockctl_call(&cluster->ctl, &list, error);
-    if (!err && list.info_count)
+    if (!err && list.out.records.info_count)
         err = hf_error_set(error, HF_ERR_INTERNAL, "%s is still held",
-                           list.infos[0].key);
+                           list.out.records.infos[0].key);
     hf_request_clear(&list);
     return err;
 }

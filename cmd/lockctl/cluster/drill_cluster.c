@@ -61,7 +61,8 @@ enum hf_err drill_cluster_init(struct drill_cluster *cluster,
     config->witnesses[config->witness_count++] = cluster->witness;
     (void)mkdir(cluster->witness, 0700); /* its first use reports a failure */
     for (size_t i = 0; i < real->member_count; i++) {
-        struct cluster_config_member *member = &config->members[config->member_count++];
+        struct cluster_config_member *member =
+            &config->members[config->member_count++];
 
         snprintf(cluster->data[i], SCRATCH_PATH_SIZE, "%s/%zu", scratch->path,
                  i);
@@ -142,8 +143,8 @@ static enum hf_err start_arbiter(struct drill_cluster *cluster,
     snprintf(config_option, sizeof(config_option), "%s/settings", folder);
     hf_buf_init(&text, 1024);
     for (size_t i = 0; i < config->member_count; i++)
-        (void)hf_buf_printf(&text, "%s%s",
-                            i ? "," : "store: etcd:", config->members[i].client);
+        (void)hf_buf_printf(
+            &text, "%s%s", i ? "," : "store: etcd:", config->members[i].client);
     err = place_put_text(folder, "settings", &text, PLACE_REPLACE, error);
     hf_buf_clear(&text);
     return err ? err : spawn(cluster, true, argv, error);
@@ -165,14 +166,15 @@ static bool all_run(struct drill_cluster *cluster, struct hf_error *error)
 }
 
 /* The copy is alone, so it must not have the shard map of its original. */
-static enum hf_err drop_map(const struct cluster_config *config, struct hf_error *error)
+static enum hf_err drop_map(const struct cluster_config *config,
+                            struct hf_error *error)
 {
     char key[PLACE_SIZE_MAX + 32];
     struct child child = {.in = 0};
 
     snprintf(key, sizeof(key), "%skv/holdfast/map", config->prefix);
-    return cluster_config_etcdctl(config, NULL, &child, CHILD_ARGV("del", "--", key),
-                        error);
+    return cluster_config_etcdctl(config, NULL, &child,
+                                  CHILD_ARGV("del", "--", key), error);
 }
 
 enum hf_err drill_cluster_start(struct drill_cluster *cluster,

@@ -20,7 +20,8 @@ struct cluster_config;
 struct snapshot;
 /* The advance that ends a restore from `snapshot`, unless somebody has made it
  * already. It asks no questions. */
-enum hf_err epoch_reopen(struct lockctl *ctl, const struct cluster_config *config,
+enum hf_err epoch_reopen(struct lockctl *ctl,
+                         const struct cluster_config *config,
                          const struct snapshot *snapshot,
                          struct hf_epoch_info *info, struct hf_error *error);
 

@@ -13,9 +13,9 @@
 
 #include "client/call.h"
 #include "cmd/lockctl/cluster/epoch.h"
-#include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/cluster/snapshot.h"
 #include "cmd/lockctl/cluster/witness.h"
+#include "cmd/lockctl/locks/hold.h"
 
 /* Time between two progress messages. */
 #define PROGRESS_EVERY hf_span_ms(5000)
@@ -40,10 +40,10 @@ static void count(struct advancing *advancing)
 {
     size_t i;
 
-    for (i = 0; i < advancing->list.info_count; i++) {
-        if (advancing->list.infos[i].kind == HF_WAITER)
+    for (i = 0; i < advancing->list.out.records.info_count; i++) {
+        if (advancing->list.out.records.infos[i].kind == HF_WAITER)
             advancing->waiters++;
-        else if (hold_is_hold(&advancing->list.infos[i]))
+        else if (hold_is_hold(&advancing->list.out.records.infos[i]))
             advancing->holds++;
     }
 }
@@ -51,7 +51,7 @@ static void count(struct advancing *advancing)
 /* The arbiter decides this; here it is only announced. */
 static bool lacks_witness(const struct advancing *advancing)
 {
-    const struct hf_store_checks *checks = &advancing->show.epoch.checks;
+    const struct hf_store_checks *checks = &advancing->show.out.epoch.checks;
     const struct lockctl_options *options = &advancing->ctl->options;
 
     return checks->failed[0] && !checks->witness_here &&
@@ -62,7 +62,7 @@ static bool lacks_witness(const struct advancing *advancing)
 /* Print what would end and how long the command would wait, for people. */
 static void print_plan(const struct advancing *advancing, struct hf_buf *to)
 {
-    const struct hf_epoch_info *info = &advancing->show.epoch;
+    const struct hf_epoch_info *info = &advancing->show.out.epoch;
     size_t named = 0;
     size_t i;
 
@@ -73,10 +73,10 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
                         "waiter%s from the queues%s%s\n",
                         advancing->holds, advancing->holds == 1 ? "" : "s",
                         advancing->waiters, advancing->waiters == 1 ? "" : "s",
-                        advancing->list.more ? ", and more" : "",
+                        advancing->list.out.records.more ? ", and more" : "",
                         advancing->holds > 0 ? ":" : ".");
-    for (i = 0; i < advancing->list.info_count; i++) {
-        const struct hf_hold_info *hold = &advancing->list.infos[i];
+    for (i = 0; i < advancing->list.out.records.info_count; i++) {
+        const struct hf_hold_info *hold = &advancing->list.out.records.infos[i];
 
         if (!hold_is_hold(hold))
             continue;
@@ -127,10 +127,10 @@ static void print_json(const struct advancing *advancing, const char *outcome,
     hf_json_i64(&json, "waits_ms",
                 advancing->ctl->options.is_now
                     ? 0
-                    : advancing->show.epoch.longest_lease_ms);
+                    : advancing->show.out.epoch.longest_lease_ms);
     hf_json_array(&json, "ends");
-    for (i = 0; i < advancing->list.info_count; i++) {
-        const struct hf_hold_info *hold = &advancing->list.infos[i];
+    for (i = 0; i < advancing->list.out.records.info_count; i++) {
+        const struct hf_hold_info *hold = &advancing->list.out.records.infos[i];
 
         if (!hold_is_hold(hold))
             continue;
@@ -141,7 +141,7 @@ static void print_json(const struct advancing *advancing, const char *outcome,
     }
     hf_json_array_end(&json);
     hf_json_u64(&json, "ends_waiters", advancing->waiters);
-    hf_json_bool(&json, "more", advancing->list.more);
+    hf_json_bool(&json, "more", advancing->list.out.records.more);
     hf_json_object_end(&json);
     (void)hf_json_end(&json);
     (void)hf_buf_add(to, "\n", 1);
@@ -176,7 +176,7 @@ static enum hf_err confirm(const struct advancing *advancing,
         snprintf(expected, sizeof(expected), "%s", advancing->name);
     else
         snprintf(expected, sizeof(expected), "%" PRIu32,
-                 advancing->show.epoch.epoch);
+                 advancing->show.out.epoch.epoch);
     fprintf(stderr, "To continue, type the %s%s: ",
             advancing->name ? "" : "number of the ", what);
     (void)fflush(stderr);
@@ -205,7 +205,7 @@ void epoch_who_asks(char to[HF_HOST_SIZE])
 static enum hf_err claim(struct advancing *advancing, struct hf_error *error)
 {
     struct hf_sys *sys = &advancing->ctl->sys;
-    uint32_t next = advancing->show.epoch.next;
+    uint32_t next = advancing->show.out.epoch.next;
     struct hf_time end =
         hf_time_add(sys->steady(sys), hf_span_ms(advancing->own_wait_ms));
 
@@ -214,7 +214,7 @@ static enum hf_err claim(struct advancing *advancing, struct hf_error *error)
     while (!advancing->ctl->options.is_now &&
            !hf_time_reached(end, sys->steady(sys)))
         (void)poll(NULL, 0, 100);
-    advancing->advance.epoch.above = next - 1;
+    advancing->advance.in.advance.above = next - 1;
     return witnesses_claim(&advancing->witnesses, next, error);
 }
 
@@ -222,22 +222,22 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
 {
     struct lockctl *ctl = advancing->ctl;
     struct hf_request *request = &advancing->advance;
-    int64_t waits_ms = advancing->show.epoch.longest_lease_ms;
+    int64_t waits_ms = advancing->show.out.epoch.longest_lease_ms;
     struct hf_time end;
     struct hf_time next;
 
-    request->epoch.revision = advancing->show.epoch.revision;
-    request->epoch.above = (uint32_t)ctl->options.above.number;
-    request->epoch.unwitnessed = ctl->options.is_unwitnessed;
-    request->now = ctl->options.is_now;
+    request->in.advance.revision = advancing->show.out.epoch.revision;
+    request->in.advance.above = (uint32_t)ctl->options.above.number;
+    request->in.advance.unwitnessed = ctl->options.is_unwitnessed;
+    request->in.advance.now = ctl->options.is_now;
     if (advancing->name)
-        snprintf(request->epoch.name, sizeof(request->epoch.name), "%s",
-                 advancing->name);
-    epoch_who_asks(request->epoch.by);
+        snprintf(request->in.advance.name, sizeof(request->in.advance.name),
+                 "%s", advancing->name);
+    epoch_who_asks(request->in.advance.by);
     if (ctl->options.why)
-        snprintf(request->epoch.why, sizeof(request->epoch.why), "%s",
+        snprintf(request->in.advance.why, sizeof(request->in.advance.why), "%s",
                  ctl->options.why);
-    if (!request->now && waits_ms > 0)
+    if (!request->in.advance.now && waits_ms > 0)
         lockctl_note("sealing the store, then waiting %s for leases to expire. "
                      "If this is interrupted, the store stays sealed: run it "
                      "again",
@@ -264,7 +264,7 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
         return error->code;
     }
     /* It is higher than the claim if an arbiter has sealed in between. */
-    if (witnesses_tell(&advancing->witnesses, request->epoch.epoch, error))
+    if (witnesses_tell(&advancing->witnesses, request->out.epoch.epoch, error))
         return hf_error_wrap(error, "the epoch has been advanced");
     return HF_ERR_OK;
 }
@@ -272,7 +272,7 @@ static enum hf_err advance(struct advancing *advancing, struct hf_error *error)
 static enum hf_err ask_witnesses(struct advancing *advancing,
                                  struct hf_error *error)
 {
-    struct hf_epoch_info *info = &advancing->show.epoch;
+    struct hf_epoch_info *info = &advancing->show.out.epoch;
     const struct hf_store_checks *checks = &info->checks;
     struct witnesses *witnesses = &advancing->witnesses;
     int64_t ttl_ms;
@@ -314,16 +314,17 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
         lockctl_call(ctl, &advancing->list, error))
         return error->code;
     count(advancing);
-    if (advancing->show.epoch.next <= ctl->options.above.number)
-        advancing->show.epoch.next = (uint32_t)ctl->options.above.number + 1;
-    if (!advancing->name && !advancing->show.epoch.exists &&
-        advancing->show.epoch.sealed)
+    if (advancing->show.out.epoch.next <= ctl->options.above.number)
+        advancing->show.out.epoch.next =
+            (uint32_t)ctl->options.above.number + 1;
+    if (!advancing->name && !advancing->show.out.epoch.exists &&
+        advancing->show.out.epoch.sealed)
         return hf_error_set(error, HF_ERR_SEALED,
                             "%s: the cluster is empty; restore it, or start it "
                             "with lockctl cluster init NAME",
                             ctl->transport->place);
     if (advancing->name &&
-        (advancing->show.epoch.epoch || !advancing->show.epoch.sealed))
+        (advancing->show.out.epoch.epoch || !advancing->show.out.epoch.sealed))
         return hf_error_set(
             error, HF_ERR_NOT_HELD,
             "%s is not an empty cluster: nothing was changed; "
@@ -332,12 +333,12 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
             ctl->transport->is_file
                 ? "give the arbiter's socket with --store=unix:PATH"
                 : "see lockctl epoch show");
-    if (!advancing->show.epoch.exists && !advancing->show.epoch.sealed)
+    if (!advancing->show.out.epoch.exists && !advancing->show.out.epoch.sealed)
         return hf_error_set(error, HF_ERR_NOT_HELD,
                             "%s: nothing has been locked here, so there is no "
                             "epoch to advance",
                             ctl->transport->place);
-    return advancing->show.epoch.checks.members
+    return advancing->show.out.epoch.checks.members
                ? ask_witnesses(advancing, error)
                : HF_ERR_OK;
 }
@@ -354,7 +355,7 @@ static int look_and_advance(struct advancing *advancing)
             print_json(advancing,
                        lacks_witness(advancing) ? "needs-witness"
                                                 : "would-advance",
-                       &advancing->show.epoch);
+                       &advancing->show.out.epoch);
         else
             print_plan(advancing, &ctl->out);
         return 0;
@@ -368,17 +369,17 @@ static int look_and_advance(struct advancing *advancing)
     if (confirm(advancing, &error) || advance(advancing, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json)
-        print_json(advancing, "advanced", &advancing->advance.epoch);
+        print_json(advancing, "advanced", &advancing->advance.out.epoch);
     else if (advancing->name)
-        (void)hf_buf_printf(&ctl->out,
-                            "cluster %s is ready, with epoch %" PRIu32 "\n",
-                            advancing->name, advancing->advance.epoch.epoch);
+        (void)hf_buf_printf(
+            &ctl->out, "cluster %s is ready, with epoch %" PRIu32 "\n",
+            advancing->name, advancing->advance.out.epoch.epoch);
     else
         (void)hf_buf_printf(&ctl->out,
                             "epoch %" PRIu32 ": everything held before has "
                             "ended (%zu hold%s)\n",
-                            advancing->advance.epoch.epoch, advancing->holds,
-                            advancing->holds == 1 ? "" : "s");
+                            advancing->advance.out.epoch.epoch,
+                            advancing->holds, advancing->holds == 1 ? "" : "s");
     return 0;
 }
 
@@ -387,7 +388,7 @@ static void init(struct advancing *advancing, struct lockctl *ctl)
     *advancing = (struct advancing){
         .ctl = ctl,
         .show = {.kind = HF_REQUEST_EPOCH_SHOW},
-        .list = {.kind = HF_REQUEST_LIST, .limit = HF_STORE_LIST_MAX},
+        .list = {.kind = HF_REQUEST_LIST, .in.list.limit = HF_STORE_LIST_MAX},
         .advance = {.kind = HF_REQUEST_EPOCH_ADVANCE},
     };
 }
@@ -412,7 +413,8 @@ static int run(struct lockctl *ctl, const char *name)
     return status;
 }
 
-enum hf_err epoch_reopen(struct lockctl *ctl, const struct cluster_config *config,
+enum hf_err epoch_reopen(struct lockctl *ctl,
+                         const struct cluster_config *config,
                          const struct snapshot *snapshot,
                          struct hf_epoch_info *info, struct hf_error *error)
 {
@@ -421,18 +423,19 @@ enum hf_err epoch_reopen(struct lockctl *ctl, const struct cluster_config *confi
 
     init(&advancing, ctl);
     advancing.config = config;
-    snprintf(advancing.advance.epoch.why, sizeof(advancing.advance.epoch.why),
-             "restored from %s", snapshot->name);
+    snprintf(advancing.advance.in.advance.why,
+             sizeof(advancing.advance.in.advance.why), "restored from %s",
+             snapshot->name);
     lockctl_close(ctl);
     err = look(&advancing, error);
-    if (!err && !advancing.show.epoch.sealed &&
-        advancing.show.epoch.epoch > snapshot->epoch) {
+    if (!err && !advancing.show.out.epoch.sealed &&
+        advancing.show.out.epoch.epoch > snapshot->epoch) {
         /* By an earlier run or another operator. New jobs may be running. */
         lockctl_note("the epoch has been advanced already");
-        *info = advancing.show.epoch;
+        *info = advancing.show.out.epoch;
     } else if (!err) {
         err = advance(&advancing, error);
-        *info = advancing.advance.epoch;
+        *info = advancing.advance.out.epoch;
     }
     clear(&advancing);
     return err;

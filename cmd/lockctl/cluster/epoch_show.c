@@ -116,7 +116,7 @@ static int run(struct lockctl *ctl, bool is_status)
 
     if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, &show, &error))
         return lockctl_fail(&error);
-    if (is_status && !show.epoch.checks.members) {
+    if (is_status && !show.out.epoch.checks.members) {
         hf_request_clear(&show);
         (void)hf_error_set(
             &error, HF_ERR_USAGE,
@@ -124,17 +124,17 @@ static int run(struct lockctl *ctl, bool is_status)
             ctl->transport->place);
         return lockctl_fail(&error);
     }
-    is_sealed = show.epoch.sealed;
+    is_sealed = show.out.epoch.sealed;
     if (ctl->options.is_json) {
         hf_json_begin(&json, &ctl->out);
         hf_json_object(&json, NULL);
         hf_json_text(&json, "store", ctl->transport->place);
-        epoch_json(&json, &show.epoch);
+        epoch_json(&json, &show.out.epoch);
         hf_json_object_end(&json);
         (void)hf_json_end(&json);
         (void)hf_buf_add(&ctl->out, "\n", 1);
     } else {
-        epoch_text(&ctl->out, ctl->transport->place, &show.epoch);
+        epoch_text(&ctl->out, ctl->transport->place, &show.out.epoch);
     }
     hf_request_clear(&show);
     if (!is_status || !is_sealed)

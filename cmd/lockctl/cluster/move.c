@@ -13,9 +13,9 @@
 
 #include "base/siphash.h"
 #include "cmd/lockctl/cluster/epoch.h"
-#include "cmd/lockctl/locks/freeze.h"
-#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/cluster/witness.h"
+#include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/freeze.h"
 
 #define WHY "cluster move"
 #define KEY_BYTES                                                              \
@@ -59,8 +59,8 @@ enum hf_err lockctl_map(struct lockctl *ctl, const char *cluster,
     memset(info, 0, sizeof(*info));
     (void)snprintf(request.cluster, sizeof(request.cluster), "%s", cluster);
     err = lockctl_call(ctl, &request, error);
-    if (!err && request.map_count)
-        *info = request.maps[0];
+    if (!err && request.out.maps.count)
+        *info = request.out.maps.items[0];
     hf_request_clear(&request);
     return err;
 }
@@ -76,7 +76,7 @@ static enum hf_err read_cluster(struct move *move, struct cluster *cluster)
         if (ask(move, cluster, &request) ||
             lockctl_map(move->ctl, cluster->name, &info, &move->error))
             return move->error.code;
-        cluster->epoch = request.epoch;
+        cluster->epoch = request.out.epoch;
         hf_request_clear(&request);
     } while (info.revision != cluster->epoch.revision);
     if (!hf_map_is_same(&info.config.map, &move->config.map))
@@ -214,17 +214,19 @@ static enum hf_err look(struct move *move, struct cluster *cluster,
                         enum hf_request_kind kind, const char *key,
                         bool *has_more)
 {
-    struct hf_request request = {.kind = kind, .limit = PAGE};
+    struct hf_request request = {.kind = kind, .in.list.limit = PAGE};
     bool must_be_empty = gains(move, cluster);
     enum hf_err err;
 
     memcpy(request.key, key, strlen(key) + 1);
     err = ask(move, cluster, &request);
-    for (size_t i = 0; i < request.info_count && !cluster->blocker[0]; i++)
+    for (size_t i = 0;
+         i < request.out.records.info_count && !cluster->blocker[0]; i++)
         if (must_be_empty || !hf_map_owns(&move->config.map, cluster->name,
-                                          request.infos[i].key))
-            memcpy(cluster->blocker, request.infos[i].key, HF_KEY_SIZE);
-    *has_more = request.more;
+                                          request.out.records.infos[i].key))
+            memcpy(cluster->blocker, request.out.records.infos[i].key,
+                   HF_KEY_SIZE);
+    *has_more = request.out.records.more;
     hf_request_clear(&request);
     return err;
 }
@@ -296,12 +298,14 @@ static enum hf_err write_record(struct move *move,
                                 const struct cluster *cluster, bool finish)
 {
     const struct hf_map *to = &move->config.map;
-    struct hf_request request = {.kind = HF_REQUEST_MAP_MOVE,
-                                 .step = {.revision = cluster->epoch.revision,
-                                          .finish = finish,
-                                          .gains = gains(move, cluster)}};
+    struct hf_request request = {
+        .kind = HF_REQUEST_MAP_MOVE,
+        .in.step = {.revision = cluster->epoch.revision,
+                    .finish = finish,
+                    .gains = gains(move, cluster)}};
 
-    digest_ids(move, finish ? to : &cluster->record.map, to, request.step.ids);
+    digest_ids(move, finish ? to : &cluster->record.map, to,
+               request.in.step.ids);
     return ask(move, cluster, &request);
 }
 
@@ -324,7 +328,8 @@ static enum hf_err claim(struct move *move, const struct cluster *cluster,
 {
     struct cluster_config config = {.name = NULL};
     struct witnesses witnesses;
-    enum hf_err err = witnesses_site(&config, cluster->epoch.name, &move->error);
+    enum hf_err err =
+        witnesses_site(&config, cluster->epoch.name, &move->error);
 
     if (!err && config.witness_count) {
         witnesses_read(&witnesses, &config, false);
@@ -342,17 +347,18 @@ static enum hf_err finish(struct move *move, const struct cluster *cluster)
 {
     struct hf_request advance = {
         .kind = HF_REQUEST_EPOCH_ADVANCE,
-        .now = true, /* it is drained */
-        .epoch = {.revision = cluster->epoch.revision,
-                  .above = epoch_of_others(move, cluster),
-                  .why = WHY}};
+        .in.advance = {.now = true,
+                       /* it is drained */ .revision = cluster->epoch.revision,
+                       .above = epoch_of_others(move, cluster),
+                       .why = WHY}};
 
     if (!cluster->epoch.sealed &&
-        (!gains(move, cluster) || cluster->epoch.epoch > advance.epoch.above))
+        (!gains(move, cluster) ||
+         cluster->epoch.epoch > advance.in.advance.above))
         return write_record(move, cluster, true);
-    if (claim(move, cluster, &advance.epoch.above))
+    if (claim(move, cluster, &advance.in.advance.above))
         return move->error.code;
-    epoch_who_asks(advance.epoch.by);
+    epoch_who_asks(advance.in.advance.by);
     return ask(move, cluster, &advance);
 }
 

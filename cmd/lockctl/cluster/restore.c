@@ -73,7 +73,8 @@ static const char as_owner[] =
     "$(stat -c '--reuid=%u --regid=%g' .) --clear-groups sh -ec \"$script\"\n";
 
 static void add_variables(const struct restore *restore,
-                          const struct cluster_config_member *member, struct hf_buf *to)
+                          const struct cluster_config_member *member,
+                          struct hf_buf *to)
 {
     const struct cluster_config *config = restore->config;
 
@@ -91,8 +92,9 @@ static void add_variables(const struct restore *restore,
 }
 
 static enum hf_err run_on(const struct restore *restore,
-                          const struct cluster_config_member *member, const char *script,
-                          struct child *child, struct hf_error *error)
+                          const struct cluster_config_member *member,
+                          const char *script, struct child *child,
+                          struct hf_error *error)
 {
     struct hf_buf inner, text;
     enum hf_err err;
@@ -133,7 +135,8 @@ static enum hf_err run_on_all(const struct restore *restore, const char *script,
     for (size_t i = 0; i < restore->config->member_count; i++) {
         struct child child = {.in = in};
 
-        if (run_on(restore, &restore->config->members[i], script, &child, error))
+        if (run_on(restore, &restore->config->members[i], script, &child,
+                   error))
             return error->code;
     }
     return HF_ERR_OK;
@@ -181,7 +184,8 @@ enum hf_err restore_check_members(const struct restore *restore,
         struct child child = {.in = 0};
 
         if (cluster_config_etcdctl(config, &config->members[i], &child,
-                         CHILD_ARGV("get", "--", config->prefix), error))
+                                   CHILD_ARGV("get", "--", config->prefix),
+                                   error))
             return hf_error_wrap(error, "cannot read from member %s",
                                  config->members[i].name);
     }
@@ -277,17 +281,18 @@ static enum hf_err look_from_outside(struct command *command,
                                      struct hf_error *error)
 {
     struct child child = {.in = 0};
-    enum hf_err err = cluster_config_epoch(&command->config, command->restore.ctl,
-                                 &command->epoch, error);
+    enum hf_err err = cluster_config_epoch(
+        &command->config, command->restore.ctl, &command->epoch, error);
 
     if (!err)
         return refuse("the arbiter", "can read it", error);
     if (err != HF_ERR_UNAVAILABLE && err != HF_ERR_SEALED)
         return err;
     if (!cluster_config_etcdctl(&command->config, NULL, &child,
-                      CHILD_ARGV("--command-timeout=1s", "--consistency=s",
-                                 "get", "--", command->config.prefix),
-                      error) ||
+                                CHILD_ARGV("--command-timeout=1s",
+                                           "--consistency=s", "get", "--",
+                                           command->config.prefix),
+                                error) ||
         error->code == HF_ERR_CONFIG)
         return refuse("a member", "answers", error);
     return child.status == 127 ? error->code : HF_ERR_OK;

@@ -34,8 +34,9 @@ static const struct hf_field fields[] = {
 static const struct hf_field status_fields[] = {
     HF_FIELD(struct snapshot, revision, U64, ALWAYS), HF_FIELD_IGNORE_OTHERS};
 
-static const char *file_of(const struct cluster_config *config, const char *name,
-                           const char *ending, char to[PLACE_NAME_SIZE])
+static const char *file_of(const struct cluster_config *config,
+                           const char *name, const char *ending,
+                           char to[PLACE_NAME_SIZE])
 {
     snprintf(to, PLACE_NAME_SIZE, "%s/snapshots/%s.%s", config->name, name,
              ending);
@@ -64,7 +65,8 @@ static enum hf_err open_copy(struct snapshot *snapshot, const char *path,
     return HF_ERR_OK;
 }
 
-enum hf_err snapshot_fetch(struct snapshot *snapshot, const struct cluster_config *config,
+enum hf_err snapshot_fetch(struct snapshot *snapshot,
+                           const struct cluster_config *config,
                            const char *name, const struct scratch *scratch,
                            struct hf_error *error)
 {
@@ -74,8 +76,8 @@ enum hf_err snapshot_fetch(struct snapshot *snapshot, const struct cluster_confi
 
     snprintf(path, sizeof(path), "%s/snapshot", scratch->path);
     if (place_read(config->snapshots,
-                   file_of(config, name ? name : "newest", "json", file), fields,
-                   snapshot, error))
+                   file_of(config, name ? name : "newest", "json", file),
+                   fields, snapshot, error))
         return hf_error_set(error, HF_ERR_UNAVAILABLE, "no snapshot: %s",
                             error->text);
     if (snapshot->name[strspn(snapshot->name, "0123456789T.Z")] ||
@@ -90,8 +92,9 @@ enum hf_err snapshot_fetch(struct snapshot *snapshot, const struct cluster_confi
                             config->snapshots, file, snapshot->cluster,
                             config->name);
     if (open_copy(snapshot, path, error) ||
-        place_get(config->snapshots, file_of(config, snapshot->name, "db", file),
-                  snapshot->fd, error) ||
+        place_get(config->snapshots,
+                  file_of(config, snapshot->name, "db", file), snapshot->fd,
+                  error) ||
         checksum(snapshot->fd, sha256, error))
         return hf_error_set(error, HF_ERR_UNAVAILABLE, "%s", error->text);
     if (memcmp(sha256, snapshot->sha256, sizeof(sha256)) != 0)
@@ -139,8 +142,8 @@ static int is_snapshot_file(const struct dirent *entry)
 
 /* It counts back from `newest`, so a wrong clock cannot empty the folder. That
  * order also removes each description before its data. */
-static enum hf_err prune(const struct cluster_config *config, const char *newest,
-                         struct hf_error *error)
+static enum hf_err prune(const struct cluster_config *config,
+                         const char *newest, struct hf_error *error)
 {
     char folder[PLACE_SIZE_MAX + PLACE_NAME_SIZE];
     char oldest[NAME_LENGTH];
@@ -179,7 +182,8 @@ static enum hf_err prune(const struct cluster_config *config, const char *newest
 /* ---- taking one ---------------------------------------------------------- */
 
 /* Data that has failed a check must not become the newest snapshot. */
-static enum hf_err describe(struct lockctl *ctl, const struct cluster_config *config,
+static enum hf_err describe(struct lockctl *ctl,
+                            const struct cluster_config *config,
                             struct witnesses *witnesses,
                             struct snapshot *snapshot, struct hf_error *error)
 {
@@ -216,14 +220,16 @@ static enum hf_err describe(struct lockctl *ctl, const struct cluster_config *co
 
 /* A member that is cut off would send old data. The read rules that out. */
 static enum hf_err save_from(const struct cluster_config *config,
-                             const struct cluster_config_member *member, const char *path,
-                             struct snapshot *snapshot, struct hf_error *error)
+                             const struct cluster_config_member *member,
+                             const char *path, struct snapshot *snapshot,
+                             struct hf_error *error)
 {
     char key[PLACE_SIZE_MAX + sizeof("store")];
     struct child child = {.in = 0};
 
     snprintf(key, sizeof(key), "%sstore", config->prefix);
-    if (cluster_config_etcdctl(config, member, &child, CHILD_ARGV("get", "--", key), error))
+    if (cluster_config_etcdctl(config, member, &child,
+                               CHILD_ARGV("get", "--", key), error))
         return error->code;
     if (!strstr(child.text, snapshot->store_id))
         return hf_error_set(error, HF_ERR_CONFIG,
@@ -242,7 +248,8 @@ static enum hf_err save_from(const struct cluster_config *config,
                            snapshot, error);
 }
 
-static enum hf_err save(const struct cluster_config *config, const struct scratch *scratch,
+static enum hf_err save(const struct cluster_config *config,
+                        const struct scratch *scratch,
                         const struct cluster_config_member **source,
                         struct snapshot *snapshot, struct hf_error *error)
 {
@@ -265,7 +272,8 @@ static enum hf_err save(const struct cluster_config *config, const struct scratc
 }
 
 /* A line of the list is "ID, STATUS, NAME, PEER URLS, CLIENT URLS, LEARNER". */
-static bool is_listed(const struct cluster_config_member *member, const char *list)
+static bool is_listed(const struct cluster_config_member *member,
+                      const char *list)
 {
     char word[PLACE_SIZE_MAX + 8];
     const char *peers;
@@ -289,7 +297,8 @@ static enum hf_err check_members(const struct cluster_config *config,
     bool is_same = true;
     size_t count = 1;
 
-    if (cluster_config_etcdctl(config, source, &child, CHILD_ARGV("member", "list"), error))
+    if (cluster_config_etcdctl(config, source, &child,
+                               CHILD_ARGV("member", "list"), error))
         return error->code;
     for (const char *at = child.text; *at; at++)
         count += *at == '\n';
@@ -316,8 +325,8 @@ static enum hf_err publish(const struct cluster_config *config,
 
     if (place_put(place, file_of(config, snapshot->name, "db", file),
                   snapshot->fd, PLACE_REPLACE, error) ||
-        place_write(place, file_of(config, snapshot->name, "json", file), fields,
-                    snapshot, PLACE_REPLACE, error) ||
+        place_write(place, file_of(config, snapshot->name, "json", file),
+                    fields, snapshot, PLACE_REPLACE, error) ||
         place_write(place, file_of(config, "newest", "json", file), fields,
                     snapshot, PLACE_REPLACE, error))
         return error->code;

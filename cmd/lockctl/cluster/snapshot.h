@@ -25,7 +25,8 @@ struct snapshot {
 
 /* Copy the snapshot `name` (NULL: the newest) into the folder and verify it.
  * Clear it afterwards in any case. Errors: UNAVAILABLE, DAMAGED. */
-enum hf_err snapshot_fetch(struct snapshot *snapshot, const struct cluster_config *config,
+enum hf_err snapshot_fetch(struct snapshot *snapshot,
+                           const struct cluster_config *config,
                            const char *name, const struct scratch *scratch,
                            struct hf_error *error);
 void snapshot_clear(struct snapshot *snapshot);

@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "cmd/lockctl/cluster/epoch.h"
 #include "cmd/lockctl/cluster/blob.h"
+#include "cmd/lockctl/cluster/epoch.h"
 
 struct claim {
     uint32_t epoch;
@@ -60,8 +60,8 @@ static void warn(const struct witness *witness)
         lockctl_note("a witness has failed: %s", witness->error.text);
 }
 
-void witnesses_read(struct witnesses *witnesses, const struct cluster_config *config,
-                    bool takes_minority)
+void witnesses_read(struct witnesses *witnesses,
+                    const struct cluster_config *config, bool takes_minority)
 {
     memset(witnesses, 0, sizeof(*witnesses));
     witnesses->cluster = config->name;
@@ -81,8 +81,9 @@ void witnesses_read(struct witnesses *witnesses, const struct cluster_config *co
 enum hf_err witnesses_site(struct cluster_config *config, const char *cluster,
                            struct hf_error *error)
 {
-    enum hf_err err =
-        cluster_config_file_exists() ? cluster_config_read(config, cluster, error) : HF_ERR_OK;
+    enum hf_err err = cluster_config_file_exists()
+                          ? cluster_config_read(config, cluster, error)
+                          : HF_ERR_OK;
 
     if (err != HF_ERR_USAGE)
         return err;

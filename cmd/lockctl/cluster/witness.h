@@ -30,10 +30,10 @@ struct witnesses {
 };
 
 /* Ask them all. The cluster configuration must outlive the result. */
-void witnesses_read(struct witnesses *witnesses, const struct cluster_config *config,
-                    bool takes_minority);
-/* Read the cluster configuration of a cluster, which the caller clears. If this machine has
- * none, it stays without witnesses. Errors: CONFIG, NOMEM. */
+void witnesses_read(struct witnesses *witnesses,
+                    const struct cluster_config *config, bool takes_minority);
+/* Read the cluster configuration of a cluster, which the caller clears. If this
+ * machine has none, it stays without witnesses. Errors: CONFIG, NOMEM. */
 enum hf_err witnesses_site(struct cluster_config *config, const char *cluster,
                            struct hf_error *error);
 /* UNAVAILABLE: too few have answered. */

@@ -11,9 +11,9 @@
 #include <unistd.h>
 
 #include "base/json.h"
-#include "cmd/lockctl/locks/acquire.h"
 #include "cmd/lockctl/cluster/child.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/acquire.h"
 #include "cmd/lockctl/locks/process.h"
 
 #define KEEPER_NAME "holdfast-keeper"

@@ -9,11 +9,11 @@
 #include <unistd.h>
 
 #include "base/escape.h"
+#include "cli/table.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
-#include "src/cli/table.h"
 
 /* ---- output -------------------------------------------------------------- */
 
@@ -66,10 +66,11 @@ static void add_lease(struct lockctl *ctl, const struct hf_hold_info *hold,
 
     memcpy(show.key, hold->key, sizeof(show.key));
     (void)lockctl_call(ctl, &show, &ignored);
-    for (size_t i = 0; i < show.info_count; i++) {
-        if (show.infos[i].token == hold->token &&
-            strcmp(show.infos[i].who.session, hold->who.session) == 0)
-            add_line(to, "lease", lease_print(&show.infos[i]).text);
+    for (size_t i = 0; i < show.out.records.info_count; i++) {
+        if (show.out.records.infos[i].token == hold->token &&
+            strcmp(show.out.records.infos[i].who.session, hold->who.session) ==
+                0)
+            add_line(to, "lease", lease_print(&show.out.records.infos[i]).text);
     }
     hf_request_clear(&show);
 }
@@ -111,7 +112,7 @@ static enum hf_err ask(struct lockctl *ctl, struct hf_request *request,
     hf_request_clear(request);
     if (lockctl_call(ctl, request, error))
         return hf_error_wrap(error, "%s", request->key);
-    if (request->force_count != 1)
+    if (request->out.forces.count != 1)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the answer of the arbiter is incomplete; see "
                             "lockctl requests --all");
@@ -125,7 +126,7 @@ static enum hf_err force_release(struct lockctl *ctl,
                                  struct hf_error *error)
 {
     const struct lockctl_options *options = &ctl->options;
-    struct hf_force_input *input = &request->force;
+    struct hf_force_in *input = &request->in.force;
 
     if (operand_key(ctl, ctl->opts.operands[0], request->key, error))
         return error->code;
@@ -146,10 +147,10 @@ static enum hf_err force_release(struct lockctl *ctl,
         return error->code;
     if (options->is_json) {
         print_json(ctl, options->is_dry_run ? "would-ask" : "asked",
-                   request->forces);
+                   request->out.forces.items);
         return HF_ERR_OK;
     }
-    describe(ctl, request->forces, &ctl->out);
+    describe(ctl, request->out.forces.items, &ctl->out);
     if (options->is_dry_run)
         (void)hf_buf_add_str(&ctl->out, "\nThis request would be made.\n");
     else
@@ -157,7 +158,7 @@ static enum hf_err force_release(struct lockctl *ctl,
             &ctl->out,
             "\nThe key is still held. Within 10 minutes, another person must "
             "run:\n    lockctl approve %s\n",
-            request->forces->words.id);
+            request->out.forces.items->words.id);
     return HF_ERR_OK;
 }
 
@@ -177,17 +178,19 @@ int lockctl_force_release(struct lockctl *ctl)
 static enum hf_err find_request(struct lockctl *ctl, struct hf_request *request,
                                 struct hf_error *error)
 {
-    struct hf_request list = {.kind = HF_REQUEST_FORCE_LIST, .force.all = true};
+    struct hf_request list = {.kind = HF_REQUEST_FORCE_LIST,
+                              .in.force.all = true};
     const char *id = ctl->opts.operands[0];
     enum hf_err err = lockctl_call(ctl, &list, error);
 
-    for (size_t i = 0; i < list.force_count && !err; i++) {
-        const struct hf_force *force = &list.forces[i];
+    for (size_t i = 0; i < list.out.forces.count && !err; i++) {
+        const struct hf_force *force = &list.out.forces.items[i];
 
         if (strcmp(force->words.id, id) != 0)
             continue;
         memcpy(request->key, force->hold.key, sizeof(request->key));
-        memcpy(request->force.id, force->words.id, sizeof(request->force.id));
+        memcpy(request->in.force.id, force->words.id,
+               sizeof(request->in.force.id));
     }
     hf_request_clear(&list);
     if (!err && !request->key[0])
@@ -227,7 +230,7 @@ static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
             "shows the request); nothing was changed");
     if (!key || !digits) {
         hf_buf_init(&plan, 1 << 20);
-        describe(ctl, request->forces, &plan);
+        describe(ctl, request->out.forces.items, &plan);
         if (!plan.failed)
             fprintf(stderr, "%s\n", plan.data);
         hf_buf_clear(&plan);
@@ -245,7 +248,7 @@ static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
         return hf_error_set(
             error, HF_ERR_USAGE,
             "exactly six digits are needed: nothing was changed");
-    memcpy(request->force.digits, digits, HF_FORCE_DIGITS_SIZE);
+    memcpy(request->in.force.digits, digits, HF_FORCE_DIGITS_SIZE);
     return HF_ERR_OK;
 }
 
@@ -275,15 +278,15 @@ static enum hf_err approve(struct lockctl *ctl, struct hf_request *request,
     const struct lockctl_options *options = &ctl->options;
 
     /* A dry run comes first, so that nobody types in vain. */
-    request->force.dry_run = true;
+    request->in.force.dry_run = true;
     if (lockctl_open(ctl, true, error) || find_request(ctl, request, error) ||
         ask(ctl, request, error))
         return error->code;
-    request->force.dry_run = options->is_dry_run;
+    request->in.force.dry_run = options->is_dry_run;
     if ((!options->is_dry_run || options->key || options->digits) &&
         (confirm(ctl, request, error) || ask(ctl, request, error)))
         return error->code;
-    tell_approved(ctl, request->forces);
+    tell_approved(ctl, request->out.forces.items);
     return HF_ERR_OK;
 }
 
@@ -315,8 +318,8 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
     char text[128];
 
     table_init(&table, columns);
-    for (size_t i = 0; i < list->force_count; i++) {
-        const struct hf_force *force = &list->forces[i];
+    for (size_t i = 0; i < list->out.forces.count; i++) {
+        const struct hf_force *force = &list->out.forces.items[i];
 
         table_add(&table, force->words.id);
         table_add(&table, force->hold.key);
@@ -347,10 +350,10 @@ static void print_list(struct lockctl *ctl, const struct hf_request *list)
     hf_json_object(&json, NULL);
     hf_json_text(&json, "store", ctl->transport->place);
     hf_json_array(&json, "requests");
-    for (size_t i = 0; i < list->force_count; i++)
-        add_json(&json, NULL, &list->forces[i]);
+    for (size_t i = 0; i < list->out.forces.count; i++)
+        add_json(&json, NULL, &list->out.forces.items[i]);
     hf_json_array_end(&json);
-    hf_json_bool(&json, "more", list->more);
+    hf_json_bool(&json, "more", list->out.forces.more);
     hf_json_object_end(&json);
     (void)hf_json_end(&json);
     (void)hf_buf_add(&ctl->out, "\n", 1);
@@ -360,7 +363,7 @@ int lockctl_requests(struct lockctl *ctl)
 {
     const char *prefix = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
     struct hf_request list = {.kind = HF_REQUEST_FORCE_LIST,
-                              .force.all = ctl->options.is_all};
+                              .in.force.all = ctl->options.is_all};
     struct hf_error error;
     int status = 0;
 
@@ -369,9 +372,9 @@ int lockctl_requests(struct lockctl *ctl)
         status = lockctl_fail(&error);
     else if (ctl->options.is_json)
         print_list(ctl, &list);
-    else if (list.force_count)
+    else if (list.out.forces.count)
         print_table(ctl, &list);
-    if (list.more)
+    if (list.out.forces.more)
         lockctl_note("there are more requests; use a longer PREFIX");
     hf_request_clear(&list);
     return status;

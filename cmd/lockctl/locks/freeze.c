@@ -8,11 +8,11 @@
 #include <unistd.h>
 
 #include "base/duration.h"
+#include "cli/table.h"
 #include "cli/user.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
-#include "src/cli/table.h"
 
 /* ---- input --------------------------------------------------------------- */
 
@@ -117,8 +117,8 @@ static void print_json(struct lockctl *ctl, const struct hf_request *request)
     if (request->kind != HF_REQUEST_FREEZE_LIST)
         hf_json_bool(&json, "dry_run", ctl->options.is_dry_run);
     hf_json_array(&json, "freezes");
-    for (size_t i = 0; i < request->freeze_count; i++) {
-        const struct hf_freeze *freeze = &request->freezes[i];
+    for (size_t i = 0; i < request->out.freezes.count; i++) {
+        const struct hf_freeze *freeze = &request->out.freezes.items[i];
 
         hf_json_object(&json, NULL);
         hf_json_text(&json, "prefix", freeze->prefix);
@@ -148,8 +148,8 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
     struct table table;
 
     table_init(&table, columns);
-    for (size_t i = 0; i < list->freeze_count; i++) {
-        const struct hf_freeze *freeze = &list->freezes[i];
+    for (size_t i = 0; i < list->out.freezes.count; i++) {
+        const struct hf_freeze *freeze = &list->out.freezes.items[i];
 
         table_add(&table, name_of(freeze->prefix));
         table_add(&table, time_print(freeze->since_wall_ms).text);
@@ -170,9 +170,10 @@ void freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to)
 
     snprintf(list.key, sizeof(list.key), "%s", key);
     (void)lockctl_call(ctl, &list, &ignored);
-    for (size_t i = 0; i < list.freeze_count; i++)
-        if (!last || list.freezes[i].until_wall_ms > last->until_wall_ms)
-            last = &list.freezes[i];
+    for (size_t i = 0; i < list.out.freezes.count; i++)
+        if (!last ||
+            list.out.freezes.items[i].until_wall_ms > last->until_wall_ms)
+            last = &list.out.freezes.items[i];
     if (last)
         (void)hf_buf_printf(
             to, "frozen until %s by %s (%s); without the freeze: ",
@@ -183,13 +184,13 @@ void freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to)
 static enum hf_err check_clusters(const struct hf_request *list,
                                   struct hf_error *error)
 {
-    for (size_t i = 0; i < list->freeze_count; i++)
-        if (list->freezes[i].clusters_without)
+    for (size_t i = 0; i < list->out.freezes.count; i++)
+        if (list->out.freezes.items[i].clusters_without)
             return hf_error_set(
                 error, HF_ERR_USAGE,
                 "not every cluster has the freeze of %s; repeat lockctl "
                 "freeze, or lift it with lockctl thaw",
-                name_of(list->freezes[i].prefix));
+                name_of(list->out.freezes.items[i].prefix));
     return HF_ERR_OK;
 }
 
@@ -217,7 +218,7 @@ int lockctl_freezes(struct lockctl *ctl)
         lockctl_note("%s", error.text);
     if (ctl->options.is_json)
         print_json(ctl, &list);
-    else if (list.freeze_count)
+    else if (list.out.freezes.count)
         print_table(ctl, &list);
     else
         lockctl_note("nothing is frozen");
@@ -231,12 +232,12 @@ static int change(struct lockctl *ctl, struct hf_request *request)
     struct hf_error error;
     int status = 0;
 
-    request->freeze.dry_run = is_dry;
+    request->in.freeze.dry_run = is_dry;
     if (read_prefix(ctl, request->key, &error) ||
         lockctl_open(ctl, is_dry, &error) ||
         lockctl_call(ctl, request, &error)) {
         status = lockctl_fail(&error);
-    } else if (!request->freeze_count) {
+    } else if (!request->out.freezes.count) {
         lockctl_note("there is no freeze of %s; see lockctl freezes",
                      name_of(request->key));
         status = hf_err_status(HF_ERR_NOT_HELD);
@@ -247,11 +248,11 @@ static int change(struct lockctl *ctl, struct hf_request *request)
                             is_dry ? "would lift" : "lifted",
                             name_of(request->key));
     } else {
-        (void)hf_buf_printf(&ctl->out,
-                            "%s %s in %s until %s; running jobs go on\n",
-                            is_dry ? "would freeze" : "froze",
-                            name_of(request->key), ctl->transport->place,
-                            time_print(request->freezes->until_wall_ms).text);
+        (void)hf_buf_printf(
+            &ctl->out, "%s %s in %s until %s; running jobs go on\n",
+            is_dry ? "would freeze" : "froze", name_of(request->key),
+            ctl->transport->place,
+            time_print(request->out.freezes.items->until_wall_ms).text);
     }
     hf_request_clear(request);
     return status;
@@ -260,7 +261,7 @@ static int change(struct lockctl *ctl, struct hf_request *request)
 int lockctl_freeze(struct lockctl *ctl)
 {
     struct hf_request request = {.kind = HF_REQUEST_FREEZE};
-    struct hf_freeze_input *input = &request.freeze;
+    struct hf_freeze_in *input = &request.in.freeze;
     struct hf_error error;
 
     if (!ctl->options.until || !ctl->options.why) {

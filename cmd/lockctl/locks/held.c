@@ -5,8 +5,8 @@
 
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/locks/process.h"
+#include "cmd/lockctl/operand.h"
 
 enum { STATUS_HELD, STATUS_NOT_HELD, STATUS_UNKNOWN };
 
@@ -60,14 +60,14 @@ int lockctl_held(struct lockctl *ctl)
         lockctl_note("cannot tell: %s", error.text);
         status = STATUS_UNKNOWN;
     }
-    for (size_t i = 0; i < show.info_count && !ours; i++) {
-        seen += hold_is_hold(&show.infos[i]);
-        if (is_ours(&show.infos[i]))
-            ours = &show.infos[i];
+    for (size_t i = 0; i < show.out.records.info_count && !ours; i++) {
+        seen += hold_is_hold(&show.out.records.infos[i]);
+        if (is_ours(&show.out.records.infos[i]))
+            ours = &show.out.records.infos[i];
     }
     if (ours) {
         status = STATUS_HELD;
-    } else if (show.more && show.held > seen) {
+    } else if (show.out.records.more && show.out.records.held > seen) {
         lockctl_note("cannot tell: too many jobs share %s", show.key);
         status = STATUS_UNKNOWN;
     }

@@ -7,11 +7,11 @@
 #ifndef LOCKCTL_LOCKS_HOLD_H
 #define LOCKCTL_LOCKS_HOLD_H
 
+#include "api/request.h"
 #include "base/json.h"
 #include "base/sys.h"
 #include "base/utc.h"
 #include "client/hold_json.h"
-#include "api/request.h"
 
 enum hold_state {
     HOLD_LIVE,   /* the kernel reports that one of its processes is alive */

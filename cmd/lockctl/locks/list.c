@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/table.h"
 #include "cli/user.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
-#include "src/cli/table.h"
 
 /* On a narrow terminal, those with the highest `drop` are left out first. */
 static const struct table_column columns[] = {
@@ -70,15 +70,18 @@ static enum hf_err make_lines(struct list *list, struct hf_error *error)
     size_t i;
     size_t of_key = 0; /* first line of the current key */
 
-    list->lines = calloc(from->info_count + 1, sizeof(*list->lines));
+    list->lines =
+        calloc(from->out.records.info_count + 1, sizeof(*list->lines));
     if (!list->lines)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
-    for (i = 0; i < from->info_count; i++) {
-        const struct hf_hold_info *info = &from->infos[i];
+    for (i = 0; i < from->out.records.info_count; i++) {
+        const struct hf_hold_info *info = &from->out.records.infos[i];
         size_t at;
 
-        if (i == 0 || strcmp(info->key, from->infos[i - 1].key) != 0 ||
-            (list->is_of_all && info->who.uid != from->infos[i - 1].who.uid))
+        if (i == 0 ||
+            strcmp(info->key, from->out.records.infos[i - 1].key) != 0 ||
+            (list->is_of_all &&
+             info->who.uid != from->out.records.infos[i - 1].who.uid))
             of_key = list->count;
         /* Its time is over, so it no longer blocks anybody. */
         if (info->kind == HF_MIN_HOLD && hold_state_of(info) != HOLD_KEPT)
@@ -166,7 +169,7 @@ void list_json(struct lockctl *ctl, const struct list *list)
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
-    hf_json_bool(&json, "more", list->request.more);
+    hf_json_bool(&json, "more", list->request.out.records.more);
     hf_json_object_end(&json);
     (void)hf_json_end(&json);
     (void)hf_buf_add(&ctl->out, "\n", 1);
@@ -200,12 +203,13 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
 
     memset(list, 0, sizeof(*list));
     list->request.kind = HF_REQUEST_LIST;
-    list->request.limit = HF_STORE_LIST_MAX;
+    list->request.in.list.limit = HF_STORE_LIST_MAX;
     memcpy(list->request.key, prefix, strlen(prefix) + 1);
     err = lockctl_call(ctl, &list->request, error);
-    if (list->request.info_count)
-        qsort(list->request.infos, list->request.info_count,
-              sizeof(*list->request.infos), compare);
+    if (list->request.out.records.info_count)
+        qsort(list->request.out.records.infos,
+              list->request.out.records.info_count,
+              sizeof(*list->request.out.records.infos), compare);
     if (!err)
         err = make_lines(list, error);
     if (err)
@@ -219,9 +223,10 @@ static enum hf_err read_other(struct lockctl *ctl, struct history *history,
     struct list list;
     enum hf_err err = list_read(ctl, history->key, &list, error);
 
-    for (size_t i = 0; i < list.request.info_count; i++)
-        history_add(history, &(struct history_run){.info = list.request.infos[i]});
-    history->more = list.request.more || history->failed;
+    for (size_t i = 0; i < list.request.out.records.info_count; i++)
+        history_add(history, &(struct history_run){
+                                 .info = list.request.out.records.infos[i]});
+    history->more = list.request.out.records.more || history->failed;
     list_clear(&list);
     return err;
 }
@@ -233,18 +238,19 @@ static enum hf_err merge(struct list *list, const struct history *others,
     struct hf_hold_info *infos =
         others->failed
             ? NULL
-            : reallocarray(to->infos, to->info_count + others->runs.count,
+            : reallocarray(to->out.records.infos,
+                           to->out.records.info_count + others->runs.count,
                            sizeof(*infos));
 
     if (!infos)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
-    to->infos = infos;
-    to->more = to->more || others->more;
+    to->out.records.infos = infos;
+    to->out.records.more = to->out.records.more || others->more;
     for (size_t i = 0; i < others->runs.count; i++) {
-        infos[to->info_count++] = others->runs.list[i].info;
-        to->waiting += others->runs.list[i].info.kind == HF_WAITER;
+        infos[to->out.records.info_count++] = others->runs.list[i].info;
+        to->out.records.waiting += others->runs.list[i].info.kind == HF_WAITER;
     }
-    qsort(infos, to->info_count, sizeof(*infos), compare_of_all);
+    qsort(infos, to->out.records.info_count, sizeof(*infos), compare_of_all);
     free(list->lines);
     list->count = 0;
     list->is_of_all = true;

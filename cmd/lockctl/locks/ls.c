@@ -2,10 +2,10 @@
 /* lockctl ls [PREFIX]: lists what is held, and how many jobs wait for it. */
 #include <unistd.h>
 
+#include "cli/table.h"
 #include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/locks/other_users.h"
-#include "src/cli/table.h"
+#include "cmd/lockctl/operand.h"
 
 /* Say where we looked: the lock may be in another user's store. */
 static void say_empty(const struct lockctl *ctl, const char *prefix)
@@ -44,7 +44,7 @@ int lockctl_ls(struct lockctl *ctl)
         list_text(ctl, &list, terminal_width());
     if (list.count == 0)
         say_empty(ctl, prefix);
-    if (list.request.more)
+    if (list.request.out.records.more)
         lockctl_note("the list is incomplete (limit %d): use a longer PREFIX",
                      HF_STORE_LIST_MAX);
     list_clear(&list);

@@ -54,11 +54,12 @@ static bool become(uid_t uid, int pipe_fd)
 }
 
 static _Noreturn void serve(const struct lockctl *root, uid_t uid, int pipe_fd,
-                            others_read_fn *reader, const struct history *wanted)
+                            others_read_fn *reader,
+                            const struct history *wanted)
 {
     struct history history = {.key = wanted->key,
-                        .is_whole = wanted->is_whole,
-                        .with_slots = wanted->with_slots};
+                              .is_whole = wanted->is_whole,
+                              .with_slots = wanted->with_slots};
     struct lockctl ctl = {.opts = root->opts,
                           .options.since = root->options.since,
                           .is_quiet = true};
@@ -252,7 +253,8 @@ bool others_are_seen(const struct lockctl *ctl)
            strcmp(ctl->transport->place, path) == 0;
 }
 
-void others_read(struct lockctl *ctl, others_read_fn *reader, struct history *history)
+void others_read(struct lockctl *ctl, others_read_fn *reader,
+                 struct history *history)
 {
     const struct sigaction usual = {.sa_handler = SIG_DFL};
     DIR *folder = others_are_seen(ctl) ? opendir(HF_USER_STORES) : NULL;

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/locks/waiters.h"
+#include "cmd/lockctl/operand.h"
 
 /* By key, then by creation. */
 static int compare(const void *a, const void *b)
@@ -27,12 +27,13 @@ static size_t sort(struct hf_request *answer)
     size_t count = 0;
     size_t i;
 
-    for (i = 0; i < answer->info_count; i++) {
-        if (answer->infos[i].kind == HF_WAITER)
-            answer->infos[count++] = answer->infos[i];
+    for (i = 0; i < answer->out.records.info_count; i++) {
+        if (answer->out.records.infos[i].kind == HF_WAITER)
+            answer->out.records.infos[count++] = answer->out.records.infos[i];
     }
     if (count)
-        qsort(answer->infos, count, sizeof(*answer->infos), compare);
+        qsort(answer->out.records.infos, count,
+              sizeof(*answer->out.records.infos), compare);
     return count;
 }
 
@@ -40,7 +41,8 @@ static size_t sort(struct hf_request *answer)
 static uint64_t place_of(const struct hf_request *answer, size_t at,
                          uint64_t former)
 {
-    if (at > 0 && strcmp(answer->infos[at].key, answer->infos[at - 1].key) == 0)
+    if (at > 0 && strcmp(answer->out.records.infos[at].key,
+                         answer->out.records.infos[at - 1].key) == 0)
         return former + 1;
     return 1;
 }
@@ -59,13 +61,13 @@ static void print_json(struct lockctl *ctl, const struct hf_request *answer,
     for (i = 0; i < count; i++) {
         place = place_of(answer, i, place);
         hf_json_object(&json, NULL);
-        hf_json_text(&json, "key", answer->infos[i].key);
-        hold_json(&json, &answer->infos[i], place);
+        hf_json_text(&json, "key", answer->out.records.infos[i].key);
+        hold_json(&json, &answer->out.records.infos[i], place);
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
-    hf_json_u64(&json, "waiting", answer->waiting);
-    hf_json_bool(&json, "more", answer->waiting > count);
+    hf_json_u64(&json, "waiting", answer->out.records.waiting);
+    hf_json_bool(&json, "more", answer->out.records.waiting > count);
     hf_json_object_end(&json);
     (void)hf_json_end(&json);
     (void)hf_buf_add(&ctl->out, "\n", 1);
@@ -84,8 +86,8 @@ static void print_text(struct lockctl *ctl, const struct hf_request *answer,
     table_init(&table, waiters_columns);
     for (i = 0; i < count; i++) {
         place = place_of(answer, i, place);
-        waiters_add(&table, &answer->infos[i], place,
-                    has_keys ? answer->infos[i].key : "");
+        waiters_add(&table, &answer->out.records.infos[i], place,
+                    has_keys ? answer->out.records.infos[i].key : "");
     }
     if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
         ctl->out.failed = HF_ERR_NOMEM;
@@ -95,7 +97,7 @@ static void print_text(struct lockctl *ctl, const struct hf_request *answer,
 int lockctl_queue(struct lockctl *ctl)
 {
     struct hf_request answer = {.kind = HF_REQUEST_LIST,
-                                .limit = HF_STORE_LIST_MAX};
+                                .in.list.limit = HF_STORE_LIST_MAX};
     struct hf_error error;
     size_t count;
 
@@ -114,9 +116,9 @@ int lockctl_queue(struct lockctl *ctl)
         print_json(ctl, &answer, count);
     else
         print_text(ctl, &answer, count);
-    if (answer.waiting > count)
+    if (answer.out.records.waiting > count)
         lockctl_note("showing %zu of %llu waiters", count,
-                     (unsigned long long)answer.waiting);
+                     (unsigned long long)answer.out.records.waiting);
     hf_request_clear(&answer);
     return 0;
 }

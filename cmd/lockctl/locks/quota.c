@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "cli/table.h"
 #include "cmd/lockctl/operand.h"
-#include "src/cli/table.h"
 
 static int by_name(const void *left, const void *right)
 {
@@ -27,8 +27,8 @@ static void print_json(struct lockctl *ctl, const struct hf_request *list)
     hf_json_object(&json, NULL);
     hf_json_text(&json, "store", ctl->transport->place);
     hf_json_array(&json, "quotas");
-    for (size_t i = 0; i < list->quota_count; i++) {
-        const struct hf_quota_info *row = &list->quotas[i];
+    for (size_t i = 0; i < list->out.quotas.count; i++) {
+        const struct hf_quota_info *row = &list->out.quotas.items[i];
 
         hf_json_object(&json, NULL);
         hf_json_text(&json, "namespace", row->name);
@@ -48,7 +48,7 @@ static void print_json(struct lockctl *ctl, const struct hf_request *list)
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
-    hf_json_bool(&json, "more", list->more);
+    hf_json_bool(&json, "more", list->out.quotas.more);
     hf_json_object_end(&json);
     (void)hf_json_end(&json);
     (void)hf_buf_add_str(&ctl->out, "\n");
@@ -67,7 +67,7 @@ static void add_count(struct table *table, uint64_t used, int64_t limit)
 
 static void print_table(struct lockctl *ctl, const struct hf_request *list)
 {
-    bool has_clusters = list->quotas->cluster[0] != '\0';
+    bool has_clusters = list->out.quotas.items->cluster[0] != '\0';
     const struct table_column columns[] = {
         {.title = "NAMESPACE", .folds = true},
         {.title = "CLASS"},
@@ -81,8 +81,8 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
     struct table table;
 
     table_init(&table, columns);
-    for (size_t i = 0; i < list->quota_count; i++) {
-        const struct hf_quota_info *row = &list->quotas[i];
+    for (size_t i = 0; i < list->out.quotas.count; i++) {
+        const struct hf_quota_info *row = &list->out.quotas.items[i];
         char rate[24] = "-";
 
         if (row->limits[HF_QUOTA_RATE])
@@ -111,17 +111,18 @@ int lockctl_quota(struct lockctl *ctl)
     if (operand_prefix(ctl, prefix, list.key, &error) ||
         lockctl_open(ctl, true, &error) || lockctl_call(ctl, &list, &error))
         return lockctl_fail(&error);
-    if (list.quota_count)
-        qsort(list.quotas, list.quota_count, sizeof(*list.quotas), by_name);
+    if (list.out.quotas.count)
+        qsort(list.out.quotas.items, list.out.quotas.count,
+              sizeof(*list.out.quotas.items), by_name);
     if (ctl->options.is_json)
         print_json(ctl, &list);
-    else if (list.quota_count)
+    else if (list.out.quotas.count)
         print_table(ctl, &list);
     else if (*prefix)
         lockctl_note("no class with a quota is in use in %s", list.key);
     else
         lockctl_note("no class has a quota");
-    if (list.more && !ctl->options.is_json)
+    if (list.out.quotas.more && !ctl->options.is_json)
         lockctl_note("namespaces may be missing; give one as PREFIX to see it");
     hf_request_clear(&list);
     return 0;

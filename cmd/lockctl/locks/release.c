@@ -9,13 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/token.h"
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/acquire.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/locks/process.h"
-#include "api/token.h"
+#include "cmd/lockctl/operand.h"
 
 enum { STATUS_NOT_HELD = 1 };
 
@@ -44,8 +44,8 @@ static void find(struct releasing *releasing)
     const char *session = getenv("LOCK_SESSION");
     size_t i;
 
-    for (i = 0; i < show->info_count; i++) {
-        const struct hf_hold_info *info = &show->infos[i];
+    for (i = 0; i < show->out.records.info_count; i++) {
+        const struct hf_hold_info *info = &show->out.records.infos[i];
 
         if (!hold_is_hold(info))
             continue;
@@ -205,12 +205,12 @@ static bool is_last(const struct releasing *releasing)
     size_t count = 0;
     size_t i;
 
-    for (i = 0; i < list->info_count; i++) {
-        if (strcmp(list->infos[i].who.session, releasing->hold->who.session) ==
-            0)
+    for (i = 0; i < list->out.records.info_count; i++) {
+        if (strcmp(list->out.records.infos[i].who.session,
+                   releasing->hold->who.session) == 0)
             count++;
     }
-    return !list->more && count == 1;
+    return !list->out.records.more && count == 1;
 }
 
 static bool hold_is_over(const struct hf_hold_info *hold)
@@ -235,19 +235,17 @@ static enum hf_err release(struct releasing *releasing, enum outcome *outcome,
     memcpy(ref.grant, hold->who.grant, sizeof(ref.grant));
     memcpy(request->session.id, hold->who.session, sizeof(request->session.id));
     request->session.lease = hold->lease;
-    request->holds = &ref;
-    request->hold_count = 1;
-    request->last = is_last(releasing);
+    hf_request_set_hold(request, &ref);
+    request->in.hold.last = is_last(releasing);
     err = lockctl_call(releasing->ctl, request, error);
-    request->holds = NULL;
-    request->hold_count = 0;
     if (err)
         return err;
     if (request->answer != HF_ANSWER_NOT_HELD) {
         *outcome = RELEASED;
         return HF_ERR_OK;
     }
-    releasing->other = request->info_count ? request->infos : NULL;
+    releasing->other =
+        request->out.records.info_count ? request->out.records.infos : NULL;
     /*
      * Before it handles a request, the embedded store ends holds whose lease
      * has expired or whose processes are dead. Then nothing is left to release.
@@ -275,10 +273,10 @@ static int release_kept(struct releasing *releasing, pid_t keeper)
     if (keeper_end(keeper, releasing->hold, &error) ||
         lockctl_call(releasing->ctl, after, &error))
         return lockctl_fail(&error);
-    for (size_t i = 0; i < after->info_count; i++) {
-        if (!hold_is_hold(&after->infos[i]) ||
-            strcmp(after->infos[i].who.session, releasing->hold->who.session) !=
-                0)
+    for (size_t i = 0; i < after->out.records.info_count; i++) {
+        if (!hold_is_hold(&after->out.records.infos[i]) ||
+            strcmp(after->out.records.infos[i].who.session,
+                   releasing->hold->who.session) != 0)
             continue;
         (void)hf_error_set(
             &error, HF_ERR_UNAVAILABLE,
@@ -335,7 +333,7 @@ int lockctl_release(struct lockctl *ctl)
     struct releasing releasing = {
         .ctl = ctl,
         .show = {.kind = HF_REQUEST_SHOW},
-        .list = {.kind = HF_REQUEST_LIST, .limit = HF_STORE_LIST_MAX},
+        .list = {.kind = HF_REQUEST_LIST, .in.list.limit = HF_STORE_LIST_MAX},
         .release = {.kind = HF_REQUEST_RELEASE},
     };
     const char *token = ctl->options.token;

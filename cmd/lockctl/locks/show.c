@@ -5,32 +5,32 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "api/token.h"
 #include "base/escape.h"
-#include "client/deadline.h"
+#include "cli/table.h"
 #include "cli/user.h"
+#include "client/deadline.h"
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/freeze.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/locks/other_users.h"
-#include "cmd/lockctl/report/history_reader.h"
 #include "cmd/lockctl/locks/process.h"
-#include "cmd/lockctl/report/refused.h"
-#include "src/cli/table.h"
 #include "cmd/lockctl/locks/waiters.h"
 #include "cmd/lockctl/locks/why.h"
-#include "api/token.h"
+#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/report/history_reader.h"
+#include "cmd/lockctl/report/refused.h"
 
 /* Everything that is shown about the key. */
 struct shown {
     struct lockctl *ctl;
     struct hf_request show;
     struct hf_request epoch;
-    struct list list;  /* all keys, if this one has no records */
-    struct list below; /* the same: the keys below it, for its slots */
-    struct history history;  /* the same: its last holds */
-    struct list all;   /* for root: keys that begin like it, of all users */
+    struct list list;       /* all keys, if this one has no records */
+    struct list below;      /* the same: the keys below it, for its slots */
+    struct history history; /* the same: its last holds */
+    struct list all; /* for root: keys that begin like it, of all users */
     struct history refused;
     struct hf_wall wall;
     struct hf_buf why;
@@ -151,7 +151,7 @@ static void add_holder(const struct shown *shown,
 }
 
 static void add_min_hold(const struct shown *shown,
-                      const struct hf_hold_info *info)
+                         const struct hf_hold_info *info)
 {
     struct hf_buf *to = &shown->ctl->out;
     char text[256];
@@ -173,20 +173,21 @@ static void add_queue(const struct shown *shown)
     uint64_t place = 0;
     size_t i;
 
-    if (shown->show.waiting == 0)
+    if (shown->show.out.records.waiting == 0)
         return;
     table_init(&table, waiters_columns);
-    for (i = 0; i < shown->show.info_count; i++) {
-        if (shown->show.infos[i].kind == HF_WAITER)
-            waiters_add(&table, &shown->show.infos[i], ++place, "");
+    for (i = 0; i < shown->show.out.records.info_count; i++) {
+        if (shown->show.out.records.infos[i].kind == HF_WAITER)
+            waiters_add(&table, &shown->show.out.records.infos[i], ++place, "");
     }
-    (void)hf_buf_printf(to, "\nqueue     %" PRIu64 "\n", shown->show.waiting);
+    (void)hf_buf_printf(to, "\nqueue     %" PRIu64 "\n",
+                        shown->show.out.records.waiting);
     if (table_print(&table, terminal_width(), terminal_is_styled(), to))
         to->failed = HF_ERR_NOMEM;
     table_clear(&table);
-    if (place < shown->show.waiting)
+    if (place < shown->show.out.records.waiting)
         (void)hf_buf_printf(to, "... and %" PRIu64 " more\n",
-                            shown->show.waiting - place);
+                            shown->show.out.records.waiting - place);
 }
 
 /* Was this the program, or its script: "/usr/bin/python3 /srv/job.py"? */
@@ -423,8 +424,8 @@ static void print_text(const struct shown *shown)
     add_line(to, "key", shown->show.key);
     add_line(to, "why", shown->why.data);
     add_refused(shown);
-    for (i = 0; i < shown->show.info_count; i++) {
-        const struct hf_hold_info *info = &shown->show.infos[i];
+    for (i = 0; i < shown->show.out.records.info_count; i++) {
+        const struct hf_hold_info *info = &shown->show.out.records.infos[i];
 
         if (hold_is_hold(info))
             add_holder(shown, info);
@@ -469,8 +470,8 @@ static void infos_json(const struct shown *shown, struct hf_json *json,
     size_t i;
 
     hf_json_array(json, name);
-    for (i = 0; i < shown->show.info_count; i++) {
-        const struct hf_hold_info *info = &shown->show.infos[i];
+    for (i = 0; i < shown->show.out.records.info_count; i++) {
+        const struct hf_hold_info *info = &shown->show.out.records.infos[i];
 
         if (!is_of(kind, info))
             continue;
@@ -493,15 +494,15 @@ static void print_json(const struct shown *shown)
     hf_json_begin(&json, to);
     hf_json_object(&json, NULL);
     hf_json_text(&json, "store", shown->ctl->transport->place);
-    hf_json_bool(&json, "sealed", shown->epoch.epoch.sealed);
+    hf_json_bool(&json, "sealed", shown->epoch.out.epoch.sealed);
     hf_json_text(&json, "key", shown->show.key);
     hf_json_text(&json, "why", shown->why.data);
     refused_json(&json, refused_find(&shown->refused, shown->show.key, 0));
     infos_json(shown, &json, HF_HOLD, "holders");
     infos_json(shown, &json, HF_WAITER, "waiters");
     infos_json(shown, &json, HF_MIN_HOLD, "kept");
-    hf_json_u64(&json, "waiting", shown->show.waiting);
-    hf_json_bool(&json, "more", shown->show.more);
+    hf_json_u64(&json, "waiting", shown->show.out.records.waiting);
+    hf_json_bool(&json, "more", shown->show.out.records.more);
     if (last_of(shown))
         history_json(&json, "last", last_of(shown));
     else
@@ -535,16 +536,16 @@ static void judge(struct shown *shown)
 {
     const struct hf_request *show = &shown->show;
     struct why why = {
-        .infos = show->infos,
-        .info_count = show->info_count,
-        .waiting = show->waiting,
+        .infos = show->out.records.infos,
+        .info_count = show->out.records.info_count,
+        .waiting = show->out.records.waiting,
         .wall = shown->wall,
-        .is_sealed = shown->epoch.epoch.sealed,
+        .is_sealed = shown->epoch.out.epoch.sealed,
     };
     size_t i;
 
-    for (i = 0; i < show->info_count; i++) {
-        const struct hf_hold_info *info = &show->infos[i];
+    for (i = 0; i < show->out.records.info_count; i++) {
+        const struct hf_hold_info *info = &show->out.records.infos[i];
 
         if (info->kind != HF_HOLD)
             continue;
@@ -596,7 +597,7 @@ int lockctl_show(struct lockctl *ctl)
         ask_epoch(&shown, &error) || lockctl_call(ctl, &shown.show, &error) ||
         (others_are_seen(ctl) &&
          list_read_all(ctl, shown.show.key, &shown.all, &error)) ||
-        (shown.show.info_count == 0 && look_around(&shown, &error)))
+        (shown.show.out.records.info_count == 0 && look_around(&shown, &error)))
         return lockctl_fail(&error);
     shown.refused.key = shown.show.key;
     refused_read(ctl, &shown.refused);

@@ -7,12 +7,12 @@
 
 #include "base/escape.h"
 #include "base/utc.h"
+#include "cli/table.h"
 #include "client/call.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/locks/screen.h"
-#include "src/cli/table.h"
+#include "cmd/lockctl/operand.h"
 
 /* Rows above the list: two of ours, an empty one, and the column titles. */
 enum { HEAD_ROWS = 4 };
@@ -57,11 +57,12 @@ static void add_head(const struct top *top, const struct list *list,
     (void)hf_buf_printf(to, "%s  %s%zu held, %" PRIu64 " waiting%s  ",
                         time_print(ctl->sys.wall(&ctl->sys).ns / 1000000).text,
                         no_color_bold(true), count_held(list),
-                        list->request.waiting, no_color_bold(false));
+                        list->request.out.records.waiting,
+                        no_color_bold(false));
     (void)hf_escape_add(to, place, strlen(place));
     (void)hf_buf_printf(to, "\nq quit  s sort (%s first)  arrows scroll",
                         list_order_names[top->order]);
-    if (list->request.more)
+    if (list->request.out.records.more)
         (void)hf_buf_printf(to, "  (incomplete, limit %d: use a longer PREFIX)",
                             HF_STORE_LIST_MAX);
     (void)hf_buf_add_str(to, "\n\n");
@@ -172,7 +173,7 @@ static int print_once(struct top *top, bool is_first)
             &ctl->out, "%s%s  %zu held, %" PRIu64 " waiting\n",
             is_first ? "" : "\n",
             time_print(ctl->sys.wall(&ctl->sys).ns / 1000000).text,
-            count_held(&list), list.request.waiting);
+            count_held(&list), list.request.out.records.waiting);
         list_text(ctl, &list, terminal_width());
     }
     list_clear(&list);

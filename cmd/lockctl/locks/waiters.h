@@ -5,8 +5,8 @@
 #ifndef LOCKCTL_LOCKS_WAITERS_H
 #define LOCKCTL_LOCKS_WAITERS_H
 
+#include "cli/table.h"
 #include "cmd/lockctl/locks/hold.h"
-#include "src/cli/table.h"
 
 extern const struct table_column waiters_columns[];
 

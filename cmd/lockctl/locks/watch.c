@@ -8,11 +8,11 @@
 #include <unistd.h>
 
 #include "base/escape.h"
+#include "cli/table.h"
 #include "client/call.h"
-#include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/lockctl.h"
+#include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/operand.h"
-#include "src/cli/table.h"
 
 /* Width of the longest cause. */
 enum { CAUSE_WIDTH = 22 };
@@ -121,7 +121,7 @@ static void add_state_json(const struct watching *watching, const char *state)
     hf_json_text(&json, "time", time_text(watching, 0).text);
     hf_json_text(&json, "change", state);
     hf_json_text(&json, "store", watching->ctl->transport->place);
-    hf_json_decimal(&json, "at_revision", watching->request.after);
+    hf_json_decimal(&json, "at_revision", watching->request.in.watch.after);
     hf_json_object_end(&json);
     (void)hf_json_end(&json);
     (void)hf_buf_add(&watching->ctl->out, "\n", 1);
@@ -141,8 +141,9 @@ static enum hf_err begin(struct watching *watching, struct hf_error *error)
     epoch.whole = watching->request.whole;
     lockctl_address(watching->ctl, &watching->request);
     err = lockctl_call(watching->ctl, &epoch, error);
-    watching->request.after = epoch.epoch.store_revision;
-    watching->request.most = hf_call_page_size(watching->ctl->transport);
+    watching->request.in.watch.after = epoch.out.epoch.store_revision;
+    watching->request.in.watch.most =
+        hf_call_page_size(watching->ctl->transport);
     hf_request_clear(&epoch);
     return err;
 }
@@ -154,13 +155,13 @@ static bool tell(struct watching *watching)
     const struct hf_opt_number *count = &watching->ctl->options.count;
     size_t i;
 
-    for (i = 0; i < request->event_count; i++) {
+    for (i = 0; i < request->out.watch.event_count; i++) {
         if (count->is_given && watching->told >= (uint64_t)count->number)
             break;
         if (watching->ctl->options.is_json)
-            add_json(watching, &request->events[i]);
+            add_json(watching, &request->out.watch.events[i]);
         else
-            add_text(watching, &request->events[i]);
+            add_text(watching, &request->out.watch.events[i]);
         watching->told++;
     }
     return !count->is_given || watching->told < (uint64_t)count->number;
@@ -228,7 +229,7 @@ static int watch(struct watching *watching)
             return lockctl_fail(&request->error);
         goes_on = tell(watching);
         hf_call_next_page(request);
-        if (request->missed && begin_again(watching, &error))
+        if (request->out.watch.missed && begin_again(watching, &error))
             return lockctl_fail(&error);
         hf_request_clear(request);
     }

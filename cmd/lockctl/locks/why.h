@@ -8,8 +8,8 @@
 
 #include <stdbool.h>
 
-#include "base/buf.h"
 #include "api/request.h"
+#include "base/buf.h"
 
 struct why {
     /* The records of one key, as HF_REQUEST_SHOW returns them. */

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cli/table.h"
 #include "cli/user.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
-#include "src/cli/table.h"
 
 /* On a narrow terminal, those with the highest `drop` are left out first. */
 static const struct table_column columns[] = {
@@ -38,10 +38,10 @@ static void print_text(struct lockctl *ctl, const struct history *history)
         const struct hf_holder *who = &run->info.who;
         char number[32];
 
-        table_add(&table,
-                  history->is_whole && !hf_key_slot_of(run->info.key, history->key)
-                      ? ""
-                      : run->info.key);
+        table_add(&table, history->is_whole &&
+                                  !hf_key_slot_of(run->info.key, history->key)
+                              ? ""
+                              : run->info.key);
         table_add(&table, time_print(who->since_wall_ms).text);
         table_add(&table, history_ran(run).text);
         table_add(&table, history_waited(run).text);
@@ -109,12 +109,13 @@ int lockctl_history(struct lockctl *ctl)
 {
     const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
     char key[HF_KEY_SIZE];
-    struct history history = {.key = key, .with_slots = true, .with_trail = true};
+    struct history history = {
+        .key = key, .with_slots = true, .with_trail = true};
     struct hf_error error;
 
     if (ctl->options.since.is_given)
         history.from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 -
-                       hf_span_to_ms_up(ctl->options.since.span);
+                          hf_span_to_ms_up(ctl->options.since.span);
     if (operand_keys(ctl, what, key, &history.is_whole, &error) ||
         lockctl_open(ctl, true, &error))
         return lockctl_fail(&error);

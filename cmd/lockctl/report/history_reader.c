@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/call.h"
 #include "cli/user.h"
+#include "client/call.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/report/trail.h"
@@ -55,7 +55,7 @@ static void drop(struct history_runs *from, struct history_run *run)
 
 /* The open hold or wait with this grant, or NULL. */
 static struct history_run *find(const struct history *history,
-                             const struct hf_hold_info *info)
+                                const struct hf_hold_info *info)
 {
     for (size_t i = 0; i < history->open.count; i++) {
         struct history_run *run = &history->open.list[i];
@@ -71,9 +71,9 @@ static struct history_run *find(const struct history *history,
 static void end(struct history *history, const struct hf_event *event)
 {
     struct history_run run = {.info = event->info,
-                           .has_ended = true,
-                           .end = event->kind,
-                           .ended_ms = event->wall_ms};
+                              .has_ended = true,
+                              .end = event->kind,
+                              .ended_ms = event->wall_ms};
     struct history_run *open = find(history, &event->info);
 
     if (open) {
@@ -85,7 +85,8 @@ static void end(struct history *history, const struct hf_event *event)
 }
 
 /* The release that hands an exclusive key over has no event of its own. */
-static void end_previous_holder(struct history *history, const struct hf_event *heir)
+static void end_previous_holder(struct history *history,
+                                const struct hf_event *heir)
 {
     for (size_t i = 0; i < history->open.count; i++) {
         struct history_run run = history->open.list[i];
@@ -123,7 +124,8 @@ static bool is_asked_for(const struct history *history, const char *key)
     size_t size = strlen(history->key);
 
     return strncmp(key, history->key, size) == 0 &&
-           (!history->is_whole || !key[size] || hf_key_command_size(key) == size ||
+           (!history->is_whole || !key[size] ||
+            hf_key_command_size(key) == size ||
             (history->with_slots && hf_key_slot_of(key, history->key)));
 }
 
@@ -169,14 +171,15 @@ static int by_start(const void *a, const void *b)
 /* Take the answer, and prepare the request for the next one. */
 static void take(struct history *history, struct hf_request *request)
 {
-    for (size_t i = 0; i < request->event_count; i++)
-        add(history, &request->events[i]);
+    for (size_t i = 0; i < request->out.watch.event_count; i++)
+        add(history, &request->out.watch.events[i]);
     hf_call_next_page(request);
     hf_request_clear(request);
 }
 
 /* A restore brings back holds that have ended, and they end once more. */
-static bool is_repeat(const struct history *history, const struct hf_audit_row *row)
+static bool is_repeat(const struct history *history,
+                      const struct hf_audit_row *row)
 {
     if (!row->token || hf_token_epoch(row->token) >= row->at.epoch)
         return false;
@@ -195,8 +198,9 @@ static bool is_repeat(const struct history *history, const struct hf_audit_row *
 static enum hf_err read_trail(struct lockctl *ctl, struct history *history,
                               uint64_t *after, struct hf_error *error)
 {
-    struct hf_request epoch = {
-        .kind = HF_REQUEST_EPOCH_SHOW, .now = true, .whole = history->is_whole};
+    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW,
+                               .in.epoch_show.skip_leases = true,
+                               .whole = history->is_whole};
     struct hf_event event;
     struct trail trail;
     uint64_t gaps = 0;
@@ -208,9 +212,9 @@ static enum hf_err read_trail(struct lockctl *ctl, struct history *history,
     trail_open(&trail, history->key, history->from_ms - 86400000);
     while (trail_next(&trail)) {
         /* After a restore, revisions mean something else. */
-        if (strcmp(trail.row.at.lineage, epoch.epoch.store_id) == 0)
-            *after = trail.row.at.epoch < epoch.epoch.restored_epoch
-                         ? epoch.epoch.restored_after
+        if (strcmp(trail.row.at.lineage, epoch.out.epoch.store_id) == 0)
+            *after = trail.row.at.epoch < epoch.out.epoch.restored_epoch
+                         ? epoch.out.epoch.restored_after
                          : trail.row.at.revision;
         if (trail_notice(&trail.row, &event)) {
             if (!gaps || !is_repeat(history, &trail.row))
@@ -234,8 +238,10 @@ static enum hf_err read_trail(struct lockctl *ctl, struct history *history,
 static enum hf_err read_changes(struct lockctl *ctl, struct history *history,
                                 struct hf_error *error)
 {
-    struct hf_request request = {.kind = HF_REQUEST_WATCH, .ended = true};
-    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW, .now = true};
+    struct hf_request request = {.kind = HF_REQUEST_WATCH,
+                                 .in.watch.not_started = true};
+    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW,
+                               .in.epoch_show.skip_leases = true};
     /* The embedded store answers immediately as long as it has changes. */
     struct hf_span quiet = {0};
 
@@ -246,36 +252,38 @@ static enum hf_err read_changes(struct lockctl *ctl, struct history *history,
         if (lockctl_call(ctl, &epoch, error))
             return error->code;
         memcpy(request.cluster, epoch.cluster, sizeof(request.cluster));
-        request.until = epoch.epoch.store_revision;
-        request.most = hf_call_page_size(ctl->transport);
+        request.in.watch.until = epoch.out.epoch.store_revision;
+        request.in.watch.most = hf_call_page_size(ctl->transport);
         quiet = QUIET;
         /* Only history says how far back the store remembers any key. */
         if (ctl->opts.command->id != LOCKCTL_HISTORY)
             memcpy(request.key, history->key, strlen(history->key) + 1);
     }
     if (history->with_trail && trail_is_named() &&
-        read_trail(ctl, history, &request.after, error))
+        read_trail(ctl, history, &request.in.watch.after, error))
         return error->code;
-    if (request.until && request.after >= request.until)
+    if (request.in.watch.until &&
+        request.in.watch.after >= request.in.watch.until)
         return HF_ERR_OK;
     hf_call_begin(&ctl->sys, ctl->transport, &request);
     while (hf_call_wait(&ctl->sys, ctl->transport, &request,
-                       hf_time_add(ctl->sys.steady(&ctl->sys), quiet))) {
+                        hf_time_add(ctl->sys.steady(&ctl->sys), quiet))) {
         if (request.answer == HF_ANSWER_FAILED) {
             *error = request.error;
             hf_request_clear(&request);
             return error->code;
         }
         take(history, &request);
-        if (request.until && request.after >= request.until)
+        if (request.in.watch.until &&
+            request.in.watch.after >= request.in.watch.until)
             return HF_ERR_OK;
         hf_call_begin(&ctl->sys, ctl->transport, &request);
     }
-    if (request.until)
+    if (request.in.watch.until)
         lockctl_note(
             "the history may be incomplete: the arbiter has not reported "
             "revisions %" PRIu64 " to %" PRIu64,
-            request.after + 1, request.until);
+            request.in.watch.after + 1, request.in.watch.until);
     hf_call_cancel(&ctl->sys, ctl->transport, &request);
     hf_request_clear(&request);
     return HF_ERR_OK;
@@ -284,7 +292,8 @@ static enum hf_err read_changes(struct lockctl *ctl, struct history *history,
 /* Add what exists now. Its start may be older than the changes, and only this
  * tells whether its holder is alive. The last run of a key may be older, too.
  */
-static void add_current(struct history *history, const struct hf_hold_info *info)
+static void add_current(struct history *history,
+                        const struct hf_hold_info *info)
 {
     struct history_run run = {.info = *info};
 
@@ -315,11 +324,11 @@ static void add_current(struct history *history, const struct hf_hold_info *info
 static void add_force(struct history *history, const struct hf_force *force)
 {
     struct history_run run = {.info = force->hold,
-                           .force = force->words,
-                           .has_ended = true,
-                           .end = force->fenced ? HF_EVENT_FORCED
-                                                : HF_EVENT_REVOKED,
-                           .ended_ms = force->approved_wall_ms};
+                              .force = force->words,
+                              .has_ended = true,
+                              .end = force->fenced ? HF_EVENT_FORCED
+                                                   : HF_EVENT_REVOKED,
+                              .ended_ms = force->approved_wall_ms};
 
     if (!force->words.approved_by[0] || !is_asked_for(history, force->hold.key))
         return;
@@ -340,14 +349,15 @@ static void add_force(struct history *history, const struct hf_force *force)
 static enum hf_err read_forces(struct lockctl *ctl, struct history *history,
                                struct hf_error *error)
 {
-    struct hf_request list = {.kind = HF_REQUEST_FORCE_LIST, .force.all = true};
+    struct hf_request list = {.kind = HF_REQUEST_FORCE_LIST,
+                              .in.force.all = true};
     enum hf_err err;
 
     memcpy(list.key, history->key, strlen(history->key) + 1);
     err = lockctl_call(ctl, &list, error);
-    for (size_t i = 0; i < list.force_count; i++)
-        add_force(history, &list.forces[i]);
-    if (list.more)
+    for (size_t i = 0; i < list.out.forces.count; i++)
+        add_force(history, &list.out.forces.items[i]);
+    if (list.out.records.more)
         lockctl_note(
             "there are more force-releases than are shown; ask for fewer keys");
     hf_request_clear(&list);
@@ -357,16 +367,17 @@ static enum hf_err read_forces(struct lockctl *ctl, struct history *history,
 static enum hf_err read_last_runs(struct lockctl *ctl, struct history *history,
                                   struct hf_error *error)
 {
-    struct hf_request list = {
-        .kind = HF_REQUEST_LIST, .limit = HF_STORE_LIST_MAX, .ended = true};
+    struct hf_request list = {.kind = HF_REQUEST_LIST,
+                              .in.list.limit = HF_STORE_LIST_MAX,
+                              .in.list.ended = true};
     enum hf_err err;
 
     memcpy(list.key, history->key, strlen(history->key) + 1);
     lockctl_address(ctl, &list);
     err = hf_ask(&ctl->sys, ctl->transport, &list, error);
-    for (size_t i = 0; i < list.info_count; i++)
-        add_current(history, &list.infos[i]);
-    history->more = list.more;
+    for (size_t i = 0; i < list.out.records.info_count; i++)
+        add_current(history, &list.out.records.infos[i]);
+    history->more = list.out.records.more;
     hf_request_clear(&list);
     return err;
 }
@@ -376,16 +387,16 @@ static enum hf_err sort(struct history *history, struct hf_error *error)
     if (history->failed)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
     if (history->runs.count)
-        qsort(history->runs.list, history->runs.count, sizeof(*history->runs.list),
-              by_start);
+        qsort(history->runs.list, history->runs.count,
+              sizeof(*history->runs.list), by_start);
     return HF_ERR_OK;
 }
 
 enum hf_err history_read(struct lockctl *ctl, struct history *history,
-                      struct hf_error *error)
+                         struct hf_error *error)
 {
     struct hf_request list = {.kind = HF_REQUEST_LIST,
-                              .limit = HF_STORE_LIST_MAX};
+                              .in.list.limit = HF_STORE_LIST_MAX};
     enum hf_err err;
 
     memcpy(list.key, history->key, strlen(history->key) + 1);
@@ -395,11 +406,11 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
     for (size_t i = 0; i < history->open.count; i++) {
         /* If it is not listed, it has just begun, or the list was full. */
         history->open.list[i].info.lease_known =
-            !history->open.list[i].is_from_trail || list.more;
+            !history->open.list[i].is_from_trail || list.out.records.more;
         append(history, &history->runs, &history->open.list[i]);
     }
-    for (size_t i = 0; i < list.info_count; i++)
-        add_current(history, &list.infos[i]);
+    for (size_t i = 0; i < list.out.records.info_count; i++)
+        add_current(history, &list.out.records.infos[i]);
     hf_request_clear(&list);
     if (!err && !ctl->transport->is_file)
         err = read_forces(ctl, history, error);
@@ -409,7 +420,7 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
 }
 
 enum hf_err history_read_all(struct lockctl *ctl, struct history *history,
-                          struct hf_error *error)
+                             struct hf_error *error)
 {
     enum hf_err err = history_read(ctl, history, error);
 
@@ -528,7 +539,7 @@ void history_time_json(struct hf_json *json, const char *name, int64_t wall_ms)
 }
 
 void history_json(struct hf_json *json, const char *name,
-               const struct history_run *run)
+                  const struct history_run *run)
 {
     hf_json_object(json, name);
     hf_json_text(json, "key", run->info.key);
@@ -556,7 +567,8 @@ void history_describe(const struct history_run *run, struct hf_buf *to)
         (void)hf_buf_printf(to, " to %s", time_print(run->ended_ms).text);
     (void)hf_buf_printf(to, " by %s's %s (pid %" PRIu32 " on %s); %s",
                         hf_user_name(info->who.uid).text, info->who.program,
-                        info->who.pid, info->who.host, history_outcome(run).text);
+                        info->who.pid, info->who.host,
+                        history_outcome(run).text);
     if (info->result.ending)
         (void)hf_buf_printf(to, ", ran %s, waited %s", history_ran(run).text,
                             history_waited(run).text);

@@ -20,7 +20,7 @@ struct history_run {
     bool is_from_trail;          /* so it may have ended long ago */
     bool has_ended;
     enum hf_event_kind end; /* the event that ended it */
-    int64_t ended_ms;        /* wall clock; 0: not yet, or unknown */
+    int64_t ended_ms;       /* wall clock; 0: not yet, or unknown */
     /* When a holder began to wait. 0: it is not known to have waited. */
     int64_t queued_ms;
     uint32_t owner; /* of the store, if it is that of another user; else 0 */
@@ -36,10 +36,11 @@ struct history {
     /* The caller sets these two: a key, or the start of keys. */
     const char *key;
     bool is_whole;
-    bool with_slots;       /* a whole key stands for its slots too */
-    bool with_trail;       /* the caller also wants the audit trail (trail.h) */
-    int64_t from_ms;       /* but no runs of it that ended before this; or 0 */
-    struct history_runs runs; /* those that have ended; after history_read, all */
+    bool with_slots; /* a whole key stands for its slots too */
+    bool with_trail; /* the caller also wants the audit trail (trail.h) */
+    int64_t from_ms; /* but no runs of it that ended before this; or 0 */
+    struct history_runs
+        runs; /* those that have ended; after history_read, all */
     struct history_runs open;
     int64_t first_ms; /* time of the first change, or 0 */
     bool more;        /* there were too many keys to read all last runs */
@@ -49,10 +50,10 @@ struct history {
 /* Read all changes that the store still has, and what exists now, and sort the
  * runs by their start. Call history_clear afterwards. */
 enum hf_err history_read(struct lockctl *ctl, struct history *history,
-                      struct hf_error *error);
+                         struct hf_error *error);
 /* The same, and for root the runs of all other users (other_users.h). */
 enum hf_err history_read_all(struct lockctl *ctl, struct history *history,
-                          struct hf_error *error);
+                             struct hf_error *error);
 /* Add a copy to past->runs, or set past->failed. */
 void history_add(struct history *history, const struct history_run *run);
 void history_clear(struct history *history);
@@ -74,7 +75,7 @@ const char *history_state(const struct history_run *run, bool is_json);
 void history_describe(const struct history_run *run, struct hf_buf *to);
 /* Add a member with all fields of the run; and a time, or null for 0. */
 void history_json(struct hf_json *json, const char *name,
-               const struct history_run *run);
+                  const struct history_run *run);
 void history_time_json(struct hf_json *json, const char *name, int64_t wall_ms);
 
 #endif

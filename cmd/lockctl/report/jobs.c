@@ -4,12 +4,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cli/table.h"
 #include "cli/user.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
 #include "cmd/lockctl/report/refused.h"
-#include "src/cli/table.h"
 
 static const struct table_column columns[] = {
     {.title = "KEY", .folds = true},
@@ -91,7 +91,8 @@ static void add_run(struct job *job, const struct history_run *run,
 }
 
 /* `jobs` has room for one for each run. Returns how many there are. */
-static size_t gather(struct history_runs *runs, int64_t from_ms, struct job *jobs)
+static size_t gather(struct history_runs *runs, int64_t from_ms,
+                     struct job *jobs)
 {
     size_t count = 0;
 
@@ -216,7 +217,8 @@ int lockctl_jobs(struct lockctl *ctl)
     int status = 0;
 
     if (operand_prefix(ctl, what, prefix, &error) ||
-        lockctl_open(ctl, true, &error) || history_read_all(ctl, &history, &error))
+        lockctl_open(ctl, true, &error) ||
+        history_read_all(ctl, &history, &error))
         status = lockctl_fail(&error);
     else
         print(ctl, &history);

@@ -20,8 +20,9 @@ static enum hf_err read_store(struct lockctl *ctl, struct history *to,
                               struct hf_error *error)
 {
     struct hf_request list = {.kind = HF_REQUEST_LIST,
-                              .limit = HF_STORE_LIST_MAX,
-                              .refused_ms = (uint64_t)refused_span_ms(ctl)};
+                              .in.list.limit = HF_STORE_LIST_MAX,
+                              .in.list.refused_ms =
+                                  (uint64_t)refused_span_ms(ctl)};
     enum hf_err err;
 
     memcpy(list.key, to->key, strlen(to->key) + 1);
@@ -29,8 +30,8 @@ static enum hf_err read_store(struct lockctl *ctl, struct history *to,
     err = ctl->transport->is_file
               ? hf_local_refusals_list(ctl->transport, &list, error)
               : hf_ask(&ctl->sys, ctl->transport, &list, error);
-    for (size_t i = 0; i < list.info_count; i++) {
-        const struct history_run run = {.info = list.infos[i]};
+    for (size_t i = 0; i < list.out.records.info_count; i++) {
+        const struct history_run run = {.info = list.out.records.infos[i]};
 
         if (run.info.refused)
             history_add(to, &run);
@@ -60,8 +61,8 @@ void refused_read_all(struct lockctl *ctl, struct history *to)
     refused_read(ctl, to);
 }
 
-const struct hf_hold_info *refused_find(const struct history *in, const char *key,
-                                        uint32_t owner)
+const struct hf_hold_info *refused_find(const struct history *in,
+                                        const char *key, uint32_t owner)
 {
     static const struct hf_hold_info none;
 

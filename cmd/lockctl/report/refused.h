@@ -16,8 +16,8 @@ void refused_read(struct lockctl *ctl, struct history *to);
 /* The same, and for root those of all other users (other_users.h). */
 void refused_read_all(struct lockctl *ctl, struct history *to);
 /* That of a key in the store of `owner`; all zero if there is none. */
-const struct hf_hold_info *refused_find(const struct history *in, const char *key,
-                                        uint32_t owner);
+const struct hf_hold_info *refused_find(const struct history *in,
+                                        const char *key, uint32_t owner);
 /* Add the members "refused" and "last_refused". */
 void refused_json(struct hf_json *json, const struct hf_hold_info *info);
 

@@ -7,8 +7,8 @@
 #ifndef LOCKCTL_REPORT_REPORT_H
 #define LOCKCTL_REPORT_REPORT_H
 
+#include "cli/table.h"
 #include "cmd/lockctl/report/history_reader.h"
-#include "src/cli/table.h"
 
 enum report_part { REPORT_RISK, REPORT_CONTENTION, REPORT_PER_RECORD };
 enum { REPORT_PARTS = 3, REPORT_STEPS = 60 /* of the period, for plots */ };

@@ -12,10 +12,10 @@ static enum hf_err ask_arbiter(struct lockctl *ctl, struct report *report,
     struct hf_request request = {.kind = HF_REQUEST_RISK};
     enum hf_err err = lockctl_call(ctl, &request, error);
 
-    report->risks = request.risks;
-    report->risk_count = request.risk_count;
-    report->has_hidden = request.more;
-    request.risks = NULL;
+    report->risks = request.out.risks.items;
+    report->risk_count = request.out.risks.count;
+    report->has_hidden = request.out.risks.more;
+    request.out.risks.items = NULL;
     hf_request_clear(&request);
     return err;
 }

@@ -37,7 +37,8 @@ static bool has_held(const struct history_run *run)
 }
 
 /* 0: unknown. The store knows only when a death was noticed. */
-static int64_t end_of(const struct report *report, const struct history_run *run)
+static int64_t end_of(const struct report *report,
+                      const struct history_run *run)
 {
     if (is_going_on(run))
         return report->now_ms;

@@ -48,7 +48,7 @@ static int enter(int *at, const char *name, bool is_last)
 
 /* Open the directory of the history file. Returns -1 if there is none; *errnum
  * is then 0 if HOME is not set. */
-static int open_folder(struct history *history, int *errnum)
+static int open_folder(struct shell_history *history, int *errnum)
 {
     static const char *const below_home[] = {".local", "state", NULL};
     const char *state = getenv("XDG_STATE_HOME");
@@ -72,7 +72,8 @@ static int open_folder(struct history *history, int *errnum)
     return folder;
 }
 
-enum hf_err history_open(struct history *history, struct hf_error *error)
+enum hf_err shell_history_open(struct shell_history *history,
+                               struct hf_error *error)
 {
     struct stat about;
     int errnum;
@@ -114,7 +115,8 @@ enum hf_err history_open(struct history *history, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-bool history_next(struct history *history, char **buffer, size_t *size)
+bool shell_history_next(struct shell_history *history, char **buffer,
+                        size_t *size)
 {
     ssize_t got;
 
@@ -131,7 +133,7 @@ bool history_next(struct history *history, char **buffer, size_t *size)
 
 /* Drop the older half. The file is rewritten in place because other shells may
  * have it open; lines that they add meanwhile may be lost. */
-static void halve(struct history *history)
+static void halve(struct shell_history *history)
 {
     size_t skip = history->lines - HISTORY_LINES_MAX / 2;
     char *line = NULL;
@@ -155,7 +157,7 @@ static void halve(struct history *history)
     free(kept);
 }
 
-void history_add(struct history *history, const char *line)
+void shell_history_add(struct shell_history *history, const char *line)
 {
     if (!history->file)
         return;
@@ -166,7 +168,7 @@ void history_add(struct history *history, const char *line)
     (void)fflush(history->file);
 }
 
-void history_close(struct history *history)
+void shell_history_close(struct shell_history *history)
 {
     if (history->file)
         (void)fclose(history->file);

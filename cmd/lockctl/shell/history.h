@@ -13,7 +13,7 @@
 
 enum { HISTORY_LINES_MAX = 1000 };
 
-struct history {
+struct shell_history {
     FILE *file; /* NULL: no history is kept */
     char path[4096];
     size_t lines;
@@ -25,12 +25,14 @@ struct history {
  * it is not a regular file that only we can write. `history` can be used even
  * then, but keeps nothing.
  */
-enum hf_err history_open(struct history *history, struct hf_error *error);
+enum hf_err shell_history_open(struct shell_history *history,
+                               struct hf_error *error);
 /* Read the next line, without its newline; false at the end. The next call
  * reuses *buffer; the caller frees it. */
-bool history_next(struct history *history, char **buffer, size_t *size);
+bool shell_history_next(struct shell_history *history, char **buffer,
+                        size_t *size);
 /* Add a line, and drop the oldest ones if there are too many. */
-void history_add(struct history *history, const char *line);
-void history_close(struct history *history);
+void shell_history_add(struct shell_history *history, const char *line);
+void shell_history_close(struct shell_history *history);
 
 #endif

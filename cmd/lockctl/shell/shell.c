@@ -11,16 +11,16 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "cmd/lockctl/shell/line.h"
 #include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/shell/history.h"
 #include "cmd/lockctl/shell/completion.h"
+#include "cmd/lockctl/shell/history.h"
+#include "cmd/lockctl/shell/line.h"
 
 #define PROMPT "lockctl> "
 
 struct shell {
     struct lockctl *ctl;
-    struct history history;
+    struct shell_history history;
     char *last; /* last line, so that a repeated one is not kept twice */
     int status; /* exit status of the last command */
     bool is_over;
@@ -152,7 +152,7 @@ static void keep(struct shell *shell, const char *line)
     free(shell->last);
     shell->last = strdup(line);
     line_remember(line);
-    history_add(&shell->history, line);
+    shell_history_add(&shell->history, line);
 }
 
 static void take_line(struct shell *shell, const char *line, bool is_kept)
@@ -179,9 +179,9 @@ static void remember(struct shell *shell)
     char *line = NULL;
     size_t size = 0;
 
-    if (history_open(&shell->history, &error))
+    if (shell_history_open(&shell->history, &error))
         lockctl_note("note: %s", error.text);
-    while (history_next(&shell->history, &line, &size))
+    while (shell_history_next(&shell->history, &line, &size))
         line_remember(line);
     free(line);
 }
@@ -214,7 +214,7 @@ int lockctl_shell(struct lockctl *ctl)
     if (is_prompt && !shell.is_over)
         (void)fputs("\n", stdout);
     (void)fflush(stdout);
-    history_close(&shell.history);
+    shell_history_close(&shell.history);
     free(shell.last);
     return shell.status;
 }

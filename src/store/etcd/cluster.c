@@ -36,7 +36,7 @@ static void give_up(struct hf_etcd *etcd, const char *why)
 /* ---- questions ----------------------------------------------------------- */
 
 static void task(struct hf_etcd *etcd, enum hf_etcd_step step, const char *path,
-                const ProtobufCMessage *message)
+                 const ProtobufCMessage *message)
 {
     struct hf_etcd_round *round = &etcd->round;
     bool writes = step == HF_STEP_BIND || step == HF_STEP_HEARTBEAT;
@@ -64,7 +64,7 @@ static void ask_members(struct hf_etcd *etcd)
 
     hf__member_list_request__init(&message);
     task(etcd, HF_STEP_MEMBERS, "/etcdserverpb.Cluster/MemberList",
-        &message.base);
+         &message.base);
 }
 
 static const Hf__TxnRequest *build_txn(struct hf_build *build,
@@ -103,7 +103,8 @@ static void ask_txn(struct hf_etcd *etcd, enum hf_etcd_step step)
 
     build.at = hf_etcd_alloc(&memory, build.left);
     if (build.at)
-        task(etcd, step, "/etcdserverpb.KV/Txn", &build_txn(&build, step)->base);
+        task(etcd, step, "/etcdserverpb.KV/Txn",
+             &build_txn(&build, step)->base);
     else
         give_up(etcd, "no memory for a question");
     hf_etcd_free(&memory);
@@ -308,7 +309,8 @@ static bool is_heartbeat_due(const struct hf_etcd *etcd)
 {
     const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
 
-    return etcd->last_seen.path && memory->commit.revision > memory->heartbeat &&
+    return etcd->last_seen.path &&
+           memory->commit.revision > memory->heartbeat &&
            (!memory->heartbeat ||
             hf_time_reached(etcd->round.heartbeat_at, etcd->now));
 }

@@ -25,7 +25,8 @@ static enum hf_err bad_place(const char *text, int size, struct hf_error *error)
 }
 
 /* Split "HOST:PORT" or "[ADDRESS]:PORT"; returns the port. */
-static const char *split(const char *text, size_t size, struct hf_endpoint *endpoint)
+static const char *split(const char *text, size_t size,
+                         struct hf_endpoint *endpoint)
 {
     const char *colon;
     size_t host_size;
@@ -76,7 +77,7 @@ static enum hf_err look_up(struct hf_endpoints *endpoints,
 }
 
 enum hf_err hf_endpoints_read(const char *text, struct hf_endpoints *endpoints,
-                           struct hf_error *error)
+                              struct hf_error *error)
 {
     memset(endpoints, 0, sizeof(*endpoints));
     for (const char *end; *text; text = *end ? end + 1 : end) {
@@ -109,8 +110,9 @@ enum hf_err hf_endpoints_read(const char *text, struct hf_endpoints *endpoints,
 
 /* ---- connections --------------------------------------------------------- */
 
-int hf_connection_open(struct hf_connection *connection, const struct hf_endpoint *endpoint,
-                 struct hf_connection_tls *tls)
+int hf_connection_open(struct hf_connection *connection,
+                       const struct hf_endpoint *endpoint,
+                       struct hf_connection_tls *tls)
 {
     const unsigned int timeout = USER_TIMEOUT_MS;
     const int yes = 1;
@@ -118,10 +120,11 @@ int hf_connection_open(struct hf_connection *connection, const struct hf_endpoin
 
     connection->ssl = NULL;
     connection->fd = socket(endpoint->address.ss_family,
-                      SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+                            SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     if (connection->fd < 0)
         return -errno;
-    (void)setsockopt(connection->fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes));
+    (void)setsockopt(connection->fd, IPPROTO_TCP, TCP_NODELAY, &yes,
+                     sizeof(yes));
     (void)setsockopt(connection->fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout,
                      sizeof(timeout));
     if (connect(connection->fd, (const struct sockaddr *)&endpoint->address,
@@ -129,7 +132,8 @@ int hf_connection_open(struct hf_connection *connection, const struct hf_endpoin
         errno != EINPROGRESS)
         errnum = errno;
     if (!errnum && tls) {
-        connection->ssl = hf_connection_tls_start(tls, connection->fd, endpoint->host);
+        connection->ssl =
+            hf_connection_tls_start(tls, connection->fd, endpoint->host);
         if (!connection->ssl)
             errnum = ENOMEM;
     }
@@ -148,23 +152,28 @@ void hf_connection_close(struct hf_connection *connection)
     connection->fd = -1;
 }
 
-int hf_connection_ready(struct hf_connection *connection, char *why, size_t size)
+int hf_connection_ready(struct hf_connection *connection, char *why,
+                        size_t size)
 {
     struct sockaddr_storage peer;
     socklen_t peer_size = sizeof(peer);
     int errnum = 0;
     socklen_t errnum_size = sizeof(errnum);
 
-    if (getsockopt(connection->fd, SOL_SOCKET, SO_ERROR, &errnum, &errnum_size) != 0)
+    if (getsockopt(connection->fd, SOL_SOCKET, SO_ERROR, &errnum,
+                   &errnum_size) != 0)
         return -errno;
     if (errnum)
         return -errnum;
     if (getpeername(connection->fd, (struct sockaddr *)&peer, &peer_size) != 0)
         return errno == ENOTCONN ? -EAGAIN : -errno;
-    return connection->ssl ? hf_connection_tls_handshake(connection->ssl, why, size) : 0;
+    return connection->ssl
+               ? hf_connection_tls_handshake(connection->ssl, why, size)
+               : 0;
 }
 
-ssize_t hf_connection_read(struct hf_connection *connection, void *to, size_t size)
+ssize_t hf_connection_read(struct hf_connection *connection, void *to,
+                           size_t size)
 {
     ssize_t got;
 
@@ -176,7 +185,8 @@ ssize_t hf_connection_read(struct hf_connection *connection, void *to, size_t si
     return got < 0 ? -errno : got;
 }
 
-ssize_t hf_connection_write(struct hf_connection *connection, const void *from, size_t size)
+ssize_t hf_connection_write(struct hf_connection *connection, const void *from,
+                            size_t size)
 {
     ssize_t put;
 

@@ -32,7 +32,7 @@ struct hf_endpoints {
 /* Read "http://HOST:PORT,..." and look up the names. Errors: USAGE,
  * UNAVAILABLE (unknown host). */
 enum hf_err hf_endpoints_read(const char *text, struct hf_endpoints *endpoints,
-                           struct hf_error *error);
+                              struct hf_error *error);
 
 /* What all connections with TLS have in common. */
 struct hf_connection_tls;
@@ -40,8 +40,9 @@ struct hf_connection_tls;
 /* `ca`, `certificate` and `key` are paths or NULL. Errors: CONFIG, DENIED,
  * NOMEM. */
 enum hf_err hf_connection_tls_new(const char *ca, const char *certificate,
-                            const char *key, struct hf_connection_tls **tls,
-                            struct hf_error *error);
+                                  const char *key,
+                                  struct hf_connection_tls **tls,
+                                  struct hf_error *error);
 void hf_connection_tls_free(struct hf_connection_tls *tls);
 
 struct hf_connection {
@@ -50,16 +51,20 @@ struct hf_connection {
 };
 
 /* Start to connect. Returns 0 or -errno. `tls` NULL: without TLS. */
-int hf_connection_open(struct hf_connection *connection, const struct hf_endpoint *endpoint,
-                 struct hf_connection_tls *tls);
+int hf_connection_open(struct hf_connection *connection,
+                       const struct hf_endpoint *endpoint,
+                       struct hf_connection_tls *tls);
 void hf_connection_close(struct hf_connection *connection);
 /*
  * Is the connection ready for data, after the handshakes? Returns 0, -EAGAIN
  * (not yet), or another -errno; `why` then has a sentence if TLS failed.
  */
-int hf_connection_ready(struct hf_connection *connection, char *why, size_t size);
+int hf_connection_ready(struct hf_connection *connection, char *why,
+                        size_t size);
 /* Like recv(2) and send(2), but they return -errno. */
-ssize_t hf_connection_read(struct hf_connection *connection, void *to, size_t size);
-ssize_t hf_connection_write(struct hf_connection *connection, const void *from, size_t size);
+ssize_t hf_connection_read(struct hf_connection *connection, void *to,
+                           size_t size);
+ssize_t hf_connection_write(struct hf_connection *connection, const void *from,
+                            size_t size);
 
 #endif

@@ -82,8 +82,9 @@ static enum hf_err load(SSL_CTX *context, const char *ca,
 }
 
 enum hf_err hf_connection_tls_new(const char *ca, const char *certificate,
-                            const char *key, struct hf_connection_tls **tls,
-                            struct hf_error *error)
+                                  const char *key,
+                                  struct hf_connection_tls **tls,
+                                  struct hf_error *error)
 {
     static const unsigned char h2[] = {2, 'h', '2'};
     enum hf_err err = HF_ERR_NOMEM;
@@ -119,7 +120,8 @@ void hf_connection_tls_free(struct hf_connection_tls *tls)
 
 /* ---- connections --------------------------------------------------------- */
 
-void *hf_connection_tls_start(struct hf_connection_tls *tls, int fd, const char *host)
+void *hf_connection_tls_start(struct hf_connection_tls *tls, int fd,
+                              const char *host)
 {
     unsigned char address[sizeof(struct in6_addr)];
     bool is_address = inet_pton(AF_INET, host, address) == 1 ||

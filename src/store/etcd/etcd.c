@@ -21,8 +21,8 @@ static struct hf_etcd *etcd_of(struct hf_store *store)
 
 /* ---- asks ---------------------------------------------------------------- */
 
-void hf_task_reset(struct hf_task *task, enum hf_task_kind kind, const char *path,
-                  bool is_stream)
+void hf_task_reset(struct hf_task *task, enum hf_task_kind kind,
+                   const char *path, bool is_stream)
 {
     hf_rpc_clear(&task->call);
     hf_rpc_init(&task->call, path, is_stream);
@@ -32,7 +32,7 @@ void hf_task_reset(struct hf_task *task, enum hf_task_kind kind, const char *pat
 }
 
 struct hf_task *hf_task_new(struct hf_etcd *etcd, enum hf_task_kind kind,
-                          const char *path, bool is_stream)
+                            const char *path, bool is_stream)
 {
     struct hf_task *task = calloc(1, sizeof(*task));
 
@@ -82,7 +82,7 @@ void hf_task_send(struct hf_etcd *etcd, struct hf_task *task)
 }
 
 bool hf_task_once(struct hf_etcd *etcd, struct hf_task *task,
-                 const ProtobufCMessage *message)
+                  const ProtobufCMessage *message)
 {
     bool is_packed = hf_etcd_pack(&task->call, message);
 
@@ -94,7 +94,7 @@ bool hf_task_once(struct hf_etcd *etcd, struct hf_task *task,
 /* ---- answers ------------------------------------------------------------- */
 
 void hf_task_answer(struct hf_etcd *etcd, struct hf_task *task,
-                   enum hf_outcome outcome)
+                    enum hf_outcome outcome)
 {
     struct hf_store_request *request = task->request;
 
@@ -109,15 +109,16 @@ void hf_task_answer(struct hf_etcd *etcd, struct hf_task *task,
 }
 
 void hf_task_refuse(struct hf_etcd *etcd, struct hf_task *task,
-                   enum hf_refusal refusal)
+                    enum hf_refusal refusal)
 {
     if (task->request) {
         task->request->refusal = refusal;
-        task->request->revision = task->revision ? task->revision : etcd->revision;
+        task->request->revision =
+            task->revision ? task->revision : etcd->revision;
         task->request->identity = etcd->identity;
     }
     hf_task_answer(etcd, task,
-                  refusal ? HF_OUTCOME_REFUSED : HF_OUTCOME_COMMITTED);
+                   refusal ? HF_OUTCOME_REFUSED : HF_OUTCOME_COMMITTED);
 }
 
 /* Which outcome, and which error, does the end of a call mean? */
@@ -154,7 +155,7 @@ static enum hf_outcome judge(const struct hf_task *task,
 }
 
 void hf_task_fail(struct hf_etcd *etcd, struct hf_task *task,
-                 const struct hf_rpc *call)
+                  const struct hf_rpc *call)
 {
     enum hf_err err;
     enum hf_outcome outcome = judge(task, call, &err);
@@ -570,8 +571,8 @@ static enum hf_err open_grpc(struct hf_etcd *etcd,
         options->endpoints ? options->endpoints : "", &endpoints, error);
 
     if (!err && endpoints.is_https)
-        err = hf_connection_tls_new(options->ca, options->certificate, options->key,
-                              &tls, error);
+        err = hf_connection_tls_new(options->ca, options->certificate,
+                                    options->key, &tls, error);
     if (err)
         return err;
     etcd->grpc = hf_grpc_new(&endpoints, tls);

@@ -154,20 +154,21 @@ static void fail_errno(struct hf_grpc *grpc, int errnum, struct hf_time now)
 static void connect_next(struct hf_grpc *grpc, struct hf_time now)
 {
     struct epoll_event event = {.events = EPOLLIN | EPOLLOUT | EPOLLET};
-    int status =
-        hf_connection_open(&grpc->connection, &grpc->endpoints.at[grpc->endpoint], grpc->tls);
+    int status = hf_connection_open(
+        &grpc->connection, &grpc->endpoints.at[grpc->endpoint], grpc->tls);
 
-    if (!status && epoll_ctl(grpc->epoll, EPOLL_CTL_ADD, grpc->connection.fd, &event))
+    if (!status &&
+        epoll_ctl(grpc->epoll, EPOLL_CTL_ADD, grpc->connection.fd, &event))
         status = -errno;
     if (status) {
         fail_errno(grpc, -status, now);
         return;
     }
     grpc->state = CONNECTING;
-    grpc->until =
-        hf_time_add(now, grpc->failures && grpc->failures < grpc->endpoints.count
-                             ? RECONNECT_LIMIT
-                             : CONNECT_LIMIT);
+    grpc->until = hf_time_add(now, grpc->failures && grpc->failures <
+                                                         grpc->endpoints.count
+                                       ? RECONNECT_LIMIT
+                                       : CONNECT_LIMIT);
     grpc->can_read = grpc->can_write = false;
 }
 
@@ -235,7 +236,7 @@ static void flush(struct hf_grpc *grpc, struct hf_time now)
             return;
         }
         put = hf_connection_write(&grpc->connection, grpc->out + grpc->sent,
-                            grpc->out_size - grpc->sent);
+                                  grpc->out_size - grpc->sent);
         if (put >= 0)
             grpc->sent += (size_t)put;
         else if (put == -EAGAIN)
@@ -248,7 +249,8 @@ static void flush(struct hf_grpc *grpc, struct hf_time now)
 static void receive(struct hf_grpc *grpc, struct hf_time now)
 {
     while (grpc->h2 && grpc->can_read) {
-        ssize_t got = hf_connection_read(&grpc->connection, grpc->in, sizeof(grpc->in));
+        ssize_t got =
+            hf_connection_read(&grpc->connection, grpc->in, sizeof(grpc->in));
 
         if (got == -EAGAIN) {
             grpc->can_read = false;

@@ -2,8 +2,8 @@
 /*
  * Which keys are attached to the leases of this handle, as far as it knows. Too
  * many are harmless: the lease then ends by being revoked, not with its last
- * key. A key that is missing would be lost with a backing lease that is used again. So
- * what is not known for sure makes a lease spoilt, see txn_use.c.
+ * key. A key that is missing would be lost with a backing lease that is used
+ * again. So what is not known for sure makes a lease spoilt, see txn_use.c.
  */
 #include <stdlib.h>
 #include <string.h>

@@ -139,7 +139,7 @@ static enum hf_err load(struct hf_etcd *etcd, const char *path,
 }
 
 enum hf_err hf_etcd_last_seen_open(struct hf_etcd *etcd, const char *path,
-                                 struct hf_error *error)
+                                   struct hf_error *error)
 {
     struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
     struct hf_sys *sys = etcd->sys;
@@ -213,8 +213,8 @@ uint64_t hf_etcd_hash(uint64_t seed, const void *data, size_t size)
 }
 
 void hf_etcd_last_seen_put(struct hf_etcd *etcd, const char *area,
-                         struct hf_bytes key, struct hf_bytes value,
-                         uint64_t revision)
+                           struct hf_bytes key, struct hf_bytes value,
+                           uint64_t revision)
 {
     struct hf_etcd_commit *commit = &etcd->last_seen.memory.commit;
 
@@ -234,8 +234,8 @@ void hf_etcd_last_seen_put(struct hf_etcd *etcd, const char *area,
 }
 
 void hf_etcd_last_seen_txn(struct hf_etcd *etcd,
-                         const struct hf_store_request *request,
-                         uint64_t revision)
+                           const struct hf_store_request *request,
+                           uint64_t revision)
 {
     /* A commit to data that is in doubt must not replace the evidence. */
     if (!etcd->is_ready)
@@ -248,13 +248,13 @@ void hf_etcd_last_seen_txn(struct hf_etcd *etcd,
         for (size_t j = 0; j < count; j++) {
             if (actions[j].kind == HF_DO_PUT)
                 hf_etcd_last_seen_put(etcd, "kv/", actions[j].key,
-                                    actions[j].value, revision);
+                                      actions[j].value, revision);
         }
     }
 }
 
 void hf_etcd_last_seen_renewal(struct hf_etcd *etcd, hf_lease_id lease,
-                             uint64_t revision)
+                               uint64_t revision)
 {
     char name[17];
 
@@ -262,7 +262,7 @@ void hf_etcd_last_seen_renewal(struct hf_etcd *etcd, hf_lease_id lease,
         return;
     snprintf(name, sizeof(name), "%016llx", (unsigned long long)lease);
     hf_etcd_last_seen_put(etcd, "lease/", (struct hf_bytes){name, 16},
-                        (struct hf_bytes){0}, revision);
+                          (struct hf_bytes){0}, revision);
 }
 
 void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms)

@@ -48,7 +48,7 @@ struct hf_etcd_last_seen {
 /* Lock and read the state file, or create it. Errors: CONFIG (it is in use or
  * cannot be read or written), DAMAGED, NOMEM. */
 enum hf_err hf_etcd_last_seen_open(struct hf_etcd *etcd, const char *path,
-                                 struct hf_error *error);
+                                   struct hf_error *error);
 void hf_etcd_last_seen_close(struct hf_etcd *etcd);
 /* Write the state file now, and wait for the disk. A failure is a notice. */
 void hf_etcd_last_seen_save(struct hf_etcd *etcd);
@@ -57,14 +57,14 @@ struct hf_time hf_etcd_last_seen_tend(struct hf_etcd *etcd);
 
 /* The key `area` `key` was put at `revision`; its value begins with `value`. */
 void hf_etcd_last_seen_put(struct hf_etcd *etcd, const char *area,
-                         struct hf_bytes key, struct hf_bytes value,
-                         uint64_t revision);
+                           struct hf_bytes key, struct hf_bytes value,
+                           uint64_t revision);
 /* This transaction, whose branches have their answers, was committed. */
 void hf_etcd_last_seen_txn(struct hf_etcd *etcd,
-                         const struct hf_store_request *request,
-                         uint64_t revision);
+                           const struct hf_store_request *request,
+                           uint64_t revision);
 void hf_etcd_last_seen_renewal(struct hf_etcd *etcd, hf_lease_id lease,
-                             uint64_t revision);
+                               uint64_t revision);
 /* A lease with this TTL is in use. */
 void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms);
 /* A hash that is the same in every process. `seed` chains several. */

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The leases of this handle, and the etcd leases that serve as their backing leases. A
- * backing lease lives for a day and is kept alive, so that no time of etcd's counts; when
- * a lease is over, scan.c decides. Backing leases are granted ahead, and used again when
- * they are certainly empty.
+ * The leases of this handle, and the etcd leases that serve as their backing
+ * leases. A backing lease lives for a day and is kept alive, so that no time of
+ * etcd's counts; when a lease is over, scan.c decides. Backing leases are
+ * granted ahead, and used again when they are certainly empty.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -12,7 +12,8 @@
 
 enum {
     BACKING_TTL_S = 24 * 60 * 60,
-    BACKINGS_MOST = 256,  /* that are ready, when they were used up several times */
+    BACKINGS_MOST =
+        256, /* that are ready, when they were used up several times */
     BACKINGS_KEPT = 4096, /* more than these are left to lapse */
     KEPT_TOGETHER = 1000
 };
@@ -25,15 +26,18 @@ struct hf_etcd_lease *hf_etcd_lease_find(struct hf_etcd *etcd, hf_lease_id id)
     return hf_table_find(&etcd->leases, id);
 }
 
-/* ---- backing leases ---------------------------------------------------------------- */
+/* ---- backing leases
+ * ---------------------------------------------------------------- */
 
 static void add_backing(struct hf_etcd *etcd, hf_lease_id id)
 {
     if (etcd->backing_count == etcd->backing_room) {
-        size_t room = etcd->backing_room ? 2 * etcd->backing_room : HF_ETCD_BACKINGS_FIRST;
-        hf_lease_id *backings = room <= BACKINGS_KEPT
-                                ? realloc(etcd->backings, room * sizeof(*backings))
-                                : NULL;
+        size_t room = etcd->backing_room ? 2 * etcd->backing_room
+                                         : HF_ETCD_BACKINGS_FIRST;
+        hf_lease_id *backings =
+            room <= BACKINGS_KEPT
+                ? realloc(etcd->backings, room * sizeof(*backings))
+                : NULL;
 
         if (!backings)
             return;
@@ -46,8 +50,8 @@ static void add_backing(struct hf_etcd *etcd, hf_lease_id id)
 
 static void ask_for_backing(struct hf_etcd *etcd)
 {
-    struct hf_task *task =
-        hf_task_new(etcd, HF_TASK_BACKING, "/etcdserverpb.Lease/LeaseGrant", false);
+    struct hf_task *task = hf_task_new(etcd, HF_TASK_BACKING,
+                                       "/etcdserverpb.Lease/LeaseGrant", false);
     Hf__LeaseGrantRequest grant;
     uint64_t id = 0;
 
@@ -130,8 +134,9 @@ static void keep(struct keeping *keeping, hf_lease_id id)
     Hf__LeaseKeepAlive message;
 
     if (!keeping->task)
-        keeping->task = hf_task_new(keeping->etcd, HF_TASK_KEEP,
-                                  "/etcdserverpb.Lease/LeaseKeepAlive", false);
+        keeping->task =
+            hf_task_new(keeping->etcd, HF_TASK_KEEP,
+                        "/etcdserverpb.Lease/LeaseKeepAlive", false);
     if (!keeping->task)
         return;
     hf__lease_keep_alive__init(&message);
@@ -235,7 +240,8 @@ struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd)
         etcd->look_at = hf_time_add(etcd->now, LOOK_EVERY);
         look_for_unused(etcd);
     }
-    /* Only a scan tells which backing leases are in use. Its answer will wake us. */
+    /* Only a scan tells which backing leases are in use. Its answer will wake
+     * us. */
     if (!etcd->scanned_at.ns)
         return etcd->look_at;
     if (hf_time_reached(etcd->keep_at, etcd->now)) {

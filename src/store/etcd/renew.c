@@ -65,7 +65,8 @@ static const Hf__TxnResponse *child_of(const Hf__TxnResponse *answer,
 
 bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task)
 {
-    struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, task->request->lease);
+    struct hf_etcd_lease *lease =
+        hf_etcd_lease_find(etcd, task->request->lease);
 
     if (lease && lease->is_moving)
         return false;
@@ -293,7 +294,8 @@ void hf_etcd_show_answer(struct hf_etcd *etcd, struct hf_task *task)
 
 bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task)
 {
-    struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, task->request->lease);
+    struct hf_etcd_lease *lease =
+        hf_etcd_lease_find(etcd, task->request->lease);
 
     if (lease && (lease->is_moving || lease->flights))
         return false;
@@ -414,7 +416,8 @@ void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
             hf_etcd_see(etcd, task, answer->header);
     } else if (call->end != HF_RPC_ANSWERED ||
                call->status != HF_RPC_NOT_FOUND) {
-        /* Nobody uses the backing lease any more. Look soon whether keys are left. */
+        /* Nobody uses the backing lease any more. Look soon whether keys are
+         * left. */
         etcd->sweep_at = hf_time_min(etcd->sweep_at,
                                      hf_time_add(etcd->now, hf_span_ms(2000)));
         hf_task_fail(etcd, task, call);

@@ -3,8 +3,8 @@
  * Ends the leases of clients that are gone. Each arbiter reads the records of
  * all leases again and again. A record that did not change for the TTL, by the
  * clock of this arbiter alone, is deleted if it still has not changed, and only
- * then is the backing lease with the keys revoked. If an arbiter dies in between, another
- * one finds keys without a record.
+ * then is the backing lease with the keys revoked. If an arbiter dies in
+ * between, another one finds keys without a record.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -122,7 +122,8 @@ static bool read_all(struct hf_etcd *etcd, enum hf_task_kind kind)
 {
     struct hf_build build = {.etcd = etcd,
                              .left = 16 * (HF_BUILD_OP + strlen(etcd->prefix))};
-    struct hf_task *task = hf_task_new(etcd, kind, "/etcdserverpb.KV/Txn", false);
+    struct hf_task *task =
+        hf_task_new(etcd, kind, "/etcdserverpb.KV/Txn", false);
     void *memory = NULL;
     Hf__TxnRequest *txn;
     bool is_sent;
@@ -180,12 +181,13 @@ static bool has_lapsed(const struct hf_etcd *etcd,
 }
 
 static struct hf_task *end_soon(struct hf_etcd *etcd, struct hf_task *task,
-                               struct hf_etcd_mark *mark)
+                                struct hf_etcd_mark *mark)
 {
     if (!task) {
         task = hf_task_new(etcd, HF_TASK_END, "", false);
         if (task)
-            task->endings = calloc(HF_ETCD_TOGETHER_MAX, sizeof(*task->endings));
+            task->endings =
+                calloc(HF_ETCD_TOGETHER_MAX, sizeof(*task->endings));
         if (!task || !task->endings) {
             hf_task_free(task);
             return NULL;
@@ -240,7 +242,8 @@ static void judge_all(struct hf_etcd *etcd)
     while ((mark = hf_table_next(&etcd->marks, &at))) {
         if (mark->scan != etcd->scans && !mark->is_ending) {
             /* Its renewal was overdue, so it was probably not released but
-             * ended. Whoever did that may not have got to revoke the backing lease. */
+             * ended. Whoever did that may not have got to revoke the backing
+             * lease. */
             if (hf_time_since(etcd->now, mark->since).ns / 1000000 >
                 mark->ttl_ms / 2)
                 sweep_soon(etcd);
@@ -356,7 +359,8 @@ void hf_etcd_readers_answer(struct hf_etcd *etcd, struct hf_task *task)
     hf_task_free(task);
     if (!to)
         return;
-    task = hf_task_new(etcd, HF_TASK_COMPACT, "/etcdserverpb.KV/Compact", false);
+    task =
+        hf_task_new(etcd, HF_TASK_COMPACT, "/etcdserverpb.KV/Compact", false);
     if (!task)
         return;
     hf__compact_request__init(&message);

@@ -77,7 +77,7 @@ struct hf_time hf_etcd_space_tend(struct hf_etcd *etcd)
     etcd->space_at = hf_time_add(etcd->now, ASK_EVERY);
     hf__status_request__init(&message);
     task = hf_task_new(etcd, HF_TASK_SPACE, "/etcdserverpb.Maintenance/Status",
-                     false);
+                       false);
     if (task)
         (void)hf_task_once(etcd, task, &message.base);
     return etcd->space_at;

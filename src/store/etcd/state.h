@@ -10,8 +10,8 @@
 
 #include "store/etcd/etcd.h"
 #include "store/etcd/grpc.h"
-#include "store/etcd/table.h"
 #include "store/etcd/last_seen.h"
+#include "store/etcd/table.h"
 
 enum {
     /* etcd takes transactions of 128 operations and 1.5 MB by default. */
@@ -33,7 +33,7 @@ enum hf_task_kind {
     HF_TASK_RENEW,   /* many renewals at once */
     HF_TASK_END,     /* delete the records of leases that are over */
     HF_TASK_REVOKE,  /* revoke a backing lease */
-    HF_TASK_BACKING,     /* grant a backing lease */
+    HF_TASK_BACKING, /* grant a backing lease */
     HF_TASK_KEEP,    /* keep backing leases alive */
     HF_TASK_SCAN,    /* read all lease records */
     HF_TASK_SWEEP,   /* look for keys without a lease record */
@@ -53,7 +53,7 @@ struct hf_task {
     struct hf_rpc call; /* first */
     enum hf_task_kind kind;
     struct hf_store_request *request; /* NULL: none, or cancelled */
-    struct hf_task *next;              /* in a list */
+    struct hf_task *next;             /* in a list */
     struct hf_time since;
     void *memory;      /* what was read; goes to the request with the answer */
     uint64_t revision; /* of the answer; 0: it does not come from etcd */
@@ -71,7 +71,7 @@ struct hf_task {
     size_t branch_count;
     struct hf_etcd_use *uses; /* of leases */
     size_t use_count;
-    struct hf_task *members;         /* RENEW: the requests */
+    struct hf_task *members;        /* RENEW: the requests */
     struct hf_etcd_ending *endings; /* END: the leases */
     size_t ending_count;
 };
@@ -85,7 +85,8 @@ struct hf_task_list {
 
 /*
  * A lease that this handle has granted. Its id is that of an etcd lease, the
- * backing lease, times 65536, and the number of times that the backing lease was used before.
+ * backing lease, times 65536, and the number of times that the backing lease
+ * was used before.
  */
 struct hf_etcd_lease {
     hf_lease_id id;
@@ -150,7 +151,7 @@ struct hf_etcd_member {
 struct hf_etcd_seal {
     char failed[HF_ETCD_FAILED_SIZE]; /* "": it is not */
     uint32_t last_seen; /* the last open epoch that the sealing handle saw */
-    int64_t ttl_ms;   /* the longest TTL that it knew of */
+    int64_t ttl_ms;     /* the longest TTL that it knew of */
 };
 
 /* One round of the questions of cluster.c. */
@@ -169,7 +170,7 @@ struct hf_etcd_round {
         HF_STEP_AGREE
     } step;
     struct hf_task *task; /* the question that is on its way */
-    struct hf_time at;  /* NONE: begin the next round; AGREE: stop waiting */
+    struct hf_time at;    /* NONE: begin the next round; AGREE: stop waiting */
     struct hf_time heartbeat_at;
     bool needs_login;
     uint64_t passed_on; /* the connection of the last good round */
@@ -242,8 +243,8 @@ struct hf_etcd {
     size_t backings_asked;
     size_t backing_goal;        /* how many to have ready */
     struct hf_time backings_at; /* not before: etcd gave none */
-    struct hf_time look_at; /* look for unused leases */
-    struct hf_time keep_at; /* keep the backing leases alive */
+    struct hf_time look_at;     /* look for unused leases */
+    struct hf_time keep_at;     /* keep the backing leases alive */
 
     /* scan.c */
     struct hf_table marks;
@@ -272,10 +273,10 @@ struct hf_etcd {
 /* ---- etcd.c: requests ---------------------------------------------------- */
 
 struct hf_task *hf_task_new(struct hf_etcd *etcd, enum hf_task_kind kind,
-                          const char *path, bool is_stream);
+                            const char *path, bool is_stream);
 /* Make it ready for another call. */
-void hf_task_reset(struct hf_task *task, enum hf_task_kind kind, const char *path,
-                  bool is_stream);
+void hf_task_reset(struct hf_task *task, enum hf_task_kind kind,
+                   const char *path, bool is_stream);
 void hf_task_free(struct hf_task *task);
 void hf_task_append(struct hf_task_list *list, struct hf_task *task);
 struct hf_task *hf_task_take(struct hf_task_list *list);
@@ -284,19 +285,20 @@ void hf_task_send(struct hf_etcd *etcd, struct hf_task *task);
 /* Start the request from the beginning; nothing was executed. */
 void hf_task_again(struct hf_etcd *etcd, struct hf_task *task);
 /* Is the store still the one that the request expects? */
-bool hf_task_is_expected(const struct hf_etcd *etcd, const struct hf_task *task);
+bool hf_task_is_expected(const struct hf_etcd *etcd,
+                         const struct hf_task *task);
 /* Send a message and let it be the only one. False: no memory. */
 bool hf_task_once(struct hf_etcd *etcd, struct hf_task *task,
-                 const ProtobufCMessage *message);
+                  const ProtobufCMessage *message);
 /* Hand the request to the user. Frees nothing; the task is in a list then. */
 void hf_task_answer(struct hf_etcd *etcd, struct hf_task *task,
-                   enum hf_outcome outcome);
+                    enum hf_outcome outcome);
 /* REFUSED, or COMMITTED if `refusal` is NOT. */
 void hf_task_refuse(struct hf_etcd *etcd, struct hf_task *task,
-                   enum hf_refusal refusal);
+                    enum hf_refusal refusal);
 /* The call has failed: FAILED or UNKNOWN, as its end says. */
 void hf_task_fail(struct hf_etcd *etcd, struct hf_task *task,
-                 const struct hf_rpc *call);
+                  const struct hf_rpc *call);
 /* This is the revision of the answer to `ask`. */
 void hf_etcd_see(struct hf_etcd *etcd, struct hf_task *task,
                  const Hf__Header *header);
@@ -377,7 +379,8 @@ const Hf__KeyValue *hf_etcd_identity_in(const Hf__TxnResponse *answer);
 bool hf_etcd_record(const struct hf_etcd *etcd, const Hf__KeyValue *from,
                     struct hf_record *to);
 
-/* ---- lease.c: the leases of this handle, and their backing leases ------------------ */
+/* ---- lease.c: the leases of this handle, and their backing leases
+ * ------------------ */
 
 struct hf_etcd_lease *hf_etcd_lease_find(struct hf_etcd *etcd, hf_lease_id id);
 /* Answer a GRANT, or return false: there is no backing lease yet. */
@@ -415,8 +418,8 @@ void hf_etcd_end_send(struct hf_etcd *etcd, struct hf_task *task);
 void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task);
 /* Answer a LEASE_REVOKE, or send it. False: it has to wait. */
 bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task);
-/* Revoke the backing lease of a lease that has no record any more; `ask` has the request
- * that wants it, or is NULL. */
+/* Revoke the backing lease of a lease that has no record any more; `ask` has
+ * the request that wants it, or is NULL. */
 void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
                          struct hf_task *task);
 void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task);
@@ -456,7 +459,8 @@ void hf_etcd_doubt(struct hf_etcd *etcd);
 /* Do what is due, and return when to call this again. */
 struct hf_time hf_etcd_round_tend(struct hf_etcd *etcd);
 
-/* ---- compare_members.c: do the members have the same data? ------------------------- */
+/* ---- compare_members.c: do the members have the same data?
+ * ------------------------- */
 
 void hf_etcd_agree_start(struct hf_etcd *etcd);
 struct hf_time hf_etcd_agree_tend(struct hf_etcd *etcd);

@@ -5,7 +5,8 @@
 
 enum { ROOM_MIN = 16 };
 
-/* Ids of backing leases are random in their high bits and small in their low ones. */
+/* Ids of backing leases are random in their high bits and small in their low
+ * ones. */
 static size_t home(const struct hf_table *table, uint64_t id)
 {
     return (size_t)((id * UINT64_C(0x9e3779b97f4a7c15)) >> 32) &

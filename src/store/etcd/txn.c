@@ -137,7 +137,8 @@ static void add_reads(struct plan *plan, Hf__Op **ops, size_t *count,
 
 /* ---- puts on leases ------------------------------------------------------ */
 
-/* The value, and a last line that says which use of the backing lease this is. */
+/* The value, and a last line that says which use of the backing lease this is.
+ */
 static ProtobufCBinaryData value_of(struct plan *plan,
                                     const struct hf_action *action)
 {
@@ -191,8 +192,8 @@ static void add_lease(struct plan *plan, Hf__TxnRequest *txn, hf_lease_id id,
                 HF__COMPARE_RESULT__COMPARE_GREATER, 0);
     if (lease)
         return;
-    /* Tell the handle that has granted it: its backing lease has more than that handle
-     * knows of. */
+    /* Tell the handle that has granted it: its backing lease has more than that
+     * handle knows of. */
     snprintf(name, sizeof(name), "%016llx/%zu", (unsigned long long)id, branch);
     txn->success[txn->n_success++] = hf_build_put(
         build,

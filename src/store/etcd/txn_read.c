@@ -11,8 +11,9 @@
 static const Hf__TxnResponse *txn_at(const Hf__TxnResponse *answer,
                                      size_t endpoint)
 {
-    const Hf__OpResponse *response =
-        answer && endpoint < answer->n_responses ? answer->responses[endpoint] : NULL;
+    const Hf__OpResponse *response = answer && endpoint < answer->n_responses
+                                         ? answer->responses[endpoint]
+                                         : NULL;
 
     return response && response->is_case == HF__OP_RESPONSE__IS_TXN
                ? response->txn
@@ -31,7 +32,8 @@ const Hf__TxnResponse *hf_etcd_branch_of(const struct hf_task *task,
 }
 
 /* Is everything there that we are going to look at? */
-static bool is_complete(const struct hf_task *task, const Hf__TxnResponse *answer)
+static bool is_complete(const struct hf_task *task,
+                        const Hf__TxnResponse *answer)
 {
     if (!answer->header || (task->is_flat && !answer->n_responses))
         return false;
@@ -228,8 +230,8 @@ static void probed(struct hf_etcd *etcd, struct hf_task *task)
         hf_task_again(etcd, task);
     else
         hf_task_refuse(etcd, task,
-                      probe == HF_PROBE_REFUSE ? HF_REFUSED_LEASE
-                                               : HF_REFUSED_NOT);
+                       probe == HF_PROBE_REFUSE ? HF_REFUSED_LEASE
+                                                : HF_REFUSED_NOT);
 }
 
 /* The transaction has raised the epoch if one of its writes was executed. */

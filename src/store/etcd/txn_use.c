@@ -3,7 +3,8 @@
  * What a transaction means for the leases that this handle has granted. The
  * first transaction that puts a key on a lease also creates the record of the
  * lease, and the one that deletes its last key deletes the record. So the whole
- * life of a lease costs two transactions, and its backing lease is as good as new.
+ * life of a lease costs two transactions, and its backing lease is as good as
+ * new.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +19,8 @@ struct side {
     bool is_otherwise;
 };
 
-static struct side side_of(const struct hf_store_request *request, size_t endpoint)
+static struct side side_of(const struct hf_store_request *request,
+                           size_t endpoint)
 {
     const struct hf_branch *branch = &request->branches[endpoint / 2];
     bool is_otherwise = endpoint % 2;
@@ -29,7 +31,8 @@ static struct side side_of(const struct hf_store_request *request, size_t endpoi
                          endpoint / 2, is_otherwise};
 }
 
-static struct hf_etcd_use *find_use(const struct hf_task *task, hf_lease_id lease)
+static struct hf_etcd_use *find_use(const struct hf_task *task,
+                                    hf_lease_id lease)
 {
     for (size_t i = 0; i < task->use_count; i++) {
         if (task->uses[i].lease == lease)
@@ -184,13 +187,15 @@ static bool was_executed(const struct hf_task *task,
 }
 
 /* Did the child transaction delete the record? */
-static bool has_closed(const struct hf_task *task, const Hf__TxnResponse *answer,
+static bool has_closed(const struct hf_task *task,
+                       const Hf__TxnResponse *answer,
                        const struct hf_etcd_use *use)
 {
     const Hf__TxnResponse *branch =
         hf_etcd_branch_of(task, answer, use->branch, true);
-    const Hf__OpResponse *child =
-        use->endpoint < branch->n_responses ? branch->responses[use->endpoint] : NULL;
+    const Hf__OpResponse *child = use->endpoint < branch->n_responses
+                                      ? branch->responses[use->endpoint]
+                                      : NULL;
 
     return child && child->is_case == HF__OP_RESPONSE__IS_TXN &&
            child->txn->succeeded;

@@ -260,8 +260,8 @@ static bool tell(struct hf_etcd *etcd, const struct feed *feed, size_t start,
     }
     if (!changes) {
         hf_task_fail(etcd, task,
-                    &(struct hf_rpc){.end = HF_RPC_UNSENT,
-                                     .why = "no memory for changes"});
+                     &(struct hf_rpc){.end = HF_RPC_UNSENT,
+                                      .why = "no memory for changes"});
         return true;
     }
     hf_task_refuse(etcd, task, HF_REFUSED_NOT);
@@ -320,8 +320,8 @@ static bool add_change(struct feed *feed, const struct hf_change *change)
 
 /*
  * etcd does not say why a key was deleted. But a lease ends by the deletion of
- * its record, and then all keys of the backing lease go together. So a key whose lease
- * had no record any more was deleted with its lease.
+ * its record, and then all keys of the backing lease go together. So a key
+ * whose lease had no record any more was deleted with its lease.
  */
 static bool is_by_lease(const struct hf_feeds *feeds,
                         const struct hf_change *change)
@@ -459,8 +459,8 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
     const Hf__WatchResponse *answer;
     void *memory = NULL;
 
-    while ((answer = hf_etcd_unpack(&task->call, &hf__watch_response__descriptor,
-                                    &memory))) {
+    while ((answer = hf_etcd_unpack(
+                &task->call, &hf__watch_response__descriptor, &memory))) {
         take_answer(etcd, answer);
         hf_etcd_free(&memory);
     }

@@ -169,7 +169,7 @@ static bool is_local(uint64_t type)
 #define HF_FS(name, magic, verdict)                                            \
     if (type == UINT64_C(magic))                                               \
         return verdict;
-#include "store/sqlite/fs.def"
+#include "base/filesystems.def"
 #undef HF_FS
     return false;
 }

@@ -16,7 +16,7 @@ static const struct {
     enum verdict verdict;
 } file_systems[] = {
 #define HF_FS(name, magic, verdict) {name, magic, verdict},
-#include "store/sqlite/fs.def"
+#include "base/filesystems.def"
 #undef HF_FS
 };
 

@@ -14,8 +14,8 @@
 #ifndef HF_SIM_STORE_SIM_H
 #define HF_SIM_STORE_SIM_H
 
-#include "tests/sim/store/clock.h"
 #include "store/store.h"
+#include "tests/sim/store/clock.h"
 
 /*
  * Probabilities are in 1/65536 for each request; 0 is never. The contract of a

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/refusals.h"
+#include "api/refusals.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -29,7 +29,8 @@ static uint64_t last_of(const struct hf_refusals_row *row)
     return is_valid ? row->last_ms : 0;
 }
 
-static struct hf_refusals_row *row_of(struct hf_refusals_set *set, const char *key)
+static struct hf_refusals_row *row_of(struct hf_refusals_set *set,
+                                      const char *key)
 {
     struct hf_refusals_row *oldest = set->rows;
 
@@ -46,7 +47,8 @@ static struct hf_refusals_row *row_of(struct hf_refusals_set *set, const char *k
     return oldest;
 }
 
-void hf_refusals_add(struct hf_refusals_set *set, const char *key, struct hf_wall now)
+void hf_refusals_add(struct hf_refusals_set *set, const char *key,
+                     struct hf_wall now)
 {
     struct hf_refusals_row *row = row_of(set, key);
     uint64_t hour = ms_of(now) / HOUR_MS;
@@ -70,11 +72,12 @@ static uint32_t count_since(const struct hf_refusals_row *row, uint64_t from_ms)
     return sum < UINT32_MAX ? (uint32_t)sum : UINT32_MAX;
 }
 
-enum hf_err hf_refusals_list(const struct hf_refusals_set *set, struct hf_wall now,
-                          struct hf_request *list)
+enum hf_err hf_refusals_list(const struct hf_refusals_set *set,
+                             struct hf_wall now, struct hf_request *list)
 {
-    uint64_t from_ms =
-        ms_of(now) > list->refused_ms ? ms_of(now) - list->refused_ms : 0;
+    uint64_t from_ms = ms_of(now) > list->in.list.refused_ms
+                           ? ms_of(now) - list->in.list.refused_ms
+                           : 0;
 
     for (size_t i = 0; i < HF_REFUSALS_WAYS; i++) {
         const struct hf_refusals_row *row = &set->rows[i];
@@ -83,16 +86,18 @@ enum hf_err hf_refusals_list(const struct hf_refusals_set *set, struct hf_wall n
         if (last_of(row) <= from_ms ||
             strncmp(row->key, list->key, strlen(list->key)) != 0)
             continue;
-        infos = realloc(list->infos, (list->info_count + 1) * sizeof(*infos));
+        infos = realloc(list->out.records.infos,
+                        (list->out.records.info_count + 1) * sizeof(*infos));
         if (!infos)
             return HF_ERR_NOMEM;
-        list->infos = infos;
-        infos[list->info_count] = (struct hf_hold_info){
+        list->out.records.infos = infos;
+        infos[list->out.records.info_count] = (struct hf_hold_info){
             .kind = HF_WAITER,
             .refused = count_since(row, from_ms),
             .who.since_wall_ms = (int64_t)row->last_ms,
         };
-        memcpy(infos[list->info_count++].key, row->key, HF_KEY_SIZE);
+        memcpy(infos[list->out.records.info_count++].key, row->key,
+               HF_KEY_SIZE);
     }
     return HF_ERR_OK;
 }
