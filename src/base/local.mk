@@ -15,6 +15,8 @@ src_base_libhf_base_a_SOURCES = \
 	src/base/field.h \
 	src/base/field_decode.c \
 	src/base/filesystems.def \
+	src/base/hash_table.c \
+	src/base/hash_table.h \
 	src/base/hex.c \
 	src/base/hex.h \
 	src/base/json.c \

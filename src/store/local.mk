@@ -101,8 +101,6 @@ src_store_libhf_etcd_a_SOURCES = \
 	src/store/etcd/seal.c \
 	src/store/etcd/space.c \
 	src/store/etcd/state.h \
-	src/store/etcd/table.c \
-	src/store/etcd/table.h \
 	src/store/etcd/txn.c \
 	src/store/etcd/txn_read.c \
 	src/store/etcd/txn_use.c \

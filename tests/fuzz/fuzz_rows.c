@@ -208,7 +208,9 @@ static void look(struct bed *bed, enum hf_request_kind kind, const char *key)
 
     snprintf(request.key, sizeof(request.key), "%s", key);
     ask(bed, &request);
-    for (size_t i = 0; i < request.out.records.info_count; i++)
+    for (size_t i = 0; (kind == HF_REQUEST_LIST || kind == HF_REQUEST_SHOW) &&
+                       i < request.out.records.info_count;
+         i++)
         must(!hf_key_check(request.out.records.infos[i].key, NULL));
     for (size_t i = 0; i < request.out.watch.event_count; i++)
         must(!hf_key_check(request.out.watch.events[i].info.key, NULL));

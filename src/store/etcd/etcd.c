@@ -19,7 +19,7 @@ static struct hf_etcd *etcd_of(struct hf_store *store)
     return (struct hf_etcd *)store;
 }
 
-/* ---- asks ---------------------------------------------------------------- */
+/* ---- tasks --------------------------------------------------------------- */
 
 void hf_task_reset(struct hf_task *task, enum hf_task_kind kind,
                    const char *path, bool is_stream)
@@ -450,7 +450,7 @@ static struct hf_store_request *next(struct hf_store *store, struct hf_time now)
         work(etcd);
         if (etcd->answered.first)
             continue;
-        /* A call is the first member of its ask. */
+        /* A call is the first member of its task. */
         task = (struct hf_task *)hf_grpc_next(etcd->grpc, now);
         if (task)
             take_answer(etcd, task);

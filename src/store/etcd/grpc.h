@@ -19,9 +19,9 @@ struct hf_grpc *hf_grpc_new(const struct hf_endpoints *endpoints,
 /* How many addresses there are. */
 size_t hf_grpc_endpoint_count(const struct hf_grpc *grpc);
 /*
- * A second handle, for address number `place` alone, with the same TLS settings
- * and token. The descriptor of `grpc` is readable for it, too. Close it before
- * `grpc`. NULL: as above.
+ * A second handle, for address number `endpoint` alone, with the same TLS
+ * settings and token. The descriptor of `grpc` is readable for it, too. Close
+ * it before `grpc`. NULL: as above.
  */
 struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t endpoint);
 /* Calls that are not over are forgotten. */

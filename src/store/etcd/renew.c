@@ -51,11 +51,11 @@ static const Hf__TxnResponse *answer_of(struct hf_task *task)
 }
 
 static const Hf__TxnResponse *child_of(const Hf__TxnResponse *answer,
-                                       size_t endpoint)
+                                       size_t index)
 {
     static const Hf__TxnResponse none = HF__TXN_RESPONSE__INIT;
     const Hf__OpResponse *child =
-        endpoint < answer->n_responses ? answer->responses[endpoint] : NULL;
+        index < answer->n_responses ? answer->responses[index] : NULL;
 
     return child && child->is_case == HF__OP_RESPONSE__IS_TXN ? child->txn
                                                               : &none;
@@ -211,7 +211,7 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
     const Hf__TxnResponse *answer = answer_of(task);
     struct hf_task *next;
-    size_t endpoint = 0;
+    size_t index = 0;
 
     etcd->is_renewing = false;
     if (answer) {
@@ -223,7 +223,7 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
         next = member->next;
         member->revision = task->revision;
         if (answer && answer->succeeded)
-            renewed(etcd, member, child_of(answer, endpoint++));
+            renewed(etcd, member, child_of(answer, index++));
         else if (answer || task->call.end == HF_RPC_UNSENT)
             hf_task_again(etcd, member);
         else

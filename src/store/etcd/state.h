@@ -8,10 +8,10 @@
 
 #include <etcd.pb-c.h>
 
+#include "base/hash_table.h"
 #include "store/etcd/etcd.h"
 #include "store/etcd/grpc.h"
 #include "store/etcd/last_seen.h"
-#include "store/etcd/table.h"
 
 enum {
     /* etcd takes transactions of 128 operations and 1.5 MB by default. */
@@ -47,7 +47,7 @@ enum hf_task_kind {
 
 /*
  * One call to etcd, or one request of the user, which may wait for a call. For
- * an outstanding request, `link` points to its ask.
+ * an outstanding request, `link` points to its task.
  */
 struct hf_task {
     struct hf_rpc call; /* first */
@@ -121,7 +121,7 @@ struct hf_etcd_use {
         HF_USE_OPEN, /* the same, and creates its record */
         HF_USE_CLOSE /* deletes its last keys, and its record */
     } kind;
-    size_t endpoint; /* CLOSE: where the answer says whether it did */
+    size_t index; /* CLOSE: where the answer says whether it did */
 };
 
 /* What the records of all leases look like from here, see scan.c. */
@@ -299,7 +299,7 @@ void hf_task_refuse(struct hf_etcd *etcd, struct hf_task *task,
 /* The call has failed: FAILED or UNKNOWN, as its end says. */
 void hf_task_fail(struct hf_etcd *etcd, struct hf_task *task,
                   const struct hf_rpc *call);
-/* This is the revision of the answer to `ask`. */
+/* This is the revision of the answer to `task`. */
 void hf_etcd_see(struct hf_etcd *etcd, struct hf_task *task,
                  const Hf__Header *header);
 
@@ -348,7 +348,7 @@ enum { HF_BUILD_OP = 512 };
 
 /* False: it has to wait for another transaction of the same lease. */
 bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_task *task);
-/* Read the identity and the revision, and go on as ask->probe says. */
+/* Read the identity and the revision, and go on as task->probe says. */
 void hf_etcd_probe(struct hf_etcd *etcd, struct hf_task *task,
                    enum hf_task_probe probe);
 
@@ -370,9 +370,9 @@ void hf_etcd_txn_answer(struct hf_etcd *etcd, struct hf_task *task);
 const Hf__TxnResponse *hf_etcd_branch_of(const struct hf_task *task,
                                          const Hf__TxnResponse *answer,
                                          size_t branch, bool is_last);
-/* The answer to operation `place`; NULL if that is not a read. */
+/* The answer to operation `index`; NULL if that is not a read. */
 const Hf__RangeResponse *hf_etcd_range_at(const Hf__TxnResponse *answer,
-                                          size_t endpoint);
+                                          size_t index);
 /* The record of the store, where a transaction has read it last; or NULL. */
 const Hf__KeyValue *hf_etcd_identity_in(const Hf__TxnResponse *answer);
 /* A record as the user knows it. False: it is none of the user's. */
@@ -412,13 +412,13 @@ void hf_etcd_renew_send(struct hf_etcd *etcd);
 void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task);
 void hf_etcd_show_send(struct hf_etcd *etcd, struct hf_task *task);
 void hf_etcd_show_answer(struct hf_etcd *etcd, struct hf_task *task);
-/* End leases whose records are still as in ask->endings; for the request of
- * this ask, if it has one. */
+/* End leases whose records are still as in task->endings; for the request of
+ * this task, if it has one. */
 void hf_etcd_end_send(struct hf_etcd *etcd, struct hf_task *task);
 void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task);
 /* Answer a LEASE_REVOKE, or send it. False: it has to wait. */
 bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task);
-/* Revoke the backing lease of a lease that has no record any more; `ask` has
+/* Revoke the backing lease of a lease that has no record any more; `task` has
  * the request that wants it, or is NULL. */
 void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
                          struct hf_task *task);

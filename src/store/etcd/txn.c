@@ -310,7 +310,7 @@ static void add_writes(struct plan *plan, Hf__Op **ops, size_t *count,
         if (use->kind != HF_USE_CLOSE || use->branch != branch ||
             use->is_otherwise != is_otherwise)
             continue;
-        use->endpoint = *count;
+        use->index = *count;
         ops[(*count)++] = close_lease(plan, use->lease);
     }
     if (writes && plan->task->request->branch_count == 1 && raises_epoch(plan))

@@ -9,11 +9,10 @@
 /* ---- the form of the answer ---------------------------------------------- */
 
 static const Hf__TxnResponse *txn_at(const Hf__TxnResponse *answer,
-                                     size_t endpoint)
+                                     size_t index)
 {
-    const Hf__OpResponse *response = answer && endpoint < answer->n_responses
-                                         ? answer->responses[endpoint]
-                                         : NULL;
+    const Hf__OpResponse *response =
+        answer && index < answer->n_responses ? answer->responses[index] : NULL;
 
     return response && response->is_case == HF__OP_RESPONSE__IS_TXN
                ? response->txn
@@ -47,10 +46,10 @@ static bool is_complete(const struct hf_task *task,
 }
 
 const Hf__RangeResponse *hf_etcd_range_at(const Hf__TxnResponse *answer,
-                                          size_t endpoint)
+                                          size_t index)
 {
     const Hf__OpResponse *response =
-        endpoint < answer->n_responses ? answer->responses[endpoint] : NULL;
+        index < answer->n_responses ? answer->responses[index] : NULL;
 
     return response && response->is_case == HF__OP_RESPONSE__IS_RANGE
                ? response->range

@@ -19,16 +19,15 @@ struct side {
     bool is_otherwise;
 };
 
-static struct side side_of(const struct hf_store_request *request,
-                           size_t endpoint)
+static struct side side_of(const struct hf_store_request *request, size_t index)
 {
-    const struct hf_branch *branch = &request->branches[endpoint / 2];
-    bool is_otherwise = endpoint % 2;
+    const struct hf_branch *branch = &request->branches[index / 2];
+    bool is_otherwise = index % 2;
 
     return (struct side){is_otherwise ? branch->otherwise : branch->then,
                          is_otherwise ? branch->otherwise_count
                                       : branch->then_count,
-                         endpoint / 2, is_otherwise};
+                         index / 2, is_otherwise};
 }
 
 static struct hf_etcd_use *find_use(const struct hf_task *task,
@@ -193,9 +192,8 @@ static bool has_closed(const struct hf_task *task,
 {
     const Hf__TxnResponse *branch =
         hf_etcd_branch_of(task, answer, use->branch, true);
-    const Hf__OpResponse *child = use->endpoint < branch->n_responses
-                                      ? branch->responses[use->endpoint]
-                                      : NULL;
+    const Hf__OpResponse *child =
+        use->index < branch->n_responses ? branch->responses[use->index] : NULL;
 
     return child && child->is_case == HF__OP_RESPONSE__IS_TXN &&
            child->txn->succeeded;

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* A hash table from numbers to pointers, for lease ids and hashes of keys. It
  * owns nothing that it points to. */
-#ifndef HF_STORE_ETCD_TABLE_H
-#define HF_STORE_ETCD_TABLE_H
+#ifndef HF_BASE_HASH_TABLE_H
+#define HF_BASE_HASH_TABLE_H
 
 #include <stdbool.h>
 #include <stddef.h>

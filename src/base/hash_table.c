@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "store/etcd/table.h"
+#include "base/hash_table.h"
 
 #include <stdlib.h>
 
