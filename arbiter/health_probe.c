@@ -83,7 +83,7 @@ bool arbiter_probe_answered(struct arbiter *arbiter,
 
     if (request != &probe->request)
         return false;
-    if (request->out.maps.count) {
+    if (request->kind == HF_REQUEST_MAP_SHOW && request->out.maps.count) {
         note_map(shard, &request->out.maps.items->record);
         hf_request_clear(&probe->request);
         ask(arbiter, shard, HF_REQUEST_EPOCH_SHOW);

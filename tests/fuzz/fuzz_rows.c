@@ -212,7 +212,8 @@ static void look(struct bed *bed, enum hf_request_kind kind, const char *key)
                        i < request.out.records.info_count;
          i++)
         must(!hf_key_check(request.out.records.infos[i].key, NULL));
-    for (size_t i = 0; i < request.out.watch.event_count; i++)
+    for (size_t i = 0;
+         kind == HF_REQUEST_WATCH && i < request.out.watch.event_count; i++)
         must(!hf_key_check(request.out.watch.events[i].info.key, NULL));
     hf_request_clear(&request);
 }
