@@ -162,7 +162,7 @@ bool arbiter_is_full(struct arbiter *arbiter, struct hf_exchange *exchange)
     if (arbiter->work_count + !exchange->work <= arbiter->work_max)
         return false;
     arbiter->metrics.full++;
-    refuse(arbiter, exchange, 503, HF_ERR_UNAVAILABLE,
+    refuse(arbiter, exchange, 503, HF_ERR_OVERLOADED,
            "the arbiter is overloaded and takes no new locks; try again later");
     return true;
 }

@@ -140,9 +140,10 @@ void hf_exchange_refuse(struct hf_conn *conn, int status, const char *why,
         {"Content-Type", "application/problem+json"},
         {"Retry-After", "1"},
         {0}};
-    const char *code = hf_err_name(status == 403  ? HF_ERR_DENIED
-                                   : status < 500 ? HF_ERR_USAGE
-                                                  : HF_ERR_UNAVAILABLE);
+    const char *code = hf_err_name(status == 403   ? HF_ERR_DENIED
+                                   : status < 500  ? HF_ERR_USAGE
+                                   : status == 503 ? HF_ERR_OVERLOADED
+                                                   : HF_ERR_UNAVAILABLE);
     struct hf_buf body;
     struct hf_json json;
 

@@ -297,7 +297,8 @@ static void choose(struct run *run, const struct hf_request *list)
 /* What a waiter in the queue of a key would sit out. */
 static bool sits_out(struct run *run, const struct hf_error *error)
 {
-    if ((error->code != HF_ERR_UNAVAILABLE && error->code != HF_ERR_FROZEN) ||
+    if ((error->code != HF_ERR_UNAVAILABLE &&
+         error->code != HF_ERR_OVERLOADED && error->code != HF_ERR_FROZEN) ||
         !may_wait(run))
         return false;
     pause_looking(run);

@@ -27,6 +27,7 @@ static int status_of(enum hf_err code)
         return 429;
     case HF_ERR_UNAVAILABLE:
     case HF_ERR_SEALED:
+    case HF_ERR_OVERLOADED:
     case HF_ERR_NOMEM:
     case HF_ERR_NOSPACE:
     case HF_ERR_DAMAGED:
