@@ -80,7 +80,7 @@ static void those_who_matter_least_make_room(void **state)
     net_lab_quiet(lab);
     assert_string_equal(
         net_lab_received(fds[2], text),
-        REFUSED("503", "unavailable", "too many clients are waiting") "|end");
+        REFUSED("503", "overloaded", "too many clients are waiting") "|end");
     assert_true(is_open(fds[0]) && is_open(fds[1]) && is_open(fds[3]));
     lab->now = hf_time_add(lab->now, hf_span_ms(1000));
     fds[2] = net_lab_connect(lab);
