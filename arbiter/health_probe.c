@@ -119,6 +119,8 @@ static bool is_ready(const struct arbiter *arbiter,
                      const struct arbiter_shard *shard, struct hf_error *why)
 {
     const struct arbiter_probe *probe = &shard->probe;
+    const struct hf_store_status *status =
+        hf_service_store(shard->service)->traits.status;
 
     if (arbiter->is_draining)
         (void)hf_error_set(why, HF_ERR_UNAVAILABLE, "the arbiter is stopping");
@@ -144,6 +146,8 @@ static bool is_ready(const struct arbiter *arbiter,
                            "the store is sealed until its epoch is advanced");
     else if (probe->mismatch.code)
         *why = probe->mismatch;
+    else if (status && status->no_grants[0])
+        (void)hf_error_set(why, HF_ERR_UNAVAILABLE, "%s", status->no_grants);
     else
         return true;
     return false;

@@ -19,6 +19,8 @@ static bool is_write(const struct hf_action *action)
         return true;
     case HF_DO_GET:
     case HF_DO_LIST:
+    case HF_DO_RANGE:
+    case HF_DO_COUNT:
         return false;
     }
     return false;
@@ -46,10 +48,9 @@ static enum hf_err check_condition(const struct hf_condition *condition,
 static enum hf_err check_action(const struct hf_action *action,
                                 struct hf_error *error)
 {
-    bool prefix =
-        action->kind == HF_DO_DELETE_PREFIX || action->kind == HF_DO_LIST;
+    bool prefix = hf_action_has_prefix(action);
 
-    if ((unsigned int)action->kind > HF_DO_LIST)
+    if ((unsigned int)action->kind > HF_DO_COUNT)
         return wrong(error, "unknown kind of action");
     if (is_missing(action->key) || (!action->key.size && !prefix))
         return wrong(error, "an action without a key");
@@ -59,7 +60,11 @@ static enum hf_err check_action(const struct hf_action *action,
         (is_missing(action->value) ||
          action->value.size > HF_STORE_VALUE_BYTES_MAX))
         return wrong(error, "the value is missing or too long");
-    if (action->kind == HF_DO_LIST &&
+    if (action->kind == HF_DO_RANGE &&
+        (is_missing(action->value) ||
+         action->value.size > HF_STORE_KEY_BYTES_MAX))
+        return wrong(error, "the start of a range is missing or too long");
+    if ((action->kind == HF_DO_LIST || action->kind == HF_DO_RANGE) &&
         (action->limit < 1 || action->limit > HF_STORE_LIST_MAX))
         return wrong(error, "the limit of a list is out of range");
     return HF_ERR_OK;
@@ -264,4 +269,12 @@ void hf_store_answer_reset(struct hf_store_request *request)
         request->phase = HF_PHASE_NOTHING_STARTED;
         request->left = (struct hf_lease_left){.wall_ms = 0};
     }
+}
+
+int hf_bytes_compare(struct hf_bytes a, struct hf_bytes b)
+{
+    size_t size = a.size < b.size ? a.size : b.size;
+    int order = size ? memcmp(a.data, b.data, size) : 0;
+
+    return order ? order : (a.size > b.size) - (a.size < b.size);
 }

@@ -23,4 +23,7 @@ void hf_store_answer_reset(struct hf_store_request *request);
 /* Does any side of any branch of the transaction have a put or a delete? */
 bool hf_store_txn_writes(const struct hf_store_request *request);
 
+/* The order of keys, as memcmp(3) reports it. */
+int hf_bytes_compare(struct hf_bytes a, struct hf_bytes b);
+
 #endif

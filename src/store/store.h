@@ -138,20 +138,37 @@ enum hf_action_kind {
     HF_DO_DELETE,        /* delete `key`; not an error if it does not exist */
     HF_DO_DELETE_PREFIX, /* delete every key that begins with `key` */
     HF_DO_GET,           /* read `key` */
-    HF_DO_LIST /* read at most `limit` of the keys that begin with `key`, in the
-                  order of their creation; keys created by the same revision are
-                  in byte order. `count` is the number of all such keys */
+    HF_DO_LIST,  /* read at most `limit` of the keys that begin with `key`, in
+                   the  order of their creation; keys created by the same revision
+                   are  in byte order. `count` is the number of all such keys. The
+                   store may read them all to find the oldest, so this is for
+                   queues */
+    HF_DO_RANGE, /* read at most `limit` of the keys that begin with `key` and
+                    are greater than `value`, in byte order. `count` is above
+                    the number of records if there are more */
+    HF_DO_COUNT  /* only count the keys that begin with `key` */
 };
 
 struct hf_action {
     enum hf_action_kind kind;
     struct hf_bytes key;
-    struct hf_bytes value; /* PUT; may be empty */
+    struct hf_bytes value; /* PUT, RANGE; may be empty */
     hf_lease_id lease;     /* PUT: the lease that the key is attached to from
                               now on, or 0. Any lease that the store knows,
                               whichever handle granted it */
-    uint32_t limit;        /* LIST: 1 to HF_STORE_LIST_MAX */
+    uint32_t limit;        /* LIST, RANGE: 1 to HF_STORE_LIST_MAX */
 };
+
+static inline bool hf_action_reads(const struct hf_action *action)
+{
+    return action->kind >= HF_DO_GET;
+}
+
+/* Is its `key` a prefix? */
+static inline bool hf_action_has_prefix(const struct hf_action *action)
+{
+    return action->kind == HF_DO_DELETE_PREFIX || action->kind > HF_DO_GET;
+}
 
 /* A key as stored. */
 struct hf_record {
@@ -162,11 +179,11 @@ struct hf_record {
     hf_lease_id lease; /* 0: attached to none */
 };
 
-/* What a GET or LIST found; empty for other actions. */
+/* What a read found; empty for other actions. */
 struct hf_action_result {
     const struct hf_record *records;
     size_t record_count;
-    uint64_t count; /* LIST: all keys with the prefix, whatever the limit */
+    uint64_t count; /* see enum hf_action_kind */
 };
 
 /*
@@ -432,6 +449,11 @@ struct hf_store_checks {
     uint32_t members_agree;  /* that had the same data when last compared */
 };
 
+/* How a store is at the moment, for health checks. */
+struct hf_store_status {
+    char no_grants[200]; /* why it takes no new key on a lease; "": it does */
+};
+
 /* What the core must know about the store. Constant while it is open. */
 struct hf_store_traits {
     /* A transaction whose conditions fail costs no commit, so there is no need
@@ -444,6 +466,8 @@ struct hf_store_traits {
      * machine has all its data: a missing or outdated epoch record is written
      * without an operator. */
     bool keeps_epoch;
+    /* May be NULL. The store owns it and keeps it up to date. */
+    const struct hf_store_status *status;
     /* Only a cluster has these two. The store owns what they point to and keeps
      * it up to date. After a failed check, holders may rely on leases that the
      * cluster has lost, until `lost_leases_end`. */

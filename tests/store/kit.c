@@ -238,6 +238,20 @@ void txn_get_else(struct txn *txn, const char *key)
     add_action(txn, true, HF_DO_GET, key);
 }
 
+void txn_range(struct txn *txn, const char *prefix, const char *after,
+               uint32_t limit)
+{
+    struct hf_action *action = add_action(txn, false, HF_DO_RANGE, prefix);
+
+    action->value = (struct hf_bytes){after, strlen(after)};
+    action->limit = limit;
+}
+
+void txn_count(struct txn *txn, const char *prefix)
+{
+    (void)add_action(txn, false, HF_DO_COUNT, prefix);
+}
+
 void txn_list(struct txn *txn, const char *prefix, uint32_t limit)
 {
     add_action(txn, false, HF_DO_LIST, prefix)->limit = limit;

@@ -112,6 +112,9 @@ void txn_delete_else(struct txn *txn, const char *key);
 void txn_delete_prefix(struct txn *txn, const char *prefix);
 void txn_get(struct txn *txn, const char *key);
 void txn_get_else(struct txn *txn, const char *key);
+void txn_range(struct txn *txn, const char *prefix, const char *after,
+               uint32_t limit);
+void txn_count(struct txn *txn, const char *prefix);
 void txn_list(struct txn *txn, const char *prefix, uint32_t limit);
 /* Run it and check that it is COMMITTED. Returns its revision. */
 uint64_t txn_commit(struct kit *kit, struct hf_store *store, struct txn *txn);

@@ -213,7 +213,40 @@ static void a_queue_is_listed_like_any_prefix(void **state)
     }
 }
 
+static void a_range_goes_on_after_a_key_in_byte_order(void **state)
+{
+    static const char *const keys[] = {"q/z", "r", "q/a", "p", "q/m", "q/ab"};
+    static const char *const sorted[] = {"q/a", "q/ab", "q/m", "q/z"};
+    static const struct {
+        const char *after;
+        size_t first;
+    } pages[] = {{"", 0},    {"a", 0},   {"q/a", 1}, {"q/b", 2},
+                 {"q/m", 3}, {"q/z", 4}, {"s", 4}};
+    struct kit *kit = *state;
+    struct txn txn;
+
+    for (size_t i = 0; i < 6; i++)
+        put(kit, kit->a, keys[i], "v", 0);
+    for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
+        size_t left = 4 - pages[i].first;
+        const struct hf_action_result *got;
+
+        txn_begin(&txn);
+        txn_range(&txn, "q/", pages[i].after, 2);
+        txn_count(&txn, "q/");
+        txn_commit(kit, kit->b, &txn);
+        got = txn.branches[0].results;
+        expect_keys(&txn, sorted + pages[i].first, left < 2 ? left : 2,
+                    got->count);
+        assert_int_equal(got->count > got->record_count, left > 2);
+        assert_int_equal(got[1].count, 4);
+        assert_int_equal(got[1].record_count, 0);
+        txn_end(&txn);
+    }
+}
+
 const struct CMUnitTest suite_list[] = {
+    KIT_TEST(a_range_goes_on_after_a_key_in_byte_order),
     KIT_TEST(a_queue_is_listed_like_any_prefix),
     KIT_TEST(a_list_tells_the_oldest_creation_first),
     KIT_TEST(overwriting_keeps_a_keys_place_and_deleting_loses_it),

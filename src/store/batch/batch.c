@@ -140,7 +140,7 @@ static struct members *queue_for(struct batch *batch,
     /* etcd would commit a group of reads with conditions. And a survey, which
      * is mostly lists, would keep the others waiting. */
     if (request->branch_count != 1 || branch->condition_count ||
-        2 * count_of(branch->then, branch->then_count, HF_DO_LIST) >
+        2 * count_of(branch->then, branch->then_count, HF_DO_GET) <
             branch->then_count)
         return NULL;
     return &batch->reads;

@@ -14,18 +14,13 @@ static const struct hf_action *action_at(const struct hf_branch *branch,
                : &branch->otherwise[place - branch->then_count];
 }
 
-static bool has_prefix(const struct hf_action *action)
-{
-    return action->kind == HF_DO_DELETE_PREFIX || action->kind == HF_DO_LIST;
-}
-
 /* Can `write` change this key, or a key with this prefix? */
 static bool touches(const struct hf_action *write, struct hf_bytes key,
                     bool is_prefix)
 {
     size_t size = key.size < write->key.size ? key.size : write->key.size;
 
-    if ((key.size > size && !has_prefix(write)) ||
+    if ((key.size > size && !hf_action_has_prefix(write)) ||
         (write->key.size > size && !is_prefix))
         return false;
     return !size || memcmp(write->key.data, key.data, size) == 0;
@@ -45,7 +40,7 @@ static bool is_named(const struct hf_action *write,
         for (size_t j = 0; j < of->then_count + of->otherwise_count; j++) {
             const struct hf_action *action = action_at(of, j);
 
-            if (touches(write, action->key, has_prefix(action)))
+            if (touches(write, action->key, hf_action_has_prefix(action)))
                 return true;
         }
     }
@@ -61,8 +56,7 @@ static bool disturbs(const struct hf_store_request *writer,
         for (size_t j = 0; j < of->then_count + of->otherwise_count; j++) {
             const struct hf_action *action = action_at(of, j);
 
-            if (action->kind != HF_DO_GET && action->kind != HF_DO_LIST &&
-                is_named(action, other))
+            if (!hf_action_reads(action) && is_named(action, other))
                 return true;
         }
     }
@@ -108,7 +102,7 @@ copy_actions(struct copier *copier, const struct hf_action *from, size_t count)
 
     for (size_t i = 0; to && i < count; i++) {
         own(copier, &to[i].key);
-        if (to[i].kind == HF_DO_PUT)
+        if (to[i].kind == HF_DO_PUT || to[i].kind == HF_DO_RANGE)
             own(copier, &to[i].value);
     }
     return to;

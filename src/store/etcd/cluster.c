@@ -35,8 +35,8 @@ static void give_up(struct hf_etcd *etcd, const char *why)
 
 /* ---- questions ----------------------------------------------------------- */
 
-static void task(struct hf_etcd *etcd, enum hf_etcd_step step, const char *path,
-                 const ProtobufCMessage *message)
+static void ask(struct hf_etcd *etcd, enum hf_etcd_step step, const char *path,
+                const ProtobufCMessage *message)
 {
     struct hf_etcd_round *round = &etcd->round;
     bool writes = step == HF_STEP_BIND || step == HF_STEP_HEARTBEAT;
@@ -55,7 +55,7 @@ static void ask_status(struct hf_etcd *etcd, enum hf_etcd_step step)
     Hf__StatusRequest message;
 
     hf__status_request__init(&message);
-    task(etcd, step, "/etcdserverpb.Maintenance/Status", &message.base);
+    ask(etcd, step, "/etcdserverpb.Maintenance/Status", &message.base);
 }
 
 static void ask_members(struct hf_etcd *etcd)
@@ -63,8 +63,8 @@ static void ask_members(struct hf_etcd *etcd)
     Hf__MemberListRequest message;
 
     hf__member_list_request__init(&message);
-    task(etcd, HF_STEP_MEMBERS, "/etcdserverpb.Cluster/MemberList",
-         &message.base);
+    ask(etcd, HF_STEP_MEMBERS, "/etcdserverpb.Cluster/MemberList",
+        &message.base);
 }
 
 static const Hf__TxnRequest *build_txn(struct hf_build *build,
@@ -103,8 +103,7 @@ static void ask_txn(struct hf_etcd *etcd, enum hf_etcd_step step)
 
     build.at = hf_etcd_alloc(&memory, build.left);
     if (build.at)
-        task(etcd, step, "/etcdserverpb.KV/Txn",
-             &build_txn(&build, step)->base);
+        ask(etcd, step, "/etcdserverpb.KV/Txn", &build_txn(&build, step)->base);
     else
         give_up(etcd, "no memory for a question");
     hf_etcd_free(&memory);
@@ -138,7 +137,7 @@ void hf_etcd_greet(struct hf_etcd *etcd)
     hf__authenticate_request__init(&message);
     message.name = etcd->user;
     message.password = etcd->password ? etcd->password : message.password;
-    task(etcd, HF_STEP_LOGIN, "/etcdserverpb.Auth/Authenticate", &message.base);
+    ask(etcd, HF_STEP_LOGIN, "/etcdserverpb.Auth/Authenticate", &message.base);
 }
 
 void hf_etcd_doubt(struct hf_etcd *etcd)

@@ -48,7 +48,7 @@ static void finish(struct hf_etcd_agree *agree, struct member *member)
 }
 
 /* Ask the next question. False: no memory. */
-static bool task(struct hf_etcd *etcd, struct member *member)
+static bool send_read(struct hf_etcd *etcd, struct member *member)
 {
     const struct hf_etcd_agree *agree = etcd->agree;
     struct hf_build build = {.etcd = etcd, .left = 8 * HF_BUILD_OP + KEY_SIZE};
@@ -169,7 +169,7 @@ static bool answered(struct hf_etcd *etcd, struct member *member, void **memory)
         hf_etcd_seal(etcd, "agreement: %.47s lacks changes that %.47s has",
                      address, hf_grpc_member(etcd->grpc));
     else if (member->step == REVISION)
-        return task(etcd, member);
+        return send_read(etcd, member);
     else
         compare(etcd, member, answer);
     return false;
@@ -188,7 +188,7 @@ static bool go_on(struct hf_etcd *etcd, struct member *member)
             return false;
     }
     if (member->step == CONNECTING && hf_grpc_connection(member->grpc))
-        return task(etcd, member);
+        return send_read(etcd, member);
     return !hf_grpc_why(member->grpc)[0];
 }
 

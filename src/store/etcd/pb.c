@@ -11,12 +11,12 @@
 void *hf_etcd_alloc(void **memory, size_t size)
 {
     struct hf_store_request owner;
-    void *endpoint;
+    void *block;
 
     owner.memory = *memory;
-    endpoint = hf_store_alloc(&owner, size);
+    block = hf_store_alloc(&owner, size);
     *memory = owner.memory;
-    return endpoint;
+    return block;
 }
 
 void hf_etcd_free(void **memory)
@@ -73,10 +73,10 @@ static void *arena_alloc(void *data, size_t size)
     return hf_etcd_alloc(arena->memory, size);
 }
 
-static void arena_free(void *data, void *endpoint)
+static void arena_free(void *data, void *block)
 {
     (void)data;
-    (void)endpoint;
+    (void)block;
 }
 
 void *hf_etcd_unpack(struct hf_rpc *call,

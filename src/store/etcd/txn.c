@@ -106,11 +106,6 @@ static void add_conditions(struct plan *plan, Hf__TxnRequest *txn,
 
 /* ---- reads --------------------------------------------------------------- */
 
-static bool is_read(const struct hf_action *action)
-{
-    return action->kind == HF_DO_GET || action->kind == HF_DO_LIST;
-}
-
 static Hf__Op *read_of(struct plan *plan, const struct hf_action *action)
 {
     struct hf_build *build = plan->build;
@@ -119,6 +114,16 @@ static Hf__Op *read_of(struct plan *plan, const struct hf_action *action)
     if (action->kind == HF_DO_GET)
         return op;
     op->range->range_end = hf_build_end(build, op->range->key);
+    op->range->count_only = action->kind == HF_DO_COUNT;
+    if (action->kind == HF_DO_RANGE) {
+        op->range->limit = action->limit;
+        if (hf_bytes_compare(action->value, action->key) >= 0) {
+            op->range->key = hf_build_key(build, "kv/", action->value);
+            op->range->key.len++; /* with its NUL, it is the next key */
+        }
+    }
+    if (action->kind != HF_DO_LIST)
+        return op;
     op->range->limit =
         (int64_t)action->limit + (plan->task->is_wide ? SLACK_WIDE : SLACK);
     op->range->sort_order = HF__SORT_ORDER__SORT_ASCEND;
@@ -130,7 +135,7 @@ static void add_reads(struct plan *plan, Hf__Op **ops, size_t *count,
                       const struct hf_action *actions, size_t action_count)
 {
     for (size_t i = 0; i < action_count; i++) {
-        if (is_read(&actions[i]))
+        if (hf_action_reads(&actions[i]))
             ops[(*count)++] = read_of(plan, &actions[i]);
     }
 }
@@ -289,7 +294,7 @@ static void add_writes(struct plan *plan, Hf__Op **ops, size_t *count,
         const struct hf_action *action = &actions[i];
         ProtobufCBinaryData key;
 
-        if (is_read(action))
+        if (hf_action_reads(action))
             continue;
         writes++;
         if (action->kind == HF_DO_PUT && action->lease)

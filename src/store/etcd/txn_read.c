@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/hex.h"
+#include "store/check.h"
 #include "store/etcd/state.h"
 
 /* ---- the form of the answer ---------------------------------------------- */
@@ -90,15 +91,10 @@ static int by_age(const void *left, const void *right)
 {
     const struct hf_record *a = left;
     const struct hf_record *b = right;
-    size_t size = a->key.size < b->key.size ? a->key.size : b->key.size;
-    int order;
 
     if (a->created != b->created)
         return a->created < b->created ? -1 : 1;
-    order = size ? memcmp(a->key.data, b->key.data, size) : 0;
-    if (order)
-        return order;
-    return (a->key.size > b->key.size) - (a->key.size < b->key.size);
+    return hf_bytes_compare(a->key, b->key);
 }
 
 /*
@@ -145,7 +141,9 @@ static enum reading read_action(struct hf_etcd *etcd, struct hf_task *task,
         result->record_count +=
             hf_etcd_record(etcd, range->kvs[i], &records[result->record_count]);
     result->records = records;
-    if (action->kind == HF_DO_GET)
+    if (action->kind == HF_DO_RANGE)
+        result->count = (uint64_t)range->count;
+    if (action->kind != HF_DO_LIST)
         return READ;
     return read_list(result, action->limit, (uint64_t)range->count) ? READ
                                                                     : READ_MORE;
@@ -170,7 +168,7 @@ static enum reading read_branch(struct hf_etcd *etcd, struct hf_task *task,
     for (size_t i = 0; i < count; i++) {
         enum reading one = READ;
 
-        if (actions[i].kind == HF_DO_GET || actions[i].kind == HF_DO_LIST)
+        if (hf_action_reads(&actions[i]))
             one = read_action(etcd, task, &actions[i],
                               hf_etcd_range_at(reads, (*at)++), &results[i]);
         if (one == READ_NO_MEMORY)
@@ -248,7 +246,7 @@ static void note_epoch(struct hf_etcd *etcd, const struct hf_task *task,
     actions = branch->held ? branch->then : branch->otherwise;
     count = branch->held ? branch->then_count : branch->otherwise_count;
     for (size_t i = 0; i < count; i++)
-        writes += actions[i].kind != HF_DO_GET && actions[i].kind != HF_DO_LIST;
+        writes += !hf_action_reads(&actions[i]);
     if (!writes && request->branch_count == 1)
         return;
     etcd->identity.epoch_min = request->epoch;

@@ -20,6 +20,7 @@ enum hf_owner_sql {
     HF_OWNER_GET,
     HF_OWNER_ANY,
     HF_OWNER_LIST,
+    HF_OWNER_RANGE,
     HF_OWNER_COUNT,
     HF_OWNER_PUT,
     HF_OWNER_TELL_PUT,

@@ -52,6 +52,9 @@ static const char *const texts[] = {
     [HF_OWNER_ANY] = "SELECT 1 FROM record WHERE key>=?1 AND key<?2 LIMIT 1",
     [HF_OWNER_LIST] = "SELECT key,value,created,changed,lease FROM record "
                       "WHERE key>=?1 AND key<?2 ORDER BY created,key LIMIT ?3",
+    [HF_OWNER_RANGE] =
+        "SELECT key,value,created,changed,lease FROM record WHERE key>=?1 AND "
+        "key<?2 AND key>?4 ORDER BY key LIMIT ?3",
     [HF_OWNER_COUNT] = "SELECT count(*) FROM record WHERE key>=?1 AND key<?2",
     [HF_OWNER_PUT] = "INSERT INTO record VALUES(?1,?2,?3,?3,?4,?5)ON CONFLICT "
                      "DO UPDATE SET value=?2,changed=?3,lease=?4,ttl=?5",

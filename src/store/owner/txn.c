@@ -113,13 +113,22 @@ static bool read_list(struct hf_owner *owner, struct hf_store_request *request,
         return true; /* SQLite failed, which the caller sees */
     result->count = (uint64_t)sqlite3_column_int64(row, 0);
     room = result->count < action->limit ? result->count : action->limit;
-    if (!room)
+    if (!room || action->kind == HF_DO_COUNT)
         return true;
     records = hf_store_alloc(request, room * sizeof(*records));
-    row = hf_owner_sql_prefix(owner, HF_OWNER_LIST, action->key);
-    sqlite3_bind_int64(row, 3, (int64_t)room);
+    row = hf_owner_sql_prefix(
+        owner, action->kind == HF_DO_LIST ? HF_OWNER_LIST : HF_OWNER_RANGE,
+        action->key);
+    sqlite3_bind_int64(row, 3, (int64_t)room + 1);
+    if (action->kind == HF_DO_RANGE) {
+        sqlite3_bind_blob(row, 4, action->value.size ? action->value.data : "",
+                          (int)action->value.size, SQLITE_STATIC);
+        result->count = 0;
+    }
     while (records && hf_owner_row(owner, row)) {
-        if (!hf_owner_record(request, hf_owner_column(row, 0), row, 1,
+        result->count += action->kind == HF_DO_RANGE;
+        if (result->record_count < room &&
+            !hf_owner_record(request, hf_owner_column(row, 0), row, 1,
                              &records[result->record_count++]))
             return false;
     }
@@ -162,7 +171,7 @@ static bool read_branch(struct hf_owner *owner,
     for (size_t i = 0; is_read && i < count; i++) {
         if (actions[i].kind == HF_DO_GET)
             is_read = read_key(owner, request, &actions[i], &results[i]);
-        else if (actions[i].kind == HF_DO_LIST)
+        else if (actions[i].kind > HF_DO_GET)
             is_read = read_list(owner, request, &actions[i], &results[i]);
     }
     branch->results = results;

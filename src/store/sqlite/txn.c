@@ -301,7 +301,7 @@ static enum hf_err read_list(struct hf_sqlite *sq,
     enum hf_err err;
     bool found = true;
 
-    if (action->key.size &&
+    if (action->kind == HF_DO_LIST && action->key.size &&
         hf_sqlite_queue_of(action->key).size == action->key.size)
         return read_queue(sq, request, action, result, error);
     hf_sqlite_key_record(&key, action->key);
@@ -312,7 +312,14 @@ static enum hf_err read_list(struct hf_sqlite *sq,
         err = hf_sqlite_walk_next(sq, &found, &cell, error);
         if (err || !found)
             break;
+        if (action->kind == HF_DO_RANGE &&
+            hf_bytes_compare((struct hf_bytes){(const char *)cell.key + 1,
+                                               cell.key_size - 1},
+                             action->value) <= 0)
+            continue;
         result->count++;
+        if (action->kind == HF_DO_COUNT)
+            continue;
         if (!records)
             records = hf_store_alloc(request, ((size_t)action->limit + 1) *
                                                   sizeof(*records));
@@ -320,7 +327,8 @@ static enum hf_err read_list(struct hf_sqlite *sq,
             err = no_memory(error);
             break;
         }
-        place = place_of(&cell, records, count);
+        place = action->kind == HF_DO_RANGE ? count
+                                            : place_of(&cell, records, count);
         if (place == action->limit)
             continue;
         memmove(records + place + 1, records + place,
@@ -360,7 +368,7 @@ static enum hf_err read_side(struct hf_sqlite *sq,
     for (size_t i = 0; !err && i < count; i++) {
         if (side[i].kind == HF_DO_GET)
             err = read_one(sq, request, side[i].key, &results[i], error);
-        else if (side[i].kind == HF_DO_LIST)
+        else if (side[i].kind > HF_DO_GET)
             err = read_list(sq, request, &side[i], &results[i], error);
     }
     branch->results = results;
@@ -439,6 +447,8 @@ static enum hf_err write_one(struct hf_sqlite_edit *edit,
         return hf_sqlite_edit_delete_prefix(edit, action->key, error);
     case HF_DO_GET:
     case HF_DO_LIST:
+    case HF_DO_RANGE:
+    case HF_DO_COUNT:
         break;
     }
     return HF_ERR_OK;
@@ -446,7 +456,7 @@ static enum hf_err write_one(struct hf_sqlite_edit *edit,
 
 static bool is_write(const struct hf_action *action)
 {
-    return action->kind != HF_DO_GET && action->kind != HF_DO_LIST;
+    return !hf_action_reads(action);
 }
 
 static enum hf_err write_all(struct hf_sqlite_edit *edit,

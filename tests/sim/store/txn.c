@@ -164,6 +164,25 @@ static bool read_keys(struct hf_store_request *request,
     return true;
 }
 
+static bool read_range(struct sim_state *state,
+                       struct hf_store_request *request,
+                       const struct hf_action *action,
+                       struct hf_action_result *result)
+{
+    size_t first = sim_key_place(state, action->key);
+    size_t after = sim_key_place(state, action->value) +
+                   (sim_key_find(state, action->value) != NULL);
+
+    if (after > first)
+        first = after;
+    while (result->count <= action->limit &&
+           begins_at(state, first + result->count, action->key))
+        result->count++;
+    return !result->count ||
+           read_keys(request, state->keys + first,
+                     result->count - (result->count > action->limit), result);
+}
+
 static bool read_action(struct sim_state *state,
                         struct hf_store_request *request,
                         const struct hf_action *action,
@@ -176,6 +195,11 @@ static bool read_action(struct sim_state *state,
     case HF_DO_GET:
         key = sim_key_find(state, action->key);
         return read_keys(request, &key, key ? 1 : 0, result);
+    case HF_DO_COUNT:
+        result->count = find_all(state, action->key);
+        break;
+    case HF_DO_RANGE:
+        return read_range(state, request, action, result);
     case HF_DO_LIST:
         count = find_all(state, action->key);
         result->count = count;
@@ -253,6 +277,8 @@ static void write_action(struct writing *writing,
         break;
     case HF_DO_GET:
     case HF_DO_LIST:
+    case HF_DO_RANGE:
+    case HF_DO_COUNT:
         break;
     }
 }
