@@ -87,7 +87,9 @@ enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
 
     lockctl_address(ctl, request);
     err = hf_ask(&ctl->sys, ctl->transport, request, error);
-    if (!err && !ctl->transport->is_file)
+    if (!err && !ctl->transport->is_file &&
+        (request->kind == HF_REQUEST_LIST || request->kind == HF_REQUEST_SHOW ||
+         request->kind == HF_REQUEST_RELEASE))
         look_at_processes(request);
     tell_notices(ctl);
     return err;

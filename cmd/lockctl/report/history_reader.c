@@ -357,7 +357,7 @@ static enum hf_err read_forces(struct lockctl *ctl, struct history *history,
     err = lockctl_call(ctl, &list, error);
     for (size_t i = 0; i < list.out.forces.count; i++)
         add_force(history, &list.out.forces.items[i]);
-    if (list.out.records.more)
+    if (list.out.forces.more)
         lockctl_note(
             "there are more force-releases than are shown; ask for fewer keys");
     hf_request_clear(&list);
