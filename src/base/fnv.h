@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* 64-bit FNV-1a (draft-eastlake-fnv), for short names and to detect torn
+ * files. Where an attacker chooses the input, use siphash.h. */
+#ifndef HF_BASE_FNV_H
+#define HF_BASE_FNV_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+#define HF_FNV_START UINT64_C(0xcbf29ce484222325)
+
+/* `hash` is HF_FNV_START, or the result for the bytes before these. */
+static inline uint64_t hf_fnv(uint64_t hash, const void *bytes, size_t size)
+{
+    for (size_t i = 0; i < size; i++)
+        hash = (hash ^ ((const uint8_t *)bytes)[i]) * UINT64_C(0x100000001b3);
+    return hash;
+}
+
+#endif

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "base/launch.h"
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+static bool find_sibling(const char *name, char path[PATH_MAX])
+{
+    ssize_t size = readlink("/proc/self/exe", path, PATH_MAX);
+    char *slash = size > 0 ? memrchr(path, '/', (size_t)size) : NULL;
+
+    if (!slash || (size_t)size + strlen(name) >= PATH_MAX)
+        return false;
+    memcpy(slash + 1, name, strlen(name) + 1);
+    return access(path, X_OK) == 0;
+}
+
+const char *hf_helper_path(const char *name, char path[PATH_MAX])
+{
+    if (!find_sibling(name, path))
+        snprintf(path, PATH_MAX, "%s/%s", HELPER_FOLDER, name);
+    return path;
+}
+
+void hf_exec_tool(const char *const *argv)
+{
+    char *const *words = (char *const *)(uintptr_t)argv;
+    char path[PATH_MAX];
+
+    if (find_sibling(argv[0], path))
+        execv(path, words);
+    execvp(argv[0], words);
+}
