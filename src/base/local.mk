@@ -30,6 +30,8 @@ src_base_libhf_base_a_SOURCES = \
 	src/base/launch.h \
 	src/base/proc.c \
 	src/base/proc.h \
+	src/base/retry.c \
+	src/base/retry.h \
 	src/base/siphash.c \
 	src/base/siphash.h \
 	src/base/spelling.c \

@@ -73,6 +73,21 @@ static inline struct hf_time hf_time_min(struct hf_time a, struct hf_time b)
     return a.ns < b.ns ? a : b;
 }
 
+static inline struct hf_time hf_time_max(struct hf_time a, struct hf_time b)
+{
+    return a.ns > b.ns ? a : b;
+}
+
+static inline struct hf_span hf_span_min(struct hf_span a, struct hf_span b)
+{
+    return a.ns < b.ns ? a : b;
+}
+
+static inline struct hf_span hf_span_max(struct hf_span a, struct hf_span b)
+{
+    return a.ns > b.ns ? a : b;
+}
+
 /* For system calls; a span below 0 becomes 0. */
 static inline struct timespec hf_span_to_timespec(struct hf_span s)
 {

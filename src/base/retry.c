@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "base/retry.h"
+
+enum { BACKOFF_FIRST_MS = 50, BACKOFF_MOST_MS = 2000 };
+
+struct hf_span hf_retry_backoff(size_t rounds, uint64_t *random)
+{
+    int64_t ms = BACKOFF_FIRST_MS;
+
+    while (--rounds && ms < BACKOFF_MOST_MS)
+        ms *= 2;
+    if (ms > BACKOFF_MOST_MS)
+        ms = BACKOFF_MOST_MS;
+    /* A linear congruential generator; only its high bits are good. */
+    *random = *random * UINT64_C(6364136223846793005) + 1;
+    return hf_span_ms(ms - (int64_t)(*random >> 33) % (ms / 2));
+}
+
+void hf_retry_begin(struct hf_retry *retry, struct hf_endpoints *endpoints,
+                    const struct hf_retry_plan *plan, struct hf_time now)
+{
+    *retry = (struct hf_retry){
+        .endpoints = endpoints,
+        .plan = *plan,
+        .first = endpoints->current,
+        .began_at = now,
+        .failed_at = HF_TIME_NEVER,
+        .send_at = now,
+        .give_up_at = hf_time_add(hf_time_add(now, plan->wait), plan->timeout),
+    };
+}
+
+static bool has_open_attempt(const struct hf_retry *retry)
+{
+    for (size_t i = 0; i < HF_RETRY_SLOTS; i++) {
+        if (retry->attempts[i].is_open)
+            return true;
+    }
+    return false;
+}
+
+/* If none is free, the first is spared: it may be only slow. */
+static size_t pick_slot(const struct hf_retry *retry)
+{
+    size_t oldest = 1;
+
+    for (size_t i = 0; i < HF_RETRY_SLOTS; i++) {
+        const struct hf_attempt *attempt = &retry->attempts[i];
+
+        if (!attempt->is_open)
+            return i;
+        if (i && attempt->sent_at.ns < retry->attempts[oldest].sent_at.ns)
+            oldest = i;
+    }
+    return oldest;
+}
+
+/* When another attempt joins the one that was sent just now. */
+static struct hf_time hedge_at(const struct hf_retry *retry, struct hf_time now)
+{
+    const struct hf_retry_plan *plan = &retry->plan;
+    struct hf_span delay = plan->hedge_after;
+    struct hf_span share = {plan->timeout.ns / HF_RETRY_SLOTS};
+    struct hf_span half = {plan->timeout.ns / 2};
+    struct hf_span usual = {2 * retry->endpoints->latency.ns};
+
+    if (retry->sent >= retry->endpoints->count)
+        delay = hf_span_max(delay, share);
+    if (retry->sent > 1)
+        return hf_time_add(now, delay);
+    /* A service that is slow must not get every request twice. */
+    delay = hf_span_max(delay, hf_span_min(usual, half));
+    return hf_time_add(hf_time_add(now, plan->poll), delay);
+}
+
+enum hf_retry_action hf_retry_next(struct hf_retry *retry, struct hf_time now,
+                                   size_t *slot)
+{
+    if (hf_time_reached(retry->give_up_at, now))
+        return HF_RETRY_GIVE_UP;
+    if (!hf_time_reached(retry->send_at, now))
+        return HF_RETRY_WAIT;
+    *slot = pick_slot(retry);
+    retry->attempts[*slot] = (struct hf_attempt){
+        .is_open = true,
+        .address = (retry->first + retry->sent) % retry->endpoints->count,
+        .sent_at = now,
+    };
+    retry->sent++;
+    retry->send_at = hedge_at(retry, now);
+    return HF_RETRY_SEND;
+}
+
+struct hf_time hf_retry_wake_at(const struct hf_retry *retry)
+{
+    return hf_time_min(retry->send_at, retry->give_up_at);
+}
+
+void hf_retry_failed(struct hf_retry *retry, size_t slot,
+                     struct hf_span retry_after, struct hf_time now)
+{
+    struct hf_endpoints *endpoints = retry->endpoints;
+    struct hf_span pause;
+    struct hf_time last;
+
+    retry->attempts[slot].is_open = false;
+    retry->failed_at = hf_time_min(retry->failed_at, now);
+    if (retry->sent % endpoints->count) {
+        retry->send_at = now;
+        return;
+    }
+    if (has_open_attempt(retry))
+        return;
+    last = hf_time_max(hf_time_add(retry->failed_at, retry->plan.retry_for),
+                       hf_time_add(retry->began_at, retry->plan.wait));
+    if (hf_time_reached(last, now)) {
+        retry->give_up_at = now;
+        return;
+    }
+    pause =
+        hf_retry_backoff(retry->sent / endpoints->count, &endpoints->random);
+    retry->send_at =
+        hf_time_min(hf_time_add(hf_time_add(now, retry_after), pause), last);
+}
+
+void hf_retry_answered(struct hf_retry *retry, size_t slot, struct hf_time now)
+{
+    const struct hf_attempt *attempt = &retry->attempts[slot];
+
+    retry->endpoints->current = attempt->address;
+    retry->endpoints->answered_at = now;
+    if (!retry->plan.poll.ns)
+        retry->endpoints->latency = hf_time_since(now, attempt->sent_at);
+}
