@@ -11,9 +11,7 @@ CLEANFILES = tests/suites.list
 MAINTAINERCLEANFILES =
 bin_PROGRAMS =
 # Programs that the others start when they need a large library.
-HELPER_FOLDER = $(libexecdir)/holdfast
-HELPER_CPPFLAGS = -DHELPER_FOLDER='"$(HELPER_FOLDER)"'
-helperdir = $(HELPER_FOLDER)
+helperdir = $(libexecdir)/holdfast
 helper_PROGRAMS =
 noinst_LIBRARIES =
 check_PROGRAMS =
@@ -48,6 +46,7 @@ include src/core/local.mk
 include src/service/local.mk
 include src/client/local.mk
 include src/lib/local.mk
+include src/blob/local.mk
 include src/fence/local.mk
 include src/job/local.mk
 include src/audit/local.mk
@@ -60,10 +59,6 @@ include tests/local.mk
 include tests/bench/local.mk
 include man/local.mk
 include examples/local.mk
-
-# These are compiled with HELPER_FOLDER, which changes with --prefix.
-$(ARBITER_OBJS) $(lockfence_OBJECTS) $(lockctl_child) \
-    $(src_client_libhf_https_other_a_OBJECTS): config.status
 
 # --- tests -----------------------------------------------------------------
 

@@ -29,12 +29,11 @@ AC_ARG_WITH([shared-libs],
     [], [with_shared_libs=no])
 AC_ARG_WITH([curl],
     [AS_HELP_STRING([--without-curl],
-                    [leave out the S3 fence, lockfence's helper lockfence-s3])],
+                    [leave out https, S3, archives and libholdfast])],
     [], [with_curl=yes])
 AC_ARG_WITH([postgresql],
     [AS_HELP_STRING([--without-postgresql],
-                    [leave out the PostgreSQL fence, lockfence's helper
-                     lockfence-pg])],
+                    [leave out the PostgreSQL fence])],
     [], [with_postgresql=yes])
 AC_ARG_WITH([openssl],
     [AS_HELP_STRING([--without-openssl],
@@ -155,7 +154,7 @@ HF_LIBRARY([jansson], [JANSSON_LIBS], [jansson.h], [json_object], [],
 HF_LIBRARY([yaml], [YAML_LIBS], [yaml.h], [yaml_parser_initialize], [],
            [libyaml-dev])
 
-# lockfence-s3 uses libcurl, always as a shared library, so that the system keeps TLS
+# libcurl is always a shared library, so that the system keeps TLS
 # and the root certificates up to date.
 CURL_LIBS=
 AS_IF([test "$with_curl" != no], [
@@ -178,7 +177,7 @@ AS_IF([test "$with_curl" != no], [
         [AC_MSG_ERROR([cannot link -lzstd (on Debian: apt-get install libzstd-dev; without archives and S3: --without-curl)])])])
 AC_SUBST([ZSTD_LIBS])
 
-# lockfence-pg uses libpq in the same way. Debian has its headers in a directory of
+# libpq is used in the same way. Debian has its headers in a directory of
 # their own.
 PQ_CPPFLAGS=
 PQ_LIBS=
@@ -263,11 +262,9 @@ AM_CONDITIONAL([HAVE_LINE_EDITOR], [test "$line_editor" != none])
 
 # lockrun is a static program with address space randomisation (static-pie). SQLite
 # calls dlopen(3), which does not work reliably in a static program: --wrap redirects
-# these calls to cmd/lockrun/noload.c, and those that register its extensions to
-# noextension.c. --fatal-warnings finds calls of NSS functions such as getpwuid, which
-# a static program must not use either.
+# these calls to cmd/lockrun/noload.c. --fatal-warnings finds calls of NSS functions
+# such as getpwuid, which a static program must not use either.
 HF_LOCKRUN_LDFLAGS=$HF_LDFLAGS
-HF_LAYOUT_LDFLAGS=
 AS_IF([test "$enable_static_lockrun" != no], [
     hf_static="-static-pie"
     AC_MSG_CHECKING([whether $hf_static links])
@@ -281,18 +278,9 @@ AS_IF([test "$enable_static_lockrun" != no], [
     HF_TRY_LDFLAG([hf_static], [-Wl,-z,pack-relative-relocs])
     LDFLAGS=$hf_outer
     HF_LOCKRUN_LDFLAGS="$hf_static $HF_HARDEN_LDFLAGS -Wl,--fatal-warnings"
-    for hf_name in dlopen dlsym dlclose dlerror \
-        sqlite3Fts3Init sqlite3Fts5Init sqlite3RtreeInit \
-        sqlite3DbstatRegister sqlite3StmtVtabInit \
-        sqlite3JsonTableFunctions sqlite3RegisterJsonFunctions; do
+    for hf_name in dlopen dlsym dlclose dlerror; do
         HF_LOCKRUN_LDFLAGS="$HF_LOCKRUN_LDFLAGS -Wl,--wrap=$hf_name"
-    done
-    # Place the code of every start together, if the linker supports that.
-    HF_TRY_LDFLAG([HF_LAYOUT_LDFLAGS],
-                  [-Wl,-T,$srcdir/cmd/lockrun/layout.ld])
-    AS_IF([test -n "$HF_LAYOUT_LDFLAGS"],
-          [HF_LAYOUT_LDFLAGS='-Wl,-T,$(srcdir)/cmd/lockrun/layout.ld'])])
-AC_SUBST([HF_LAYOUT_LDFLAGS])
+    done])
 AC_SUBST([HF_LOCKRUN_LDFLAGS])
 AM_CONDITIONAL([STATIC_LOCKRUN], [test "$enable_static_lockrun" != no])
 

@@ -16,6 +16,7 @@
 #include "arbiter/arbiter.h"
 #include "arbiter/persons.h"
 #include "base/json.h"
+#include "base/launch.h"
 
 #define FETCH_EVERY hf_span_ms(5 * 60000)
 #define FETCH_AFTER_FAILURE hf_span_ms(60000)
@@ -47,18 +48,6 @@ enum hf_err arbiter_oidc_check(const struct arbiter_oidc_options *options,
 
 /* ---- keys ---------------------------------------------------------------- */
 
-/* Beside the running program (a build that is not installed), else in libexec.
- */
-static void find_helper(char path[PATH_MAX])
-{
-    ssize_t size = readlink("/proc/self/exe", path, PATH_MAX - sizeof("-keys"));
-
-    if (size > 0)
-        memcpy(path + size, "-keys", sizeof("-keys"));
-    if (size <= 0 || access(path, X_OK) != 0)
-        snprintf(path, PATH_MAX, "%s/arbiter-keys", HELPER_FOLDER);
-}
-
 /* Returns 0 or an errno. */
 static int spawn(struct arbiter_oidc *oidc, char *path)
 {
@@ -85,7 +74,7 @@ static void begin_fetch(struct arbiter_oidc *oidc, struct hf_time now)
 
     oidc->not_before = hf_time_add(now, FETCH_PAUSE);
     oidc->fetch_at = hf_time_add(now, FETCH_AFTER_FAILURE);
-    find_helper(path);
+    (void)hf_helper_path("arbiter-keys", path);
     oidc->output = memfd_create("keys", MFD_CLOEXEC);
     errnum = oidc->output < 0 ? errno : spawn(oidc, path);
     if (!errnum)

@@ -30,9 +30,14 @@ HF_LOCAL_LIBS = src/client/libhf_client.a src/client/libhf_https_other.a \
 HF_BELOW_CLIENT_LIBS = src/http/libhf_http.a \
 	src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) \
 	src/store/libhf_sqlite.a $(HF_STORE_LIBS)
-# The same with libcurl, for the programs NAME-https.
+# The same with libcurl.
 HF_HTTPS_LIBS = src/client/libhf_client.a src/client/libhf_https.a \
 	src/client/libhf_client.a $(HF_BELOW_CLIENT_LIBS) $(CURL_LIBS)
+if HAVE_CURL
+HF_CLIENT_LIBS = $(HF_HTTPS_LIBS)
+else
+HF_CLIENT_LIBS = $(HF_LOCAL_LIBS)
+endif
 HF_EXTERN_LIBS = $(SQLITE_LIBS) $(JANSSON_LIBS) $(YAML_LIBS)
 
 EXTRA_DIST += tests/run tests/BUDGET \

@@ -17,6 +17,8 @@
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
+#include "base/file.h"
+
 /*
  * OWN_DAYS: there is no reason to change the certificate of the arbiter often:
  * whoever steals it also gets the authority beside it. HOST_DAYS: an expired
@@ -168,29 +170,6 @@ static enum hf_err add_key(EVP_PKEY *key, struct hf_buf *to)
                     to);
 }
 
-/* Write a file that nobody ever sees half of. Returns 0 or an errno. */
-static int put_file(int folder, const char *name, const struct hf_buf *bytes)
-{
-    static const char fresh[] = "new.pem"; /* the folder is locked */
-    int errnum = 0;
-    int fd;
-
-    (void)unlinkat(folder, fresh, 0);
-    fd = openat(folder, fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-    if (fd < 0)
-        return errno;
-    errno = ENOSPC; /* after a short write */
-    if (write(fd, bytes->data, bytes->size) != (ssize_t)bytes->size ||
-        fsync(fd) != 0)
-        errnum = errno;
-    (void)close(fd);
-    if (!errnum && renameat(folder, fresh, folder, name) != 0)
-        errnum = errno;
-    if (!errnum && fsync(folder) != 0)
-        errnum = errno;
-    return errnum;
-}
-
 static enum hf_err save(int folder, const char *path, const char *name,
                         const struct pair *pair, struct hf_error *error)
 {
@@ -202,7 +181,8 @@ static enum hf_err save(int folder, const char *path, const char *name,
     err = add_certificate(pair->certificate, &bytes);
     if (!err)
         err = add_key(pair->key, &bytes);
-    errnum = err ? 0 : put_file(folder, name, &bytes);
+    errnum =
+        err ? 0 : hf_file_write(folder, name, &bytes, 0600, HF_FILE_DURABLE);
     if (bytes.data)
         OPENSSL_cleanse(bytes.data, bytes.size);
     hf_buf_clear(&bytes);

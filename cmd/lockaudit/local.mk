@@ -22,9 +22,5 @@ lockaudit_SOURCES = \
 	cmd/lockaudit/timeline_svg.c \
 	cmd/lockaudit/timeline_text.c \
 	cmd/lockaudit/who.c
-if HAVE_CURL
-lockaudit_LDADD = src/audit/libhf_audit.a src/fence/libhf_s3.a \
-	src/fence/libhf_fence.a $(HF_HTTPS_LIBS) $(ZSTD_LIBS) $(HF_EXTERN_LIBS)
-else
-lockaudit_LDADD = src/audit/libhf_audit.a $(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS)
-endif
+lockaudit_LDADD = src/audit/libhf_audit.a src/blob/libhf_blob.a \
+	$(HF_CLIENT_LIBS) $(ZSTD_LIBS) $(HF_EXTERN_LIBS)

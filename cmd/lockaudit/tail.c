@@ -13,6 +13,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "client/call.h"
 #include "client/open.h"
 #include "cmd/lockaudit/follow.h"
@@ -136,24 +137,17 @@ static enum hf_err write_metrics(const struct tail *tail,
 {
     const char *path = tail->audit->tail.metrics;
     enum hf_err err = HF_ERR_OK;
-    char next[PATH_MAX];
     struct hf_buf text;
-    int fd;
+    int errnum;
 
     if (!path)
         return HF_ERR_OK;
     hf_buf_init(&text, 65536);
     print_metrics(tail, &text);
-    snprintf(next, sizeof(next), "%s.new", path);
-    (void)unlink(next);
-    fd = open(next, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-    if (fd < 0 || text.failed ||
-        write(fd, text.data, text.size) != (ssize_t)text.size ||
-        rename(next, path))
-        err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+    errnum = hf_file_write(AT_FDCWD, path, &text, 0644, 0);
+    if (errnum)
+        err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
                                  "cannot write the metrics to %.400s", path);
-    if (fd >= 0)
-        close(fd);
     hf_buf_clear(&text);
     return err;
 }

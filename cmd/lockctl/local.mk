@@ -91,21 +91,11 @@ lockctl_SOURCES += \
 	cmd/lockctl/cluster/snapshot.h \
 	cmd/lockctl/cluster/witness.c \
 	cmd/lockctl/cluster/witness.h
-lockctl_child = cmd/lockctl/cluster/child.$(OBJEXT)
-$(lockctl_child): private AM_CPPFLAGS += $(HELPER_CPPFLAGS)
 # `lockctl shell` uses a line editor library if configure found one.
 if HAVE_LINE_EDITOR
 lockctl_SOURCES += cmd/lockctl/shell/line_edit.c
 else
 lockctl_SOURCES += cmd/lockctl/shell/line_none.c
 endif
-lockctl_LDADD = src/audit/libhf_audit.a \
-	$(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)
-if HAVE_CURL
-helper_PROGRAMS += lockctl-https lockctl-s3
-lockctl_s3_SOURCES = cmd/lockctl/cluster/s3_main.c
-lockctl_s3_LDADD = src/fence/libhf_s3.a $(HF_FENCE_LIBS) $(CURL_LIBS)
-lockctl_https_SOURCES = $(lockctl_SOURCES)
-lockctl_https_LDADD = src/audit/libhf_audit.a \
-	$(HF_HTTPS_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)
-endif
+lockctl_LDADD = src/audit/libhf_audit.a src/blob/libhf_blob.a \
+	$(HF_CLIENT_LIBS) $(HF_EXTERN_LIBS) $(LINE_EDITOR_LIBS)

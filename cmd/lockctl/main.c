@@ -3,13 +3,13 @@
  * lockctl: parses the command line, runs one command and writes its output. A
  * command that fails prints nothing to standard output, except acquire.
  */
-#include <errno.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "client/open.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/acquire.h"
@@ -43,7 +43,7 @@ void lockctl_note(const char *format, ...)
 bool lockctl_flush(struct lockctl *ctl)
 {
     struct hf_error error;
-    size_t done = 0;
+    int errnum;
 
     if (ctl->out.failed) {
         (void)hf_error_set(&error, HF_ERR_NOMEM,
@@ -51,19 +51,12 @@ bool lockctl_flush(struct lockctl *ctl)
         (void)lockctl_fail(&error);
         return false;
     }
-    while (done < ctl->out.size) {
-        ssize_t wrote =
-            write(STDOUT_FILENO, ctl->out.data + done, ctl->out.size - done);
-
-        if (wrote < 0 && errno == EINTR)
-            continue;
-        if (wrote < 0) {
-            (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, errno,
-                                     "cannot write to standard output");
-            (void)lockctl_fail(&error);
-            return false;
-        }
-        done += (size_t)wrote;
+    errnum = hf_write_all(STDOUT_FILENO, ctl->out.data, ctl->out.size);
+    if (errnum) {
+        (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, errnum,
+                                 "cannot write to standard output");
+        (void)lockctl_fail(&error);
+        return false;
     }
     hf_buf_reset(&ctl->out);
     return true;
@@ -86,8 +79,6 @@ static int run(struct lockctl *ctl)
         (void)hf_error_set(&error, err, "%s", hf_err_text(err));
         return lockctl_fail(&error);
     }
-    if (ctl->opts.command->id == LOCKCTL_SHELL)
-        hf_open_prepare(&ctl->sys, ctl->options.store);
     if ((ctl->opts.command->id == LOCKCTL_CLASS_LS ||
          ctl->opts.command->id == LOCKCTL_CLASS_SHOW) &&
         !ctl->options.classes && !getenv("HOLDFAST_CLASSES") &&

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "cmd/lockfence/ask.h"
 #include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/key_status.h"
 
-static enum hf_err show_json(const struct ask_answer *answer, const char *key,
+static enum hf_err show_json(const struct key_status *answer, const char *key,
                              uint64_t token, struct hf_error *error)
 {
     struct hf_buf text;
@@ -35,7 +35,7 @@ static enum hf_err show_json(const struct ask_answer *answer, const char *key,
     return err;
 }
 
-static enum hf_err judge(const struct ask_answer *answer, const char *key,
+static enum hf_err judge(const struct key_status *answer, const char *key,
                          uint64_t token, struct hf_error *error)
 {
     if (!answer->is_held)
@@ -59,12 +59,12 @@ enum hf_err command_check(const struct lockfence_run *run)
         .key = run->operands[0],
     };
     struct hf_fence_claim claim = {.token = 0};
-    struct ask_answer answer;
+    struct key_status answer;
     enum hf_err err = hf_fence_claim_make(&words, &claim, run->error);
 
     if (!err)
-        err = ask_key(run->sys, frame_store(run->options), claim.key, &answer,
-                      run->error);
+        err = key_status_read(run->sys, frame_store(run->options), claim.key,
+                              &answer, run->error);
     if (!err && run->options->json)
         err = show_json(&answer, claim.key, claim.token, run->error);
     if (!err)

@@ -1,38 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cmd/lockfence/frame.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/escape.h"
+#include "base/file.h"
 #include "base/sys.h"
 
 enum { HELP_BYTES_MAX = 1 << 20 };
 
-static enum hf_err write_all(int fd, const char *data, size_t size,
-                             struct hf_error *error)
-{
-    while (size > 0) {
-        ssize_t written = write(fd, data, size);
-
-        if (written < 0 && errno == EINTR)
-            continue;
-        if (written < 0)
-            return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
-                                      "cannot write to standard output");
-        data += written;
-        size -= (size_t)written;
-    }
-    return HF_ERR_OK;
-}
-
 enum hf_err frame_print(const struct hf_buf *text, struct hf_error *error)
 {
+    int errnum;
+
     if (text->failed)
         return hf_error_set(error, text->failed, "the output is too long");
-    return write_all(STDOUT_FILENO, text->data, text->size, error);
+    errnum = hf_write_all(STDOUT_FILENO, text->data, text->size);
+    if (errnum)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+                                  "cannot write to standard output");
+    return HF_ERR_OK;
 }
 
 void frame_say(const char *text)
@@ -44,61 +33,58 @@ void frame_say(const char *text)
     hf_escape_add(&line, text, strlen(text));
     hf_buf_add_str(&line, "\n");
     if (!line.failed)
-        write_all(STDERR_FILENO, line.data, line.size, NULL);
+        (void)hf_write_all(STDERR_FILENO, line.data, line.size);
     hf_buf_clear(&line);
 }
 
-bool frame_parse(int argc, char **argv, struct lockfence_options *options,
-                 struct hf_opts *opts, int *status)
+static enum hf_err print_help(const struct hf_opts *opts,
+                              struct hf_error *error)
 {
-    const struct hf_tool *tool = lockfence_tool();
-    struct hf_error error = {HF_ERR_OK, ""};
     struct hf_buf text;
     enum hf_err err;
 
-    err = hf_opts_parse(tool, argc, argv, options, opts, &error);
-    if (!err && opts->action == HF_OPTS_RUN)
-        return true;
-    if (!err) {
-        hf_buf_init(&text, HELP_BYTES_MAX);
-        err = hf_opts_answer(tool, opts, &text);
-        if (err)
-            hf_error_set(&error, err, "cannot create the help text");
-        else
-            err = frame_print(&text, &error);
-        hf_buf_clear(&text);
-    }
-    *status = frame_end(err, &error);
-    return false;
+    hf_buf_init(&text, HELP_BYTES_MAX);
+    (void)hf_opts_answer(lockfence_tool(), opts, &text);
+    err = frame_print(&text, error);
+    hf_buf_clear(&text);
+    return err;
 }
 
-int frame_helper(int argc, char **argv,
-                 enum hf_err (*run_command)(enum lockfence_command command,
-                                            const struct lockfence_run *run))
+int frame_main(int argc, char **argv,
+               enum hf_err (*run_command)(enum lockfence_command command,
+                                          const struct lockfence_run *run))
 {
     struct lockfence_options options = {0};
     struct hf_error error = {HF_ERR_OK, ""};
     struct hf_sys sys;
     struct hf_opts opts;
-    int answer = -1;
-    struct lockfence_run run = {
-        .sys = &sys, .options = &options, .error = &error, .answer = &answer};
-    enum hf_err err;
-    int status;
+    int answer = 0;
+    struct lockfence_run run = {.sys = &sys,
+                                .argv = argv,
+                                .options = &options,
+                                .error = &error,
+                                .answer = &answer};
+    /* The parser reorders its words; the helper must get the original order. */
+    char **words = calloc((size_t)argc + 1, sizeof(*words));
+    enum hf_err err = HF_ERR_NOMEM;
 
-    if (!frame_parse(argc, argv, &options, &opts, &status))
-        return status;
-    hf_sys_init_real(&sys);
-    run.operands = opts.operands;
-    run.operand_count = opts.operand_count;
-    err = run_command((enum lockfence_command)opts.command->id, &run);
-    return !err && answer >= 0 ? answer : frame_end(err, &error);
-}
-
-int frame_end(enum hf_err err, const struct hf_error *error)
-{
-    if (err)
-        frame_say(error->text[0] ? error->text : hf_err_text(err));
+    if (words) {
+        memcpy(words, argv, (size_t)argc * sizeof(*words));
+        err = hf_opts_parse(lockfence_tool(), argc, words, &options, &opts,
+                            &error);
+    }
+    if (!err && opts.action != HF_OPTS_RUN) {
+        err = print_help(&opts, &error);
+    } else if (!err) {
+        hf_sys_init_real(&sys);
+        run.operands = opts.operands;
+        run.operand_count = opts.operand_count;
+        err = run_command((enum lockfence_command)opts.command->id, &run);
+    }
+    free(words);
+    if (!err)
+        return answer;
+    frame_say(error.text[0] ? error.text : hf_err_text(err));
     return hf_err_status(err);
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What lockfence and its helpers share: parsing the command line, reporting
+ * What lockfence and its helper share: parsing the command line, reporting
  * errors, exiting, and reading the writer's claim from options and environment.
  */
 #ifndef LOCKFENCE_FRAME_H
@@ -16,6 +16,7 @@
  * error. */
 struct lockfence_run {
     struct hf_sys *sys;
+    char **argv; /* as given to main */
     const struct lockfence_options *options;
     char **operands; /* NULL-terminated */
     int operand_count;
@@ -25,23 +26,11 @@ struct lockfence_run {
     int *answer;
 };
 
-/*
- * Parse the command line. Returns true if opts->command is to be run. Otherwise
- * *status is the exit status: help was printed, or a usage error was reported.
- */
-bool frame_parse(int argc, char **argv, struct lockfence_options *options,
-                 struct hf_opts *opts, int *status);
-
-/*
- * The main function of a helper: parses the command line that lockfence was
- * given, and runs the command with `run_command`. Returns the exit status.
- */
-int frame_helper(int argc, char **argv,
-                 enum hf_err (*run_command)(enum lockfence_command command,
-                                            const struct lockfence_run *run));
-
-/* Turn the result of a command into an exit status, and print the error. */
-int frame_end(enum hf_err err, const struct hf_error *error);
+/* Parse the command line, run the command, and print its error. Returns the
+ * exit status. */
+int frame_main(int argc, char **argv,
+               enum hf_err (*run_command)(enum lockfence_command command,
+                                          const struct lockfence_run *run));
 
 /* The lock store to query: that of --store, or of the job that this process
  * belongs to. NULL: neither is known. */

@@ -17,7 +17,7 @@ lockfence_frame = \
 	cmd/lockfence/pausetest.def \
 	cmd/lockfence/pg/bump.def \
 	cmd/lockfence/pg/guard.def \
-	cmd/lockfence/pg/place.def \
+	cmd/lockfence/pg/connection.def \
 	cmd/lockfence/pg/run.def \
 	cmd/lockfence/pg/write.def \
 	cmd/lockfence/quiet.def \
@@ -32,45 +32,43 @@ lockfence_SOURCES = $(lockfence_frame) \
 	cmd/lockfence/file.c \
 	cmd/lockfence/filter.c \
 	cmd/lockfence/held.c \
-	cmd/lockfence/helper.c \
-	cmd/lockfence/helper.h \
 	cmd/lockfence/main.c \
 	cmd/lockfence/pausetest.c
-lockfence_CPPFLAGS = $(AM_CPPFLAGS) $(HELPER_CPPFLAGS)
 lockfence_LDFLAGS = $(HF_LOCKRUN_LDFLAGS)
 lockfence_LDADD = $(HF_FENCE_LIBS) $(JANSSON_LIBS)
 
-helper_PROGRAMS += lockfence-ask
-lockfence_ask_SOURCES = $(lockfence_frame) \
-	cmd/lockfence/ask.c \
-	cmd/lockfence/ask.h \
-	cmd/lockfence/ask_main.c \
-	cmd/lockfence/check.c
-lockfence_ask_LDADD = src/fence/libhf_fence.a $(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS)
+helper_PROGRAMS += lockfence-helper
+lockfence_helper_SOURCES = $(lockfence_frame) \
+	cmd/lockfence/check.c \
+	cmd/lockfence/helper_main.c \
+	cmd/lockfence/key_status.c \
+	cmd/lockfence/key_status.h
+lockfence_helper_LDADD = $(lockfence_parts) src/fence/libhf_fence.a \
+	$(HF_CLIENT_LIBS) $(PQ_LIBS) $(HF_EXTERN_LIBS)
+lockfence_parts =
+lockfence_defines =
+lockfence_helper_main = cmd/lockfence/helper_main.$(OBJEXT)
+$(lockfence_helper_main): private AM_CPPFLAGS += $(lockfence_defines)
+$(lockfence_helper_main): config.status
 
 if HAVE_PQ
-helper_PROGRAMS += lockfence-pg
-lockfence_pg_SOURCES = $(lockfence_frame) \
-	cmd/lockfence/ask.c \
-	cmd/lockfence/ask.h \
+lockfence_defines += -DLOCKFENCE_HAS_PG
+lockfence_parts += src/fence/libhf_pg.a
+lockfence_helper_SOURCES += \
 	cmd/lockfence/pg/check.c \
 	cmd/lockfence/pg/init.c \
-	cmd/lockfence/pg/main.c \
 	cmd/lockfence/pg/mark.c \
 	cmd/lockfence/pg/pg.h \
 	cmd/lockfence/pg/run.c \
 	cmd/lockfence/pg/write.c
-lockfence_pg_LDADD = src/fence/libhf_pg.a src/fence/libhf_fence.a \
-	$(HF_LOCAL_LIBS) $(PQ_LIBS) $(HF_EXTERN_LIBS)
 endif
 
 if HAVE_CURL
-helper_PROGRAMS += lockfence-s3
-lockfence_s3_SOURCES = $(lockfence_frame) \
+lockfence_defines += -DLOCKFENCE_HAS_S3
+lockfence_parts += src/fence/libhf_s3.a src/blob/libhf_blob.a
+lockfence_helper_SOURCES += \
 	cmd/lockfence/s3/get.c \
-	cmd/lockfence/s3/main.c \
 	cmd/lockfence/s3/put.c \
 	cmd/lockfence/s3/s3.c \
 	cmd/lockfence/s3/s3.h
-lockfence_s3_LDADD = src/fence/libhf_s3.a $(HF_FENCE_LIBS) $(CURL_LIBS)
 endif

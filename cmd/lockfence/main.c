@@ -4,71 +4,49 @@
  * handled in this program. Commands that need a large library run in a helper,
  * which replaces this process.
  */
-#include <stdlib.h>
-#include <string.h>
+#include <errno.h>
+#include <unistd.h>
 
-#include "base/sys.h"
+#include "base/launch.h"
 #include "cmd/lockfence/commands.h"
-#include "cmd/lockfence/helper.h"
 
-/* The option parser reorders argv; a helper must get the original order. */
-static char **copy_words(int argc, char **argv)
+/* Returns only if it fails. */
+static enum hf_err exec_helper(const struct lockfence_run *run,
+                               const char *part)
 {
-    char **words = calloc((size_t)argc + 1, sizeof(*words));
+    char path[PATH_MAX];
 
-    if (words)
-        memcpy(words, argv, (size_t)argc * sizeof(*words));
-    return words;
+    execv(hf_helper_path("lockfence-helper", path), run->argv);
+    if (errno == ENOENT)
+        return hf_error_set(run->error, HF_ERR_UNAVAILABLE,
+                            "%s is not installed: %s is missing (it should "
+                            "come with lockfence)",
+                            part, path);
+    return hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, errno,
+                              "cannot start %s", path);
 }
 
+#define RUN_MAIN(function) function(run)
+#define RUN_PG(function) exec_helper(run, "the PostgreSQL fence")
+#define RUN_S3(function) exec_helper(run, "the S3 fence")
+#define RUN_STORE(function) exec_helper(run, "the lock store query")
+
 static enum hf_err run_command(enum lockfence_command command,
-                               const struct lockfence_run *run, char **words)
+                               const struct lockfence_run *run)
 {
     switch (command) {
-#define RUN_MAIN(function) command_##function(run)
-#define RUN_PG(function) helper_become(LOCKFENCE_PG, words, run->error)
-#define RUN_S3(function) helper_become(LOCKFENCE_S3, words, run->error)
-#define RUN_ASK(function) helper_become(LOCKFENCE_ASK, words, run->error)
-#define LOCKFENCE_COMMAND(id, program, function, ...)                          \
+#define LOCKFENCE_COMMAND(id, part, function, ...)                             \
     case LOCKFENCE_##id:                                                       \
-        return RUN_##program(function);
+        return RUN_##part(command_##function);
 #include "cmd/lockfence/commands.def"
 #undef LOCKFENCE_COMMAND
     case LOCKFENCE_COMMAND_COUNT:
         break;
     }
-    hf_assert(false);
-    return HF_ERR_INTERNAL;
+    return hf_error_set(run->error, HF_ERR_INTERNAL, "no such command");
 }
 
 int main(int argc, char **argv)
 {
-    struct lockfence_options options = {0};
-    struct hf_error error = {HF_ERR_OK, ""};
-    struct hf_sys sys;
-    struct hf_opts opts;
-    enum hf_err err;
-    int status;
-    int answer = -1;
-    char **words = copy_words(argc, argv);
-
-    if (!words)
-        return frame_end(HF_ERR_NOMEM, &error);
-    if (frame_parse(argc, argv, &options, &opts, &status)) {
-        struct lockfence_run run = {
-            .sys = &sys,
-            .options = &options,
-            .operands = opts.operands,
-            .operand_count = opts.operand_count,
-            .error = &error,
-            .answer = &answer,
-        };
-
-        hf_sys_init_real(&sys);
-        err =
-            run_command((enum lockfence_command)opts.command->id, &run, words);
-        status = !err && answer >= 0 ? answer : frame_end(err, &error);
-    }
-    free(words);
-    return status;
+    return frame_main(argc, argv, run_command);
 }

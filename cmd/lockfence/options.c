@@ -85,20 +85,20 @@ static const struct hf_opt pg_plan_rows[] = {
 };
 
 static const struct hf_opt pg_init_rows[] = {
+#include "cmd/lockfence/pg/connection.def"
 #include "cmd/lockfence/pg/guard.def"
-#include "cmd/lockfence/pg/place.def"
     HF_OPT_END,
 };
 
 static const struct hf_opt pg_check_rows[] = {
-#include "cmd/lockfence/pg/place.def"
+#include "cmd/lockfence/pg/connection.def"
     HF_OPT_HEADING("Output")
 #include "cmd/lockfence/json.def"
         HF_OPT_END,
 };
 
 static const struct hf_opt pg_status_rows[] = {
-#include "cmd/lockfence/pg/place.def"
+#include "cmd/lockfence/pg/connection.def"
 #include "cmd/lockfence/service.def"
     HF_OPT_HEADING("Output")
 #include "cmd/lockfence/json.def"
@@ -112,20 +112,20 @@ static const struct hf_opt pg_write_rows[] = {
 
 #include "cmd/lockfence/pg/write.def"
 
-#include "cmd/lockfence/pg/place.def"
+#include "cmd/lockfence/pg/connection.def"
     HF_OPT_END,
 };
 
 static const struct hf_opt pg_run_rows[] = {
 #include "cmd/lockfence/claim.def"
-#include "cmd/lockfence/pg/place.def"
+#include "cmd/lockfence/pg/connection.def"
 #include "cmd/lockfence/pg/run.def"
     HF_OPT_END,
 };
 
 static const struct hf_opt pg_bump_rows[] = {
 #include "cmd/lockfence/pg/bump.def"
-#include "cmd/lockfence/pg/place.def"
+#include "cmd/lockfence/pg/connection.def"
 #include "cmd/lockfence/service.def"
     HF_OPT_END,
 };

@@ -2,7 +2,7 @@
 /*
  * The command line of lockfence: one struct that all option tables in this
  * directory fill, and one list of commands (commands.def). lockfence and its
- * helpers (lockfence-pg and others) parse the same command line with the same
+ * helper parse the same command line with the same
  * tables.
  */
 #ifndef LOCKFENCE_OPTIONS_H
@@ -70,14 +70,6 @@ struct lockfence_options {
 
     /* --store: the lock store, for commands that query it */
     const char *store;
-};
-
-/* Which program runs a command. */
-enum lockfence_program {
-    LOCKFENCE_MAIN,
-    LOCKFENCE_PG,
-    LOCKFENCE_S3,
-    LOCKFENCE_ASK
 };
 
 enum lockfence_command {

@@ -25,9 +25,9 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/launch.h"
 #include "base/sys.h"
 #include "cmd/lockfence/commands.h"
-#include "cmd/lockfence/helper.h"
 
 enum { FENCED = 0, NOT_FENCED = 1, INCONCLUSIVE = 2 };
 enum { CONTENTS_MAX = 1 << 24, GRANT_MAX = 16384, SAID_MAX = 4096 };
@@ -41,7 +41,6 @@ enum { STOPS = 32, BUDGET_MS = 5000, PATIENCE_MS = 200 };
 
 struct test {
     const struct lockfence_run *run;
-    const char *lockrun;
     int nothing;            /* /dev/null */
     struct hf_buf contents; /* of the resource, when it was last read */
     struct hf_span took;    /* the last write of a rightful holder */
@@ -85,7 +84,7 @@ static void become_lockrun(const struct test *test, int fd)
         setenv("HOLDFAST_STORE", options->store, 1);
     if (dup2(fd, STDIN_FILENO) < 0 || dup2(fd, STDOUT_FILENO) < 0)
         _exit(127);
-    execvp(test->lockrun, (char *const *)words);
+    hf_exec_tool(words);
     _exit(127);
 }
 
@@ -414,7 +413,6 @@ enum hf_err command_pausetest(const struct lockfence_run *run)
     const struct sigaction as_usual = {.sa_handler = SIG_DFL};
     struct test test = {.run = run,
                         .nothing = open("/dev/null", O_RDWR | O_CLOEXEC)};
-    char lockrun[PATH_MAX];
     bool has_hole = false;
     enum hf_err err;
 
@@ -424,7 +422,6 @@ enum hf_err command_pausetest(const struct lockfence_run *run)
                             options->pause.write ? "verify" : "write");
     /* If it is ignored, nobody learns the exit status of a child. */
     sigaction(SIGCHLD, &as_usual, NULL);
-    test.lockrun = helper_beside(lockrun, "lockrun") ? lockrun : "lockrun";
     hf_buf_init(&test.contents, CONTENTS_MAX);
     err = run_test(&test, &has_hole);
     hf_buf_clear(&test.contents);

@@ -65,12 +65,9 @@ lockrun_shared = \
 lockrun_SOURCES = $(lockrun_shared)
 if STATIC_LOCKRUN
 lockrun_SOURCES += \
-	cmd/lockrun/noextension.c \
 	cmd/lockrun/noload.c
 endif
-lockrun_LDFLAGS = $(HF_LOCKRUN_LDFLAGS) $(HF_LAYOUT_LDFLAGS)
-EXTRA_lockrun_DEPENDENCIES = cmd/lockrun/layout.ld
-EXTRA_DIST += cmd/lockrun/layout.ld
+lockrun_LDFLAGS = $(HF_LOCKRUN_LDFLAGS)
 lockrun_LDADD = src/job/libhf_job.a $(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS)
 
 if HAVE_CURL

@@ -8,6 +8,7 @@
 #include <sys/xattr.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "cmd/lockrun/dry_run.h"
 #include "cmd/lockrun/explain.h"
 #include "cmd/lockrun/options.h"
@@ -56,18 +57,10 @@ static bool has_raised_rights(void)
 
 static int print(const struct say *say_, const struct hf_buf *out)
 {
-    size_t done = 0;
-
-    while (done < out->size) {
-        ssize_t put = write(STDOUT_FILENO, out->data + done, out->size - done);
-
-        if (put <= 0) {
-            say(say_, "cannot write to standard output");
-            return hf_err_status(HF_ERR_UNAVAILABLE);
-        }
-        done += (size_t)put;
-    }
-    return 0;
+    if (!hf_write_all(STDOUT_FILENO, out->data, out->size))
+        return 0;
+    say(say_, "cannot write to standard output");
+    return hf_err_status(HF_ERR_UNAVAILABLE);
 }
 
 static int finish(const struct say *say_, struct hf_buf *out,

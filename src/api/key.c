@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fnv.h"
+
 static bool is_key_byte(char c)
 {
     return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') ||
@@ -114,14 +116,6 @@ enum hf_err hf_key_complete(const char *text, const char *home,
     return err;
 }
 
-/* FNV-1a, draft-eastlake-fnv: offset basis and prime of 64 bits. */
-#define HASH_START UINT64_C(0xcbf29ce484222325)
-
-static uint64_t hash_byte(uint64_t hash, unsigned char byte)
-{
-    return (hash ^ byte) * UINT64_C(0x100000001b3);
-}
-
 static void print_hash(uint64_t hash, char to[17])
 {
     snprintf(to, 17, "%016llx", (unsigned long long)hash);
@@ -129,13 +123,7 @@ static void print_hash(uint64_t hash, char to[17])
 
 void hf_key_hash(const void *bytes, size_t size, char to[17])
 {
-    const unsigned char *b = bytes;
-    uint64_t hash = HASH_START;
-    size_t i;
-
-    for (i = 0; i < size; i++)
-        hash = hash_byte(hash, b[i]);
-    print_hash(hash, to);
+    print_hash(hf_fnv(HF_FNV_START, bytes, size), to);
 }
 
 #define LINE_SEGMENT "/line-"
@@ -149,7 +137,7 @@ struct filling {
 
 static void fill_byte(struct filling *f, char c)
 {
-    f->hash = hash_byte(f->hash, (unsigned char)c);
+    f->hash = hf_fnv(f->hash, &c, 1);
     if (f->size + 1 >= HF_KEY_SIZE)
         f->full = true;
     else
@@ -281,7 +269,7 @@ enum hf_err hf_key_expand(const char *template,
                           char key[HF_KEY_SIZE], struct hf_error *error)
 {
     char filled[HF_KEY_SIZE];
-    struct filling f = {.key = filled, .hash = HASH_START};
+    struct filling f = {.key = filled, .hash = HF_FNV_START};
     const char *p = template;
 
     while (*p) {

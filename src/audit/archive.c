@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "audit/archive.h"
 
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "audit/shelf.h"
+#include "base/array.h"
+#include "blob/blob.h"
 
 /* How often an append finds its number taken before it gives up for now. */
 enum { COLLISIONS_MAX = 100 };
@@ -12,7 +16,7 @@ enum { COLLISIONS_MAX = 100 };
 struct archive {
     struct hf_sink sink;
     const char *url;
-    struct hf_shelf *shelf;
+    struct hf_blob_store *files;
     /*
      * The headers of the newest segments, those above `unread`. A writer reads
      * back only until it finds its lineage. They are in the order of their rows
@@ -27,11 +31,23 @@ struct archive {
     struct hf_segment head;                 /* all zero: there is none */
 };
 
+struct file_name {
+    char text[32];
+};
+
+static struct file_name file_name(uint64_t number)
+{
+    struct file_name name;
+
+    snprintf(name.text, sizeof(name.text), "%010" PRIu64 ".jsonl.zst", number);
+    return name;
+}
+
 static enum hf_err blame(const struct archive *archive, uint64_t number,
                          struct hf_error *error)
 {
     return hf_error_wrap(error, "%.300s/%s", archive->url,
-                         hf_shelf_name(number).text);
+                         file_name(number).text);
 }
 
 /* Read the header of a segment, and its rows unless `lines` is NULL. */
@@ -43,12 +59,14 @@ static enum hf_err fetch(struct archive *archive, uint64_t number,
     enum hf_err err;
 
     hf_buf_init(&file, lines ? HF_SEGMENT_BYTES_MAX : HF_SEGMENT_HEADER_BYTES);
-    err = archive->shelf->ops->get(archive->shelf, number, &file, error);
+    err = hf_blob_read(archive->files, file_name(number).text, &file, error);
+    if (err == HF_ERR_NOT_HELD)
+        err = error->code = HF_ERR_DAMAGED;
     if (!err)
         err = hf_segment_read_header(&file, segment, error);
     if (!err && segment->number != number)
         err = hf_error_set(error, HF_ERR_DAMAGED, "it was written as %s",
-                           hf_shelf_name(segment->number).text);
+                           file_name(segment->number).text);
     if (!err && lines)
         err = hf_segment_read_lines(&file, segment, lines, error);
     hf_buf_clear(&file);
@@ -62,7 +80,7 @@ static enum hf_err broken(const struct archive *archive, uint64_t number,
 {
     hf_error_set(error, HF_ERR_DAMAGED,
                  "it does not follow %s: one of the two was replaced",
-                 hf_shelf_name(number - 1).text);
+                 file_name(number - 1).text);
     return blame(archive, number, error);
 }
 
@@ -70,16 +88,8 @@ static enum hf_err remember(struct archive *archive,
                             const struct hf_segment *segment,
                             struct hf_error *error)
 {
-    if (archive->count == archive->capacity) {
-        size_t capacity = archive->capacity ? 2 * archive->capacity : 16;
-        struct hf_segment *known =
-            realloc(archive->known, capacity * sizeof(*known));
-
-        if (!known)
-            return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-        archive->known = known;
-        archive->capacity = capacity;
-    }
+    if (!HF_ARRAY_RESERVE(archive->known, archive->count, archive->capacity))
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     archive->known[archive->count++] = *segment;
     archive->is_sorted = false;
     if (segment->number > archive->head.number)
@@ -102,13 +112,28 @@ static enum hf_err read_older(struct archive *archive, struct hf_error *error)
     return HF_ERR_OK;
 }
 
+static void raise_highest(void *context, const char *name, size_t size)
+{
+    uint64_t number = strtoull(name, NULL, 10);
+    uint64_t *highest = context;
+
+    if (number > *highest && size == strlen(file_name(1).text) &&
+        strncmp(name, file_name(number).text, size) == 0)
+        *highest = number;
+}
+
 /* Find the end of the archive, and forget all headers. */
 static enum hf_err rescan(struct archive *archive, struct hf_error *error)
 {
     uint64_t highest = archive->head.number;
+    uint64_t before;
 
-    if (archive->shelf->ops->scan(archive->shelf, &highest, error))
-        return hf_error_wrap(error, "%.300s", archive->url);
+    do {
+        before = highest;
+        if (archive->files->ops->list(archive->files, file_name(before).text,
+                                      raise_highest, &highest, error))
+            return hf_error_wrap(error, "%.300s", archive->url);
+    } while (highest > before);
     archive->unread = highest;
     archive->count = 0;
     return HF_ERR_OK;
@@ -158,8 +183,8 @@ static enum hf_err add_segment(struct archive *archive,
     hf_buf_init(&file, HF_SEGMENT_BYTES_MAX);
     err = hf_segment_write(&segment, rows, &file, error);
     if (!err)
-        err = archive->shelf->ops->create(archive->shelf, segment.number, &file,
-                                          error);
+        err = hf_blob_write(archive->files, file_name(segment.number).text,
+                            &file, HF_BLOB_CREATE, error);
     hf_buf_clear(&file);
     return err ? blame(archive, segment.number, error)
                : remember(archive, &segment, error);
@@ -290,7 +315,7 @@ static void archive_close(struct hf_sink *sink)
 {
     struct archive *archive = (struct archive *)sink;
 
-    archive->shelf->ops->close(archive->shelf);
+    archive->files->ops->close(archive->files);
     free(archive->known);
     free(archive);
 }
@@ -311,9 +336,12 @@ static struct archive *archive_new(const struct hf_sink_options *options,
     }
     archive->sink.ops = &ops;
     archive->url = options->url;
-    if (strncmp(options->url, "s3://", 5) == 0
-            ? hf_shelf_s3_open(options, &archive->shelf, error)
-            : hf_shelf_folder_open(options, &archive->shelf, error)) {
+    if (!options->read_only && !hf_blob_is_s3(options->url) &&
+        mkdir(options->url, 0750) && errno != EEXIST)
+        (void)hf_blob_fail(error, errno, "create");
+    else
+        archive->files = hf_blob_open(options->sys, options->url, 0440, error);
+    if (!archive->files) {
         hf_error_wrap(error, "archive %.300s", options->url);
         free(archive);
         return NULL;

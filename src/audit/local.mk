@@ -19,9 +19,6 @@ src_audit_libhf_audit_a_SOURCES += \
 	src/audit/archive.c \
 	src/audit/segment.c \
 	src/audit/segment.h \
-	src/audit/shelf.c \
-	src/audit/shelf.h \
-	src/audit/shelf_s3.c \
 	src/audit/sink_clickhouse.c
 else
 src_audit_libhf_audit_a_SOURCES += \

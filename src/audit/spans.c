@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
+
 /* The clocks of two arbiters may differ by this much without a remark. */
 enum { SKEW_MS = 1000 };
 
@@ -38,17 +40,9 @@ static void append(struct hf_spans *spans, struct hf_span_list *to,
         spans->failed = HF_ERR_USAGE;
         return;
     }
-    if (to->count == to->capacity) {
-        size_t capacity = to->capacity ? 2 * to->capacity : 16;
-        struct hf_audit_span *list =
-            realloc(to->list, capacity * sizeof(*list));
-
-        if (!list) {
-            spans->failed = HF_ERR_NOMEM;
-            return;
-        }
-        to->list = list;
-        to->capacity = capacity;
+    if (!HF_ARRAY_RESERVE(to->list, to->count, to->capacity)) {
+        spans->failed = HF_ERR_NOMEM;
+        return;
     }
     to->list[to->count++] = *span;
 }

@@ -7,6 +7,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/escape.h"
 #include "base/utf8.h"
 
@@ -38,18 +39,10 @@ void table_add(struct table *table, const char *text)
 
     if (table->failed)
         return;
-    if (table->cell_count == table->capacity) {
-        size_t capacity = table->capacity ? table->capacity * 2 : 256;
-        char **cells = NULL;
-
-        if (table->cell_count < TABLE_ROWS_MAX * table->column_count)
-            cells = realloc(table->cells, capacity * sizeof(*cells));
-        if (!cells) {
-            table->failed = true;
-            return;
-        }
-        table->cells = cells;
-        table->capacity = capacity;
+    if (table->cell_count >= TABLE_ROWS_MAX * table->column_count ||
+        !HF_ARRAY_RESERVE(table->cells, table->cell_count, table->capacity)) {
+        table->failed = true;
+        return;
     }
     hf_buf_init(&cell, 8192);
     if (hf_escape_add(&cell, text, strlen(text))) {

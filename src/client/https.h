@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * HTTP clients for https. libcurl would double the time that lockrun needs to
- * start, so it is only in programs in libexec (https.c). In the others, this
- * function replaces the process with such a program (https_other.c).
+ * start, so lockrun links https_other.c instead of https.c. There, this
+ * function replaces the process with lockrun-https.
  */
 #ifndef HF_CLIENT_HTTPS_H
 #define HF_CLIENT_HTTPS_H

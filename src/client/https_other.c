@@ -10,52 +10,38 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
+#include "base/launch.h"
+
 enum { WORDS_BYTES_MAX = 8 << 20 };
 
 /* The command line as it was given. The caller's argv may be in another order
  * by now. NULL if it cannot be read. */
 static char **read_words(void)
 {
-    int fd = open("/proc/self/cmdline", O_RDONLY | O_CLOEXEC);
-    char *text = malloc(WORDS_BYTES_MAX);
+    struct hf_buf text;
     char **words = NULL;
-    size_t size = 0;
     size_t count = 0;
-    ssize_t got = 0;
 
-    while (fd >= 0 && text && size < WORDS_BYTES_MAX &&
-           (got = read(fd, text + size, WORDS_BYTES_MAX - size)) > 0)
-        size += (size_t)got;
-    if (fd >= 0)
-        close(fd);
-    for (size_t i = 0; i < size; i++)
-        count += !text[i];
-    if (got == 0 && count)
-        words = calloc(count + 1, sizeof(*words));
-    for (size_t i = 0, at = 0; words && i < count;
-         i++, at += strlen(text + at) + 1)
-        words[i] = text + at;
+    hf_buf_init(&text, WORDS_BYTES_MAX);
+    if (!hf_file_read(AT_FDCWD, "/proc/self/cmdline", &text) && text.size)
+        words = calloc(text.size + 1, sizeof(*words));
+    for (size_t at = 0; words && at < text.size;
+         at += strlen(text.data + at) + 1)
+        words[count++] = text.data + at;
     return words;
 }
 
-/* Beside the running program (a build that is not installed), then in libexec.
- * Returns only if that fails. */
+/* Returns only if it fails, with an errno. argv[0] may be the name of a link.
+ */
 static int become(char **words, char path[PATH_MAX])
 {
-    char self[PATH_MAX];
-    ssize_t size = readlink("/proc/self/exe", self, sizeof(self) - 1);
-    const char *name;
+    char name[NAME_MAX + 1];
 
-    self[size > 0 ? size : 0] = '\0';
-    name = strrchr(self, '/');
-    if (!name)
-        return ENOENT;
-    if (snprintf(path, PATH_MAX, "%s-https", self) < PATH_MAX)
-        execv(path, words);
-    if (errno != ENOENT)
+    if (!realpath("/proc/self/exe", path))
         return errno;
-    snprintf(path, PATH_MAX, "%s%s-https", HELPER_FOLDER, name);
-    execv(path, words);
+    snprintf(name, sizeof(name), "%s-https", basename(path));
+    execv(hf_helper_path(name, path), words);
     return errno;
 }
 

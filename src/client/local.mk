@@ -39,11 +39,10 @@ src_client_libhf_client_a_SOURCES = \
 	src/client/state_file.h \
 	src/client/transport.h
 
-# https is in programs of their own (src/client/https.h).
+# lockrun has https in a program of its own (src/client/https.h).
 noinst_LIBRARIES += src/client/libhf_https_other.a
 src_client_libhf_https_other_a_SOURCES = src/client/https_other.c \
 	src/client/login.h src/client/login_none.c
-src_client_libhf_https_other_a_CPPFLAGS = $(AM_CPPFLAGS) $(HELPER_CPPFLAGS)
 if HAVE_CURL
 noinst_LIBRARIES += src/client/libhf_https.a
 src_client_libhf_https_a_SOURCES = src/client/https.c src/client/login.c \

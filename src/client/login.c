@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "api/wire.h"
+#include "base/file.h"
 #include "base/siphash.h"
 #include "client/https.h"
 #include "client/provider.h"
@@ -135,33 +136,25 @@ static enum hf_err load(const char *path, struct login *login,
 static enum hf_err save(const char *path, const struct login *login,
                         struct hf_error *error)
 {
-    char draft[PATH_MAX + 8];
+    char parent[PATH_MAX];
     struct hf_buf text;
-    enum hf_err err = HF_ERR_OK;
-    int fd;
+    int errnum;
 
-    snprintf(draft, sizeof(draft), "%s.XXXXXX", path);
-    for (char *at = strchr(draft + 1, '/'); at; at = strchr(at + 1, '/')) {
+    snprintf(parent, sizeof(parent), "%s", path);
+    for (char *at = strchr(parent + 1, '/'); at; at = strchr(at + 1, '/')) {
         *at = '\0';
-        (void)mkdir(draft, 0700);
+        (void)mkdir(parent, 0700);
         *at = '/';
     }
-    fd = mkostemp(draft, O_CLOEXEC);
-    if (fd < 0)
-        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
-                                  "cannot create %s", path);
     hf_buf_init(&text, FILE_MAX);
-    errno = ENOSPC; /* a short write sets none */
-    if (hf_field_encode(login_fields, login, &text) ||
-        write(fd, text.data, text.size) != (ssize_t)text.size ||
-        rename(draft, path) != 0) {
-        err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
-                                 "cannot write %s", path);
-        (void)unlink(draft);
-    }
-    (void)close(fd);
+    errnum = hf_field_encode(login_fields, login, &text)
+                 ? ENOMEM
+                 : hf_file_write(AT_FDCWD, path, &text, 0600, 0);
     hf_buf_clear(&text);
-    return err;
+    if (errnum)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+                                  "cannot write %s", path);
+    return HF_ERR_OK;
 }
 
 /* ---- the provider -------------------------------------------------------- */

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "api/wire.h"
+#include "base/file.h"
 #include "base/json.h"
 #include "base/utc.h"
 
@@ -66,26 +67,22 @@ static int put(struct hf_sys *sys, const char *name, bool appends,
                const struct hf_buf *text)
 {
     int folder = text->failed ? -ENOMEM : open_folder(sys, true);
-    char fresh[32];
-    int err;
-    int fd;
+    int errnum;
 
     if (folder < 0)
         return folder;
-    snprintf(fresh, sizeof(fresh), "new.%d", (int)getpid());
-    fd = sys->open(
-        sys, folder, appends ? name : fresh,
-        O_WRONLY | O_CREAT | O_NOFOLLOW | (appends ? O_APPEND : O_TRUNC), 0600);
-    /* With O_APPEND, Linux ignores the offset. */
-    err = fd < 0 ? fd : (int)sys->pwrite(sys, fd, text->data, text->size, 0);
-    if (fd >= 0)
-        (void)sys->close(sys, fd);
-    if (!appends && err >= 0)
-        err = sys->rename(sys, folder, fresh, folder, name);
-    if (!appends && err < 0)
-        (void)sys->unlink(sys, folder, fresh);
+    if (appends) {
+        int fd = sys->open(sys, folder, name,
+                           O_WRONLY | O_CREAT | O_NOFOLLOW | O_APPEND, 0600);
+
+        errnum = fd < 0 ? -fd : hf_write_all(fd, text->data, text->size);
+        if (fd >= 0)
+            (void)sys->close(sys, fd);
+    } else {
+        errnum = hf_file_write(folder, name, text, 0600, 0);
+    }
     (void)sys->close(sys, folder);
-    return err < 0 ? err : 0;
+    return -errnum;
 }
 
 static enum hf_err outcome(int err, struct hf_error *error)

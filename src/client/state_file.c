@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/fnv.h"
 #include "base/hex.h"
 
 /* STATE_BYTES is HF_STORE_STATE_BYTES in the store's contract. */
@@ -21,18 +22,6 @@ static const char *const state_words[] = {
     [HF_STATE_OVER] = "over",
 };
 enum { STATE_COUNT = sizeof(state_words) / sizeof(state_words[0]) };
-
-/* 64-bit FNV-1a: detects a torn read, and is a short loop in any language. */
-static uint64_t check_of(const char *bytes, size_t size)
-{
-    uint64_t hash = UINT64_C(0xcbf29ce484222325);
-
-    for (size_t i = 0; i < size; i++) {
-        hash ^= (uint8_t)bytes[i];
-        hash *= UINT64_C(0x100000001b3);
-    }
-    return hash;
-}
 
 enum hf_err hf_state_file_write(struct hf_sys *sys, int fd,
                                 const struct hf_state_file *state,
@@ -53,7 +42,8 @@ enum hf_err hf_state_file_write(struct hf_sys *sys, int fd,
                     state->deadline.ns < 0 ? 0 : state->deadline.ns, boot,
                     state->counts_suspension ? CLOCK_LINE : "");
     size += snprintf(text + size, sizeof(text) - (size_t)size,
-                     "check %016" PRIx64 "\n", check_of(text, (size_t)size));
+                     "check %016" PRIx64 "\n",
+                     hf_fnv(HF_FNV_START, text, (size_t)size));
     memset(text + size, '\n', STATE_BYTES - (size_t)size);
     put = sys->pwrite(sys, fd, text, STATE_BYTES, 0);
     if (put < 0)
@@ -153,7 +143,7 @@ static bool parse(const char *text, struct hf_state_file *state)
     while (at.next < at.end && *at.next == '\n')
         at.next++;
     state->deadline.ns = (int64_t)deadline;
-    return at.next == at.end && told == check_of(text, covered);
+    return at.next == at.end && told == hf_fnv(HF_FNV_START, text, covered);
 }
 
 enum hf_err hf_state_file_read(struct hf_sys *sys, int fd,

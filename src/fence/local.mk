@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Add each new file to the library that it belongs to, including headers and
 # tables. libhf_fence needs no third-party library; each of the others does, and
-# is linked into a helper of lockfence.
+# is linked into lockfence-helper.
 noinst_LIBRARIES += src/fence/libhf_fence.a
 src_fence_libhf_fence_a_SOURCES = \
 	src/fence/file.c \
@@ -18,7 +18,7 @@ src_fence_libhf_fence_a_SOURCES = \
 	src/fence/rule.def \
 	src/fence/rule.h
 
-# The SQL is installed as a file, and compiled into lockfence-pg as a string.
+# The SQL is installed as a file, and compiled into lockfence-helper as a string.
 dist_pkgdata_DATA = src/fence/pg_guard.sql
 CLEANFILES += src/fence/pg_sql.c
 if HAVE_PQ
@@ -42,21 +42,11 @@ endif
 if HAVE_CURL
 noinst_LIBRARIES += src/fence/libhf_s3.a
 src_fence_libhf_s3_a_SOURCES = \
-	src/fence/s3.c \
-	src/fence/s3.h \
-	src/fence/s3_body.c \
-	src/fence/s3_body.h \
-	src/fence/s3_config.c \
-	src/fence/s3_config.h \
-	src/fence/s3_http.c \
-	src/fence/s3_http.h \
+	src/fence/s3_object.c \
+	src/fence/s3_object.h \
 	src/fence/s3_probe.c \
 	src/fence/s3_probe.def \
 	src/fence/s3_probe.h \
 	src/fence/s3_put.c \
-	src/fence/s3_put.h \
-	src/fence/s3_sign.c \
-	src/fence/s3_sign.h \
-	src/fence/s3_url.c \
-	src/fence/s3_url.h
+	src/fence/s3_put.h
 endif

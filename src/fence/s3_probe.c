@@ -11,7 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "fence/s3_body.h"
+#include "blob/s3_body.h"
 #include "fence/s3_put.h"
 
 /*

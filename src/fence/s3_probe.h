@@ -7,7 +7,7 @@
 #ifndef HF_FENCE_S3_PROBE_H
 #define HF_FENCE_S3_PROBE_H
 
-#include "fence/s3.h"
+#include "fence/s3_object.h"
 
 enum hf_s3_probe_case {
 #define HF_PROBE(name, word, wanted, meaning) HF_S3_PROBE_##name,

@@ -3,14 +3,14 @@
  * Writes an object under the rule of the fence: read its mark, check the token,
  * and write on the condition that the object has not changed since. The store
  * checks the condition, so a writer that was suspended after it read the mark
- * is refused. Used by lockfence-s3. docs/internals/s3-fence.md explains why
+ * is refused. Used by lockfence-helper. docs/internals/s3-fence.md explains why
  * this is safe.
  */
 #ifndef HF_FENCE_S3_PUT_H
 #define HF_FENCE_S3_PUT_H
 
-#include "fence/s3.h"
-#include "fence/s3_body.h"
+#include "blob/s3_body.h"
+#include "fence/s3_object.h"
 
 struct hf_s3_put {
     const struct hf_s3_name *name;

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "base/array.h"
+
 bool pids_has(const struct pids *pids, pid_t pid)
 {
     for (size_t i = 0; i < pids->count; i++) {
@@ -16,18 +18,10 @@ void pids_add(struct pids *pids, pid_t pid)
 {
     if (pid <= 0 || pids_has(pids, pid))
         return;
-    if (pids->count == pids->room) {
-        size_t room = pids->room ? 2 * pids->room : 64;
-        pid_t *list = NULL;
-
-        if (room <= PIDS_MAX)
-            list = realloc(pids->list, room * sizeof(*list));
-        if (!list) {
-            pids->is_cut = true;
-            return;
-        }
-        pids->list = list;
-        pids->room = room;
+    if (pids->count >= PIDS_MAX ||
+        !HF_ARRAY_RESERVE(pids->list, pids->count, pids->room)) {
+        pids->is_cut = true;
+        return;
     }
     pids->list[pids->count++] = pid;
 }

@@ -62,6 +62,13 @@ from() {
     [ "$output" = ran ]
 }
 
+@test "J18: lockfence check works on an enrolled host" {
+    https_start
+    enroll web1 "$port"
+    HOLDFAST_CONFIG=$D/web1.yaml lockrun -n --key=a/b/c -- \
+        sh -c 'lockfence check "$LOCK_KEY" "$LOCK_TOKEN"'
+}
+
 @test "without a certificate of this CA nobody gets in" {
     https_start
     enroll web1 "$port"
@@ -85,7 +92,7 @@ from() {
         state/tls/arbiter.pem
     run openssl verify -purpose sslserver -CAfile ca.pem host.pem
     [ "$status" != 0 ]
-    openssl x509 -in host.pem -noout -subject | grep -x 'subject=CN = web1'
+    openssl x509 -in host.pem -noout -subject -nameopt RFC2253 | grep -x 'subject=CN=web1'
     openssl x509 -in host.pem -noout -checkend $((4 * 365 * 86400))
     openssl x509 -in host.pem -noout -text | grep -F 'NIST CURVE: P-256'
     openssl x509 -in ca.pem -noout -text | grep -F 'CA:TRUE, pathlen:0'

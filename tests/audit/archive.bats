@@ -96,7 +96,7 @@ open('$file', 'wb').write(b)"
 
 @test "a writer that is killed at any step leaves no half segment" {
     story "${three[@]}"
-    for step in pwrite64:2 fsync:3 linkat:2 unlinkat:2 fsync:4; do
+    for step in sendfile:3 fsync:3 linkat:2 unlinkat:2 fsync:4; do
         run strace -o trace -e "inject=${step%:*}:signal=KILL:when=${step#*:}" lockaudit archive a
         [ "$status" = 137 ]
         gives 0 'intact: segments [12],' verify a

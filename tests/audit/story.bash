@@ -6,7 +6,7 @@ story_setup() {
     lockctl_setup
     cd "$D"
     unset HOLDFAST_AUDIT
-    [ -x "$HF_BUILD/lockfence-s3" ] || skip 'configured --without-curl'
+    [ -x "$HF_BUILD/lockrun-https" ] || skip 'configured --without-curl'
 }
 
 # story [LINE...]: make these lines of story.py, or those of standard input, the trail.

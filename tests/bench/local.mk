@@ -3,7 +3,7 @@
 EXTRA_PROGRAMS += tests/bench/bench
 tests_bench_bench_SOURCES = tests/bench/bench.c
 tests_bench_bench_LDADD =
-EXTRA_DIST += tests/bench/layout tests/bench/run tests/bench/pg_guard
+EXTRA_DIST += tests/bench/run tests/bench/pg_guard
 # What many waiting clients cost: `./dev bench core`.
 EXTRA_PROGRAMS += tests/bench/core
 tests_bench_core_SOURCES = tests/bench/core.c tests/lib/load.c tests/lib/load.h

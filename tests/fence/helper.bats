@@ -1,23 +1,22 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# lockfence without its helper programs.
+# lockfence without its helper.
 
 load lib
 
 setup() { T=$(mktemp -d); }
 teardown() { rm -rf "$T"; }
 
-@test "a missing helper is reported, with the configure option that omits it" {
+@test "a missing helper is reported" {
     cp "$(command -v lockfence)" "$T/lockfence"
     # This fails if one is installed where this build would also look.
-    [ ! -e /usr/local/libexec/holdfast/lockfence-pg ] || skip 'a lockfence is installed here'
+    [ ! -e /usr/local/libexec/holdfast/lockfence-helper ] || skip 'a lockfence is installed here'
     expect 69 "$T/lockfence" pg status
     contains 'the PostgreSQL fence is not installed'
-    contains 'configured with --without-postgresql'
     expect 69 "$T/lockfence" s3 status s3://b/k
-    contains 'configured with --without-curl'
+    contains 'the S3 fence is not installed'
     expect 69 "$T/lockfence" check t/n/k 5
-    contains 'lockfence-ask is missing'
+    contains 'lockfence-helper is missing'
     # --help, usage errors and the other commands need no helper.
     expect 0 "$T/lockfence" pg write --help
     contains 'Run SQL in one guarded transaction'
@@ -26,13 +25,13 @@ teardown() { rm -rf "$T"; }
 }
 
 @test "a helper gets the arguments unchanged and in order" {
-    printf '#!/bin/sh\nprintf "%%s\\n" "$0" "$@"\n' >"$T/lockfence-pg"
-    chmod +x "$T/lockfence-pg"
+    printf '#!/bin/sh\nprintf "%%s\\n" "$0" "$@"\n' >"$T/lockfence-helper"
+    chmod +x "$T/lockfence-helper"
     cp "$(command -v lockfence)" "$T/lockfence"
     run "$T/lockfence" pg run -d x -t 7 -- psql -f 'a b' ''
-    [ "$output" = "$(printf '%s\n' "$T/lockfence-pg" pg run -d x -t 7 -- psql -f 'a b' '')" ] ||
+    [ "$output" = "$(printf '%s\n' "$T/lockfence-helper" pg run -d x -t 7 -- psql -f 'a b' '')" ] ||
         { echo "$output"; false; }
-    printf 'no program' >"$T/lockfence-pg"
+    printf 'no program' >"$T/lockfence-helper"
     expect 69 "$T/lockfence" pg status
     contains 'cannot start'
 }

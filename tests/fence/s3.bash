@@ -3,7 +3,7 @@
 # can simulate faults. Sourced after lib.
 
 # Was the S3 fence built? (setup can skip a test, setup_file cannot.)
-has_s3() { [ -x "$HF_BUILD/lockfence-s3" ]; }
+has_s3() { [ -x "$HF_BUILD/lockrun-https" ]; }
 need_s3() { has_s3 || skip 'configured --without-curl'; }
 
 # Ignore the settings of this machine.

@@ -68,3 +68,12 @@ inside() {
             /usr/local/libexec/holdfast ]
     done
 }
+
+@test "a fence that was left out is reported, with its configure option" {
+    cd "$BATS_TEST_TMPDIR"
+    tar --strip-components=1 -xf "$packages"/holdfast-*-linux-*.tar.gz
+    run bin/lockfence pg status
+    [[ $status = 69 && $output == *'configured with --without-postgresql' ]]
+    run bin/lockfence s3 status s3://b/k
+    [[ $status = 69 && $output == *'configured with --without-curl' ]]
+}

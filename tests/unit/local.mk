@@ -222,7 +222,7 @@ suite_s3 = \
 suite_unit += $(suite_s3)
 check_PROGRAMS += $(suite_s3)
 endif
-HF_S3_LIBS = src/fence/libhf_s3.a $(HF_FENCE_LIBS) $(CURL_LIBS)
+HF_S3_LIBS = src/blob/libhf_blob.a $(HF_FENCE_LIBS) $(CURL_LIBS)
 tests_unit_test_s3_config_LDADD = $(HF_UNIT_LIBS) $(HF_S3_LIBS)
 tests_unit_test_s3_config_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_s3_url_LDADD = $(HF_UNIT_LIBS) $(HF_S3_LIBS)

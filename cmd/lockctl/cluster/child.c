@@ -14,6 +14,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/launch.h"
+
 static void isolate(void)
 {
     static const char *const starts[] = {"ETCD",    "HOLDFAST_",     "LOCK_",
@@ -29,23 +31,6 @@ static void isolate(void)
             *to++ = *from;
     }
     *to = NULL;
-}
-
-static void exec_ours(char *const *argv)
-{
-    char self[PATH_MAX] = "";
-    char path[2 * PATH_MAX];
-    char *slash = NULL;
-
-    if (readlink("/proc/self/exe", self, sizeof(self) - 1) > 0)
-        slash = strrchr(self, '/');
-    if (slash) {
-        *slash = '\0';
-        snprintf(path, sizeof(path), "%s/%s", self, argv[0]);
-        execv(path, argv);
-    }
-    snprintf(path, sizeof(path), "%s/%s", HELPER_FOLDER, argv[0]);
-    execv(path, argv);
 }
 
 static pid_t start(const struct child *child, const char *const *argv, int out,
@@ -66,8 +51,9 @@ static pid_t start(const struct child *child, const char *const *argv, int out,
     if (child->is_isolated)
         isolate();
     if (child->is_ours)
-        exec_ours(words);
-    execvp(words[0], words);
+        hf_exec_tool(argv);
+    else
+        execvp(words[0], words);
     dprintf(STDERR_FILENO, "%s; is it installed, and in PATH?\n",
             strerror(errno));
     _exit(127);

@@ -65,7 +65,7 @@ static enum hf_err parse_file(struct hf_yaml *yaml, struct hf_error *error)
 static bool is_text(const struct hf_yaml_node *node)
 {
     return node->kind == HF_YAML_SCALAR && node->size &&
-           node->size <= PLACE_SIZE_MAX;
+           node->size <= BLOB_URL_MAX;
 }
 
 static enum hf_err read_settings(const struct hf_yaml *yaml,
@@ -94,7 +94,7 @@ static enum hf_err read_settings(const struct hf_yaml *yaml,
         if (setting->to && !is_text(node))
             return hf_yaml_error(yaml, node->mark, error,
                                  "%s takes a text of 1 to %d bytes", node->name,
-                                 PLACE_SIZE_MAX);
+                                 BLOB_URL_MAX);
         if (setting->to)
             *setting->to = node->text;
     }
@@ -263,7 +263,7 @@ enum hf_err cluster_config_etcdctl(const struct cluster_config *config,
                                    const char *const *words,
                                    struct hf_error *error)
 {
-    char urls[CLUSTER_MEMBERS_MAX * (PLACE_SIZE_MAX + 1)] = "";
+    char urls[CLUSTER_MEMBERS_MAX * (BLOB_URL_MAX + 1)] = "";
     const char *const options[][3] = {
         {"--endpoints", urls, "ETCDCTL_ENDPOINTS"},
         {"--cacert", config->ca, "ETCDCTL_CACERT"},

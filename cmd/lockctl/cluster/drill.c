@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "base/file.h"
 #include "cmd/lockctl/cluster/blob.h"
 #include "cmd/lockctl/cluster/drill_cluster.h"
 #include "cmd/lockctl/cluster/epoch.h"
@@ -290,10 +291,8 @@ static enum hf_err report(const struct drill *drill, const char *result,
 {
     struct lockctl *ctl = drill->ctl;
     const char *path = ctl->options.report;
-    char folder[PATH_MAX] = ".";
-    const char *slash;
     struct stat status;
-    enum hf_err err;
+    int errnum;
 
     /* The file is replaced, which must not happen to /dev/stdout. */
     if (path && lstat(path, &status) == 0 && !S_ISREG(status.st_mode))
@@ -305,13 +304,12 @@ static enum hf_err report(const struct drill *drill, const char *result,
         print_text(drill, result, failure, &ctl->out);
     if (!path)
         return HF_ERR_OK;
-    slash = strrchr(path, '/');
-    if (slash)
-        snprintf(folder, sizeof(folder), "%.*s", (int)(slash - path), path);
-    err = place_put_text(folder, slash ? slash + 1 : path, &ctl->out,
-                         PLACE_REPLACE, error);
+    errnum = hf_file_write(AT_FDCWD, path, &ctl->out, 0600, HF_FILE_DURABLE);
     hf_buf_reset(&ctl->out);
-    return err;
+    if (errnum)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+                                  "cannot write %s", path);
+    return HF_ERR_OK;
 }
 
 int lockctl_cluster_drill(struct lockctl *ctl)

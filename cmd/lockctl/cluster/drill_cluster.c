@@ -10,6 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "cmd/lockctl/cluster/blob.h"
 
 /* etcd can bind the port too, but the kernel gives it to nobody else. Returns
@@ -138,16 +139,19 @@ static enum hf_err start_arbiter(struct drill_cluster *cluster,
         "--etcd-key", config->key, "--allow-unsafe-etcd", NULL};
     /* clang-format on */
     struct hf_buf text;
-    enum hf_err err;
+    int errnum;
 
     snprintf(config_option, sizeof(config_option), "%s/settings", folder);
     hf_buf_init(&text, 1024);
     for (size_t i = 0; i < config->member_count; i++)
         (void)hf_buf_printf(
             &text, "%s%s", i ? "," : "store: etcd:", config->members[i].client);
-    err = place_put_text(folder, "settings", &text, PLACE_REPLACE, error);
+    errnum = hf_file_write(AT_FDCWD, config_option, &text, 0600, 0);
     hf_buf_clear(&text);
-    return err ? err : spawn(cluster, true, argv, error);
+    if (errnum)
+        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+                                  "cannot write %s", config_option);
+    return spawn(cluster, true, argv, error);
 }
 
 /* If one has ended, `error` gets its last words. */
@@ -169,7 +173,7 @@ static bool all_run(struct drill_cluster *cluster, struct hf_error *error)
 static enum hf_err drop_map(const struct cluster_config *config,
                             struct hf_error *error)
 {
-    char key[PLACE_SIZE_MAX + 32];
+    char key[BLOB_URL_MAX + 32];
     struct child child = {.in = 0};
 
     snprintf(key, sizeof(key), "%skv/holdfast/map", config->prefix);

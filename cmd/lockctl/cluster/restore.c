@@ -472,7 +472,6 @@ int lockctl_cluster_restore(struct lockctl *ctl)
     struct command command = {.restore = {.ctl = ctl}};
     int status;
 
-    hf_open_prepare(&ctl->sys, ctl->options.store);
     command.restore.config = &command.config;
     command.restore.snapshot = &command.snapshot;
     status = run(&command, ctl);

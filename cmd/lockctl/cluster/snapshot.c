@@ -36,9 +36,9 @@ static const struct hf_field status_fields[] = {
 
 static const char *file_of(const struct cluster_config *config,
                            const char *name, const char *ending,
-                           char to[PLACE_NAME_SIZE])
+                           char to[BLOB_NAME_SIZE])
 {
-    snprintf(to, PLACE_NAME_SIZE, "%s/snapshots/%s.%s", config->name, name,
+    snprintf(to, BLOB_NAME_SIZE, "%s/snapshots/%s.%s", config->name, name,
              ending);
     return to;
 }
@@ -71,13 +71,13 @@ enum hf_err snapshot_fetch(struct snapshot *snapshot,
                            struct hf_error *error)
 {
     char path[SCRATCH_PATH_SIZE];
-    char file[PLACE_NAME_SIZE];
+    char file[BLOB_NAME_SIZE];
     uint8_t sha256[32] = {0};
 
     snprintf(path, sizeof(path), "%s/snapshot", scratch->path);
-    if (place_read(config->snapshots,
-                   file_of(config, name ? name : "newest", "json", file),
-                   fields, snapshot, error))
+    if (blob_read(config->snapshots,
+                  file_of(config, name ? name : "newest", "json", file), fields,
+                  snapshot, error))
         return hf_error_set(error, HF_ERR_UNAVAILABLE, "no snapshot: %s",
                             error->text);
     if (snapshot->name[strspn(snapshot->name, "0123456789T.Z")] ||
@@ -92,9 +92,8 @@ enum hf_err snapshot_fetch(struct snapshot *snapshot,
                             config->snapshots, file, snapshot->cluster,
                             config->name);
     if (open_copy(snapshot, path, error) ||
-        place_get(config->snapshots,
-                  file_of(config, snapshot->name, "db", file), snapshot->fd,
-                  error) ||
+        blob_get(config->snapshots, file_of(config, snapshot->name, "db", file),
+                 snapshot->fd, error) ||
         checksum(snapshot->fd, sha256, error))
         return hf_error_set(error, HF_ERR_UNAVAILABLE, "%s", error->text);
     if (memcmp(sha256, snapshot->sha256, sizeof(sha256)) != 0)
@@ -145,7 +144,7 @@ static int is_snapshot_file(const struct dirent *entry)
 static enum hf_err prune(const struct cluster_config *config,
                          const char *newest, struct hf_error *error)
 {
-    char folder[PLACE_SIZE_MAX + PLACE_NAME_SIZE];
+    char folder[BLOB_URL_MAX + BLOB_NAME_SIZE];
     char oldest[NAME_LENGTH];
     enum hf_err err = HF_ERR_OK;
     struct dirent **files;
@@ -224,7 +223,7 @@ static enum hf_err save_from(const struct cluster_config *config,
                              const char *path, struct snapshot *snapshot,
                              struct hf_error *error)
 {
-    char key[PLACE_SIZE_MAX + sizeof("store")];
+    char key[BLOB_URL_MAX + sizeof("store")];
     struct child child = {.in = 0};
 
     snprintf(key, sizeof(key), "%sstore", config->prefix);
@@ -275,7 +274,7 @@ static enum hf_err save(const struct cluster_config *config,
 static bool is_listed(const struct cluster_config_member *member,
                       const char *list)
 {
-    char word[PLACE_SIZE_MAX + 8];
+    char word[BLOB_URL_MAX + 8];
     const char *peers;
 
     snprintf(word, sizeof(word), ", %s, ", member->name);
@@ -320,15 +319,15 @@ static enum hf_err publish(const struct cluster_config *config,
                            struct hf_error *error)
 {
     const char *place = config->snapshots;
-    char file[PLACE_NAME_SIZE];
+    char file[BLOB_NAME_SIZE];
     enum hf_err err;
 
-    if (place_put(place, file_of(config, snapshot->name, "db", file),
-                  snapshot->fd, PLACE_REPLACE, error) ||
-        place_write(place, file_of(config, snapshot->name, "json", file),
-                    fields, snapshot, PLACE_REPLACE, error) ||
-        place_write(place, file_of(config, "newest", "json", file), fields,
-                    snapshot, PLACE_REPLACE, error))
+    if (blob_put(place, file_of(config, snapshot->name, "db", file),
+                 snapshot->fd, HF_BLOB_REPLACE, error) ||
+        blob_write(place, file_of(config, snapshot->name, "json", file), fields,
+                   snapshot, HF_BLOB_REPLACE, error) ||
+        blob_write(place, file_of(config, "newest", "json", file), fields,
+                   snapshot, HF_BLOB_REPLACE, error))
         return error->code;
     /* A witness may be new, or have missed an advance. */
     err = witnesses_tell(witnesses, snapshot->epoch, error)
@@ -351,7 +350,6 @@ int lockctl_cluster_snapshot(struct lockctl *ctl)
     struct hf_error error;
     int status = 0;
 
-    hf_open_prepare(&ctl->sys, ctl->options.store);
     if (cluster_config_read(&config, ctl->options.cluster, &error) ||
         describe(ctl, &config, &witnesses, &snapshot, &error) ||
         scratch_init(&scratch, &error) ||

@@ -18,9 +18,9 @@ static const struct hf_field fields[] = {
     HF_FIELD(struct claim, by, TEXT, OPTIONAL), HF_FIELD_IGNORE_OTHERS};
 
 static void name_file(const char *cluster, uint32_t number,
-                      char to[PLACE_NAME_SIZE])
+                      char to[BLOB_NAME_SIZE])
 {
-    snprintf(to, PLACE_NAME_SIZE, "%s/epochs/%" PRIu32, cluster, number);
+    snprintf(to, BLOB_NAME_SIZE, "%s/epochs/%" PRIu32, cluster, number);
 }
 
 /* Find the last file: double the number until one is absent, then bisect. */
@@ -31,12 +31,12 @@ static void read_one(struct witness *witness, const char *cluster)
     while (absent != witness->files + 1) {
         uint32_t number =
             absent ? (witness->files + absent) / 2 : 2 * witness->files + 1;
-        char name[PLACE_NAME_SIZE];
+        char name[BLOB_NAME_SIZE];
         struct claim claim;
         enum hf_err err;
 
         name_file(cluster, number, name);
-        err = place_read(witness->place, name, fields, &claim, &witness->error);
+        err = blob_read(witness->place, name, fields, &claim, &witness->error);
         if (err == HF_ERR_NOT_HELD) {
             absent = number;
             continue;
@@ -129,14 +129,14 @@ enum hf_err witnesses_tell(struct witnesses *witnesses, uint32_t epoch,
     epoch_who_asks(claim.by);
     for (size_t i = 0; i < witnesses->count; i++) {
         struct witness *witness = &witnesses->all[i];
-        char name[PLACE_NAME_SIZE];
+        char name[BLOB_NAME_SIZE];
         enum hf_err err;
 
         if (witness->error.code || witness->epoch >= epoch)
             continue;
         name_file(witnesses->cluster, witness->files + 1, name);
-        err = place_write(witness->place, name, fields, &claim, PLACE_CREATE,
-                          &witness->error);
+        err = blob_write(witness->place, name, fields, &claim, HF_BLOB_CREATE,
+                         &witness->error);
         if (err == HF_ERR_BUSY)
             return hf_error_set(error, HF_ERR_NOT_HELD,
                                 "somebody else has just claimed an epoch at "

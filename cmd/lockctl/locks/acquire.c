@@ -14,6 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/launch.h"
 #include "base/proc.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/operand.h"
@@ -62,7 +63,6 @@ static int become_lockrun(const struct lockctl_options *options,
     const char *words[WORDS_MAX] = {"lockrun", "--output-always"};
     struct hf_proc_about owner = {.name = ""};
     char self[PATH_MAX] = "";
-    char beside[PATH_MAX + sizeof("/lockrun")];
     size_t count = 2;
 
     if (readlink("/proc/self/exe", self, sizeof(self) - 1) < 0)
@@ -83,10 +83,7 @@ static int become_lockrun(const struct lockctl_options *options,
     words[count++] = self;
     words[count++] = "keeper";
     words[count] = options->is_json ? "--json" : NULL;
-    snprintf(beside, sizeof(beside), "%.*s/lockrun",
-             (int)(strrchr(self, '/') - self), self);
-    execv(beside, (char **)(uintptr_t)words);
-    execvp("lockrun", (char **)(uintptr_t)words);
+    hf_exec_tool(words);
     return fail("cannot run lockrun");
 }
 

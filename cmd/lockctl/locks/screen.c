@@ -9,6 +9,8 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "base/file.h"
+
 /* Alternate screen, no cursor, no line wrap; and back. */
 static const char take_over[] = "\033[?1049h\033[?25l\033[?7l\033[H\033[J";
 static const char release_orphan[] = "\033[?7h\033[?25h\033[?1049l";
@@ -18,19 +20,10 @@ static const int ending[] = {SIGHUP,  SIGINT,  SIGQUIT,   SIGTERM, SIGPIPE,
                              SIGALRM, SIGUSR1, SIGUSR2,   SIGXCPU, SIGPROF,
                              SIGIO,   SIGPWR,  SIGVTALRM, SIGXFSZ};
 
+/* If the terminal is gone, the next screen_wait gets its SIGHUP. */
 static void put(const char *text, size_t size)
 {
-    while (size > 0) {
-        ssize_t wrote = write(STDOUT_FILENO, text, size);
-
-        if (wrote < 0 && errno == EINTR)
-            continue;
-        /* The terminal is gone; the next screen_wait gets its SIGHUP. */
-        if (wrote < 0)
-            return;
-        text += wrote;
-        size -= (size_t)wrote;
-    }
+    (void)hf_write_all(STDOUT_FILENO, text, size);
 }
 
 static void measure(struct screen *screen)

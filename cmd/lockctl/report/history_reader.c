@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "cli/user.h"
 #include "client/call.h"
 #include "cmd/lockctl/locks/hold.h"
@@ -19,16 +20,9 @@
 static void append(struct history *history, struct history_runs *to,
                    const struct history_run *run)
 {
-    if (to->count == to->capacity) {
-        size_t capacity = to->capacity ? 2 * to->capacity : 16;
-        struct history_run *list = realloc(to->list, capacity * sizeof(*list));
-
-        if (!list) {
-            history->failed = true;
-            return;
-        }
-        to->list = list;
-        to->capacity = capacity;
+    if (!HF_ARRAY_RESERVE(to->list, to->count, to->capacity)) {
+        history->failed = true;
+        return;
     }
     to->list[to->count++] = *run;
 }

@@ -9,6 +9,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/launch.h"
+
 bool trail_is_named(void)
 {
     const char *sink = getenv("HOLDFAST_AUDIT");
@@ -29,8 +31,8 @@ void trail_open(struct trail *trail, const char *prefix, int64_t from_ms)
     trail->pid = fork();
     if (trail->pid == 0) {
         if (dup2(ends[1], STDOUT_FILENO) >= 0)
-            execlp("lockaudit", "lockaudit", "export", since, "--", prefix,
-                   (char *)NULL);
+            hf_exec_tool((const char *[]){"lockaudit", "export", since, "--",
+                                          prefix, NULL});
         lockctl_note("cannot run lockaudit: %s", strerror(errno));
         _exit(127);
     }

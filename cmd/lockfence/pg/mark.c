@@ -8,8 +8,8 @@
 
 #include "base/escape.h"
 #include "base/json.h"
-#include "cmd/lockfence/ask.h"
 #include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/key_status.h"
 #include "cmd/lockfence/pg/pg.h"
 #include "fence/pg.h"
 
@@ -73,7 +73,7 @@ static void show_json(const struct hf_pg_rows *rows, const char *warning,
  * Compare the mark with the lock store. UNFENCED: they do not match. OK with a
  * text: they may or may not match, and the text says why.
  */
-static enum hf_err compare(const struct ask_answer *answer, uint64_t mark,
+static enum hf_err compare(const struct key_status *answer, uint64_t mark,
                            const char *key, struct hf_error *error)
 {
     if (answer->issued == 0)
@@ -122,7 +122,7 @@ static enum hf_err status(const struct lockfence_run *run, struct hf_pg *pg,
 {
     const char *const parameters[] = {key};
     struct hf_error warning = {HF_ERR_OK, ""};
-    struct ask_answer answer;
+    struct key_status answer;
     struct hf_pg_rows rows;
     struct hf_buf text;
     enum hf_err err =
@@ -134,8 +134,8 @@ static enum hf_err status(const struct lockfence_run *run, struct hf_pg *pg,
             "%s has no mark: nothing was written under this key yet", key);
     if (!err && key) {
         /* Print the marks first, whatever the comparison finds. */
-        if (!ask_key(run->sys, frame_store(run->options), key, &answer,
-                     &warning))
+        if (!key_status_read(run->sys, frame_store(run->options), key, &answer,
+                             &warning))
             compare(&answer, token_of(&rows, 0), key, &warning);
     }
     if (!err) {
@@ -177,7 +177,7 @@ static enum hf_err choose_below(const struct lockfence_run *run,
                                 const char *key, uint64_t *below)
 {
     const char *given = run->options->pg.below;
-    struct ask_answer answer;
+    struct key_status answer;
     enum hf_err err;
 
     if (given) {
@@ -189,8 +189,8 @@ static enum hf_err choose_below(const struct lockfence_run *run,
         *below = claim.token;
         return err;
     }
-    err =
-        ask_key(run->sys, frame_store(run->options), key, &answer, run->error);
+    err = key_status_read(run->sys, frame_store(run->options), key, &answer,
+                          run->error);
     if (err)
         return hf_error_wrap(
             run->error, "no --below, and the lock store cannot be queried");

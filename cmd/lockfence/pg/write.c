@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "base/escape.h"
+#include "base/file.h"
 #include "cmd/lockfence/commands.h"
 #include "cmd/lockfence/pg/pg.h"
 
@@ -21,24 +22,17 @@ enum {
 static enum hf_err read_all(int fd, const char *name, struct hf_buf *text,
                             struct hf_error *error)
 {
-    char chunk[65536];
+    int errnum = hf_read_all(fd, text);
 
-    for (;;) {
-        ssize_t got = read(fd, chunk, sizeof(chunk));
-        int code = errno;
-
-        if (got < 0 && code == EINTR)
-            continue;
-        if (got < 0)
-            return hf_error_set_errno(error, HF_ERR_REJECTED, code,
-                                      "cannot read %s", name);
-        if (hf_buf_add(text, chunk, (size_t)got))
-            return hf_error_set(error, text->failed,
-                                "%s has more than %d MiB of SQL", name,
-                                SCRIPT_BYTES_MAX >> 20);
-        if (got == 0)
-            break;
-    }
+    if (errnum == EFBIG)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "%s has more than %d MiB of SQL", name,
+                            SCRIPT_BYTES_MAX >> 20);
+    if (hf_buf_add_str(text, ""))
+        return hf_error_set(error, HF_ERR_NOMEM, "no memory to read %s", name);
+    if (errnum)
+        return hf_error_set_errno(error, HF_ERR_REJECTED, errnum,
+                                  "cannot read %s", name);
     if (text->size > 0 && memchr(text->data, '\0', text->size))
         return hf_error_set(error, HF_ERR_USAGE,
                             "%s is not a text file (it contains a NUL byte)",

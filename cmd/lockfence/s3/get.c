@@ -6,64 +6,41 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "cmd/lockfence/s3/s3.h"
 #include "fence/s3_put.h"
 
 enum { TRIES_MAX = 5 };
 
-/* Where the object goes: standard output, or a temporary file that is renamed
- * when it is complete. */
-struct target {
-    const char *path; /* NULL: standard output */
-    char part[4096];  /* the temporary name */
-    int fd;
-};
-
+/* The object goes to a file, or to standard output: then target->path is NULL.
+ */
 static enum hf_err open_target(const struct lockfence_run *run,
-                               struct target *target)
+                               struct hf_temp_file *target)
 {
     const char *path = run->operand_count > 1 ? run->operands[1] : "-";
-    char id[HF_S3_PUT_ID_SIZE];
-    enum hf_err failed;
+    int errnum = 0;
 
-    *target = (struct target){.fd = STDOUT_FILENO};
-    if (!strcmp(path, "-"))
-        return HF_ERR_OK;
-    failed = hf_s3_put_id(run->sys, id, run->error);
-    if (failed)
-        return failed;
-    target->path = path;
-    if (snprintf(target->part, sizeof(target->part), "%s.%.8s.part", path,
-                 id) >= (int)sizeof(target->part))
-        return hf_error_set(run->error, HF_ERR_USAGE,
-                            "%.200s: the path is too long", path);
-    target->fd = run->sys->open(run->sys, AT_FDCWD, target->part,
-                                O_WRONLY | O_CREAT | O_EXCL, 0666);
-    if (target->fd < 0)
-        return hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, -target->fd,
-                                  "%.300s", target->part);
+    *target = (struct hf_temp_file){.fd = STDOUT_FILENO};
+    if (strcmp(path, "-") != 0)
+        errnum = hf_file_begin(target, AT_FDCWD, path, 0666);
+    if (errnum)
+        return hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, errnum,
+                                  "%.300s", path);
     return HF_ERR_OK;
 }
 
-/* Rename the temporary file to its final name, or remove it if `failed`. */
 static enum hf_err close_target(const struct lockfence_run *run,
-                                struct target *target, enum hf_err failed)
+                                struct hf_temp_file *target, enum hf_err failed)
 {
-    struct hf_sys *sys = run->sys;
-    int got = 0;
+    int errnum = 0;
 
-    if (!target->path)
-        return failed;
-    if (!failed)
-        got = sys->fsync(sys, target->fd);
-    sys->close(sys, target->fd);
-    if (!failed && got >= 0)
-        got = sys->rename(sys, AT_FDCWD, target->part, AT_FDCWD, target->path);
-    if (!failed && got < 0)
-        failed = hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, -got,
-                                    "%.300s", target->path);
     if (failed)
-        sys->unlink(sys, AT_FDCWD, target->part);
+        hf_file_abort(target);
+    else
+        errnum = hf_file_commit(target, HF_FILE_DURABLE);
+    if (errnum)
+        return hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, errnum,
+                                  "%.300s", target->path);
     return failed;
 }
 
@@ -71,7 +48,7 @@ static enum hf_err close_target(const struct lockfence_run *run,
 static enum hf_err fetch_once(const struct lockfence_run *run,
                               struct s3_session *session,
                               const struct hf_s3_object *object,
-                              const struct target *target, bool *again)
+                              const struct hf_temp_file *target, bool *again)
 {
     struct hf_s3_headers headers = {.count = 0};
     const struct hf_s3_call call = {
@@ -144,7 +121,7 @@ enum hf_err command_s3_get(const struct lockfence_run *run)
     struct hf_fence_claim claim;
     struct hf_s3_object object;
     struct s3_session session;
-    struct target target;
+    struct hf_temp_file target;
     bool again = true;
     enum hf_err failed = frame_claim(run->options, &claim, run->error);
 
@@ -169,12 +146,13 @@ enum hf_err command_s3_get(const struct lockfence_run *run)
             if (target.path &&
                 (run->sys->truncate(run->sys, target.fd, 0) < 0 ||
                  lseek(target.fd, 0, SEEK_SET) < 0))
-                failed = hf_error_set(
-                    run->error, HF_ERR_UNAVAILABLE,
-                    "%.300s cannot be truncated for another try", target.part);
+                failed =
+                    hf_error_set(run->error, HF_ERR_UNAVAILABLE,
+                                 "%.300s cannot be truncated for another try",
+                                 target.temp_path);
         }
     }
-    if (target.fd >= 0)
+    if (target.path && target.fd >= 0)
         failed = close_target(run, &target, failed);
     s3_close(&session);
     return failed;

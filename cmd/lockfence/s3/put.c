@@ -158,6 +158,19 @@ static enum hf_s3_stamp stamp_of(const struct lockfence_options *options)
     return options->s3.stamp.index ? HF_S3_STAMP_ZSTD : HF_S3_STAMP_GZIP;
 }
 
+static enum hf_err add_stamp(const struct lockfence_run *run,
+                             struct hf_s3_bytes *bytes,
+                             const struct hf_fence_claim *claim, const char *id)
+{
+    char text[sizeof(claim->grant) + HF_S3_PUT_ID_SIZE + 64];
+
+    snprintf(text, sizeof(text),
+             "lock-token=%" PRIu64 " lock-grant=%s lock-put=%s", claim->token,
+             claim->grant[0] ? claim->grant : "none", id);
+    return hf_s3_bytes_stamp(run->sys, bytes, stamp_of(run->options),
+                             run->options->s3.stamp_line, text, run->error);
+}
+
 /* Refuse a stale token before a stream is read into a temporary file. The check
  * that counts comes with the write. */
 static enum hf_err judge_early(const struct lockfence_run *run,
@@ -196,9 +209,7 @@ static enum hf_err put_bytes(const struct lockfence_run *run,
     enum hf_err failed = hf_s3_put_id(run->sys, id, run->error);
 
     if (!failed)
-        failed =
-            hf_s3_bytes_stamp(run->sys, bytes, stamp_of(options),
-                              options->s3.stamp_line, claim, id, run->error);
+        failed = add_stamp(run, bytes, claim, id);
     if (!failed)
         failed = make_headers(run, &headers);
     if (!failed && options->s3.guard)

@@ -4,7 +4,7 @@
 #define LOCKFENCE_S3_S3_H
 
 #include "cmd/lockfence/commands.h"
-#include "fence/s3.h"
+#include "fence/s3_object.h"
 
 /* One store, and the object that the first operand names. */
 struct s3_session {

@@ -7,8 +7,8 @@
  * the error says so if nothing else is found. Used by the S3 fence. Reads
  * files, but does not use the network.
  */
-#ifndef HF_FENCE_S3_CONFIG_H
-#define HF_FENCE_S3_CONFIG_H
+#ifndef HF_BLOB_S3_CONFIG_H
+#define HF_BLOB_S3_CONFIG_H
 
 #include "base/err.h"
 #include "base/sys.h"

@@ -3,17 +3,17 @@
  * Sends one HTTP request to an S3 store through libcurl. Does not follow
  * redirects, verifies TLS certificates, and does not retry. It distinguishes a
  * request that was never sent from one whose outcome is unknown. Used only by
- * the S3 fence (s3.c); only s3_http.c uses libcurl. Blocks.
+ * s3.c; only s3_http.c uses libcurl. Blocks.
  */
-#ifndef HF_FENCE_S3_HTTP_H
-#define HF_FENCE_S3_HTTP_H
+#ifndef HF_BLOB_S3_HTTP_H
+#define HF_BLOB_S3_HTTP_H
 
 #include <stdint.h>
 
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/time.h"
-#include "fence/s3_sign.h"
+#include "blob/s3_sign.h"
 
 /* Answers are short: an error or a guard object. Other objects are written to a
  * file. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fence/s3_sign.h"
+#include "blob/s3_sign.h"
 
 #include <openssl/evp.h>
 #include <openssl/hmac.h>

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fence/s3.h"
+#include "blob/s3.h"
 
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-enum { LOOK_TRIES = 5 };
 
 struct hf_s3 {
     struct hf_sys *sys;
@@ -283,138 +281,4 @@ enum hf_err hf_s3_explain(const struct hf_s3 *s3, const struct hf_s3_name *name,
         name->bucket, name->key, place.host, hint ? hint : "", hint ? ": " : "",
         answer->status, code[0] ? " " : "", code,
         message[0] && !hint ? ": " : "", hint ? "" : message);
-}
-
-/* ---- objects ------------------------------------------------------------ */
-
-/* Copy the value of a header. False: it does not fit. */
-static bool copy_header(const struct hf_s3_answer *answer, const char *name,
-                        char *to, size_t room)
-{
-    const char *value = hf_s3_headers_find(&answer->headers, name);
-
-    if (value && strlen(value) >= room)
-        return false;
-    snprintf(to, room, "%s", value ? value : "");
-    return true;
-}
-
-static uint64_t read_size(const char *text)
-{
-    uint64_t size = 0;
-
-    for (; text && *text >= '0' && *text <= '9'; text++)
-        if (__builtin_mul_overflow(size, 10, &size) ||
-            __builtin_add_overflow(size, (uint64_t)(*text - '0'), &size))
-            return UINT64_MAX;
-    return size;
-}
-
-static bool read_mark(const struct hf_s3_answer *answer,
-                      struct hf_s3_object *object)
-{
-    struct hf_fence_mark *mark = &object->mark;
-    const char *token = hf_s3_headers_find(&answer->headers, HF_S3_META_TOKEN);
-
-    if (!token)
-        return true;
-    object->is_marked = true;
-    return hf_token_parse(token, strlen(token), &mark->token) &&
-           copy_header(answer, HF_S3_META_GRANT, mark->grant,
-                       sizeof(mark->grant)) &&
-           hf_fence_grant_is_valid(mark->grant) &&
-           copy_header(answer, HF_S3_META_KEY, mark->key, sizeof(mark->key)) &&
-           (!mark->key[0] || !hf_key_check(mark->key, NULL)) &&
-           copy_header(answer, HF_S3_META_PUT, object->put,
-                       sizeof(object->put));
-}
-
-enum hf_err hf_s3_object_read(const struct hf_s3_name *name,
-                              const struct hf_s3_answer *answer,
-                              struct hf_s3_object *object,
-                              struct hf_error *error)
-{
-    struct hf_s3_object found = {.exists = true};
-
-    if (!copy_header(answer, "etag", found.etag, sizeof(found.etag)) ||
-        !found.etag[0])
-        return hf_error_set(error, HF_ERR_UNFENCED,
-                            "s3://%s/%.200s: the store returns no ETag, so "
-                            "conditional writes are impossible",
-                            name->bucket, name->key);
-    if (!read_mark(answer, &found))
-        return hf_error_set(
-            error, HF_ERR_REJECTED,
-            "s3://%s/%.200s: its mark (" HF_S3_META_TOKEN
-            " and related metadata) is invalid; nothing was changed",
-            name->bucket, name->key);
-    copy_header(answer, "last-modified", found.modified,
-                sizeof(found.modified));
-    found.size =
-        read_size(hf_s3_headers_find(&answer->headers, "content-length"));
-    *object = found;
-    return HF_ERR_OK;
-}
-
-/*
- * Explain a refused HEAD. Its answer has no body, and so no reason: ask for one
- * byte of the object, which the store refuses for the same reason.
- */
-static enum hf_err explain_look(struct hf_s3 *s3, const struct hf_s3_name *name,
-                                const struct hf_s3_answer *refusal,
-                                struct hf_error *error)
-{
-    struct hf_s3_headers headers = {.count = 0};
-    const struct hf_s3_call call = {
-        .method = "GET", .name = name, .headers = &headers, .to_fd = -1};
-    struct hf_s3_answer answer;
-    enum hf_err failed =
-        hf_s3_headers_add(&headers, "range", "bytes=0-0", error);
-
-    if (!failed)
-        failed = hf_s3_do(s3, &call, &answer, error);
-    hf_s3_headers_clear(&headers);
-    if (failed)
-        return failed;
-    failed = hf_s3_explain(
-        s3, name, hf_s3_judge(&answer) == HF_S3_REFUSED ? &answer : refusal,
-        error);
-    hf_s3_answer_clear(&answer);
-    return failed;
-}
-
-enum hf_err hf_s3_look(struct hf_s3 *s3, const struct hf_s3_name *name,
-                       struct hf_s3_object *object, struct hf_error *error)
-{
-    const struct hf_s3_call call = {
-        .method = "HEAD", .name = name, .to_fd = -1};
-
-    for (unsigned int count = 1;; count++) {
-        struct hf_s3_answer answer;
-        enum hf_s3_fate fate;
-        enum hf_err failed = hf_s3_do(s3, &call, &answer, error);
-
-        if (failed)
-            return failed;
-        fate = hf_s3_judge(&answer);
-        if (fate == HF_S3_DONE) {
-            failed = hf_s3_object_read(name, &answer, object, error);
-        } else if (fate == HF_S3_ABSENT) {
-            *object = (struct hf_s3_object){.exists = false};
-        } else if (fate == HF_S3_REFUSED) {
-            failed = explain_look(s3, name, &answer, error);
-        } else {
-            failed = hf_s3_explain(s3, name, &answer, error);
-            /* A failed HEAD has changed nothing. */
-            if (failed == HF_ERR_UNSETTLED) {
-                failed = HF_ERR_UNAVAILABLE;
-                if (error)
-                    error->code = failed;
-            }
-        }
-        hf_s3_answer_clear(&answer);
-        if (failed != HF_ERR_UNAVAILABLE || count == LOOK_TRIES)
-            return failed;
-        hf_s3_wait(s3, count);
-    }
 }

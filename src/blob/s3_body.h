@@ -3,17 +3,15 @@
  * The data of an object before it is sent: a file, or a stream that is first
  * saved to a temporary file. It is hashed, and stamped if requested. So the
  * length is known, nothing is sent before the data is complete, a retry sends
- * the same data, and the store can verify it against the signed hash. Used by
- * lockfence-s3.
+ * the same data, and the store can verify it against the signed hash.
  */
-#ifndef HF_FENCE_S3_BODY_H
-#define HF_FENCE_S3_BODY_H
+#ifndef HF_BLOB_S3_BODY_H
+#define HF_BLOB_S3_BODY_H
 
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/sys.h"
-#include "fence/rule.h"
-#include "fence/s3_http.h"
+#include "blob/s3_http.h"
 
 /* The limit of AWS for one PUT: 5 GiB. Multipart uploads are not used;
  * docs/internals/s3-fence.md explains why. */
@@ -48,14 +46,13 @@ enum hf_err hf_s3_bytes_take(struct hf_sys *sys, const char *path,
                              struct hf_error *error);
 
 /*
- * Append a stamp and update the hash. `put` is the id of this put. A line of
+ * Append a stamp and update the hash. `text` is unique to this put. A line of
  * text is preceded by a newline if the data does not end with one. Errors:
  * USAGE: the data does not have the format of the stamp; UNAVAILABLE, NOMEM.
  */
 enum hf_err hf_s3_bytes_stamp(struct hf_sys *sys, struct hf_s3_bytes *bytes,
                               enum hf_s3_stamp stamp, const char *prefix,
-                              const struct hf_fence_claim *claim,
-                              const char *put, struct hf_error *error);
+                              const char *text, struct hf_error *error);
 
 /* Use a copy of `data` instead of a file. Errors: NOMEM, USAGE. */
 enum hf_err hf_s3_bytes_make(struct hf_sys *sys, struct hf_s3_bytes *bytes,

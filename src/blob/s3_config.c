@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fence/s3_config.h"
+#include "blob/s3_config.h"
 
 #include <errno.h>
 #include <fcntl.h>

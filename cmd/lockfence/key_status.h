@@ -5,8 +5,8 @@
  *
  * This is not a fence: the answer may be outdated as soon as it arrives.
  */
-#ifndef LOCKFENCE_ASK_H
-#define LOCKFENCE_ASK_H
+#ifndef LOCKFENCE_KEY_STATUS_H
+#define LOCKFENCE_KEY_STATUS_H
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -15,7 +15,7 @@
 #include "base/err.h"
 #include "base/sys.h"
 
-struct ask_answer {
+struct key_status {
     bool is_held;
     uint64_t token; /* of the holder; the highest one if the key is shared */
     struct hf_holder who;
@@ -27,7 +27,8 @@ struct ask_answer {
  * store. Errors: UNAVAILABLE, SEALED, DENIED and others, as reported by the
  * store.
  */
-enum hf_err ask_key(struct hf_sys *sys, const char *store, const char *key,
-                    struct ask_answer *answer, struct hf_error *error);
+enum hf_err key_status_read(struct hf_sys *sys, const char *store,
+                            const char *key, struct key_status *answer,
+                            struct hf_error *error);
 
 #endif

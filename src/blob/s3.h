@@ -1,32 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * An S3 store as the fence uses it: signed requests on objects, the mark of an
- * object, and error messages for failed requests. fence/rule.h has the rule,
- * and s3_put.h applies it to writes. Used by lockfence-s3 and lockaudit. All
- * calls block on the network.
+ * The S3 client: signed requests on objects, and error messages for those that
+ * fail. All calls block on the network.
  */
-#ifndef HF_FENCE_S3_H
-#define HF_FENCE_S3_H
+#ifndef HF_BLOB_S3_H
+#define HF_BLOB_S3_H
 
 #include <stdint.h>
 
 #include "base/err.h"
 #include "base/sys.h"
-#include "fence/rule.h"
-#include "fence/s3_config.h"
-#include "fence/s3_http.h"
-#include "fence/s3_url.h"
-
-enum { HF_S3_ETAG_SIZE = 128, HF_S3_PUT_ID_SIZE = 33 };
-
-/*
- * The mark of an object is in its metadata. `put` is random for each put, so
- * that a writer can recognize its own object after a lost answer.
- */
-#define HF_S3_META_TOKEN "x-amz-meta-lock-token"
-#define HF_S3_META_GRANT "x-amz-meta-lock-grant"
-#define HF_S3_META_KEY "x-amz-meta-lock-key"
-#define HF_S3_META_PUT "x-amz-meta-lock-put"
+#include "blob/s3_config.h"
+#include "blob/s3_http.h"
+#include "blob/s3_url.h"
 
 struct hf_s3;
 
@@ -39,16 +25,6 @@ enum hf_err hf_s3_new(struct hf_sys *sys, const struct hf_s3_config *config,
                       struct hf_error *error);
 void hf_s3_free(struct hf_s3 *s3);
 struct hf_sys *hf_s3_sys(const struct hf_s3 *s3);
-
-struct hf_s3_object {
-    bool exists;
-    bool is_marked;
-    struct hf_fence_mark mark;
-    char put[HF_S3_PUT_ID_SIZE];
-    char etag[HF_S3_ETAG_SIZE]; /* as sent by the store, including quotes */
-    char modified[64];
-    uint64_t size;
-};
 
 /* One request. */
 struct hf_s3_call {
@@ -83,21 +59,6 @@ enum hf_s3_fate hf_s3_judge(const struct hf_s3_answer *answer);
 enum hf_err hf_s3_explain(const struct hf_s3 *s3, const struct hf_s3_name *name,
                           const struct hf_s3_answer *answer,
                           struct hf_error *error);
-
-/* Read an object from the headers of a HEAD or GET. Errors: UNFENCED (no ETag),
- * REJECTED (an invalid mark). */
-enum hf_err hf_s3_object_read(const struct hf_s3_name *name,
-                              const struct hf_s3_answer *answer,
-                              struct hf_s3_object *object,
-                              struct hf_error *error);
-
-/*
- * Send a HEAD request; retry a few times if the store cannot be reached. A
- * missing object is not an error. Errors: those of hf_s3_do, hf_s3_explain and
- * hf_s3_object_read.
- */
-enum hf_err hf_s3_look(struct hf_s3 *s3, const struct hf_s3_name *name,
-                       struct hf_s3_object *object, struct hf_error *error);
 
 /* Wait before retry number `retry` (from 1): 0.1 s, doubled each time up to 3
  * s, and randomly shortened by up to half. */

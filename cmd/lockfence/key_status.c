@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockfence/ask.h"
+#include "cmd/lockfence/key_status.h"
 
 #include <string.h>
 
@@ -9,7 +9,7 @@
 /* Find the holder. Waiters hold nothing; of several shared holders take the
  * highest token. */
 static void note_holder(const struct hf_request *show,
-                        struct ask_answer *answer)
+                        struct key_status *answer)
 {
     for (size_t i = 0; i < show->out.records.info_count; i++) {
         const struct hf_hold_info *info = &show->out.records.infos[i];
@@ -22,9 +22,11 @@ static void note_holder(const struct hf_request *show,
     }
 }
 
-static enum hf_err ask_both(struct hf_sys *sys, struct hf_transport *transport,
-                            const char *key, struct ask_answer *answer,
-                            struct hf_error *error)
+static enum hf_err read_holder_and_epoch(struct hf_sys *sys,
+                                         struct hf_transport *transport,
+                                         const char *key,
+                                         struct key_status *answer,
+                                         struct hf_error *error)
 {
     struct hf_request show = {.kind = HF_REQUEST_SHOW};
     struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW};
@@ -45,18 +47,19 @@ static enum hf_err ask_both(struct hf_sys *sys, struct hf_transport *transport,
     return err;
 }
 
-enum hf_err ask_key(struct hf_sys *sys, const char *store, const char *key,
-                    struct ask_answer *answer, struct hf_error *error)
+enum hf_err key_status_read(struct hf_sys *sys, const char *store,
+                            const char *key, struct key_status *answer,
+                            struct hf_error *error)
 {
     const struct hf_open_options options = {.store = store, .read_only = true};
     struct hf_transport *transport = NULL;
     enum hf_err err;
 
-    *answer = (struct ask_answer){.is_held = false};
+    *answer = (struct key_status){.is_held = false};
     err = hf_open(sys, &options, &transport, error);
     if (err)
         return err;
-    err = ask_both(sys, transport, key, answer, error);
+    err = read_holder_and_epoch(sys, transport, key, answer, error);
     transport->ops->close(transport);
     return err;
 }

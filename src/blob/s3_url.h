@@ -3,11 +3,11 @@
  * Turns "s3://BUCKET/KEY" and the endpoint of the store into host, path and
  * URL, in path or virtual-host style. Pure. Used by the S3 fence.
  */
-#ifndef HF_FENCE_S3_URL_H
-#define HF_FENCE_S3_URL_H
+#ifndef HF_BLOB_S3_URL_H
+#define HF_BLOB_S3_URL_H
 
 #include "base/err.h"
-#include "fence/s3_config.h"
+#include "blob/s3_config.h"
 
 /* The limit of AWS for keys, and the usual limit for bucket names. */
 enum { HF_S3_KEY_MAX = 1024, HF_S3_BUCKET_MAX = 63 };

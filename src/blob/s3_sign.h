@@ -7,8 +7,8 @@
  * is a prefix of the other (docs/decisions.md). Algorithm: "Signature
  * Version 4 signing process" in the S3 reference of AWS.
  */
-#ifndef HF_FENCE_S3_SIGN_H
-#define HF_FENCE_S3_SIGN_H
+#ifndef HF_BLOB_S3_SIGN_H
+#define HF_BLOB_S3_SIGN_H
 
 #include <stddef.h>
 

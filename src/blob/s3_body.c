@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fence/s3_body.h"
+#include "blob/s3_body.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -245,44 +245,30 @@ void hf_s3_bytes_clear(struct hf_sys *sys, struct hf_s3_bytes *bytes)
 
 /* ---- stamps ------------------------------------------------------------- */
 
-static void add_words(struct hf_buf *to, const struct hf_fence_claim *claim,
-                      const char *put)
-{
-    hf_buf_printf(to, "lock-token=%" PRIu64 " lock-grant=%s lock-put=%s",
-                  claim->token, claim->grant[0] ? claim->grant : "none", put);
-}
-
 /* RFC 1952: a member with a comment (FCOMMENT) and one empty, final block. */
-static void add_gzip(struct hf_buf *to, const struct hf_fence_claim *claim,
-                     const char *put)
+static void add_gzip(struct hf_buf *to, const char *text)
 {
     static const char head[10] = {0x1f, (char)0x8b, 8, 1 << 4, 0,
                                   0,    0,          0, 0,      (char)255};
     static const char end[10] = {3, 0, 0, 0, 0, 0, 0, 0, 0, 0};
 
     hf_buf_add(to, head, sizeof(head));
-    add_words(to, claim, put);
+    hf_buf_add_str(to, text);
     hf_buf_add(to, "", 1);
     hf_buf_add(to, end, sizeof(end));
 }
 
 /* RFC 8878, 3.1.2: a skippable frame has a magic number, a size, and data that
  * decoders ignore. */
-static void add_zstd(struct hf_buf *to, const struct hf_fence_claim *claim,
-                     const char *put)
+static void add_zstd(struct hf_buf *to, const char *text)
 {
     char head[8] = {0x50, 0x2a, 0x4d, 0x18, 0, 0, 0, 0};
-    struct hf_buf words;
+    size_t size = strlen(text);
 
-    hf_buf_init(&words, TAIL_MAX);
-    add_words(&words, claim, put);
-    head[4] = (char)(words.size & 255);
-    head[5] = (char)(words.size >> 8);
+    head[4] = (char)(size & 255);
+    head[5] = (char)(size >> 8);
     hf_buf_add(to, head, sizeof(head));
-    hf_buf_add(to, words.data ? words.data : "", words.size);
-    if (words.failed)
-        to->failed = words.failed;
-    hf_buf_clear(&words);
+    hf_buf_add(to, text, size);
 }
 
 /* Does the file start with these bytes? */
@@ -307,8 +293,7 @@ static bool ends_a_line(struct hf_sys *sys, const struct hf_s3_body *body)
 
 enum hf_err hf_s3_bytes_stamp(struct hf_sys *sys, struct hf_s3_bytes *bytes,
                               enum hf_s3_stamp stamp, const char *prefix,
-                              const struct hf_fence_claim *claim,
-                              const char *put, struct hf_error *error)
+                              const char *text, struct hf_error *error)
 {
     struct hf_buf *tail = &bytes->tail;
 
@@ -319,19 +304,19 @@ enum hf_err hf_s3_bytes_stamp(struct hf_sys *sys, struct hf_s3_bytes *bytes,
         if (!begins_with(sys, &bytes->body, "\x1f\x8b", 2))
             return hf_error_set(error, HF_ERR_USAGE,
                                 "--stamp=gzip: the data is not in gzip format");
-        add_gzip(tail, claim, put);
+        add_gzip(tail, text);
         break;
     case HF_S3_STAMP_ZSTD:
         if (!begins_with(sys, &bytes->body, "\x28\xb5\x2f\xfd", 4))
             return hf_error_set(error, HF_ERR_USAGE,
                                 "--stamp=zstd: the data is not in zstd format");
-        add_zstd(tail, claim, put);
+        add_zstd(tail, text);
         break;
     case HF_S3_STAMP_LINE:
         if (!ends_a_line(sys, &bytes->body))
             hf_buf_add_str(tail, "\n");
         hf_buf_add_str(tail, prefix);
-        add_words(tail, claim, put);
+        hf_buf_add_str(tail, text);
         hf_buf_add_str(tail, "\n");
         break;
     }

@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fence/s3_url.h"
+#include "blob/s3_url.h"
 
 #include <stdio.h>
 #include <string.h>
 
 #include "base/buf.h"
-#include "fence/s3_sign.h"
+#include "blob/s3_sign.h"
 
 /* Allow letters, digits, '.', '-' and, for old buckets, '_': nothing that could
  * change the meaning of a URL. */

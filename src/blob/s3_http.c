@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fence/s3_http.h"
+#include "blob/s3_http.h"
 
 #include <curl/curl.h>
 #include <errno.h>
@@ -8,6 +8,8 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
+
+#include "base/file.h"
 
 /* The longest header line of an answer; the longest value we need is a key of
  * 512 bytes. */
@@ -145,21 +147,6 @@ static size_t take_header(char *from, size_t size, size_t count, void *context)
     return length;
 }
 
-static bool write_all(int fd, const char *from, size_t size)
-{
-    while (size) {
-        ssize_t put = write(fd, from, size);
-
-        if (put < 0 && errno == EINTR)
-            continue;
-        if (put < 0)
-            return false;
-        from += put;
-        size -= (size_t)put;
-    }
-    return true;
-}
-
 static size_t take_body(char *from, size_t size, size_t count, void *context)
 {
     struct transfer *transfer = context;
@@ -168,10 +155,9 @@ static size_t take_body(char *from, size_t size, size_t count, void *context)
 
     curl_easy_getinfo(transfer->http->easy, CURLINFO_RESPONSE_CODE, &status);
     if (transfer->request->to_fd >= 0 && status / 100 == 2) {
-        if (write_all(transfer->request->to_fd, from, length))
-            return length;
-        transfer->answer->write_errno = errno;
-        return 0;
+        transfer->answer->write_errno =
+            hf_write_all(transfer->request->to_fd, from, length);
+        return transfer->answer->write_errno ? 0 : length;
     }
     if (!hf_buf_add(&transfer->answer->body, from, length))
         return length;

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lockfence-helper: the commands that need libpq, libcurl or a lock store.
+ * lockfence starts it with its own arguments.
+ */
+#include <signal.h>
+
+#include "cmd/lockfence/commands.h"
+
+#define RUN_MAIN(function)                                                     \
+    hf_error_set(run->error, HF_ERR_USAGE,                                     \
+                 "run lockfence instead: this helper lacks the command")
+#define RUN_STORE(function) function(run)
+#define LEFT_OUT(part, option)                                                 \
+    hf_error_set(run->error, HF_ERR_UNAVAILABLE,                               \
+                 "%s is not installed: this build was configured with %s",     \
+                 part, option)
+
+#ifdef LOCKFENCE_HAS_PG
+#define RUN_PG(function) function(run)
+#else
+#define RUN_PG(function)                                                       \
+    LEFT_OUT("the PostgreSQL fence", "--without-postgresql")
+#endif
+
+#ifdef LOCKFENCE_HAS_S3
+/* If the store closes the connection during a write, libcurl reports it;
+ * SIGPIPE must not kill us first. The child of `pg run` must not inherit this.
+ */
+static const struct sigaction ignore = {.sa_handler = SIG_IGN};
+#define RUN_S3(function) (sigaction(SIGPIPE, &ignore, NULL), function(run))
+#else
+#define RUN_S3(function) LEFT_OUT("the S3 fence", "--without-curl")
+#endif
+
+static enum hf_err run_command(enum lockfence_command command,
+                               const struct lockfence_run *run)
+{
+    switch (command) {
+#define LOCKFENCE_COMMAND(id, part, function, ...)                             \
+    case LOCKFENCE_##id:                                                       \
+        return RUN_##part(command_##function);
+#include "cmd/lockfence/commands.def"
+#undef LOCKFENCE_COMMAND
+    case LOCKFENCE_COMMAND_COUNT:
+        break;
+    }
+    return hf_error_set(run->error, HF_ERR_INTERNAL, "no such command");
+}
+
+int main(int argc, char **argv)
+{
+    return frame_main(argc, argv, run_command);
+}

@@ -1,0 +1,234 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The blob store in S3. It needs the rights to list, get and put. */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "base/file.h"
+#include "blob/blob.h"
+#include "blob/s3.h"
+#include "blob/s3_body.h"
+
+enum { TRIES = 4, PAGE_BYTES_MAX = 8 << 20 };
+
+struct bucket {
+    struct hf_blob_store store;
+    struct hf_s3_config config;
+    struct hf_s3_name prefix; /* its key is empty or ends with a slash */
+    struct hf_s3 *s3;
+    bool is_proved; /* the store has refused to replace an object */
+};
+
+static enum hf_err send_once(struct bucket *bucket,
+                             const struct hf_s3_call *call,
+                             struct hf_error *error)
+{
+    struct hf_s3_answer answer;
+    enum hf_s3_fate fate;
+    enum hf_err err = hf_s3_do(bucket->s3, call, &answer, error);
+
+    if (err)
+        return err;
+    fate = hf_s3_judge(&answer);
+    if (answer.write_errno)
+        err = hf_blob_fail(error, answer.write_errno, "save");
+    else if (fate == HF_S3_ABSENT && !call->body && !call->query)
+        err = hf_error_set(error, HF_ERR_NOT_HELD, "it is missing");
+    else if (fate == HF_S3_CONFLICT)
+        err = hf_error_set(error, HF_ERR_BUSY, "it exists");
+    else if (answer.status == 416)
+        err = hf_error_set(error, HF_ERR_DAMAGED, "it is empty");
+    else if (fate != HF_S3_DONE)
+        err = hf_s3_explain(bucket->s3, call->name, &answer, error);
+    if (fate == HF_S3_LATER || fate == HF_S3_OPEN)
+        err = error->code = HF_ERR_UNAVAILABLE;
+    hf_s3_answer_clear(&answer);
+    return err;
+}
+
+/* Send `call` with retries. `name` NULL: it is about the bucket itself. */
+static enum hf_err send_call(struct bucket *bucket, const char *name,
+                             struct hf_s3_call call, struct hf_error *error)
+{
+    struct hf_s3_name object = bucket->prefix;
+    struct hf_error failure;
+
+    object.key[0] = '\0';
+    if (name && snprintf(object.key, sizeof(object.key), "%s%s",
+                         bucket->prefix.key, name) > HF_S3_KEY_MAX)
+        return hf_error_set(error, HF_ERR_USAGE, "the prefix is too long");
+    call.name = &object;
+    for (unsigned int try = 1; send_once(bucket, &call, &failure); try++) {
+        if (failure.code != HF_ERR_UNAVAILABLE || try == TRIES ||
+            (call.to_fd >= 0 &&
+             (ftruncate(call.to_fd, 0) || lseek(call.to_fd, 0, SEEK_SET)))) {
+            *error = failure;
+            return failure.code;
+        }
+        hf_s3_wait(bucket->s3, try);
+    }
+    return HF_ERR_OK;
+}
+
+static enum hf_err bucket_get(struct hf_blob_store *store, const char *name,
+                              size_t limit, int fd, struct hf_error *error)
+{
+    struct hf_s3_headers headers = {.count = 0};
+    struct hf_s3_call call = {
+        .method = "GET", .headers = &headers, .to_fd = fd};
+    enum hf_err err = HF_ERR_OK;
+    char range[32];
+
+    snprintf(range, sizeof(range), "bytes=0-%zu", limit - 1);
+    if (limit != SIZE_MAX)
+        err = hf_s3_headers_add(&headers, "range", range, error);
+    if (!err)
+        err = send_call((struct bucket *)store, name, call, error);
+    hf_s3_headers_clear(&headers);
+    return err;
+}
+
+/* Some stores ignore If-None-Match. Sending a new file twice finds that out. */
+static enum hf_err prove(struct bucket *bucket, const char *name,
+                         struct hf_s3_call call, struct hf_error *error)
+{
+    struct hf_error refusal;
+    enum hf_err err = send_call(bucket, name, call, &refusal);
+
+    if (!err)
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "this store ignores If-None-Match, so it cannot be "
+            "a witness or an archive; use a folder or another store");
+    bucket->is_proved = err == HF_ERR_BUSY;
+    return bucket->is_proved ? HF_ERR_OK
+                             : hf_error_set(error, err, "%s", refusal.text);
+}
+
+static enum hf_err bucket_put(struct hf_blob_store *store, const char *name,
+                              int fd, enum hf_blob_put how,
+                              struct hf_error *error)
+{
+    struct bucket *bucket = (struct bucket *)store;
+    struct hf_sys *sys = hf_s3_sys(bucket->s3);
+    struct hf_s3_headers headers = {.count = 0};
+    struct hf_s3_bytes bytes;
+    struct hf_s3_call call = {.method = "PUT",
+                              .headers = &headers,
+                              .body = &bytes.body,
+                              .payload_hash = bytes.hash,
+                              .to_fd = -1};
+    enum hf_err err = HF_ERR_OK;
+    char path[32];
+
+    snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+    if (hf_s3_bytes_take(sys, path, NULL, &bytes, error))
+        return error->code;
+    if (how == HF_BLOB_CREATE)
+        err = hf_s3_headers_add(&headers, "if-none-match", "*", error);
+    if (!err)
+        err = send_call(bucket, name, call, error);
+    if (!err && how == HF_BLOB_CREATE && !bucket->is_proved)
+        err = prove(bucket, name, call, error);
+    hf_s3_headers_clear(&headers);
+    hf_s3_bytes_clear(sys, &bytes);
+    return err;
+}
+
+static void visit_keys(const char *page, hf_blob_visit_fn *visit, void *context)
+{
+    for (const char *end = strstr(page, "</Key>"); end;
+         end = strstr(end + 1, "</Key>")) {
+        const char *name = end;
+
+        while (name > page && name[-1] != '/' && name[-1] != '>')
+            name--;
+        visit(context, name, (size_t)(end - name));
+    }
+}
+
+static enum hf_err bucket_list(struct hf_blob_store *store, const char *after,
+                               hf_blob_visit_fn *visit, void *context,
+                               struct hf_error *error)
+{
+    struct bucket *bucket = (struct bucket *)store;
+    const char *prefix = bucket->prefix.key;
+    int fd = memfd_create("list", MFD_CLOEXEC);
+    struct hf_s3_call call = {.method = "GET", .to_fd = fd};
+    struct hf_buf query;
+    struct hf_buf page;
+    enum hf_err err;
+
+    if (fd < 0)
+        return hf_blob_fail(error, errno, "list");
+    hf_buf_init(&query, 8 * HF_S3_KEY_MAX);
+    hf_buf_init(&page, PAGE_BYTES_MAX);
+    (void)hf_buf_add_str(&query, "delimiter=%2F&list-type=2&prefix=");
+    (void)hf_s3_encode(&query, prefix, strlen(prefix), false);
+    (void)hf_buf_add_str(&query, "&start-after=");
+    (void)hf_s3_encode(&query, prefix, strlen(prefix), false);
+    (void)hf_s3_encode(&query, after, strlen(after), false);
+    call.query = query.data;
+    err = query.failed ? hf_blob_fail(error, ENOMEM, "list")
+                       : send_call(bucket, NULL, call, error);
+    if (!err && !lseek(fd, 0, SEEK_SET) && !hf_read_all(fd, &page) &&
+        page.size && strstr(page.data, "</ListBucketResult>"))
+        visit_keys(page.data, visit, context);
+    else if (!err)
+        err = hf_error_set(error, HF_ERR_UNAVAILABLE,
+                           "the answer is not a list of objects");
+    hf_buf_clear(&query);
+    hf_buf_clear(&page);
+    (void)close(fd);
+    return err;
+}
+
+static void bucket_close(struct hf_blob_store *store)
+{
+    struct bucket *bucket = (struct bucket *)store;
+
+    hf_s3_free(bucket->s3);
+    hf_s3_config_clear(&bucket->config);
+    free(bucket);
+}
+
+static enum hf_err parse_prefix(const char *url, struct hf_s3_name *prefix,
+                                struct hf_error *error)
+{
+    size_t size;
+
+    if (hf_s3_name_parse(url, true, prefix, error))
+        return error->code;
+    size = strlen(prefix->key);
+    if (size >= HF_S3_KEY_MAX)
+        return hf_error_set(error, HF_ERR_USAGE, "the prefix is too long");
+    if (size && prefix->key[size - 1] != '/')
+        memcpy(prefix->key + size, "/", 2);
+    return HF_ERR_OK;
+}
+
+struct hf_blob_store *hf_blob_bucket_open(struct hf_sys *sys, const char *url,
+                                          struct hf_error *error)
+{
+    static const struct hf_blob_ops ops = {bucket_get, bucket_put, bucket_list,
+                                           bucket_close};
+    const struct hf_s3_choices choices = {.profile = NULL};
+    struct bucket *bucket = calloc(1, sizeof(*bucket));
+
+    if (!bucket) {
+        (void)hf_blob_fail(error, ENOMEM, "open");
+        return NULL;
+    }
+    bucket->store.ops = &ops;
+    if (parse_prefix(url, &bucket->prefix, error) ||
+        hf_s3_config_find(sys, &choices, environ, &bucket->config, error) ||
+        hf_s3_new(sys, &bucket->config, "holdfast/" PACKAGE_VERSION,
+                  &bucket->s3, error)) {
+        bucket_close((struct hf_blob_store *)bucket);
+        return NULL;
+    }
+    return (struct hf_blob_store *)bucket;
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the mark of an S3 object. s3_put.h applies the rule to writes. */
+#ifndef HF_FENCE_S3_OBJECT_H
+#define HF_FENCE_S3_OBJECT_H
+
+#include "blob/s3.h"
+#include "fence/rule.h"
+
+enum { HF_S3_ETAG_SIZE = 128, HF_S3_PUT_ID_SIZE = 33 };
+
+/*
+ * The mark of an object is in its metadata. `put` is random for each put, so
+ * that a writer can recognize its own object after a lost answer.
+ */
+#define HF_S3_META_TOKEN "x-amz-meta-lock-token"
+#define HF_S3_META_GRANT "x-amz-meta-lock-grant"
+#define HF_S3_META_KEY "x-amz-meta-lock-key"
+#define HF_S3_META_PUT "x-amz-meta-lock-put"
+
+struct hf_s3_object {
+    bool exists;
+    bool is_marked;
+    struct hf_fence_mark mark;
+    char put[HF_S3_PUT_ID_SIZE];
+    char etag[HF_S3_ETAG_SIZE]; /* as sent by the store, including quotes */
+    char modified[64];
+    uint64_t size;
+};
+
+/* Read an object from the headers of a HEAD or GET. Errors: UNFENCED (no ETag),
+ * REJECTED (an invalid mark). */
+enum hf_err hf_s3_object_read(const struct hf_s3_name *name,
+                              const struct hf_s3_answer *answer,
+                              struct hf_s3_object *object,
+                              struct hf_error *error);
+
+/*
+ * Send a HEAD request; retry a few times if the store cannot be reached. A
+ * missing object is not an error. Errors: those of hf_s3_do, hf_s3_explain and
+ * hf_s3_object_read.
+ */
+enum hf_err hf_s3_look(struct hf_s3 *s3, const struct hf_s3_name *name,
+                       struct hf_s3_object *object, struct hf_error *error);
+
+#endif
