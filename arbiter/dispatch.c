@@ -6,7 +6,7 @@
  * - Without a session the arbiter opens one first, renews it while the client
  *   waits, and closes it if the key was not granted. So `curl` needs one
  *   request for a lock.
- * - A long wait is a row of requests with the same grant id. After ASK_AGAIN
+ * - A long wait is a row of requests with the same grant id. After a while
  *   the client is told to ask again (202), and after a lost connection it does
  *   so by itself. Its wait goes on meanwhile, for a moment, so that it keeps
  *   its place in the queue. If nobody asks again, the wait is given up.
@@ -18,8 +18,7 @@
 #include "arbiter/arbiter.h"
 #include "arbiter/persons.h"
 
-#define ASK_AGAIN hf_span_ms(30000)
-/* The first time sooner, so that the client learns who is in its way. */
+/* The first 202 comes soon, so that the client learns who is in its way. */
 #define ASK_FIRST hf_span_ms(500)
 /* For the next request of a row, and for a client that connects again. */
 #define PATIENCE hf_span_ms(2000)
@@ -361,7 +360,7 @@ static bool take_up(struct arbiter *arbiter, struct hf_exchange_work *again)
         work_free(arbiter, work);
         return true;
     }
-    due_after(arbiter, work, ASK_AGAIN);
+    due_after(arbiter, work, hf_wire_poll_span(work->ttl_ms));
     hf_exchange_may_wait(work->exchange, arbiter->now);
     return true;
 }

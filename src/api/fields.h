@@ -25,7 +25,8 @@ struct hf_wire_problem {
     char detail[HF_ERROR_TEXT_MAX];
     int code; /* enum hf_err */
     bool revoked;
-    bool unsettled; /* see hf_request */
+    char version[32]; /* of the arbiter; only with the code "usage" */
+    bool unsettled;   /* see hf_request */
 };
 
 extern const struct hf_field hf_wire_problem_fields[];

@@ -9,14 +9,15 @@
 enum { NO_CLASS, CLASS };
 const struct hf_request_row hf_request_rows[HF_REQUEST_COUNT] = {
 #define HF_REQUEST(name, op, method, path, sender, effect, route, priority,    \
-                   class, meaning)                                             \
+                   class, retry, meaning)                                      \
     {#name,                                                                    \
      meaning,                                                                  \
      HF_SENDER_##sender,                                                       \
      HF_EFFECT_##effect,                                                       \
      HF_ROUTE_##route,                                                         \
      HF_PRIORITY_##priority,                                                   \
-     class},
+     class,                                                                    \
+     HF_RETRIES_##retry},
 #include "api/request.def"
 #undef HF_REQUEST
 };

@@ -60,6 +60,16 @@ struct hf_request_row {
         HF_PRIORITIES
     } priority;
     bool names_class;
+    /* What a client does without an answer; the times are in client/remote.c.
+     * The first four are for requests that do no harm if they arrive twice. */
+    enum hf_retries {
+        HF_RETRIES_BRIEF,    /* somebody wants to know soon */
+        HF_RETRIES_PATIENT,  /* a job needs it: outlast a restart */
+        HF_RETRIES_LEASE,    /* use all the time until `needed_by` */
+        HF_RETRIES_POLL,     /* silence means that there is no news */
+        HF_RETRIES_ONCE,     /* not again if it may have been carried out */
+        HF_RETRIES_ONCE_LONG /* the same; it may wait for the longest lease */
+    } retries;
 };
 extern const struct hf_request_row hf_request_rows[HF_REQUEST_COUNT];
 
@@ -480,6 +490,8 @@ struct hf_request {
     /* A session that was opened with a secret can be used only with it, so not
      * by other processes that have the same identity. All zero: none. */
     uint8_t secret[HF_SECRET_SIZE];
+    /* For a remote transport: a later answer is of no use. 0: not set. */
+    struct hf_time needed_by;
 
     /* No answer changes the input, so a request can be submitted again. */
     union {
@@ -502,7 +514,10 @@ struct hf_request {
     enum hf_answer answer;
     bool unsettled; /* FAILED: perhaps it was granted; close the session */
     bool revoked;   /* FAILED: stop the job, then release its key */
-    uint8_t over;   /* FAILED with QUOTA: enum hf_quota_kind; not on the wire */
+    /* Not answered yet, with half the time until `needed_by` gone; see `error`.
+     */
+    bool is_overdue;
+    uint8_t over; /* FAILED with QUOTA: enum hf_quota_kind; not on the wire */
     /* When the request behind this answer was sent. A local deadline is counted
      * from then. */
     struct hf_time sent_at;

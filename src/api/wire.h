@@ -14,6 +14,14 @@
 /* The most that a request or an answer may have as its body. */
 enum { HF_WIRE_REQUEST_MAX = 64 * 1024, HF_WIRE_ANSWER_MAX = 1024 * 1024 };
 
+/* How long an arbiter holds the request of a waiter before it answers 202, so
+ * that each notices in time if the other is gone. `ttl_ms` is that of the
+ * session that the arbiter has opened for it, or 0. */
+static inline struct hf_span hf_wire_poll_span(int64_t ttl_ms)
+{
+    return hf_span_ms(ttl_ms > 0 && ttl_ms < 180000 ? ttl_ms / 6 : 30000);
+}
+
 /* ---- for clients -------------------------------------------------------- */
 
 const char *hf_wire_method(enum hf_request_kind kind);
@@ -29,7 +37,8 @@ enum hf_err hf_wire_add_request(const struct hf_request *request,
 void hf_wire_read_answer(struct hf_request *request, int status,
                          const char *body, size_t size);
 
-/* Read only the body of an error, and return its `unsettled`. */
+/* Read only the body of an error, and return its `unsettled`: true also if the
+ * answer is not from an arbiter. */
 bool hf_wire_read_problem(int status, const char *body, size_t size,
                           struct hf_error *error);
 

@@ -52,6 +52,10 @@ static enum hf_err add_problem(const struct hf_error *error,
     snprintf(problem.title, sizeof(problem.title), "%s",
              hf_err_name(error->code));
     snprintf(problem.detail, sizeof(problem.detail), "%s", error->text);
+    /* The request may be that of a newer client. */
+    if (error->code == HF_ERR_USAGE)
+        snprintf(problem.version, sizeof(problem.version), "%s",
+                 PACKAGE_VERSION);
     return hf_field_encode(hf_wire_problem_fields, &problem, body);
 }
 
@@ -94,6 +98,29 @@ enum hf_err hf_wire_add_answer(const struct hf_request *request, int *status,
 
 /* ---- reading ------------------------------------------------------------ */
 
+/* From a newer arbiter, whose refusal must not look like an outage; or from
+ * something else. */
+static void read_unknown_problem(int status, const char *body, size_t size, struct hf_error *error)
+{
+    static const struct hf_field any_code[] = {
+        HF_FIELD_AS("code", struct hf_wire_problem, title, TEXT, ALWAYS),
+        HF_FIELD(struct hf_wire_problem, detail, TEXT, ALWAYS),
+        HF_FIELD_IGNORE_OTHERS,
+    };
+    struct hf_wire_problem problem;
+
+    if (!hf_field_decode(any_code, body, size, &problem, error))
+        (void)hf_error_set(error, status < 500 ? HF_ERR_DENIED : HF_ERR_OVERLOADED, "%s", problem.detail);
+    else if (status >= 502 && status <= 504)
+        (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
+                           "a proxy answered with status %d, since it gets no answer from the arbiter", status);
+    else
+        (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
+                           "the arbiter answered with status %d and no reason; "
+                           "is it an arbiter?",
+                           status);
+}
+
 bool hf_wire_read_problem(int status, const char *body, size_t size,
                           struct hf_error *error)
 {
@@ -102,13 +129,16 @@ bool hf_wire_read_problem(int status, const char *body, size_t size,
 
     if (hf_field_decode(hf_wire_problem_fields, body, size, &problem, &why) ||
         problem.code == HF_ERR_OK) {
-        (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
-                           "the arbiter answered with status %d and no reason; "
-                           "is it an arbiter?",
-                           status);
-        return false;
+        read_unknown_problem(status, body, size, error);
+        return true;
     }
     (void)hf_error_set(error, (enum hf_err)problem.code, "%s", problem.detail);
+    if (problem.version[0] && strcmp(problem.version, PACKAGE_VERSION) != 0)
+        (void)hf_error_set(
+            error, error->code,
+            "%s (the arbiter is Holdfast %s and this client is %s; "
+            "a client must not be newer than its arbiters)",
+            problem.detail, problem.version, PACKAGE_VERSION);
     return problem.unsettled;
 }
 

@@ -17,6 +17,7 @@ static const struct {
     {"ca", offsetof(struct hf_config, ca), NULL},
     {"certificate", offsetof(struct hf_config, certificate), NULL},
     {"key", offsetof(struct hf_config, key), NULL},
+    {"proxy", offsetof(struct hf_config, proxy), NULL},
     {"on_failure", offsetof(struct hf_config, on_failure), NULL},
     {"output_on_failure", offsetof(struct hf_config, output_on_failure),
      "true, false"},
@@ -72,8 +73,8 @@ static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
         if (i == MEMBERS)
             return hf_yaml_error(yaml, node->name_mark, error,
                                  "there is no setting \"%.64s\"; there are "
-                                 "store, ca, certificate, key, on_failure, "
-                                 "output_on_failure and log",
+                                 "store, ca, certificate, key, proxy, "
+                                 "on_failure, output_on_failure and log",
                                  node->name);
         if (node->kind != HF_YAML_SCALAR || !node->text[0])
             return hf_yaml_error(yaml, node->mark, error, "%s must be a string",

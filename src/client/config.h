@@ -20,6 +20,7 @@ struct hf_config {
     char *ca;
     char *certificate;
     char *key;
+    char *proxy; /* a URL: the forward proxy that leads to the arbiters */
     /* Defaults for the options of lockrun with these names. */
     char *on_failure;
     char *output_on_failure; /* "true" or "false" */

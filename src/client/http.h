@@ -1,60 +1,69 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Single HTTP requests for the remote transport (remote.c), over a Unix socket
- * (socket.c) or, in programs that link libcurl, over https (https.c). The same
- * functions as a store or a transport. Nothing is repeated here, except a
- * request that an idle connection did not take because the arbiter had closed
- * it.
+ * Single HTTP requests to an arbiter, over a Unix socket (socket.c) or, in
+ * programs that link libcurl, over https (https.c). Time limits and retries are
+ * in failover.h. Nothing is repeated here, except a request that an idle
+ * connection did not take because the arbiter had closed it.
  */
 #ifndef HF_CLIENT_HTTP_H
 #define HF_CLIENT_HTTP_H
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "base/time.h"
+#include "base/retry.h"
 
-/* One request. It belongs to the caller, and must not move until `next` has
- * returned it or `cancel` was called. */
-struct hf_http_call {
+enum { HF_ADDRESSES_MAX = 16 };
+
+struct hf_http_request {
     const char *method;
-    struct hf_buf target;
-    struct hf_buf body;
+    const char *target;
+    const char *body; /* JSON, or NULL */
     /* https: send the token of lockctl login, if there is one. `submit` then
      * blocks while that is refreshed. */
     bool as_person;
-    bool is_overdue; /* for `cancel`: the arbiter has not answered in time */
+};
 
-    /* The answer: a status, or 0 and the reason in `error`. */
+/* One attempt. It and its request belong to the caller, and must not move until
+ * it is done or cancelled. */
+struct hf_http_call {
+    const struct hf_http_request *request;
+    size_t address; /* index in `addresses` of the client */
+
+    void *conn;        /* the client's; NULL when the call is done */
+    bool is_sent;      /* the arbiter may have got it */
+    const char *stage; /* until then, for people: "the TLS handshake" */
+
+    /* The answer: a status, or 0 and the cause in `error`. */
     int status;
     struct hf_buf answer;
+    struct hf_span retry_after; /* 0 if there is no such header */
     struct hf_error error;
-    /* Right before its first byte was sent. */
-    struct hf_time sent_at;
-
-    /* ---- for the client's use ---- */
-    struct hf_http_call *link;
-    void *conn;
 };
 
 struct hf_http_client;
 
 struct hf_http_client_ops {
+    /* The call may be done at once. */
     void (*submit)(struct hf_http_client *client, struct hf_http_call *call,
                    struct hf_time now);
-    /* Closes its connection, which the arbiter notices. */
+    /* For a call that is not done. The arbiter sees its connection close. */
     void (*cancel)(struct hf_http_client *client, struct hf_http_call *call);
-    struct hf_http_call *(*next)(struct hf_http_client *client,
-                                 struct hf_time now);
-    int (*fd)(struct hf_http_client *client);
-    struct hf_time (*wake_at)(struct hf_http_client *client);
-    /* Send a request now, without waiting for the answer or for anything else.
-     * It may get lost. */
-    void (*tell)(struct hf_http_client *client, struct hf_http_call *call);
+    /* Do the I/O of all calls: when `fd` is readable, and at `wake_at`. */
+    void (*run)(struct hf_http_client *client, struct hf_time now);
+    /* Send a request to the current address, and ignore the answer. It may get
+     * lost. Blocks for a second at most. */
+    void (*tell)(struct hf_http_client *client,
+                 const struct hf_http_request *request);
     void (*close)(struct hf_http_client *client);
 };
 
 struct hf_http_client {
     const struct hf_http_client_ops *ops;
+    int fd; /* of epoll(7) */
+    struct hf_time wake_at;
+    const char *addresses[HF_ADDRESSES_MAX];
+    struct hf_endpoints endpoints;
+    bool is_local; /* no connection is ever lost in silence */
 };
 
 /* `path` is copied. NULL: out of memory or descriptors. */

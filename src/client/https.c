@@ -1,11 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * HTTP over TLS, with libcurl: proxies, certificates and error texts are as its
- * users know them. Several addresses are tried in turn. Only the programs in
- * libexec link this file (https.h).
- */
-#include <curl/curl.h>
-#include <errno.h>
+/* HTTP over TLS, with libcurl. https.h says which programs link this file. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,32 +8,38 @@
 
 #include "client/https.h"
 #include "client/login.h"
+#include "http/curl.h"
 
-enum { ADDRESSES_MAX = 16, CONNECT_MS = 3000, TELL_MS = 1000, READ_MS = 1000 };
+enum { TELL_MS = 1000, READ_MS = 1000 };
+
+/* What is known about one address. While its name cannot be looked up, the IP
+ * address that answered last is used, so that a job outlives its name servers.
+ * The certificate is checked against the name all the same. */
+struct host {
+    char last_ip[64];  /* as for CURLOPT_CONNECT_TO; "": none */
+    bool uses_last_ip; /* for the next call */
+    bool reconnects;   /* a proxy has failed; the name may lead elsewhere now */
+};
 
 struct https_client {
     struct hf_http_client client; /* first */
     CURLM *multi;
-    int epoll;
     struct hf_time now;
-    struct hf_time timer_at; /* when libcurl wants to be called */
     char *store;
     char *addresses; /* "https://a:1", NUL, "https://b:2", NUL */
-    const char *list[ADDRESSES_MAX];
-    size_t count;
-    size_t current;
+    struct host hosts[HF_ADDRESSES_MAX];
     struct hf_config config;
-    struct hf_time read_at;     /* when to read that again */
-    struct hf_http_call *first; /* answered */
-    struct hf_http_call **end;
+    struct hf_time read_at; /* when to read that again */
 };
 
 /* One request of libcurl. */
 struct transfer {
     struct hf_http_call *call;
+    struct host *host;
     CURL *easy;
     struct curl_slist *headers;
-    size_t address; /* index in `list` */
+    struct curl_slist *connect_to; /* NULL: by name */
+    bool has_proxy;
     char why[CURL_ERROR_SIZE];
 };
 
@@ -50,13 +50,54 @@ static struct https_client *own(struct hf_http_client *client)
 
 /* ---- callbacks of libcurl ------------------------------------------------ */
 
-static size_t take_bytes(char *from, size_t size, size_t count, void *context)
+static int before_look_up(void *resolver, void *reserved, void *context)
 {
     struct transfer *transfer = context;
 
-    return hf_buf_add(&transfer->call->answer, from, size * count)
-               ? 0
-               : size * count;
+    (void)resolver;
+    (void)reserved;
+    transfer->call->stage = transfer->has_proxy
+                                ? "the name look-up of the proxy"
+                                : "the name look-up";
+    transfer->host->uses_last_ip = true;
+    return 0;
+}
+
+static int before_connect(void *context, curl_socket_t fd, curlsocktype type)
+{
+    struct transfer *transfer = context;
+
+    (void)fd;
+    (void)type;
+    transfer->call->stage = transfer->has_proxy
+                                ? "the connection through the proxy"
+                                : "the connection";
+    transfer->host->uses_last_ip = false;
+    return CURL_SOCKOPT_OK;
+}
+
+static CURLcode before_handshake(CURL *easy, void *tls, void *context)
+{
+    struct hf_http_call *call = context;
+
+    (void)easy;
+    (void)tls;
+    call->stage = "the TLS handshake";
+    return CURLE_OK;
+}
+
+static int before_request(void *context, char *ip, char *own_ip, int port,
+                          int own_port)
+{
+    struct hf_http_call *call = context;
+
+    (void)ip;
+    (void)own_ip;
+    (void)port;
+    (void)own_port;
+    call->stage = "the connection";
+    call->is_sent = true;
+    return CURL_PREREQFUNC_OK;
 }
 
 static int watch_socket(CURL *easy, curl_socket_t fd, int what, void *context,
@@ -71,11 +112,11 @@ static int watch_socket(CURL *easy, curl_socket_t fd, int what, void *context,
 
     (void)easy;
     if (what == CURL_POLL_REMOVE) {
-        (void)epoll_ctl(client->epoll, EPOLL_CTL_DEL, fd, NULL);
+        (void)epoll_ctl(client->client.fd, EPOLL_CTL_DEL, fd, NULL);
         return 0;
     }
-    (void)epoll_ctl(client->epoll, known ? EPOLL_CTL_MOD : EPOLL_CTL_ADD, fd,
-                    &event);
+    (void)epoll_ctl(client->client.fd, known ? EPOLL_CTL_MOD : EPOLL_CTL_ADD,
+                    fd, &event);
     curl_multi_assign(client->multi, fd, client);
     return 0;
 }
@@ -85,7 +126,7 @@ static int set_timer(CURLM *multi, long ms, void *context)
     struct https_client *client = context;
 
     (void)multi;
-    client->timer_at =
+    client->client.wake_at =
         ms < 0 ? HF_TIME_NEVER : hf_time_add(client->now, hf_span_ms(ms));
     return 0;
 }
@@ -134,44 +175,77 @@ static void read_certificates(struct https_client *client)
 
 static void transfer_free(struct transfer *transfer)
 {
-    if (transfer->easy)
-        curl_easy_cleanup(transfer->easy);
+    transfer->call->conn = NULL;
+    curl_easy_cleanup(transfer->easy);
     curl_slist_free_all(transfer->headers);
+    curl_slist_free_all(transfer->connect_to);
     free(transfer);
 }
 
-static bool set_up(struct https_client *client, struct transfer *transfer)
+/* How the arbiter is reached. False: out of memory. */
+static bool set_route(const struct hf_config *config, struct transfer *transfer)
 {
-    const struct hf_http_call *call = transfer->call;
+    struct host *host = transfer->host;
     CURL *easy = transfer->easy;
+
+    if (host->uses_last_ip && host->last_ip[0])
+        transfer->connect_to = curl_slist_append(NULL, host->last_ip);
+    host->uses_last_ip = false;
+    curl_easy_setopt(easy, CURLOPT_CONNECT_TO, transfer->connect_to);
+    curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, (long)host->reconnects);
+    set_pem(easy, CURLOPT_CAINFO, CURLOPT_CAINFO_BLOB, config->ca);
+    set_pem(easy, CURLOPT_SSLCERT, CURLOPT_SSLCERT_BLOB, config->certificate);
+    set_pem(easy, CURLOPT_SSLKEY, CURLOPT_SSLKEY_BLOB, config->key);
+    /* https_proxy and no_proxy are meant for the job. */
+    transfer->has_proxy = config->proxy != NULL;
+    return !curl_easy_setopt(easy, CURLOPT_PROXY,
+                             config->proxy ? config->proxy : "") &&
+           !curl_easy_setopt(easy, CURLOPT_NOPROXY, "");
+}
+
+static void follow_stages(struct transfer *transfer)
+{
+    CURL *easy = transfer->easy;
+
+    transfer->call->stage = "the connection";
+    curl_easy_setopt(easy, CURLOPT_RESOLVER_START_FUNCTION, before_look_up);
+    curl_easy_setopt(easy, CURLOPT_RESOLVER_START_DATA, transfer);
+    curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, before_connect);
+    curl_easy_setopt(easy, CURLOPT_SOCKOPTDATA, transfer);
+    curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, before_handshake);
+    curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, transfer->call);
+    curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, before_request);
+    curl_easy_setopt(easy, CURLOPT_PREREQDATA, transfer->call);
+}
+
+static bool set_up(const struct https_client *client, struct transfer *transfer)
+{
+    struct hf_http_call *call = transfer->call;
+    const struct hf_http_request *request = call->request;
+    struct hf_curl_options options = {.answer = &call->answer,
+                                      .why = transfer->why};
+    CURL *easy = transfer->easy;
+    bool is_set;
     char *url;
 
-    if (asprintf(&url, "%s%s", client->list[transfer->address],
-                 call->target.data) < 0)
+    if (asprintf(&url, "%s%s", client->client.addresses[call->address],
+                 request->target) < 0)
         return false;
+    options.url = url;
+    is_set = hf_curl_set_up(easy, &options);
+    free(url);
+    if (!is_set || !set_route(&client->config, transfer) ||
+        curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request->method))
+        return false;
+    follow_stages(transfer);
+    curl_easy_setopt(easy, CURLOPT_PRIVATE, transfer);
+    if (!request->body)
+        return true;
     transfer->headers =
         curl_slist_append(NULL, "Content-Type: application/json");
-    curl_easy_setopt(easy, CURLOPT_URL, url);
-    free(url);
-    curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, call->method);
-    if (call->body.size) {
-        curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE, (long)call->body.size);
-        curl_easy_setopt(easy, CURLOPT_POSTFIELDS, call->body.data);
-        curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer->headers);
-    }
-    curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "https");
-    curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
-    curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-    curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
-    curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, transfer->why);
-    curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_bytes);
-    curl_easy_setopt(easy, CURLOPT_WRITEDATA, transfer);
-    curl_easy_setopt(easy, CURLOPT_PRIVATE, transfer);
-    set_pem(easy, CURLOPT_CAINFO, CURLOPT_CAINFO_BLOB, client->config.ca);
-    set_pem(easy, CURLOPT_SSLCERT, CURLOPT_SSLCERT_BLOB,
-            client->config.certificate);
-    set_pem(easy, CURLOPT_SSLKEY, CURLOPT_SSLKEY_BLOB, client->config.key);
-    return transfer->headers != NULL;
+    curl_easy_setopt(easy, CURLOPT_HTTPHEADER, transfer->headers);
+    return transfer->headers &&
+           !curl_easy_setopt(easy, CURLOPT_COPYPOSTFIELDS, request->body);
 }
 
 /* NULL: out of memory. */
@@ -182,20 +256,14 @@ static struct transfer *transfer_new(struct https_client *client,
 
     if (!transfer)
         return NULL;
+    call->conn = transfer;
     transfer->call = call;
-    transfer->address = client->current;
+    transfer->host = &client->hosts[call->address];
     transfer->easy = curl_easy_init();
-    if (transfer->easy && set_up(client, transfer))
+    if (set_up(client, transfer))
         return transfer;
     transfer_free(transfer);
     return NULL;
-}
-
-static void answered(struct https_client *client, struct hf_http_call *call)
-{
-    call->link = NULL;
-    *client->end = call;
-    client->end = &call->link;
 }
 
 static enum hf_err add_login(const struct https_client *client,
@@ -220,94 +288,82 @@ static void https_submit(struct hf_http_client *self, struct hf_http_call *call,
 
     client->now = now;
     read_certificates(client);
-    call->status = 0;
-    call->sent_at = now;
-    hf_buf_reset(&call->answer);
-    transfer = transfer_new(client, call);
-    if (transfer && call->as_person && add_login(client, transfer)) {
-        transfer_free(transfer);
-        answered(client, call);
-        return;
-    }
-    call->conn = transfer;
-    if (transfer &&
-        curl_multi_add_handle(client->multi, transfer->easy) == CURLM_OK)
-        return;
-    if (transfer)
-        transfer_free(transfer);
-    call->conn = NULL;
     (void)hf_error_set(&call->error, HF_ERR_NOMEM, "out of memory");
-    answered(client, call);
-}
-
-/* The next try goes to the next address. */
-static void go_elsewhere(struct https_client *client,
-                         const struct transfer *transfer)
-{
-    if (client->current == transfer->address)
-        client->current = (client->current + 1) % client->count;
+    transfer = transfer_new(client, call);
+    if (!transfer)
+        return;
+    if ((call->request->as_person && add_login(client, transfer)) ||
+        curl_multi_add_handle(client->multi, transfer->easy) != CURLM_OK)
+        transfer_free(transfer);
 }
 
 static void https_cancel(struct hf_http_client *self, struct hf_http_call *call)
 {
-    struct https_client *client = own(self);
     struct transfer *transfer = call->conn;
-    struct hf_http_call **at = &client->first;
 
-    if (transfer) {
-        if (call->is_overdue)
-            go_elsewhere(client, transfer);
-        curl_multi_remove_handle(client->multi, transfer->easy);
-        transfer_free(transfer);
-        call->conn = NULL;
-        return;
-    }
-    while (*at && *at != call)
-        at = &(*at)->link;
-    if (!*at)
-        return;
-    *at = call->link;
-    if (!*at)
-        client->end = at;
+    curl_multi_remove_handle(own(self)->multi, transfer->easy);
+    transfer_free(transfer);
 }
 
-static void https_tell(struct hf_http_client *self, struct hf_http_call *call)
+static void https_tell(struct hf_http_client *self,
+                       const struct hf_http_request *request)
 {
-    struct transfer *transfer = transfer_new(own(self), call);
+    struct hf_http_call call = {.request = request,
+                                .address = self->endpoints.current};
+    struct transfer *transfer = transfer_new(own(self), &call);
 
     if (!transfer)
         return;
-    hf_buf_init(&call->answer, 1 << 16);
+    hf_buf_init(&call.answer, 1 << 16);
     curl_easy_setopt(transfer->easy, CURLOPT_TIMEOUT_MS, (long)TELL_MS);
     (void)curl_easy_perform(transfer->easy);
-    hf_buf_clear(&call->answer);
+    hf_buf_clear(&call.answer);
     transfer_free(transfer);
 }
 
 /* ---- answers ------------------------------------------------------------- */
 
-static void finish(struct https_client *client, struct transfer *transfer,
-                   CURLcode result)
+static void take_answer(struct transfer *transfer)
+{
+    struct host *host = transfer->host;
+    curl_off_t after = 0;
+    long status = 0;
+    char *ip = NULL;
+
+    curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
+    curl_easy_getinfo(transfer->easy, CURLINFO_RETRY_AFTER, &after);
+    curl_easy_getinfo(transfer->easy, CURLINFO_PRIMARY_IP, &ip);
+    transfer->call->status = (int)status;
+    if (after > 0 && after <= UINT16_MAX)
+        transfer->call->retry_after = hf_span_ms(1000 * after);
+    host->reconnects = status == 502 || status == 504;
+    /* Keep a connection that works. */
+    host->uses_last_ip = transfer->connect_to && status < 500;
+    if (ip && *ip && !transfer->has_proxy)
+        snprintf(host->last_ip, sizeof(host->last_ip),
+                 strchr(ip, ':') ? "::[%s]:" : "::%s:", ip);
+}
+
+static void take_failure(struct transfer *transfer, CURLcode result)
 {
     struct hf_http_call *call = transfer->call;
-    long status = 0;
+    const char *why = hf_curl_why(result, transfer->why);
+    /* With TLS 1.3 it comes after the handshake, and has no code of its own. */
+    const char *alert = strstr(why, " alert ");
 
-    if (result == CURLE_OK) {
-        curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
-    } else {
-        (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE,
-                           "cannot reach the arbiter at %s: %s",
-                           client->list[transfer->address],
-                           transfer->why[0] ? transfer->why
-                                            : curl_easy_strerror(result));
+    if (alert && (strstr(alert, "certificate") || strstr(alert, "unknown ca") ||
+                  strstr(alert, "decrypt error"))) {
+        call->is_sent = false;
+        (void)hf_error_set(&call->error, HF_ERR_DENIED,
+                           "it refuses the TLS certificate of this host (%s); "
+                           "enroll the host again",
+                           why);
+        return;
     }
-    if (status == 0 || status >= 500)
-        go_elsewhere(client, transfer);
-    call->status = (int)status;
-    call->conn = NULL;
-    curl_multi_remove_handle(client->multi, transfer->easy);
-    transfer_free(transfer);
-    answered(client, call);
+    if (result == CURLE_SSL_CERTPROBLEM || result == CURLE_SSL_CACERT_BADFILE)
+        call->stage = "reading the TLS certificates";
+    (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE, "%s failed: %s",
+                       call->stage, why);
 }
 
 static void pump(struct https_client *client)
@@ -315,55 +371,39 @@ static void pump(struct https_client *client)
     struct epoll_event event;
     int running;
 
-    while (epoll_wait(client->epoll, &event, 1, 0) == 1) {
+    while (epoll_wait(client->client.fd, &event, 1, 0) == 1) {
         int what = (event.events & EPOLLOUT ? CURL_CSELECT_OUT : 0) |
                    (event.events & ~(uint32_t)EPOLLOUT ? CURL_CSELECT_IN : 0);
 
         curl_multi_socket_action(client->multi, event.data.fd, what, &running);
     }
-    if (hf_time_reached(client->timer_at, client->now)) {
-        client->timer_at = HF_TIME_NEVER;
+    if (hf_time_reached(client->client.wake_at, client->now)) {
+        client->client.wake_at = HF_TIME_NEVER;
         curl_multi_socket_action(client->multi, CURL_SOCKET_TIMEOUT, 0,
                                  &running);
     }
 }
 
-static struct hf_http_call *https_next(struct hf_http_client *self,
-                                       struct hf_time now)
+static void https_run(struct hf_http_client *self, struct hf_time now)
 {
     struct https_client *client = own(self);
-    struct hf_http_call *call;
     CURLMsg *message;
     int left;
 
     client->now = now;
     pump(client);
     while ((message = curl_multi_info_read(client->multi, &left))) {
-        CURLcode result = message->data.result;
-        char *transfer;
+        struct transfer *transfer;
+        char *private;
 
-        curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &transfer);
-        finish(client, (struct transfer *)(void *)transfer, result);
+        curl_easy_getinfo(message->easy_handle, CURLINFO_PRIVATE, &private);
+        transfer = (struct transfer *)(void *)private;
+        if (message->data.result == CURLE_OK)
+            take_answer(transfer);
+        else
+            take_failure(transfer, message->data.result);
+        https_cancel(self, transfer->call);
     }
-    call = client->first;
-    if (!call)
-        return NULL;
-    client->first = call->link;
-    if (!client->first)
-        client->end = &client->first;
-    return call;
-}
-
-static int https_fd(struct hf_http_client *self)
-{
-    return own(self)->epoll;
-}
-
-static struct hf_time https_wake_at(struct hf_http_client *self)
-{
-    if (own(self)->first)
-        return (struct hf_time){INT64_MIN};
-    return own(self)->timer_at;
 }
 
 static void https_close(struct hf_http_client *self)
@@ -372,8 +412,8 @@ static void https_close(struct hf_http_client *self)
 
     if (client->multi)
         curl_multi_cleanup(client->multi);
-    if (client->epoll >= 0)
-        close(client->epoll);
+    if (client->client.fd >= 0)
+        close(client->client.fd);
     hf_config_clear(&client->config);
     free(client->store);
     free(client->addresses);
@@ -383,9 +423,7 @@ static void https_close(struct hf_http_client *self)
 static const struct hf_http_client_ops https_ops = {
     .submit = https_submit,
     .cancel = https_cancel,
-    .next = https_next,
-    .fd = https_fd,
-    .wake_at = https_wake_at,
+    .run = https_run,
     .tell = https_tell,
     .close = https_close,
 };
@@ -406,15 +444,15 @@ static enum hf_err split(struct https_client *client, const char *store,
         size_t size = strlen(address);
 
         if (strncmp(address, "https://", 8) != 0 || !address[8] ||
-            client->count == ADDRESSES_MAX)
+            client->client.endpoints.count == HF_ADDRESSES_MAX)
             return hf_error_set(
                 error, HF_ERR_USAGE,
                 "store \"%.200s\": use https://HOST:PORT, or up "
                 "to %d of them with commas in between",
-                store, ADDRESSES_MAX);
+                store, HF_ADDRESSES_MAX);
         if (address[size - 1] == '/')
             address[size - 1] = '\0';
-        client->list[client->count++] = address;
+        client->client.addresses[client->client.endpoints.count++] = address;
     }
     return HF_ERR_OK;
 }
@@ -429,11 +467,10 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
     if (!client)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     client->client.ops = &https_ops;
-    client->end = &client->first;
-    client->timer_at = HF_TIME_NEVER;
-    client->epoll = epoll_create1(EPOLL_CLOEXEC);
+    client->client.wake_at = HF_TIME_NEVER;
+    client->client.fd = epoll_create1(EPOLL_CLOEXEC);
     err = split(client, store, error);
-    if (!err && client->epoll >= 0 &&
+    if (!err && client->client.fd >= 0 &&
         curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK)
         client->multi = curl_multi_init();
     if (!err && !client->multi)

@@ -12,6 +12,8 @@ src_client_libhf_client_a_SOURCES = \
 	src/client/config.h \
 	src/client/deadline.c \
 	src/client/deadline.h \
+	src/client/failover.c \
+	src/client/failover.h \
 	src/client/hold_json.c \
 	src/client/hold_json.h \
 	src/client/http.h \

@@ -15,6 +15,7 @@
 #include "api/wire.h"
 #include "base/file.h"
 #include "base/siphash.h"
+#include "client/failover.h"
 #include "client/https.h"
 #include "client/provider.h"
 
@@ -251,50 +252,37 @@ static enum hf_err device_flow(struct hf_sys *sys,
 
 /* ---- the arbiter --------------------------------------------------------- */
 
-/* Ask until an arbiter has answered with anything but 503, or time is up. */
-static void insist(struct hf_sys *sys, struct hf_http_client *http,
-                   struct hf_http_call *call)
-{
-    struct hf_time until = hf_time_add(sys->steady(sys), ARBITER_LIMIT);
-    struct pollfd ready = {.fd = http->ops->fd(http), .events = POLLIN};
-
-    (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE,
-                       "the arbiter does not answer");
-    do {
-        http->ops->submit(http, call, sys->steady(sys));
-        while (!http->ops->next(http, sys->steady(sys))) {
-            if (hf_time_reached(until, sys->steady(sys))) {
-                http->ops->cancel(http, call);
-                return;
-            }
-            (void)poll(&ready, 1, 20);
-        }
-    } while ((call->status == 0 || call->status == 503) &&
-             poll(NULL, 0, 1000) == 0 &&
-             !hf_time_reached(until, sys->steady(sys)));
-}
-
 static enum hf_err greet(struct hf_sys *sys, struct hf_http_client *http,
                          bool as_person, struct welcome *welcome,
                          struct hf_error *error)
 {
-    struct hf_http_call call = {.method = "GET", .as_person = as_person};
+    struct hf_failover failover = {
+        .http = http,
+        .request = {.method = "GET",
+                    .target = "/login",
+                    .as_person = as_person},
+        .plan = {.timeout = HF_FAILOVER_TIMEOUT,
+                 .retry_for = ARBITER_LIMIT,
+                 .hedge_after = HF_FAILOVER_HEDGE},
+    };
+    struct pollfd ready = {.fd = http->fd, .events = POLLIN};
+    const struct hf_http_call *call;
 
-    hf_buf_init(&call.target, WORD_SIZE);
-    hf_buf_init(&call.answer, HF_WIRE_ANSWER_MAX);
-    if (hf_buf_add_str(&call.target, "/login"))
-        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    insist(sys, http, &call);
-    if (call.status == 0)
-        *error = call.error;
-    else if (call.status != 200)
-        (void)hf_wire_read_problem(call.status, call.answer.data,
-                                   call.answer.size, error);
+    hf_failover_begin(&failover, sys->steady(sys));
+    while (!hf_failover_step(&failover, sys->steady(sys))) {
+        (void)poll(&ready, 1, 20);
+        http->ops->run(http, sys->steady(sys));
+    }
+    call = failover.answer;
+    if (!call)
+        (void)hf_failover_error(&failover, error);
+    else if (call->status != 200)
+        (void)hf_wire_read_problem(call->status, call->answer.data,
+                                   call->answer.size, error);
     else
-        error->code = hf_field_decode(welcome_fields, call.answer.data,
-                                      call.answer.size, welcome, error);
-    hf_buf_clear(&call.target);
-    hf_buf_clear(&call.answer);
+        error->code = hf_field_decode(welcome_fields, call->answer.data,
+                                      call->answer.size, welcome, error);
+    hf_failover_clear(&failover);
     return error->code;
 }
 

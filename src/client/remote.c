@@ -6,33 +6,29 @@
 #include <sys/un.h>
 
 #include "api/wire.h"
+#include "client/failover.h"
 #include "client/https.h"
 #include "client/lease_file.h"
 
 enum { TARGET_MAX = 8192 };
 
-/* How long to try again if the arbiter cannot be reached: it may be starting.
- */
-#define TRY_FOR hf_span_ms(10000)
-/* Without any answer for this long, a connection is given up. A renewal must
- * leave time for another one. */
-#define ANSWER_LIMIT hf_span_ms(10000)
-#define RENEW_LIMIT hf_span_ms(2000)
-/* The arbiter answers at the latest after 30 s, see arbiter/dispatch.c. */
-#define POLL_LIMIT hf_span_ms(45000)
-#define RETRY_FIRST hf_span_ms(50)
-#define RETRY_MOST hf_span_ms(2000)
+/* For how long failures are retried. The longer one outlasts a restart. */
+#define RETRY_BRIEF hf_span_ms(2000)
+#define RETRY_PATIENT hf_span_ms(10000)
+/* A write that arrives twice costs more than a read, and takes longer. */
+#define HEDGE_WRITE hf_span_ms(4000)
+/* The least time for a renewal, however little is left of the lease. */
+#define RENEW_LEAST hf_span_ms(1000)
 
 /* A request on its way. */
 struct trip {
     struct hf_request *request;
-    struct hf_http_call call;
-    bool is_out;             /* the HTTP client has it */
-    struct hf_time until;    /* the end of the wait of an ACQUIRE */
-    struct hf_time give_up;  /* repeat it until then */
-    struct hf_time at;       /* when to repeat it, or to stop listening */
-    struct hf_span interval; /* between two tries */
+    struct hf_buf target;
+    struct hf_buf body;
+    struct hf_time until;      /* the end of the wait of an ACQUIRE */
+    struct hf_time overdue_at; /* see is_overdue of the request */
     struct trip *next;
+    struct hf_failover failover;
 };
 
 struct remote {
@@ -72,11 +68,9 @@ static void trip_free(struct remote *remote, struct trip *trip)
     while (*at != trip)
         at = &(*at)->next;
     *at = trip->next;
-    if (trip->is_out)
-        remote->http->ops->cancel(remote->http, &trip->call);
-    hf_buf_clear(&trip->call.target);
-    hf_buf_clear(&trip->call.body);
-    hf_buf_clear(&trip->call.answer);
+    hf_failover_clear(&trip->failover);
+    hf_buf_clear(&trip->target);
+    hf_buf_clear(&trip->body);
     free(trip);
 }
 
@@ -92,97 +86,89 @@ static struct trip *trip_new(struct remote *remote, struct hf_request *request,
         request->kind == HF_REQUEST_ACQUIRE
             ? hf_time_add(now, hf_span_ms(request->in.acquire.wait_ms))
             : now;
-    trip->interval = RETRY_FIRST;
-    trip->at = HF_TIME_NEVER;
-    trip->give_up = now;
-    hf_buf_init(&trip->call.target, TARGET_MAX);
-    hf_buf_init(&trip->call.body, HF_WIRE_REQUEST_MAX);
-    hf_buf_init(&trip->call.answer, HF_WIRE_ANSWER_MAX);
+    trip->overdue_at = HF_TIME_NEVER;
+    trip->failover.http = remote->http;
+    hf_buf_init(&trip->target, TARGET_MAX);
+    hf_buf_init(&trip->body, HF_WIRE_REQUEST_MAX);
     trip->next = remote->trips;
     remote->trips = trip;
     return trip;
 }
 
-static void finish(struct remote *remote, struct trip *trip)
+/* `poll`: how long the arbiter may hold its answer. */
+static void begin(struct trip *trip, struct hf_span poll, struct hf_time now)
 {
-    struct hf_request *request = trip->request;
+    const struct hf_request *request = trip->request;
+    const struct hf_request_row *row = hf_request_row(request);
+    struct hf_span left = hf_time_since(request->needed_by, now);
+    struct hf_retry_plan plan = {
+        .timeout = HF_FAILOVER_TIMEOUT,
+        .retry_for = RETRY_PATIENT,
+        .hedge_after =
+            row->effect == HF_EFFECT_WRITES ? HEDGE_WRITE : HF_FAILOVER_HEDGE,
+        .wait = hf_time_since(hf_time_max(trip->until, now), now),
+        .poll = poll,
+    };
 
-    trip_free(remote, trip);
-    deliver(remote, request);
-}
-
-static void fail(struct remote *remote, struct trip *trip,
-                 const struct hf_error *error)
-{
-    trip->request->answer = HF_ANSWER_FAILED;
-    trip->request->error = *error;
-    finish(remote, trip);
-}
-
-static struct hf_span answer_limit(const struct hf_request *request)
-{
-    switch (request->kind) {
-    case HF_REQUEST_RENEW:
-        return RENEW_LIMIT;
-    case HF_REQUEST_ACQUIRE:
-    case HF_REQUEST_WATCH:
-    case HF_REQUEST_FORCE: /* a login may be refreshed first */
-    case HF_REQUEST_APPROVE:
-    case HF_REQUEST_FREEZE:
-    case HF_REQUEST_THAW:
-        return POLL_LIMIT;
-    case HF_REQUEST_EPOCH_ADVANCE:
-        /* It waits for the longest lease. */
-        return hf_span_ms(2 * HF_TTL_MOST_MS);
-    default:
-        return ANSWER_LIMIT;
+    if (request->needed_by.ns)
+        plan.timeout =
+            hf_span_min(plan.timeout, hf_span_max(left, RETRY_PATIENT));
+    switch (row->retries) {
+    case HF_RETRIES_BRIEF:
+        plan.retry_for = RETRY_BRIEF;
+        break;
+    case HF_RETRIES_PATIENT:
+        break;
+    case HF_RETRIES_LEASE:
+        if (!request->needed_by.ns)
+            break;
+        plan.timeout = hf_span_max(left, RENEW_LEAST);
+        plan.hedge_after.ns = plan.timeout.ns / HF_RETRY_SLOTS;
+        /* The session must hear of a failure, and then asks again. */
+        plan.retry_for.ns = 0;
+        trip->overdue_at = hf_time_add(now, (struct hf_span){left.ns / 2});
+        break;
+    case HF_RETRIES_POLL:
+        plan.poll = plan.hedge_after = HF_SPAN_FOREVER;
+        break;
+    case HF_RETRIES_ONCE_LONG:
+        plan.poll = plan.timeout = hf_span_ms(2 * HF_TTL_MOST_MS);
+        __attribute__((fallthrough));
+    case HF_RETRIES_ONCE:
+        plan.retry_for = RETRY_BRIEF;
+        plan.hedge_after = HF_SPAN_FOREVER;
+        trip->failover.at_most_once = true;
+        break;
     }
+    trip->failover.plan = plan;
+    hf_failover_begin(&trip->failover, now);
 }
 
-static void go(struct remote *remote, struct trip *trip, struct hf_time now)
+/* Anew for each step, since a wait gets shorter. */
+static enum hf_err encode(struct trip *trip, struct hf_time now)
 {
     struct hf_request *request = trip->request;
     struct hf_span left = hf_time_since(trip->until, now);
-    struct hf_error error;
     enum hf_err err;
 
     if (request->kind == HF_REQUEST_ACQUIRE)
         request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
-    memcpy(request->secret, remote->secret, sizeof(request->secret));
-    hf_buf_reset(&trip->call.target);
-    hf_buf_reset(&trip->call.body);
-    trip->call.as_person = hf_request_row(request)->sender == HF_SENDER_PERSON;
-    trip->call.method = hf_wire_method(request->kind);
-    err = hf_wire_add_request(request, &trip->call.target, &trip->call.body);
-    if (err) {
-        (void)hf_error_set(&error, err, "cannot write the request");
-        fail(remote, trip, &error);
-        return;
-    }
-    trip->at = hf_time_add(now, answer_limit(request));
-    trip->is_out = true;
-    remote->http->ops->submit(remote->http, &trip->call, now);
+    hf_buf_reset(&trip->target);
+    hf_buf_reset(&trip->body);
+    err = hf_wire_add_request(request, &trip->target, &trip->body);
+    if (err)
+        return hf_error_set(&request->error, err, "cannot write the request");
+    trip->failover.request = (struct hf_http_request){
+        .method = hf_wire_method(request->kind),
+        .target = trip->target.data,
+        .body = trip->body.size ? trip->body.data : NULL,
+        .as_person = hf_request_row(request)->sender == HF_SENDER_PERSON,
+    };
+    return HF_ERR_OK;
 }
 
-/* Try again later, if it is worth it. */
-static void retry(struct remote *remote, struct trip *trip,
-                  const struct hf_error *error, struct hf_time now)
-{
-    struct hf_time at = hf_time_add(now, trip->interval);
-
-    /* A watch may have been quiet for days. */
-    if (trip->request->kind == HF_REQUEST_WATCH &&
-        trip->interval.ns == RETRY_FIRST.ns)
-        trip->give_up = hf_time_add(now, TRY_FOR);
-    /* Only a person opens a seal. */
-    if (hf_time_reached(trip->give_up, now) || error->code == HF_ERR_SEALED) {
-        fail(remote, trip, error);
-        return;
-    }
-    trip->at = hf_time_min(at, trip->give_up);
-    if (trip->interval.ns < RETRY_MOST.ns)
-        trip->interval.ns *= 2;
-}
+static void advance(struct remote *remote, struct trip *trip,
+                    struct hf_time now);
 
 /* ---- requests ------------------------------------------------------------ */
 
@@ -236,6 +222,9 @@ static void remote_submit(struct hf_transport *transport,
         deliver(remote, request);
         return;
     }
+    /* The arbiter renews a session without a hold while we wait. */
+    if (request->kind == HF_REQUEST_RENEW && !request->session.id[0])
+        return;
     trip = trip_new(remote, request, now);
     if (!trip) {
         request->answer = HF_ANSWER_FAILED;
@@ -245,45 +234,26 @@ static void remote_submit(struct hf_transport *transport,
     }
     if (request->kind == HF_REQUEST_ACQUIRE)
         request->in.acquire.ttl_ms = remote->ttl_ms;
-    switch (request->kind) {
-    case HF_REQUEST_RENEW:
-        /* The arbiter renews a session without a hold while we wait. */
-        if (!request->session.id[0])
-            return;
-        /* Before the job starts, no deadline presses. */
-        if (!request->in.renew.stand_until.ns)
-            trip->give_up = hf_time_add(now, TRY_FOR);
-        break;
-    case HF_REQUEST_DESCRIBE:
-    case HF_REQUEST_ACQUIRE:
-    case HF_REQUEST_MIN_HOLD:
-    case HF_REQUEST_RELEASE:
-        trip->give_up = hf_time_add(now, TRY_FOR);
-        if (trip->until.ns > trip->give_up.ns)
-            trip->give_up = trip->until;
-        break;
-    default:
-        break;
-    }
-    go(remote, trip, now);
+    memcpy(request->secret, remote->secret, sizeof(request->secret));
+    begin(trip, hf_span_ms(0), now);
+    advance(remote, trip, now);
 }
 
 /* Leave the queue, or let go of what was granted just now. */
-static void leave(struct remote *remote, const struct hf_request *acquire)
+static void leave(struct remote *remote, struct trip *trip, struct hf_time now)
 {
+    struct hf_request *acquire = trip->request;
     struct hf_hold_ref hold = {.mode = acquire->in.acquire.mode};
-    struct hf_request request = {.kind = HF_REQUEST_RELEASE};
-    struct hf_http_call call = {.method = hf_wire_method(request.kind)};
+    struct hf_request release = {.kind = HF_REQUEST_RELEASE};
 
     memcpy(hold.key, acquire->key, sizeof(hold.key));
     memcpy(hold.grant, acquire->in.acquire.grant, sizeof(hold.grant));
-    hf_request_set_hold(&request, &hold);
-    hf_buf_init(&call.target, TARGET_MAX);
-    hf_buf_init(&call.body, HF_WIRE_REQUEST_MAX);
-    if (!hf_wire_add_request(&request, &call.target, &call.body))
-        remote->http->ops->tell(remote->http, &call);
-    hf_buf_clear(&call.target);
-    hf_buf_clear(&call.body);
+    hf_request_set_hold(&release, &hold);
+    hf_failover_clear(&trip->failover);
+    trip->request = &release;
+    if (!encode(trip, now))
+        remote->http->ops->tell(remote->http, &trip->failover.request);
+    trip->request = acquire;
 }
 
 static void remote_cancel(struct hf_transport *transport,
@@ -294,14 +264,13 @@ static void remote_cancel(struct hf_transport *transport,
     struct trip *trip = remote->trips;
     struct hf_request **at = &remote->first;
 
-    (void)now;
     (void)wall;
     while (trip && trip->request != request)
         trip = trip->next;
     if (trip) {
-        trip_free(remote, trip);
         if (request->kind == HF_REQUEST_ACQUIRE)
-            leave(remote, request);
+            leave(remote, trip, now);
+        trip_free(remote, trip);
         return;
     }
     while (*at && *at != request)
@@ -325,60 +294,60 @@ static void learn(struct remote *remote, const struct hf_request *request)
         memcpy(remote->ended, request->session.id, sizeof(remote->ended));
 }
 
-static void take_answer(struct remote *remote, struct trip *trip,
-                        struct hf_time now)
+/* The attempts are over. False: the request has begun again. */
+static bool take_result(struct trip *trip, struct hf_time now)
 {
     struct hf_request *request = trip->request;
-    struct hf_http_call *call = &trip->call;
+    const struct hf_failover *failover = &trip->failover;
+    const struct hf_http_call *call = failover->answer;
 
-    trip->is_out = false;
-    trip->at = HF_TIME_NEVER;
-    if (!call->status) {
-        retry(remote, trip, &call->error, now);
-        return;
+    if (failover->is_timed_out &&
+        hf_request_row(request)->retries == HF_RETRIES_POLL) {
+        begin(trip, hf_span_ms(0), now);
+        return false;
     }
-    if (call->status == 503) {
-        struct hf_error error;
-
-        /* Not into the request, which is sent again. */
-        (void)hf_wire_read_problem(call->status, call->answer.data,
-                                   call->answer.size, &error);
-        retry(remote, trip, &error, now);
-        return;
+    if (!call) {
+        request->answer = HF_ANSWER_FAILED;
+        request->unsettled = failover->is_unsettled;
+        (void)hf_failover_error(failover, &request->error);
+        return true;
     }
     hf_request_clear(request);
     hf_wire_read_answer(request, call->status, call->answer.data,
                         call->answer.size);
-    if (call->status == 202) {
-        trip->interval = RETRY_FIRST;
-        go(remote, trip, now);
-        return;
-    }
-    request->sent_at = call->sent_at;
-    learn(remote, request);
-    finish(remote, trip);
+    request->sent_at = failover->sent_at;
+    if (call->status != 202)
+        return true;
+    begin(trip,
+          hf_wire_poll_span(request->kind == HF_REQUEST_ACQUIRE
+                                ? request->in.acquire.ttl_ms
+                                : 0),
+          now);
+    return false;
 }
 
-/* Whose time has come: the next try, or no answer for too long. */
-static void take_time(struct remote *remote, struct trip *trip,
-                      struct hf_time now)
+static void advance(struct remote *remote, struct trip *trip,
+                    struct hf_time now)
 {
-    struct hf_error error;
+    struct hf_request *request = trip->request;
 
-    if (!trip->is_out) {
-        go(remote, trip, now);
+    do {
+        if (encode(trip, now)) {
+            request->answer = HF_ANSWER_FAILED;
+            break;
+        }
+        if (hf_failover_step(&trip->failover, now))
+            continue;
+        if (hf_time_reached(trip->overdue_at, now)) {
+            trip->overdue_at = HF_TIME_NEVER;
+            request->is_overdue = true;
+            (void)hf_failover_error(&trip->failover, &request->error);
+        }
         return;
-    }
-    trip->call.is_overdue = true;
-    remote->http->ops->cancel(remote->http, &trip->call);
-    trip->call.is_overdue = false;
-    trip->is_out = false;
-    /* No answer to a watch means no change. */
-    if (trip->request->kind == HF_REQUEST_WATCH)
-        trip->interval = RETRY_FIRST;
-    (void)hf_error_set(&error, HF_ERR_UNAVAILABLE,
-                       "the arbiter does not answer");
-    retry(remote, trip, &error, now);
+    } while (!take_result(trip, now));
+    learn(remote, request);
+    trip_free(remote, trip);
+    deliver(remote, request);
 }
 
 static struct hf_request *remote_next(struct hf_transport *transport,
@@ -386,21 +355,13 @@ static struct hf_request *remote_next(struct hf_transport *transport,
 {
     struct remote *remote = own(transport);
     struct hf_request *request;
-    struct hf_http_call *call;
     struct trip *next;
 
     (void)wall;
-    while ((call = remote->http->ops->next(remote->http, now))) {
-        struct trip *trip = remote->trips;
-
-        while (&trip->call != call)
-            trip = trip->next;
-        take_answer(remote, trip, now);
-    }
+    remote->http->ops->run(remote->http, now);
     for (struct trip *trip = remote->trips; trip; trip = next) {
         next = trip->next;
-        if (hf_time_reached(trip->at, now))
-            take_time(remote, trip, now);
+        advance(remote, trip, now);
     }
     request = remote->first;
     if (!request)
@@ -414,18 +375,19 @@ static struct hf_request *remote_next(struct hf_transport *transport,
 
 static int remote_fd(struct hf_transport *transport)
 {
-    return own(transport)->http->ops->fd(own(transport)->http);
+    return own(transport)->http->fd;
 }
 
 static struct hf_time remote_wake_at(struct hf_transport *transport)
 {
     struct remote *remote = own(transport);
-    struct hf_time at = remote->http->ops->wake_at(remote->http);
+    struct hf_time at = remote->http->wake_at;
 
     if (remote->first)
         return (struct hf_time){INT64_MIN};
     for (const struct trip *trip = remote->trips; trip; trip = trip->next)
-        at = hf_time_min(at, trip->at);
+        at = hf_time_min(hf_time_min(at, trip->overdue_at),
+                         hf_retry_wake_at(&trip->failover.retry));
     return at;
 }
 
@@ -482,39 +444,48 @@ static enum hf_err connect_https(struct hf_sys *sys, const char *store,
     return err;
 }
 
+enum hf_err hf_remote_new(struct hf_sys *sys, const char *place,
+                          struct hf_http_client *http,
+                          struct hf_transport **transport,
+                          struct hf_error *error)
+{
+    struct remote *remote = calloc(1, sizeof(*remote));
+    uint64_t *seed = &http->endpoints.random;
+
+    if (remote)
+        remote->place = strdup(place);
+    if (!remote || !remote->place) {
+        free(remote);
+        http->ops->close(http);
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    }
+    remote->transport =
+        (struct hf_transport){&remote_ops, remote->place, false};
+    remote->http = http;
+    remote->sys = sys;
+    remote->file.fd = -1;
+    remote->end = &remote->first;
+    if (sys->random(sys, remote->secret, sizeof(remote->secret)) ||
+        sys->random(sys, seed, sizeof(*seed))) {
+        remote_close(&remote->transport);
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "cannot get random bytes");
+    }
+    hf_sys_count_suspension(sys);
+    *transport = &remote->transport;
+    return HF_ERR_OK;
+}
+
 enum hf_err hf_remote_open(struct hf_sys *sys,
                            const struct hf_open_options *options,
                            struct hf_transport **transport,
                            struct hf_error *error)
 {
-    struct remote *remote = calloc(1, sizeof(*remote));
     const char *store = options->store;
-    enum hf_err err;
+    struct hf_http_client *http = NULL;
+    enum hf_err err = strncmp(store, "https:", 6) == 0
+                          ? connect_https(sys, store, &http, error)
+                          : connect_socket(store, &http, error);
 
-    if (remote)
-        remote->place = strdup(store);
-    if (!remote || !remote->place) {
-        free(remote);
-        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    }
-    if (sys->random(sys, remote->secret, sizeof(remote->secret)))
-        err =
-            hf_error_set(error, HF_ERR_UNAVAILABLE, "cannot get random bytes");
-    else
-        err = strncmp(store, "https:", 6) == 0
-                  ? connect_https(sys, store, &remote->http, error)
-                  : connect_socket(store, &remote->http, error);
-    if (err) {
-        free(remote->place);
-        free(remote);
-        return err;
-    }
-    hf_sys_count_suspension(sys);
-    remote->transport =
-        (struct hf_transport){&remote_ops, remote->place, false};
-    remote->sys = sys;
-    remote->file.fd = -1;
-    remote->end = &remote->first;
-    *transport = &remote->transport;
-    return HF_ERR_OK;
+    return http ? hf_remote_new(sys, store, http, transport, error) : err;
 }

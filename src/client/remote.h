@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The remote transport: requests go to an arbiter. Requests whose answer got
- * lost are repeated, because all of them can be: a grant is identified by its
- * grant id, everything else by a token or a session.
+ * The remote transport: requests go to an arbiter. The column RETRY of
+ * api/request.def says what happens if there is no answer.
  */
 #ifndef HF_CLIENT_REMOTE_H
 #define HF_CLIENT_REMOTE_H
@@ -22,5 +21,10 @@ enum hf_err hf_remote_open(struct hf_sys *sys,
                            const struct hf_open_options *options,
                            struct hf_transport **transport,
                            struct hf_error *error);
+/* The same over any HTTP client, which it takes over, also if it fails. */
+enum hf_err hf_remote_new(struct hf_sys *sys, const char *place,
+                          struct hf_http_client *http,
+                          struct hf_transport **transport,
+                          struct hf_error *error);
 
 #endif

@@ -40,6 +40,9 @@ static const unsigned int moves[] = {
 };
 
 enum { NEWS_MAX = 8 };
+/* After so many renewals that were too slow to start the job, it is no
+ * accident. */
+enum { SLOW_RENEWALS_MAX = 5 };
 
 struct hf_session {
     struct hf_transport *transport;
@@ -56,7 +59,8 @@ struct hf_session {
     struct hf_hold_ref hold;
     struct hf_result result;
     struct hf_lease lease;
-    bool kept; /* hold_min is recorded */
+    unsigned slow_renewals; /* while VERIFYING */
+    bool kept;              /* hold_min is recorded */
 
     /* One request for each kind of work; *_out while the transport has it. */
     struct hf_request main;
@@ -111,6 +115,9 @@ static void begin(struct hf_session *session, struct hf_request *request,
     request->kind = kind;
     request->caller.uid = session->options.uid;
     request->session = session->ref;
+    /* After that the lease ends by itself. */
+    if (session->state == RELEASING || session->state == CLOSING)
+        request->needed_by = hf_deadline_kill_at(&session->lease.deadline);
     memcpy(request->class_name, session->options.class_name,
            sizeof(request->class_name));
 }
@@ -189,6 +196,8 @@ static void renew(struct hf_session *session, struct hf_time now,
     if (session->state != VERIFYING)
         session->renew.in.renew.stand_until =
             hf_lease_block_until(&session->lease, session->state == HELD, now);
+    if (session->state == HELD && session->lease.verdict != HF_VERDICT_KILL)
+        session->renew.needed_by = hf_lease_judge_at(&session->lease);
     if (session->state != ACQUIRING) {
         session->renew.in.renew.holds = &session->hold;
         session->renew.in.renew.hold_count = 1;
@@ -364,7 +373,6 @@ static void main_answered(struct hf_session *session, struct hf_time now,
         verify_and_hold(session, now, wall);
     } else if (session->state == DESCRIBING) {
         session->rules = request->out.rules;
-        session->local = request->out.open.local;
         move(session, CHOOSING);
         tell(session, HF_NEWS_READY);
     } else {
@@ -424,12 +432,33 @@ static void renewed(struct hf_session *session, struct hf_time now,
     }
 }
 
+/* If each answer comes when the next renewal is due, the job can never start,
+ * and we would keep the key for ever. */
+static bool is_too_slow(struct hf_session *session, struct hf_time now)
+{
+    struct hf_deadline next = session->lease.deadline;
+
+    next.sent_at = session->renew.sent_at;
+    if (session->state != VERIFYING || session->local ||
+        !hf_time_reached(hf_deadline_renew_at(&next), now) ||
+        ++session->slow_renewals < SLOW_RENEWALS_MAX)
+        return false;
+    (void)hf_error_set(&session->error, HF_ERR_OVERLOADED,
+                       "answers of the arbiter take more than a third of the "
+                       "TTL (%s); use a longer TTL",
+                       hf_duration_print(next.ttl).text);
+    return true;
+}
+
 static void renew_answered(struct hf_session *session, struct hf_time now,
                            struct hf_wall wall)
 {
     switch (session->renew.answer) {
     case HF_ANSWER_DONE:
-        renewed(session, now, wall);
+        if (is_too_slow(session, now))
+            close_session(session, HF_NEWS_FAILED, now, wall);
+        else
+            renewed(session, now, wall);
         return;
     case HF_ANSWER_LOST:
         if (session->state == HELD)
@@ -505,6 +534,18 @@ static struct hf_time renew_at(const struct hf_session *session)
                : HF_TIME_NEVER;
 }
 
+/* A renewal that takes long is a reason for doubt, but it stays open. */
+static bool judge_renewal(struct hf_session *session)
+{
+    if (!session->renew_out || !session->renew.is_overdue ||
+        session->lease.in_doubt)
+        return false;
+    session->error = session->renew.error;
+    session->lease.in_doubt = true;
+    tell(session, HF_NEWS_DOUBT);
+    return true;
+}
+
 /* Check the deadline. A local store is asked for a due renewal first, unless
  * the last one failed, because the hold may still exist. */
 static bool judge_deadline(struct hf_session *session, struct hf_time now)
@@ -536,7 +577,7 @@ enum hf_news hf_session_next(struct hf_session *session, struct hf_time now,
     if (session->state == NEW)
         start(session, now, wall);
     while (session->news_count == 0) {
-        if (take(session, &now, &wall))
+        if (take(session, &now, &wall) || judge_renewal(session))
             continue;
         if ((!session->local || session->lease.in_doubt) &&
             judge_deadline(session, now))
@@ -660,13 +701,12 @@ void hf_session_release(struct hf_session *session, struct hf_time now,
         close_session(session, HF_NEWS_RELEASED, now, wall);
         return;
     }
-    hf_assert(session->state == HELD);
+    move(session, RELEASING);
     begin(session, &session->main, HF_REQUEST_RELEASE);
     hf_request_set_hold(&session->main, &session->hold);
     session->main.in.hold.last = true;
     session->main.in.hold.result = session->result;
     session->main.in.hold.holder = session->options.holder;
-    move(session, RELEASING);
     submit(session, &session->main, &session->main_out, now, wall);
 }
 

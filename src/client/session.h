@@ -30,7 +30,7 @@ enum hf_news {
     /* The session expired while it waited (after a stop, a suspend or a restore
      * of the store). It lost its place, and waits at the end of the queue. */
     HF_NEWS_PLACE_LOST,
-    HF_NEWS_DOUBT,   /* a keepalive failed, the first time; hf_session_error */
+    HF_NEWS_DOUBT,   /* a renewal failed or is overdue; hf_session_error */
     HF_NEWS_RENEWED, /* renewed after HF_NEWS_DOUBT, or after a late wake-up */
     /* The grace begins: send the job SIGTERM. Renewal continues, so that the
      * key stays locked until the job is gone, but the job must end even if a
@@ -115,7 +115,8 @@ const char *hf_session_id(const struct hf_session *session);
 /* NULL if the store has no state files; valid while the session is open. */
 const char *hf_session_state_path(const struct hf_session *session);
 int hf_session_state_fd(const struct hf_session *session);
-/* Are the store and its files on this machine? */
+/* Are the store and its files on this machine? Known after hf_session_acquire
+ * has opened the session. */
 bool hf_session_is_local(const struct hf_session *session);
 /* The current deadline; each renewal changes sent_at. */
 const struct hf_deadline *hf_session_deadline(const struct hf_session *session);

@@ -28,10 +28,7 @@ struct conn {
 struct socket_client {
     struct hf_http_client client; /* first */
     struct sockaddr_un address;
-    int epoll;
     struct conn *conns;
-    struct hf_http_call *first; /* answered */
-    struct hf_http_call **end;
 };
 
 static struct socket_client *own(struct hf_http_client *client)
@@ -51,8 +48,8 @@ static void conn_free(struct socket_client *client, struct conn *conn)
     if (conn->call)
         conn->call->conn = NULL;
     /* Closing is not enough while a child has a copy of the descriptor. */
-    if (client->epoll >= 0)
-        (void)epoll_ctl(client->epoll, EPOLL_CTL_DEL, conn->fd, NULL);
+    if (client->client.fd >= 0)
+        (void)epoll_ctl(client->client.fd, EPOLL_CTL_DEL, conn->fd, NULL);
     close(conn->fd);
     hf_http_reader_clear(&conn->reader);
     hf_buf_clear(&conn->out);
@@ -69,7 +66,7 @@ static int watch(struct socket_client *client, struct conn *conn, int how,
     if (how == EPOLL_CTL_MOD && conn->is_full == is_full)
         return 0;
     conn->is_full = is_full;
-    return epoll_ctl(client->epoll, how, conn->fd, &event) ? errno : 0;
+    return epoll_ctl(client->client.fd, how, conn->fd, &event) ? errno : 0;
 }
 
 /* NULL: errno says why. */
@@ -100,21 +97,10 @@ static struct conn *conn_new(struct socket_client *client)
 
 /* ---- answers ------------------------------------------------------------- */
 
-static void answered(struct socket_client *client, struct hf_http_call *call)
+static void failed(struct hf_http_call *call, int errnum)
 {
-    call->link = NULL;
-    *client->end = call;
-    client->end = &call->link;
-}
-
-static void failed(struct socket_client *client, struct hf_http_call *call,
-                   int errnum)
-{
-    call->status = 0;
-    (void)hf_error_set_errno(&call->error, HF_ERR_UNAVAILABLE, errnum,
-                             "cannot reach the arbiter at %s",
-                             client->address.sun_path);
-    answered(client, call);
+    (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE, "%s",
+                       strerror(errnum));
 }
 
 static void start(struct socket_client *client, struct hf_http_call *call);
@@ -129,7 +115,7 @@ static void broken(struct socket_client *client, struct conn *conn, int errnum)
     if (call && was_idle)
         start(client, call);
     else if (call)
-        failed(client, call, errnum);
+        failed(call, errnum);
 }
 
 /* ---- sending ------------------------------------------------------------- */
@@ -152,16 +138,17 @@ static int send_more(struct socket_client *client, struct conn *conn)
     return watch(client, conn, EPOLL_CTL_MOD, false);
 }
 
-static enum hf_err write_request(const struct hf_http_call *call,
+static enum hf_err write_request(const struct hf_http_request *request,
                                  struct hf_buf *to)
 {
     static const struct hf_http_header json[] = {
         {"Content-Type", "application/json"}, {NULL, NULL}};
 
     hf_buf_reset(to);
-    return hf_http_add_request(to, call->method, call->target.data, "localhost",
-                               call->body.size ? json : NULL, call->body.data,
-                               call->body.size);
+    return hf_http_add_request(to, request->method, request->target,
+                               "localhost", request->body ? json : NULL,
+                               request->body,
+                               request->body ? strlen(request->body) : 0);
 }
 
 static void start(struct socket_client *client, struct hf_http_call *call)
@@ -174,13 +161,15 @@ static void start(struct socket_client *client, struct hf_http_call *call)
     if (!conn)
         conn = conn_new(client);
     if (!conn) {
-        failed(client, call, errno);
+        failed(call, errno);
         return;
     }
     conn->call = call;
     call->conn = conn;
     conn->sent = 0;
-    errnum = write_request(call, &conn->out) ? ENOMEM : send_more(client, conn);
+    call->is_sent = true;
+    errnum = write_request(call->request, &conn->out) ? ENOMEM
+                                                      : send_more(client, conn);
     if (errnum)
         broken(client, conn, errnum);
 }
@@ -188,38 +177,24 @@ static void start(struct socket_client *client, struct hf_http_call *call)
 static void socket_submit(struct hf_http_client *client,
                           struct hf_http_call *call, struct hf_time now)
 {
-    call->status = 0;
-    call->sent_at = now;
-    hf_buf_reset(&call->answer);
+    (void)now;
     start(own(client), call);
 }
 
 static void socket_cancel(struct hf_http_client *client,
                           struct hf_http_call *call)
 {
-    struct hf_http_call **at = &own(client)->first;
-
-    if (call->conn) {
-        conn_free(own(client), call->conn);
-        return;
-    }
-    while (*at && *at != call)
-        at = &(*at)->link;
-    if (!*at)
-        return;
-    *at = call->link;
-    if (!*at)
-        own(client)->end = at;
+    conn_free(own(client), call->conn);
 }
 
 static void socket_tell(struct hf_http_client *client,
-                        struct hf_http_call *call)
+                        const struct hf_http_request *request)
 {
     struct conn *conn = conn_new(own(client));
 
     if (!conn)
         return;
-    if (!write_request(call, &conn->out))
+    if (!write_request(request, &conn->out))
         (void)send_more(own(client), conn);
     conn_free(own(client), conn);
 }
@@ -230,6 +205,7 @@ static void take_message(struct socket_client *client, struct conn *conn,
                          const struct hf_http_message *message)
 {
     struct hf_http_call *call = conn->call;
+    const char *after = hf_http_header(message, "retry-after");
     bool is_kept = message->is_kept;
 
     hf_buf_reset(&call->answer);
@@ -238,6 +214,9 @@ static void take_message(struct socket_client *client, struct conn *conn,
         return;
     }
     call->status = message->status;
+    if (after)
+        call->retry_after =
+            hf_span_ms(1000 * (uint16_t)strtoul(after, NULL, 10));
     call->conn = NULL;
     conn->call = NULL;
     conn->has_served = true;
@@ -245,7 +224,6 @@ static void take_message(struct socket_client *client, struct conn *conn,
     if (!is_kept || hf_http_read(&conn->reader, &message) != HF_HTTP_MORE ||
         !hf_http_reader_is_empty(&conn->reader))
         conn_free(client, conn);
-    answered(client, call);
 }
 
 static void receive(struct socket_client *client, struct conn *conn)
@@ -277,15 +255,13 @@ static void receive(struct socket_client *client, struct conn *conn)
     }
 }
 
-static struct hf_http_call *socket_next(struct hf_http_client *client,
-                                        struct hf_time now)
+static void socket_run(struct hf_http_client *client, struct hf_time now)
 {
     struct socket_client *self = own(client);
     struct epoll_event event;
-    struct hf_http_call *call;
 
     (void)now;
-    while (!self->first && epoll_wait(self->epoll, &event, 1, 0) == 1) {
+    while (epoll_wait(client->fd, &event, 1, 0) == 1) {
         struct conn *conn = event.data.ptr;
         int errnum = event.events & EPOLLOUT ? send_more(self, conn) : 0;
 
@@ -294,32 +270,13 @@ static struct hf_http_call *socket_next(struct hf_http_client *client,
         else if (event.events & ~(uint32_t)EPOLLOUT)
             receive(self, conn);
     }
-    call = self->first;
-    if (!call)
-        return NULL;
-    self->first = call->link;
-    if (!self->first)
-        self->end = &self->first;
-    return call;
-}
-
-static int socket_fd(struct hf_http_client *client)
-{
-    return own(client)->epoll;
-}
-
-static struct hf_time socket_wake_at(struct hf_http_client *client)
-{
-    if (own(client)->first)
-        return (struct hf_time){INT64_MIN};
-    return HF_TIME_NEVER;
 }
 
 static void socket_close(struct hf_http_client *client)
 {
     /* First, so that a child that does this leaves its parent's set alone. */
-    close(own(client)->epoll);
-    own(client)->epoll = -1;
+    close(client->fd);
+    client->fd = -1;
     while (own(client)->conns)
         conn_free(own(client), own(client)->conns);
     free(client);
@@ -328,9 +285,7 @@ static void socket_close(struct hf_http_client *client)
 static const struct hf_http_client_ops socket_ops = {
     .submit = socket_submit,
     .cancel = socket_cancel,
-    .next = socket_next,
-    .fd = socket_fd,
-    .wake_at = socket_wake_at,
+    .run = socket_run,
     .tell = socket_tell,
     .close = socket_close,
 };
@@ -345,9 +300,12 @@ struct hf_http_client *hf_socket_client_new(const char *path)
     client->client.ops = &socket_ops;
     client->address.sun_family = AF_UNIX;
     memcpy(client->address.sun_path, path, strlen(path) + 1);
-    client->end = &client->first;
-    client->epoll = epoll_create1(EPOLL_CLOEXEC);
-    if (client->epoll >= 0)
+    client->client.addresses[0] = client->address.sun_path;
+    client->client.endpoints.count = 1;
+    client->client.is_local = true;
+    client->client.wake_at = HF_TIME_NEVER;
+    client->client.fd = epoll_create1(EPOLL_CLOEXEC);
+    if (client->client.fd >= 0)
         return &client->client;
     free(client);
     return NULL;

@@ -29,7 +29,6 @@ static void describe_start(struct hf_op *op)
     op->request->out.rules = *class;
     if (op->core->options.is_shared && !class->fleet)
         name_host(&op->request->out.rules);
-    op->request->out.open.local = op->core->options.traits.local;
     hf_op_reply(op, HF_ANSWER_DONE);
     hf_op_end(op);
 }

@@ -7,3 +7,6 @@ src_http_libhf_http_a_SOURCES = \
 	src/http/http_head.c \
 	src/http/http_head.h \
 	src/http/http_write.c
+if HAVE_CURL
+src_http_libhf_http_a_SOURCES += src/http/curl.c src/http/curl.h
+endif

@@ -17,6 +17,7 @@ unit_programs = \
 	tests/unit/test_duration \
 	tests/unit/test_err \
 	tests/unit/test_escape \
+	tests/unit/test_failover \
 	tests/unit/test_fence_file \
 	tests/unit/test_fence_rule \
 	tests/unit/test_field \
@@ -167,6 +168,7 @@ tests_unit_test_net_tls_LDADD = $(HF_UNIT_LIBS) $(HF_NET_LIBS)
 tests_unit_test_net_tls_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 endif
 
+tests_unit_test_failover_LDADD = $(tests_unit_test_open_LDADD)
 tests_unit_test_open_LDADD = $(HF_UNIT_LIBS) $(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS)
 tests_unit_test_opts_SOURCES = tests/unit/test_opts.c \
 	tests/unit/opts_tools.c tests/unit/opts_tools.h

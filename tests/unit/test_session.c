@@ -79,7 +79,6 @@ static void answer(const struct script *script, struct hf_request *request)
     switch (request->kind) {
     case HF_REQUEST_DESCRIBE:
         request->out.rules = hf_class_batch;
-        request->out.open.local = script->local;
         break;
     case HF_REQUEST_SESSION_OPEN:
         memcpy(request->session.id, "s", 2);

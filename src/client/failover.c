@@ -1,0 +1,188 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "client/failover.h"
+
+#include "api/wire.h"
+
+/* A request that cannot be hedged must not go to a dead address. So this one,
+ * which can, goes first, unless an arbiter has just answered. */
+static const struct hf_http_request probe = {.method = "GET",
+                                             .target = "/healthz"};
+
+static void clear_call(struct hf_http_client *http, struct hf_http_call *call)
+{
+    if (call->conn)
+        http->ops->cancel(http, call);
+    hf_buf_clear(&call->answer);
+}
+
+void hf_failover_clear(struct hf_failover *failover)
+{
+    for (size_t i = 0; i < HF_RETRY_SLOTS; i++)
+        clear_call(failover->http, &failover->calls[i]);
+    for (size_t i = 0; i < failover->http->endpoints.count; i++)
+        failover->causes[i].code = HF_ERR_OK;
+    failover->answer = NULL;
+    failover->is_unsettled = failover->is_timed_out = false;
+}
+
+void hf_failover_begin(struct hf_failover *failover, struct hf_time now)
+{
+    struct hf_endpoints *endpoints = &failover->http->endpoints;
+    struct hf_retry_plan plan = failover->plan;
+
+    hf_failover_clear(failover);
+    failover->is_probing =
+        plan.hedge_after.ns == HF_SPAN_FOREVER.ns &&
+        !failover->http->is_local &&
+        hf_time_since(now, endpoints->answered_at).ns > HF_FAILOVER_HEDGE.ns;
+    if (failover->is_probing)
+        plan = (struct hf_retry_plan){.timeout = HF_FAILOVER_TIMEOUT,
+                                      .retry_for = plan.retry_for,
+                                      .hedge_after = HF_FAILOVER_HEDGE};
+    else if (failover->at_most_once)
+        plan.retry_for.ns = 0;
+    if (failover->http->is_local)
+        plan.hedge_after = HF_SPAN_FOREVER;
+    hf_retry_begin(&failover->retry, endpoints, &plan, now);
+}
+
+static void send_attempt(struct hf_failover *failover, size_t slot,
+                         struct hf_time now)
+{
+    struct hf_http_call *call = &failover->calls[slot];
+
+    clear_call(failover->http, call);
+    *call = (struct hf_http_call){
+        .request = failover->is_probing ? &probe : &failover->request,
+        .address = failover->retry.attempts[slot].address,
+    };
+    hf_buf_init(&call->answer, HF_WIRE_ANSWER_MAX);
+    failover->http->ops->submit(failover->http, call, now);
+}
+
+enum outcome { ANSWERED, NOT_DONE, PERHAPS_DONE };
+
+/* Sets the error of a call that is not ANSWERED. */
+static enum outcome judge(const struct hf_http_client *http,
+                          struct hf_http_call *call)
+{
+    const char *address = http->addresses[call->address];
+    bool is_unsettled;
+
+    if (!call->status) {
+        (void)hf_error_wrap(&call->error, "cannot reach the arbiter at %s",
+                            address);
+        return call->is_sent ? PERHAPS_DONE : NOT_DONE;
+    }
+    if (call->status < 500)
+        return ANSWERED;
+    is_unsettled = hf_wire_read_problem(call->status, call->answer.data,
+                                        call->answer.size, &call->error);
+    /* Only a person opens a seal, or mends a bug. */
+    if (call->error.code == HF_ERR_SEALED ||
+        (call->status == 500 && call->error.code != HF_ERR_UNAVAILABLE))
+        return ANSWERED;
+    if (!http->is_local)
+        (void)hf_error_wrap(&call->error, "%s", address);
+    return is_unsettled ? PERHAPS_DONE : NOT_DONE;
+}
+
+static bool is_refusal(const struct hf_error *error)
+{
+    return error->code && error->code != HF_ERR_UNAVAILABLE;
+}
+
+/* The call in this slot is done. True: so is the request. */
+static bool take_call(struct hf_failover *failover, size_t slot,
+                      struct hf_time now)
+{
+    struct hf_http_call *call = &failover->calls[slot];
+    struct hf_error *cause = &failover->causes[call->address];
+    enum outcome outcome = judge(failover->http, call);
+
+    if (outcome == ANSWERED) {
+        hf_retry_answered(&failover->retry, slot, now);
+        if (failover->is_probing) {
+            hf_failover_begin(failover, now);
+            return false;
+        }
+        failover->answer = call;
+        failover->sent_at = failover->retry.attempts[slot].sent_at;
+        return true;
+    }
+    /* An overloaded arbiter may also drop connections. */
+    if (call->status || !is_refusal(cause))
+        *cause = call->error;
+    hf_retry_failed(&failover->retry, slot, call->retry_after, now);
+    failover->is_unsettled = outcome == PERHAPS_DONE &&
+                             failover->at_most_once && !failover->is_probing;
+    return failover->is_unsettled;
+}
+
+bool hf_failover_step(struct hf_failover *failover, struct hf_time now)
+{
+    for (;;) {
+        size_t slot;
+
+        for (slot = 0; slot < HF_RETRY_SLOTS; slot++) {
+            if (!failover->calls[slot].conn &&
+                failover->retry.attempts[slot].is_open &&
+                take_call(failover, slot, now))
+                return true;
+        }
+        switch (hf_retry_next(&failover->retry, now, &slot)) {
+        case HF_RETRY_WAIT:
+            return false;
+        case HF_RETRY_SEND:
+            send_attempt(failover, slot, now);
+            break;
+        case HF_RETRY_GIVE_UP:
+            failover->is_timed_out =
+                !failover->is_probing &&
+                hf_time_since(now, failover->retry.began_at).ns >=
+                    failover->plan.timeout.ns;
+            failover->is_unsettled =
+                failover->is_timed_out && failover->at_most_once;
+            return true;
+        }
+    }
+}
+
+/* Its code is OK if the address was not tried. */
+static struct hf_error cause_at(const struct hf_failover *failover,
+                                size_t address)
+{
+    struct hf_error cause = failover->causes[address];
+
+    for (size_t i = 0; i < HF_RETRY_SLOTS && !is_refusal(&cause); i++) {
+        const struct hf_http_call *call = &failover->calls[i];
+
+        if (call->conn && call->address == address)
+            (void)hf_error_set(&cause, HF_ERR_UNAVAILABLE,
+                               "the arbiter at %s does not answer%s%s",
+                               failover->http->addresses[address],
+                               call->is_sent ? "" : ": stuck in ",
+                               call->is_sent ? "" : call->stage);
+    }
+    return cause;
+}
+
+enum hf_err hf_failover_error(const struct hf_failover *failover,
+                              struct hf_error *error)
+{
+    *error = (struct hf_error){.code = HF_ERR_UNAVAILABLE};
+    for (size_t i = 0; i < failover->http->endpoints.count; i++) {
+        struct hf_error cause = cause_at(failover, i);
+
+        if (cause.code)
+            (void)hf_error_set(
+                error, is_refusal(error) ? error->code : cause.code, "%s%s%s",
+                error->text, error->text[0] ? "; " : "", cause.text);
+    }
+    if (failover->is_unsettled)
+        (void)hf_error_set(error, error->code,
+                           "%s; the request may have been carried out, so "
+                           "check that before you repeat it",
+                           error->text);
+    return error->code;
+}

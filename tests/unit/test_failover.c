@@ -1,0 +1,428 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The session, the remote transport and the retry policy on a simulated network
+ * with a simulated clock. The table of TTLs in lockrun-details(7) is proved
+ * here. Times are milliseconds.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/wire.h"
+#include "client/remote.h"
+#include "client/session.h"
+#include "tests/lib/cmocka_all.h"
+
+enum { START = 1000000, CALLS_MAX = 32, NEVER = 2000000000 };
+
+enum fault { WORKS, REFUSES, SILENT, BAD_GATEWAY, OVERLOADED, LOSES_ANSWERS };
+
+static struct world {
+    struct hf_http_client http; /* first */
+    struct hf_sys sys;
+    struct hf_transport *transport;
+    struct hf_session *session;
+    int64_t now;
+    int64_t ttl;
+    int64_t delay; /* of each answer */
+    /* What is on its way in this time is lost for good. */
+    int64_t dark_from, dark_until;
+    int64_t free_at; /* until then somebody else has the key */
+    enum fault faults[3];
+    unsigned requests[3]; /* without probes */
+    int64_t renewed_at;   /* when the last answered renewal was sent */
+    struct flight {
+        struct hf_http_call *call;
+        int64_t sent_at, due;
+    } flights[CALLS_MAX];
+} world;
+
+static const struct hf_wall wall;
+
+static struct hf_time now(void)
+{
+    return (struct hf_time){hf_span_ms(world.now).ns};
+}
+
+static bool is(const struct hf_http_call *call, const char *method, const char *path)
+{
+    return !strcmp(call->request->method, method) && strstr(call->request->target, path);
+}
+
+static void net_submit(struct hf_http_client *http, struct hf_http_call *call, struct hf_time at)
+{
+    struct flight *flight = world.flights;
+
+    (void)http;
+    (void)at;
+    while (flight->call)
+        assert_true(++flight < world.flights + CALLS_MAX);
+    *flight = (struct flight){call, world.now, world.now + world.delay};
+    if (is(call, "POST", "/locks/") && world.now < world.free_at && world.requests[call->address] > 1)
+        flight->due += hf_span_to_ms_up(hf_wire_poll_span(world.ttl));
+    call->conn = flight;
+    call->is_sent = world.faults[call->address] != REFUSES;
+    world.requests[call->address] += !is(call, "GET", "/healthz");
+}
+
+static void net_cancel(struct hf_http_client *http, struct hf_http_call *call)
+{
+    (void)http;
+    ((struct flight *)call->conn)->call = NULL;
+    call->conn = NULL;
+}
+
+static void serve(const struct flight *flight)
+{
+    struct hf_http_call *call = flight->call;
+    struct hf_hold_ref hold = {.key = "t/n/k", .token = 7, .is_held = true};
+    struct hf_request answer = {.kind = HF_REQUEST_RELEASE};
+
+    if (is(call, "GET", "/classes/")) {
+        answer.kind = HF_REQUEST_DESCRIBE;
+        answer.out.rules.ttl_default_ms = world.ttl;
+        answer.out.rules.wait_max_ms = NEVER;
+    } else if (is(call, "POST", "/locks/")) {
+        answer.kind = HF_REQUEST_ACQUIRE;
+        answer.answer = world.now < world.free_at ? HF_ANSWER_BUSY : HF_ANSWER_GRANTED;
+        answer.out.acquire.token = hold.token;
+        memset(answer.session.id, '1', HF_SESSION_ID_SIZE - 1);
+    } else if (is(call, "PUT", "/sessions/")) {
+        answer.kind = HF_REQUEST_RENEW;
+        answer.in.renew = (struct hf_renew_in){.holds = &hold, .hold_count = 1};
+        answer.out.renew.ttl_ms = world.ttl;
+        world.renewed_at = flight->sent_at;
+    }
+    assert_int_equal(hf_wire_add_answer(&answer, &call->status, &call->answer), 0);
+    if (answer.answer == HF_ANSWER_BUSY)
+        call->status = 202;
+}
+
+static void arrive(struct flight *flight)
+{
+    static const struct hf_error full = {HF_ERR_OVERLOADED, "full"};
+    struct hf_http_call *call = flight->call;
+    enum fault fault = world.faults[call->address];
+
+    if (fault == SILENT || (fault == LOSES_ANSWERS && !is(call, "GET", "/healthz")) ||
+        (flight->sent_at <= world.dark_until && world.now >= world.dark_from)) {
+        flight->due = NEVER;
+        return;
+    }
+    if (fault == REFUSES) {
+        (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE, "refused");
+    } else if (fault == BAD_GATEWAY) {
+        call->status = 502;
+        assert_int_equal(hf_buf_add_str(&call->answer, "<html>"), 0);
+    } else if (fault == OVERLOADED) {
+        assert_int_equal(hf_wire_add_problem(&full, &call->status, &call->answer), 0);
+        call->retry_after = hf_span_ms(3000);
+    } else {
+        serve(flight);
+    }
+    net_cancel(&world.http, call);
+}
+
+static void net_run(struct hf_http_client *http, struct hf_time at)
+{
+    (void)http;
+    (void)at;
+    for (size_t i = 0; i < CALLS_MAX; i++) {
+        if (world.flights[i].call && world.flights[i].due <= world.now)
+            arrive(&world.flights[i]);
+    }
+}
+
+static void net_tell(struct hf_http_client *http, const struct hf_http_request *request)
+{
+    (void)http;
+    (void)request;
+}
+
+static void net_close(struct hf_http_client *http)
+{
+    (void)http;
+    for (size_t i = 0; i < CALLS_MAX; i++)
+        assert_null(world.flights[i].call);
+}
+
+static int end(void **state)
+{
+    (void)state;
+    hf_session_free(world.session, now(), wall);
+    if (world.transport)
+        world.transport->ops->close(world.transport);
+    return 0;
+}
+
+static void begin(size_t addresses, int64_t ttl)
+{
+    static const struct hf_http_client_ops ops = {net_submit, net_cancel, net_run, net_tell, net_close};
+    static const struct hf_session_options options = {.class_name = "batch", .grace = {-1}};
+
+    (void)end(NULL);
+    world = (struct world){
+        .http = {.ops = &ops, .wake_at = HF_TIME_NEVER, .addresses = {"A", "B", "C"}, .endpoints.count = addresses},
+        .now = START, .ttl = ttl, .delay = 1, .renewed_at = START,
+    };
+    hf_sys_init_real(&world.sys);
+    assert_int_equal(hf_remote_new(&world.sys, "", &world.http, &world.transport, NULL), 0);
+    world.http.endpoints.random = 1;
+    world.session = hf_session_new(world.transport, &options);
+}
+
+static void sleep_until(int64_t until)
+{
+    int64_t wake = hf_span_to_ms_up((struct hf_span){hf_session_wake_at(world.session).ns});
+
+    for (size_t i = 0; i < CALLS_MAX; i++) {
+        if (world.flights[i].call && world.flights[i].due < wake)
+            wake = world.flights[i].due;
+    }
+    assert_true(wake > world.now); /* no busy loop */
+    world.now = wake < until ? wake : until;
+}
+
+/* The first news that matter to the job; NONE if there are none for `span`. */
+static enum hf_news run(int64_t span)
+{
+    const struct hf_session_want want = {.key = "t/n/k", .wait_ms = world.free_at};
+
+    for (int64_t until = world.now + span; world.now < until;) {
+        enum hf_news news = hf_session_next(world.session, now(), wall);
+
+        if (news == HF_NEWS_READY) {
+            world.renewed_at = world.now;
+            hf_session_acquire(world.session, &want, now(), wall);
+        } else if (news == HF_NEWS_NONE) {
+            sleep_until(until);
+        } else if (news != HF_NEWS_DOUBT && news != HF_NEWS_RENEWED) {
+            return news;
+        }
+        /* Safety: an answer counts from when its own attempt was sent. */
+        assert_true(hf_session_deadline(world.session)->sent_at.ns <= hf_span_ms(world.renewed_at).ns);
+    }
+    return HF_NEWS_NONE;
+}
+
+static void hold(size_t addresses, int64_t ttl)
+{
+    begin(addresses, ttl);
+    assert_int_equal(run(ttl), HF_NEWS_GRANTED);
+}
+
+static void ask(struct hf_request *request)
+{
+    world.transport->ops->submit(world.transport, request, now(), wall);
+    while (!world.transport->ops->next(world.transport, now(), wall))
+        sleep_until(NEVER);
+}
+
+static const struct promise {
+    int64_t ttl, delay, blackout;
+} promises[] = {
+    {6000, 1500, 2000}, {15000, 4000, 5000}, {30000, 9000, 10000},
+    {60000, 19000, 25000}, {180000, 59000, 90000}, {0, 0, 0},
+};
+
+static void J11_a_job_survives_slow_answers(void **state)
+{
+    (void)state;
+    for (const struct promise *row = promises; row->ttl; row++) {
+        for (size_t addresses = 1; addresses <= 3; addresses++) {
+            for (int tenth = 1; tenth <= 10; tenth++) {
+                hold(addresses, row->ttl);
+                world.delay = row->delay * tenth / 10;
+                assert_int_equal(run(5 * row->ttl), HF_NEWS_NONE);
+            }
+        }
+    }
+}
+
+static void answers_of_ten_seconds_cost_no_extra_requests(void **state)
+{
+    (void)state;
+    begin(2, 60000);
+    world.delay = 10000;
+    assert_int_equal(run(60000), HF_NEWS_GRANTED);
+    world.requests[0] = world.requests[1] = 0;
+    assert_int_equal(run(600000), HF_NEWS_NONE);
+    hf_session_release(world.session, now(), wall);
+    assert_int_equal(run(60000), HF_NEWS_RELEASED);
+    assert_int_equal(hf_session_error(world.session)->code, HF_ERR_OK);
+    assert_int_equal(world.requests[0], 31);
+    assert_int_equal(world.requests[1], 0);
+}
+
+static void a_job_survives_a_blackout_at_any_moment(void **state)
+{
+    (void)state;
+    for (const struct promise *row = promises; row->ttl; row++) {
+        for (size_t addresses = 1; addresses <= 3; addresses++) {
+            for (int moment = 0; moment <= 50; moment++) {
+                hold(addresses, row->ttl);
+                world.dark_from = world.now + row->ttl * moment / 150;
+                world.dark_until = world.dark_from + row->blackout;
+                assert_int_equal(run(2 * row->ttl), HF_NEWS_NONE);
+            }
+        }
+    }
+}
+
+static void without_answers_the_job_ends_on_time(void **state)
+{
+    (void)state;
+    hold(3, 64000);
+    world.faults[0] = SILENT;
+    world.faults[1] = REFUSES;
+    world.faults[2] = BAD_GATEWAY;
+    assert_int_equal(run(64000), HF_NEWS_TERM);
+    assert_int_equal(world.now, world.renewed_at + 53500);
+    assert_true(hf_session_in_doubt(world.session));
+    assert_string_equal(hf_session_error(world.session)->text,
+        "the arbiter at A does not answer; cannot reach the arbiter at B: refused; C: a proxy answered with status 502, since it gets no answer from the arbiter");
+    assert_int_equal(run(64000), HF_NEWS_KILL);
+    assert_int_equal(world.now, world.renewed_at + 63500);
+}
+
+static void a_client_stays_with_the_address_that_answered(void **state)
+{
+    (void)state;
+    for (enum fault fault = REFUSES; fault <= OVERLOADED; fault++) {
+        hold(3, 60000);
+        world.faults[0] = fault;
+        assert_int_equal(run(30000), HF_NEWS_NONE);
+        world.faults[0] = WORKS;
+        assert_int_equal(run(600000), HF_NEWS_NONE);
+        assert_int_equal(world.requests[0], 3);
+        assert_int_equal(world.requests[2], 0);
+    }
+}
+
+static void J16_every_request_gets_past_a_dead_address(void **state)
+{
+    (void)state;
+    for (enum hf_request_kind kind = 0; kind < HF_REQUEST_COUNT; kind++) {
+        if (kind == HF_REQUEST_JOB || kind == HF_REQUEST_SESSION_OPEN)
+            continue; /* never sent */
+        for (enum fault fault = REFUSES; fault <= OVERLOADED; fault++) {
+            struct hf_request request = {.kind = kind, .session.id = "1"};
+
+            begin(2, 60000);
+            world.faults[0] = fault;
+            ask(&request);
+            assert_int_equal(world.requests[1], 1);
+            assert_int_not_equal(request.answer, HF_ANSWER_FAILED);
+            assert_true(world.now < START + 5000);
+            hf_request_clear(&request);
+        }
+    }
+}
+
+static void J16_a_waiter_leaves_a_silent_arbiter(void **state)
+{
+    (void)state;
+    begin(2, 60000);
+    world.free_at = START + 101000;
+    assert_int_equal(run(101000), HF_NEWS_NONE);
+    assert_int_equal(world.requests[1], 0);
+    world.faults[0] = SILENT;
+    assert_int_equal(run(14000), HF_NEWS_GRANTED);
+}
+
+static void an_approval_is_never_sent_twice(void **state)
+{
+    struct hf_request request = {.kind = HF_REQUEST_APPROVE};
+
+    (void)state;
+    begin(2, 60000);
+    world.faults[0] = LOSES_ANSWERS;
+    ask(&request);
+    assert_true(request.unsettled);
+    assert_int_equal(world.requests[0] + world.requests[1], 1);
+}
+
+static void J17_a_refusal_outweighs_a_dead_address(void **state)
+{
+    (void)state;
+    for (enum fault fault = REFUSES; fault <= BAD_GATEWAY; fault++) {
+        for (int full = 0; full < 2; full++) {
+            begin(2, 60000);
+            world.faults[full] = OVERLOADED;
+            world.faults[!full] = fault;
+            assert_int_equal(run(60000), HF_NEWS_FAILED);
+            assert_int_equal(hf_session_error(world.session)->code, HF_ERR_OVERLOADED);
+            /* No more often than Retry-After says, and once at the end. */
+            assert_true(world.requests[full] <= 2 + (world.now - START) / 3000);
+        }
+    }
+}
+
+static void a_job_that_can_never_start_gives_up_its_key(void **state)
+{
+    (void)state;
+    begin(1, 6000);
+    world.delay = 2500;
+    assert_int_equal(run(60000), HF_NEWS_FAILED);
+}
+
+static void the_backoff_doubles_and_has_jitter(void **state)
+{
+    uint64_t random = 0;
+    struct hf_span late = hf_retry_backoff(1000, &random);
+
+    (void)state;
+    assert_in_range(late.ns / 1000000, 1000, 2000);
+    assert_int_not_equal(hf_retry_backoff(1000, &random).ns, late.ns);
+    for (size_t i = 0; i < 6; i++)
+        assert_in_range(hf_retry_backoff(i + 1, &random).ns / 1000000, 25 << i, 50 << i);
+}
+
+static void J20_a_refusal_by_another_version_names_both(void **state)
+{
+    struct hf_error error = {HF_ERR_USAGE, "no such member"};
+    struct hf_buf body;
+    int status = 0;
+
+    (void)state;
+    hf_buf_init(&body, 1000);
+    assert_int_equal(hf_wire_add_problem(&error, &status, &body), 0);
+    (void)hf_wire_read_problem(status, body.data, body.size, &error);
+    assert_string_equal(error.text, "no such member");
+    memcpy(strstr(body.data, PACKAGE_VERSION), "0.0", 3);
+    (void)hf_wire_read_problem(status, body.data, body.size, &error);
+    assert_non_null(strstr(error.text, "the arbiter is Holdfast 0.0"));
+    assert_non_null(strstr(error.text, "this client is " PACKAGE_VERSION));
+    hf_buf_clear(&body);
+}
+
+static void J20_an_unknown_error_is_still_a_refusal(void **state)
+{
+    static const char body[] = "{\"title\":\"new\",\"status\":503,\"detail\":\"why\",\"code\":\"new\"}";
+    struct hf_error error;
+
+    (void)state;
+    (void)hf_wire_read_problem(503, body, strlen(body), &error);
+    assert_int_equal(error.code, HF_ERR_OVERLOADED);
+    assert_string_equal(error.text, "why");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+cmocka_unit_test(J11_a_job_survives_slow_answers),
+cmocka_unit_test(answers_of_ten_seconds_cost_no_extra_requests),
+cmocka_unit_test(a_job_survives_a_blackout_at_any_moment),
+cmocka_unit_test(without_answers_the_job_ends_on_time),
+cmocka_unit_test(a_client_stays_with_the_address_that_answered),
+cmocka_unit_test(J16_every_request_gets_past_a_dead_address),
+cmocka_unit_test(J16_a_waiter_leaves_a_silent_arbiter),
+cmocka_unit_test(an_approval_is_never_sent_twice),
+cmocka_unit_test(J17_a_refusal_outweighs_a_dead_address),
+cmocka_unit_test(a_job_that_can_never_start_gives_up_its_key),
+cmocka_unit_test(the_backoff_doubles_and_has_jitter),
+cmocka_unit_test(J20_a_refusal_by_another_version_names_both),
+cmocka_unit_test(J20_an_unknown_error_is_still_a_refusal),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, end);
+}
