@@ -100,7 +100,8 @@ enum hf_err hf_wire_add_answer(const struct hf_request *request, int *status,
 
 /* From a newer arbiter, whose refusal must not look like an outage; or from
  * something else. */
-static void read_unknown_problem(int status, const char *body, size_t size, struct hf_error *error)
+static void read_unknown_problem(int status, const char *body, size_t size,
+                                 struct hf_error *error)
 {
     static const struct hf_field any_code[] = {
         HF_FIELD_AS("code", struct hf_wire_problem, title, TEXT, ALWAYS),
@@ -110,10 +111,14 @@ static void read_unknown_problem(int status, const char *body, size_t size, stru
     struct hf_wire_problem problem;
 
     if (!hf_field_decode(any_code, body, size, &problem, error))
-        (void)hf_error_set(error, status < 500 ? HF_ERR_DENIED : HF_ERR_OVERLOADED, "%s", problem.detail);
+        (void)hf_error_set(error,
+                           status < 500 ? HF_ERR_DENIED : HF_ERR_OVERLOADED,
+                           "%s", problem.detail);
     else if (status >= 502 && status <= 504)
         (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
-                           "a proxy answered with status %d, since it gets no answer from the arbiter", status);
+                           "a proxy answered with status %d, since it gets no "
+                           "answer from the arbiter",
+                           status);
     else
         (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
                            "the arbiter answered with status %d and no reason; "

@@ -105,7 +105,8 @@ void hf_retry_failed(struct hf_retry *retry, size_t slot,
 
     retry->attempts[slot].is_open = false;
     retry->failed_at = hf_time_min(retry->failed_at, now);
-    retry->quiet_until = hf_time_max(retry->quiet_until, hf_time_add(now, retry_after));
+    retry->quiet_until =
+        hf_time_max(retry->quiet_until, hf_time_add(now, retry_after));
     if (retry->sent % endpoints->count) {
         retry->send_at = now;
         return;
@@ -120,8 +121,7 @@ void hf_retry_failed(struct hf_retry *retry, size_t slot,
     }
     pause =
         hf_retry_backoff(retry->sent / endpoints->count, &endpoints->random);
-    retry->send_at =
-        hf_time_min(hf_time_add(retry->quiet_until, pause), last);
+    retry->send_at = hf_time_min(hf_time_add(retry->quiet_until, pause), last);
 }
 
 void hf_retry_answered(struct hf_retry *retry, size_t slot, struct hf_time now)

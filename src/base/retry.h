@@ -53,7 +53,7 @@ struct hf_retry {
     size_t first; /* address */
     size_t sent;  /* attempts so far */
     struct hf_time began_at;
-    struct hf_time failed_at; /* first */
+    struct hf_time failed_at;   /* first */
     struct hf_time quiet_until; /* no new round before, as the service asked */
     struct hf_time send_at;
     struct hf_time give_up_at;

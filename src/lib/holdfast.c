@@ -2,7 +2,8 @@
 /*
  * The session of lockrun (client/session.h), run by a thread. The thread lives
  * from the request for a key to its release, and meanwhile it alone uses the
- * transport.
+ * transport. A second thread, the watchdog, calls the fence. It waits for
+ * nothing but the clock, so it is on time whatever blocks the first one.
  */
 #include "lib/holdfast.h"
 
@@ -27,9 +28,10 @@ struct holdfast_session {
     struct hf_session_options options;
     holdfast_fence *fence;
     void *context;
-    int news_fd;  /* the thread wakes the program */
-    int leave_fd; /* the program tells the thread to release */
-    int timer_fd; /* unlike the limit of poll(2), it counts a suspension */
+    int news_fd;     /* the thread wakes the program */
+    int leave_fd;    /* the program tells the thread to release */
+    int timer_fd;    /* unlike the limit of poll(2), it counts a suspension */
+    int watchdog_fd; /* the timer of the watchdog */
 
     /* The program's. */
     pthread_t thread;
@@ -39,6 +41,8 @@ struct holdfast_session {
     /* The thread's, while it runs. */
     struct hf_session *dialogue;
     struct hf_session_want want;
+    pthread_t watchdog;
+    bool has_watchdog;
     int64_t token; /* 0: not granted */
     char grant[HF_SESSION_ID_SIZE];
 
@@ -46,7 +50,8 @@ struct holdfast_session {
     pthread_cond_t changed;
     enum { IDLE, ASKING, HOLDING, LEAVING } stage;
     bool is_lost;
-    struct hf_time deadline; /* while HOLDING */
+    struct hf_time warn_at;  /* while HOLDING: when the grace begins, */
+    struct hf_time deadline; /* and when it ends */
     enum hf_err result;      /* while IDLE */
     struct hf_error error;
 };
@@ -109,38 +114,82 @@ static void announce(struct holdfast_session *session)
     pthread_cond_broadcast(&session->changed);
 }
 
+/* ---- the watchdog -------------------------------------------------------- */
+
+/* With the mutex, or a call could undo a later one. */
+static void wake_watchdog(struct holdfast_session *session, struct hf_span in)
+{
+    /* Zero would stop the timer. */
+    const struct itimerspec timer = {
+        .it_value = hf_span_to_timespec(hf_span_max(in, (struct hf_span){1}))};
+
+    (void)timerfd_settime(session->watchdog_fd, 0, &timer, NULL);
+}
+
+/* Runs while HOLDING, until the callback has heard that the time is over. */
+static void *watchdog(void *argument)
+{
+    struct holdfast_session *session = argument;
+    struct pollfd timer = {.fd = session->watchdog_fd, .events = POLLIN};
+    int64_t left_ms = -1; /* as the callback was told last */
+
+    pthread_mutex_lock(&session->mutex);
+    while (session->stage == HOLDING && left_ms != 0) {
+        struct hf_time due = left_ms < 0 ? session->warn_at : session->deadline;
+        struct hf_time now = now_of(session);
+        bool is_due = hf_time_reached(due, now);
+
+        if (is_due) {
+            left_ms =
+                hf_time_since(hf_time_max(session->deadline, now), now).ns /
+                1000000;
+            set_lost(session);
+            announce(session);
+        } else {
+            wake_watchdog(session, hf_time_since(due, now));
+        }
+        pthread_mutex_unlock(&session->mutex);
+        if (is_due)
+            session->fence(session->context, left_ms);
+        else
+            (void)poll(&timer, 1, -1);
+        pthread_mutex_lock(&session->mutex);
+    }
+    pthread_mutex_unlock(&session->mutex);
+    return NULL;
+}
+
 /* ---- the thread ---------------------------------------------------------- */
 
 /* Show the program how long it holds the key. A deadline that has passed stays,
  * since the program may have seen that. */
-static void publish(struct holdfast_session *session)
+static void publish(struct holdfast_session *session, enum hf_news news)
 {
+    const struct hf_deadline *deadline = hf_session_deadline(session->dialogue);
+
     pthread_mutex_lock(&session->mutex);
-    if (current_status(session) != HOLDFAST_LOST)
-        session->deadline =
-            hf_deadline_kill_at(hf_session_deadline(session->dialogue));
+    if (current_status(session) != HOLDFAST_LOST) {
+        session->warn_at = hf_deadline_term_at(deadline);
+        session->deadline = hf_deadline_kill_at(deadline);
+    }
     if (session->stage == ASKING) {
         session->stage = HOLDING;
+        session->has_watchdog =
+            pthread_create(&session->watchdog, NULL, watchdog, session) == 0;
+        /* Without one, the program must not begin its work. */
+        if (!session->has_watchdog)
+            news = HF_NEWS_KILL;
         announce(session);
     }
-    pthread_mutex_unlock(&session->mutex);
-}
-
-static void call_fence(struct holdfast_session *session, bool is_over)
-{
-    bool is_holding;
-
-    pthread_mutex_lock(&session->mutex);
-    is_holding = session->stage == HOLDING;
-    if (is_holding) {
+    if (session->stage == HOLDING &&
+        (news == HF_NEWS_TERM || news == HF_NEWS_KILL)) {
         set_lost(session);
-        if (is_over)
-            session->deadline = now_of(session);
-        announce(session);
+        session->warn_at = now_of(session);
+        if (news == HF_NEWS_KILL)
+            session->deadline = session->warn_at;
+        wake_watchdog(session, hf_span_ms(0));
     }
     pthread_mutex_unlock(&session->mutex);
-    if (is_holding)
-        session->fence(session->context, holdfast_left_ms(session));
 }
 
 static void finish(struct holdfast_session *session, enum hf_news news)
@@ -158,6 +207,9 @@ static void finish(struct holdfast_session *session, enum hf_news news)
         (void)hf_error_set(&error, HF_ERR_BUSY, "%s is taken",
                            session->want.key);
     hf_session_free(session->dialogue, now_of(session), wall_of(session));
+    if (session->has_watchdog)
+        pthread_join(session->watchdog, NULL);
+    session->has_watchdog = false;
 
     pthread_mutex_lock(&session->mutex);
     if (session->stage == LEAVING && news != HF_NEWS_RELEASED)
@@ -200,7 +252,6 @@ static void *attend(void *argument)
 {
     struct holdfast_session *session = argument;
     struct hf_session *dialogue = session->dialogue;
-    bool is_fenced = false; /* the callback has heard that the time is over */
 
     for (;;) {
         struct hf_time now = now_of(session);
@@ -211,12 +262,8 @@ static void *attend(void *argument)
             memcpy(session->grant, hf_session_id(dialogue),
                    sizeof(session->grant));
         }
-        if (session->token && !is_fenced) {
-            publish(session);
-            is_fenced = news == HF_NEWS_KILL || holdfast_left_ms(session) == 0;
-            if (is_fenced || news == HF_NEWS_TERM)
-                call_fence(session, is_fenced);
-        }
+        if (session->token)
+            publish(session, news);
         switch (news) {
         case HF_NEWS_NONE:
             rest(session);
@@ -262,7 +309,9 @@ static enum hf_err set_up(struct holdfast_session *session,
     session->news_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     session->leave_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     session->timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
-    if (session->news_fd < 0 || session->leave_fd < 0 || session->timer_fd < 0)
+    session->watchdog_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
+    if (session->news_fd < 0 || session->watchdog_fd < 0 ||
+        session->leave_fd < 0 || session->timer_fd < 0)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot open a session");
     if (!options->fence)
@@ -316,6 +365,7 @@ void holdfast_close(struct holdfast_session *session)
     close(session->news_fd);
     close(session->leave_fd);
     close(session->timer_fd);
+    close(session->watchdog_fd);
     free(session);
 }
 
@@ -398,6 +448,7 @@ enum holdfast_status holdfast_begin_release(struct holdfast_session *session)
     if (session->stage == ASKING || session->stage == HOLDING) {
         session->stage = LEAVING;
         (void)eventfd_write(session->leave_fd, 1);
+        wake_watchdog(session, hf_span_ms(0));
     }
     session->result = HF_ERR_OK;
     status = current_status(session);

@@ -44,7 +44,7 @@ enum holdfast_mode { HOLDFAST_EXCLUSIVE, HOLDFAST_SHARED };
  * not be renewed, and with 0 when that time is over or the key is gone. With 0
  * somebody else may hold the key: if in doubt, call _exit(2).
  *
- * It runs in the thread of the library, with all signals blocked. It must not
+ * It runs in a thread of the library, with all signals blocked. It must not
  * block, and must not acquire, release or close.
  */
 typedef void holdfast_fence(void *context, int64_t left_ms);

@@ -43,12 +43,15 @@ static struct hf_time now(void)
     return (struct hf_time){hf_span_ms(world.now).ns};
 }
 
-static bool is(const struct hf_http_call *call, const char *method, const char *path)
+static bool is(const struct hf_http_call *call, const char *method,
+               const char *path)
 {
-    return !strcmp(call->request->method, method) && strstr(call->request->target, path);
+    return !strcmp(call->request->method, method) &&
+           strstr(call->request->target, path);
 }
 
-static void net_submit(struct hf_http_client *http, struct hf_http_call *call, struct hf_time at)
+static void net_submit(struct hf_http_client *http, struct hf_http_call *call,
+                       struct hf_time at)
 {
     struct flight *flight = world.flights;
 
@@ -57,7 +60,8 @@ static void net_submit(struct hf_http_client *http, struct hf_http_call *call, s
     while (flight->call)
         assert_true(++flight < world.flights + CALLS_MAX);
     *flight = (struct flight){call, world.now, world.now + world.delay};
-    if (is(call, "POST", "/locks/") && world.now < world.free_at && world.requests[call->address] > 1)
+    if (is(call, "POST", "/locks/") && world.now < world.free_at &&
+        world.requests[call->address] > 1)
         flight->due += hf_span_to_ms_up(hf_wire_poll_span(world.ttl));
     call->conn = flight;
     call->is_sent = world.faults[call->address] != REFUSES;
@@ -83,7 +87,8 @@ static void serve(const struct flight *flight)
         answer.out.rules.wait_max_ms = NEVER;
     } else if (is(call, "POST", "/locks/")) {
         answer.kind = HF_REQUEST_ACQUIRE;
-        answer.answer = world.now < world.free_at ? HF_ANSWER_BUSY : HF_ANSWER_GRANTED;
+        answer.answer =
+            world.now < world.free_at ? HF_ANSWER_BUSY : HF_ANSWER_GRANTED;
         answer.out.acquire.token = hold.token;
         memset(answer.session.id, '1', HF_SESSION_ID_SIZE - 1);
     } else if (is(call, "PUT", "/sessions/")) {
@@ -92,7 +97,8 @@ static void serve(const struct flight *flight)
         answer.out.renew.ttl_ms = world.ttl;
         world.renewed_at = flight->sent_at;
     }
-    assert_int_equal(hf_wire_add_answer(&answer, &call->status, &call->answer), 0);
+    assert_int_equal(hf_wire_add_answer(&answer, &call->status, &call->answer),
+                     0);
     if (answer.answer == HF_ANSWER_BUSY)
         call->status = 202;
 }
@@ -103,7 +109,8 @@ static void arrive(struct flight *flight)
     struct hf_http_call *call = flight->call;
     enum fault fault = world.faults[call->address];
 
-    if (fault == SILENT || (fault == LOSES_ANSWERS && !is(call, "GET", "/healthz")) ||
+    if (fault == SILENT ||
+        (fault == LOSES_ANSWERS && !is(call, "GET", "/healthz")) ||
         (flight->sent_at <= world.dark_until && world.now >= world.dark_from)) {
         flight->due = NEVER;
         return;
@@ -114,7 +121,8 @@ static void arrive(struct flight *flight)
         call->status = 502;
         assert_int_equal(hf_buf_add_str(&call->answer, "<html>"), 0);
     } else if (fault == OVERLOADED) {
-        assert_int_equal(hf_wire_add_problem(&full, &call->status, &call->answer), 0);
+        assert_int_equal(
+            hf_wire_add_problem(&full, &call->status, &call->answer), 0);
         call->retry_after = hf_span_ms(3000);
     } else {
         serve(flight);
@@ -132,7 +140,8 @@ static void net_run(struct hf_http_client *http, struct hf_time at)
     }
 }
 
-static void net_tell(struct hf_http_client *http, const struct hf_http_request *request)
+static void net_tell(struct hf_http_client *http,
+                     const struct hf_http_request *request)
 {
     (void)http;
     (void)request;
@@ -156,23 +165,33 @@ static int end(void **state)
 
 static void begin(size_t addresses, int64_t ttl)
 {
-    static const struct hf_http_client_ops ops = {net_submit, net_cancel, net_run, net_tell, net_close};
-    static const struct hf_session_options options = {.class_name = "batch", .grace = {-1}};
+    static const struct hf_http_client_ops ops = {net_submit, net_cancel,
+                                                  net_run, net_tell, net_close};
+    static const struct hf_session_options options = {.class_name = "batch",
+                                                      .grace = {-1}};
 
     (void)end(NULL);
     world = (struct world){
-        .http = {.ops = &ops, .wake_at = HF_TIME_NEVER, .addresses = {"A", "B", "C"}, .endpoints.count = addresses},
-        .now = START, .ttl = ttl, .delay = 1, .renewed_at = START,
+        .http = {.ops = &ops,
+                 .wake_at = HF_TIME_NEVER,
+                 .addresses = {"A", "B", "C"},
+                 .endpoints.count = addresses},
+        .now = START,
+        .ttl = ttl,
+        .delay = 1,
+        .renewed_at = START,
     };
     hf_sys_init_real(&world.sys);
-    assert_int_equal(hf_remote_new(&world.sys, "", &world.http, &world.transport, NULL), 0);
+    assert_int_equal(
+        hf_remote_new(&world.sys, "", &world.http, &world.transport, NULL), 0);
     world.http.endpoints.random = 1;
     world.session = hf_session_new(world.transport, &options);
 }
 
 static void sleep_until(int64_t until)
 {
-    int64_t wake = hf_span_to_ms_up((struct hf_span){hf_session_wake_at(world.session).ns});
+    int64_t wake = hf_span_to_ms_up(
+        (struct hf_span){hf_session_wake_at(world.session).ns});
 
     for (size_t i = 0; i < CALLS_MAX; i++) {
         if (world.flights[i].call && world.flights[i].due < wake)
@@ -185,7 +204,8 @@ static void sleep_until(int64_t until)
 /* The first news that matter to the job; NONE if there are none for `span`. */
 static enum hf_news run(int64_t span)
 {
-    const struct hf_session_want want = {.key = "t/n/k", .wait_ms = world.free_at};
+    const struct hf_session_want want = {.key = "t/n/k",
+                                         .wait_ms = world.free_at};
 
     for (int64_t until = world.now + span; world.now < until;) {
         enum hf_news news = hf_session_next(world.session, now(), wall);
@@ -199,7 +219,8 @@ static enum hf_news run(int64_t span)
             return news;
         }
         /* Safety: an answer counts from when its own attempt was sent. */
-        assert_true(hf_session_deadline(world.session)->sent_at.ns <= hf_span_ms(world.renewed_at).ns);
+        assert_true(hf_session_deadline(world.session)->sent_at.ns <=
+                    hf_span_ms(world.renewed_at).ns);
     }
     return HF_NEWS_NONE;
 }
@@ -220,7 +241,7 @@ static void ask(struct hf_request *request)
 static const struct promise {
     int64_t ttl, delay, blackout;
 } promises[] = {
-    {6000, 1500, 2000}, {15000, 4000, 5000}, {30000, 9000, 10000},
+    {6000, 1500, 2000},    {15000, 4000, 5000},    {30000, 9000, 10000},
     {60000, 19000, 25000}, {180000, 59000, 90000}, {0, 0, 0},
 };
 
@@ -279,7 +300,9 @@ static void without_answers_the_job_ends_on_time(void **state)
     assert_int_equal(world.now, world.renewed_at + 53500);
     assert_true(hf_session_in_doubt(world.session));
     assert_string_equal(hf_session_error(world.session)->text,
-        "the arbiter at A does not answer; cannot reach the arbiter at B: refused; C: a proxy answered with status 502, since it gets no answer from the arbiter");
+                        "the arbiter at A does not answer; cannot reach the "
+                        "arbiter at B: refused; C: a proxy answered with "
+                        "status 502, since it gets no answer from the arbiter");
     assert_int_equal(run(64000), HF_NEWS_KILL);
     assert_int_equal(world.now, world.renewed_at + 63500);
 }
@@ -350,7 +373,8 @@ static void J17_a_refusal_outweighs_a_dead_address(void **state)
             world.faults[full] = OVERLOADED;
             world.faults[!full] = fault;
             assert_int_equal(run(60000), HF_NEWS_FAILED);
-            assert_int_equal(hf_session_error(world.session)->code, HF_ERR_OVERLOADED);
+            assert_int_equal(hf_session_error(world.session)->code,
+                             HF_ERR_OVERLOADED);
             /* No more often than Retry-After says, and once at the end. */
             assert_true(world.requests[full] <= 2 + (world.now - START) / 3000);
         }
@@ -374,7 +398,8 @@ static void the_backoff_doubles_and_has_jitter(void **state)
     assert_in_range(late.ns / 1000000, 1000, 2000);
     assert_int_not_equal(hf_retry_backoff(1000, &random).ns, late.ns);
     for (size_t i = 0; i < 6; i++)
-        assert_in_range(hf_retry_backoff(i + 1, &random).ns / 1000000, 25 << i, 50 << i);
+        assert_in_range(hf_retry_backoff(i + 1, &random).ns / 1000000, 25 << i,
+                        50 << i);
 }
 
 static void J20_a_refusal_by_another_version_names_both(void **state)
@@ -397,7 +422,8 @@ static void J20_a_refusal_by_another_version_names_both(void **state)
 
 static void J20_an_unknown_error_is_still_a_refusal(void **state)
 {
-    static const char body[] = "{\"title\":\"new\",\"status\":503,\"detail\":\"why\",\"code\":\"new\"}";
+    static const char body[] = "{\"title\":\"new\",\"status\":503,\"detail\":"
+                               "\"why\",\"code\":\"new\"}";
     struct hf_error error;
 
     (void)state;
@@ -409,19 +435,19 @@ static void J20_an_unknown_error_is_still_a_refusal(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-cmocka_unit_test(J11_a_job_survives_slow_answers),
-cmocka_unit_test(answers_of_ten_seconds_cost_no_extra_requests),
-cmocka_unit_test(a_job_survives_a_blackout_at_any_moment),
-cmocka_unit_test(without_answers_the_job_ends_on_time),
-cmocka_unit_test(a_client_stays_with_the_address_that_answered),
-cmocka_unit_test(J16_every_request_gets_past_a_dead_address),
-cmocka_unit_test(J16_a_waiter_leaves_a_silent_arbiter),
-cmocka_unit_test(an_approval_is_never_sent_twice),
-cmocka_unit_test(J17_a_refusal_outweighs_a_dead_address),
-cmocka_unit_test(a_job_that_can_never_start_gives_up_its_key),
-cmocka_unit_test(the_backoff_doubles_and_has_jitter),
-cmocka_unit_test(J20_a_refusal_by_another_version_names_both),
-cmocka_unit_test(J20_an_unknown_error_is_still_a_refusal),
+        cmocka_unit_test(J11_a_job_survives_slow_answers),
+        cmocka_unit_test(answers_of_ten_seconds_cost_no_extra_requests),
+        cmocka_unit_test(a_job_survives_a_blackout_at_any_moment),
+        cmocka_unit_test(without_answers_the_job_ends_on_time),
+        cmocka_unit_test(a_client_stays_with_the_address_that_answered),
+        cmocka_unit_test(J16_every_request_gets_past_a_dead_address),
+        cmocka_unit_test(J16_a_waiter_leaves_a_silent_arbiter),
+        cmocka_unit_test(an_approval_is_never_sent_twice),
+        cmocka_unit_test(J17_a_refusal_outweighs_a_dead_address),
+        cmocka_unit_test(a_job_that_can_never_start_gives_up_its_key),
+        cmocka_unit_test(the_backoff_doubles_and_has_jitter),
+        cmocka_unit_test(J20_a_refusal_by_another_version_names_both),
+        cmocka_unit_test(J20_an_unknown_error_is_still_a_refusal),
     };
 
     return cmocka_run_group_tests(tests, NULL, end);
