@@ -5,6 +5,7 @@
 
 #include "arbiter/arbiter.h"
 #include "arbiter/net/tls.h"
+#include "arbiter/store.h"
 #include "base/utc.h"
 
 #define NS_PER_S INT64_C(1000000000)
@@ -25,10 +26,18 @@ void arbiter_expiry_tick(struct arbiter *arbiter)
     struct arbiter_expiry *expiry = &arbiter->expiry;
     int64_t now = arbiter->wall.ns / NS_PER_S;
 
-    if (!arbiter->tls || now < expiry->warned + DAY)
+    if (now < expiry->warned + DAY)
         return;
     expiry->warned = now;
-    if (hf_tls_expires(arbiter->tls) < now + SOON)
+    if (arbiter->has_cluster) { /* all clusters get the same one */
+        int64_t expires = arbiter_cluster_certificate_expires(
+            hf_service_store(arbiter->shards[0].service));
+
+        if (expires && expires < now + SOON)
+            warn("this arbiter for etcd", expires, now,
+                 "replace it and send SIGHUP");
+    }
+    if (arbiter->tls && hf_tls_expires(arbiter->tls) < now + SOON)
         warn("this arbiter", hf_tls_expires(arbiter->tls), now,
              "replace it and send SIGHUP; if it is from the arbiter's own CA, "
              "restart the arbiter");

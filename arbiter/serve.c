@@ -174,6 +174,12 @@ static void reload(struct arbiter *arbiter, const struct arbiter_notify *notify)
     if (arbiter->tls)
         report_reload(arbiter, "certificates",
                       hf_tls_reload(arbiter->tls, &error), &error);
+    for (size_t i = 0; arbiter->has_cluster && i < arbiter->shard_count; i++) {
+        struct hf_store *store = hf_service_store(arbiter->shards[i].service);
+
+        report_reload(arbiter, "credentials for etcd",
+                      arbiter_cluster_reload(store, &error), &error);
+    }
     arbiter->expiry.warned = 0;
     arbiter_notify(notify, "READY=1");
 }

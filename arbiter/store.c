@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "arbiter/store.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,29 +12,7 @@
 #include "store/etcd/etcd.h"
 #include "store/owner/owner.h"
 
-enum { PASSWORD_SIZE = 1024 };
-
 #ifdef ARBITER_HAS_ETCD
-/* The first line of the file. */
-static enum hf_err read_password(const char *path, char to[PASSWORD_SIZE],
-                                 struct hf_error *error)
-{
-    FILE *file = fopen(path, "re");
-    bool is_read;
-
-    if (!file)
-        return hf_error_set_errno(
-            error, errno == EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, errno,
-            "cannot read %s", path);
-    is_read = fgets(to, PASSWORD_SIZE, file) != NULL;
-    (void)fclose(file);
-    if (is_read)
-        to[strcspn(to, "\r\n")] = '\0';
-    return is_read && *to ? HF_ERR_OK
-                          : hf_error_set(error, HF_ERR_CONFIG,
-                                         "%s: there is no password", path);
-}
-
 /* The state file of a cluster, or NULL. One that is too long fails to open. */
 static const char *state_file(const struct arbiter_options *options,
                               char to[PATH_MAX])
@@ -58,7 +35,6 @@ static enum hf_err open_cluster(struct hf_sys *sys,
                                 const struct arbiter_options *options,
                                 struct hf_store **store, struct hf_error *error)
 {
-    char password[PASSWORD_SIZE] = "";
     char state[PATH_MAX];
     const struct hf_etcd_options etcd = {
         .state = state_file(options, state),
@@ -68,7 +44,7 @@ static enum hf_err open_cluster(struct hf_sys *sys,
         .certificate = options->etcd_certificate,
         .key = options->etcd_key,
         .user = options->etcd_user,
-        .password = password,
+        .password_file = options->etcd_password_file,
         .compact_every = options->etcd_compact_every.span,
         .quota_bytes = options->etcd_quota.number * 1024 * 1024,
         .history_bytes = options->etcd_history.number * 1024 * 1024,
@@ -80,18 +56,40 @@ static enum hf_err open_cluster(struct hf_sys *sys,
         err = hf_error_set(error, HF_ERR_CONFIG,
                            "etcd: a user needs a password_file, and a "
                            "password_file a user");
-    if (!err && options->etcd_user)
-        err = read_password(options->etcd_password_file, password, error);
     if (!err)
         err = hf_etcd_open(sys, &etcd, store, error);
-    explicit_bzero(password, sizeof(password));
     if (err)
         return err;
     *store = hf_batch_wrap(*store);
     return *store ? HF_ERR_OK
                   : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
 }
+
+enum hf_err arbiter_cluster_reload(struct hf_store *store,
+                                   struct hf_error *error)
+{
+    return hf_etcd_reload(hf_batch_inner(store), error);
+}
+
+int64_t arbiter_cluster_certificate_expires(const struct hf_store *store)
+{
+    return hf_etcd_certificate_expires(hf_batch_inner(store));
+}
 #else
+enum hf_err arbiter_cluster_reload(struct hf_store *store,
+                                   struct hf_error *error)
+{
+    (void)store;
+    (void)error;
+    return HF_ERR_OK;
+}
+
+int64_t arbiter_cluster_certificate_expires(const struct hf_store *store)
+{
+    (void)store;
+    return 0;
+}
+
 static enum hf_err open_cluster(struct hf_sys *sys,
                                 const struct arbiter_options *options,
                                 struct hf_store **store, struct hf_error *error)

@@ -25,4 +25,9 @@ bool arbiter_store_is_connected(bool is_cluster, const struct hf_store *store);
 /* How many commits have written something since the store was opened. */
 uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store);
 
+/* For a store on etcd: hf_etcd_reload and hf_etcd_certificate_expires. */
+enum hf_err arbiter_cluster_reload(struct hf_store *store,
+                                   struct hf_error *error);
+int64_t arbiter_cluster_certificate_expires(const struct hf_store *store);
+
 #endif

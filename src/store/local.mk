@@ -81,6 +81,7 @@ src_store_libhf_etcd_a_SOURCES = \
 	src/store/etcd/connection.h \
 	src/store/etcd/connection_tls.c \
 	src/store/etcd/connection_tls.h \
+	src/store/etcd/credentials.c \
 	src/store/etcd/etcd.c \
 	src/store/etcd/etcd.h \
 	src/store/etcd/etcd.pb-c.c \
@@ -95,6 +96,8 @@ src_store_libhf_etcd_a_SOURCES = \
 	src/store/etcd/lease.c \
 	src/store/etcd/pb.c \
 	src/store/etcd/renew.c \
+	src/store/etcd/resolver.c \
+	src/store/etcd/resolver.h \
 	src/store/etcd/rpc.c \
 	src/store/etcd/rpc.h \
 	src/store/etcd/scan.c \

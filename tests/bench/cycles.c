@@ -132,7 +132,7 @@ static void hear_arbiter(size_t count)
 
 static void connect_etcd(const char *url)
 {
-    struct hf_endpoints endpoints;
+    struct hf_endpoint_list endpoints;
     struct hf_error error;
 
     if (hf_endpoints_read(url, &endpoints, &error))

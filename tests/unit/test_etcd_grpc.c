@@ -46,6 +46,9 @@ struct peer {
     uint8_t got[256]; /* the body of the last call */
     size_t got_size;
     unsigned int calls;
+    unsigned int probes;
+    bool is_probe; /* the last call */
+    uint8_t term;  /* in the answer to a probe; 0: it gets none */
     unsigned int pings;
     bool has_token;
     bool has_te;
@@ -117,6 +120,16 @@ static void answer(struct peer *peer, int32_t stream)
     };
     nghttp2_data_provider body = {.read_callback = give};
 
+    if (peer->is_probe) {
+        const uint8_t message[] = {0x0a, 2, 0x20, peer->term};
+
+        peer->probes++;
+        set_body(peer, 0, sizeof(message), message, sizeof(message));
+        if (peer->term)
+            (void)nghttp2_submit_response(peer->session, stream, headers, 2,
+                                          &body);
+        return;
+    }
     peer->calls++;
     switch (peer->way) {
     case SILENT:
@@ -161,6 +174,8 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame,
     (void)flags;
     if (name_size == 5 && memcmp(name, "token", 5) == 0)
         peer->has_token = size == 6 && memcmp(value, "secret", 6) == 0;
+    if (name_size == 5 && memcmp(name, ":path", 5) == 0)
+        peer->is_probe = memmem(value, size, "/Range", 6) != NULL;
     if (name_size == 2 && memcmp(name, "te", 2) == 0)
         peer->has_te = size == 8 && memcmp(value, "trailers", 8) == 0;
     return 0;
@@ -207,7 +222,7 @@ static void peer_open(struct peer *peer, uint16_t *port)
     assert_true(peer->listener >= 0);
     assert_int_equal(bind(peer->listener, (struct sockaddr *)&address, size),
                      0);
-    assert_int_equal(listen(peer->listener, 5), 0);
+    assert_int_equal(listen(peer->listener, 100), 0);
     assert_int_equal(
         getsockname(peer->listener, (struct sockaddr *)&address, &size), 0);
     *port = ntohs(address.sin_port);
@@ -289,7 +304,7 @@ static void peer_turn(struct peer *peer)
 static int setup(void **state)
 {
     struct bench *bench = calloc(1, sizeof(*bench));
-    struct hf_endpoints endpoints;
+    struct hf_endpoint_list endpoints;
     struct hf_error error;
     uint16_t ports[2];
     char text[100];
@@ -487,6 +502,7 @@ static void silence_ends_a_call_and_another_member_is_asked(void **state)
 
     connect_to(bench, 0);
     first = hf_grpc_connection(bench->grpc);
+    bench->peers[1].term = 1;
     bench->peers[0].way = SILENT;
     start(bench, &call, false);
     pass(bench, 1900);
@@ -503,14 +519,79 @@ static void silence_ends_a_call_and_another_member_is_asked(void **state)
     assert_int_equal(bench->peers[0].calls, 1);
     assert_int_equal(bench->peers[1].calls, 1);
     hf_rpc_clear(&call);
+}
 
-    /* The whole cluster may be slow: now a call gets more time. */
-    bench->peers[1].way = SILENT;
-    start(bench, &call, false);
-    pass(bench, 3900);
+/* A call that the first peer leaves unanswered for `ms`. */
+static void start_slow(struct bench *bench, struct hf_rpc *call, int64_t ms)
+{
+    connect_to(bench, 0);
+    bench->peers[0].way = SILENT;
+    start(bench, call, false);
+    pass(bench, ms);
+    assert_int_equal(hf_grpc_connection(bench->grpc), 1);
+}
+
+static void answer_the_first(struct bench *bench, struct hf_rpc *call)
+{
+    bench->peers[0].way = TRAILERS_ONLY;
+    bench->peers[0].is_probe = false;
+    answer(&bench->peers[0], 1);
+    wait_for(bench, call);
+    assert_int_equal(call->end, HF_RPC_ANSWERED);
+    hf_rpc_clear(call);
+}
+
+/* J11 */
+static void a_slow_member_that_makes_progress_is_kept(void **state)
+{
+    struct bench *bench = *state;
+    struct hf_rpc call;
+
+    bench->peers[0].term = bench->peers[1].term = 1;
+    start_slow(bench, &call, 20000);
+    assert_in_range(bench->peers[0].probes, 10, 100);
+    answer_the_first(bench, &call);
+}
+
+static void a_stalled_member_is_kept_if_no_other_does_better(void **state)
+{
+    struct bench *bench = *state;
+    struct hf_rpc call;
+
+    start_slow(bench, &call, 20000);
+    assert_true(bench->peers[1].probes > 0);
+    answer_the_first(bench, &call);
+}
+
+static void a_new_leader_ends_old_calls_but_not_the_connection(void **state)
+{
+    struct bench *bench = *state;
+    struct hf_rpc call;
+
+    bench->peers[0].term = 1;
+    start_slow(bench, &call, 1000);
+    answer_the_first(bench, &call);
+    start_slow(bench, &call, 1000);
+    bench->peers[0].term = 2;
     bench->now = hf_time_add(bench->now, hf_span_ms(200));
     wait_for(bench, &call);
     assert_int_equal(call.end, HF_RPC_LOST);
+    assert_non_null(strstr(call.why, "the leader changed"));
+    assert_int_equal(hf_grpc_connection(bench->grpc), 1);
+    hf_rpc_clear(&call);
+}
+
+static void a_call_that_is_never_answered_ends_alone(void **state)
+{
+    struct bench *bench = *state;
+    struct hf_rpc call;
+
+    bench->peers[0].term = 1;
+    start_slow(bench, &call, 29900);
+    bench->now = hf_time_add(bench->now, hf_span_ms(100));
+    wait_for(bench, &call);
+    assert_int_equal(call.end, HF_RPC_LOST);
+    assert_int_equal(hf_grpc_connection(bench->grpc), 1);
     hf_rpc_clear(&call);
 }
 
@@ -628,7 +709,7 @@ static void bad_addresses_are_refused(void **state)
                                "http://127.0.0.1:2379/v3",
                                "ftp://127.0.0.1:2379",
                                "http://127.0.0.1:2379,https://127.0.0.1:2380"};
-    struct hf_endpoints endpoints;
+    struct hf_endpoint_list endpoints;
     struct hf_error error;
 
     (void)state;
@@ -656,6 +737,10 @@ int main(void)
         TEST(a_call_without_a_connection_is_not_sent),
         TEST(big_messages_are_read),
         TEST(silence_ends_a_call_and_another_member_is_asked),
+        TEST(a_slow_member_that_makes_progress_is_kept),
+        TEST(a_stalled_member_is_kept_if_no_other_does_better),
+        TEST(a_new_leader_ends_old_calls_but_not_the_connection),
+        TEST(a_call_that_is_never_answered_ends_alone),
         TEST(the_end_of_a_connection_ends_its_calls),
         TEST(after_goaway_calls_are_ended_and_new_ones_go_elsewhere),
         TEST(an_idle_connection_is_pinged_but_not_often),

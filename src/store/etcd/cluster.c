@@ -125,6 +125,7 @@ static void ask_first(struct hf_etcd *etcd)
 void hf_etcd_greet(struct hf_etcd *etcd)
 {
     Hf__AuthenticateRequest message;
+    struct hf_error error;
 
     etcd->connection = hf_grpc_connection(etcd->grpc);
     etcd->is_ready = etcd->round.needs_login = false;
@@ -133,10 +134,13 @@ void hf_etcd_greet(struct hf_etcd *etcd)
         ask_status(etcd, HF_STEP_VERSION);
         return;
     }
+    if (hf_etcd_read_password(etcd, &error))
+        snprintf(etcd->notice, sizeof(etcd->notice),
+                 "kept the old password: %.300s", error.text);
     (void)hf_grpc_set_token(etcd->grpc, "");
     hf__authenticate_request__init(&message);
     message.name = etcd->user;
-    message.password = etcd->password ? etcd->password : message.password;
+    message.password = etcd->password;
     ask(etcd, HF_STEP_LOGIN, "/etcdserverpb.Auth/Authenticate", &message.base);
 }
 

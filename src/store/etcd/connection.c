@@ -24,20 +24,19 @@ static enum hf_err bad_place(const char *text, int size, struct hf_error *error)
                         size, text);
 }
 
-/* Split "HOST:PORT" or "[ADDRESS]:PORT"; returns the port. */
-static const char *split(const char *text, size_t size,
-                         struct hf_endpoint *endpoint)
+/* Split "HOST:PORT" or "[ADDRESS]:PORT". False: it is neither. */
+static bool split(const char *text, size_t size, struct hf_endpoint *endpoint)
 {
     const char *colon;
     size_t host_size;
 
     if (!size || size >= sizeof(endpoint->authority))
-        return NULL;
+        return false;
     memcpy(endpoint->authority, text, size);
     endpoint->authority[size] = '\0';
     colon = strrchr(endpoint->authority, ':');
     if (!colon || !colon[1] || colon[1 + strspn(colon + 1, "0123456789")])
-        return NULL;
+        return false;
     text = endpoint->authority;
     host_size = (size_t)(colon - text);
     if (host_size > 2 && text[0] == '[' && text[host_size - 1] == ']') {
@@ -45,38 +44,72 @@ static const char *split(const char *text, size_t size,
         host_size -= 2;
     }
     if (!host_size || host_size >= sizeof(endpoint->host))
-        return NULL;
+        return false;
     memcpy(endpoint->host, text, host_size);
     endpoint->host[host_size] = '\0';
-    return colon + 1;
+    return true;
 }
 
-static enum hf_err look_up(struct hf_endpoints *endpoints,
-                           const struct hf_endpoint *like, const char *port,
-                           struct hf_error *error)
+void hf_endpoint_look_up(const struct hf_endpoint *name, int flags,
+                         struct hf_endpoint_list *to)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
-                                   .ai_flags = AI_NUMERICSERV};
+                                   .ai_flags = AI_NUMERICSERV | flags};
+    const char *port = strrchr(name->authority, ':') + 1;
     struct addrinfo *found;
-    int status = getaddrinfo(like->host, port, &hints, &found);
+    int status = getaddrinfo(name->host, port, &hints, &found);
 
+    to->at[0] = *name;
+    to->at[0].address_size = 0;
+    to->at[0].look_up_error = status;
+    to->count = status ? 1 : 0;
     if (status)
-        return hf_error_set(error, HF_ERR_UNAVAILABLE,
-                            "cannot look up the etcd member %s: %s",
-                            like->authority, gai_strerror(status));
+        return;
     for (const struct addrinfo *one = found;
-         one && endpoints->count < HF_ENDPOINTS_MAX; one = one->ai_next) {
-        struct hf_endpoint *endpoint = &endpoints->at[endpoints->count++];
+         one && to->count < HF_ENDPOINTS_MAX; one = one->ai_next) {
+        struct hf_endpoint *endpoint = &to->at[to->count++];
 
-        *endpoint = *like;
+        *endpoint = *name;
         memcpy(&endpoint->address, one->ai_addr, one->ai_addrlen);
         endpoint->address_size = one->ai_addrlen;
     }
     freeaddrinfo(found);
-    return HF_ERR_OK;
 }
 
-enum hf_err hf_endpoints_read(const char *text, struct hf_endpoints *endpoints,
+size_t hf_endpoints_find(const struct hf_endpoint_list *endpoints,
+                         const struct hf_endpoint *wanted)
+{
+    for (size_t i = 0; i < endpoints->count; i++) {
+        const struct hf_endpoint *one = &endpoints->at[i];
+
+        if (one->address_size == wanted->address_size &&
+            memcmp(&one->address, &wanted->address, one->address_size) == 0)
+            return i;
+    }
+    return endpoints->count;
+}
+
+void hf_endpoint_describe(const struct hf_endpoint *endpoint, const char *what,
+                          char *to, size_t size)
+{
+    char address[INET6_ADDRSTRLEN];
+
+    if (!endpoint->address_size)
+        snprintf(to, size, "etcd at %s: %s: %s", endpoint->authority, what,
+                 endpoint->look_up_error ? gai_strerror(endpoint->look_up_error)
+                                         : "no answer so far");
+    else if (getnameinfo((const struct sockaddr *)&endpoint->address,
+                         endpoint->address_size, address, sizeof(address), NULL,
+                         0, NI_NUMERICHOST) == 0 &&
+             strcmp(address, endpoint->host) != 0)
+        snprintf(to, size, "etcd at %s (%s): %s", endpoint->authority, address,
+                 what);
+    else
+        snprintf(to, size, "etcd at %s: %s", endpoint->authority, what);
+}
+
+enum hf_err hf_endpoints_read(const char *text,
+                              struct hf_endpoint_list *endpoints,
                               struct hf_error *error)
 {
     memset(endpoints, 0, sizeof(*endpoints));
@@ -85,25 +118,27 @@ enum hf_err hf_endpoints_read(const char *text, struct hf_endpoints *endpoints,
         size_t size = strcspn(text, ",");
         bool is_https = strncmp(text, "https://", 8) == 0;
         size_t skip = is_https ? 8 : 7;
-        const char *port;
-        enum hf_err err;
+        struct hf_endpoint_list found;
 
         end = text + size;
         if (size && end[-1] == '/')
             size--;
         if ((!is_https && strncmp(text, "http://", 7) != 0) || size < skip)
             return bad_place(text, (int)size, error);
-        port = split(text + skip, size - skip, &endpoint);
-        if (!port)
+        if (!split(text + skip, size - skip, &endpoint))
             return bad_place(text, (int)size, error);
         if (endpoints->count && endpoints->is_https != is_https)
             return hf_error_set(error, HF_ERR_USAGE,
                                 "the members of an etcd cluster must be all "
                                 "http or all https");
         endpoints->is_https = is_https;
-        err = look_up(endpoints, &endpoint, port, error);
-        if (err)
-            return err;
+        if (endpoints->count == HF_ENDPOINTS_MAX)
+            return hf_error_set(error, HF_ERR_USAGE,
+                                "name at most %d members of an etcd cluster",
+                                HF_ENDPOINTS_MAX);
+        hf_endpoint_look_up(&endpoint, AI_NUMERICHOST, &found);
+        endpoints->at[endpoints->count++] =
+            found.at[0].address_size ? found.at[0] : endpoint;
     }
     return endpoints->count ? HF_ERR_OK : bad_place("", 0, error);
 }
@@ -196,4 +231,13 @@ ssize_t hf_connection_write(struct hf_connection *connection, const void *from,
         put = send(connection->fd, from, size, MSG_NOSIGNAL);
     } while (put < 0 && errno == EINTR);
     return put < 0 ? -errno : put;
+}
+
+void hf_connection_explain(const struct hf_connection *connection, int errnum,
+                           char *why, size_t size)
+{
+    if (!connection->ssl ||
+        !hf_connection_tls_explain(connection->ssl, why, size))
+        snprintf(why, size, "%s",
+                 errnum ? strerror(errnum) : "the connection was closed");
 }

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Where the members of the cluster are, and a connection to one of them: TCP,
- * with TLS or without. Nothing blocks but hf_endpoints_read.
+ * with TLS or without. Nothing blocks but hf_endpoint_look_up.
  */
 #ifndef HF_STORE_ETCD_CONNECTION_H
 #define HF_STORE_ETCD_CONNECTION_H
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <sys/socket.h>
 #include <sys/types.h>
 
@@ -16,34 +17,50 @@
 /* One address of one member. */
 struct hf_endpoint {
     struct sockaddr_storage address;
-    socklen_t address_size;
-    char authority[272]; /* as given: "etcd1.example:2379" */
-    char host[256];      /* without the port; the name that TLS checks */
+    socklen_t address_size; /* 0: the name has no address so far */
+    int look_up_error;      /* why, from getaddrinfo; 0: no answer yet */
+    char authority[272];    /* as given: "etcd1.example:2379" */
+    char host[256];         /* without the port; the name that TLS checks */
 };
 
 enum { HF_ENDPOINTS_MAX = 32 };
 
-struct hf_endpoints {
+struct hf_endpoint_list {
     struct hf_endpoint at[HF_ENDPOINTS_MAX];
     size_t count;
     bool is_https;
 };
 
-/* Read "http://HOST:PORT,..." and look up the names. Errors: USAGE,
- * UNAVAILABLE (unknown host). */
-enum hf_err hf_endpoints_read(const char *text, struct hf_endpoints *endpoints,
+/* Read "http://HOST:PORT,...". Names are not looked up. Errors: USAGE. */
+enum hf_err hf_endpoints_read(const char *text,
+                              struct hf_endpoint_list *endpoints,
                               struct hf_error *error);
+/* Set `to` to the addresses of `name`, or to one entry without an address.
+ * `flags` are those of getaddrinfo. */
+void hf_endpoint_look_up(const struct hf_endpoint *name, int flags,
+                         struct hf_endpoint_list *to);
+/* The index of the entry with this address, or `count`. */
+size_t hf_endpoints_find(const struct hf_endpoint_list *endpoints,
+                         const struct hf_endpoint *wanted);
+/* Write "etcd at NAME:PORT (ADDRESS): WHAT". */
+void hf_endpoint_describe(const struct hf_endpoint *endpoint, const char *what,
+                          char *to, size_t size);
 
 /* What all connections with TLS have in common. */
 struct hf_connection_tls;
 
-/* `ca`, `certificate` and `key` are paths or NULL. Errors: CONFIG, DENIED,
- * NOMEM. */
+/* `ca`, `certificate` and `key` are paths or NULL. A new connection reads the
+ * files again if they have changed. Errors: CONFIG, DENIED, NOMEM. */
 enum hf_err hf_connection_tls_new(const char *ca, const char *certificate,
                                   const char *key,
                                   struct hf_connection_tls **tls,
                                   struct hf_error *error);
 void hf_connection_tls_free(struct hf_connection_tls *tls);
+/* Read the files again. Errors: as above; then the old ones stay in use. */
+enum hf_err hf_connection_tls_reload(struct hf_connection_tls *tls,
+                                     struct hf_error *error);
+/* When our certificate expires, in seconds since 1970; 0: there is none. */
+int64_t hf_connection_tls_expires(const struct hf_connection_tls *tls);
 
 struct hf_connection {
     int fd;    /* -1: closed */
@@ -66,5 +83,8 @@ ssize_t hf_connection_read(struct hf_connection *connection, void *to,
                            size_t size);
 ssize_t hf_connection_write(struct hf_connection *connection, const void *from,
                             size_t size);
+/* Write why a read or write has just failed with `errnum`; 0: at the end. */
+void hf_connection_explain(const struct hf_connection *connection, int errnum,
+                           char *why, size_t size);
 
 #endif

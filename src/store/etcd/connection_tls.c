@@ -7,13 +7,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+enum { CA, CERTIFICATE, KEY, FILES };
+
 struct hf_connection_tls {
     SSL_CTX *context;
+    char *paths[FILES];
+    uint64_t version; /* of the files, when they were read */
 };
 
 /* ---- files --------------------------------------------------------------- */
@@ -81,29 +87,71 @@ static enum hf_err load(SSL_CTX *context, const char *ca,
     return HF_ERR_OK;
 }
 
+/* A number that changes when one of the files is written or replaced. */
+static uint64_t version_of_files(const struct hf_connection_tls *tls)
+{
+    uint64_t sum = 0;
+
+    for (size_t i = 0; i < FILES; i++) {
+        struct stat file;
+
+        if (tls->paths[i] && stat(tls->paths[i], &file) == 0)
+            sum += (uint64_t)file.st_ctim.tv_sec * 1000000000 +
+                   (uint64_t)file.st_ctim.tv_nsec + (uint64_t)file.st_size +
+                   file.st_ino;
+    }
+    return sum;
+}
+
+enum hf_err hf_connection_tls_reload(struct hf_connection_tls *tls,
+                                     struct hf_error *error)
+{
+    static const unsigned char h2[] = {2, 'h', '2'};
+    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
+    uint64_t version = version_of_files(tls);
+    enum hf_err err;
+
+    if (!context ||
+        SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 ||
+        SSL_CTX_set_alpn_protos(context, h2, sizeof(h2)) != 0)
+        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory for TLS");
+    else
+        err = load(context, tls->paths[CA], tls->paths[CERTIFICATE],
+                   tls->paths[KEY], error);
+    if (err) {
+        SSL_CTX_free(context);
+        return err;
+    }
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+    /* The same bytes are written again, but they may have moved. */
+    SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE |
+                                  SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    /* HTTP/2 notices by itself if something is cut off. */
+    SSL_CTX_set_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF);
+    SSL_CTX_free(tls->context); /* its connections keep a reference */
+    tls->context = context;
+    tls->version = version;
+    return HF_ERR_OK;
+}
+
 enum hf_err hf_connection_tls_new(const char *ca, const char *certificate,
                                   const char *key,
                                   struct hf_connection_tls **tls,
                                   struct hf_error *error)
 {
-    static const unsigned char h2[] = {2, 'h', '2'};
-    enum hf_err err = HF_ERR_NOMEM;
+    const char *const paths[FILES] = {ca, certificate, key};
+    bool has_memory;
+    enum hf_err err;
 
     *tls = calloc(1, sizeof(**tls));
-    if (*tls)
-        (*tls)->context = SSL_CTX_new(TLS_client_method());
-    if (!*tls || !(*tls)->context ||
-        SSL_CTX_set_min_proto_version((*tls)->context, TLS1_2_VERSION) != 1 ||
-        SSL_CTX_set_alpn_protos((*tls)->context, h2, sizeof(h2)) != 0) {
-        (void)hf_error_set(error, err, "out of memory for TLS");
-    } else {
-        SSL_CTX_set_verify((*tls)->context, SSL_VERIFY_PEER, NULL);
-        /* The same bytes are written again, but they may have moved. */
-        SSL_CTX_set_mode((*tls)->context,
-                         SSL_MODE_ENABLE_PARTIAL_WRITE |
-                             SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
-        err = load((*tls)->context, ca, certificate, key, error);
+    has_memory = *tls != NULL;
+    for (size_t i = 0; has_memory && i < FILES; i++) {
+        (*tls)->paths[i] = paths[i] ? strdup(paths[i]) : NULL;
+        has_memory = !paths[i] || (*tls)->paths[i];
     }
+    err = has_memory
+              ? hf_connection_tls_reload(*tls, error)
+              : hf_error_set(error, HF_ERR_NOMEM, "out of memory for TLS");
     if (err) {
         hf_connection_tls_free(*tls);
         *tls = NULL;
@@ -113,9 +161,22 @@ enum hf_err hf_connection_tls_new(const char *ca, const char *certificate,
 
 void hf_connection_tls_free(struct hf_connection_tls *tls)
 {
-    if (tls)
-        SSL_CTX_free(tls->context);
+    if (!tls)
+        return;
+    SSL_CTX_free(tls->context);
+    for (size_t i = 0; i < FILES; i++)
+        free(tls->paths[i]);
     free(tls);
+}
+
+int64_t hf_connection_tls_expires(const struct hf_connection_tls *tls)
+{
+    const X509 *own = SSL_CTX_get0_certificate(tls->context);
+    struct tm end;
+
+    return own && ASN1_TIME_to_tm(X509_get0_notAfter(own), &end) == 1
+               ? timegm(&end)
+               : 0;
 }
 
 /* ---- connections --------------------------------------------------------- */
@@ -126,8 +187,13 @@ void *hf_connection_tls_start(struct hf_connection_tls *tls, int fd,
     unsigned char address[sizeof(struct in6_addr)];
     bool is_address = inet_pton(AF_INET, host, address) == 1 ||
                       inet_pton(AF_INET6, host, address) == 1;
-    SSL *ssl = SSL_new(tls->context);
+    struct hf_error error;
+    SSL *ssl;
 
+    /* If they are only half replaced, the old ones serve once more. */
+    if (version_of_files(tls) != tls->version)
+        (void)hf_connection_tls_reload(tls, &error);
+    ssl = SSL_new(tls->context);
     if (!ssl)
         return NULL;
     if (SSL_set_fd(ssl, fd) == 1 &&
@@ -231,4 +297,25 @@ ssize_t hf_connection_tls_write(void *ssl, const void *from, size_t size)
         return put;
     put = judge(ssl, put);
     return put ? put : -EPIPE;
+}
+
+bool hf_connection_tls_explain(void *ssl, char *why, size_t size)
+{
+    const X509 *own = SSL_get_certificate(ssl);
+    const char *reason;
+    char unused;
+
+    /* In TLS 1.3 the server refuses a certificate after the handshake. A write
+     * may fail before its alert was read. */
+    if (ERR_GET_LIB(ERR_peek_error()) != ERR_LIB_SSL &&
+        SSL_is_init_finished(ssl))
+        (void)hf_connection_tls_read(ssl, &unused, 1);
+    reason = ERR_reason_error_string(ERR_peek_error());
+    if (reason)
+        snprintf(why, size, "TLS failed: %s%s", reason,
+                 own && X509_cmp_current_time(X509_get0_notAfter(own)) < 0
+                     ? "; our certificate for etcd has expired: replace it"
+                     : "");
+    ERR_clear_error();
+    return reason != NULL;
 }

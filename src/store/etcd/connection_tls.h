@@ -15,5 +15,7 @@ void hf_connection_tls_end(void *ssl);
 int hf_connection_tls_handshake(void *ssl, char *why, size_t size);
 ssize_t hf_connection_tls_read(void *ssl, void *to, size_t size);
 ssize_t hf_connection_tls_write(void *ssl, const void *from, size_t size);
+/* Write what TLS knows of the last failure. False: nothing. */
+bool hf_connection_tls_explain(void *ssl, char *why, size_t size);
 
 #endif

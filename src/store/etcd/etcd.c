@@ -548,7 +548,7 @@ static void close_handle(struct hf_store *store)
     hf_etcd_marks_free(etcd);
     free(etcd->prefix);
     free(etcd->user);
-    free(etcd->password);
+    free(etcd->password_file);
     free(etcd);
 }
 
@@ -566,7 +566,7 @@ static enum hf_err open_grpc(struct hf_etcd *etcd,
                              struct hf_error *error)
 {
     struct hf_connection_tls *tls = NULL;
-    struct hf_endpoints endpoints;
+    struct hf_endpoint_list endpoints;
     enum hf_err err = hf_endpoints_read(
         options->endpoints ? options->endpoints : "", &endpoints, error);
 
@@ -576,6 +576,8 @@ static enum hf_err open_grpc(struct hf_etcd *etcd,
     if (err)
         return err;
     etcd->grpc = hf_grpc_new(&endpoints, tls);
+    if (etcd->grpc)
+        hf_grpc_set_probe_key(etcd->grpc, etcd->prefix);
     return etcd->grpc ? HF_ERR_OK
                       : hf_error_set(error, HF_ERR_NOMEM,
                                      "no memory for a connection to etcd");
@@ -609,8 +611,10 @@ static enum hf_err set_up(struct hf_etcd *etcd,
                             prefix);
     if (!copy_text(&etcd->prefix, prefix) ||
         !copy_text(&etcd->user, options->user) ||
-        !copy_text(&etcd->password, options->password))
+        !copy_text(&etcd->password_file, options->password_file))
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    if (hf_etcd_read_password(etcd, error))
+        return error->code;
     if (options->state && hf_etcd_last_seen_open(etcd, options->state, error))
         return error->code;
     return open_grpc(etcd, options, error);

@@ -4,7 +4,7 @@
  * one cluster at the same time. docs/internals/etcd-store.md describes how it
  * works. Used by the arbiter and by tests.
  *
- * Nothing blocks, except the look-up of host names in hf_etcd_open and the
+ * Nothing blocks, except reads of the credentials and the
  * write of the state file, about once a second. A request waits some seconds
  * for a connection and is then FAILED.
  */
@@ -27,7 +27,7 @@ struct hf_etcd_options {
     const char *key;
     /* For a cluster with authentication. */
     const char *user;
-    const char *password;
+    const char *password_file; /* its first line, read for each login */
     /* The file that remembers the cluster between runs. It is created, and
      * locked while the handle is open. */
     const char *state;
@@ -44,13 +44,19 @@ struct hf_etcd_options {
 
 /*
  * Open a handle. The caller owns *store and closes it with ops->close. Errors:
- * USAGE (invalid endpoints or prefix), UNAVAILABLE (a host name is unknown, or
- * the kernel refuses something), CONFIG and DENIED (TLS files, state file),
+ * USAGE (invalid endpoints or prefix), UNAVAILABLE (the kernel refuses
+ * something), CONFIG and DENIED (TLS files, password file, state file),
  * DAMAGED (state file), NOMEM. Whether etcd answers is not known yet.
  */
 enum hf_err hf_etcd_open(struct hf_sys *sys,
                          const struct hf_etcd_options *options,
                          struct hf_store **store, struct hf_error *error);
+
+/* Read the credentials and look up the names again. No call is disturbed.
+ * Errors: CONFIG, DENIED, NOMEM; what could not be read stays as it was. */
+enum hf_err hf_etcd_reload(struct hf_store *store, struct hf_error *error);
+/* In seconds since 1970; 0: the store has no certificate. */
+int64_t hf_etcd_certificate_expires(const struct hf_store *store);
 
 /*
  * Return a sentence for the log about what was found on the cluster (an old

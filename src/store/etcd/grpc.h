@@ -4,6 +4,9 @@
  * other until one answers. Nothing is ever sent twice: when a connection ends,
  * its calls end, and the caller decides. Pull style, as struct hf_store: call
  * hf_grpc_next until it returns NULL, when `fd` is readable or at `wake_at`.
+ *
+ * A member that is slow is left only if another one proves to be faster. See
+ * "Calls" in docs/internals/etcd-store.md.
  */
 #ifndef HF_STORE_ETCD_GRPC_H
 #define HF_STORE_ETCD_GRPC_H
@@ -14,14 +17,22 @@
 struct hf_grpc;
 
 /* Takes over `tls`. NULL: no memory, or errno from the kernel. */
-struct hf_grpc *hf_grpc_new(const struct hf_endpoints *endpoints,
+struct hf_grpc *hf_grpc_new(const struct hf_endpoint_list *endpoints,
                             struct hf_connection_tls *tls);
+/* The key that is read to see whether a member works. It need not exist, but
+ * must be permitted. It is not copied. */
+void hf_grpc_set_probe_key(struct hf_grpc *grpc, const char *key);
+/* Look the names up soon, and read the TLS files now. The connection stays.
+ * Errors: those of hf_connection_tls_reload. */
+enum hf_err hf_grpc_reload(struct hf_grpc *grpc, struct hf_error *error);
+/* See hf_connection_tls_expires. */
+int64_t hf_grpc_certificate_expires(const struct hf_grpc *grpc);
 /* How many addresses there are. */
 size_t hf_grpc_endpoint_count(const struct hf_grpc *grpc);
 /*
  * A second handle, for address number `endpoint` alone, with the same TLS
  * settings and token. The descriptor of `grpc` is readable for it, too. Close
- * it before `grpc`. NULL: as above.
+ * it before `grpc`. Its time limits are a few seconds. NULL: as above.
  */
 struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t endpoint);
 /* Calls that are not over are forgotten. */

@@ -11,7 +11,6 @@ void hf_rpc_init(struct hf_rpc *call, const char *path, bool is_stream)
 {
     *call = (struct hf_rpc){.path = path,
                             .is_stream = is_stream,
-                            .until = HF_TIME_NEVER,
                             .stream = -1,
                             .status = STATUS_NONE};
     hf_buf_init(&call->out, HF_RPC_MESSAGE_MAX);

@@ -44,7 +44,8 @@ struct hf_rpc {
     struct hf_rpc *next;
     struct hf_rpc **link; /* NULL: not started, or over */
     struct hf_rpc *next_ready;
-    struct hf_time until;
+    struct hf_time started;
+    uint64_t term; /* of Raft, as known at the start; 0: unknown */
     bool is_ready;
 
     const char *path; /* "/etcdserverpb.KV/Txn" */

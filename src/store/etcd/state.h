@@ -197,7 +197,8 @@ struct hf_etcd {
     struct hf_grpc *grpc;
     char *prefix;
     char *user;
-    char *password;
+    char *password_file;
+    char password[1024];
     bool allow_unsafe;
     struct hf_time now;
     unsigned int calls; /* on the way, without the stream of watches */
@@ -450,6 +451,8 @@ void hf_etcd_marks_free(struct hf_etcd *etcd);
 
 /* Ask the first questions on a new connection. */
 void hf_etcd_greet(struct hf_etcd *etcd);
+/* credentials.c. Errors: CONFIG, DENIED; then the old password stays. */
+enum hf_err hf_etcd_read_password(struct hf_etcd *etcd, struct hf_error *error);
 void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_task *answered);
 /* An answer shows the store's record; NULL: there is none. False: it is not
  * the one that is known, and everything has to be checked again. */
