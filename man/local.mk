@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Manual pages and completions. The parts that are generated from the option tables
+# Manual pages and completions. The pages that are generated from the option tables
 # are committed, so that a build does not have to generate them. `make generate`
 # updates them, and the suite "man" checks that they are up to date.
 GENERATED_PAGES = man/arbiter.8 man/lockaudit.1 \
@@ -13,14 +13,19 @@ dist_man_MANS += man/holdfast-limits.7
 bashcompletiondir = $(datadir)/bash-completion/completions
 zshcompletiondir = $(datadir)/zsh/site-functions
 fishcompletiondir = $(datadir)/fish/vendor_completions.d
-dist_bashcompletion_DATA = completions/arbiter completions/lockctl \
-	completions/lockaudit completions/lockfence \
-	completions/lockrun
-dist_zshcompletion_DATA = completions/_arbiter completions/_lockctl \
-	completions/_lockaudit completions/_lockfence \
-	completions/_lockrun
-dist_fishcompletion_DATA = completions/arbiter.fish completions/lockctl.fish \
-	completions/lockaudit.fish completions/lockfence.fish completions/lockrun.fish
+COMPLETED_TOOLS = arbiter lockaudit lockctl lockfence lockrun
+bashcompletion_DATA = $(COMPLETED_TOOLS:%=completions/%)
+zshcompletion_DATA = $(COMPLETED_TOOLS:%=completions/_%)
+fishcompletion_DATA = $(COMPLETED_TOOLS:%=completions/%.fish)
+CLEANFILES += $(bashcompletion_DATA) $(zshcompletion_DATA) $(fishcompletion_DATA)
+EXTRA_DIST += completions/bash.in completions/fish.in completions/zsh.in
+NAME_THE_TOOL = $(AM_V_GEN)$(MKDIR_P) $(@D) && sed 's/@TOOL@/$*/g' $< >$@
+$(bashcompletion_DATA): completions/%: $(srcdir)/completions/bash.in
+	$(NAME_THE_TOOL)
+$(zshcompletion_DATA): completions/_%: $(srcdir)/completions/zsh.in
+	$(NAME_THE_TOOL)
+$(fishcompletion_DATA): completions/%.fish: $(srcdir)/completions/fish.in
+	$(NAME_THE_TOOL)
 
 .PHONY: generate
 generate: all-am

@@ -73,6 +73,7 @@ static int run(struct lockctl *ctl)
     case HF_OPTS_HELP:
     case HF_OPTS_VERSION:
     case HF_OPTS_DUMP:
+    case HF_OPTS_COMPLETE:
         err = hf_opts_answer(&lockctl_tool, &ctl->opts, &ctl->out);
         if (!err)
             return 0;

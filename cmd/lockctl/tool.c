@@ -273,13 +273,13 @@ static const struct hf_opt top_options[] = {
 
 static const struct hf_command commands[] = {
 #define LOCKCTL_COMMAND(id_, function, name_, others_, operands_, least, most, \
-                        options_, offer_, summary_, details_)                  \
+                        options_, offer_, summary_, ...)                       \
     {.name = name_,                                                            \
      .id = LOCKCTL_##id_,                                                      \
      .others = others_,                                                        \
      .operands = operands_,                                                    \
      .summary = summary_,                                                      \
-     .details = details_,                                                      \
+     .details = __VA_ARGS__,                                                   \
      .options = options_,                                                      \
      .operands_least = least,                                                  \
      .operands_most = most,                                                    \

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The parser. Values are parsed in opts_value.c, help is in opts_help.c, dumps
- * are in opts_dump.c and opts_SHELL.c, and opts_check.c checks tables. They are
+ * are in opts_dump.c, and opts_check.c checks tables. They are
  * separate so that a program links only what it calls. */
 #include "cli/opts.h"
 
@@ -169,8 +169,7 @@ static enum hf_err find_letter(struct parser *parser, const char *word,
 static enum hf_err apply(struct parser *parser,
                          const struct hf_opt_match *match, const char *value)
 {
-    /* In the order of enum hf_opts_form. */
-    static const char *const forms[] = {"mdoc", "bash", "zsh", "fish", NULL};
+    static const char *const forms[] = {"mdoc", NULL};
     struct hf_opts *opts = parser->opts;
     int form = 0;
     enum hf_err err;
@@ -189,7 +188,6 @@ static enum hf_err apply(struct parser *parser,
     if (err)
         return err;
     opts->action = HF_OPTS_DUMP;
-    opts->form = (enum hf_opts_form)form;
     return HF_ERR_OK;
 }
 
@@ -489,6 +487,12 @@ enum hf_err hf_opts_parse(const struct hf_tool *tool, int argc, char **argv,
     enum hf_err err;
 
     *opts = (struct hf_opts){.action = HF_OPTS_RUN};
+    if (argc > 2 && strcmp(argv[1], "--complete") == 0) {
+        opts->action = HF_OPTS_COMPLETE;
+        opts->operands = argv + 2;
+        opts->operand_count = argc - 2;
+        return HF_ERR_OK;
+    }
     err = take_words(&parser);
     if (!err)
         err = finish(&parser);

@@ -150,7 +150,7 @@ struct hf_opt {
     HF_OPT_ABOUT(                                                              \
         DUMP, NULL, "dump",                                                    \
         "Print text generated from the table of options: mdoc (lists for "     \
-        "the manual), or completions for bash, zsh or fish.")
+        "the manual).")
 #define HF_OPT_ABOUT(kind_, letters_, names_, help_)                           \
     {.kind = HF_OPT_KIND_##kind_,                                              \
      .letters = letters_,                                                      \
@@ -172,6 +172,7 @@ struct hf_command {
     const char *others;   /* what other tools call it, "list dir"; or NULL. They
                              are not accepted, but lead to its name */
     const char *operands; /* as in a usage line: "KEY", "[KEY]...", or NULL */
+    const char *heading;  /* in help, for it and those below; or NULL */
     const char *summary;  /* one sentence */
     const char *details;  /* more sentences for its --help, or NULL */
     const struct hf_opt *options; /* its own rows, or NULL */
@@ -215,13 +216,12 @@ enum hf_opts_action {
     HF_OPTS_RUN,
     HF_OPTS_HELP,
     HF_OPTS_VERSION,
-    HF_OPTS_DUMP
+    HF_OPTS_DUMP,
+    HF_OPTS_COMPLETE /* --complete as the first word; see cli/complete.h */
 };
-enum hf_opts_form { HF_OPTS_MDOC, HF_OPTS_BASH, HF_OPTS_ZSH, HF_OPTS_FISH };
 
 struct hf_opts {
     enum hf_opts_action action;
-    enum hf_opts_form form;           /* DUMP */
     const struct hf_command *command; /* NULL: the tool has none, or HELP */
     char **operands;                  /* points into argv; ends with NULL */
     int operand_count;
@@ -240,7 +240,7 @@ enum hf_err hf_opts_parse(const struct hf_tool *tool, int argc, char **argv,
                           struct hf_error *error);
 
 /*
- * Append the text for HELP, VERSION or DUMP, which the caller prints to
+ * Append the text for any action but RUN, which the caller prints to
  * standard output. Errors: NOMEM, USAGE (limit of `out`).
  */
 enum hf_err hf_opts_answer(const struct hf_tool *tool,
@@ -249,8 +249,7 @@ enum hf_err hf_opts_answer(const struct hf_tool *tool,
 /* Parts of it. `command` NULL: the help of the tool itself. */
 enum hf_err hf_opts_help(const struct hf_tool *tool,
                          const struct hf_command *command, struct hf_buf *out);
-enum hf_err hf_opts_dump(const struct hf_tool *tool, enum hf_opts_form form,
-                         struct hf_buf *out);
+enum hf_err hf_opts_dump(const struct hf_tool *tool, struct hf_buf *out);
 
 /*
  * Check the tables of a tool, for its unit test: duplicate letters, names and

@@ -133,7 +133,7 @@ static void put_statuses(struct hf_buf *out, const struct hf_tool *tool)
     hf_buf_add_str(out, ".El\n");
 }
 
-static enum hf_err dump_mdoc(const struct hf_tool *tool, struct hf_buf *out)
+enum hf_err hf_opts_dump(const struct hf_tool *tool, struct hf_buf *out)
 {
     hf_buf_printf(out, ".\\\" Printed by \"%s --dump=mdoc\".\n", tool->name);
     if (tool->commands)
@@ -142,20 +142,4 @@ static enum hf_err dump_mdoc(const struct hf_tool *tool, struct hf_buf *out)
     put_options(out, tool->options, true);
     put_statuses(out, tool);
     return out->failed;
-}
-
-enum hf_err hf_opts_dump(const struct hf_tool *tool, enum hf_opts_form form,
-                         struct hf_buf *out)
-{
-    switch (form) {
-    case HF_OPTS_MDOC:
-        return dump_mdoc(tool, out);
-    case HF_OPTS_BASH:
-        return hf_opts_dump_bash(tool, out);
-    case HF_OPTS_ZSH:
-        return hf_opts_dump_zsh(tool, out);
-    case HF_OPTS_FISH:
-        return hf_opts_dump_fish(tool, out);
-    }
-    return HF_ERR_INTERNAL;
 }

@@ -5,6 +5,8 @@
 #include <limits.h>
 #include <stdio.h>
 
+#include "cli/complete.h"
+
 enum {
     WIDTH = 79,        /* never wraps on a terminal with 80 columns */
     OPTION_INDENT = 2, /* column of the options */
@@ -205,10 +207,11 @@ static void put_usage(struct page *page, const char *before,
 
 static void put_commands(struct page *page, const struct hf_tool *tool)
 {
-    put_line_end(page);
-    put_wrapped(page, 0, "Commands:");
     for (const struct hf_command *c = hf_command_shown(tool->commands); c->name;
          c = hf_command_shown(c + 1)) {
+        if (c->heading || c == hf_command_shown(tool->commands))
+            hf_buf_printf(page->out, "\n%s:\n",
+                          c->heading ? c->heading : "Commands");
         put_spaces(page, OPTION_INDENT);
         put(page, c->name, strlen(c->name));
         if (c->operands) {
@@ -276,7 +279,10 @@ enum hf_err hf_opts_answer(const struct hf_tool *tool,
         return hf_buf_printf(out, "%s (Holdfast) %s\n", tool->name,
                              tool->version);
     case HF_OPTS_DUMP:
-        return hf_opts_dump(tool, opts->form, out);
+        return hf_opts_dump(tool, out);
+    case HF_OPTS_COMPLETE:
+        return hf_complete_print(tool, opts->operands,
+                                 (size_t)opts->operand_count, out);
     }
     return HF_ERR_INTERNAL;
 }

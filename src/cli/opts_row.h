@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Helpers for the rows of an option table. Only for opts*.c.
+ * Helpers for the rows of an option table. Only for this folder.
  */
 #ifndef HF_CLI_OPTS_ROW_H
 #define HF_CLI_OPTS_ROW_H
@@ -131,12 +131,6 @@ int hf_opts_next_status(const struct hf_tool *tool, int after);
  * Start with *at = 0. */
 const char *hf_opts_next_reason(const struct hf_tool *tool, int status,
                                 size_t *at);
-
-/* ---- completions: one function for each shell -------------------------- */
-
-enum hf_err hf_opts_dump_bash(const struct hf_tool *tool, struct hf_buf *out);
-enum hf_err hf_opts_dump_zsh(const struct hf_tool *tool, struct hf_buf *out);
-enum hf_err hf_opts_dump_fish(const struct hf_tool *tool, struct hf_buf *out);
 
 /* ---- parsing ----------------------------------------------------------- */
 

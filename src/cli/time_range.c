@@ -15,6 +15,7 @@ struct written {
     int days_ago;    /* -1: not said */
     int64_t day_ms;  /* since midnight */
     int64_t unit_ms; /* of the last digit; 0: there is no time of day */
+    bool is_next;    /* without a day: the next such time, not the last */
     bool has_offset;
     int offset_s;
 };
@@ -129,8 +130,8 @@ static int find_shown(const struct written *written, time_t shown,
     return count;
 }
 
-static enum hf_err place(struct written *written, time_t now,
-                         struct hf_time_range *moment, struct hf_error *error)
+static enum hf_err resolve(struct written *written, time_t now,
+                           struct hf_time_range *range, struct hf_error *error)
 {
     time_t shown_now = now + offset_at(written, now);
     time_t shown = shown_now - shown_now % DAY_S + written->day_ms / 1000;
@@ -139,6 +140,8 @@ static enum hf_err place(struct written *written, time_t now,
 
     if (written->date.tm_mday)
         shown = timegm(&written->date) + written->day_ms / 1000;
+    else if (written->is_next && written->days_ago < 0)
+        shown += shown <= shown_now ? DAY_S : 0;
     else if (written->days_ago < 0 ? shown > shown_now : written->days_ago)
         shown -= DAY_S;
     count = find_shown(written, shown, found);
@@ -152,11 +155,11 @@ static enum hf_err place(struct written *written, time_t now,
                             "twice; write \"%s\" or \"%s\"",
                             hf_local_time_print(found[0] * 1000).text,
                             hf_local_time_print(found[1] * 1000).text);
-    moment->first_ms = found[0] * 1000 + written->day_ms % 1000;
-    moment->last_ms = moment->first_ms + written->unit_ms - 1;
+    range->first_ms = found[0] * 1000 + written->day_ms % 1000;
+    range->last_ms = range->first_ms + written->unit_ms - 1;
     if (!written->unit_ms) {
         (void)find_shown(written, shown + DAY_S, found);
-        moment->last_ms = found[0] * 1000 - 1;
+        range->last_ms = found[0] * 1000 - 1;
     }
     return HF_ERR_OK;
 }
@@ -175,7 +178,7 @@ static bool read_age(const char *text, struct hf_span *age)
 }
 
 enum hf_err hf_time_range_parse(const char *text, int64_t now_ms,
-                                struct hf_time_range *moment,
+                                struct hf_time_range *range,
                                 struct hf_error *error)
 {
     struct written written = {.days_ago = -1};
@@ -183,18 +186,41 @@ enum hf_err hf_time_range_parse(const char *text, int64_t now_ms,
 
     tzset();
     if (read_age(text, &span)) {
-        moment->first_ms = moment->last_ms = now_ms - span.ns / 1000000;
+        range->first_ms = range->last_ms = now_ms - span.ns / 1000000;
     } else if (text[0] == '@' && !hf_duration_parse(text + 1, &span, NULL)) {
-        moment->first_ms = span.ns / 1000000;
-        moment->last_ms = moment->first_ms + (strchr(text, '.') ? 0 : 999);
+        range->first_ms = span.ns / 1000000;
+        range->last_ms = range->first_ms + (strchr(text, '.') ? 0 : 999);
     } else if (!read_written(text, &written)) {
         return hf_error_set(error, HF_ERR_USAGE,
                             "\"%.64s\" is not a time; try \"yesterday 02:13\", "
                             "\"90m ago\" or 2026-06-01T02:13:00Z",
                             text);
-    } else if (place(&written, now_ms / 1000, moment, error)) {
+    } else if (resolve(&written, now_ms / 1000, range, error)) {
         return hf_error_wrap(error, "\"%.64s\"", text);
     }
+    return HF_ERR_OK;
+}
+
+enum hf_err hf_time_parse_future(const char *text, int64_t now_ms, int64_t *ms,
+                                 struct hf_error *error)
+{
+    struct written written = {.days_ago = -1, .is_next = true};
+    struct hf_time_range range = {0};
+    struct hf_span span;
+
+    tzset();
+    /* A bare 18 would be seconds, and is more likely meant as 18:00. */
+    if (text[strspn(text, "0123456789.")] &&
+        !hf_duration_parse(text, &span, NULL))
+        range.first_ms = now_ms + span.ns / 1000000;
+    else if (!read_written(text, &written) || !written.unit_ms)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "\"%.64s\" is not a time; write 2h, 18:30, or a "
+                            "date and time such as 2030-01-31T18:30",
+                            text);
+    else if (resolve(&written, now_ms / 1000, &range, error))
+        return hf_error_wrap(error, "\"%.64s\"", text);
+    *ms = range.first_ms;
     return HF_ERR_OK;
 }
 

@@ -21,8 +21,13 @@ struct hf_time_range {
  * the clocks were changed.
  */
 enum hf_err hf_time_range_parse(const char *text, int64_t now_ms,
-                                struct hf_time_range *moment,
+                                struct hf_time_range *range,
                                 struct hf_error *error);
+
+/* Read a duration from now, or a time as above; without a day it is the next
+ * such time. Error: USAGE. */
+enum hf_err hf_time_parse_future(const char *text, int64_t now_ms, int64_t *ms,
+                                 struct hf_error *error);
 
 struct hf_local_time_text {
     char text[48];

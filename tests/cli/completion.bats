@@ -7,7 +7,7 @@ load terminal
 setup() {
     lockctl_setup
     mkdir "$D/home"
-    made=$HF_SRC/completions
+    made=$HF_BUILD/completions
     printf 'ttl: {default: 30s}\n' >"$D/classes/nightly.yaml"
     holds a t/n/job:a@1
     holds b named
@@ -35,6 +35,10 @@ lines_complete() {
     completes 'lockrun --class=nig' 'lockrun --class=nightly'
     completes 'lockrun --class nig' 'lockrun --class nightly'
     completes 'lockrun --key=nam' 'lockrun --key=named'
+    completes 'lockrun --output-on-f' 'lockrun --output-on-failure'
+    completes 'lockrun -sw 5 basenam' 'lockrun -sw 5 basename'
+    completes 'lockrun --key=a cat /proc/uptim' 'lockrun --key=a cat /proc/uptime'
+    completes 'lockctl class ls --classes=/proc/uptim' 'lockctl class ls --classes=/proc/uptime'
 }
 
 @test "bash" {
@@ -65,7 +69,8 @@ END
         source $made/lockctl.fish
         source $made/lockrun.fish
         for line in 'lockctl show ' 'lockctl show t/n/job:' 'lockctl class show nig' \\
-            'lockctl top --sort=wai' 'lockrun --class=nig' 'lockrun --key nam'
+            'lockctl top --sort=wai' 'lockrun --class=nig' 'lockrun --key nam' \\
+            'lockrun -n lockctl que' 'lockctl class ls --classes=/proc/uptim' 'lockrun basenam'
             complete -C \$line | string replace -r '\t.*' ''
             echo =
         end"
@@ -82,6 +87,12 @@ nightly
 --class=nightly
 =
 named
+=
+queue
+=
+--classes=/proc/uptime
+=
+basename
 =' ]
 }
 

@@ -227,9 +227,8 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
     [ -z "$(lockrun --help 2>&1 >/dev/null)" ]
     run lockrun -V
     [[ $output == 'lockrun '*[0-9]* ]]
-    for form in mdoc bash zsh fish; do
-        [ -n "$(lockrun --dump "$form")" ]
-    done
+    [ -n "$(lockrun --dump mdoc)" ]
+    [ -n "$(lockrun --complete --)" ]
     [ -z "$(lockrun --key t/n/k --verbose -- true 2>/dev/null)" ]
 }
 

@@ -1,18 +1,21 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# Completions generated from the option tables. The tests call the bash completion. The
-# files for zsh and fish are compared with those in tests/unit/completion, which were
-# tested by hand in these shells; test them again if they change.
+# The completion for bash, with the tools of opts_tools.c. tests/cli/completion.bats runs
+# all three shells.
 
-print() { "$HF_BUILD/tests/unit/opts_print" "$@"; }
+tool() { "$HF_BUILD/tests/unit/opts_print" "$name" "$@"; }
 
 # offers ARGUMENT...: what bash offers for the last argument. The arguments are split as
 # bash does it, so "=" is a separate one.
 offers() {
-    source <(print "$1" bash)
+    local name=$1 line=$* last=${!#}
+    line=${line// = /=}
+    local COMP_LINE=${COMP_LINE-${line/% =/=}}
+    local COMP_POINT=${#COMP_LINE}
+    source <(sed "s/@TOOL@/$name/g" "$HF_SRC/completions/bash.in")
     compopt() { :; }
     COMP_WORDS=("$@") COMP_CWORD=$(($# - 1)) COMPREPLY=()
-    "_$1" "$1" "${typed-${!#}}" || :
+    "_$name" tool "${typed-${last#=}}" || :
     echo "${COMPREPLY[*]}"
 }
 
@@ -73,8 +76,8 @@ offers() {
 
 @test "each command has its own options and those of the tool" {
     [ "$(offers ctl --)" = "--store --help --version" ]
-    [ "$(offers ctl ls --)" = "--store --help --version --json --all --limit" ]
-    [ "$(offers ctl show KEY --)" = "--store --help --version --class --json" ]
+    [ "$(offers ctl ls --)" = "--json --all --limit --store --help --version" ]
+    [ "$(offers ctl show KEY --)" = "--class --json --store --help --version" ]
     [ "$(offers ctl class ls --j)" = "" ]
 }
 
@@ -84,39 +87,22 @@ offers() {
         [ "$1 $2" = "offer classes" ] && echo "$3-class"
         echo noise >&2
     }
-    COMP_LINE='ctl show ke' COMP_POINT=11
+    COMP_LINE='ctl show ke'
     [ "$(offers ctl show ke)" = ke-asked ]
-    COMP_LINE='ctl show --class=ba' COMP_POINT=19
+    COMP_LINE='ctl show --class=ba'
     [ "$(offers ctl show --class = ba)" = ba-class ]
-    COMP_LINE='ctl show --class ba' COMP_POINT=19
+    COMP_LINE='ctl show --class ba'
     [ "$(offers ctl show --class ba)" = ba-class ]
 }
 
 @test "for a key with a colon, which bash splits, only the rest is offered" {
     ctl() { echo "$3-asked"; }
-    COMP_LINE='ctl show t/n/a:b@c' COMP_POINT=18
+    COMP_LINE='ctl show t/n/a:b@c'
     [ "$(typed=@c offers ctl show t/n/a : b @c)" = @c-asked ]
-    COMP_LINE='ctl show t/n/a:' COMP_POINT=15
+    COMP_LINE='ctl show t/n/a:'
     [ "$(typed= offers ctl show t/n/a :)" = -asked ]
 }
 
 @test "a hidden command is not offered" {
     [ "$(offers ctl o)" = "" ]
-    [[ $(print ctl zsh) != *"offer:"* ]]
-    [[ $(print ctl fish) != *"-a offer"* ]]
-}
-
-@test "bash accepts the files" {
-    bash -n <(print run bash)
-    bash -n <(print ctl bash)
-}
-
-@test "the files for zsh are those that were tested in it" {
-    diff -u "$HF_SRC/tests/unit/completion/run.zsh" <(print run zsh)
-    diff -u "$HF_SRC/tests/unit/completion/ctl.zsh" <(print ctl zsh)
-}
-
-@test "the files for fish are those that were tested in it" {
-    diff -u "$HF_SRC/tests/unit/completion/run.fish" <(print run fish)
-    diff -u "$HF_SRC/tests/unit/completion/ctl.fish" <(print ctl fish)
 }

@@ -62,7 +62,7 @@ suite_unit = $(unit_programs)
 suite_unit += tests/unit/completion.bats
 check_PROGRAMS += tests/unit/opts_print
 needs_unit = tests/unit/opts_print
-EXTRA_DIST += tests/unit/completion.bats tests/unit/completion
+EXTRA_DIST += tests/unit/completion.bats
 
 check_LIBRARIES += tests/lib/libhf_test.a
 tests_lib_libhf_test_a_SOURCES = \

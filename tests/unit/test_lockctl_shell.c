@@ -96,7 +96,7 @@ static void offers(const char *line, const char *text, const char *wanted,
                    enum hf_opt_offer due, const char *rest)
 {
     struct shell_words words;
-    struct shell_offer offer;
+    struct hf_completion offer;
     struct hf_error error;
     char got[512] = "";
     char *at;
@@ -120,12 +120,9 @@ static void commands_come_first(void **state)
 {
     (void)state;
     offers("", "",
-           "help exit quit ls show held queue jobs history risk report watch "
-           "top shell "
-           "acquire release "
-           "force-release approve requests freeze thaw freezes quota config "
-           "login logout class epoch "
-           "cluster ",
+           "help exit quit ls show held queue watch top jobs history risk "
+           "report acquire release force-release approve requests freeze thaw "
+           "freezes quota class config login logout shell epoch cluster ",
            HF_OFFER_NOTHING, "");
     offers("", "sh", "show shell ", HF_OFFER_NOTHING, "sh");
     offers("", "comp", "", HF_OFFER_NOTHING, NULL);

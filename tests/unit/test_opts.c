@@ -503,12 +503,10 @@ static void help_and_version_end_the_reading(void **state)
     parse(&line, &ctl_tool, WORDS("class", "-h"));
     assert_int_equal(line.err, HF_ERR_OK);
     assert_null(line.opts.command);
-    parse(&line, &run_tool, WORDS("--dump", "zsh"));
+    parse(&line, &run_tool, WORDS("--dump", "mdoc"));
     assert_int_equal(line.opts.action, HF_OPTS_DUMP);
-    assert_int_equal(line.opts.form, HF_OPTS_ZSH);
-    run_refuses(WORDS("--dump=zhs"),
-                "--dump: \"zhs\" is not mdoc, bash, zsh or fish: did you mean "
-                "zsh?");
+    run_refuses(WORDS("--dump=mdco"),
+                "--dump: \"mdco\" is not mdoc: did you mean mdoc?");
     run_refuses(WORDS("--frobnicate", "--help"),
                 "--frobnicate: no such option");
 }

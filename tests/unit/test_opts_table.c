@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Output that is generated from a tool's option table (help, lists for the
- * manual, completions), and the check of the table itself. */
+ * manual), and the check of the table itself. */
 #include "cli/opts.h"
 
 #include <string.h>
@@ -160,9 +160,9 @@ static void an_answer_is_what_was_asked_for(void **state)
     assert_int_equal(hf_opts_answer(&ctl_tool, &opts, &buf), HF_ERR_OK);
     assert_memory_equal(buf.data, "Usage: ctl ls ", 14);
     hf_buf_reset(&buf);
-    opts = (struct hf_opts){.action = HF_OPTS_DUMP, .form = HF_OPTS_ZSH};
+    opts = (struct hf_opts){.action = HF_OPTS_DUMP};
     assert_int_equal(hf_opts_answer(&run_tool, &opts, &buf), HF_ERR_OK);
-    assert_memory_equal(buf.data, "#compdef run\n", 13);
+    assert_non_null(strstr(buf.data, ".Sh OPTIONS"));
     hf_buf_clear(&buf);
 }
 
@@ -175,7 +175,7 @@ static void the_manual_gets_options_under_their_headings(void **state)
 
     (void)state;
     hf_buf_init(&buf, 10000);
-    assert_int_equal(hf_opts_dump(&run_tool, HF_OPTS_MDOC, &buf), HF_ERR_OK);
+    assert_int_equal(hf_opts_dump(&run_tool, &buf), HF_ERR_OK);
     assert_non_null(strstr(
         buf.data,
         ".Sh OPTIONS\n"
@@ -209,7 +209,7 @@ static void the_manual_gets_commands_with_their_options(void **state)
 
     (void)state;
     hf_buf_init(&buf, 10000);
-    assert_int_equal(hf_opts_dump(&ctl_tool, HF_OPTS_MDOC, &buf), HF_ERR_OK);
+    assert_int_equal(hf_opts_dump(&ctl_tool, &buf), HF_ERR_OK);
     assert_non_null(strstr(buf.data, ".Sh COMMANDS\n"
                                      ".Bl -tag -width Ds\n"
                                      ".It Cm ls Ar [PREFIX]\n"
@@ -239,39 +239,11 @@ static void mdoc_macros_in_texts_are_escaped(void **state)
     (void)state;
     tool.options = rows;
     hf_buf_init(&buf, 10000);
-    assert_int_equal(hf_opts_dump(&tool, HF_OPTS_MDOC, &buf), HF_ERR_OK);
+    assert_int_equal(hf_opts_dump(&tool, &buf), HF_ERR_OK);
     assert_non_null(strstr(buf.data,
                            ".It Fl -odd\n"
                            "\\&.x and C:\\ey, a-b, \\-\\-long. 'Quoted' is "
                            "\\-q (\\-z).\n"));
-    hf_buf_clear(&buf);
-}
-
-/* ---- completions
- * ---------------------------------------------------------------- */
-
-static void each_shell_gets_every_option_and_command(void **state)
-{
-    const char *const run_words[] = {"nonblocking", "timeout", "leftover",
-                                     "wait kill leave", "version"};
-    const char *const ctl_words[] = {"store", "json", "limit", "lint", "show"};
-    struct hf_buf buf;
-
-    (void)state;
-    hf_buf_init(&buf, 100000);
-    for (int form = HF_OPTS_BASH; form <= HF_OPTS_FISH; form++) {
-        hf_buf_reset(&buf);
-        assert_int_equal(hf_opts_dump(&run_tool, (enum hf_opts_form)form, &buf),
-                         HF_ERR_OK);
-        for (size_t i = 0; i < 5; i++)
-            assert_non_null(strstr(buf.data, run_words[i]));
-        assert_null(strstr(buf.data, "lockfile"));
-        hf_buf_reset(&buf);
-        assert_int_equal(hf_opts_dump(&ctl_tool, (enum hf_opts_form)form, &buf),
-                         HF_ERR_OK);
-        for (size_t i = 0; i < 5; i++)
-            assert_non_null(strstr(buf.data, ctl_words[i]));
-    }
     hf_buf_clear(&buf);
 }
 
@@ -280,12 +252,9 @@ static void every_text_says_when_the_buffer_is_full(void **state)
     struct hf_buf buf;
 
     (void)state;
-    for (int form = HF_OPTS_MDOC; form <= HF_OPTS_FISH; form++) {
-        hf_buf_init(&buf, 500);
-        assert_int_equal(hf_opts_dump(&ctl_tool, (enum hf_opts_form)form, &buf),
-                         HF_ERR_USAGE);
-        hf_buf_clear(&buf);
-    }
+    hf_buf_init(&buf, 500);
+    assert_int_equal(hf_opts_dump(&ctl_tool, &buf), HF_ERR_USAGE);
+    hf_buf_clear(&buf);
     hf_buf_init(&buf, 500);
     assert_int_equal(hf_opts_help(&run_tool, NULL, &buf), HF_ERR_USAGE);
     hf_buf_clear(&buf);
@@ -494,7 +463,6 @@ int main(void)
         cmocka_unit_test(the_manual_gets_options_under_their_headings),
         cmocka_unit_test(the_manual_gets_commands_with_their_options),
         cmocka_unit_test(mdoc_macros_in_texts_are_escaped),
-        cmocka_unit_test(each_shell_gets_every_option_and_command),
         cmocka_unit_test(every_text_says_when_the_buffer_is_full),
         cmocka_unit_test(the_tables_of_these_tests_are_right),
         cmocka_unit_test(faults_of_a_row_are_found),

@@ -4,11 +4,11 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "base/duration.h"
 #include "cli/table.h"
+#include "cli/time_range.h"
 #include "cli/user.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/operand.h"
@@ -16,68 +16,14 @@
 
 /* ---- input --------------------------------------------------------------- */
 
-static bool fits(const char *text, const char *format, struct tm *tm)
-{
-    const char *rest = strptime(text, format, tm);
-
-    return rest && !*rest;
-}
-
-static time_t local_seconds(struct tm tm)
-{
-    tm.tm_isdst = -1;
-    return mktime(&tm);
-}
-
-/* A time of day, or a date with one. -1: it is neither. */
-static time_t parse_moment(const char *text, time_t now)
-{
-    static const char *const formats[] = {"%F %R",   "%F %T",   "%FT%R",
-                                          "%FT%T",   "%F %R%z", "%F %T%z",
-                                          "%FT%R%z", "%FT%T%z"};
-    struct tm tm;
-
-    if (localtime_r(&now, &tm) && fits(text, "%R", &tm)) {
-        tm.tm_sec = 0;
-        tm.tm_mday += local_seconds(tm) <= now;
-        return local_seconds(tm);
-    }
-    for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++) {
-        struct tm normal;
-        time_t utc;
-
-        memset(&tm, 0, sizeof(tm));
-        if (!fits(text, formats[i], &tm))
-            continue;
-        normal = tm;
-        utc = timegm(&normal);
-        if (normal.tm_mday != tm.tm_mday)
-            break; /* 30 February */
-        return strchr(formats[i], 'z') ? utc - tm.tm_gmtoff : local_seconds(tm);
-    }
-    return -1;
-}
-
 static enum hf_err read_until(struct lockctl *ctl, int64_t *wall_ms,
                               struct hf_error *error)
 {
     const char *text = ctl->options.until;
     int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
-    time_t moment = parse_moment(text, (time_t)(now_ms / 1000));
-    struct hf_span span;
 
-    /* A bare 18 would be seconds, and is more likely meant as 18:00. */
-    if (moment >= 0)
-        *wall_ms = (int64_t)moment * 1000;
-    else if (text[strspn(text, "0123456789.")] &&
-             !hf_duration_parse(text, &span, error))
-        *wall_ms = now_ms + span.ns / 1000000;
-    else
-        return hf_error_set(
-            error, HF_ERR_USAGE,
-            "--until: \"%.64s\" is not a time; write 2h, 18:30, or a date and "
-            "time such as 2030-01-31T18:30",
-            text);
+    if (hf_time_parse_future(text, now_ms, wall_ms, error))
+        return hf_error_wrap(error, "--until");
     return HF_ERR_OK;
 }
 

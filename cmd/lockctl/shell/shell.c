@@ -52,7 +52,7 @@ static bool offer(void *with, const char *line, size_t size, const char *text,
     struct shell *shell = with;
     struct lockctl ask = {.sys = shell->ctl->sys,
                           .options = shell->ctl->options};
-    struct shell_offer found;
+    struct hf_completion found;
     struct shell_words words;
     struct hf_error error;
     struct hf_buf due;
