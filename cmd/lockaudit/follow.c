@@ -47,7 +47,7 @@ enum hf_err follow_bookmark(struct follow *follow, bool remove,
                                      resume_after(&follow->place.last),
                                  .in.bookmark.remove = remove};
 
-    if (ends->transport->is_file)
+    if (!hf_supports(ends->transport, HF_FEATURE_BOOKMARKS))
         return HF_ERR_OK;
     memcpy(request.cluster, follow->cluster, sizeof(request.cluster));
     snprintf(request.key, sizeof(request.key), "%s", ends->name);
@@ -85,7 +85,7 @@ static enum hf_err watch(struct follow *follow, struct hf_request *request,
                          struct hf_error *error)
 {
     struct follow_ends *ends = follow->ends;
-    bool is_file = ends->transport->is_file;
+    bool is_paged = hf_supports(ends->transport, HF_FEATURE_PAGED_WATCH);
 
     memcpy(request->cluster, follow->cluster, sizeof(request->cluster));
     request->in.watch.after = follow->place.after;
@@ -95,14 +95,14 @@ static enum hf_err watch(struct follow *follow, struct hf_request *request,
     hf_call_begin(ends->sys, ends->transport, request);
     if (!hf_call_wait(ends->sys, ends->transport, request,
                       hf_time_add(now_of(follow),
-                                  is_file ? hf_span_ms(0) : SILENCE_MAX))) {
+                                  is_paged ? SILENCE_MAX : hf_span_ms(0)))) {
         hf_call_cancel(ends->sys, ends->transport, request);
         hf_request_clear(request);
         /* The embedded store answers at once if it has changes. An arbiter is
          * silent if the last revisions were made by other users of its etcd;
          * the bookmark makes one that it sees. */
         request->out.watch.revision =
-            is_file ? request->in.watch.until : request->in.watch.after;
+            is_paged ? request->in.watch.after : request->in.watch.until;
         return follow_bookmark(follow, false, error);
     }
     if (request->answer == HF_ANSWER_FAILED) {
@@ -231,7 +231,7 @@ static void add_change(struct follow *follow, const struct hf_epoch_info *store,
     struct hf_audit_row row;
 
     hf_audit_row_of(event, wall_ms_of(follow), &row);
-    if (!follow->ends->transport->is_file)
+    if (hf_supports(follow->ends->transport, HF_FEATURE_PAGED_WATCH))
         hf_audit_row_narrow(event, &place->min_hold_ms, &row);
     if (event->revision == store->revision)
         row.time_ms = store->at_wall_ms;
@@ -267,7 +267,7 @@ static void add_answer(struct follow *follow, const struct hf_epoch_info *store,
     add_epoch(follow, store);
     if (place->after >= place->target &&
         place->after >= place->last.revision + CHECKPOINT_REVISIONS &&
-        !follow->ends->transport->is_file &&
+        hf_supports(follow->ends->transport, HF_FEATURE_BOOKMARKS) &&
         hf_time_reached(place->checkpoint_at, now_of(follow)))
         add_fact(follow, "checkpoint", "", place->after, place->target_ms);
 }

@@ -220,7 +220,7 @@ static enum hf_err give_events(struct reading *reading,
         else if (timed < watch->out.watch.event_count)
             seen_ms = watch->out.watch.events[timed].info.who.since_wall_ms;
         row = row_of(reading, event, seen_ms);
-        if (!reading->transport->is_file)
+        if (hf_supports(reading->transport, HF_FEATURE_PAGED_WATCH))
             hf_audit_row_narrow(event, &reading->min_hold_ms, &row);
         if (give_gaps(reading, event->revision, row.time_ms, error) ||
             give(reading->source, &row, error))
@@ -238,7 +238,8 @@ static enum hf_err read_changes(struct reading *reading, bool *is_complete,
                                .in.watch.until =
                                    reading->epoch.out.epoch.store_revision};
     /* The embedded store answers at once as long as it has changes. */
-    struct hf_span quiet = hf_span_ms(transport->is_file ? 0 : QUIET_MS);
+    struct hf_span quiet = hf_span_ms(
+        hf_supports(transport, HF_FEATURE_PAGED_WATCH) ? QUIET_MS : 0);
     struct hf_sys *sys = reading->sys;
     enum hf_err err = HF_ERR_OK;
 
@@ -266,8 +267,8 @@ static enum hf_err read_changes(struct reading *reading, bool *is_complete,
         hf_call_next_page(&watch);
         hf_request_clear(&watch);
     }
-    *is_complete =
-        transport->is_file || watch.in.watch.after >= watch.in.watch.until;
+    *is_complete = !hf_supports(transport, HF_FEATURE_PAGED_WATCH) ||
+                   watch.in.watch.after >= watch.in.watch.until;
     if (!err && !*is_complete)
         fprintf(stderr,
                 "lockaudit: the arbiter has not reported revisions %" PRIu64
@@ -339,7 +340,8 @@ static bool is_hidden(struct reading *reading, struct hf_error *error)
     struct hf_request show = {.kind = HF_REQUEST_SHOW, .in.list.limit = 1};
     enum hf_err err;
 
-    if (reading->transport->is_file || !reading->source->is_whole)
+    if (!hf_supports(reading->transport, HF_FEATURE_PERSONS) ||
+        !reading->source->is_whole)
         return false;
     memcpy(show.key, reading->source->key, HF_KEY_SIZE);
     err = hf_ask(reading->sys, reading->transport, &show, error);

@@ -247,7 +247,7 @@ enum hf_err lockaudit_tail(struct lockaudit *audit, struct hf_error *error)
     ends->rows = calloc(HF_SINK_APPEND_MAX, sizeof(*ends->rows));
     if (!ends->rows)
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    else if (ends->transport->is_file &&
+    else if (!hf_supports(ends->transport, HF_FEATURE_BOOKMARKS) &&
              (audit->cluster || audit->tail.forgets))
         err = hf_error_set(
             error, HF_ERR_USAGE,

@@ -39,12 +39,13 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
     if (err)
         return err;
     tell_notices(ctl);
-    if (ctl->options.cluster && ctl->transport->is_file)
+    if (ctl->options.cluster &&
+        !hf_supports(ctl->transport, HF_FEATURE_CLUSTERS))
         return hf_error_set(error, HF_ERR_USAGE,
                             "--cluster needs an arbiter, but the store is %s",
                             ctl->transport->place);
     /* A misspelled path would otherwise look like a store without locks. */
-    if (read_only && !ctl->is_quiet && ctl->transport->is_file &&
+    if (read_only && !ctl->is_quiet && ctl->transport->path &&
         access(ctl->transport->place, F_OK) && errno == ENOENT)
         lockctl_note("no store at %s: nothing has been locked there",
                      ctl->transport->place);
@@ -87,7 +88,7 @@ enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
 
     lockctl_address(ctl, request);
     err = hf_ask(&ctl->sys, ctl->transport, request, error);
-    if (!err && !ctl->transport->is_file &&
+    if (!err && hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS) &&
         (request->kind == HF_REQUEST_LIST || request->kind == HF_REQUEST_SHOW ||
          request->kind == HF_REQUEST_RELEASE))
         look_at_processes(request);

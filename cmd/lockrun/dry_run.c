@@ -236,7 +236,8 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
         err = limits_judge(options, &describe.out.rules, error);
     if (!err)
         err = limits_judge_cron(options, &describe.out.rules,
-                                transport->is_file, error);
+                                !hf_supports(transport, HF_FEATURE_MANY_HOSTS),
+                                error);
     if (!err)
         err = naming_key(options, program, &describe.out.rules, key, error);
     if (!err) {
@@ -290,7 +291,7 @@ static enum hf_err look_ahead(const struct lockrun_options *options,
 
     if (options->json_fd.is_given && !events_fit((int)options->json_fd.number))
         return events_refuse(options->json_fd.number, error);
-    if (!transport->is_file || !slash || slash == place ||
+    if (!transport->path || !slash || slash == place ||
         !hf_store_name(options->store).from)
         return HF_ERR_OK;
     snprintf(folder, sizeof(folder), "%.*s", (int)(slash - place), place);

@@ -4,7 +4,7 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "client/local_refusals.h"
+#include "client/refusals.h"
 #include "cmd/lockrun/busy.h"
 #include "cmd/lockrun/hooks.h"
 #include "cmd/lockrun/limits.h"
@@ -39,7 +39,8 @@ static int choose_key(struct run *run)
     struct hf_error error;
 
     if (limits_judge(run->options, &run->rules, &error) ||
-        limits_judge_cron(run->options, &run->rules, run->transport->is_file,
+        limits_judge_cron(run->options, &run->rules,
+                          !hf_supports(run->transport, HF_FEATURE_MANY_HOSTS),
                           &error) ||
         naming_key(run->options, &run->program, &run->rules, run->key, &error))
         return run_fail(run, &error);
@@ -159,8 +160,8 @@ static int tell_busy(struct run *run)
 
     if (nested_find(run, &outer))
         return nested_end(run, &outer);
-    if (run->transport->is_file && !has_waited(run))
-        hf_local_refusals_add(run->transport, run->key);
+    if (!has_waited(run))
+        hf_count_refusal(run->transport, run->key);
     hf_buf_init(&text, HF_KEY_SIZE + BUSY_BYTES_MAX);
     run->cause = hf_err_name(HF_ERR_BUSY);
     if (run->slots.why_busy)

@@ -96,14 +96,14 @@ static enum hf_err judge_slots(const struct lockrun_options *options,
 }
 
 enum hf_err limits_judge_cron(const struct lockrun_options *options,
-                              const struct hf_class *rules, bool is_file,
+                              const struct hf_class *rules, bool is_one_host,
                               struct hf_error *error)
 {
     struct hf_span kept = limits_hold_min(options, rules);
 
     if (!options->is_cluster_cron)
         return HF_ERR_OK;
-    if (is_file)
+    if (is_one_host)
         return hf_error_set(
             error, HF_ERR_CONFIG,
             "--cluster-cron needs an arbiter, but the store is a file, which "

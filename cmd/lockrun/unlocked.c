@@ -9,7 +9,7 @@ void unlocked_learn(struct run *run)
     const char *place = run->transport->place;
     struct hf_error error;
 
-    if (run->transport->is_file)
+    if (!hf_supports(run->transport, HF_FEATURE_FAIL_OPEN))
         return;
     if (!run->rules.fails_open)
         hf_rules_forget(run->sys, place, run->rules.name);
@@ -25,7 +25,7 @@ bool unlocked_may_start(struct run *run)
     const char *class_name = run->options->class_name;
     const char *place = run->transport->place;
 
-    if (run->transport->is_file)
+    if (!hf_supports(run->transport, HF_FEATURE_FAIL_OPEN))
         return false;
     /* The class is gone, or no longer for us. And a freeze should outlast the
      * arbiter. */
@@ -43,7 +43,8 @@ bool unlocked_may_start(struct run *run)
 
 bool unlocked_may_go_on(const struct run *run)
 {
-    return run->rules.fails_open && !run->transport->is_file &&
+    return run->rules.fails_open &&
+           hf_supports(run->transport, HF_FEATURE_FAIL_OPEN) &&
            !run->options->restarts && !run->is_stopping &&
            hf_session_in_doubt(run->session) &&
            hf_session_error(run->session)->code == HF_ERR_UNAVAILABLE;

@@ -2,7 +2,7 @@
 /*
  * Counts the tries that were refused without a wait, for each key and hour.
  * They must cost no commit, so this is not in the store: a shared service has
- * it in memory, and the embedded store in a file (client/local_refusals.h).
+ * it in memory, and the embedded store in a file (client/refusals.h).
  * No decision depends on it.
  *
  * A key belongs to one of a fixed number of sets. A full set forgets the key

@@ -73,7 +73,7 @@ enum hf_err hf_ask(struct hf_sys *sys, struct hf_transport *transport,
 
 uint32_t hf_call_page_size(const struct hf_transport *transport)
 {
-    return transport->is_file ? 0 : 1000;
+    return hf_supports(transport, HF_FEATURE_PAGED_WATCH) ? 1000 : 0;
 }
 
 void hf_call_next_page(struct hf_request *watch)

@@ -20,7 +20,7 @@ enum hf_err hf_command_key(struct hf_sys *sys, struct hf_transport *transport,
         .command_path = path, .host = here.nodename, .user = user};
     enum hf_err err = HF_ERR_OK;
 
-    if (transport && !transport->is_file)
+    if (transport && hf_supports(transport, HF_FEATURE_CLASSES))
         err = hf_ask(sys, transport, &batch, error);
     (void)uname(&here);
     snprintf(user, sizeof(user), "%u", (unsigned int)geteuid());

@@ -24,8 +24,8 @@ src_client_libhf_client_a_SOURCES = \
 	src/client/lease_file.h \
 	src/client/local.c \
 	src/client/local.h \
-	src/client/local_refusals.c \
-	src/client/local_refusals.h \
+	src/client/refusals.c \
+	src/client/refusals.h \
 	src/client/local_transport.c \
 	src/client/local_transport.h \
 	src/client/open.c \

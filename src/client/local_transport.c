@@ -185,7 +185,8 @@ struct hf_transport *hf_local_over(struct hf_sys *sys, struct hf_store *store,
         local->service = hf_service_new(store, &local->classes.known, &options);
     }
     local->transport.place = local->place;
-    local->transport.is_file = local->place != NULL;
+    local->transport.path = local->place;
+    local->transport.missing_features = place ? ~0U : 0;
     if (local->service)
         return &local->transport;
     local_free(local);

@@ -108,10 +108,10 @@ enum hf_err hf_open(struct hf_sys *sys, const struct hf_open_options *options,
 
 const char *hf_open_notice(struct hf_transport *transport)
 {
-    return transport->is_file ? hf_local_notice(transport) : NULL;
+    return transport->path ? hf_local_notice(transport) : NULL;
 }
 
 const char *hf_open_trace(struct hf_transport *transport)
 {
-    return transport->is_file ? hf_local_trace(transport) : NULL;
+    return transport->path ? hf_local_trace(transport) : NULL;
 }

@@ -32,14 +32,36 @@ struct hf_transport_ops {
     void (*end)(struct hf_transport *transport);
 };
 
+/* What not every lock service has. Tools test for these, and never for the kind
+ * of service. */
+enum hf_feature {
+    HF_FEATURE_MANY_HOSTS = 1
+                            << 0, /* so it cannot see the holders' processes */
+    HF_FEATURE_CLUSTERS = 1 << 1, /* requests may name a cluster */
+    HF_FEATURE_CLASSES = 1 << 2,  /* its own class files, not the caller's */
+    HF_FEATURE_PERSONS = 1 << 3, /* hides keys, and forces locks, by identity */
+    HF_FEATURE_FAIL_OPEN = 1
+                           << 4, /* a class may let jobs run during an outage */
+    HF_FEATURE_BOOKMARKS = 1 << 5, /* compaction waits for an audit trail */
+    /* WATCH answers in pages, which take time and may lack the time of a
+     * change. Otherwise silence means that there are no more changes. */
+    HF_FEATURE_PAGED_WATCH = 1 << 6
+};
+
 /* First member of every transport. */
 struct hf_transport {
     const struct hf_transport_ops *ops;
     /* Where the locks are kept, for people; valid until `close`. */
     const char *place;
-    /* `place` is the path of a database on this machine, which may not exist
-     * yet. */
-    bool is_file;
+    /* Its database on this machine, which may not exist yet; or NULL. */
+    const char *path;
+    unsigned int missing_features; /* bits of enum hf_feature */
 };
+
+static inline bool hf_supports(const struct hf_transport *transport,
+                               enum hf_feature feature)
+{
+    return !(transport->missing_features & feature);
+}
 
 #endif

@@ -40,7 +40,7 @@ static void opens(const char *store, const char *folder)
     assert_int_equal(hf_open(&sys, &options, &transport, &error), HF_ERR_OK);
     snprintf(place, sizeof(place), "%s/db", folder);
     assert_string_equal(transport->place, place);
-    assert_true(transport->is_file);
+    assert_non_null(transport->path);
     assert_null(hf_open_notice(transport));
     assert_int_equal(hf_ask(&sys, transport, &epoch, &error), HF_ERR_OK);
     assert_true(epoch.out.epoch.exists);

@@ -330,7 +330,7 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
             "%s is not an empty cluster: nothing was changed; "
             "%s",
             ctl->transport->place,
-            ctl->transport->is_file
+            !hf_supports(ctl->transport, HF_FEATURE_CLUSTERS)
                 ? "give the arbiter's socket with --store=unix:PATH"
                 : "see lockctl epoch show");
     if (!advancing->show.out.epoch.exists && !advancing->show.out.epoch.sealed)

@@ -10,7 +10,7 @@
 /* Say where we looked: the lock may be in another user's store. */
 static void say_empty(const struct lockctl *ctl, const char *prefix)
 {
-    const char *others = ctl->transport->is_file
+    const char *others = ctl->transport->path
                              ? "other users have stores of their own"
                              : "that is an arbiter";
 

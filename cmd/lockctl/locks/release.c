@@ -308,7 +308,7 @@ static int look_and_release(struct releasing *releasing)
     if (releasing->hold->lease_known &&
         releasing->hold->proof == HF_PROOF_LIVES)
         return tell(releasing, ALIVE);
-    if (!ctl->transport->is_file) {
+    if (hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS)) {
         (void)hf_error_set(
             &error, HF_ERR_DENIED,
             "the arbiter cannot tell whether the job is running: nothing was "

@@ -239,7 +239,7 @@ static enum hf_err read_changes(struct lockctl *ctl, struct history *history,
     /* The embedded store answers immediately as long as it has changes. */
     struct hf_span quiet = {0};
 
-    if (!ctl->transport->is_file) {
+    if (hf_supports(ctl->transport, HF_FEATURE_PAGED_WATCH)) {
         /* Of several clusters, the one that has these keys. */
         memcpy(epoch.key, history->key, strlen(history->key) + 1);
         epoch.whole = history->is_whole;
@@ -406,7 +406,7 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
     for (size_t i = 0; i < list.out.records.info_count; i++)
         add_current(history, &list.out.records.infos[i]);
     hf_request_clear(&list);
-    if (!err && !ctl->transport->is_file)
+    if (!err && hf_supports(ctl->transport, HF_FEATURE_PERSONS))
         err = read_forces(ctl, history, error);
     if (!err)
         err = read_last_runs(ctl, history, error);

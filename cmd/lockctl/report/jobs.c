@@ -141,7 +141,9 @@ static void print_text(struct lockctl *ctl, const struct job *jobs,
         add_count(&table, jobs[i].gave_up);
         table_add(&table, jobs[i].is_running ? "running" : "");
         table_add(&table, time_print(since_ms).text);
-        table_add(&table, ctl->transport->is_file ? "" : last->info.who.host);
+        table_add(&table, hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS)
+                              ? last->info.who.host
+                              : "");
         table_add(&table, hf_user_name(last->info.who.uid).text);
     }
     if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))

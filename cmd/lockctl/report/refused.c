@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/call.h"
-#include "client/local_refusals.h"
+#include "client/refusals.h"
 #include "cmd/lockctl/locks/other_users.h"
 
 enum { DAY_MS = 86400000 };
@@ -27,9 +27,7 @@ static enum hf_err read_store(struct lockctl *ctl, struct history *to,
 
     memcpy(list.key, to->key, strlen(to->key) + 1);
     lockctl_address(ctl, &list);
-    err = ctl->transport->is_file
-              ? hf_local_refusals_list(ctl->transport, &list, error)
-              : hf_ask(&ctl->sys, ctl->transport, &list, error);
+    err = hf_list_refusals(&ctl->sys, ctl->transport, &list, error);
     for (size_t i = 0; i < list.out.records.info_count; i++) {
         const struct history_run run = {.info = list.out.records.infos[i]};
 

@@ -77,9 +77,10 @@ int64_t report_days_left(const struct report *report,
 enum hf_err report_read_risks(struct lockctl *ctl, struct report *report,
                               struct hf_error *error)
 {
-    enum hf_err err = ctl->transport && !ctl->transport->is_file
-                          ? ask_arbiter(ctl, report, error)
-                          : read_folder(ctl, report, error);
+    enum hf_err err =
+        ctl->transport && hf_supports(ctl->transport, HF_FEATURE_CLASSES)
+            ? ask_arbiter(ctl, report, error)
+            : read_folder(ctl, report, error);
 
     if (err || !report->risks)
         return err;

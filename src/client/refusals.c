@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "client/local_refusals.h"
+#include "client/refusals.h"
 
 #include <string.h>
 #include <sys/resource.h>
 
 #include "api/refusals.h"
+#include "client/call.h"
 #include "client/local_transport.h"
 #include "store/sqlite/sqlite.h"
 
@@ -32,7 +33,7 @@ static int read_set(struct hf_sys *sys, int fd, size_t number,
     return got < 0 ? (int)got : 0;
 }
 
-void hf_local_refusals_add(struct hf_transport *transport, const char *key)
+static void add_to_file(struct hf_transport *transport, const char *key)
 {
     struct hf_sys *sys = ((struct hf_local *)transport)->sys;
     size_t number = hf_refusals_set_of(key);
@@ -56,9 +57,8 @@ void hf_local_refusals_add(struct hf_transport *transport, const char *key)
     (void)sys->close(sys, fd);
 }
 
-enum hf_err hf_local_refusals_list(struct hf_transport *transport,
-                                   struct hf_request *list,
-                                   struct hf_error *error)
+static enum hf_err list_file(struct hf_transport *transport,
+                             struct hf_request *list, struct hf_error *error)
 {
     struct hf_sys *sys = ((struct hf_local *)transport)->sys;
     struct hf_refusals_set set;
@@ -80,4 +80,17 @@ enum hf_err hf_local_refusals_list(struct hf_transport *transport,
     }
     (void)sys->close(sys, fd);
     return err;
+}
+
+void hf_count_refusal(struct hf_transport *transport, const char *key)
+{
+    if (transport->path)
+        add_to_file(transport, key);
+}
+
+enum hf_err hf_list_refusals(struct hf_sys *sys, struct hf_transport *transport,
+                             struct hf_request *list, struct hf_error *error)
+{
+    return transport->path ? list_file(transport, list, error)
+                           : hf_ask(sys, transport, list, error);
 }
