@@ -44,7 +44,7 @@ enum hf_err follow_bookmark(struct follow *follow, bool remove,
     struct follow_ends *ends = follow->ends;
     struct hf_request request = {.kind = HF_REQUEST_BOOKMARK,
                                  .in.bookmark.after =
-                                     resume_after(&follow->place.last),
+                                     resume_after(&follow->cursor.last),
                                  .in.bookmark.remove = remove};
 
     if (!hf_supports(ends->transport, HF_FEATURE_BOOKMARKS))
@@ -53,8 +53,8 @@ enum hf_err follow_bookmark(struct follow *follow, bool remove,
     snprintf(request.key, sizeof(request.key), "%s", ends->name);
     if (hf_ask(ends->sys, ends->transport, &request, error))
         return error->code;
-    follow->place.bookmark = request.in.bookmark.after;
-    follow->place.bookmark_at = hf_time_add(now_of(follow), BOOKMARK_EVERY);
+    follow->cursor.bookmark = request.in.bookmark.after;
+    follow->cursor.bookmark_at = hf_time_add(now_of(follow), BOOKMARK_EVERY);
     return HF_ERR_OK;
 }
 
@@ -88,9 +88,9 @@ static enum hf_err watch(struct follow *follow, struct hf_request *request,
     bool is_paged = hf_supports(ends->transport, HF_FEATURE_PAGED_WATCH);
 
     memcpy(request->cluster, follow->cluster, sizeof(request->cluster));
-    request->in.watch.after = follow->place.after;
-    request->in.watch.skip = follow->place.skip;
-    request->in.watch.until = follow->place.target;
+    request->in.watch.after = follow->cursor.after;
+    request->in.watch.skip = follow->cursor.skip;
+    request->in.watch.until = follow->cursor.target;
     request->in.watch.most = BATCH;
     hf_call_begin(ends->sys, ends->transport, request);
     if (!hf_call_wait(ends->sys, ends->transport, request,
@@ -121,31 +121,31 @@ static enum hf_err watch(struct follow *follow, struct hf_request *request,
 static enum hf_err resume(struct follow *follow, const char *lineage,
                           struct hf_error *error)
 {
-    struct follow_place *place = &follow->place;
+    struct follow_cursor *cursor = &follow->cursor;
     struct hf_sink *sink = follow->ends->sink;
 
-    memset(place, 0, sizeof(*place));
-    if (sink->ops->last(sink, lineage, &place->last, error)) {
+    memset(cursor, 0, sizeof(*cursor));
+    if (sink->ops->last(sink, lineage, &cursor->last, error)) {
         follow->ends->has_sink_failed = true;
         return error->code;
     }
-    memcpy(place->last.lineage, lineage, sizeof(place->last.lineage));
-    place->epoch = place->last.epoch;
-    place->after = resume_after(&place->last);
-    if (place->after < place->last.revision)
-        place->skip = place->last.index + 1;
+    memcpy(cursor->last.lineage, lineage, sizeof(cursor->last.lineage));
+    cursor->epoch = cursor->last.epoch;
+    cursor->after = resume_after(&cursor->last);
+    if (cursor->after < cursor->last.revision)
+        cursor->skip = cursor->last.index + 1;
     return HF_ERR_OK;
 }
 
-static void jump(struct follow_place *place, uint32_t epoch, uint64_t after,
+static void jump(struct follow_cursor *cursor, uint32_t epoch, uint64_t after,
                  const char *cause)
 {
-    place->epoch = epoch;
-    place->after = after;
-    place->skip = 0;
-    place->target = 0;
-    if (!place->gap)
-        place->gap = cause;
+    cursor->epoch = epoch;
+    cursor->after = after;
+    cursor->skip = 0;
+    cursor->target = 0;
+    if (!cursor->gap)
+        cursor->gap = cause;
 }
 
 /* Make the place fit the store, which may have been replaced or restored. */
@@ -153,23 +153,23 @@ static enum hf_err orient(struct follow *follow,
                           const struct hf_epoch_info *store,
                           struct hf_error *error)
 {
-    struct follow_place *place = &follow->place;
+    struct follow_cursor *cursor = &follow->cursor;
 
-    if (strcmp(place->last.lineage, store->store_id) != 0 &&
+    if (strcmp(cursor->last.lineage, store->store_id) != 0 &&
         resume(follow, store->store_id, error))
         return error->code;
-    if (store->restored_epoch > place->epoch)
-        jump(place, store->restored_epoch, store->restored_after, "restored");
+    if (store->restored_epoch > cursor->epoch)
+        jump(cursor, store->restored_epoch, store->restored_after, "restored");
     /* No arbiter has noticed it, but an operator has advanced the epoch. */
-    if (store->epoch > place->epoch && store->revision <= place->after)
-        jump(place, store->epoch, store->revision - 1, "restored");
-    if (store->epoch < place->epoch || store->store_revision < place->after)
+    if (store->epoch > cursor->epoch && store->revision <= cursor->after)
+        jump(cursor, store->epoch, store->revision - 1, "restored");
+    if (store->epoch < cursor->epoch || store->store_revision < cursor->after)
         return hf_error_set(
             error, HF_ERR_UNAVAILABLE,
             "the store has lost data: it is at epoch %" PRIu32
             ", revision %" PRIu64 ", and the trail at revision %" PRIu64
             "; run lockctl epoch advance --above=%" PRIu32,
-            store->epoch, store->store_revision, place->after, place->epoch);
+            store->epoch, store->store_revision, cursor->after, cursor->epoch);
     return HF_ERR_OK;
 }
 
@@ -177,11 +177,11 @@ static enum hf_err orient(struct follow *follow,
 
 static void add_row(struct follow *follow, struct hf_audit_row *row)
 {
-    row->at.epoch = follow->place.epoch;
-    memcpy(row->at.lineage, follow->place.last.lineage,
+    row->at.epoch = follow->cursor.epoch;
+    memcpy(row->at.lineage, follow->cursor.last.lineage,
            sizeof(row->at.lineage));
     memcpy(row->cluster, follow->cluster, sizeof(row->cluster));
-    follow->place.last = row->at;
+    follow->cursor.last = row->at;
     follow->ends->rows[follow->ends->count++] = *row;
 }
 
@@ -202,74 +202,74 @@ static void add_fact(struct follow *follow, const char *change,
 /* If the trail begins or has a gap here, say so. What follows has this time. */
 static void add_start(struct follow *follow, uint32_t epoch, int64_t time_ms)
 {
-    struct follow_place *place = &follow->place;
+    struct follow_cursor *cursor = &follow->cursor;
 
-    if (!place->epoch)
-        place->epoch = epoch ? epoch : 1;
-    if (!place->last.epoch)
-        add_fact(follow, "watching", "", place->after, time_ms);
-    else if (place->gap)
-        add_fact(follow, "missed", place->gap, place->after, time_ms);
-    place->gap = NULL;
+    if (!cursor->epoch)
+        cursor->epoch = epoch ? epoch : 1;
+    if (!cursor->last.epoch)
+        add_fact(follow, "watching", "", cursor->after, time_ms);
+    else if (cursor->gap)
+        add_fact(follow, "missed", cursor->gap, cursor->after, time_ms);
+    cursor->gap = NULL;
 }
 
 /* If the current epoch has just begun, say so. */
 static void add_epoch(struct follow *follow, const struct hf_epoch_info *store)
 {
-    if (store->epoch <= follow->place.epoch ||
-        store->revision > follow->place.after)
+    if (store->epoch <= follow->cursor.epoch ||
+        store->revision > follow->cursor.after)
         return;
-    follow->place.epoch = store->epoch;
+    follow->cursor.epoch = store->epoch;
     add_fact(follow, "epoch", "", store->revision, store->at_wall_ms);
 }
 
 static void add_change(struct follow *follow, const struct hf_epoch_info *store,
                        const struct hf_event *event)
 {
-    struct follow_place *place = &follow->place;
+    struct follow_cursor *cursor = &follow->cursor;
     uint32_t epoch = event->info.who.epoch;
     struct hf_audit_row row;
 
     hf_audit_row_of(event, wall_ms_of(follow), &row);
     if (hf_supports(follow->ends->transport, HF_FEATURE_PAGED_WATCH))
-        hf_audit_row_narrow(event, &place->min_hold_ms, &row);
+        hf_audit_row_narrow(event, &cursor->earliest_ms, &row);
     if (event->revision == store->revision)
         row.time_ms = store->at_wall_ms;
     add_start(follow, epoch, row.time_ms);
-    if (event->revision != place->after + 1)
-        place->skip = 0;
-    place->after = event->revision - 1;
+    if (event->revision != cursor->after + 1)
+        cursor->skip = 0;
+    cursor->after = event->revision - 1;
     add_epoch(follow, store);
     /* An epoch that is over already shows only in its records. */
-    if (epoch > place->epoch && epoch <= store->epoch && !place->skip) {
-        place->epoch = epoch;
-        add_fact(follow, "epoch", "", place->after, row.time_ms);
+    if (epoch > cursor->epoch && epoch <= store->epoch && !cursor->skip) {
+        cursor->epoch = epoch;
+        add_fact(follow, "epoch", "", cursor->after, row.time_ms);
     }
-    row.at.index = place->skip++;
+    row.at.index = cursor->skip++;
     add_row(follow, &row);
 }
 
 static void add_answer(struct follow *follow, const struct hf_epoch_info *store,
                        const struct hf_request *answer)
 {
-    struct follow_place *place = &follow->place;
+    struct follow_cursor *cursor = &follow->cursor;
 
     for (size_t i = 0; i < answer->out.watch.event_count; i++)
         add_change(follow, store, &answer->out.watch.events[i]);
     if (answer->out.watch.more || (!answer->out.watch.event_count &&
-                                   answer->out.watch.revision < place->target))
+                                   answer->out.watch.revision < cursor->target))
         return;
     add_start(follow,
               answer->out.watch.revision >= store->revision ? store->epoch : 0,
               wall_ms_of(follow));
-    place->after = answer->out.watch.revision;
-    place->skip = 0;
+    cursor->after = answer->out.watch.revision;
+    cursor->skip = 0;
     add_epoch(follow, store);
-    if (place->after >= place->target &&
-        place->after >= place->last.revision + CHECKPOINT_REVISIONS &&
+    if (cursor->after >= cursor->target &&
+        cursor->after >= cursor->last.revision + CHECKPOINT_REVISIONS &&
         hf_supports(follow->ends->transport, HF_FEATURE_BOOKMARKS) &&
-        hf_time_reached(place->checkpoint_at, now_of(follow)))
-        add_fact(follow, "checkpoint", "", place->after, place->target_ms);
+        hf_time_reached(cursor->checkpoint_at, now_of(follow)))
+        add_fact(follow, "checkpoint", "", cursor->after, cursor->target_ms);
 }
 
 static enum hf_err store_rows(struct follow *follow, struct hf_error *error)
@@ -282,7 +282,8 @@ static enum hf_err store_rows(struct follow *follow, struct hf_error *error)
         return error->code;
     }
     follow->rows += ends->count;
-    follow->place.checkpoint_at = hf_time_add(now_of(follow), CHECKPOINT_EVERY);
+    follow->cursor.checkpoint_at =
+        hf_time_add(now_of(follow), CHECKPOINT_EVERY);
     if (strcmp(first->change, "missed") == 0) {
         follow->gaps++;
         fprintf(stderr,
@@ -300,23 +301,23 @@ static enum hf_err store_rows(struct follow *follow, struct hf_error *error)
 static enum hf_err gather(struct follow *follow, struct hf_epoch_info *store,
                           struct hf_request *request, struct hf_error *error)
 {
-    struct follow_place *place = &follow->place;
+    struct follow_cursor *cursor = &follow->cursor;
     uint32_t epoch = store->epoch;
 
     /* The second look shows that no restore came in between. */
-    if (place->after >= place->target)
-        request->out.watch.revision = place->after;
+    if (cursor->after >= cursor->target)
+        request->out.watch.revision = cursor->after;
     else if (watch(follow, request, error) || look(follow, store, error))
         return error->code;
     if (store->epoch != epoch ||
-        strcmp(store->store_id, place->last.lineage) != 0)
+        strcmp(store->store_id, cursor->last.lineage) != 0)
         return HF_ERR_OK;
     if (!request->out.watch.missed)
         add_answer(follow, store, request);
-    else if (request->out.watch.compacted > place->after)
-        jump(place,
+    else if (request->out.watch.compacted > cursor->after)
+        jump(cursor,
              request->out.watch.compacted >= store->revision ? epoch
-                                                             : place->epoch,
+                                                             : cursor->epoch,
              request->out.watch.compacted, "compacted");
     return HF_ERR_OK;
 }
@@ -325,7 +326,7 @@ enum hf_err follow_step(struct follow *follow, bool *is_done,
                         struct hf_error *error)
 {
     struct hf_request request = {.kind = HF_REQUEST_WATCH};
-    struct follow_place *place = &follow->place;
+    struct follow_cursor *cursor = &follow->cursor;
     struct hf_time now = now_of(follow);
     int64_t now_ms = wall_ms_of(follow);
     struct hf_epoch_info store;
@@ -334,26 +335,26 @@ enum hf_err follow_step(struct follow *follow, bool *is_done,
     if (look(follow, &store, error) || orient(follow, &store, error))
         return error->code;
     /* The first one also shows that we may see all keys. */
-    if ((!place->bookmark_at.ns ||
-         (place->bookmark != resume_after(&place->last) &&
-          hf_time_reached(place->bookmark_at, now))) &&
+    if ((!cursor->bookmark_at.ns ||
+         (cursor->bookmark != resume_after(&cursor->last) &&
+          hf_time_reached(cursor->bookmark_at, now))) &&
         follow_bookmark(follow, false, error))
         return error->code;
-    if (!place->target) {
-        place->target = store.store_revision;
-        place->target_at = now;
-        place->target_ms = now_ms;
+    if (!cursor->target) {
+        cursor->target = store.store_revision;
+        cursor->target_at = now;
+        cursor->target_ms = now_ms;
     }
     follow->ends->count = 0;
     err = gather(follow, &store, &request, error);
     hf_request_clear(&request);
     if (err || (follow->ends->count && store_rows(follow, error)))
         return error->code;
-    *is_done = place->target && place->after >= place->target;
+    *is_done = cursor->target && cursor->after >= cursor->target;
     if (*is_done) {
-        follow->whole_at = place->target_at;
-        place->min_hold_ms = place->target_ms;
-        place->target = 0;
+        follow->whole_at = cursor->target_at;
+        cursor->earliest_ms = cursor->target_ms;
+        cursor->target = 0;
     }
     return HF_ERR_OK;
 }

@@ -14,14 +14,14 @@ struct follow_ends {
     struct hf_sys *sys;
     struct hf_transport *transport;
     struct hf_sink *sink;
-    bool has_sink_failed;      /* then all must forget their place */
+    bool has_sink_failed;      /* then all must forget their cursor */
     const char *name;          /* of the bookmark */
     struct hf_audit_row *rows; /* room for HF_SINK_APPEND_MAX */
     size_t count;
 };
 
 /* All zero: ask the sink. */
-struct follow_place {
+struct follow_cursor {
     struct hf_audit_position last; /* of the last row */
     uint32_t epoch;                /* of the next one, at least */
     uint64_t after;  /* all changes up to this revision are copied, */
@@ -30,7 +30,7 @@ struct follow_place {
     uint64_t target; /* the store's revision at `target_at`; 0: none */
     struct hf_time target_at;
     int64_t target_ms;   /* the same time on the wall clock */
-    int64_t min_hold_ms; /* the next change was not before this; or 0 */
+    int64_t earliest_ms; /* the next change was not before this; or 0 */
     struct hf_time checkpoint_at; /* not before */
     struct hf_time bookmark_at;   /* not before; 0: none was set */
     uint64_t bookmark;
@@ -41,7 +41,7 @@ struct follow {
     struct follow_ends *ends;
     char cluster[HF_CLUSTER_NAME_SIZE];
     struct hf_time whole_at; /* the sink has everything up to this time */
-    struct follow_place place;
+    struct follow_cursor cursor;
     uint64_t rows; /* written so far */
     uint64_t gaps;
 };

@@ -10,18 +10,18 @@
 #include "cli/user.h"
 
 enum hf_err question_time(const struct lockaudit *audit, const char *option,
-                          const char *text, struct hf_time_range *moment,
+                          const char *text, struct hf_time_range *range,
                           struct hf_error *error)
 {
-    if (hf_time_range_parse(text, audit->now_ms, moment, error))
+    if (hf_time_range_parse(text, audit->now_ms, range, error))
         return hf_error_wrap(error, "%s", option);
-    if (moment->first_ms > audit->now_ms || moment->last_ms <= 0)
+    if (range->first_ms > audit->now_ms || range->last_ms <= 0)
         return hf_error_set(error, HF_ERR_USAGE, "%s: %s is %s", option,
-                            hf_local_time_print(moment->first_ms).text,
-                            moment->last_ms > 0 ? "in the future"
-                                                : "too long ago");
-    if (moment->last_ms > audit->now_ms)
-        moment->last_ms = audit->now_ms;
+                            hf_local_time_print(range->first_ms).text,
+                            range->last_ms > 0 ? "in the future"
+                                               : "too long ago");
+    if (range->last_ms > audit->now_ms)
+        range->last_ms = audit->now_ms;
     return HF_ERR_OK;
 }
 
@@ -33,7 +33,7 @@ static enum hf_err take(struct source *source, const struct hf_audit_row *row,
     return HF_ERR_OK;
 }
 
-enum hf_err question_ask(struct lockaudit *audit, struct question *question,
+enum hf_err question_run(struct lockaudit *audit, struct question *question,
                          struct hf_error *error)
 {
     question->source.take = take;

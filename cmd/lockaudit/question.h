@@ -14,11 +14,11 @@ struct question {
 
 /* Read the value of an option. Error: USAGE, also if it is in the future. */
 enum hf_err question_time(const struct lockaudit *audit, const char *option,
-                          const char *text, struct hf_time_range *moment,
+                          const char *text, struct hf_time_range *range,
                           struct hf_error *error);
 /* Set spans.window before, and clear `spans` afterwards, also after an error.
  * Errors: those of source_read and hf_spans_finish. */
-enum hf_err question_ask(struct lockaudit *audit, struct question *question,
+enum hf_err question_run(struct lockaudit *audit, struct question *question,
                          struct hf_error *error);
 /* Add key, from, until, holds, waits and gaps to the open object. */
 void question_json(const struct question *question, struct hf_json *json);

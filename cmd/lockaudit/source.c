@@ -28,7 +28,7 @@ struct reading {
     uint32_t skipped;    /* changes of that revision, which may have more */
     const char *gap;     /* the row that is due before the store's next one */
     bool is_restore_due; /* its gap lies ahead in the store's changes */
-    int64_t min_hold_ms; /* see hf_audit_row_narrow */
+    int64_t earliest_ms; /* see hf_audit_row_narrow */
 };
 
 static enum hf_err give_fact(struct source *source, const char *change,
@@ -221,7 +221,7 @@ static enum hf_err give_events(struct reading *reading,
             seen_ms = watch->out.watch.events[timed].info.who.since_wall_ms;
         row = row_of(reading, event, seen_ms);
         if (hf_supports(reading->transport, HF_FEATURE_PAGED_WATCH))
-            hf_audit_row_narrow(event, &reading->min_hold_ms, &row);
+            hf_audit_row_narrow(event, &reading->earliest_ms, &row);
         if (give_gaps(reading, event->revision, row.time_ms, error) ||
             give(reading->source, &row, error))
             return error->code;
@@ -351,7 +351,8 @@ static bool is_hidden(struct reading *reading, struct hf_error *error)
 
 /* The list comes right after the revision. An old hold that ended between the
  * two would be in neither the list nor the changes. */
-static enum hf_err ask_store(struct reading *reading, struct hf_error *error)
+static enum hf_err read_from_store(struct reading *reading,
+                                   struct hf_error *error)
 {
     struct hf_request *list = &reading->list;
 
@@ -388,7 +389,7 @@ static enum hf_err read_both(struct lockaudit *audit, struct reading *reading,
         snprintf(reading->epoch.cluster, sizeof(reading->epoch.cluster), "%s",
                  audit->cluster);
     if (!err)
-        err = ask_store(reading, &away);
+        err = read_from_store(reading, &away);
     if (!audit->sink) {
         reading->gap = "watching";
         reading->is_restore_due = epoch->restored_epoch != 0;

@@ -93,7 +93,7 @@ static enum hf_err step(struct tail *tail, struct follow *follow, bool *is_done,
         ends->sink = NULL;
         ends->has_sink_failed = false;
         for (size_t i = 0; i < tail->count; i++)
-            memset(&tail->turns[i].follow.place, 0, sizeof(follow->place));
+            memset(&tail->turns[i].follow.cursor, 0, sizeof(follow->cursor));
     } else if (follow->cluster[0]) {
         (void)hf_error_wrap(error, "cluster %s", follow->cluster);
     }

@@ -8,7 +8,7 @@
 
 #include "base/escape.h"
 
-int timeline_place(const struct timeline *timeline, int64_t ms, int width)
+int timeline_offset(const struct timeline *timeline, int64_t ms, int width)
 {
     if (ms <= timeline->from_ms)
         return 0;
@@ -160,7 +160,7 @@ static enum hf_err read_options(const struct lockaudit *audit,
                                 struct hf_error *error)
 {
     struct hf_time_range *window = &timeline->question.spans.window;
-    struct hf_time_range moment;
+    struct hf_time_range range;
 
     if (audit->is_json && (audit->is_svg || audit->marks.count))
         return hf_error_set(error, HF_ERR_USAGE,
@@ -168,11 +168,11 @@ static enum hf_err read_options(const struct lockaudit *audit,
     if (question_time(audit, "--until", audit->until ? audit->until : "now",
                       window, error))
         return error->code;
-    moment.first_ms = window->last_ms - 86400000;
+    range.first_ms = window->last_ms - 86400000;
     if (audit->since &&
-        question_time(audit, "--since", audit->since, &moment, error))
+        question_time(audit, "--since", audit->since, &range, error))
         return error->code;
-    window->first_ms = moment.first_ms;
+    window->first_ms = range.first_ms;
     if (window->first_ms > window->last_ms)
         return hf_error_set(error, HF_ERR_USAGE, "--since is after --until");
     for (size_t i = 0; i < audit->marks.count; i++) {
@@ -180,15 +180,15 @@ static enum hf_err read_options(const struct lockaudit *audit,
         int size = (int)strcspn(pair, "=");
 
         if (question_time(audit, "--mark", words_of("%.*s", size, pair).text,
-                          &moment, error))
+                          &range, error))
             return error->code;
-        if (moment.last_ms < window->first_ms ||
-            moment.first_ms > window->last_ms)
+        if (range.last_ms < window->first_ms ||
+            range.first_ms > window->last_ms)
             return hf_error_set(error, HF_ERR_USAGE,
                                 "--mark: %s is not between --since and --until",
-                                hf_local_time_print(moment.first_ms).text);
+                                hf_local_time_print(range.first_ms).text);
         timeline->marks[timeline->mark_count++] =
-            (struct timeline_mark){moment.first_ms, pair + size + 1};
+            (struct timeline_mark){range.first_ms, pair + size + 1};
     }
     return HF_ERR_OK;
 }
@@ -199,7 +199,7 @@ static enum hf_err draw(struct lockaudit *audit, struct timeline *timeline,
     struct hf_json json;
 
     if (read_options(audit, timeline, error) ||
-        question_ask(audit, &timeline->question, error))
+        question_run(audit, &timeline->question, error))
         return error->code;
     if (audit->is_json) {
         hf_json_begin(&json, &audit->out);

@@ -25,7 +25,7 @@ struct timeline {
 };
 
 /* Where a time is on an axis: 0 to `width`. */
-int timeline_place(const struct timeline *timeline, int64_t ms, int width);
+int timeline_offset(const struct timeline *timeline, int64_t ms, int width);
 /* Move *ms, which starts as 0, to the next of at most `most` round times, and
  * name it in 10 characters at most. False: there is no more. */
 bool timeline_tick(const struct timeline *timeline, int most, int64_t *ms,

@@ -63,7 +63,7 @@ static void add_box(struct hf_buf *out, int x, int y, int width, int height,
 
 static int x_of(const struct timeline *timeline, int64_t ms)
 {
-    return LEFT + timeline_place(timeline, ms, AXIS);
+    return LEFT + timeline_offset(timeline, ms, AXIS);
 }
 
 static void add_span(const struct timeline *timeline,

@@ -58,8 +58,8 @@ static void add_lane(const struct timeline *timeline, size_t lane, int count,
     memset(cells, ' ', sizeof(cells));
     for (size_t i = 0; i < found->count; i++) {
         const struct hf_audit_span *span = &found->list[i];
-        int first = timeline_place(timeline, span->since_ms, count - 1);
-        int last = timeline_place(timeline, span->until_ms, count - 1);
+        int first = timeline_offset(timeline, span->since_ms, count - 1);
+        int last = timeline_offset(timeline, span->until_ms, count - 1);
 
         if (span->kind == HF_SPAN_GAP) {
             if (first < last)
@@ -91,7 +91,7 @@ static void add_axis(const struct timeline *timeline, int count,
     memset(line, '-', sizeof(line));
     memset(labels, ' ', sizeof(labels));
     for (int64_t ms = 0; timeline_tick(timeline, count / TICK, &ms, &label);) {
-        int at = timeline_place(timeline, ms, count - 1);
+        int at = timeline_offset(timeline, ms, count - 1);
 
         line[at] = '+';
         if (at + (int)strlen(label.text) <= count)
@@ -107,7 +107,7 @@ static void add_marks(const struct timeline *timeline, int count,
     for (size_t i = 0; i < timeline->mark_count; i++) {
         struct words text = words_of("%s", timeline->marks[i].text);
         int at =
-            LEFT + timeline_place(timeline, timeline->marks[i].ms, count - 1);
+            LEFT + timeline_offset(timeline, timeline->marks[i].ms, count - 1);
         int width = 1;
 
         for (const char *c = text.text; *c; c++)

@@ -129,7 +129,7 @@ enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
     if (!audit->opts.operands[0][0])
         return hf_error_set(error, HF_ERR_USAGE, "the key is empty");
     if (!err)
-        err = question_ask(audit, &question, error);
+        err = question_run(audit, &question, error);
     if (!err) {
         enum verdict verdict = judge(&question);
 

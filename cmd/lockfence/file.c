@@ -25,7 +25,7 @@ static enum hf_err write_file(struct hf_fence_file *file,
                              options->file.force, run->error);
     /* Refuse a stale writer before its input is read. */
     if (!err)
-        err = hf_fence_file_ask(file, claim, run->error);
+        err = hf_fence_file_precheck(file, claim, run->error);
     if (!err)
         err = hf_fence_file_stage(file, STDIN_FILENO, size, run->error);
     if (err)

@@ -14,7 +14,7 @@ enum { CHUNK_BYTES = 65536, LINE_BYTES_MAX = 1 << 20 };
 
 struct filter {
     const struct lockfence_run *run;
-    struct hf_fence_path place;
+    struct hf_fence_path location;
     char key[HF_KEY_SIZE];
     struct hf_buf in;  /* read, but not checked yet */
     struct hf_buf out; /* accepted, but not written yet */
@@ -63,7 +63,7 @@ static void judge(struct filter *filter, struct hf_fence_file_mark *mark,
         err = hf_error_set(&error, HF_ERR_USAGE,
                            "it does not begin with a token and a tab");
     else
-        err = check(&mark->mark, &claim, filter->place.path, &error);
+        err = check(&mark->mark, &claim, filter->location.path, &error);
     if (!err) {
         hf_fence_raise(&mark->mark, &claim);
         hf_buf_add(&filter->out, tab + 1, size - (size_t)(tab + 1 - line));
@@ -122,14 +122,14 @@ static enum hf_err pass_on(struct filter *filter, bool is_end)
     uint64_t before;
     int fd = -1;
     enum hf_err err =
-        hf_fence_mark_lock(&filter->place, run->sys, &fd, &mark, run->error);
+        hf_fence_mark_lock(&filter->location, run->sys, &fd, &mark, run->error);
 
     if (err)
         return err;
     before = mark.mark.token;
     err = judge_lines(filter, &mark, is_end);
     if (!err && mark.mark.token != before)
-        err = hf_fence_mark_write(&filter->place, run->sys, fd, &mark,
+        err = hf_fence_mark_write(&filter->location, run->sys, fd, &mark,
                                   run->error);
     if (!err)
         err = frame_print(&filter->out, run->error);
@@ -180,7 +180,7 @@ static enum hf_err set_key(struct filter *filter)
 
 enum hf_err command_filter(const struct lockfence_run *run)
 {
-    struct filter filter = {.run = run, .place = {.folder = -1}};
+    struct filter filter = {.run = run, .location = {.folder = -1}};
     enum hf_err err;
 
     if (!run->options->filter.mark)
@@ -191,13 +191,13 @@ enum hf_err command_filter(const struct lockfence_run *run)
         return err;
     hf_buf_init(&filter.in, LINE_BYTES_MAX + CHUNK_BYTES);
     hf_buf_init(&filter.out, LINE_BYTES_MAX + CHUNK_BYTES);
-    err = hf_fence_path_find(&filter.place, run->sys, run->options->filter.mark,
-                             run->error);
+    err = hf_fence_path_find(&filter.location, run->sys,
+                             run->options->filter.mark, run->error);
     if (!err)
-        err = hf_fence_path_is_local(&filter.place, run->sys, run->error);
+        err = hf_fence_path_is_local(&filter.location, run->sys, run->error);
     if (!err)
         err = read_on(&filter);
-    hf_fence_path_clear(&filter.place, run->sys);
+    hf_fence_path_clear(&filter.location, run->sys);
     hf_buf_clear(&filter.in);
     hf_buf_clear(&filter.out);
     if (err || !filter.refused)

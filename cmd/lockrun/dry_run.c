@@ -261,12 +261,12 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
 }
 
 /* Checks that the store can be written or created. */
-static enum hf_err try_store(const char *place, const char *folder,
+static enum hf_err try_store(const char *store_path, const char *folder,
                              struct hf_error *error)
 {
     int errnum = 0;
 
-    if (faccessat(AT_FDCWD, place, R_OK | W_OK, AT_EACCESS))
+    if (faccessat(AT_FDCWD, store_path, R_OK | W_OK, AT_EACCESS))
         errnum = errno;
     if (errnum == ENOENT)
         errnum =
@@ -274,7 +274,7 @@ static enum hf_err try_store(const char *place, const char *folder,
     return errnum ? hf_error_set_errno(error,
                                        errnum == EACCES ? HF_ERR_DENIED
                                                         : HF_ERR_UNAVAILABLE,
-                                       errnum, "open %s", place)
+                                       errnum, "open %s", store_path)
                   : HF_ERR_OK;
 }
 
@@ -284,22 +284,23 @@ static enum hf_err look_ahead(const struct lockrun_options *options,
                               struct hf_transport *transport,
                               struct hf_error *error)
 {
-    const char *place = transport->place;
-    const char *slash = strrchr(place, '/');
+    const char *store_path = transport->place;
+    const char *slash = strrchr(store_path, '/');
     char folder[PATH_MAX];
     struct stat about;
 
     if (options->json_fd.is_given && !events_fit((int)options->json_fd.number))
         return events_refuse(options->json_fd.number, error);
-    if (!transport->path || !slash || slash == place ||
+    if (!transport->path || !slash || slash == store_path ||
         !hf_store_name(options->store).from)
         return HF_ERR_OK;
-    snprintf(folder, sizeof(folder), "%.*s", (int)(slash - place), place);
+    snprintf(folder, sizeof(folder), "%.*s", (int)(slash - store_path),
+             store_path);
     if (stat(folder, &about))
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot open the store's directory %s",
                                   folder);
-    return try_store(place, folder, error);
+    return try_store(store_path, folder, error);
 }
 
 int dry_run(struct hf_sys *sys, const struct lockrun_options *options,

@@ -63,7 +63,7 @@ static int begin_slots(struct run *run)
     return 0;
 }
 
-static int ask_for_key(struct run *run)
+static int request_key(struct run *run)
 {
     struct hf_session_want want = {.mode = (enum hf_mode)run->options->mode};
     struct hf_error error;
@@ -286,7 +286,7 @@ int run_get_key(struct run *run, bool *is_held)
         switch (run_next_news(run)) {
         case HF_NEWS_READY:
             if (!run->slots.count)
-                status = ask_for_key(run);
+                status = request_key(run);
             run->slots.is_choosing = run->slots.count > 0;
             break;
         case HF_NEWS_GRANTED:

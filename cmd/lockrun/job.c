@@ -90,7 +90,7 @@ static void go_on(struct job *job, struct hf_time now)
     job->wake_at = hf_time_add(now, WAKE_AFTER);
 }
 
-static void wake_what_stands(struct job *job)
+static void continue_stopped(struct job *job)
 {
     job->wake_at = HF_TIME_NEVER;
     if (!job->is_stopped || job->guardian.seen != job->stood_at)
@@ -319,7 +319,7 @@ static void guardian_ended(struct job *job, struct hf_time now)
     if (job->is_killed)
         return;
     say(job->say, "the job's guardian was killed: sent SIGTERM to the job");
-    job_ask(job, hf_time_add(now, job->grace));
+    job_terminate(job, hf_time_add(now, job->grace));
 }
 
 static void take_changes(struct job *job, struct hf_time now)
@@ -396,7 +396,7 @@ void job_set_limits(struct job *job, const struct guardian_limits *limits)
     guardian_set_limits(&job->guardian, limits);
 }
 
-void job_ask(struct job *job, struct hf_time kill_at)
+void job_terminate(struct job *job, struct hf_time kill_at)
 {
     job->kill_at = hf_time_min(job->kill_at, kill_at);
     if (job->is_asked || job->is_gone)
@@ -453,7 +453,7 @@ static void see_to_leftovers(struct job *job, struct hf_time now)
         return;
     job_tell_leftovers(job);
     if (job->leftover == LEFTOVER_KILL)
-        job_ask(job, hf_time_add(now, job->grace));
+        job_terminate(job, hf_time_add(now, job->grace));
 }
 
 void job_tick(struct job *job, struct hf_time now)
@@ -466,7 +466,7 @@ void job_tick(struct job *job, struct hf_time now)
     }
     let_go_by(job, now);
     if (hf_time_reached(job->wake_at, now))
-        wake_what_stands(job);
+        continue_stopped(job);
     if (job->is_asked && !job->is_killed && hf_time_reached(job->kill_at, now))
         job_kill(job, HF_TIME_NEVER, now);
     if (job->is_killed && hf_time_reached(job->retry_at, now)) {
@@ -489,7 +489,7 @@ void job_tick(struct job *job, struct hf_time now)
 
 /* The command may have been resumed since the guardian's report. If lockrun
  * stopped then, nobody would resume it. */
-static bool still_stands(struct job *job)
+static bool is_still_stopped(struct job *job)
 {
     struct hf_proc_about about;
     sigset_t pending;
@@ -529,7 +529,7 @@ bool job_wants_stop(struct job *job, struct hf_time now)
     if (terminal < 0)
         return false;
     close(terminal);
-    return still_stands(job);
+    return is_still_stopped(job);
 }
 
 void job_stand_still(struct job *job)

@@ -104,7 +104,7 @@ void job_signal(struct job *job, const struct arrived *arrived,
 void job_look(struct job *job, struct hf_time now);
 /* Sends SIGTERM to all processes, once, and SIGKILL at `kill_at` (NEVER: only
  * when job_kill is called). */
-void job_ask(struct job *job, struct hf_time kill_at);
+void job_terminate(struct job *job, struct hf_time kill_at);
 /* Sends SIGKILL to all processes; at `give_up_at` sets `given_up` if some are
  * still there. */
 void job_kill(struct job *job, struct hf_time give_up_at, struct hf_time now);

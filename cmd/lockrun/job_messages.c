@@ -9,31 +9,31 @@
 /* The most processes that one message names. */
 enum { NAMED_MAX = 5, NAMES_BYTES = 1024 };
 
-static void name_process(struct tree *tree, pid_t pid, bool with_place,
+static void name_process(struct tree *tree, pid_t pid, bool with_wait_channel,
                          struct hf_buf *to)
 {
     struct hf_proc_about about;
-    char place[64];
+    char channel[64];
 
     (void)hf_buf_printf(to, "pid %d", (int)pid);
     if (!tree_can_walk(tree) || !hf_proc_about(pid, &about))
         return;
     (void)hf_buf_printf(to, " (%s", about.name);
-    if (with_place) {
-        proc_wait_place(pid, place);
+    if (with_wait_channel) {
+        proc_wait_channel(pid, channel);
         (void)hf_buf_printf(to, ", state %c%s%s", about.state,
-                            place[0] ? ", waiting in " : "", place);
+                            channel[0] ? ", waiting in " : "", channel);
     }
     (void)hf_buf_printf(to, ")");
 }
 
 static void name_processes(struct tree *tree, const struct pids *pids,
-                           bool with_place, struct hf_buf *to)
+                           bool with_wait_channel, struct hf_buf *to)
 {
     for (size_t i = 0; i < pids->count && i < NAMED_MAX; i++) {
         if (i > 0)
             (void)hf_buf_add_str(to, ", ");
-        name_process(tree, pids->list[i], with_place, to);
+        name_process(tree, pids->list[i], with_wait_channel, to);
     }
     if (pids->count > NAMED_MAX)
         (void)hf_buf_printf(to, " and %zu more", pids->count - NAMED_MAX);

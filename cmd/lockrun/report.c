@@ -66,7 +66,7 @@ static void write_log(const struct run *run, bool is_refused, int status)
 
 static void explain_status(struct run *run, int status)
 {
-    struct hf_span ran = hf_span_ms(hf_span_to_ms_up(run->ran_for));
+    struct hf_span ran = hf_span_ms(hf_span_to_ms_up(run->run_time));
     char name[16];
 
     if (run->ended_by && run->cause)

@@ -60,7 +60,7 @@ bool restart_pause(struct run *run, struct hf_span *pause, int *status)
         run->signals.fd < 0)
         return false;
     pause->ns *= 2;
-    if (pause->ns == 0 || run->ran_for.ns >= HEALTHY.ns)
+    if (pause->ns == 0 || run->run_time.ns >= HEALTHY.ns)
         *pause = PAUSE_FIRST;
     if (pause->ns > PAUSE_MOST.ns)
         *pause = PAUSE_MOST;

@@ -322,7 +322,7 @@ static int run_once(struct run *run)
 
         tell_notice(run);
         status = run_job(run);
-        run->ran_for = hf_time_since(run->now, granted_at);
+        run->run_time = hf_time_since(run->now, granted_at);
     }
     if (run->session) {
         run_turn(run);

@@ -64,7 +64,7 @@ struct run {
     bool has_seen_dying;   /* the holder was dying, and is gone now */
     bool knows_holder;     /* the holder was checked once while waiting */
     struct hf_time max_run_at;
-    struct hf_span ran_for; /* how long the job took */
+    struct hf_span run_time; /* how long the job took */
     bool is_over_max_run;
     struct memory memory;   /* for --json */
     bool told_of_guardian;  /* that the guardian ended the job was reported */

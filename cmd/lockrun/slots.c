@@ -152,7 +152,8 @@ static bool may_wait(const struct run *run)
 }
 
 /* Ask for run->key. Only a turn is waited for. */
-static void ask(struct run *run, struct turn *turn, const char *why_busy)
+static void send_request(struct run *run, struct turn *turn,
+                         const char *why_busy)
 {
     struct hf_session_want want = {.is_turn = turn != NULL};
 
@@ -166,22 +167,22 @@ static void ask(struct run *run, struct turn *turn, const char *why_busy)
     hf_session_acquire(run->session, &want, run->now, run->wall);
 }
 
-static void ask_slot(struct run *run, unsigned slot, const char *why_busy)
+static void request_slot(struct run *run, unsigned slot, const char *why_busy)
 {
     snprintf(run->key, sizeof(run->key), "%s" HF_KEY_SLOT "%u", run->slots.key,
              slot);
     run->slots.tried[slot] = true;
-    ask(run, NULL, why_busy);
+    send_request(run, NULL, why_busy);
 }
 
-static void ask_turn_of_all(struct run *run)
+static void request_turn_of_all(struct run *run)
 {
     snprintf(run->key, sizeof(run->key), "%s" HF_KEY_SLOT_QUEUE,
              run->slots.key);
-    ask(run, &run->slots.turns[TURN_OF_ALL], "others wait for a slot");
+    send_request(run, &run->slots.turns[TURN_OF_ALL], "others wait for a slot");
 }
 
-static void ask_turn_of_host(struct run *run)
+static void request_turn_of_host(struct run *run)
 {
     char host[HF_HOST_SIZE];
 
@@ -192,8 +193,8 @@ static void ask_turn_of_host(struct run *run)
     }
     snprintf(run->key, sizeof(run->key), "%s" HF_KEY_SLOT_QUEUE "@%s",
              run->slots.key, host);
-    ask(run, &run->slots.turns[TURN_OF_HOST],
-        "another job on this host wants a slot");
+    send_request(run, &run->slots.turns[TURN_OF_HOST],
+                 "another job on this host wants a slot");
 }
 
 static void pause_looking(struct run *run)
@@ -282,16 +283,17 @@ static void choose(struct run *run, const struct hf_request *list)
     if (needs_turn_of_host(slots) || (own && !slot))
         end_turn(run, &slots->turns[TURN_OF_ALL]); /* other hosts may go */
     if (needs_turn_of_host(slots))
-        ask_turn_of_host(run);
+        request_turn_of_host(run);
     else if (slot && !must_queue(run))
-        ask_slot(run, slot, NULL);
+        request_slot(run, slot, NULL);
     else if (!slot && !may_wait(run))
-        ask_slot(run, own ? hf_key_slot(own->key) : 1,
-                 own ? "this host has a slot already" : "all slots are taken");
+        request_slot(run, own ? hf_key_slot(own->key) : 1,
+                     own ? "this host has a slot already"
+                         : "all slots are taken");
     else if (!slot && (own || slots->turns[TURN_OF_ALL].session))
         wait_for(run, own ? own : slots_holder(list, 1));
     else
-        ask_turn_of_all(run);
+        request_turn_of_all(run);
 }
 
 /* What a waiter in the queue of a key would sit out. */

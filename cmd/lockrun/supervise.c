@@ -243,7 +243,7 @@ static void hear(struct run *run, enum hf_news news)
             run->key, hf_session_error(run->session)->text,
             hf_duration_print(hf_span_ms(hf_span_to_ms_up(left))).text);
         run_event_stopping(run, hf_session_error(run->session)->text, left);
-        job_ask(&run->job, HF_TIME_NEVER);
+        job_terminate(&run->job, HF_TIME_NEVER);
         break;
     case HF_NEWS_KILL:
         say(&run->say, "sent SIGKILL to the job: %s",
@@ -347,7 +347,7 @@ static void check_max_run(struct run *run)
     say(&run->say, "%s: %s: sent SIGTERM to the job, SIGKILL follows in %s",
         run->key, too_long_reason(run), hf_duration_print(grace_of(run)).text);
     run_event_stopping(run, too_long_reason(run), grace_of(run));
-    job_ask(&run->job, hf_time_add(run->now, grace_of(run)));
+    job_terminate(&run->job, hf_time_add(run->now, grace_of(run)));
 }
 
 /* The main loop: runs until no process of the job is left, or those that are

@@ -6,14 +6,14 @@
 
 void unlocked_learn(struct run *run)
 {
-    const char *place = run->transport->place;
+    const char *store_name = run->transport->place;
     struct hf_error error;
 
     if (!hf_supports(run->transport, HF_FEATURE_FAIL_OPEN))
         return;
     if (!run->rules.fails_open)
-        hf_rules_forget(run->sys, place, run->rules.name);
-    else if (hf_rules_remember(run->sys, place, &run->rules, &error))
+        hf_rules_forget(run->sys, store_name, run->rules.name);
+    else if (hf_rules_remember(run->sys, store_name, &run->rules, &error))
         say(&run->say,
             "jobs of class %s may not start while the arbiter is away: %s",
             run->rules.name, error.text);
@@ -23,14 +23,14 @@ bool unlocked_may_start(struct run *run)
 {
     enum hf_err err = hf_session_error(run->session)->code;
     const char *class_name = run->options->class_name;
-    const char *place = run->transport->place;
+    const char *store_name = run->transport->place;
 
     if (!hf_supports(run->transport, HF_FEATURE_FAIL_OPEN))
         return false;
     /* The class is gone, or no longer for us. And a freeze should outlast the
      * arbiter. */
     if (err == HF_ERR_CONFIG || err == HF_ERR_DENIED || err == HF_ERR_FROZEN)
-        hf_rules_forget(run->sys, place, class_name);
+        hf_rules_forget(run->sys, store_name, class_name);
     /* A holder that we have seen goes on running, since its class is open. And
      * a second copy of a service would never end. */
     if (err != HF_ERR_UNAVAILABLE || run->knows_holder ||
@@ -38,7 +38,7 @@ bool unlocked_may_start(struct run *run)
         return false;
     return run->rules.name[0]
                ? run->rules.fails_open
-               : hf_rules_recall(run->sys, place, class_name, &run->rules);
+               : hf_rules_recall(run->sys, store_name, class_name, &run->rules);
 }
 
 bool unlocked_may_go_on(const struct run *run)

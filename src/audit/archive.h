@@ -22,7 +22,7 @@ struct hf_archive_proof {
 /*
  * Check every byte. Unless `head` is NULL, a segment must have this hash.
  * *proof is also set after an error. Errors: DAMAGED, with the name of the
- * first file that is wrong, and the others of audit/shelf.h.
+ * first file that is wrong, and the others of blob/blob.h.
  */
 enum hf_err hf_archive_verify(const struct hf_sink_options *options,
                               const char *head, struct hf_archive_proof *proof,

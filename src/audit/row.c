@@ -123,20 +123,20 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
     memcpy(row->key, event->info.key, sizeof(row->key));
 }
 
-void hf_audit_row_narrow(const struct hf_event *event, int64_t *min_hold_ms,
+void hf_audit_row_narrow(const struct hf_event *event, int64_t *earliest_ms,
                          struct hf_audit_row *row)
 {
     /* How long a job ran is only what its client says. */
     if (!event->wall_ms && event->kind == HF_EVENT_RELEASED) {
-        if (row->time_ms < *min_hold_ms)
-            row->time_ms = *min_hold_ms;
+        if (row->time_ms < *earliest_ms)
+            row->time_ms = *earliest_ms;
         if (row->time_ms > row->seen_ms)
             row->time_ms = row->seen_ms;
     } else if (time_of(event)) {
-        *min_hold_ms = row->time_ms;
+        *earliest_ms = row->time_ms;
     }
     if (hf_audit_row_is_late(row))
-        row->earliest_ms = *min_hold_ms;
+        row->earliest_ms = *earliest_ms;
 }
 
 bool hf_audit_row_is_late(const struct hf_audit_row *row)

@@ -66,10 +66,10 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
                      struct hf_audit_row *row);
 /*
  * For each change of an arbiter, in order: narrow the time of its row by
- * *min_hold_ms, a time before it or 0, and move that on. Not for the embedded
+ * *earliest_ms, a time before it or 0, and move that on. Not for the embedded
  * store, where the record of a dead holder outlasts later changes.
  */
-void hf_audit_row_narrow(const struct hf_event *event, int64_t *min_hold_ms,
+void hf_audit_row_narrow(const struct hf_event *event, int64_t *earliest_ms,
                          struct hf_audit_row *row);
 /* Is time_ms only when somebody noticed the change? */
 bool hf_audit_row_is_late(const struct hf_audit_row *row);

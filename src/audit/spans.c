@@ -178,11 +178,11 @@ static void displace(struct hf_spans *spans, const struct hf_audit_row *row,
     }
     /* It got the key in a gap, and handing over leaves no row about it. */
     if (needs_previous_holder && row->who.mode == HF_EXCLUSIVE) {
-        struct hf_audit_span giver = {.since_ms = resumed_ms};
+        struct hf_audit_span previous_holder = {.since_ms = resumed_ms};
 
-        memcpy(giver.key, row->key, sizeof(giver.key));
-        set_end(&giver, "handed-on", at_ms, at_ms);
-        keep(spans, &giver);
+        memcpy(previous_holder.key, row->key, sizeof(previous_holder.key));
+        set_end(&previous_holder, "handed-on", at_ms, at_ms);
+        keep(spans, &previous_holder);
     }
 }
 

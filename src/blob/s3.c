@@ -66,7 +66,7 @@ void hf_s3_wait(struct hf_s3 *s3, unsigned int retry)
 /* ---- requests ----------------------------------------------------------- */
 
 static enum hf_err sign(struct hf_s3 *s3, const struct hf_s3_call *call,
-                        const struct hf_s3_url *place,
+                        const struct hf_s3_url *address,
                         struct hf_s3_headers *headers, struct hf_error *error)
 {
     const struct hf_s3_config *config = s3->config;
@@ -76,7 +76,8 @@ static enum hf_err sign(struct hf_s3 *s3, const struct hf_s3_call *call,
         .session_token = config->session_token,
         .region = config->region,
     };
-    enum hf_err failed = hf_s3_headers_add(headers, "host", place->host, error);
+    enum hf_err failed =
+        hf_s3_headers_add(headers, "host", address->host, error);
 
     for (size_t i = 0; call->headers && i < call->headers->count && !failed;
          i++)
@@ -85,7 +86,7 @@ static enum hf_err sign(struct hf_s3 *s3, const struct hf_s3_call *call,
     if (failed)
         return failed;
     return hf_s3_sign(
-        &signer, call->method, place->path, call->query ? call->query : "",
+        &signer, call->method, address->path, call->query ? call->query : "",
         call->payload_hash ? call->payload_hash : HF_S3_HASH_OF_NOTHING,
         s3->sys->wall(s3->sys), headers, error);
 }
@@ -94,24 +95,25 @@ enum hf_err hf_s3_do(struct hf_s3 *s3, const struct hf_s3_call *call,
                      struct hf_s3_answer *answer, struct hf_error *error)
 {
     struct hf_s3_headers headers = {.count = 0};
-    struct hf_s3_url place;
-    enum hf_err failed = hf_s3_url_make(s3->config, call->name, &place, error);
+    struct hf_s3_url address;
+    enum hf_err failed =
+        hf_s3_url_make(s3->config, call->name, &address, error);
 
     if (failed)
         return failed;
     if (call->query) {
-        size_t size = strlen(place.url);
-        size_t room = sizeof(place.url) - size;
+        size_t size = strlen(address.url);
+        size_t room = sizeof(address.url) - size;
 
-        if ((size_t)snprintf(place.url + size, room, "?%s", call->query) >=
+        if ((size_t)snprintf(address.url + size, room, "?%s", call->query) >=
             room)
             return hf_error_set(error, HF_ERR_USAGE, "the URL is too long");
     }
-    failed = sign(s3, call, &place, &headers, error);
+    failed = sign(s3, call, &address, &headers, error);
     if (!failed) {
         const struct hf_s3_request request = {
             .method = call->method,
-            .url = place.url,
+            .url = address.url,
             .headers = &headers,
             .body = call->body,
             .to_fd = call->to_fd,
@@ -258,16 +260,16 @@ enum hf_err hf_s3_explain(const struct hf_s3 *s3, const struct hf_s3_name *name,
     const char *region =
         hf_s3_headers_find(&answer->headers, "x-amz-bucket-region");
     enum hf_err err = error_of(answer);
-    struct hf_s3_url place;
+    struct hf_s3_url address;
     const char *hint;
     char message[200];
     char code[64];
 
-    if (hf_s3_url_make(s3->config, name, &place, NULL))
-        place.host[0] = '\0';
+    if (hf_s3_url_make(s3->config, name, &address, NULL))
+        address.host[0] = '\0';
     if (answer->sent != HF_S3_ANSWERED)
         return hf_error_set(error, err, "s3://%s/%.200s at %.200s: %s",
-                            name->bucket, name->key, place.host, answer->why);
+                            name->bucket, name->key, address.host, answer->why);
     read_element(answer, "Code", code, sizeof(code));
     read_element(answer, "Message", message, sizeof(message));
     hint = hint_of(answer->status, code);
@@ -278,7 +280,7 @@ enum hf_err hf_s3_explain(const struct hf_s3 *s3, const struct hf_s3_name *name,
                             name->bucket, region, s3->config->region);
     return hf_error_set(
         error, err, "s3://%s/%.200s at %.200s: %s%sHTTP %d%s%s%s%s",
-        name->bucket, name->key, place.host, hint ? hint : "", hint ? ": " : "",
-        answer->status, code[0] ? " " : "", code,
+        name->bucket, name->key, address.host, hint ? hint : "",
+        hint ? ": " : "", answer->status, code[0] ? " " : "", code,
         message[0] && !hint ? ": " : "", hint ? "" : message);
 }

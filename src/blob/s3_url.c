@@ -153,7 +153,7 @@ static enum hf_err aws_endpoint(const char *region, struct endpoint *endpoint,
 
 enum hf_err hf_s3_url_make(const struct hf_s3_config *config,
                            const struct hf_s3_name *name,
-                           struct hf_s3_url *place, struct hf_error *error)
+                           struct hf_s3_url *address, struct hf_error *error)
 {
     struct endpoint endpoint;
     struct hf_buf path;
@@ -163,23 +163,23 @@ enum hf_err hf_s3_url_make(const struct hf_s3_config *config,
 
     if (failed)
         return failed;
-    hf_buf_init(&path, sizeof(place->path) - 1);
+    hf_buf_init(&path, sizeof(address->path) - 1);
     hf_s3_encode(&path, endpoint.path, strlen(endpoint.path), true);
     hf_buf_add_str(&path, "/");
     if (is_virtual(config, name->bucket)) {
-        snprintf(place->host, sizeof(place->host), "%s.%s", name->bucket,
+        snprintf(address->host, sizeof(address->host), "%s.%s", name->bucket,
                  endpoint.host);
     } else {
-        snprintf(place->host, sizeof(place->host), "%s", endpoint.host);
+        snprintf(address->host, sizeof(address->host), "%s", endpoint.host);
         hf_buf_printf(&path, "%s/", name->bucket);
     }
     hf_s3_encode(&path, name->key, strlen(name->key), true);
     if (path.failed) {
         failed = hf_error_set(error, path.failed, "the URL is too long");
     } else {
-        memcpy(place->path, path.data, path.size + 1);
-        snprintf(place->url, sizeof(place->url), "%s://%s%s", endpoint.scheme,
-                 place->host, place->path);
+        memcpy(address->path, path.data, path.size + 1);
+        snprintf(address->url, sizeof(address->url), "%s://%s%s",
+                 endpoint.scheme, address->host, address->path);
     }
     hf_buf_clear(&path);
     return failed;

@@ -34,6 +34,6 @@ struct hf_s3_url {
  * are not supported. */
 enum hf_err hf_s3_url_make(const struct hf_s3_config *config,
                            const struct hf_s3_name *name,
-                           struct hf_s3_url *place, struct hf_error *error);
+                           struct hf_s3_url *address, struct hf_error *error);
 
 #endif

@@ -6,7 +6,7 @@
 
 struct check {
     const struct hf_tool *tool;
-    const char *place; /* name of the command, or "" */
+    const char *command_name; /* name of the command, or "" */
     struct hf_error *error;
 };
 
@@ -14,8 +14,8 @@ static enum hf_err bad(const struct check *check, const struct hf_opt *row,
                        const char *what)
 {
     return hf_error_set(check->error, HF_ERR_INTERNAL, "%s%s%s: row \"%s\": %s",
-                        check->tool->name, *check->place ? " " : "",
-                        check->place,
+                        check->tool->name, *check->command_name ? " " : "",
+                        check->command_name,
                         row->names     ? row->names
                         : row->letters ? row->letters
                                        : "?",
@@ -259,7 +259,7 @@ enum hf_err hf_opts_check(const struct hf_tool *tool, struct hf_error *error)
     err = check_rows(&check, tool->options, NULL);
     for (const struct hf_command *c = tool->commands; !err && c && c->name;
          c++) {
-        check.place = c->name;
+        check.command_name = c->name;
         err = check_command(&check, c);
     }
     return err;

@@ -460,7 +460,7 @@ enum hf_err hf_remote_new(struct hf_sys *sys, const char *place,
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     }
     remote->transport =
-        (struct hf_transport){&remote_ops, remote->place, false};
+        (struct hf_transport){.ops = &remote_ops, .place = remote->place};
     remote->http = http;
     remote->sys = sys;
     remote->file.fd = -1;

@@ -22,31 +22,32 @@ enum hf_err hf_fence_file_open(struct hf_fence_file *file, struct hf_sys *sys,
 
     file->sys = sys;
     file->stage = (struct hf_fence_stage){.fd = -1};
-    err = hf_fence_path_find(&file->place, sys, path, error);
+    err = hf_fence_path_find(&file->location, sys, path, error);
     if (!err)
-        err = hf_fence_mark_name(&file->place, "", name, error);
+        err = hf_fence_mark_name(&file->location, "", name, error);
     if (!err && !force)
-        err = hf_fence_path_is_local(&file->place, sys, error);
+        err = hf_fence_path_is_local(&file->location, sys, error);
     if (!err)
-        err = hf_fence_path_may_write(&file->place, error);
+        err = hf_fence_path_may_write(&file->location, error);
     return err;
 }
 
 void hf_fence_file_clear(struct hf_fence_file *file)
 {
-    hf_fence_stage_clear(&file->stage, &file->place, file->sys);
-    hf_fence_path_clear(&file->place, file->sys);
+    hf_fence_stage_clear(&file->stage, &file->location, file->sys);
+    hf_fence_path_clear(&file->location, file->sys);
 }
 
-enum hf_err hf_fence_file_ask(struct hf_fence_file *file,
-                              const struct hf_fence_claim *claim,
-                              struct hf_error *error)
+enum hf_err hf_fence_file_precheck(struct hf_fence_file *file,
+                                   const struct hf_fence_claim *claim,
+                                   struct hf_error *error)
 {
     struct hf_fence_file_mark mark;
-    enum hf_err err = hf_fence_mark_peek(&file->place, file->sys, &mark, error);
+    enum hf_err err =
+        hf_fence_mark_peek(&file->location, file->sys, &mark, error);
 
     if (!err)
-        err = hf_fence_check(&mark.mark, claim, file->place.path, error);
+        err = hf_fence_check(&mark.mark, claim, file->location.path, error);
     return err;
 }
 
@@ -55,15 +56,16 @@ enum hf_err hf_fence_file_stage(struct hf_fence_file *file, int input,
 {
     struct hf_fence_stage *stage = &file->stage;
     enum hf_err err =
-        hf_fence_stage_open(stage, &file->place, file->sys, error);
+        hf_fence_stage_open(stage, &file->location, file->sys, error);
 
     if (!err)
-        err = hf_fence_stage_fill(stage, &file->place, file->sys, input, error);
+        err = hf_fence_stage_fill(stage, &file->location, file->sys, input,
+                                  error);
     if (!err && size >= 0 && stage->size != (uint64_t)size)
         err = hf_error_set(error, HF_ERR_REJECTED,
                            "the input has %" PRIu64 " bytes instead of %" PRId64
                            ", so %s was not changed",
-                           stage->size, size, file->place.path);
+                           stage->size, size, file->location.path);
     return err;
 }
 
@@ -82,21 +84,21 @@ static enum hf_err begin(struct writing *writing, struct hf_fence_file *file,
                          const struct hf_fence_claim *claim,
                          struct hf_error *error)
 {
-    struct hf_fence_path *place = &file->place;
+    struct hf_fence_path *location = &file->location;
     enum hf_err err;
 
     writing->file = file;
     writing->fd = -1;
-    err = hf_fence_mark_lock(place, file->sys, &writing->fd, &writing->mark,
+    err = hf_fence_mark_lock(location, file->sys, &writing->fd, &writing->mark,
                              error);
     if (!err)
-        err = hf_fence_check(&writing->mark.mark, claim, place->path, error);
+        err = hf_fence_check(&writing->mark.mark, claim, location->path, error);
     if (!err)
-        err = hf_fence_path_look(place, file->sys, error);
+        err = hf_fence_path_look(location, file->sys, error);
     if (!err)
-        err = hf_fence_path_may_write(place, error);
+        err = hf_fence_path_may_write(location, error);
     if (!err)
-        hf_fence_stage_sweep(&file->stage, place, file->sys);
+        hf_fence_stage_sweep(&file->stage, location, file->sys);
     return err;
 }
 
@@ -105,19 +107,20 @@ static enum hf_err begin(struct writing *writing, struct hf_fence_file *file,
 static void end(struct writing *writing)
 {
     struct hf_sys *sys = writing->file->sys;
-    const struct hf_fence_path *place = &writing->file->place;
+    const struct hf_fence_path *location = &writing->file->location;
     char name[HF_FENCE_MARK_NAME_MAX + 1];
 
     if (writing->fd < 0)
         return;
-    if (writing->mark.turn == 0 && !hf_fence_mark_name(place, "", name, NULL))
-        sys->unlink(sys, place->folder, name);
+    if (writing->mark.turn == 0 &&
+        !hf_fence_mark_name(location, "", name, NULL))
+        sys->unlink(sys, location->folder, name);
     sys->close(sys, writing->fd);
 }
 
 static enum hf_err write_mark(struct writing *writing, struct hf_error *error)
 {
-    return hf_fence_mark_write(&writing->file->place, writing->file->sys,
+    return hf_fence_mark_write(&writing->file->location, writing->file->sys,
                                writing->fd, &writing->mark, error);
 }
 
@@ -130,9 +133,9 @@ static enum hf_err prepare(struct hf_fence_file *file, uint64_t *inode,
     struct stat stat;
     int result = 0;
 
-    if (file->place.exists) {
+    if (file->location.exists) {
         enum hf_err err =
-            hf_fence_attr_copy(&file->place, sys, file->stage.fd, error);
+            hf_fence_attr_copy(&file->location, sys, file->stage.fd, error);
 
         if (err)
             return err;
@@ -147,7 +150,7 @@ static enum hf_err prepare(struct hf_fence_file *file, uint64_t *inode,
         return hf_fence_io_error(
             error, -result,
             "cannot write a temporary file next to %s, which was not changed",
-            file->place.path);
+            file->location.path);
     *inode = stat.st_ino;
     return HF_ERR_OK;
 }
@@ -156,17 +159,17 @@ static enum hf_err show(struct writing *writing, struct hf_error *error)
 {
     struct hf_fence_file *file = writing->file;
     struct hf_sys *sys = file->sys;
-    int result = hf_fence_stage_show(&file->stage, &file->place, sys);
+    int result = hf_fence_stage_show(&file->stage, &file->location, sys);
 
     if (result < 0)
         return hf_fence_io_error(error, -result, "cannot replace %s",
-                                 file->place.path);
-    result = sys->fsync(sys, file->place.folder);
+                                 file->location.path);
+    result = sys->fsync(sys, file->location.folder);
     if (result < 0)
         return hf_error_set_errno(
             error, HF_ERR_UNSETTLED, -result,
             "%s was replaced, but the change may be lost in a power failure",
-            file->place.path);
+            file->location.path);
     return HF_ERR_OK;
 }
 
@@ -223,7 +226,7 @@ static enum hf_err repair(struct writing *writing, int fd, struct stat *stat,
     if (result < 0)
         return hf_fence_io_error(error, -result,
                                  "cannot undo an interrupted append to %s",
-                                 writing->file->place.path);
+                                 writing->file->location.path);
     stat->st_size = (off_t)mark->append_from;
     return HF_ERR_OK;
 }
@@ -263,7 +266,7 @@ static enum hf_err append_to(struct writing *writing, int fd,
     enum hf_err err;
 
     if (result < 0)
-        return hf_fence_io_error(error, -result, "%s", file->place.path);
+        return hf_fence_io_error(error, -result, "%s", file->location.path);
     err = repair(writing, fd, &stat, error);
     if (err)
         return err;
@@ -278,7 +281,7 @@ static enum hf_err append_to(struct writing *writing, int fd,
     result = copy_behind(file, fd, stat.st_size);
     if (result < 0)
         err = hf_fence_io_error(error, -result, "cannot append to %s",
-                                file->place.path);
+                                file->location.path);
     mark->is_appending = false;
     mark->append_from = mark->append_to = 0;
     /* Until this is written, the next writer undoes the append. */
@@ -292,7 +295,7 @@ static enum hf_err append_to(struct writing *writing, int fd,
             error, HF_ERR_UNSETTLED, -result,
             "cannot append to %s, and cannot remove the part that was "
             "appended; the next writer will do that",
-            file->place.path);
+            file->location.path);
     write_mark(writing, NULL);
     return err;
 }
@@ -306,13 +309,13 @@ static enum hf_err append(struct writing *writing,
     enum hf_err err;
     int fd;
 
-    if (!file->place.exists)
+    if (!file->location.exists)
         return replace(writing, claim, error);
-    fd = sys->open(sys, file->place.folder, file->place.name,
+    fd = sys->open(sys, file->location.folder, file->location.name,
                    O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
     if (fd < 0)
         return hf_fence_io_error(error, -fd, "cannot write %s",
-                                 file->place.path);
+                                 file->location.path);
     err = append_to(writing, fd, claim, error);
     sys->close(sys, fd);
     return err;
@@ -337,21 +340,22 @@ enum hf_err hf_fence_file_look(struct hf_sys *sys, const char *path,
                                struct hf_fence_file_status *status,
                                struct hf_error *error)
 {
-    struct hf_fence_path place;
-    enum hf_err err = hf_fence_path_find(&place, sys, path, error);
+    struct hf_fence_path location;
+    enum hf_err err = hf_fence_path_find(&location, sys, path, error);
 
     if (!err)
-        err = hf_fence_mark_peek(&place, sys, &status->mark, error);
+        err = hf_fence_mark_peek(&location, sys, &status->mark, error);
     if (!err) {
         const struct hf_fence_file_mark *mark = &status->mark;
 
-        memcpy(status->path, place.path, sizeof(status->path));
-        status->exists = place.exists;
+        memcpy(status->path, location.path, sizeof(status->path));
+        status->exists = location.exists;
         status->has_mark = mark->turn > 0;
-        status->is_other = status->has_mark &&
-                           (!place.exists || mark->inode != place.stat.st_ino);
+        status->is_other =
+            status->has_mark &&
+            (!location.exists || mark->inode != location.stat.st_ino);
         status->is_cut = mark->is_appending && !status->is_other;
     }
-    hf_fence_path_clear(&place, sys);
+    hf_fence_path_clear(&location, sys);
     return err;
 }

@@ -34,7 +34,7 @@
  */
 struct hf_fence_file {
     struct hf_sys *sys;
-    struct hf_fence_path place;
+    struct hf_fence_path location;
     struct hf_fence_stage stage;
 };
 
@@ -53,9 +53,9 @@ void hf_fence_file_clear(struct hf_fence_file *file);
  * Would the claim be accepted now? Writes nothing and does not wait. Errors:
  * those of hf_fence_check, DAMAGED, DENIED, UNAVAILABLE.
  */
-enum hf_err hf_fence_file_ask(struct hf_fence_file *file,
-                              const struct hf_fence_claim *claim,
-                              struct hf_error *error);
+enum hf_err hf_fence_file_precheck(struct hf_fence_file *file,
+                                   const struct hf_fence_claim *claim,
+                                   struct hf_error *error);
 
 /*
  * Read the new contents from `input` to its end. Nobody can see them yet.
@@ -90,7 +90,7 @@ struct hf_fence_file_status {
     bool is_cut;   /* an append was interrupted; the next write repairs it */
 };
 
-/* Errors: those of hf_fence_file_ask, and USAGE and UNFENCED as for
+/* Errors: those of hf_fence_file_precheck, and USAGE and UNFENCED as for
  * hf_fence_file_open. */
 enum hf_err hf_fence_file_look(struct hf_sys *sys, const char *path,
                                struct hf_fence_file_status *status,

@@ -19,15 +19,16 @@ struct room {
     char other_value[VALUE_MAX];
 };
 
-static enum hf_err not_kept(const struct hf_fence_path *place, const char *what,
-                            int errnum, struct hf_error *error)
+static enum hf_err not_kept(const struct hf_fence_path *location,
+                            const char *what, int errnum,
+                            struct hf_error *error)
 {
     return hf_fence_io_error(error, errnum,
                              "cannot keep %s of %s, so nothing was changed",
-                             what, place->path);
+                             what, location->path);
 }
 
-static enum hf_err copy_owner(const struct hf_fence_path *place,
+static enum hf_err copy_owner(const struct hf_fence_path *location,
                               struct hf_sys *sys, int to,
                               struct hf_error *error)
 {
@@ -35,20 +36,21 @@ static enum hf_err copy_owner(const struct hf_fence_path *place,
     int result = sys->fstat(sys, to, &stat);
 
     if (result < 0)
-        return not_kept(place, "the owner", -result, error);
-    if (stat.st_uid != place->stat.st_uid) {
-        result = sys->fchown(sys, to, place->stat.st_uid, (gid_t)-1);
+        return not_kept(location, "the owner", -result, error);
+    if (stat.st_uid != location->stat.st_uid) {
+        result = sys->fchown(sys, to, location->stat.st_uid, (gid_t)-1);
         if (result < 0)
-            return not_kept(place, "the owner", -result, error);
+            return not_kept(location, "the owner", -result, error);
     }
-    if (stat.st_gid != place->stat.st_gid) {
-        result = sys->fchown(sys, to, (uid_t)-1, place->stat.st_gid);
+    if (stat.st_gid != location->stat.st_gid) {
+        result = sys->fchown(sys, to, (uid_t)-1, location->stat.st_gid);
         if (result < 0)
-            return not_kept(place, "the group", -result, error);
+            return not_kept(location, "the group", -result, error);
     }
     /* Set the mode last: changing the owner clears the set-id bits. */
-    result = sys->fchmod(sys, to, place->stat.st_mode & 07777);
-    return result < 0 ? not_kept(place, "the mode", -result, error) : HF_ERR_OK;
+    result = sys->fchmod(sys, to, location->stat.st_mode & 07777);
+    return result < 0 ? not_kept(location, "the mode", -result, error)
+                      : HF_ERR_OK;
 }
 
 /* Hashes of the contents, which the kernel computes again. */
@@ -99,7 +101,7 @@ static int copy_value(struct room *room, int from, int to, const char *name)
     return fsetxattr(to, name, room->value, (size_t)size, 0) ? -errno : 0;
 }
 
-static enum hf_err copy_names(const struct hf_fence_path *place,
+static enum hf_err copy_names(const struct hf_fence_path *location,
                               struct room *room, int from, int to,
                               struct hf_error *error)
 {
@@ -108,21 +110,21 @@ static enum hf_err copy_names(const struct hf_fence_path *place,
     int result = 0;
 
     if (size < 0 || other < 0)
-        return not_kept(place, "the extended attributes",
+        return not_kept(location, "the extended attributes",
                         (int)-(size < 0 ? size : other), error);
     for (const char *name = room->other_list; name < room->other_list + other;
          name += strlen(name) + 1) {
         /* For example an ACL inherited from the directory. */
         if (!is_label(name) && !is_listed(room->list, (size_t)size, name) &&
             fremovexattr(to, name) && errno != ENODATA)
-            return not_kept(place, name, errno, error);
+            return not_kept(location, name, errno, error);
     }
     for (const char *name = room->list; name < room->list + size;
          name += strlen(name) + 1) {
         if (!is_of_contents(name))
             result = copy_value(room, from, to, name);
         if (result < 0)
-            return not_kept(place, name, -result, error);
+            return not_kept(location, name, -result, error);
     }
     return HF_ERR_OK;
 }
@@ -131,21 +133,24 @@ static enum hf_err copy_names(const struct hf_fence_path *place,
  * Open the file to read its attributes. fgetxattr(2) does not work on O_PATH
  * descriptors; if the file is not readable, open it for writing.
  */
-static int open_to_look(const struct hf_fence_path *place, struct hf_sys *sys)
+static int open_to_look(const struct hf_fence_path *location,
+                        struct hf_sys *sys)
 {
     const int flags = O_NOFOLLOW | O_NONBLOCK | O_NOCTTY;
-    int fd = sys->open(sys, place->folder, place->name, O_RDONLY | flags, 0);
+    int fd =
+        sys->open(sys, location->folder, location->name, O_RDONLY | flags, 0);
 
     if (fd == -EACCES)
-        fd = sys->open(sys, place->folder, place->name, O_WRONLY | flags, 0);
+        fd = sys->open(sys, location->folder, location->name, O_WRONLY | flags,
+                       0);
     return fd;
 }
 
-enum hf_err hf_fence_attr_copy(const struct hf_fence_path *place,
+enum hf_err hf_fence_attr_copy(const struct hf_fence_path *location,
                                struct hf_sys *sys, int to,
                                struct hf_error *error)
 {
-    enum hf_err err = copy_owner(place, sys, to, error);
+    enum hf_err err = copy_owner(location, sys, to, error);
     struct room *room;
     int from;
 
@@ -154,11 +159,11 @@ enum hf_err hf_fence_attr_copy(const struct hf_fence_path *place,
     room = malloc(sizeof(*room));
     if (!room)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    from = open_to_look(place, sys);
+    from = open_to_look(location, sys);
     if (from < 0) {
-        err = not_kept(place, "the extended attributes", -from, error);
+        err = not_kept(location, "the extended attributes", -from, error);
     } else {
-        err = copy_names(place, room, from, to, error);
+        err = copy_names(location, room, from, to, error);
         sys->close(sys, from);
     }
     free(room);

@@ -11,10 +11,11 @@
 #include "fence/file_path.h"
 
 /*
- * Give `to` the attributes of the file at `place`. Errors: DENIED, UNAVAILABLE,
- * NOSPACE, with a message that says which attribute could not be kept; NOMEM.
+ * Give `to` the attributes of the file at `location`. Errors: DENIED,
+ * UNAVAILABLE, NOSPACE, with a message that says which attribute could not be
+ * kept; NOMEM.
  */
-enum hf_err hf_fence_attr_copy(const struct hf_fence_path *place,
+enum hf_err hf_fence_attr_copy(const struct hf_fence_path *location,
                                struct hf_sys *sys, int to,
                                struct hf_error *error);
 

@@ -14,7 +14,7 @@
  * A slot has room for the longest key and id with all other members. Its size
  * divides the page size, so a slot never spans two pages.
  */
-enum { PLACE_SIZE = 1024, PLACES = 2, SUM_SIZE = 16 };
+enum { SLOT_SIZE = 1024, SLOTS = 2, SUM_SIZE = 16 };
 /* A slot is "# SUM JSON": programs that read all files of the directory take it
  * for a comment. */
 enum { SUM_AT = 2, JSON_AT = SUM_AT + SUM_SIZE + 1 };
@@ -48,55 +48,55 @@ static const struct hf_field fields[] = {
     HF_FIELD_END,
 };
 
-enum hf_err hf_fence_mark_name(const struct hf_fence_path *place,
+enum hf_err hf_fence_mark_name(const struct hf_fence_path *location,
                                const char *suffix,
                                char name[HF_FENCE_MARK_NAME_MAX + 1],
                                struct hf_error *error)
 {
-    size_t size = strlen(place->name);
+    size_t size = strlen(location->name);
     int length = snprintf(name, HF_FENCE_MARK_NAME_MAX + 1, ".%s.fence%s",
-                          place->name, suffix);
+                          location->name, suffix);
 
-    if (place->name[0] == '.' && size > 7 &&
-        strcmp(place->name + size - 6, ".fence") == 0)
+    if (location->name[0] == '.' && size > 7 &&
+        strcmp(location->name + size - 6, ".fence") == 0)
         return hf_error_set(
             error, HF_ERR_USAGE,
             "%s has the name of a mark, which guards another file",
-            place->path);
+            location->path);
     if (length > HF_FENCE_MARK_NAME_MAX)
         return hf_error_set(error, HF_ERR_USAGE,
                             "%s: the name is too long to add a mark next to it",
-                            place->path);
+                            location->path);
     return HF_ERR_OK;
 }
 
-static enum hf_err damaged(const struct hf_fence_path *place,
+static enum hf_err damaged(const struct hf_fence_path *location,
                            struct hf_error *error)
 {
     return hf_error_set(
         error, HF_ERR_DAMAGED,
         "the mark of %s (.%s.fence in the same directory) is damaged: stop all "
         "writers, check that the file is correct, and remove the mark",
-        place->path, place->name);
+        location->path, location->name);
 }
 
 /* ---- one slot ----------------------------------------------------------- */
 
 /* An empty comment, zeros, or a part of either. strchr also finds the NUL. */
-static bool is_empty(const char bytes[PLACE_SIZE])
+static bool is_empty(const char bytes[SLOT_SIZE])
 {
     size_t i = bytes[0] == '#';
 
-    while (i < PLACE_SIZE && strchr(" \n", bytes[i]))
+    while (i < SLOT_SIZE && strchr(" \n", bytes[i]))
         i++;
-    return i == PLACE_SIZE;
+    return i == SLOT_SIZE;
 }
 
-static void make_empty(char bytes[PLACE_SIZE])
+static void make_empty(char bytes[SLOT_SIZE])
 {
-    memset(bytes, ' ', PLACE_SIZE);
+    memset(bytes, ' ', SLOT_SIZE);
     bytes[0] = '#';
-    bytes[PLACE_SIZE - 1] = '\n';
+    bytes[SLOT_SIZE - 1] = '\n';
 }
 
 /* Are the values plausible? The checksum does not prove that the fence wrote
@@ -109,10 +109,9 @@ static bool is_sound(const struct hf_fence_file_mark *mark)
            (!mark->mark.key[0] || !hf_key_check(mark->mark.key, NULL));
 }
 
-static bool decode(const char bytes[PLACE_SIZE],
-                   struct hf_fence_file_mark *mark)
+static bool decode(const char bytes[SLOT_SIZE], struct hf_fence_file_mark *mark)
 {
-    size_t size = PLACE_SIZE;
+    size_t size = SLOT_SIZE;
     char sum[SUM_SIZE + 1];
 
     while (size > 0 && (bytes[size - 1] == ' ' || bytes[size - 1] == '\n'))
@@ -129,13 +128,13 @@ static bool decode(const char bytes[PLACE_SIZE],
 }
 
 static enum hf_err encode(const struct hf_fence_file_mark *mark,
-                          char bytes[PLACE_SIZE])
+                          char bytes[SLOT_SIZE])
 {
     struct hf_buf json;
     char sum[SUM_SIZE + 1];
     enum hf_err err;
 
-    hf_buf_init(&json, PLACE_SIZE - JSON_AT - 1);
+    hf_buf_init(&json, SLOT_SIZE - JSON_AT - 1);
     err = hf_field_encode(fields, mark, &json);
     if (!err) {
         hf_key_hash(json.data, json.size, sum);
@@ -149,42 +148,42 @@ static enum hf_err encode(const struct hf_fence_file_mark *mark,
 
 /* ---- the file ----------------------------------------------------------- */
 
-static enum hf_err read_places(const struct hf_fence_path *place,
-                               struct hf_sys *sys, int fd,
-                               struct hf_fence_file_mark *mark,
-                               struct hf_error *error)
+static enum hf_err read_slots(const struct hf_fence_path *location,
+                              struct hf_sys *sys, int fd,
+                              struct hf_fence_file_mark *mark,
+                              struct hf_error *error)
 {
-    char bytes[PLACES * PLACE_SIZE] = {0};
+    char bytes[SLOTS * SLOT_SIZE] = {0};
     ssize_t size = sys->pread(sys, fd, bytes, sizeof(bytes), 0);
     bool is_spoilt = false;
 
     *mark = (struct hf_fence_file_mark){.version = 1};
     if (size < 0)
         return hf_fence_io_error(error, (int)-size,
-                                 "cannot read the mark of %s", place->path);
-    for (int i = 0; i < PLACES; i++) {
-        const char *at = bytes + i * PLACE_SIZE;
+                                 "cannot read the mark of %s", location->path);
+    for (int i = 0; i < SLOTS; i++) {
+        const char *at = bytes + i * SLOT_SIZE;
         struct hf_fence_file_mark found = {.version = 0};
 
         if (is_empty(at))
             continue;
         /* A mark in the wrong slot would be overwritten by its successor. */
-        if (!decode(at, &found) || found.turn % PLACES != (uint64_t)i)
+        if (!decode(at, &found) || found.turn % SLOTS != (uint64_t)i)
             is_spoilt = true;
         else if (found.turn > mark->turn)
             *mark = found;
     }
-    return is_spoilt && mark->turn == 0 ? damaged(place, error) : HF_ERR_OK;
+    return is_spoilt && mark->turn == 0 ? damaged(location, error) : HF_ERR_OK;
 }
 
 /* Returns a descriptor or -errno; -EBADF if it is not a regular file, or has
  * hard links. */
-static int open_mark(const struct hf_fence_path *place, struct hf_sys *sys,
+static int open_mark(const struct hf_fence_path *location, struct hf_sys *sys,
                      const char *name, int flags)
 {
     struct stat stat;
     /* O_NONBLOCK: a FIFO of that name must not block us. */
-    int fd = sys->open(sys, place->folder, name,
+    int fd = sys->open(sys, location->folder, name,
                        flags | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
     int result;
 
@@ -199,7 +198,7 @@ static int open_mark(const struct hf_fence_path *place, struct hf_sys *sys,
     return result;
 }
 
-static enum hf_err cannot_open(const struct hf_fence_path *place,
+static enum hf_err cannot_open(const struct hf_fence_path *location,
                                const char *name, int errnum,
                                struct hf_error *error)
 {
@@ -208,29 +207,29 @@ static enum hf_err cannot_open(const struct hf_fence_path *place,
             error, HF_ERR_UNFENCED,
             "%s: %s in the same directory is not a mark (it is a link, a "
             "directory or another special file): find out who created it",
-            place->path, name);
+            location->path, name);
     return hf_fence_io_error(error, errnum, "cannot open the mark of %s (%s)",
-                             place->path, name);
+                             location->path, name);
 }
 
-enum hf_err hf_fence_mark_peek(const struct hf_fence_path *place,
+enum hf_err hf_fence_mark_peek(const struct hf_fence_path *location,
                                struct hf_sys *sys,
                                struct hf_fence_file_mark *mark,
                                struct hf_error *error)
 {
     char name[HF_FENCE_MARK_NAME_MAX + 1];
-    enum hf_err err = hf_fence_mark_name(place, "", name, error);
+    enum hf_err err = hf_fence_mark_name(location, "", name, error);
     int fd;
 
     *mark = (struct hf_fence_file_mark){.version = 1};
     if (err)
         return err;
-    fd = open_mark(place, sys, name, O_RDONLY);
+    fd = open_mark(location, sys, name, O_RDONLY);
     if (fd == -ENOENT)
         return HF_ERR_OK;
     if (fd < 0)
-        return cannot_open(place, name, -fd, error);
-    err = read_places(place, sys, fd, mark, error);
+        return cannot_open(location, name, -fd, error);
+    err = read_slots(location, sys, fd, mark, error);
     sys->close(sys, fd);
     return err;
 }
@@ -240,38 +239,38 @@ enum hf_err hf_fence_mark_peek(const struct hf_fence_path *place,
  * mark the group and mode of the file. (If the file is new too, both get the
  * defaults.) Ignore errors: other users then get a permission error.
  */
-static void share_mark(const struct hf_fence_path *place, struct hf_sys *sys,
+static void share_mark(const struct hf_fence_path *location, struct hf_sys *sys,
                        int fd)
 {
     mode_t others = S_IRGRP | S_IWGRP | S_IROTH | S_IWOTH;
 
-    if (!place->exists)
+    if (!location->exists)
         return;
     if (geteuid() == 0)
-        sys->fchown(sys, fd, place->stat.st_uid, place->stat.st_gid);
+        sys->fchown(sys, fd, location->stat.st_uid, location->stat.st_gid);
     else
-        sys->fchown(sys, fd, (uid_t)-1, place->stat.st_gid);
-    sys->fchmod(sys, fd, S_IRUSR | S_IWUSR | (place->stat.st_mode & others));
+        sys->fchown(sys, fd, (uid_t)-1, location->stat.st_gid);
+    sys->fchmod(sys, fd, S_IRUSR | S_IWUSR | (location->stat.st_mode & others));
 }
 
-static int open_or_make(const struct hf_fence_path *place, struct hf_sys *sys,
-                        const char *name)
+static int open_or_make(const struct hf_fence_path *location,
+                        struct hf_sys *sys, const char *name)
 {
-    int fd = open_mark(place, sys, name, O_RDWR);
+    int fd = open_mark(location, sys, name, O_RDWR);
 
     if (fd != -ENOENT)
         return fd;
-    fd = sys->open(sys, place->folder, name, O_RDWR | O_CREAT | O_EXCL,
-                   place->exists ? S_IRUSR | S_IWUSR : 0666);
+    fd = sys->open(sys, location->folder, name, O_RDWR | O_CREAT | O_EXCL,
+                   location->exists ? S_IRUSR | S_IWUSR : 0666);
     if (fd == -EEXIST)
-        return open_mark(place, sys, name, O_RDWR);
+        return open_mark(location, sys, name, O_RDWR);
     if (fd >= 0)
-        share_mark(place, sys, fd);
+        share_mark(location, sys, fd);
     return fd;
 }
 
 /* Does `name` still refer to the locked file? 1, 0 or -errno. */
-static int is_named(const struct hf_fence_path *place, struct hf_sys *sys,
+static int is_named(const struct hf_fence_path *location, struct hf_sys *sys,
                     const char *name, int fd)
 {
     struct stat here;
@@ -279,34 +278,34 @@ static int is_named(const struct hf_fence_path *place, struct hf_sys *sys,
     int result = sys->fstat(sys, fd, &here);
 
     if (result == 0)
-        result = sys->lstat(sys, place->folder, name, &there);
+        result = sys->lstat(sys, location->folder, name, &there);
     if (result < 0)
         return result == -ENOENT ? 0 : result;
     return here.st_ino == there.st_ino && here.st_dev == there.st_dev;
 }
 
-enum hf_err hf_fence_mark_lock(const struct hf_fence_path *place,
+enum hf_err hf_fence_mark_lock(const struct hf_fence_path *location,
                                struct hf_sys *sys, int *fd_out,
                                struct hf_fence_file_mark *mark,
                                struct hf_error *error)
 {
     char name[HF_FENCE_MARK_NAME_MAX + 1];
-    enum hf_err err = hf_fence_mark_name(place, "", name, error);
+    enum hf_err err = hf_fence_mark_name(location, "", name, error);
     int result = -ENOENT;
 
     for (int i = 0; !err && i < TRIES; i++) {
-        int fd = open_or_make(place, sys, name);
+        int fd = open_or_make(location, sys, name);
 
         if (fd == -ENOENT)
             continue;
         if (fd < 0)
-            return cannot_open(place, name, -fd, error);
+            return cannot_open(location, name, -fd, error);
         result =
             sys->lock(sys, fd, HF_LOCK_EXCLUSIVE, hf_span_ms(LOCK_LIMIT_MS));
         if (result == 0)
-            result = is_named(place, sys, name, fd);
+            result = is_named(location, sys, name, fd);
         if (result == 1) {
-            err = read_places(place, sys, fd, mark, error);
+            err = read_slots(location, sys, fd, mark, error);
             if (err)
                 sys->close(sys, fd);
             else
@@ -322,20 +321,21 @@ enum hf_err hf_fence_mark_lock(const struct hf_fence_path *place,
     if (result == -ETIMEDOUT)
         return hf_error_set(
             error, HF_ERR_UNAVAILABLE,
-            "another writer has held the mark of %s for a minute", place->path);
+            "another writer has held the mark of %s for a minute",
+            location->path);
     return hf_fence_io_error(error, result < 0 ? -result : EBUSY,
-                             "cannot lock the mark of %s", place->path);
+                             "cannot lock the mark of %s", location->path);
 }
 
-enum hf_err hf_fence_mark_write(const struct hf_fence_path *place,
+enum hf_err hf_fence_mark_write(const struct hf_fence_path *location,
                                 struct hf_sys *sys, int fd,
                                 struct hf_fence_file_mark *mark,
                                 struct hf_error *error)
 {
     struct hf_fence_file_mark next = *mark;
-    char bytes[PLACES * PLACE_SIZE];
+    char bytes[SLOTS * SLOT_SIZE];
     bool is_first = mark->turn == 0;
-    char *slot = is_first ? bytes + PLACE_SIZE : bytes;
+    char *slot = is_first ? bytes + SLOT_SIZE : bytes;
     enum hf_err err;
     ssize_t result;
 
@@ -344,21 +344,20 @@ enum hf_err hf_fence_mark_write(const struct hf_fence_path *place,
     err = encode(&next, slot);
     if (err)
         return hf_error_set(error, err, "cannot encode the mark of %s",
-                            place->path);
+                            location->path);
     /* The first mark is in the second slot. Fill the first one too. */
     if (is_first)
         make_empty(bytes);
-    result =
-        sys->pwrite(sys, fd, bytes, (size_t)(slot - bytes) + PLACE_SIZE,
-                    is_first ? 0 : (off_t)(next.turn % PLACES) * PLACE_SIZE);
+    result = sys->pwrite(sys, fd, bytes, (size_t)(slot - bytes) + SLOT_SIZE,
+                         is_first ? 0 : (off_t)(next.turn % SLOTS) * SLOT_SIZE);
     if (result >= 0)
         result = sys->fsync(sys, fd);
     /* The directory entry of a new mark must be durable too. */
     if (result >= 0 && is_first)
-        result = sys->fsync(sys, place->folder);
+        result = sys->fsync(sys, location->folder);
     if (result < 0)
         return hf_fence_io_error(error, (int)-result,
-                                 "cannot write the mark of %s", place->path);
+                                 "cannot write the mark of %s", location->path);
     *mark = next;
     return HF_ERR_OK;
 }

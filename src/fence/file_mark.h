@@ -34,8 +34,8 @@ struct hf_fence_file_mark {
 };
 
 /* Build ".NAME.fence" plus `suffix` ("" for the mark itself). USAGE: the name
- * is too long, or `place` is itself a mark. */
-enum hf_err hf_fence_mark_name(const struct hf_fence_path *place,
+ * is too long, or `location` is itself a mark. */
+enum hf_err hf_fence_mark_name(const struct hf_fence_path *location,
                                const char *suffix,
                                char name[HF_FENCE_MARK_NAME_MAX + 1],
                                struct hf_error *error);
@@ -44,7 +44,7 @@ enum hf_err hf_fence_mark_name(const struct hf_fence_path *place,
  * Read the mark without locking it. `turn` is 0 if there is no mark. Errors:
  * DAMAGED, UNFENCED (something else has its name), DENIED, UNAVAILABLE.
  */
-enum hf_err hf_fence_mark_peek(const struct hf_fence_path *place,
+enum hf_err hf_fence_mark_peek(const struct hf_fence_path *location,
                                struct hf_sys *sys,
                                struct hf_fence_file_mark *mark,
                                struct hf_error *error);
@@ -54,7 +54,7 @@ enum hf_err hf_fence_mark_peek(const struct hf_fence_path *place,
  * caller closes *fd, which releases the lock. Waits up to a minute. Errors:
  * those of hf_fence_mark_peek, and NOSPACE.
  */
-enum hf_err hf_fence_mark_lock(const struct hf_fence_path *place,
+enum hf_err hf_fence_mark_lock(const struct hf_fence_path *location,
                                struct hf_sys *sys, int *fd,
                                struct hf_fence_file_mark *mark,
                                struct hf_error *error);
@@ -63,7 +63,7 @@ enum hf_err hf_fence_mark_lock(const struct hf_fence_path *place,
  * Write the mark with the next `turn`, and make it durable. Errors: NOSPACE,
  * UNAVAILABLE.
  */
-enum hf_err hf_fence_mark_write(const struct hf_fence_path *place,
+enum hf_err hf_fence_mark_write(const struct hf_fence_path *location,
                                 struct hf_sys *sys, int fd,
                                 struct hf_fence_file_mark *mark,
                                 struct hf_error *error);

@@ -83,43 +83,44 @@ static enum hf_err resolve(const char *path, char *to, bool *exists,
     return HF_ERR_OK;
 }
 
-enum hf_err hf_fence_path_find(struct hf_fence_path *place, struct hf_sys *sys,
-                               const char *path, struct hf_error *error)
+enum hf_err hf_fence_path_find(struct hf_fence_path *location,
+                               struct hf_sys *sys, const char *path,
+                               struct hf_error *error)
 {
     char *slash;
     enum hf_err err;
 
-    place->folder = -1;
-    place->name = "";
+    location->folder = -1;
+    location->name = "";
     if (path[0] == '\0')
         return hf_error_set(error, HF_ERR_USAGE, "the path is empty");
-    err = resolve(path, place->path, &place->exists, error);
+    err = resolve(path, location->path, &location->exists, error);
     if (err)
         return err;
     /* Open the directory once; all names are relative to it. */
-    slash = strrchr(place->path, '/');
-    place->name = slash + 1;
-    if (slash == place->path) {
-        place->folder =
+    slash = strrchr(location->path, '/');
+    location->name = slash + 1;
+    if (slash == location->path) {
+        location->folder =
             sys->open(sys, AT_FDCWD, "/", O_RDONLY | O_DIRECTORY, 0);
     } else {
         *slash = '\0';
-        place->folder =
-            sys->open(sys, AT_FDCWD, place->path, O_RDONLY | O_DIRECTORY, 0);
+        location->folder =
+            sys->open(sys, AT_FDCWD, location->path, O_RDONLY | O_DIRECTORY, 0);
         *slash = '/';
     }
-    if (place->folder < 0)
-        return hf_fence_io_error(error, -place->folder,
+    if (location->folder < 0)
+        return hf_fence_io_error(error, -location->folder,
                                  "cannot open the directory of %s",
-                                 place->path);
-    return hf_fence_path_look(place, sys, error);
+                                 location->path);
+    return hf_fence_path_look(location, sys, error);
 }
 
-void hf_fence_path_clear(struct hf_fence_path *place, struct hf_sys *sys)
+void hf_fence_path_clear(struct hf_fence_path *location, struct hf_sys *sys)
 {
-    if (place->folder >= 0)
-        sys->close(sys, place->folder);
-    place->folder = -1;
+    if (location->folder >= 0)
+        sys->close(sys, location->folder);
+    location->folder = -1;
 }
 
 /* ---- checking the file -------------------------------------------------- */
@@ -141,74 +142,76 @@ static const char *kind(mode_t mode)
  * Is the file itself a mount point? It would have another mark at its other
  * path. Kernels before 5.8 cannot tell; there the rename fails.
  */
-static bool is_mount_point(const struct hf_fence_path *place)
+static bool is_mount_point(const struct hf_fence_path *location)
 {
     struct statx folder;
     struct statx file;
 
-    if (statx(place->folder, "", AT_EMPTY_PATH, STATX_MNT_ID, &folder) ||
-        statx(place->folder, place->name, AT_SYMLINK_NOFOLLOW, STATX_MNT_ID,
-              &file))
+    if (statx(location->folder, "", AT_EMPTY_PATH, STATX_MNT_ID, &folder) ||
+        statx(location->folder, location->name, AT_SYMLINK_NOFOLLOW,
+              STATX_MNT_ID, &file))
         return false;
     return (folder.stx_mask & file.stx_mask & STATX_MNT_ID) &&
            folder.stx_mnt_id != file.stx_mnt_id;
 }
 
-enum hf_err hf_fence_path_look(struct hf_fence_path *place, struct hf_sys *sys,
-                               struct hf_error *error)
+enum hf_err hf_fence_path_look(struct hf_fence_path *location,
+                               struct hf_sys *sys, struct hf_error *error)
 {
-    int result = sys->lstat(sys, place->folder, place->name, &place->stat);
+    int result =
+        sys->lstat(sys, location->folder, location->name, &location->stat);
 
-    place->exists = result == 0;
+    location->exists = result == 0;
     if (result == -ENOENT)
         return HF_ERR_OK;
     if (result < 0)
-        return hf_fence_io_error(error, -result, "%s", place->path);
-    if (!S_ISREG(place->stat.st_mode))
+        return hf_fence_io_error(error, -result, "%s", location->path);
+    if (!S_ISREG(location->stat.st_mode))
         return hf_error_set(error, HF_ERR_UNFENCED,
                             "%s is %s: only a regular file can be fenced",
-                            place->path, kind(place->stat.st_mode));
-    if (place->stat.st_nlink > 1)
+                            location->path, kind(location->stat.st_mode));
+    if (location->stat.st_nlink > 1)
         return hf_error_set(
             error, HF_ERR_UNFENCED,
             "%s has %lu hard links, each of which would have its own mark",
-            place->path, (unsigned long)place->stat.st_nlink);
-    if (is_mount_point(place))
+            location->path, (unsigned long)location->stat.st_nlink);
+    if (is_mount_point(location))
         return hf_error_set(error, HF_ERR_UNFENCED,
                             "%s is a mount point: write to the file at its "
                             "original path, because its mark is there",
-                            place->path);
+                            location->path);
     return HF_ERR_OK;
 }
 
-enum hf_err hf_fence_path_may_write(const struct hf_fence_path *place,
+enum hf_err hf_fence_path_may_write(const struct hf_fence_path *location,
                                     struct hf_error *error)
 {
-    if (!place->exists)
+    if (!location->exists)
         return HF_ERR_OK;
     /* Root could write it anyway, but somebody has write-protected it. */
-    if (!(place->stat.st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)))
+    if (!(location->stat.st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)))
         return hf_error_set(
             error, HF_ERR_DENIED,
             "%s is read-only (mode %03o): run chmod u+w if it may be written",
-            place->path, (unsigned int)place->stat.st_mode & 0777);
-    if (faccessat(place->folder, place->name, W_OK, AT_EACCESS)) {
+            location->path, (unsigned int)location->stat.st_mode & 0777);
+    if (faccessat(location->folder, location->name, W_OK, AT_EACCESS)) {
         int code = errno;
 
-        return hf_fence_io_error(error, code, "cannot write %s", place->path);
+        return hf_fence_io_error(error, code, "cannot write %s",
+                                 location->path);
     }
     return HF_ERR_OK;
 }
 
-enum hf_err hf_fence_path_is_local(const struct hf_fence_path *place,
+enum hf_err hf_fence_path_is_local(const struct hf_fence_path *location,
                                    struct hf_sys *sys, struct hf_error *error)
 {
     uint64_t type;
-    int result = sys->fs_type(sys, place->folder, &type);
+    int result = sys->fs_type(sys, location->folder, &type);
     size_t i;
 
     if (result < 0)
-        return hf_fence_io_error(error, -result, "%s", place->path);
+        return hf_fence_io_error(error, -result, "%s", location->path);
     for (i = 0; i < FS_COUNT && file_systems[i].magic != (uint32_t)type; i++)
         continue;
     if (i < FS_COUNT && file_systems[i].verdict == LOCAL)
@@ -218,5 +221,6 @@ enum hf_err hf_fence_path_is_local(const struct hf_fence_path *place,
         "%s is on a file system (%s) whose locks and renames may not exclude "
         "writers on other hosts, so it cannot be fenced (--force writes "
         "anyway)",
-        place->path, i < FS_COUNT ? file_systems[i].name : "of unknown kind");
+        location->path,
+        i < FS_COUNT ? file_systems[i].name : "of unknown kind");
 }

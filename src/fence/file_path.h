@@ -27,25 +27,26 @@ struct hf_fence_path {
  * Errors: USAGE (not the path of a file), UNFENCED (dangling symlink), DENIED,
  * UNAVAILABLE, NOMEM. Call hf_fence_path_clear in any case.
  */
-enum hf_err hf_fence_path_find(struct hf_fence_path *place, struct hf_sys *sys,
-                               const char *path, struct hf_error *error);
-void hf_fence_path_clear(struct hf_fence_path *place, struct hf_sys *sys);
+enum hf_err hf_fence_path_find(struct hf_fence_path *location,
+                               struct hf_sys *sys, const char *path,
+                               struct hf_error *error);
+void hf_fence_path_clear(struct hf_fence_path *location, struct hf_sys *sys);
 
 /*
  * Check the file as it is now. Errors: UNFENCED (not a regular file, hard
  * links, a mount point), UNAVAILABLE.
  */
-enum hf_err hf_fence_path_look(struct hf_fence_path *place, struct hf_sys *sys,
-                               struct hf_error *error);
+enum hf_err hf_fence_path_look(struct hf_fence_path *location,
+                               struct hf_sys *sys, struct hf_error *error);
 
 /* May this process write the file? DENIED: no, or it is write-protected for
  * everyone. */
-enum hf_err hf_fence_path_may_write(const struct hf_fence_path *place,
+enum hf_err hf_fence_path_may_write(const struct hf_fence_path *location,
                                     struct hf_error *error);
 
 /* Do locks and renames work reliably on this file system? UNFENCED: no, or
  * unknown. */
-enum hf_err hf_fence_path_is_local(const struct hf_fence_path *place,
+enum hf_err hf_fence_path_is_local(const struct hf_fence_path *location,
                                    struct hf_sys *sys, struct hf_error *error);
 
 /*

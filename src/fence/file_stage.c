@@ -21,7 +21,7 @@ enum { CHUNK_BYTES = 256 * 1024 };
 
 /* ---- opening ------------------------------------------------------------ */
 
-static int random_name(const struct hf_fence_path *place, struct hf_sys *sys,
+static int random_name(const struct hf_fence_path *location, struct hf_sys *sys,
                        char name[NAME_MAX + 1])
 {
     uint64_t random;
@@ -31,21 +31,21 @@ static int random_name(const struct hf_fence_path *place, struct hf_sys *sys,
     if (result < 0)
         return result;
     snprintf(suffix, sizeof(suffix), STAGED "%016" PRIx64, random);
-    return hf_fence_mark_name(place, suffix, name, NULL) ? -ENAMETOOLONG : 0;
+    return hf_fence_mark_name(location, suffix, name, NULL) ? -ENAMETOOLONG : 0;
 }
 
 /* Create a named file, for file systems without O_TMPFILE. Returns a descriptor
  * or -errno. */
 static int open_named(struct hf_fence_stage *stage,
-                      const struct hf_fence_path *place, struct hf_sys *sys)
+                      const struct hf_fence_path *location, struct hf_sys *sys)
 {
     struct stat stat;
-    int result = random_name(place, sys, stage->name);
+    int result = random_name(location, sys, stage->name);
     int fd;
 
     if (result < 0)
         return result;
-    fd = sys->open(sys, place->folder, stage->name,
+    fd = sys->open(sys, location->folder, stage->name,
                    O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW, S_IRUSR | S_IWUSR);
     if (fd < 0)
         return fd;
@@ -57,32 +57,32 @@ static int open_named(struct hf_fence_stage *stage,
         result = -EAGAIN;
     if (result == 0)
         return fd;
-    sys->unlink(sys, place->folder, stage->name);
+    sys->unlink(sys, location->folder, stage->name);
     sys->close(sys, fd);
     return result;
 }
 
 enum hf_err hf_fence_stage_open(struct hf_fence_stage *stage,
-                                const struct hf_fence_path *place,
+                                const struct hf_fence_path *location,
                                 struct hf_sys *sys, struct hf_error *error)
 {
     stage->size = 0;
     stage->name[0] = '\0';
     stage->is_named = false;
     /* Nobody can see the file, so it can have the default mode right away. */
-    stage->fd = sys->open(sys, place->folder, ".", O_TMPFILE | O_RDWR, 0666);
+    stage->fd = sys->open(sys, location->folder, ".", O_TMPFILE | O_RDWR, 0666);
     /* Kernels and file systems report a missing O_TMPFILE differently. */
     if (stage->fd == -EOPNOTSUPP || stage->fd == -EISDIR ||
         stage->fd == -EINVAL || stage->fd == -ENOENT) {
         stage->is_named = true;
-        stage->fd = open_named(stage, place, sys);
+        stage->fd = open_named(stage, location, sys);
     }
     if (stage->fd >= 0)
         return HF_ERR_OK;
     stage->name[0] = '\0';
     return hf_fence_io_error(error, -stage->fd,
                              "cannot create a temporary file next to %s",
-                             place->path);
+                             location->path);
 }
 
 int hf_fence_stage_set_mode(const struct hf_fence_stage *stage,
@@ -108,7 +108,7 @@ static bool wait_for(int input)
 }
 
 enum hf_err hf_fence_stage_fill(struct hf_fence_stage *stage,
-                                const struct hf_fence_path *place,
+                                const struct hf_fence_path *location,
                                 struct hf_sys *sys, int input,
                                 struct hf_error *error)
 {
@@ -128,7 +128,7 @@ enum hf_err hf_fence_stage_fill(struct hf_fence_stage *stage,
             err = hf_error_set_errno(error, HF_ERR_REJECTED, code,
                                      "cannot read standard input, so %s was "
                                      "not changed",
-                                     place->path);
+                                     location->path);
         if (got <= 0)
             break;
         put =
@@ -137,7 +137,7 @@ enum hf_err hf_fence_stage_fill(struct hf_fence_stage *stage,
             err = hf_fence_io_error(error, (int)-put,
                                     "cannot write a temporary file next to %s, "
                                     "which was not changed",
-                                    place->path);
+                                    location->path);
         stage->size += (uint64_t)got;
     }
     free(chunk);
@@ -149,22 +149,22 @@ enum hf_err hf_fence_stage_fill(struct hf_fence_stage *stage,
 /* Give the unnamed file a name. linkat(2) cannot replace a file, so rename
  * follows. */
 static int name_it(struct hf_fence_stage *stage,
-                   const struct hf_fence_path *place)
+                   const struct hf_fence_path *location)
 {
     char self[64];
     int result;
 
-    if (hf_fence_mark_name(place, SHOWN, stage->name, NULL))
+    if (hf_fence_mark_name(location, SHOWN, stage->name, NULL))
         return -ENAMETOOLONG;
     snprintf(self, sizeof(self), "/proc/self/fd/%d", stage->fd);
     result =
-        linkat(AT_FDCWD, self, place->folder, stage->name, AT_SYMLINK_FOLLOW)
+        linkat(AT_FDCWD, self, location->folder, stage->name, AT_SYMLINK_FOLLOW)
             ? -errno
             : 0;
     /* Works without /proc, but needs a privilege; so it comes second. */
     if (result == -ENOENT)
         result =
-            linkat(stage->fd, "", place->folder, stage->name, AT_EMPTY_PATH)
+            linkat(stage->fd, "", location->folder, stage->name, AT_EMPTY_PATH)
                 ? -errno
                 : 0;
     if (result < 0)
@@ -173,25 +173,27 @@ static int name_it(struct hf_fence_stage *stage,
 }
 
 int hf_fence_stage_show(struct hf_fence_stage *stage,
-                        const struct hf_fence_path *place, struct hf_sys *sys)
+                        const struct hf_fence_path *location,
+                        struct hf_sys *sys)
 {
-    int result = stage->name[0] ? 0 : name_it(stage, place);
+    int result = stage->name[0] ? 0 : name_it(stage, location);
 
     if (result == 0)
-        result = sys->rename(sys, place->folder, stage->name, place->folder,
-                             place->name);
+        result = sys->rename(sys, location->folder, stage->name,
+                             location->folder, location->name);
     if (result == 0)
         stage->name[0] = '\0';
     return result;
 }
 
 void hf_fence_stage_clear(struct hf_fence_stage *stage,
-                          const struct hf_fence_path *place, struct hf_sys *sys)
+                          const struct hf_fence_path *location,
+                          struct hf_sys *sys)
 {
     if (stage->fd < 0)
         return;
     if (stage->name[0])
-        sys->unlink(sys, place->folder, stage->name);
+        sys->unlink(sys, location->folder, stage->name);
     sys->close(sys, stage->fd);
     stage->fd = -1;
     stage->name[0] = '\0';
@@ -199,29 +201,30 @@ void hf_fence_stage_clear(struct hf_fence_stage *stage,
 
 /* ---- leftovers of other writers ----------------------------------------- */
 
-static void sweep_one(const struct hf_fence_path *place, struct hf_sys *sys,
+static void sweep_one(const struct hf_fence_path *location, struct hf_sys *sys,
                       const char *name)
 {
-    int fd = sys->open(sys, place->folder, name,
+    int fd = sys->open(sys, location->folder, name,
                        O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
 
     /* Not locked: the process that created it is gone. */
     if (fd >= 0 && sys->try_lock(sys, fd, HF_LOCK_EXCLUSIVE) == 0)
-        sys->unlink(sys, place->folder, name);
+        sys->unlink(sys, location->folder, name);
     if (fd >= 0)
         sys->close(sys, fd);
 }
 
-static void sweep_named(const struct hf_fence_path *place, struct hf_sys *sys)
+static void sweep_named(const struct hf_fence_path *location,
+                        struct hf_sys *sys)
 {
     char prefix[HF_FENCE_MARK_NAME_MAX + 1];
     struct dirent *entry;
     DIR *folder;
     int fd;
 
-    if (hf_fence_mark_name(place, STAGED, prefix, NULL))
+    if (hf_fence_mark_name(location, STAGED, prefix, NULL))
         return;
-    fd = sys->open(sys, place->folder, ".", O_RDONLY | O_DIRECTORY, 0);
+    fd = sys->open(sys, location->folder, ".", O_RDONLY | O_DIRECTORY, 0);
     if (fd < 0)
         return;
     folder = fdopendir(fd);
@@ -231,19 +234,20 @@ static void sweep_named(const struct hf_fence_path *place, struct hf_sys *sys)
     }
     for (entry = readdir(folder); entry; entry = readdir(folder)) {
         if (strncmp(entry->d_name, prefix, strlen(prefix)) == 0)
-            sweep_one(place, sys, entry->d_name);
+            sweep_one(location, sys, entry->d_name);
     }
     closedir(folder);
 }
 
 void hf_fence_stage_sweep(const struct hf_fence_stage *stage,
-                          const struct hf_fence_path *place, struct hf_sys *sys)
+                          const struct hf_fence_path *location,
+                          struct hf_sys *sys)
 {
     char name[HF_FENCE_MARK_NAME_MAX + 1];
 
     /* A directory may be large, so read it only if necessary. */
     if (stage->is_named)
-        sweep_named(place, sys);
-    else if (!hf_fence_mark_name(place, SHOWN, name, NULL))
-        sys->unlink(sys, place->folder, name);
+        sweep_named(location, sys);
+    else if (!hf_fence_mark_name(location, SHOWN, name, NULL))
+        sys->unlink(sys, location->folder, name);
 }

@@ -24,13 +24,13 @@ struct hf_fence_stage {
 
 /* Errors: NOSPACE, DENIED, UNAVAILABLE, USAGE (name too long). */
 enum hf_err hf_fence_stage_open(struct hf_fence_stage *stage,
-                                const struct hf_fence_path *place,
+                                const struct hf_fence_path *location,
                                 struct hf_sys *sys, struct hf_error *error);
 
 /* Read `input` to its end. Errors: REJECTED (it cannot be read), NOSPACE,
  * UNAVAILABLE, NOMEM. */
 enum hf_err hf_fence_stage_fill(struct hf_fence_stage *stage,
-                                const struct hf_fence_path *place,
+                                const struct hf_fence_path *location,
                                 struct hf_sys *sys, int input,
                                 struct hf_error *error);
 
@@ -40,11 +40,12 @@ enum hf_err hf_fence_stage_fill(struct hf_fence_stage *stage,
  * -errno.
  */
 int hf_fence_stage_show(struct hf_fence_stage *stage,
-                        const struct hf_fence_path *place, struct hf_sys *sys);
+                        const struct hf_fence_path *location,
+                        struct hf_sys *sys);
 
 /* Discard the new contents, if there are any. */
 void hf_fence_stage_clear(struct hf_fence_stage *stage,
-                          const struct hf_fence_path *place,
+                          const struct hf_fence_path *location,
                           struct hf_sys *sys);
 
 /*
@@ -52,7 +53,7 @@ void hf_fence_stage_clear(struct hf_fence_stage *stage,
  * lock on the mark. What cannot be removed does no harm.
  */
 void hf_fence_stage_sweep(const struct hf_fence_stage *stage,
-                          const struct hf_fence_path *place,
+                          const struct hf_fence_path *location,
                           struct hf_sys *sys);
 
 /* Set the default mode of a new file. Returns 0 or -errno. */

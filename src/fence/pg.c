@@ -297,9 +297,9 @@ enum hf_err hf_pg_run(struct hf_pg *pg, const char *sql, struct hf_error *error)
     return err;
 }
 
-enum hf_err hf_pg_ask(struct hf_pg *pg, const char *sql, int count,
-                      const char *const *parameters, struct hf_pg_rows *rows,
-                      struct hf_error *error)
+enum hf_err hf_pg_query(struct hf_pg *pg, const char *sql, int count,
+                        const char *const *parameters, struct hf_pg_rows *rows,
+                        struct hf_error *error)
 {
     PGresult *result =
         PQexecParams(pg->conn, sql, count, NULL, parameters, NULL, NULL, 0);

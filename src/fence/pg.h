@@ -57,9 +57,9 @@ enum hf_err hf_pg_run(struct hf_pg *pg, const char *sql,
  * Run one statement with `parameters` as $1, $2 and so on; NULL is an SQL NULL.
  * Clear the rows, also after an error.
  */
-enum hf_err hf_pg_ask(struct hf_pg *pg, const char *sql, int count,
-                      const char *const *parameters, struct hf_pg_rows *rows,
-                      struct hf_error *error);
+enum hf_err hf_pg_query(struct hf_pg *pg, const char *sql, int count,
+                        const char *const *parameters, struct hf_pg_rows *rows,
+                        struct hf_error *error);
 /* A value; "" for NULL. */
 const char *hf_pg_value(const struct hf_pg_rows *rows, int row, int column);
 void hf_pg_rows_clear(struct hf_pg_rows *rows);

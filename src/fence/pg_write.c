@@ -52,12 +52,12 @@ static enum hf_err guard(struct hf_pg *pg, const struct hf_fence_claim *claim,
     enum hf_err err;
 
     snprintf(token, sizeof(token), "%" PRIu64, claim->token);
-    err = hf_pg_ask(pg,
-                    "SELECT pg_current_xact_id(), "
-                    "(SELECT stats_reset FROM pg_stat_bgwriter), "
-                    "holdfast.guard($1::text, $2::bigint, $3::text, "
-                    "$4::boolean)",
-                    4, parameters, &rows, error);
+    err = hf_pg_query(pg,
+                      "SELECT pg_current_xact_id(), "
+                      "(SELECT stats_reset FROM pg_stat_bgwriter), "
+                      "holdfast.guard($1::text, $2::bigint, $3::text, "
+                      "$4::boolean)",
+                      4, parameters, &rows, error);
     if (!err) {
         snprintf(trace->xid, XID_SIZE, "%s", hf_pg_value(&rows, 0, 0));
         snprintf(trace->life, LIFE_SIZE, "%s", hf_pg_value(&rows, 0, 1));
@@ -130,10 +130,10 @@ static enum outcome look_up(const char *dsn, const struct trace *trace)
 
     if (hf_pg_open(&pg, dsn, NULL))
         return UNDER_WAY;
-    err = hf_pg_ask(pg,
-                    "SELECT pg_xact_status($1::text::xid8), stats_reset "
-                    "FROM pg_stat_bgwriter",
-                    1, parameters, &rows, &error);
+    err = hf_pg_query(pg,
+                      "SELECT pg_xact_status($1::text::xid8), stats_reset "
+                      "FROM pg_stat_bgwriter",
+                      1, parameters, &rows, &error);
     if (!err) {
         const char *status = hf_pg_value(&rows, 0, 0);
         bool is_same_life = strcmp(hf_pg_value(&rows, 0, 1), trace->life) == 0;

@@ -168,10 +168,10 @@ static void note(struct prober *prober, enum hf_s3_probe_case which,
 }
 
 /* Try a conditional write, and check that it succeeded or failed as expected
- * and that the object then contains `stands`. */
+ * and that the object then contains `expected`. */
 static enum hf_err expect(struct prober *prober, enum hf_s3_probe_case which,
                           const struct attempt *attempt, bool is_wanted,
-                          const char *stands, struct hf_error *error)
+                          const char *expected, struct hf_error *error)
 {
     char etag[HF_S3_ETAG_SIZE] = "";
     enum hf_s3_fate fate;
@@ -180,7 +180,7 @@ static enum hf_err expect(struct prober *prober, enum hf_s3_probe_case which,
         try_write(prober, prober->s3, attempt, &fate, etag, error);
 
     if (!failed)
-        failed = has_text(prober, attempt->name, stands, &has, error);
+        failed = has_text(prober, attempt->name, expected, &has, error);
     if (failed)
         return failed;
     note(prober, which, (fate == HF_S3_DONE) == is_wanted && has);

@@ -17,7 +17,7 @@
 #include "base/proc.h"
 
 /* The usual mount points: version 2 alone, or next to version 1. */
-static const char *const usual_places[] = {"/sys/fs/cgroup",
+static const char *const usual_mounts[] = {"/sys/fs/cgroup",
                                            "/sys/fs/cgroup/unified"};
 /* At most this many cgroups that the job created are removed; the rest stay,
  * empty. */
@@ -139,9 +139,9 @@ static int find_own_folder(char folder[PATH_MAX], const char **what)
     if (errnum)
         return errnum;
     *what = "no cgroup v2 mount";
-    for (size_t i = 0; i < sizeof(usual_places) / sizeof(usual_places[0]);
+    for (size_t i = 0; i < sizeof(usual_mounts) / sizeof(usual_mounts[0]);
          i++) {
-        if (snprintf(folder, PATH_MAX, "%s%s", usual_places[i], own) <
+        if (snprintf(folder, PATH_MAX, "%s%s", usual_mounts[i], own) <
                 PATH_MAX &&
             is_version_2(folder))
             return 0;

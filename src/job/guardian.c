@@ -20,11 +20,11 @@
 
 /*
  * If lockrun notices the deadline more than LATE after it, lockrun was stalled,
- * and perhaps the guardian was too. The guardian then has another MOMENT to
+ * and perhaps the guardian was too. The guardian then has EXTRA_TIME to
  * report that the command has started.
  */
 #define LATE hf_span_ms(20)
-#define MOMENT hf_span_ms(25)
+#define EXTRA_TIME hf_span_ms(25)
 
 /* How often to kill a command that is still starting after the deadline. */
 #define KILL_AGAIN hf_span_ms(20)
@@ -105,7 +105,7 @@ static void wait_for_start(struct guardian *guardian, struct hf_sys *sys,
         if (has_ended(guardian->pid) || page->stage != GUARDIAN_STARTING)
             break;
         if (hf_time_reached(late_at, now)) {
-            kill_at = hf_time_add(now, MOMENT);
+            kill_at = hf_time_add(now, EXTRA_TIME);
             late_at = HF_TIME_NEVER;
         }
         left = hf_time_since(kill_at, now);

@@ -18,9 +18,9 @@
 
 /* lockrun sends SIGTERM when it is due. If it did not, the guardian does so
  * this much later. */
-#define ASK_AFTER hf_span_ms(100)
+#define TERM_AFTER hf_span_ms(100)
 /* The same, after a stall during which lockrun did not run either. */
-#define ASK_LATE_AFTER hf_span_ms(1000)
+#define TERM_LATE_AFTER hf_span_ms(1000)
 /* How often to check a command that is due for SIGTERM but has a stop signal
  * pending: nothing reports when it is resumed. */
 #define STOP_LOOK_AFTER hf_span_ms(20)
@@ -56,7 +56,7 @@ struct guard {
     struct hf_time now;
     struct hf_time woke_late_at; /* the last time; far in the past: never */
     bool is_patient;             /* lockrun is given time since then */
-    bool stands_still;           /* the command is stopped */
+    bool is_stopped;             /* the command is stopped */
     struct hf_time went_on_at;   /* when it was resumed with SIGTERM due */
     int64_t went_on_for;         /* the term_at that was due then */
     bool has_ended; /* the command has exited; others may be running */
@@ -252,7 +252,7 @@ static bool start(struct guard *guard, const struct spawn *spawn_)
 
 /* ---- ending the job ----------------------------------------------------- */
 
-static void ask(struct guard *guard, struct hf_time kill_at)
+static void terminate(struct guard *guard, struct hf_time kill_at)
 {
     struct pids refused = {.list = NULL};
 
@@ -329,15 +329,15 @@ static bool may_wait(struct guard *guard)
 
 /* When to send SIGTERM. NEVER while the command is stopped: to end it we would
  * have to resume it, and it would run. */
-static struct hf_time ask_at(const struct guard *guard)
+static struct hf_time terminate_at(const struct guard *guard)
 {
     struct hf_time at = {guard->page->term_at};
     struct hf_time late;
     struct hf_span left;
 
-    if (guard->is_asked || guard->page->has_asked || guard->stands_still)
+    if (guard->is_asked || guard->page->has_asked || guard->is_stopped)
         return HF_TIME_NEVER;
-    at = hf_time_add(at, ASK_AFTER);
+    at = hf_time_add(at, TERM_AFTER);
     late = guard->went_on_at.ns > guard->woke_late_at.ns ? guard->went_on_at
                                                          : guard->woke_late_at;
     if (late.ns <= guard->page->term_at)
@@ -349,8 +349,8 @@ static struct hf_time ask_at(const struct guard *guard)
      */
     left = hf_time_since((struct hf_time){guard->page->kill_at}, late);
     left.ns /= 2;
-    if (left.ns > ASK_LATE_AFTER.ns)
-        left = ASK_LATE_AFTER;
+    if (left.ns > TERM_LATE_AFTER.ns)
+        left = TERM_LATE_AFTER;
     late = hf_time_add(late, left);
     return late.ns > at.ns ? late : at;
 }
@@ -370,11 +370,11 @@ static struct hf_time kill_due(const struct guard *guard)
 static bool is_to_stop(struct guard *guard)
 {
     struct hf_time at =
-        hf_time_add((struct hf_time){guard->page->term_at}, ASK_AFTER);
+        hf_time_add((struct hf_time){guard->page->term_at}, TERM_AFTER);
 
-    if (ask_at(guard).ns == INT64_MAX || !hf_time_reached(at, guard->now) ||
-        guard->has_ended || !tree_can_walk(guard->tree) ||
-        !proc_is_to_stop(guard->page->job))
+    if (terminate_at(guard).ns == INT64_MAX ||
+        !hf_time_reached(at, guard->now) || guard->has_ended ||
+        !tree_can_walk(guard->tree) || !proc_is_to_stop(guard->page->job))
         return false;
     guard->went_on_at = guard->now;
     return true;
@@ -386,8 +386,9 @@ static struct hf_time judge(struct guard *guard)
     struct hf_time kill_at;
 
     if (guard->lockrun_fd < 0 && !guard->is_asked && !guard->is_killed)
-        ask(guard, hf_time_min(hf_time_add(guard->now, guard->orders->grace),
-                               kill_due(guard)));
+        terminate(guard,
+                  hf_time_min(hf_time_add(guard->now, guard->orders->grace),
+                              kill_due(guard)));
     if (guard->is_killed) {
         if (hf_time_reached(guard->retry_at, guard->now))
             kill_all(guard);
@@ -404,9 +405,9 @@ static struct hf_time judge(struct guard *guard)
     guard->is_patient = false;
     if (is_to_stop(guard))
         return hf_time_min(kill_at, hf_time_add(guard->now, STOP_LOOK_AFTER));
-    if (hf_time_reached(ask_at(guard), guard->now))
-        ask(guard, kill_at);
-    return hf_time_min(kill_due(guard), ask_at(guard));
+    if (hf_time_reached(terminate_at(guard), guard->now))
+        terminate(guard, kill_at);
+    return hf_time_min(kill_due(guard), terminate_at(guard));
 }
 
 /* ---- the loop ----------------------------------------------------------- */
@@ -441,9 +442,9 @@ static bool look(struct guard *guard)
     while (tree_next_change(tree, &change)) {
         if (change.pid != guard->page->job)
             continue;
-        if (guard->stands_still)
+        if (guard->is_stopped)
             note_going_on(guard);
-        guard->stands_still = change.what == TREE_STOPPED;
+        guard->is_stopped = change.what == TREE_STOPPED;
         guard->has_ended = change.what == TREE_ENDED;
         tell_change(guard, &change);
     }

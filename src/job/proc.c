@@ -52,7 +52,7 @@ bool proc_is_to_stop(pid_t pid)
            ~signal_mask(text, "\nSigIgn:") & ~signal_mask(text, "\nSigCgt:");
 }
 
-void proc_wait_place(pid_t pid, char to[64])
+void proc_wait_channel(pid_t pid, char to[64])
 {
     char path[64];
 

@@ -18,7 +18,7 @@ bool proc_is_pending(pid_t pid, int number);
  */
 bool proc_is_to_stop(pid_t pid);
 /* The kernel function in which it waits; "" if unknown. */
-void proc_wait_place(pid_t pid, char to[64]);
+void proc_wait_channel(pid_t pid, char to[64]);
 /* Adds the children of all threads of a process. False: unreadable. */
 bool proc_children(pid_t pid, struct pids *to);
 /* Adds all descendants of the processes in `tree`, by scanning /proc: the slow

@@ -25,8 +25,8 @@ struct received {
 /* For the process that got the signal; it blocks all of them. */
 void received_note(struct received *received, int number, pid_t sender,
                    struct hf_time now);
-/* Whether process `pid`, which notes its signals in `heard`, has got this one
- * from `sender` since `since`. */
+/* Whether process `pid`, which notes its signals in `received`, has got this
+ * one from `sender` since `since`. */
 bool received_has(const struct received *received, pid_t pid, int number,
                   pid_t sender, struct hf_time since);
 

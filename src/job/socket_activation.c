@@ -58,8 +58,8 @@ void activation_readdress(struct activation *activation, pid_t pid)
     for (int i = 0; i < activation->count; i++) {
         char *to = activation->list[i].number;
 
-        for (int place = size; place > 0; place--)
-            *to++ = digits[place - 1];
+        for (int position = size; position > 0; position--)
+            *to++ = digits[position - 1];
         *to = '\0';
     }
 }

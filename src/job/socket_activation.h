@@ -4,7 +4,7 @@
  * single process, named by pid: sockets (LISTEN_PID) and a watchdog
  * (WATCHDOG_PID). What it passed to lockrun is meant for the command, so these
  * get the command's pid instead; variables that name another process stay
- * unchanged. Used by attend.c and spawn.c.
+ * unchanged. Used by supervise.c and spawn.c.
  */
 #ifndef HF_JOB_SOCKET_ACTIVATION_H
 #define HF_JOB_SOCKET_ACTIVATION_H
@@ -23,9 +23,9 @@ struct activation {
 
 /*
  * Finds the variables that name the pid `lockrun` in `environment`, a list for
- * execve(2), and replaces their entries by texts in `handed`, which must live
- * as long as the list. If LISTEN_PID is among them, removes LISTEN_PIDFDID,
- * which identifies the same process in another way.
+ * execve(2), and replaces their entries by texts in `activation`, which must
+ * live as long as the list. If LISTEN_PID is among them, removes
+ * LISTEN_PIDFDID, which identifies the same process in another way.
  */
 void activation_find(struct activation *activation, char **environment,
                      pid_t lockrun);

@@ -315,7 +315,7 @@ void tree_signal(struct tree *tree, int number, enum tree_whom whom,
 }
 
 /* Stopped, or about to stop when it returns from the kernel. */
-static bool stands(pid_t pid)
+static bool is_stopped(pid_t pid)
 {
     struct hf_proc_about about;
 
@@ -331,7 +331,7 @@ void tree_wake(struct tree *tree)
         cgroup_thaw(&tree->cgroup);
     collect(tree, &all);
     for (size_t i = 0; tree_can_walk(tree) && i < all.count; i++) {
-        if (stands(all.list[i]))
+        if (is_stopped(all.list[i]))
             (void)signal_one(tree, all.list[i], SIGCONT);
     }
     pids_clear(&all);

@@ -96,7 +96,10 @@ open('$file', 'wb').write(b)"
 
 @test "a writer that is killed at any step leaves no half segment" {
     story "${three[@]}"
-    for step in sendfile:3 fsync:3 linkat:2 unlinkat:2 fsync:4; do
+    # The call that fills the second segment is the first after a segment has its name.
+    strace -o trace -e sendfile,linkat lockaudit archive whole
+    fill=$(grep -nm 1 ^linkat trace | cut -d : -f 1)
+    for step in "sendfile:$fill" fsync:3 linkat:2 unlinkat:2 fsync:4; do
         run strace -o trace -e "inject=${step%:*}:signal=KILL:when=${step#*:}" lockaudit archive a
         [ "$status" = 137 ]
         gives 0 'intact: segments [12],' verify a

@@ -65,7 +65,7 @@ static enum hf_err put(struct fixture *fixture, enum how how, uint64_t token,
     err = hf_fence_file_open(&file, &fixture->fake.sys, fixture->path, false,
                              error);
     if (!err)
-        err = hf_fence_file_ask(&file, &claim, error);
+        err = hf_fence_file_precheck(&file, &claim, error);
     if (!err)
         err = hf_fence_file_stage(&file, input, -1, error);
     if (!err)
@@ -196,7 +196,7 @@ static void a_writer_that_gets_stale_while_reading_is_refused(void **state)
     assert_int_equal(hf_fence_file_open(&file, &fixture.fake.sys, fixture.path,
                                         false, &error),
                      0);
-    assert_int_equal(hf_fence_file_ask(&file, &slow, &error), 0);
+    assert_int_equal(hf_fence_file_precheck(&file, &slow, &error), 0);
     assert_int_equal(hf_fence_file_stage(&file, input, -1, &error), 0);
     assert_int_equal(put(&fixture, REPLACE, 6, "b", "new", &error), 0);
     assert_int_equal(hf_fence_file_replace(&file, &slow, &error), HF_ERR_STALE);

@@ -138,9 +138,9 @@ static enum hf_err read_members(struct cluster_config *config,
     return HF_ERR_OK;
 }
 
-static enum hf_err check_place(const struct cluster_config *config,
-                               const struct hf_yaml_node *node,
-                               struct hf_error *error)
+static enum hf_err check_blob_url(const struct cluster_config *config,
+                                  const struct hf_yaml_node *node,
+                                  struct hf_error *error)
 {
     if (is_text(node) && (node->text[0] == '/' ||
                           strncmp(node->text, "s3://", strlen("s3://")) == 0))
@@ -159,12 +159,13 @@ static enum hf_err read_witnesses(struct cluster_config *config,
     }
     if (list->kind != HF_YAML_LIST || !list->count ||
         list->count > CLUSTER_WITNESSES_MAX)
-        return hf_yaml_error(&config->yaml, list->mark, error,
-                             "witnesses takes a list of 1 to %d places",
-                             CLUSTER_WITNESSES_MAX);
+        return hf_yaml_error(
+            &config->yaml, list->mark, error,
+            "witnesses takes a list of 1 to %d folders or buckets",
+            CLUSTER_WITNESSES_MAX);
     for (const struct hf_yaml_node *node = list->first; node;
          node = node->next) {
-        if (check_place(config, node, error))
+        if (check_blob_url(config, node, error))
             return error->code;
         config->witnesses[config->witness_count++] = node->text;
     }
@@ -216,7 +217,7 @@ static enum hf_err read_entry(struct cluster_config *config,
     config->start = "systemctl start --no-block etcd";
     config->prefix = "/holdfast/";
     if (read_settings(&config->yaml, map, settings, error) ||
-        check_place(config, hf_yaml_find(map, "snapshots"), error) ||
+        check_blob_url(config, hf_yaml_find(map, "snapshots"), error) ||
         read_keep(config, hf_yaml_find(map, "keep"), error) ||
         read_members(config, hf_yaml_find(map, "members"), error))
         return error->code;

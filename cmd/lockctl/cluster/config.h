@@ -25,7 +25,7 @@ struct cluster_config_member {
 struct cluster_config {
     struct hf_yaml yaml;
     const char *name;
-    const char *snapshots; /* a place (blob.h), like the witnesses */
+    const char *snapshots; /* a blob store (blob.h), like the witnesses */
     size_t keep;           /* snapshots; 0 in S3, where none are removed */
     const char *witnesses[CLUSTER_WITNESSES_MAX];
     size_t witness_count;

@@ -68,8 +68,8 @@ static enum hf_err ask_witnesses(struct drill *drill, struct hf_error *error)
         if (witness->error.code || witness->epoch < drill->snapshot.epoch)
             return hf_error_set(
                 error, HF_ERR_UNAVAILABLE,
-                "the witness %s does not confirm epoch %" PRIu32,
-                witness->place, drill->snapshot.epoch);
+                "the witness %s does not confirm epoch %" PRIu32, witness->url,
+                drill->snapshot.epoch);
     }
     /* The highest token that the real cluster can have granted. */
     snprintf(drill->old_token, sizeof(drill->old_token), "%" PRIu64,

@@ -11,7 +11,7 @@
 struct hf_utc_text epoch_at(const struct hf_epoch_info *info);
 /* Add the members to the open JSON object. */
 void epoch_json(struct hf_json *json, const struct hf_epoch_info *info);
-void epoch_text(struct hf_buf *to, const char *place,
+void epoch_text(struct hf_buf *to, const char *store_name,
                 const struct hf_epoch_info *info);
 /* "UID (NAME) on HOST", as far as known. */
 void epoch_who_asks(char to[HF_HOST_SIZE]);

@@ -30,8 +30,9 @@ struct advancing {
     struct hf_request advance;
     size_t holds;
     size_t waiters;
-    const struct cluster_config *config; /* `own_site`, or that of a restore */
-    struct cluster_config own_site;
+    const struct cluster_config
+        *config; /* `own_config`, or that of a restore */
+    struct cluster_config own_config;
     struct witnesses witnesses;
     int64_t own_wait_ms; /* for leases that the arbiters have not seen */
 };
@@ -278,8 +279,8 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
     int64_t ttl_ms;
 
     if (!advancing->config) {
-        advancing->config = &advancing->own_site;
-        if (witnesses_site(&advancing->own_site,
+        advancing->config = &advancing->own_config;
+        if (witnesses_site(&advancing->own_config,
                            advancing->name ? advancing->name : info->name,
                            error))
             return error->code;
@@ -398,7 +399,7 @@ static void clear(struct advancing *advancing)
     hf_request_clear(&advancing->show);
     hf_request_clear(&advancing->list);
     hf_request_clear(&advancing->advance);
-    cluster_config_clear(&advancing->own_site);
+    cluster_config_clear(&advancing->own_config);
 }
 
 static int run(struct lockctl *ctl, const char *name)

@@ -75,10 +75,10 @@ static void add_checks(struct hf_buf *to, const struct hf_store_checks *checks)
         add_witness(to, "the arbiter that sealed it", checks->witness_sealer);
 }
 
-void epoch_text(struct hf_buf *to, const char *place,
+void epoch_text(struct hf_buf *to, const char *store_name,
                 const struct hf_epoch_info *info)
 {
-    add_line(to, "store", place);
+    add_line(to, "store", store_name);
     if (!info->exists) {
         add_line(to, "epoch",
                  info->sealed ? "none: nothing is granted until lockctl "

@@ -41,8 +41,9 @@ struct move {
 
 /* ---- reading ------------------------------------------------------------- */
 
-static enum hf_err ask(struct move *move, const struct cluster *cluster,
-                       struct hf_request *request)
+static enum hf_err send_request(struct move *move,
+                                const struct cluster *cluster,
+                                struct hf_request *request)
 {
     memcpy(request->cluster, cluster->name, sizeof(request->cluster));
     if (!lockctl_call(move->ctl, request, &move->error))
@@ -73,7 +74,7 @@ static enum hf_err read_cluster(struct move *move, struct cluster *cluster)
     do {
         struct hf_request request = {.kind = HF_REQUEST_EPOCH_SHOW};
 
-        if (ask(move, cluster, &request) ||
+        if (send_request(move, cluster, &request) ||
             lockctl_map(move->ctl, cluster->name, &info, &move->error))
             return move->error.code;
         cluster->epoch = request.out.epoch;
@@ -219,7 +220,7 @@ static enum hf_err look(struct move *move, struct cluster *cluster,
     enum hf_err err;
 
     memcpy(request.key, key, strlen(key) + 1);
-    err = ask(move, cluster, &request);
+    err = send_request(move, cluster, &request);
     for (size_t i = 0;
          i < request.out.records.info_count && !cluster->blocker[0]; i++)
         if (must_be_empty || !hf_map_owns(&move->config.map, cluster->name,
@@ -306,7 +307,7 @@ static enum hf_err write_record(struct move *move,
 
     digest_ids(move, finish ? to : &cluster->record.map, to,
                request.in.step.ids);
-    return ask(move, cluster, &request);
+    return send_request(move, cluster, &request);
 }
 
 /* The highest epoch in which another cluster has granted a key that moves. */
@@ -359,7 +360,7 @@ static enum hf_err finish(struct move *move, const struct cluster *cluster)
     if (claim(move, cluster, &advance.in.advance.above))
         return move->error.code;
     epoch_who_asks(advance.in.advance.by);
-    return ask(move, cluster, &advance);
+    return send_request(move, cluster, &advance);
 }
 
 static enum hf_err step(struct move *move, bool *is_done)

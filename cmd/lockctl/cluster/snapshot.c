@@ -318,15 +318,15 @@ static enum hf_err publish(const struct cluster_config *config,
                            const struct snapshot *snapshot,
                            struct hf_error *error)
 {
-    const char *place = config->snapshots;
+    const char *url = config->snapshots;
     char file[BLOB_NAME_SIZE];
     enum hf_err err;
 
-    if (blob_put(place, file_of(config, snapshot->name, "db", file),
-                 snapshot->fd, HF_BLOB_REPLACE, error) ||
-        blob_write(place, file_of(config, snapshot->name, "json", file), fields,
+    if (blob_put(url, file_of(config, snapshot->name, "db", file), snapshot->fd,
+                 HF_BLOB_REPLACE, error) ||
+        blob_write(url, file_of(config, snapshot->name, "json", file), fields,
                    snapshot, HF_BLOB_REPLACE, error) ||
-        blob_write(place, file_of(config, "newest", "json", file), fields,
+        blob_write(url, file_of(config, "newest", "json", file), fields,
                    snapshot, HF_BLOB_REPLACE, error))
         return error->code;
     /* A witness may be new, or have missed an advance. */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Snapshots of an etcd cluster. A place has CLUSTER/snapshots/NAME.db, its
+ * Snapshots of an etcd cluster. A blob store has CLUSTER/snapshots/NAME.db, its
  * description NAME.json, and a copy of the last description in newest.json.
  * They are written in that order, so whatever is described is whole.
  */

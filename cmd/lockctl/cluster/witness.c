@@ -36,7 +36,7 @@ static void read_one(struct witness *witness, const char *cluster)
         enum hf_err err;
 
         name_file(cluster, number, name);
-        err = blob_read(witness->place, name, fields, &claim, &witness->error);
+        err = blob_read(witness->url, name, fields, &claim, &witness->error);
         if (err == HF_ERR_NOT_HELD) {
             absent = number;
             continue;
@@ -44,7 +44,7 @@ static void read_one(struct witness *witness, const char *cluster)
         if (!err &&
             (claim.epoch <= witness->epoch || claim.epoch > HF_EPOCH_MAX))
             err = hf_error_set(&witness->error, HF_ERR_DAMAGED,
-                               "%s/%s has an impossible epoch", witness->place,
+                               "%s/%s has an impossible epoch", witness->url,
                                name);
         if (err)
             return;
@@ -70,7 +70,7 @@ void witnesses_read(struct witnesses *witnesses,
     for (size_t i = 0; i < witnesses->count; i++) {
         struct witness *witness = &witnesses->all[i];
 
-        witness->place = config->witnesses[i];
+        witness->url = config->witnesses[i];
         read_one(witness, config->name);
         warn(witness);
         if (witnesses->highest < witness->epoch)
@@ -103,7 +103,7 @@ enum hf_err witnesses_check(const struct witnesses *witnesses,
         if (witness->error.code)
             continue;
         if (witnesses->must_remember && !witness->epoch)
-            empty = witness->place;
+            empty = witness->url;
         else
             good++;
     }
@@ -135,13 +135,13 @@ enum hf_err witnesses_tell(struct witnesses *witnesses, uint32_t epoch,
         if (witness->error.code || witness->epoch >= epoch)
             continue;
         name_file(witnesses->cluster, witness->files + 1, name);
-        err = blob_write(witness->place, name, fields, &claim, HF_BLOB_CREATE,
+        err = blob_write(witness->url, name, fields, &claim, HF_BLOB_CREATE,
                          &witness->error);
         if (err == HF_ERR_BUSY)
             return hf_error_set(error, HF_ERR_NOT_HELD,
                                 "somebody else has just claimed an epoch at "
                                 "%s: check the cluster and run this again",
-                                witness->place);
+                                witness->url);
         warn(witness);
         if (!err) {
             witness->files++;
@@ -168,7 +168,7 @@ void witnesses_text(const struct witnesses *witnesses, struct hf_buf *to)
     for (size_t i = 0; i < witnesses->count; i++) {
         const struct witness *witness = &witnesses->all[i];
 
-        (void)hf_buf_printf(to, "witness   %s: ", witness->place);
+        (void)hf_buf_printf(to, "witness   %s: ", witness->url);
         if (witness->error.code)
             (void)hf_buf_add_str(to, "has failed\n");
         else if (witness->epoch)
@@ -187,7 +187,7 @@ void witnesses_json(const struct witnesses *witnesses, struct hf_json *json)
         const struct witness *witness = &witnesses->all[i];
 
         hf_json_object(json, NULL);
-        hf_json_text(json, "place", witness->place);
+        hf_json_text(json, "place", witness->url);
         if (witness->error.code)
             hf_json_text(json, "error", witness->error.text);
         else

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Witnesses remember the epochs of a cluster in places outside etcd and the
- * arbiters. Each has the files NAME/epochs/1, 2, 3 ..., with rising epochs. To
- * claim an epoch is to create the next file, which only one writer can do. More
- * than half of the witnesses must answer, so every reader sees every claim.
+ * Witnesses remember the epochs of a cluster in blob stores outside etcd and
+ * the arbiters. Each has the files NAME/epochs/1, 2, 3 ..., with rising epochs.
+ * To claim an epoch is to create the next file, which only one writer can do.
+ * More than half of the witnesses must answer, so every reader sees every
+ * claim.
  */
 #ifndef LOCKCTL_CLUSTER_WITNESS_H
 #define LOCKCTL_CLUSTER_WITNESS_H
@@ -12,7 +13,7 @@
 #include "cmd/lockctl/cluster/config.h"
 
 struct witness {
-    const char *place;
+    const char *url;
     uint32_t files;
     uint32_t epoch;        /* in the last file; 0: there is none */
     struct hf_error error; /* OK: it has answered */
@@ -32,7 +33,7 @@ struct witnesses {
 /* Ask them all. The cluster configuration must outlive the result. */
 void witnesses_read(struct witnesses *witnesses,
                     const struct cluster_config *config, bool takes_minority);
-/* Read the cluster configuration of a cluster, which the caller clears. If this
+/* Read the configuration of a cluster, which the caller clears. If this
  * machine has none, it stays without witnesses. Errors: CONFIG, NOMEM. */
 enum hf_err witnesses_site(struct cluster_config *config, const char *cluster,
                            struct hf_error *error);

@@ -105,9 +105,9 @@ static void describe(struct lockctl *ctl, const struct hf_force *force,
     add_line(to, "reason", force->words.reason);
 }
 
-/* Submit FORCE or APPROVE. After that request->forces has one record. */
-static enum hf_err ask(struct lockctl *ctl, struct hf_request *request,
-                       struct hf_error *error)
+/* Submit FORCE or APPROVE. After that the answer has one record. */
+static enum hf_err send_request(struct lockctl *ctl, struct hf_request *request,
+                                struct hf_error *error)
 {
     hf_request_clear(request);
     if (lockctl_call(ctl, request, error))
@@ -143,7 +143,7 @@ static enum hf_err force_release(struct lockctl *ctl,
     input->dry_run = options->is_dry_run;
     if (lockctl_open(ctl, true, error) ||
         list_find_line(ctl, ctl->opts.operands[0], request->key, error) ||
-        ask(ctl, request, error))
+        send_request(ctl, request, error))
         return error->code;
     if (options->is_json) {
         print_json(ctl, options->is_dry_run ? "would-ask" : "asked",
@@ -280,11 +280,11 @@ static enum hf_err approve(struct lockctl *ctl, struct hf_request *request,
     /* A dry run comes first, so that nobody types in vain. */
     request->in.force.dry_run = true;
     if (lockctl_open(ctl, true, error) || find_request(ctl, request, error) ||
-        ask(ctl, request, error))
+        send_request(ctl, request, error))
         return error->code;
     request->in.force.dry_run = options->is_dry_run;
     if ((!options->is_dry_run || options->key || options->digits) &&
-        (confirm(ctl, request, error) || ask(ctl, request, error)))
+        (confirm(ctl, request, error) || send_request(ctl, request, error)))
         return error->code;
     tell_approved(ctl, request->out.forces.items);
     return HF_ERR_OK;

@@ -122,12 +122,12 @@ struct lease_text lease_print(const struct hf_hold_info *info)
 }
 
 void hold_json(struct hf_json *json, const struct hf_hold_info *info,
-               uint64_t place)
+               uint64_t position)
 {
     hf_json_text(json, "state", hold_state_name(hold_state_of(info)));
     hf_json_text(json, "mode", hf_mode_names[info->who.mode]);
     if (info->kind == HF_WAITER)
-        hf_json_u64(json, "place", place);
+        hf_json_u64(json, "place", position);
     else if (hold_is_hold(info))
         hf_hold_json_token(json, info->token);
     hf_hold_json_who(json, info);

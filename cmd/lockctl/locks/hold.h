@@ -54,11 +54,11 @@ struct lease_text {
 struct lease_text lease_print(const struct hf_hold_info *info);
 
 /*
- * Add all fields to the open JSON object. `place` is that of a waiter in the
+ * Add all fields to the open JSON object. `position` is that of a waiter in the
  * queue, counted from 1.
  */
 void hold_json(struct hf_json *json, const struct hf_hold_info *info,
-               uint64_t place);
+               uint64_t position);
 /* The same for a change: its kind, key and revision, and the hold or wait that
  * it concerns. */
 void hold_event_json(struct hf_json *json, const struct hf_event *event);

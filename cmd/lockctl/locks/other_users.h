@@ -17,9 +17,9 @@ typedef enum hf_err others_read_fn(struct lockctl *ctl, struct history *history,
 /* Is this root, with its default store open and no store named? */
 bool others_are_seen(const struct lockctl *ctl);
 /*
- * If so, call `reader` for each other user's store, and add its runs to `past`.
- * A store that cannot be read gets a note on standard error. Blocks for up to
- * 10 s for each store.
+ * If so, call `reader` for each other user's store, and add its runs to
+ * `history`. A store that cannot be read gets a note on standard error. Blocks
+ * for up to 10 s for each store.
  */
 void others_read(struct lockctl *ctl, others_read_fn *reader,
                  struct history *history);

@@ -38,8 +38,8 @@ static size_t sort(struct hf_request *answer)
 }
 
 /* Place of the waiter at `at`; `former` is that of the one before it. */
-static uint64_t place_of(const struct hf_request *answer, size_t at,
-                         uint64_t former)
+static uint64_t position_of(const struct hf_request *answer, size_t at,
+                            uint64_t former)
 {
     if (at > 0 && strcmp(answer->out.records.infos[at].key,
                          answer->out.records.infos[at - 1].key) == 0)
@@ -50,7 +50,7 @@ static uint64_t place_of(const struct hf_request *answer, size_t at,
 static void print_json(struct lockctl *ctl, const struct hf_request *answer,
                        size_t count)
 {
-    uint64_t place = 0;
+    uint64_t position = 0;
     struct hf_json json;
     size_t i;
 
@@ -59,10 +59,10 @@ static void print_json(struct lockctl *ctl, const struct hf_request *answer,
     hf_json_text(&json, "store", ctl->transport->place);
     hf_json_array(&json, "waiters");
     for (i = 0; i < count; i++) {
-        place = place_of(answer, i, place);
+        position = position_of(answer, i, position);
         hf_json_object(&json, NULL);
         hf_json_text(&json, "key", answer->out.records.infos[i].key);
-        hold_json(&json, &answer->out.records.infos[i], place);
+        hold_json(&json, &answer->out.records.infos[i], position);
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
@@ -77,7 +77,7 @@ static void print_text(struct lockctl *ctl, const struct hf_request *answer,
                        size_t count)
 {
     bool has_keys = answer->kind == HF_REQUEST_LIST;
-    uint64_t place = 0;
+    uint64_t position = 0;
     struct table table;
     size_t i;
 
@@ -85,8 +85,8 @@ static void print_text(struct lockctl *ctl, const struct hf_request *answer,
         return;
     table_init(&table, waiters_columns);
     for (i = 0; i < count; i++) {
-        place = place_of(answer, i, place);
-        waiters_add(&table, &answer->out.records.infos[i], place,
+        position = position_of(answer, i, position);
+        waiters_add(&table, &answer->out.records.infos[i], position,
                     has_keys ? answer->out.records.infos[i].key : "");
     }
     if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))

@@ -170,7 +170,7 @@ static void add_queue(const struct shown *shown)
 {
     struct hf_buf *to = &shown->ctl->out;
     struct table table;
-    uint64_t place = 0;
+    uint64_t position = 0;
     size_t i;
 
     if (shown->show.out.records.waiting == 0)
@@ -178,16 +178,17 @@ static void add_queue(const struct shown *shown)
     table_init(&table, waiters_columns);
     for (i = 0; i < shown->show.out.records.info_count; i++) {
         if (shown->show.out.records.infos[i].kind == HF_WAITER)
-            waiters_add(&table, &shown->show.out.records.infos[i], ++place, "");
+            waiters_add(&table, &shown->show.out.records.infos[i], ++position,
+                        "");
     }
     (void)hf_buf_printf(to, "\nqueue     %" PRIu64 "\n",
                         shown->show.out.records.waiting);
     if (table_print(&table, terminal_width(), terminal_is_styled(), to))
         to->failed = HF_ERR_NOMEM;
     table_clear(&table);
-    if (place < shown->show.out.records.waiting)
+    if (position < shown->show.out.records.waiting)
         (void)hf_buf_printf(to, "... and %" PRIu64 " more\n",
-                            shown->show.out.records.waiting - place);
+                            shown->show.out.records.waiting - position);
 }
 
 /* Was this the program, or its script: "/usr/bin/python3 /srv/job.py"? */
@@ -466,7 +467,7 @@ static void infos_json(const struct shown *shown, struct hf_json *json,
                        enum hf_hold_kind kind, const char *name)
 {
     struct process_tree own;
-    uint64_t place = 0;
+    uint64_t position = 0;
     size_t i;
 
     hf_json_array(json, name);
@@ -476,7 +477,7 @@ static void infos_json(const struct shown *shown, struct hf_json *json,
         if (!is_of(kind, info))
             continue;
         hf_json_object(json, NULL);
-        hold_json(json, info, ++place);
+        hold_json(json, info, ++position);
         if (kind == HF_HOLD) {
             deadline_json(json, info);
             processes_json(json, tree_of(shown, info, &own));
@@ -577,7 +578,7 @@ static void judge(struct shown *shown)
 }
 
 /* The epoch of the cluster that has the key. */
-static enum hf_err ask_epoch(struct shown *shown, struct hf_error *error)
+static enum hf_err fetch_epoch(struct shown *shown, struct hf_error *error)
 {
     memcpy(shown->epoch.key, shown->show.key, sizeof(shown->epoch.key));
     shown->epoch.whole = true;
@@ -594,7 +595,7 @@ int lockctl_show(struct lockctl *ctl)
     if (operand_key(ctl, ctl->opts.operands[0], shown.show.key, &error) ||
         lockctl_open(ctl, true, &error) ||
         list_find_line(ctl, ctl->opts.operands[0], shown.show.key, &error) ||
-        ask_epoch(&shown, &error) || lockctl_call(ctl, &shown.show, &error) ||
+        fetch_epoch(&shown, &error) || lockctl_call(ctl, &shown.show, &error) ||
         (others_are_seen(ctl) &&
          list_read_all(ctl, shown.show.key, &shown.all, &error)) ||
         (shown.show.out.records.info_count == 0 && look_around(&shown, &error)))

@@ -52,14 +52,14 @@ static void add_head(const struct top *top, const struct list *list,
                      struct hf_buf *to)
 {
     struct lockctl *ctl = top->ctl;
-    const char *place = ctl->transport->place;
+    const char *store_name = ctl->transport->place;
 
     (void)hf_buf_printf(to, "%s  %s%zu held, %" PRIu64 " waiting%s  ",
                         time_print(ctl->sys.wall(&ctl->sys).ns / 1000000).text,
                         no_color_bold(true), count_held(list),
                         list->request.out.records.waiting,
                         no_color_bold(false));
-    (void)hf_escape_add(to, place, strlen(place));
+    (void)hf_escape_add(to, store_name, strlen(store_name));
     (void)hf_buf_printf(to, "\nq quit  s sort (%s first)  arrows scroll",
                         list_order_names[top->order]);
     if (list->request.out.records.more)

@@ -31,12 +31,12 @@ static void add_number(struct table *table, uint64_t number)
 }
 
 void waiters_add(struct table *table, const struct hf_hold_info *info,
-                 uint64_t place, const char *key)
+                 uint64_t position, const char *key)
 {
     const struct hf_holder *who = &info->who;
 
     table_add(table, key);
-    add_number(table, place);
+    add_number(table, position);
     table_add(table, hold_state_name(hold_state_of(info)));
     table_add(table, hf_mode_names[who->mode]);
     table_add(table, who->host);

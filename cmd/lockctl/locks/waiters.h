@@ -10,8 +10,9 @@
 
 extern const struct table_column waiters_columns[];
 
-/* Add a row. `key` is "" if the table is for one key; `place` counts from 1. */
+/* Add a row. `key` is "" if the table is for one key; `position` counts from 1.
+ */
 void waiters_add(struct table *table, const struct hf_hold_info *info,
-                 uint64_t place, const char *key);
+                 uint64_t position, const char *key);
 
 #endif

@@ -9,7 +9,7 @@
 struct sum {
     const struct hf_hold_info *holder; /* the exclusive one */
     const struct hf_hold_info *first;  /* first waiter that can still get it */
-    const struct hf_hold_info *floor;  /* --hold-min keeps the key */
+    const struct hf_hold_info *min_hold; /* --hold-min keeps the key */
     size_t shared;
     size_t shared_live;
     int64_t longest_ms; /* longest lease of shared holds in state "lease" */
@@ -47,7 +47,7 @@ static struct sum sum_up(const struct why *why)
             break;
         case HF_MIN_HOLD:
             if (hold_state_of(info) == HOLD_KEPT)
-                sum.floor = info;
+                sum.min_hold = info;
             break;
         }
     }
@@ -64,8 +64,8 @@ static void say_kept(const struct why *why, const struct sum *sum,
                      struct hf_buf *to)
 {
     (void)hf_buf_printf(to, "--hold-min keeps it locked until %s (%s more)",
-                        hold_kept_until(sum->floor, why->wall).text,
-                        age_print(sum->floor->lease_remaining_ms).text);
+                        hold_kept_until(sum->min_hold, why->wall).text,
+                        age_print(sum->min_hold->lease_remaining_ms).text);
     say_waiting(why, to);
 }
 
@@ -73,7 +73,7 @@ static void say_kept(const struct why *why, const struct sum *sum,
 static void say_next(const struct why *why, const struct sum *sum,
                      struct hf_buf *to)
 {
-    if (sum->floor)
+    if (sum->min_hold)
         say_kept(why, sum, to);
     else if (why->is_sealed)
         (void)hf_buf_add_str(to, "nobody gets the key while the store is "
@@ -93,7 +93,7 @@ static void say_next(const struct why *why, const struct sum *sum,
 static void say_free(const struct why *why, const struct sum *sum,
                      struct hf_buf *to)
 {
-    if (sum->floor) {
+    if (sum->min_hold) {
         (void)hf_buf_add_str(to, "its job has ended, but ");
         say_kept(why, sum, to);
         return;

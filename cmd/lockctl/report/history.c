@@ -43,7 +43,7 @@ static void print_text(struct lockctl *ctl, const struct history *history)
                               ? ""
                               : run->info.key);
         table_add(&table, time_print(who->since_wall_ms).text);
-        table_add(&table, history_ran(run).text);
+        table_add(&table, history_run_time(run).text);
         table_add(&table, history_waited(run).text);
         table_add(&table, history_outcome(run).text);
         table_add(&table, hf_mode_names[who->mode]);

@@ -80,19 +80,19 @@ static void end(struct history *history, const struct hf_event *event)
 
 /* The release that hands an exclusive key over has no event of its own. */
 static void end_previous_holder(struct history *history,
-                                const struct hf_event *heir)
+                                const struct hf_event *next_holder)
 {
     for (size_t i = 0; i < history->open.count; i++) {
         struct history_run run = history->open.list[i];
 
         if (run.info.kind != HF_HOLD ||
-            strcmp(run.info.key, heir->info.key) != 0)
+            strcmp(run.info.key, next_holder->info.key) != 0)
             continue;
         drop(&history->open, &history->open.list[i]);
         run.has_ended = true;
         run.end = HF_EVENT_RELEASED;
-        run.ended_ms = heir->wall_ms;
-        set_result(&run, heir->result);
+        run.ended_ms = next_holder->wall_ms;
+        set_result(&run, next_holder->result);
         append(history, &history->runs, &run);
         return;
     }
@@ -210,7 +210,7 @@ static enum hf_err read_trail(struct lockctl *ctl, struct history *history,
             *after = trail.row.at.epoch < epoch.out.epoch.restored_epoch
                          ? epoch.out.epoch.restored_after
                          : trail.row.at.revision;
-        if (trail_notice(&trail.row, &event)) {
+        if (trail_event(&trail.row, &event)) {
             if (!gaps || !is_repeat(history, &trail.row))
                 add(history, &event);
         } else if (strcmp(trail.row.change, "missed") == 0) {
@@ -494,7 +494,7 @@ static struct history_text lasted(const struct history_run *run)
     return (struct history_text){""};
 }
 
-struct history_text history_ran(const struct history_run *run)
+struct history_text history_run_time(const struct history_run *run)
 {
     if (run->info.result.ending)
         return span_print(run->info.result.ran_ms);
@@ -564,6 +564,7 @@ void history_describe(const struct history_run *run, struct hf_buf *to)
                         info->who.pid, info->who.host,
                         history_outcome(run).text);
     if (info->result.ending)
-        (void)hf_buf_printf(to, ", ran %s, waited %s", history_ran(run).text,
+        (void)hf_buf_printf(to, ", ran %s, waited %s",
+                            history_run_time(run).text,
                             history_waited(run).text);
 }

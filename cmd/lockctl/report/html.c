@@ -227,7 +227,7 @@ static void add_part(struct hf_buf *to, const struct report *report,
 void report_print_html(const struct report *report, struct hf_buf *to)
 {
     (void)hf_buf_printf(to, "%s<p class='note'>", head);
-    add_name(to, report->place);
+    add_name(to, report->store_name);
     if (report->prefix[0]) {
         (void)hf_buf_add_str(to, ", keys that start with ");
         add_name(to, report->prefix);

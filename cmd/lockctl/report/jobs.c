@@ -134,7 +134,7 @@ static void print_text(struct lockctl *ctl, const struct job *jobs,
             since_ms > 0
                 ? age_print(since_ms < now_ms ? now_ms - since_ms : 0).text
                 : "");
-        table_add(&table, history_ran(last).text);
+        table_add(&table, history_run_time(last).text);
         add_count(&table, jobs[i].runs);
         add_count(&table, jobs[i].failures);
         add_count(&table, jobs[i].refusals->refused);

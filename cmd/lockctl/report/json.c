@@ -89,7 +89,7 @@ void report_print_json(const struct report *report, struct hf_buf *to)
 
     hf_json_begin(&json, to);
     hf_json_object(&json, NULL);
-    hf_json_text(&json, "source", report->place);
+    hf_json_text(&json, "source", report->store_name);
     history_time_json(&json, "at", report->now_ms);
     if (report->has[REPORT_RISK])
         add_risks(&json, report);

@@ -42,12 +42,12 @@ static enum hf_err read_parts(struct lockctl *ctl, struct report *report,
     if (ctl->opts.operand_count &&
         operand_prefix(ctl, ctl->opts.operands[0], report->prefix, error))
         return error->code;
-    report->place = class_folder(ctl);
+    report->store_name = class_folder(ctl);
     if (has_runs ||
         (!options->classes && hf_store_is_remote(&ctl->sys, options->store))) {
         if (lockctl_open(ctl, true, error))
             return error->code;
-        report->place = ctl->transport->place;
+        report->store_name = ctl->transport->place;
     }
     report->now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
     if (report->has[REPORT_RISK] && report_read_risks(ctl, report, error))

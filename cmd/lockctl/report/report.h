@@ -26,7 +26,7 @@ struct report_sum {
     int64_t longest_ms;
 };
 
-/* A key or a namespace. The pointers lead into `past` of the report. */
+/* A key or a namespace. The pointers lead into `history` of the report. */
 struct report_row {
     struct report_sum sum;
     const struct history_run *first;
@@ -44,7 +44,7 @@ struct report_rows {
 
 struct report {
     bool has[REPORT_PARTS];
-    const char *place;
+    const char *store_name;
     char prefix[HF_KEY_SIZE];
     int64_t from_ms;
     int64_t now_ms;
@@ -72,8 +72,8 @@ enum hf_err report_read_risks(struct lockctl *ctl, struct report *report,
 int64_t report_days_left(const struct report *report,
                          const struct hf_class *class);
 
-/* Add up `past`, whose runs are filtered and reordered. `from_ms` moves up to
- * the first of them. False: out of memory. */
+/* Add up `history`, whose runs are filtered and reordered. `from_ms` moves up
+ * to the first of them. False: out of memory. */
 bool report_add_up(struct report *report);
 /* The length of a step; at least 1. */
 int64_t report_step_ms(const struct report *report);

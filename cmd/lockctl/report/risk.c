@@ -6,7 +6,7 @@
 #include "cmd/lockctl/class/text.h"
 #include "cmd/lockctl/report/report.h"
 
-static enum hf_err ask_arbiter(struct lockctl *ctl, struct report *report,
+static enum hf_err fetch_risks(struct lockctl *ctl, struct report *report,
                                struct hf_error *error)
 {
     struct hf_request request = {.kind = HF_REQUEST_RISK};
@@ -79,7 +79,7 @@ enum hf_err report_read_risks(struct lockctl *ctl, struct report *report,
 {
     enum hf_err err =
         ctl->transport && hf_supports(ctl->transport, HF_FEATURE_CLASSES)
-            ? ask_arbiter(ctl, report, error)
+            ? fetch_risks(ctl, report, error)
             : read_folder(ctl, report, error);
 
     if (err || !report->risks)

@@ -57,7 +57,7 @@ bool trail_next(struct trail *trail)
     return !trail->has_failed;
 }
 
-bool trail_notice(const struct hf_audit_row *row, struct hf_event *event)
+bool trail_event(const struct hf_audit_row *row, struct hf_event *event)
 {
     *event = (struct hf_event){
         .revision = row->at.revision,

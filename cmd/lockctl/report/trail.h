@@ -25,7 +25,7 @@ void trail_open(struct trail *trail, const char *prefix, int64_t from_ms);
 /* Read trail->row. False: there is no more. */
 bool trail_next(struct trail *trail);
 /* False: the row is not about a key. */
-bool trail_notice(const struct hf_audit_row *row, struct hf_event *event);
+bool trail_event(const struct hf_audit_row *row, struct hf_event *event);
 /* Says on standard error if the trail could not be read to its end. */
 void trail_close(struct trail *trail);
 

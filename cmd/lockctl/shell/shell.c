@@ -50,8 +50,8 @@ static bool offer(void *with, const char *line, size_t size, const char *text,
                   struct hf_buf *to)
 {
     struct shell *shell = with;
-    struct lockctl ask = {.sys = shell->ctl->sys,
-                          .options = shell->ctl->options};
+    struct lockctl lookup = {.sys = shell->ctl->sys,
+                             .options = shell->ctl->options};
     struct hf_completion found;
     struct shell_words words;
     struct hf_error error;
@@ -64,7 +64,7 @@ static bool offer(void *with, const char *line, size_t size, const char *text,
     }
     shell_offer_find(&lockctl_tool, &words, text, &found);
     hf_buf_init(&due, 1 << 20);
-    lockctl_offer(&ask, found.due, found.rest, &due);
+    lockctl_offer(&lookup, found.due, found.rest, &due);
     if (found.list.size)
         (void)hf_buf_add(to, found.list.data, found.list.size);
     for (at = due.data; at && *at; at += strcspn(at, "\n") + 1)

@@ -111,7 +111,7 @@ static enum hf_err check_named(struct hf_pg *pg,
         const char *const parameters[] = {run->operands[i]};
         struct hf_pg_rows rows;
 
-        err = hf_pg_ask(pg, named_sql, 1, parameters, &rows, run->error);
+        err = hf_pg_query(pg, named_sql, 1, parameters, &rows, run->error);
         if (!err && rows.count > 0)
             err = hf_error_set(run->error, HF_ERR_UNFENCED,
                                "table %s is not guarded",
@@ -126,12 +126,13 @@ static enum hf_err look(struct hf_pg *pg, const struct lockfence_run *run,
 {
     struct hf_buf text;
     enum hf_err err =
-        hf_pg_ask(pg, guarded_sql, 0, NULL, &found->guarded, run->error);
+        hf_pg_query(pg, guarded_sql, 0, NULL, &found->guarded, run->error);
 
     if (!err)
-        err = hf_pg_ask(pg, problem_sql, 0, NULL, &found->problems, run->error);
+        err =
+            hf_pg_query(pg, problem_sql, 0, NULL, &found->problems, run->error);
     if (!err)
-        err = hf_pg_ask(pg, open_sql, 0, NULL, &found->open, run->error);
+        err = hf_pg_query(pg, open_sql, 0, NULL, &found->open, run->error);
     if (err)
         return err;
     hf_buf_init(&text, PG_SQL_BYTES_MAX);

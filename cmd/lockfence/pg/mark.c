@@ -126,7 +126,7 @@ static enum hf_err status(const struct lockfence_run *run, struct hf_pg *pg,
     struct hf_pg_rows rows;
     struct hf_buf text;
     enum hf_err err =
-        hf_pg_ask(pg, marks_sql, 1, parameters, &rows, run->error);
+        hf_pg_query(pg, marks_sql, 1, parameters, &rows, run->error);
 
     if (!err && key && rows.count == 0)
         err = hf_error_set(
@@ -242,7 +242,7 @@ enum hf_err command_pg_bump(const struct lockfence_run *run)
         err = hf_pg_open(&pg, run->options->pg.dsn, run->error);
     if (!err) {
         snprintf(token, sizeof(token), "%" PRIu64, below);
-        err = hf_pg_ask(pg, bump_sql, 2, parameters, &rows, run->error);
+        err = hf_pg_query(pg, bump_sql, 2, parameters, &rows, run->error);
     }
     if (!err)
         err = tell_bump(&rows, key, run->error);

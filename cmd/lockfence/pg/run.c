@@ -63,7 +63,7 @@ static enum hf_err look_at_keys(const struct lockfence_run *run,
     const char *const parameters[] = {claim->key};
     struct hf_pg_rows rows = {0};
     enum hf_err err =
-        hf_pg_ask(pg, other_keys_sql, 1, parameters, &rows, run->error);
+        hf_pg_query(pg, other_keys_sql, 1, parameters, &rows, run->error);
 
     if (!err && claim->key[0] && rows.count > 0)
         err = hf_error_set(
@@ -117,7 +117,8 @@ static enum hf_err look(const struct lockfence_run *run,
             "cannot check the token before and after the command (--dsn names "
             "the database, --no-check skips the check)");
     snprintf(token, sizeof(token), "%" PRIu64, claim->token);
-    err = hf_pg_ask(pg,
+    err =
+        hf_pg_query(pg,
                     "SELECT coalesce(current_setting('holdfast.token', true), "
                     "''), holdfast.look($1::text, $2::bigint, $3::text)",
                     3, parameters, &rows, run->error);
