@@ -157,8 +157,11 @@ all:
 plain:
 	+@sh -c 'echo "$$MAKEFLAGS"; ls /proc/$$$$/fd'
 END
-    make -s -j3 plain >out.plain
-    make -s -j3 all >out.held
+    # From version 4.4, make passes descriptors only if it is told to.
+    style=
+    ! make --help | grep -q jobserver-style || style=--jobserver-style=pipe
+    make -s -j3 $style plain >out.plain
+    make -s -j3 $style all >out.held
     # The only additional descriptor is the session file.
     [ "$(head -n 1 out.held)" = "$(head -n 1 out.plain)" ]
     [ -z "$(comm -23 <(sort out.plain) <(sort out.held))" ]

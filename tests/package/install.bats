@@ -34,7 +34,7 @@ inside() {
         --hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount \
         --include="$(echo "$packages"/holdfast_*.deb)" \
         --include="$(echo "$packages"/holdfast-arbiter_*.deb)" \
-        bookworm "$root" ${mirror:+"$mirror"} </dev/null
+        "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$root" ${mirror:+"$mirror"} </dev/null
     cp "$HF_SRC/debian/tests/installed" "$root/tmp/"
     inside 'AUTOPKGTEST_TMP=$(mktemp -d) /tmp/installed'
     inside 'apt-get -y purge holdfast holdfast-arbiter'
