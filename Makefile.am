@@ -3,7 +3,7 @@
 # No SUBDIRS and no libtool (docs/decisions.md). Needs GNU make.
 
 AM_CPPFLAGS = -D_GNU_SOURCE -I$(top_srcdir)/src -I$(top_srcdir) $(HF_CPPFLAGS)
-AM_CFLAGS = $(HF_CFLAGS)
+AM_CFLAGS = $(HF_CFLAGS) $(WARNINGS)
 AM_LDFLAGS = $(HF_LDFLAGS)
 ARFLAGS = cr
 
@@ -20,6 +20,8 @@ check_LIBRARIES =
 EXTRA_DIST = \
 	.ci/run \
 	.clang-format \
+	ARCHITECTURE.md \
+	CONTRIBUTING.md \
 	LICENSE \
 	NEWS \
 	README.md \
