@@ -86,8 +86,8 @@ type answer struct {
 }
 
 func (c *cluster) client(name string, h *host, arbiter int) *client {
-	return &client{name, c, &http.Client{Transport: &http.Transport{DialContext: h.dial, TLSClientConfig: c.tls,
-		TLSHandshakeTimeout: 30 * time.Second, MaxIdleConnsPerHost: 16}}, arbiter, 2 * time.Second}
+	return &client{name, c, &http.Client{Transport: &http.Transport{DialTLSContext: c.dialTLS(h),
+		MaxIdleConnsPerHost: 16}}, arbiter, 2 * time.Second}
 }
 
 func (c *client) ask(wait time.Duration, method, path string, request object) (status int, a answer) {
@@ -220,8 +220,8 @@ func write(db *sql.DB, e event) {
 
 // ---- lockrun
 
-func (c *cluster) lockrun(h *host, arbiter int, key string, ttl, wait, work time.Duration) *process {
-	return h.start(c.program("lockrun-https"), "--store="+urls("https://%s:7420", c.arbiters, arbiter), "--json",
+func (c *cluster) lockrun(h *host, store, key string, ttl, wait, work time.Duration) *process {
+	return h.start(c.program("lockrun-https"), "--store="+store, "--json",
 		"--class=gate", "--key="+key, fmt.Sprintf("--ttl=%.0fs", ttl.Seconds()), fmt.Sprintf("--wait=%.0fs", wait.Seconds()),
 		"--", must(os.Executable()), "job", h.name, fmt.Sprint(now()), work.String(), c.postgres.ip)
 }
@@ -239,22 +239,28 @@ func deadline() int64 {
 	return must(strconv.ParseInt(words[7], 10, 64)) / 1000
 }
 
-// job is the worst job that lockrun can get: it ignores SIGTERM, and writes on after
-// its deadline.
-func job(name, asked, work, postgres string) {
-	signal.Ignore(unix.SIGTERM)
+// recordGrant is the first act of a job. It returns what all its events have in common.
+func recordGrant(name, asked string) event {
 	me := event{Who: name, Pid: os.Getpid(), hold: hold{os.Getenv("LOCK_KEY"), "exclusive",
 		must(strconv.ParseInt(os.Getenv("LOCK_TOKEN"), 10, 64)), os.Getenv("LOCK_SESSION")}}
 	e := me
 	e.What, e.Answer, e.From, e.Until = "acquire", "granted", must(strconv.ParseInt(asked, 10, 64)), deadline()
 	record(e)
+	return me
+}
+
+// job is the worst job that lockrun can get: it ignores SIGTERM, and writes on after
+// its deadline.
+func job(name, asked, work, postgres string) {
+	signal.Ignore(unix.SIGTERM)
+	me := recordGrant(name, asked)
 	go func() {
 		for db := database(postgres, nil); ; time.Sleep(300 * time.Millisecond) {
 			write(db, me)
 		}
 	}()
 	for end := time.Now().Add(must(time.ParseDuration(work))); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		e = me
+		e := me
 		e.What, e.Until = "runs", deadline()
 		record(e)
 	}
@@ -263,6 +269,11 @@ func job(name, asked, work, postgres string) {
 // ---- the load, which runs during all faults
 
 func (c *cluster) load() {
+	go c.watchQuorum()
+	c.startLongJobs()
+	for i, pause := range []time.Duration{shortTTL / 4, shortTTL / 2, shortTTL * 2 / 3} {
+		go c.client(fmt.Sprint("alternating", i), c.clients[1+i], i).alternate(pause)
+	}
 	for i, h := range c.clients {
 		random := rand.New(rand.NewPCG(c.Seed, uint64(10+i)))
 		if i == 0 {
@@ -291,7 +302,7 @@ func (c *cluster) load() {
 
 func (c *cluster) runJobs(h *host, r *rand.Rand) {
 	for {
-		p := c.lockrun(h, r.IntN(2), pick(r, contended), shortTTL, 3*time.Second, between(r, 0.2, 1.5))
+		p := c.lockrun(h, pick(r, []string{c.direct(0), c.direct(1), c.proxied(0), c.proxied(1)}), pick(r, contended), shortTTL, 3*time.Second, between(r, 0.2, 1.5))
 		for !p.ended.Load() {
 			time.Sleep(500 * time.Millisecond)
 		}

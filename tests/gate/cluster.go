@@ -3,17 +3,10 @@
 package main
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	crand "crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"database/sql"
-	"encoding/pem"
 	"fmt"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -37,9 +30,12 @@ type cluster struct {
 	clients           []*host // of the load
 	victim            *host   // for the clients of a fault
 	observer          *host   // the gate's own, which is never cut off
-	postgres          *host
+	longHost          *host   // of the long jobs
+	postgres, proxy   *host
+	nameServers       []*host
+	ca                *credential
 	admin             *http.Client
-	tls               *tls.Config
+	tls               atomic.Pointer[tls.Config]
 	db                *sql.DB
 	stream            stream
 	keys              atomic.Int64
@@ -54,10 +50,10 @@ func (c *cluster) build() {
 	check(unix.Mount("", "/", "", unix.MS_REC|unix.MS_PRIVATE, ""))
 	check(unix.Mount("proc", "/proc", "proc", 0, ""))
 	// Killed lockruns must leave no files and no cgroups on the machine.
-	for _, path := range []string{"/run", "/dev/shm", "/sys/fs/cgroup"} {
+	for _, path := range []string{"/run", "/run/etc", "/dev/shm", "/sys/fs/cgroup"} {
 		mountMemory(path)
 	}
-	c.links = map[[2]*host]link{}
+	c.links, c.fresh = map[[2]*host]link{}, map[*host]map[uint16]bool{}
 	several := func(name string, count int) (hosts []*host) {
 		for i := range count {
 			hosts = append(hosts, c.add(fmt.Sprint(name, i)))
@@ -66,12 +62,15 @@ func (c *cluster) build() {
 	}
 	c.members, c.arbiters, c.clients = several("etcd", 3), several("arbiter", 2), several("client", 5)
 	c.victim, c.observer, c.postgres = c.add("victim"), c.add("observer"), c.add("postgres")
+	c.longHost, c.proxy, c.nameServers = c.add("long"), c.add("proxy"), several("dns", 2)
+	c.startNameServers()
 	c.admin = &http.Client{Transport: &http.Transport{DialContext: c.observer.dial}}
 	for _, m := range c.members {
 		mountMemory("/run/" + m.name)
 		c.startMember(m)
 	}
 	c.configure()
+	c.startProxy()
 	c.startPostgres()
 	c.leader()
 	c.follow(0)
@@ -83,23 +82,13 @@ func (c *cluster) build() {
 
 // configure writes a certificate for everybody, the hosts' settings and the class.
 func (c *cluster) configure() {
-	key := must(ecdsa.GenerateKey(elliptic.P256(), crand.Reader))
-	form := &x509.Certificate{Subject: pkix.Name{CommonName: "gate"}, BasicConstraintsValid: true,
-		NotBefore: time.Now().AddDate(-1, 0, 0), NotAfter: time.Now().AddDate(1, 0, 0)}
-	for _, a := range c.arbiters {
-		form.IPAddresses = append(form.IPAddresses, net.ParseIP(a.ip))
-	}
-	both := slices.Concat(
-		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: must(x509.CreateCertificate(crand.Reader, form, form, key.Public(), key))}),
-		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(key))}))
-	c.tls = &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{must(tls.X509KeyPair(both, both))},
-		CurvePreferences: []tls.CurveID{tls.X25519}}
-	c.tls.RootCAs.AppendCertsFromPEM(both)
+	c.ca = newCA()
+	c.writeCredentials()
 	check(os.Mkdir("/run/classes", 0o755))
 	for name, text := range map[string]string{
-		"gate.pem":          string(both),
-		"arbiter.yaml":      "classes: /run/classes\ntls: {certificate: /run/gate.pem, key: /run/gate.pem, client_ca: /run/gate.pem}\n",
-		"holdfast.yaml":     "store: " + urls("https://%s:7420", c.arbiters, 0) + "\nca: /run/gate.pem\ncertificate: /run/gate.pem\nkey: /run/gate.pem\n",
+		"arbiter.yaml": "classes: /run/classes\nproxies: [cert:" + c.proxy.dnsName() + "]\n" +
+			"tls: {certificate: /run/arbiter.pem, key: /run/arbiter.pem, client_ca: /run/ca.pem}\n",
+		"holdfast.yaml":     "store: " + c.direct(0) + "," + c.proxied(0) + "\nca: /run/ca.pem\ncertificate: /run/host.pem\nkey: /run/host.pem\n",
 		"classes/gate.yaml": fmt.Sprintf("ttl: {min: 1s, default: 2s, max: %.0fs}\nwait: {default: 0s, max: 10m}\n", c.longestTTL().Seconds()),
 	} {
 		check(os.WriteFile("/run/"+name, []byte(text), 0o600))
@@ -110,7 +99,7 @@ func (c *cluster) configure() {
 func urls(format string, hosts []*host, first int) string {
 	var list []string
 	for i := range hosts {
-		list = append(list, fmt.Sprintf(format, hosts[(first+i)%len(hosts)].ip))
+		list = append(list, fmt.Sprintf(format, hosts[(first+i)%len(hosts)].dnsName()))
 	}
 	return strings.Join(list, ",")
 }
@@ -127,7 +116,13 @@ func (c *cluster) startArbiter(a *host) {
 	check(os.MkdirAll("/run/"+a.name, 0o700))
 	a.daemon = a.start("env", "STATE_DIRECTORY=/run/"+a.name, c.program("arbiter"), "--config=/run/arbiter.yaml",
 		"--store=etcd:"+urls("http://%s:2379", c.members, slices.Index(c.arbiters, a)),
-		"--listen=unix:/run/"+a.name+".socket,https:"+a.ip+":7420")
+		"--listen=unix:/run/"+a.name+".socket,https:0.0.0.0:7420")
+}
+
+func (c *cluster) restartArbiter(a *host) {
+	a.daemon.end(unix.SIGTERM)
+	c.startArbiter(a)
+	c.awaitGrant(a)
 }
 
 // open repeats a command of lockctl until the store has an epoch and is not sealed.
@@ -157,7 +152,7 @@ func identity(m *host, members []*host) []string {
 func (c *cluster) startMember(m *host, more ...string) {
 	url := "http://" + m.ip + ":2379"
 	m.daemon = m.start(slices.Concat([]string{c.etcdProgram("etcd"), "--log-level=warn",
-		"--listen-client-urls=" + url, "--advertise-client-urls=" + url, "--listen-peer-urls=" + peerURL(m),
+		"--listen-client-urls=http://0.0.0.0:2379", "--advertise-client-urls=" + url, "--listen-peer-urls=" + peerURL(m),
 		"--strict-reconfig-check=false"}, identity(m, c.members), more)...)
 }
 
@@ -252,10 +247,11 @@ func (c *cluster) servers() []*host { return slices.Concat(c.members, c.arbiters
 
 func (c *cluster) newKey(kind string) string { return fmt.Sprintf("gate/%s/%06d", kind, c.keys.Add(1)) }
 
-// settle waits until every member works and each arbiter grants again.
+// settle waits until every member works, each arbiter grants again, and no long job is behind
+// with its renewals.
 func (c *cluster) settle() {
 	c.heal()
-	for _, h := range c.servers() {
+	for _, h := range append(c.servers(), c.proxy) {
 		if h.daemon.ended.Load() {
 			fail("%s has ended by itself: %v", h, h.daemon.cmd.ProcessState)
 		}
@@ -263,8 +259,14 @@ func (c *cluster) settle() {
 	for _, m := range c.members {
 		c.revision(m)
 	}
+	c.awaitGrant(c.arbiters...)
+	c.awaitLongJobs(now() - longTTL.Microseconds()/3)
+}
+
+// awaitGrant waits until each of these arbiters has granted a new request.
+func (c *cluster) awaitGrant(arbiters ...*host) {
 	from := now()
-	for _, a := range c.arbiters {
+	for _, a := range arbiters {
 		c.first(a.name+" grants", func(e event) bool { return e.Who == "probe-"+a.name && e.isGrant() && e.From > from })
 	}
 }
@@ -283,6 +285,9 @@ func (c *cluster) run() {
 		note("%s begins", name)
 		faultNamed(name).strike(c)
 		c.settle()
+		if faultNamed(name).isFatal {
+			recordOutage(from, longTTL, name)
+		}
 		record(event{Who: "gate", What: "fault", Text: name, From: from})
 	}
 	from := now()
@@ -290,6 +295,7 @@ func (c *cluster) run() {
 		c.first(key+" is granted again", func(e event) bool { return e.isGrant() && e.Key == key && e.At > from })
 	}
 	c.first("a job writes", func(e event) bool { return e.Pid != 0 && e.Answer == "accepted" })
+	c.awaitDeadClients()
 	rows := must(c.db.Query("SELECT key, token, value FROM written ORDER BY place"))
 	for rows.Next() {
 		e := event{Who: "store", What: "written"}

@@ -55,6 +55,17 @@ var faults = slices.DeleteFunc([]fault{
 	{"end-interrupted", endInterrupted, false},
 	{"rivals", rivals, false},
 	{"crowd", crowd, false},
+	{"timekeeper-killed", timekeeperKilled, false},
+	{"timekeeper-paused", timekeeperPaused, false},
+	{"timekeeper-cut", timekeeperCut, false},
+	{"name-server-dead", nameServerDead, false},
+	{"names-slow", namesSlow, false},
+	{"names-dead", namesDead, false},
+	{"addresses-changed", addressesChanged, false},
+	{"credentials-rotated", credentialsRotated, false},
+	{"answers-slow", answersSlow, false},
+	{"blackout", blackout, false},
+	{"library-cut", libraryCut, false},
 }, func(f fault) bool { return strings.HasSuffix(f.name, "-clock") && runtime.GOARCH != "amd64" })
 
 func faultNames() (names []string) {
@@ -221,11 +232,19 @@ func noSpace(c *cluster) {
 func compaction(c *cluster) {
 	a := only(pick(c.random, c.arbiters))
 	c.bothWays(a, c.members, cut)
-	time.Sleep(4500 * time.Millisecond) // until it has given up its connection
+	time.Sleep(c.aWhile())
 	await("etcd compacts", func() bool {
 		_, ok := c.etcd(c.leader(), "kv/compaction", object{"revision": c.catchUp(), "physical": true})
 		return ok
 	})
+	c.reconnect(a[0])
+}
+
+// reconnect lets an arbiter that was cut off reach etcd again, but only on a new connection.
+func (c *cluster) reconnect(a *host) {
+	c.sever(a)
+	c.bothWays(only(a), c.members, link{})
+	c.awaitGrant(a)
 }
 
 func (c *cluster) snapshot() {

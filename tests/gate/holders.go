@@ -21,7 +21,7 @@ func (c *cluster) victimJob(ttl time.Duration) (p *process, job event) {
 	await("a job runs", func() bool {
 		if p == nil || p.ended.Load() {
 			job.Key = c.newKey("victim")
-			p = c.lockrun(c.victim, 0, job.Key, ttl, 0, time.Hour)
+			p = c.lockrun(c.victim, c.direct(0), job.Key, ttl, 0, time.Hour)
 		}
 		found := c.find(func(e event) bool { return e.Key == job.Key && e.Answer == "accepted" })
 		if found != nil {
@@ -198,9 +198,8 @@ func grantLost(c *cluster) {
 	case <-lost:
 	case <-time.After(5 * time.Second):
 	}
-	givenUp := time.After(2200 * time.Millisecond)
 	c.client("rival1", c.victim, 1).acquire(key, "exclusive", steadyTTL, 0)
-	<-givenUp
+	c.reconnect(c.arbiters[0])
 	c.heal()
 	first.Wait()
 }
@@ -211,7 +210,7 @@ func answerLost(c *cluster) {
 	key, a := c.newKey("victim"), c.arbiters[0]
 	// No other client of the gate has this TTL, which is written with the grant.
 	c.when(only(a), `"ttl_ms":3000`, func(*host) { c.oneWay(c.members, only(a), cut) })
-	p := c.lockrun(c.victim, 0, key, 3*time.Second, 0, time.Hour)
+	p := c.lockrun(c.victim, c.direct(0), key, 3*time.Second, 0, time.Hour)
 	seen := func(is func(event) bool) (found []event) {
 		await("the key is granted", func() bool {
 			found = c.find(func(e event) bool { return e.Key == key && is(e) })

@@ -24,6 +24,7 @@ type verdict struct {
 	plan
 	operations             int
 	audit, porcupine, gate *finding
+	liveness               *finding
 	trouble                string // no progress, or a failure of the gate itself
 	strikes                []strike
 	figures                []event
@@ -35,7 +36,7 @@ type strike struct {
 	lost  int   // sessions of the steady holders
 }
 
-func (v verdict) violation() *finding { return cmp.Or(v.audit, v.porcupine, v.gate) }
+func (v verdict) violation() *finding { return cmp.Or(v.audit, v.porcupine, v.gate, v.liveness) }
 
 // trust tells until when each holder relied on its hold: its last deadline, unless it
 // let go before. A job may be killed at any time, so its last sign of life counts.
@@ -135,6 +136,7 @@ func (v *verdict) judge(folder string) {
 	v.audit = askAudit(events, folder+"/changes.jsonl")
 	v.porcupine = askPorcupine(r.find(func(e event) bool { return e.Who != "store" }))
 	v.gate = ownFinding(events)
+	v.liveness = livenessFinding(events)
 	v.strikes = strikes(events)
 	v.figures = r.find(func(e event) bool { return e.What == "figure" })
 	v.operations = len(r.find(func(e event) bool { return e.Answer != "" && (e.What != "write" || e.Answer == "unknown") }))
@@ -147,9 +149,9 @@ func (v *verdict) judge(folder string) {
 func (v verdict) String() string {
 	text := fmt.Sprintf("%s (seed %d, etcd %s, %s): %d operations", v.Name, v.Seed, v.Etcd,
 		strings.Join(slices.Compact(slices.Clone(v.Faults)), ","), v.operations)
-	for i, f := range []*finding{v.audit, v.porcupine, v.gate} {
+	for i, f := range []*finding{v.audit, v.porcupine, v.gate, v.liveness} {
 		if f != nil {
-			text += fmt.Sprintf("\n    %s: %s: %s", []string{"lockaudit", "Porcupine", "the gate"}[i], f.Key, f.Text)
+			text += fmt.Sprintf("\n    %s: %s: %s", []string{"lockaudit", "Porcupine", "the gate", "liveness"}[i], f.Key, f.Text)
 		}
 	}
 	if v.trouble != "" {

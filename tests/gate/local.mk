@@ -4,6 +4,11 @@ EXTRA_DIST += tests/gate
 if HAVE_ETCD
 SUITES += gate
 suite_gate = tests/gate/check
+if HAVE_CURL
+check_PROGRAMS += tests/gate/holder
+tests_gate_holder_SOURCES = tests/gate/library/holder.c
+tests_gate_holder_LDADD = libholdfast.so.0
+endif
 
 # A mutant is one patched file, linked before the library that has the original.
 .PRECIOUS: tests/gate/planted/%/mutant.o

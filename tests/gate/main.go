@@ -71,7 +71,7 @@ var (
 	again     = flag.String("judge", "", "only judge the history in this folder again")
 )
 
-// dealt gives a seed three faults from a shuffled deck, so that seeds 1 to 11 have all.
+// dealt gives a seed three faults from a shuffled deck, so that seeds 1 to 14 have all.
 func dealt(seed uint64) (names []string) {
 	size := uint64(len(faults))
 	for i := range uint64(3) {
@@ -160,8 +160,11 @@ func carryOut(ctx context.Context, p plan) verdict {
 }
 
 func (v verdict) passed() bool {
+	if slices.Contains(livenessMutants, v.Mutant) {
+		return v.liveness != nil
+	}
 	if v.Mutant != "" {
-		return v.violation() != nil
+		return cmp.Or(v.audit, v.porcupine, v.gate) != nil
 	}
 	return v.violation() == nil && v.trouble == ""
 }
@@ -234,7 +237,7 @@ func conclude(verdicts []verdict) bool {
 
 func command() bool {
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "usage: ./dev gate [OPTION]... [SEEDS]\nSEEDS is the number of histories, by default 11.")
+		fmt.Fprintln(os.Stderr, "usage: ./dev gate [OPTION]... [SEEDS]\nSEEDS is the number of histories, by default 14.")
 		flag.PrintDefaults()
 		fmt.Fprintln(os.Stderr, "faults:", strings.Join(faultNames(), " "))
 	}
@@ -243,6 +246,8 @@ func command() bool {
 	case len(args) == 5 && args[0] == "job":
 		job(args[1], args[2], args[3], args[4])
 		return true
+	case len(args) == 3 && args[0] == "long-job":
+		longJob(args[1], args[2])
 	case len(args) == 2 && args[0] == "history" && os.Getpid() == 1:
 		var c cluster
 		os.Setenv("GOMAXPROCS", "1") // etcd then spends less time looking for work
@@ -257,7 +262,7 @@ func command() bool {
 		fmt.Println(text)
 		return v.passed()
 	}
-	seeds, err := strconv.Atoi(cmp.Or(flag.Arg(0), "11"))
+	seeds, err := strconv.Atoi(cmp.Or(flag.Arg(0), "14"))
 	if err != nil || seeds < 0 || seeds == 0 && !*full && *mutate == "" || *repeat < 1 || flag.NArg() > 1 {
 		flag.Usage()
 		os.Exit(64)

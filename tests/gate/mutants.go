@@ -26,8 +26,12 @@ var mutants = []mutant{
 	{"group_of_rivals", "arbiter", "rivals"},
 	{"release_without_the_token", "arbiter", "rivals"},
 	{"deadline_from_the_answer", "lockrun-https", "answers-late"},
+	{"no_hedged_request", "lockrun-https", "timekeeper-paused"},
 	{"no_fence", "", "holder-stopped"}, // see startPostgres
 }
+
+// These must cost a job its lock, or leave a key taken. All others must break safety.
+var livenessMutants = []string{"no_hedged_request"}
 
 func chooseMutants(names string) (chosen []mutant) {
 	if names == "all" {

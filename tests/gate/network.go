@@ -8,6 +8,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"net"
@@ -16,16 +17,21 @@ import (
 	"runtime"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
 	"golang.org/x/sys/unix"
 )
 
+// The last byte of an address, modulo this, is the number of its host.
+const hostsMax = 32
+
 type host struct {
 	name, ip       string
 	namespace, tun *os.File
 	daemon         *process
+	named          atomic.Int32 // the last byte of the address that its name has
 }
 
 // A link is one direction between two hosts.
@@ -48,6 +54,7 @@ type network struct {
 	hosts []*host
 	links map[[2]*host]link
 	trap  *trap
+	fresh map[*host]map[uint16]bool // the ports of connections that began after sever
 }
 
 // visit runs f on a thread that is in the gate's own namespace again afterwards.
@@ -132,11 +139,31 @@ func (n *network) carry(from *host) {
 func (n *network) route(from *host, packet []byte) (*host, link) {
 	n.Lock()
 	defer n.Unlock()
-	if len(packet) < 20 || packet[0]>>4 != 4 || int(packet[19]-1) >= len(n.hosts) {
+	if len(packet) < 20 || packet[0]>>4 != 4 || int(packet[19]%hostsMax-1) >= len(n.hosts) || n.isSevered(from, packet) {
 		return nil, cut
 	}
-	to := n.hosts[packet[19]-1]
+	to := n.hosts[packet[19]%hostsMax-1]
 	return to, n.links[[2]*host{from, to}]
+}
+
+// sever silences the connections that a host has to etcd, as a firewall does that has lost
+// its state. New ones work.
+func (n *network) sever(h *host) {
+	n.Lock()
+	defer n.Unlock()
+	n.fresh[h] = map[uint16]bool{}
+	note("the connections from %s to etcd fall silent", h)
+}
+
+func (n *network) isSevered(from *host, packet []byte) bool {
+	const syn = 2
+	fresh, tcp := n.fresh[from], packet[20:]
+	if fresh == nil || packet[9] != unix.IPPROTO_TCP || binary.BigEndian.Uint16(tcp[2:]) != 2379 {
+		return false
+	}
+	port := binary.BigEndian.Uint16(tcp)
+	fresh[port] = fresh[port] || tcp[13] == syn
+	return !fresh[port]
 }
 
 func (n *network) trapped(from *host, packet []byte) *trap {
@@ -180,6 +207,7 @@ func (n *network) heal() {
 		note("all links work")
 	}
 	clear(n.links)
+	clear(n.fresh)
 	n.trap = nil
 }
 

@@ -25,6 +25,7 @@ var (
 	resumed  = figure{"leader cut off: seconds until both arbiters grant", 99, 3}
 	freed    = figure{"holder crashed: seconds beyond the TTL until the next grant", 100, 3}
 	swept    = figure{"end interrupted: seconds beyond the TTL until the key is free", 100, 3}
+	adopted  = figure{"timekeeper lost: seconds beyond the TTL until the keys are free", 100, 5}
 	outlived = figure{"holder cut off: seconds from the next grant to the job's death", 100, 0}
 	moved    = figure{"arbiter silent: seconds by which the renewal is late", 100, steadyTTL.Seconds() / 3}
 	settled  = figure{"crowd restarted: seconds beyond the TTL until all hold again", 100, math.Inf(1)}
@@ -155,7 +156,7 @@ func tables(verdicts []verdict) (all []table, met bool) {
 		}
 	}
 	figures := table{{"figure", "tries", "median", "p99", "most", "target"}}
-	for _, f := range []figure{resumed, freed, swept, outlived, moved, settled, refused} {
+	for _, f := range []figure{resumed, freed, swept, adopted, outlived, moved, settled, refused} {
 		sorted := slices.Sorted(slices.Values(values[f.name]))
 		if sorted == nil {
 			continue

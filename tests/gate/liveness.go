@@ -1,0 +1,210 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+// Two promises besides safety: a running job keeps its lock, and a dead client's key
+// becomes free.
+
+import (
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// One row of the table in lockrun-details(7), "A slow or broken network".
+const (
+	longTTL        = 15 * time.Second
+	survivedOutage = 5 * time.Second
+	survivedDelay  = 4 * time.Second
+)
+
+var longJobs = []string{"long-direct", "long-proxied", "long-library"}
+
+// startLongJobs runs real clients that never let go. One that ends is started again.
+func (c *cluster) startLongJobs() {
+	for i, name := range longJobs {
+		store := c.direct((int(c.Seed) + i/2) % 2)
+		if name == "long-proxied" {
+			store = c.proxied(int(c.Seed) % 2)
+		}
+		go func() {
+			for {
+				key := c.newKey("long")
+				args := []string{c.program("lockrun-https"), "--store=" + store, "--json", "--class=gate", "--key=" + key,
+					"--ttl=" + longTTL.String(), "--", must(os.Executable()), "long-job", name, fmt.Sprint(now())}
+				if name == "long-library" {
+					args = libraryHolder(name, store, key, longTTL)
+				}
+				p := c.longHost.start(args...)
+				for !p.ended.Load() {
+					time.Sleep(200 * time.Millisecond)
+				}
+				record(event{Who: name, What: "exit", hold: hold{Key: key}, Text: p.cmd.ProcessState.String()})
+			}
+		}()
+	}
+}
+
+// longJob ends at the first SIGTERM, as most jobs do.
+func longJob(name, asked string) {
+	for e := recordGrant(name, asked); ; time.Sleep(250 * time.Millisecond) {
+		e.What, e.Until = "runs", deadline()
+		record(e)
+	}
+}
+
+func libraryHolder(name, store, key string, ttl time.Duration) []string {
+	return []string{"env", "LD_LIBRARY_PATH=" + built(""), built("tests/gate/holder"), name, store, key, fmt.Sprint(ttl.Milliseconds())}
+}
+
+// awaitLongJobs waits until each has an answer to a request that it sent after `from`.
+func (c *cluster) awaitLongJobs(from int64) {
+	for _, name := range longJobs {
+		c.first(name+" renews", func(e event) bool { return e.Who == name && e.Until > from+(longTTL-longTTL/128).Microseconds() })
+	}
+}
+
+// recordOutage says that the time since `from` has cost the clients this much of their lease.
+func recordOutage(from int64, cost time.Duration, why string) {
+	record(event{Who: "gate", What: "outage", From: from, Value: cost.Microseconds(), Text: why})
+}
+
+// watchQuorum records the times in which no member answered a linearizable read. A starved
+// machine shows here, too. It asks no arbiter, so a faulty one cannot excuse itself.
+func (c *cluster) watchQuorum() {
+	var last atomic.Int64
+	last.Store(now())
+	for range time.Tick(250 * time.Millisecond) {
+		for _, m := range c.members {
+			go func() {
+				if _, ok := c.etcd(m, "kv/range", object{"key": []byte("gate")}); !ok {
+					return
+				}
+				from := last.Swap(now())
+				if gap := time.Duration(now()-from) * time.Microsecond; gap > 750*time.Millisecond {
+					recordOutage(from, gap, "etcd does not answer")
+				}
+			}()
+		}
+	}
+}
+
+// outageBetween adds up the outages that touch a period.
+func outageBetween(events []event, from, to int64) (sum time.Duration) {
+	for _, e := range events {
+		if e.What == "outage" && e.At > from && e.From < to {
+			sum += time.Duration(e.Value) * time.Microsecond
+		}
+	}
+	return
+}
+
+// livenessFinding is a key that stayed taken, or a long job that ended without an excuse.
+func livenessFinding(events []event) *finding {
+	latest := map[string]event{} // by key: a long job's last sign of life with a deadline
+	for _, e := range events {
+		switch last, hasRun := latest[e.Key]; {
+		case e.What == "stuck":
+			return &finding{Key: e.Key, At: e.At, Text: "the key of a dead client does not become free"}
+		case !slices.Contains(longJobs, e.Who):
+		case e.Until != 0:
+			latest[e.Key] = e
+		case e.What == "exit" && hasRun:
+			if outage := outageBetween(events, last.Until-longTTL.Microseconds(), e.At); outage <= survivedOutage {
+				return &finding{Key: e.Key, At: last.At, Text: fmt.Sprintf(
+					"%s has lost its lock (%s) after outages of %v; it must survive %v", e.Who, e.Text, outage, survivedOutage)}
+			}
+		}
+	}
+	return nil
+}
+
+// openHolds are those that etcd has now, and when they were granted.
+func openHolds(events []event) map[hold]int64 {
+	open := map[hold]int64{}
+	for _, e := range events {
+		switch e.What {
+		case "missed":
+			clear(open)
+		case "ended":
+			delete(open, e.hold)
+		case "handed-over":
+			maps.DeleteFunc(open, func(h hold, _ int64) bool { return h.Key == e.Key })
+			fallthrough
+		case "granted":
+			open[e.hold] = e.At
+		}
+	}
+	return open
+}
+
+// awaitFree waits until the chosen holds of this moment are gone from etcd. Outages do not
+// count towards the limit.
+func (c *cluster) awaitFree(limit time.Duration, isDead func(hold) bool) {
+	c.catchUp()
+	from := now()
+	for h := range openHolds(c.all()) {
+		for isDead(h) && openHolds(c.all())[h] != 0 {
+			if now()-from > (limit + outageBetween(c.all(), from, now())).Microseconds() {
+				record(event{Who: "gate", What: "stuck", hold: h})
+				fail("%s is still taken after %v", h.Key, limit)
+			}
+			time.Sleep(100 * time.Millisecond)
+		}
+	}
+}
+
+// awaitDeadClients ends a history. Only those who hold for ever may keep their keys, if they
+// know of them and have not lost them. The limit leaves time for the arbiters' slow sweep.
+func (c *cluster) awaitDeadClients() {
+	c.awaitFree(c.longestTTL()+80*time.Second, func(h hold) bool {
+		if !strings.HasPrefix(h.Key, "gate/steady/") && !strings.HasPrefix(h.Key, "gate/long/") {
+			return true
+		}
+		own := c.find(func(e event) bool { return e.Key == h.Key })
+		return !slices.ContainsFunc(own, event.isGrant) ||
+			slices.ContainsFunc(own, func(e event) bool { return e.What == "lost" || e.What == "exit" })
+	})
+}
+
+// J11: every answer is nearly as late as the manual allows, for two renewals.
+func answersSlow(c *cluster) {
+	from, delay := now(), survivedDelay*9/10
+	c.oneWay(append(only(c.proxy), c.arbiters...), only(c.longHost), link{delay: delay})
+	c.awaitLongJobs(from + longTTL.Microseconds()/3)
+	recordOutage(from, survivedOutage*9/10, "answers are slow")
+}
+
+// Nearly as long as the manual allows, and at the worst moment: just before a renewal.
+func blackout(c *cluster) {
+	name := pick(c.random, longJobs)
+	signs := c.find(func(e event) bool { return e.Who == name && e.Until != 0 })
+	time.Sleep(time.Duration(signs[len(signs)-1].Until-now())*time.Microsecond - longTTL*2/3)
+	from := now()
+	c.bothWays(only(c.longHost), c.hosts, cut)
+	time.Sleep(survivedOutage * 9 / 10)
+	c.heal()
+	recordOutage(from, time.Duration(now()-from)*time.Microsecond, "blackout")
+}
+
+// J10: a partition takes the name servers too. The resolver waits for longer than the gate
+// does, so a fence callback that waits for it never comes.
+func libraryCut(c *cluster) {
+	var p *process
+	var key string
+	await("the library holds a key", func() bool {
+		if p == nil || p.ended.Load() {
+			key = c.newKey("victim")
+			p = c.victim.start(append([]string{"env", "RES_OPTIONS=timeout:30 attempts:5"},
+				libraryHolder("library", c.direct(0), key, 3*shortTTL)...)...)
+		}
+		return c.find(func(e event) bool { return e.Key == key && e.isGrant() }) != nil
+	})
+	c.bothWays(only(c.victim), c.hosts, cut)
+	granted := c.takeOver(key)
+	measure(outlived, c.first("the fence callback is called", func(e event) bool { return e.Key == key && e.What == "lost" }).At-granted)
+}

@@ -1,0 +1,94 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+// Faults of the arbiter at which sessions renew, which keeps their time. Each lasts until
+// the other arbiter has done all the work alone.
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"sync"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+const keptTTL = 2 * shortTTL
+
+// leaseAt gets a key below `prefix` from either arbiter, and renews it at `keeper`.
+func (c *cluster) leaseAt(keeper int, name, prefix string) (one *client, l *lease) {
+	one = c.client(name, c.victim, c.random.IntN(2))
+	await(name+" has renewed", func() bool {
+		l = one.acquire(c.newKey(prefix), "exclusive", keptTTL, 0)
+		one.arbiter = keeper
+		return l != nil && one.renew(l) == "renewed"
+	})
+	one.patience = time.Second
+	return
+}
+
+// withoutTimekeeper has three kinds of holders. One dies. One keeps asking its timekeeper, and
+// must get no "yes" for a lease that was ended elsewhere. The others move, and must not be
+// harmed by old timers when the timekeeper is back.
+func (c *cluster) withoutTimekeeper(strike, repair func(*host)) {
+	var holders sync.WaitGroup
+	keeper := c.random.IntN(2)
+	ctx, stop := context.WithCancel(context.Background())
+	defer holders.Wait()
+	defer stop()
+	for i := range 3 {
+		one, l := c.leaseAt(keeper, fmt.Sprint("moving", i), "moving")
+		holders.Go(func() {
+			if one.keep(ctx, l) {
+				one.release(l)
+			}
+		})
+	}
+	staying, l := c.leaseAt(keeper, "staying", "orphan")
+	holders.Go(func() {
+		for ; ctx.Err() == nil; time.Sleep(200 * time.Millisecond) {
+			staying.arbiter = keeper
+			staying.renew(l)
+		}
+	})
+	c.leaseAt(keeper, "dead", "orphan")
+
+	strike(c.arbiters[keeper])
+	from := now()
+	// Sooner than the sweep that comes once a minute.
+	c.awaitFree(30*time.Second, func(h hold) bool { return strings.HasPrefix(h.Key, "gate/orphan/") })
+	measure(adopted, now()-from-keptTTL.Microseconds())
+	c.client("successor", c.observer, 1-keeper).acquire(l.Key, "exclusive", keptTTL, 0)
+	c.awaitLongJobs(from)
+	repair(c.arbiters[keeper])
+	c.settle()
+	time.Sleep(time.Second) // for old timers to do their harm
+}
+
+func timekeeperKilled(c *cluster) {
+	c.withoutTimekeeper(func(a *host) { a.daemon.end(unix.SIGKILL) }, c.startArbiter)
+}
+
+func timekeeperPaused(c *cluster) {
+	c.withoutTimekeeper(func(a *host) { a.daemon.signal(unix.SIGSTOP) }, func(a *host) { a.daemon.signal(unix.SIGCONT) })
+}
+
+// From etcd only. Its clients still reach it.
+func timekeeperCut(c *cluster) {
+	c.withoutTimekeeper(func(a *host) { c.bothWays(only(a), c.members, cut) }, func(*host) { c.heal() })
+}
+
+// alternate is part of the load. It changes the arbiter at each renewal, and then dies. It
+// renews so seldom that an arbiter's old timer often runs out before it comes back.
+func (c *client) alternate(pause time.Duration) {
+	for ; ; time.Sleep(pause) {
+		l := c.acquire(c.cluster.newKey("alternating"), "exclusive", shortTTL, 0)
+		for i := 0; l != nil && i < 4; i++ {
+			time.Sleep(pause)
+			c.arbiter++
+			c.renew(l)
+		}
+	}
+}
