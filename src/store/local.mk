@@ -88,6 +88,8 @@ src_store_libhf_etcd_a_SOURCES = \
 	src/store/etcd/etcd.pb-c.h \
 	src/store/etcd/grpc.c \
 	src/store/etcd/grpc.h \
+	src/store/etcd/grpc_failover.c \
+	src/store/etcd/grpc_state.h \
 	src/store/etcd/h2.c \
 	src/store/etcd/h2.h \
 	src/store/etcd/keys.c \

@@ -9,21 +9,12 @@
 #include <unistd.h>
 
 #include "base/retry.h"
+#include "store/etcd/grpc_state.h"
 #include "store/etcd/h2.h"
 #include "store/etcd/resolver.h"
-#include "store/etcd/state.h"
 
-enum { OUT_SIZE = 65536, IN_SIZE = 65536, RETRY_MS = 100 };
+enum { RETRY_MS = 100 };
 
-/* From this age of a call on, the member is probed. */
-#define OVERDUE hf_span_ms(500)
-#define CHECK_EVERY hf_span_ms(50)
-#define PROBE_EVERY hf_span_ms(200)
-/* An election takes up to this long. No member is left sooner for another. */
-#define PATIENCE hf_span_ms(2000)
-/* The slowest call of this period adds to PATIENCE, up to SLOWEST_MAX. */
-#define SLOWEST_FOR hf_span_ms(10000)
-#define SLOWEST_MAX hf_span_ms(6000)
 /* Last resorts. etcd itself gives up a call after 7 s, unless it is tuned. */
 #define CALL_LIMIT hf_span_ms(30000)
 #define CONNECT_LIMIT hf_span_ms(10000)
@@ -34,13 +25,6 @@ enum { OUT_SIZE = 65536, IN_SIZE = 65536, RETRY_MS = 100 };
 #define PING_AFTER hf_span_ms(10000)
 #define PONG_LIMIT hf_span_ms(5000)
 
-enum grpc_state {
-    WAITING,    /* for the next attempt */
-    CONNECTING, /* TCP, then TLS */
-    UP,
-    ENDING /* after GOAWAY: open calls finish, and no new one starts */
-};
-
 /* The allowed moves. */
 #define TO(state) (1U << (state))
 static const unsigned int moves[] = {
@@ -48,59 +32,6 @@ static const unsigned int moves[] = {
     [CONNECTING] = TO(UP) | TO(WAITING),
     [UP] = TO(ENDING) | TO(WAITING),
     [ENDING] = TO(WAITING),
-};
-
-/* While the member makes no progress, each address is probed beside it. */
-struct search {
-    struct hf_grpc *sides[HF_ENDPOINTS_MAX];
-    size_t count;
-    const struct hf_grpc *winner; /* the first that has answered */
-    struct hf_time won_at;
-};
-
-struct hf_grpc {
-    struct hf_endpoint_list endpoints;
-    size_t next_endpoint;
-    struct hf_endpoint member; /* that is used or tried */
-    struct hf_resolver *resolver;
-    struct hf_connection_tls *tls;
-    bool is_side; /* see hf_grpc_beside: no resolver, and `tls` is borrowed */
-    int epoll;
-
-    enum grpc_state state;
-    struct hf_connection connection;
-    struct hf_h2 *h2;
-    uint64_t generation;   /* the number of the newest one */
-    unsigned int failures; /* in a row */
-    struct hf_time until;  /* WAITING: try again; CONNECTING: give up */
-    struct hf_time heard;  /* when something arrived */
-    struct hf_time pinged; /* if since then */
-    bool has_pinged;
-    bool can_read;
-    bool can_write;
-    bool has_new; /* something was added that may have to be sent */
-    char why[400];
-    char *token;
-
-    struct hf_time progress; /* the last sign that the member has a quorum */
-    uint64_t term;           /* the newest that this connection has shown */
-    struct hf_span slowest;
-    struct hf_time slowest_until;
-    struct hf_rpc probe; /* a linearizable read */
-    struct hf_time probe_at;
-    const char *probe_key;
-    struct hf_time check_at;
-    struct search search;
-
-    struct hf_rpc *calls; /* in the order of their start */
-    struct hf_rpc **calls_end;
-    struct hf_rpc *ready;
-    struct hf_rpc **ready_end;
-
-    char out[OUT_SIZE]; /* for the server; the first `sent` bytes are gone */
-    size_t out_size;
-    size_t sent;
-    uint8_t in[IN_SIZE];
 };
 
 /* ---- lists --------------------------------------------------------------- */
@@ -135,7 +66,7 @@ void hf_grpc_heard(struct hf_grpc *grpc, struct hf_rpc *call)
     grpc->ready_end = &call->next_ready;
 }
 
-static struct hf_rpc *take_ready(struct hf_grpc *grpc)
+struct hf_rpc *hf_grpc_take_ready(struct hf_grpc *grpc)
 {
     struct hf_rpc *call = grpc->ready;
 
@@ -177,7 +108,7 @@ static void disconnect(struct hf_grpc *grpc)
 }
 
 /* Go on with the next member; after a whole round without success, later. */
-static void fail(struct hf_grpc *grpc, const char *why, struct hf_time now)
+void hf_grpc_fail(struct hf_grpc *grpc, const char *why, struct hf_time now)
 {
     size_t count = grpc->endpoints.count;
     uint64_t seed = (uint64_t)now.ns;
@@ -198,7 +129,7 @@ static void fail_errno(struct hf_grpc *grpc, int errnum, struct hf_time now)
     char why[200];
 
     hf_connection_explain(&grpc->connection, errnum, why, sizeof(why));
-    fail(grpc, why, now);
+    hf_grpc_fail(grpc, why, now);
 }
 
 static void connect_next(struct hf_grpc *grpc, struct hf_time now)
@@ -210,7 +141,7 @@ static void connect_next(struct hf_grpc *grpc, struct hf_time now)
     grpc->member =
         grpc->endpoints.at[grpc->next_endpoint++ % grpc->endpoints.count];
     if (!grpc->member.address_size) {
-        fail(grpc, "cannot look up the name", now);
+        hf_grpc_fail(grpc, "cannot look up the name", now);
         return;
     }
     status = hf_connection_open(&grpc->connection, &grpc->member, grpc->tls);
@@ -236,7 +167,7 @@ static void connected(struct hf_grpc *grpc, struct hf_time now)
         return;
     if (status) {
         if (why[0])
-            fail(grpc, why, now);
+            hf_grpc_fail(grpc, why, now);
         else
             fail_errno(grpc, -status, now);
         return;
@@ -244,7 +175,7 @@ static void connected(struct hf_grpc *grpc, struct hf_time now)
     grpc->h2 =
         hf_h2_new(grpc, grpc->member.authority, grpc->endpoints.is_https);
     if (!grpc->h2) {
-        fail(grpc, "no memory for a connection", now);
+        hf_grpc_fail(grpc, "no memory for a connection", now);
         return;
     }
     move(grpc, UP);
@@ -284,7 +215,7 @@ static void flush(struct hf_grpc *grpc, struct hf_time now)
         ssize_t put;
 
         if (!gather(grpc)) {
-            fail(grpc, "an error in HTTP/2", now);
+            hf_grpc_fail(grpc, "an error in HTTP/2", now);
             return;
         }
         if (grpc->sent == grpc->out_size) {
@@ -313,7 +244,7 @@ static void receive(struct hf_grpc *grpc, struct hf_time now)
         } else if (got <= 0) {
             fail_errno(grpc, (int)-got, now);
         } else if (!hf_h2_take(grpc->h2, grpc->in, (size_t)got)) {
-            fail(grpc, "an error in HTTP/2", now);
+            hf_grpc_fail(grpc, "an error in HTTP/2", now);
         } else {
             grpc->heard = now;
             grpc->has_pinged = false;
@@ -324,8 +255,7 @@ static void receive(struct hf_grpc *grpc, struct hf_time now)
 
 /* ---- time ---------------------------------------------------------------- */
 
-/* The oldest call that has a time limit. */
-static struct hf_rpc *oldest(const struct hf_grpc *grpc)
+struct hf_rpc *hf_grpc_oldest(const struct hf_grpc *grpc)
 {
     struct hf_rpc *call = grpc->calls;
 
@@ -341,8 +271,8 @@ static struct hf_time ping_at(const struct hf_grpc *grpc)
 }
 
 /* A write that went to the old leader would be answered only after 7 s. */
-static bool has_lost_its_leader(const struct hf_grpc *grpc,
-                                const struct hf_rpc *call)
+bool hf_grpc_has_new_leader(const struct hf_grpc *grpc,
+                            const struct hf_rpc *call)
 {
     return call->term && call->term < grpc->term;
 }
@@ -350,7 +280,7 @@ static bool has_lost_its_leader(const struct hf_grpc *grpc,
 static struct hf_time limit_of(const struct hf_grpc *grpc,
                                const struct hf_rpc *call)
 {
-    if (has_lost_its_leader(grpc, call))
+    if (hf_grpc_has_new_leader(grpc, call))
         return hf_time_add(hf_time_add(call->started, OVERDUE), grpc->slowest);
     return hf_time_add(call->started,
                        grpc->is_side ? SIDE_CALL_LIMIT : CALL_LIMIT);
@@ -360,7 +290,7 @@ static struct hf_time limit_of(const struct hf_grpc *grpc,
 static void give_up(struct hf_grpc *grpc, struct hf_rpc *call)
 {
     hf_endpoint_describe(&grpc->member,
-                         has_lost_its_leader(grpc, call)
+                         hf_grpc_has_new_leader(grpc, call)
                              ? "the leader changed before it answered"
                              : "no answer in time",
                          call->why, sizeof(call->why));
@@ -372,15 +302,15 @@ static void give_up(struct hf_grpc *grpc, struct hf_rpc *call)
 
 static void check_times(struct hf_grpc *grpc, struct hf_time now)
 {
-    struct hf_rpc *call = oldest(grpc);
+    struct hf_rpc *call = hf_grpc_oldest(grpc);
 
     if (call && hf_time_reached(limit_of(grpc, call), now)) {
         give_up(grpc, call);
     } else if (grpc->state == ENDING && !call) {
-        fail(grpc, "the server is going away", now);
+        hf_grpc_fail(grpc, "the server is going away", now);
     } else if (grpc->h2 && hf_time_reached(ping_at(grpc), now)) {
         if (grpc->has_pinged) {
-            fail(grpc, "it does not answer a ping", now);
+            hf_grpc_fail(grpc, "it does not answer a ping", now);
             return;
         }
         hf_h2_ping(grpc->h2);
@@ -390,9 +320,9 @@ static void check_times(struct hf_grpc *grpc, struct hf_time now)
     }
 }
 
-static struct hf_time look_at(const struct hf_grpc *grpc)
+struct hf_time hf_grpc_step_at(const struct hf_grpc *grpc)
 {
-    const struct hf_rpc *call = oldest(grpc);
+    const struct hf_rpc *call = hf_grpc_oldest(grpc);
     struct hf_time at = grpc->until;
 
     if (grpc->ready || (grpc->h2 && grpc->can_write && grpc->has_new))
@@ -402,7 +332,7 @@ static struct hf_time look_at(const struct hf_grpc *grpc)
     return call ? hf_time_min(at, limit_of(grpc, call)) : at;
 }
 
-static void look(struct hf_grpc *grpc, struct hf_time now)
+void hf_grpc_step(struct hf_grpc *grpc, struct hf_time now)
 {
     struct epoll_event event;
 
@@ -415,7 +345,7 @@ static void look(struct hf_grpc *grpc, struct hf_time now)
     if (grpc->state == CONNECTING) {
         connected(grpc, now);
         if (grpc->state == CONNECTING && hf_time_reached(grpc->until, now))
-            fail(grpc, "no connection in time", now);
+            hf_grpc_fail(grpc, "no connection in time", now);
     }
     flush(grpc, now);
     receive(grpc, now);
@@ -425,212 +355,7 @@ static void look(struct hf_grpc *grpc, struct hf_time now)
     check_times(grpc, now);
 }
 
-/* ---- slow or dead? ------------------------------------------------------- */
-
-/* Every answer of etcd begins with a short header, as field 1. 0: it has none.
- */
-static uint64_t term_of(const struct hf_rpc *call)
-{
-    struct hf_rpc copy = *call; /* the caller takes the message later */
-    const uint8_t *data;
-    Hf__Header *header;
-    uint64_t term;
-    size_t size;
-
-    if (!hf_rpc_take(&copy, &data, &size) || size < 2 || data[0] != 0x0a ||
-        data[1] > size - 2)
-        return 0;
-    header = hf__header__unpack(NULL, data[1], data + 2);
-    term = header ? header->raft_term : 0;
-    hf__header__free_unpacked(header, NULL);
-    return term;
-}
-
-/* A member that is cut off still tells its status, but serves no keys. One that
- * wants a login first gets the benefit of the doubt. */
-static bool shows_progress(const struct hf_rpc *call)
-{
-    return call->end == HF_RPC_ANSWERED && strstr(call->path, ".KV/") &&
-           (call->status == HF_RPC_OK ||
-            call->status == HF_RPC_UNAUTHENTICATED ||
-            call->status == HF_RPC_INVALID_ARGUMENT);
-}
-
-static void note_delay(struct hf_grpc *grpc, struct hf_time since,
-                       struct hf_time now)
-{
-    struct hf_span delay = hf_time_since(now, since);
-
-    if (delay.ns < grpc->slowest.ns &&
-        !hf_time_reached(grpc->slowest_until, now))
-        return;
-    grpc->slowest = delay.ns < SLOWEST_MAX.ns ? delay : SLOWEST_MAX;
-    grpc->slowest_until = hf_time_add(now, SLOWEST_FOR);
-}
-
-static void learn(struct hf_grpc *grpc, const struct hf_rpc *call,
-                  struct hf_time now)
-{
-    uint64_t term;
-
-    if (!shows_progress(call))
-        return;
-    grpc->progress = now;
-    term = term_of(call);
-    if (term > grpc->term)
-        grpc->term = term;
-    if (!has_lost_its_leader(grpc, call))
-        note_delay(grpc, call->started, now);
-}
-
-static void send_probe(struct hf_grpc *grpc, struct hf_time now)
-{
-    Hf__RangeRequest message;
-
-    if (grpc->state != UP || grpc->probe.link ||
-        !hf_time_reached(grpc->probe_at, now))
-        return;
-    grpc->probe_at = hf_time_add(now, PROBE_EVERY);
-    hf__range_request__init(&message);
-    message.key.data = (uint8_t *)(uintptr_t)grpc->probe_key;
-    message.key.len = strlen(grpc->probe_key);
-    hf_rpc_clear(&grpc->probe);
-    hf_rpc_init(&grpc->probe, "/etcdserverpb.KV/Range", false);
-    (void)hf_etcd_pack(&grpc->probe, &message.base);
-    grpc->probe.is_out_over = true;
-    hf_grpc_start(grpc, &grpc->probe, now);
-}
-
-static void stop_search(struct search *search)
-{
-    while (search->count)
-        hf_grpc_close(search->sides[--search->count]);
-    search->winner = NULL;
-}
-
-/* The member's own address takes part: perhaps only the connection is dead. */
-static void run_search(struct hf_grpc *grpc, struct hf_time now)
-{
-    struct search *search = &grpc->search;
-
-    hf_resolver_refresh(grpc->resolver);
-    while (search->count < grpc->endpoints.count) {
-        struct hf_grpc *side = hf_grpc_beside(grpc, search->count);
-
-        if (!side)
-            break;
-        search->sides[search->count++] = side;
-    }
-    for (size_t i = 0; i < search->count; i++) {
-        struct hf_grpc *side = search->sides[i];
-
-        look(side, now);
-        if (take_ready(side) && shows_progress(&side->probe) &&
-            !search->winner) {
-            search->winner = side;
-            search->won_at = now;
-        }
-        if (!search->winner)
-            send_probe(side, now);
-    }
-}
-
-/* Since when the oldest call, or the attempt to connect, waits; or NEVER. */
-static struct hf_time waiting_since(const struct hf_grpc *grpc)
-{
-    const struct hf_rpc *call = oldest(grpc);
-
-    if (grpc->state == CONNECTING)
-        return grpc->progress;
-    return call ? call->started : HF_TIME_NEVER;
-}
-
-/* Leave a member that makes no progress, once another one does. */
-static void check_member(struct hf_grpc *grpc, struct hf_time now)
-{
-    struct search *search = &grpc->search;
-    struct hf_time since = waiting_since(grpc);
-    struct hf_time slow_at;
-
-    if (hf_time_reached(hf_time_add(since, OVERDUE), now))
-        send_probe(grpc, now);
-    if (since.ns < grpc->progress.ns)
-        since = grpc->progress;
-    slow_at = grpc->h2 ? hf_time_add(since, grpc->slowest) : since;
-    if (!hf_time_reached(hf_time_add(slow_at, OVERDUE), now)) {
-        stop_search(search);
-        return;
-    }
-    hf_endpoint_describe(&grpc->member,
-                         grpc->h2 ? "no answer so far" : "no connection so far",
-                         grpc->why, sizeof(grpc->why));
-    run_search(grpc, now);
-    if (!search->winner)
-        return;
-    if (grpc->h2) {
-        /* After a stall of the whole cluster, all answer at about one time. */
-        if (!hf_time_reached(hf_time_add(search->won_at, PROBE_EVERY), now) ||
-            !hf_time_reached(hf_time_add(slow_at, PATIENCE), now))
-            return;
-        note_delay(grpc, since, now); /* the next one may be as slow */
-    }
-    fail(grpc, "no answer in time", now);
-    grpc->next_endpoint =
-        hf_endpoints_find(&grpc->endpoints, &search->winner->member);
-    grpc->until = now;
-    stop_search(search);
-}
-
 /* ---- the handle ---------------------------------------------------------- */
-
-struct hf_time hf_grpc_wake_at(const struct hf_grpc *grpc)
-{
-    struct hf_time check_at = hf_time_add(waiting_since(grpc), OVERDUE);
-    struct hf_time at = look_at(grpc);
-
-    if (grpc->is_side)
-        return at;
-    if (check_at.ns < grpc->check_at.ns)
-        check_at = grpc->check_at;
-    for (size_t i = 0; i < grpc->search.count; i++)
-        at = hf_time_min(at, look_at(grpc->search.sides[i]));
-    return hf_time_min(hf_time_min(at, check_at),
-                       hf_resolver_wake_at(grpc->resolver));
-}
-
-/* The next call of the caller's that is ready. */
-static struct hf_rpc *take_call(struct hf_grpc *grpc, struct hf_time now)
-{
-    struct hf_rpc *call;
-
-    do {
-        call = take_ready(grpc);
-        if (call)
-            learn(grpc, call, now);
-    } while (call == &grpc->probe);
-    return call;
-}
-
-struct hf_rpc *hf_grpc_next(struct hf_grpc *grpc, struct hf_time now)
-{
-    struct hf_rpc *call = take_call(grpc, now);
-
-    if (call)
-        return call;
-    look(grpc, now);
-    call = take_call(grpc, now);
-    if (call || grpc->is_side)
-        return call;
-    if (hf_resolver_step(grpc->resolver, &grpc->endpoints, now)) {
-        stop_search(&grpc->search);
-        grpc->failures = 0;
-        if (grpc->state == WAITING)
-            grpc->until = now;
-    }
-    grpc->check_at = hf_time_add(now, CHECK_EVERY);
-    check_member(grpc, now);
-    return take_call(grpc, now);
-}
 
 static struct hf_grpc *new_handle(const struct hf_endpoint_list *endpoints)
 {
@@ -712,7 +437,7 @@ void hf_grpc_close(struct hf_grpc *grpc)
 {
     hf_h2_free(grpc->h2);
     hf_connection_close(&grpc->connection);
-    stop_search(&grpc->search);
+    hf_grpc_stop_search(&grpc->search);
     hf_resolver_free(grpc->resolver);
     hf_rpc_clear(&grpc->probe);
     if (!grpc->is_side)
@@ -741,7 +466,7 @@ void hf_grpc_leave(struct hf_grpc *grpc, const char *why, struct hf_time now)
 {
     if (!grpc->h2)
         return;
-    fail(grpc, why, now);
+    hf_grpc_fail(grpc, why, now);
     /* All members may give the same bad answer at once, again and again. */
     if (hf_time_reached(grpc->until, now))
         grpc->until = hf_time_add(now, hf_span_ms(RETRY_MS));
