@@ -57,7 +57,7 @@ int frame_main(int argc, char **argv,
     struct lockfence_options options = {0};
     struct hf_error error = {HF_ERR_OK, ""};
     struct hf_sys sys;
-    struct hf_opts opts;
+    struct hf_opts opts = {0};
     int answer = 0;
     struct lockfence_run run = {.sys = &sys,
                                 .argv = argv,
