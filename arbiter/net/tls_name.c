@@ -86,11 +86,16 @@ static enum hf_err read_name(const GENERAL_NAME *alternative,
 static enum hf_err read_alternatives(X509 *certificate,
                                      struct hf_tls_names *names)
 {
+    int found = 0;
     GENERAL_NAMES *all =
-        X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+        X509_get_ext_d2i(certificate, NID_subject_alt_name, &found, NULL);
     enum hf_err err = HF_ERR_OK;
     int uris = 0;
 
+    /* Names that cannot be decoded must not count as absent (-1): the peer
+     * would get its common name instead. */
+    if (!all && found != -1)
+        return HF_ERR_DENIED;
     for (int i = 0; !err && i < sk_GENERAL_NAME_num(all); i++)
         err = read_name(sk_GENERAL_NAME_value(all, i), names, &uris);
     GENERAL_NAMES_free(all);
