@@ -550,7 +550,9 @@ static void idle_connections_cost_little(void **state)
     }
     each = (mallinfo2().uordblks - before) / (size_t)count;
     print_message("%d idle TLS connections, %zu bytes each\n", count, each);
-    assert_true(each < 30 * 1024);
+    /* OpenSSL 3.5 has a larger state and keeps ML-KEM keys: 39 KiB. One record
+     * buffer that is not released adds 16 KiB, and breaks either limit. */
+    assert_true(each < (OPENSSL_VERSION_PREREQ(3, 5) ? 44 : 30) * 1024);
     for (int i = 0; i < count; i++)
         (void)close(fds[i]);
     stop();
