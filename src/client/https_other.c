@@ -61,11 +61,14 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
                             "which https needs",
                             store);
     errnum = become(words, path);
+    if (errnum == ENOENT)
+        return hf_error_set(
+            error, HF_ERR_UNAVAILABLE,
+            "store \"%.200s\" needs https, but Holdfast was configured "
+            "--without-curl, or lockrun-https is not installed",
+            store);
     return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
-                              "store \"%.200s\" needs %s, a program that comes "
-                              "with Holdfast (not if it was configured "
-                              "--without-curl)",
-                              store, path);
+                              "cannot start %s", path);
 }
 
 void hf_https_prepare(void)
