@@ -26,7 +26,7 @@ if HAVE_CURL
 helper_PROGRAMS += arbiter-keys
 arbiter_keys_SOURCES =
 arbiter_keys_LDADD = obj/arbiter/keys_main.o src/client/libhf_https.a \
-	$(HF_BASE_LIBS) $(CURL_LIBS) $(JANSSON_LIBS)
+	src/http/libhf_http.a $(HF_BASE_LIBS) $(CURL_LIBS) $(JANSSON_LIBS)
 endif
 if HAVE_ETCD
 ARBITER_ETCD_LIBS = src/store/libhf_etcd.a

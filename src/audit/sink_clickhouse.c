@@ -4,12 +4,12 @@
  * both understand. The table has no partitions, so an insert is one block. A
  * row that is inserted twice is merged, and FINAL hides it until then.
  */
-#include <curl/curl.h>
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "audit/sink.h"
+#include "http/curl.h"
 
 enum { CONNECT_MS = 10000, ANSWER_MS = 120000, BODY_BYTES_MAX = 256 << 20 };
 
@@ -28,11 +28,6 @@ struct house {
     struct hf_audit_position appended; /* last, by this handle */
 };
 
-static size_t take_bytes(char *from, size_t size, size_t count, void *to)
-{
-    return hf_buf_add(to, from, size * count) ? 0 : size * count;
-}
-
 /* Send the statement, and make room for the next one. */
 static enum hf_err run(struct house *house, struct hf_error *error)
 {
@@ -47,9 +42,9 @@ static enum hf_err run(struct house *house, struct hf_error *error)
     }
     hf_buf_reset(&house->sql);
     if (result != CURLE_OK)
-        return hf_error_set(
-            error, HF_ERR_UNAVAILABLE, "ClickHouse at %.200s: %s", house->url,
-            house->why[0] ? house->why : curl_easy_strerror(result));
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "ClickHouse at %.200s: %s", house->url,
+                            hf_curl_why(result, house->why));
     curl_easy_getinfo(house->easy, CURLINFO_RESPONSE_CODE, &status);
     if (status == 401 || status == 403)
         return hf_error_set(
@@ -288,27 +283,25 @@ static enum hf_err create(struct house *house, struct hf_error *error)
 static enum hf_err set_up(struct house *house, struct hf_error *error)
 {
     const char *netrc = getenv("HOLDFAST_AUDIT_NETRC");
-    const char *ca = getenv("SSL_CERT_FILE");
+    struct hf_curl_options options = {.allows_http = true,
+                                      .ca_file = getenv("SSL_CERT_FILE"),
+                                      .answer = &house->answer,
+                                      .why = house->why};
     CURL *easy = curl_easy_init();
 
     house->easy = easy;
     house->headers = curl_slist_append(NULL, "Content-Type: text/plain");
-    if (!easy || !house->headers ||
-        !curl_slist_append(house->headers, "Expect:") ||
+    if (!house->headers || !curl_slist_append(house->headers, "Expect:") ||
         hf_buf_printf(&house->sql, "%s%c" SETTINGS, house->url,
                       strchr(house->url, '?') ? '&' : '?'))
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    curl_easy_setopt(easy, CURLOPT_URL, house->sql.data);
+    options.url = house->sql.data;
+    if (!hf_curl_set_up(easy, &options))
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     hf_buf_reset(&house->sql);
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, house->headers);
-    curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)ANSWER_MS);
-    curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, house->why);
-    curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_bytes);
-    curl_easy_setopt(easy, CURLOPT_WRITEDATA, &house->answer);
-    if (ca && *ca)
-        curl_easy_setopt(easy, CURLOPT_CAINFO, ca);
     if (netrc && *netrc) {
         curl_easy_setopt(easy, CURLOPT_NETRC, (long)CURL_NETRC_REQUIRED);
         curl_easy_setopt(easy, CURLOPT_NETRC_FILE, netrc);

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "blob/s3_http.h"
 
-#include <curl/curl.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "http/curl.h"
 
 /* The longest header line of an answer; the longest value we need is a key of
  * 512 bytes. */
@@ -253,20 +253,11 @@ static bool set_limits(CURL *easy, const struct hf_s3_http_options *options)
 {
     CURLcode bad = CURLE_OK;
 
-    bad |= curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
-    bad |= curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
-    bad |= curl_easy_setopt(easy, CURLOPT_FOLLOWLOCATION, 0L);
-    bad |= curl_easy_setopt(easy, CURLOPT_SSL_VERIFYPEER, 1L);
-    bad |= curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 2L);
-    bad |= curl_easy_setopt(easy, CURLOPT_HTTP_VERSION,
-                            (long)CURL_HTTP_VERSION_1_1);
     bad |= curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS,
                             in_ms(options->connect_limit));
     bad |= curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
     bad |= curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME,
                             (in_ms(options->idle_limit) + 999) / 1000);
-    if (options->ca_bundle)
-        bad |= curl_easy_setopt(easy, CURLOPT_CAINFO, options->ca_bundle);
     if (options->user_agent)
         bad |= curl_easy_setopt(easy, CURLOPT_USERAGENT, options->user_agent);
     return bad == CURLE_OK;
@@ -278,12 +269,16 @@ static bool set_request(struct hf_s3_http *http, struct transfer *transfer,
     const struct hf_s3_request *request = transfer->request;
     CURL *easy = http->easy;
     CURLcode bad = CURLE_OK;
+    const struct hf_curl_options options = {.url = request->url,
+                                            .allows_http = true,
+                                            .ca_file = http->options.ca_bundle,
+                                            .why = http->error_text};
 
-    bad |= curl_easy_setopt(easy, CURLOPT_URL, request->url);
+    if (!hf_curl_set_up(easy, &options))
+        return false;
     /* A key may contain "a/../b"; for S3 that is an ordinary name. */
     bad |= curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
     bad |= curl_easy_setopt(easy, CURLOPT_HTTPHEADER, list);
-    bad |= curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, http->error_text);
     bad |= curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, take_header);
     bad |= curl_easy_setopt(easy, CURLOPT_HEADERDATA, transfer);
     bad |= curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_body);
@@ -322,8 +317,7 @@ static void tell_failure(struct hf_s3_http *http, struct transfer *transfer,
                  "the answer is longer than %d bytes", HF_S3_ANSWER_MAX);
     else
         snprintf(answer->why, sizeof(answer->why), "%s",
-                 http->error_text[0] ? http->error_text
-                                     : curl_easy_strerror(result));
+                 hf_curl_why(result, http->error_text));
 }
 
 enum hf_err hf_s3_http_do(struct hf_s3_http *http,

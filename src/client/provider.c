@@ -1,17 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/provider.h"
 
-#include <curl/curl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { LIMIT_MS = 20000 };
+#include "http/curl.h"
 
-static size_t take_bytes(char *from, size_t size, size_t count, void *to)
-{
-    return hf_buf_add(to, from, size * count) ? 0 : size * count;
-}
+enum { LIMIT_MS = 20000 };
 
 /* False: out of memory. */
 static bool set_form(CURL *easy, const char *const *form)
@@ -39,31 +35,26 @@ static bool set_form(CURL *easy, const char *const *form)
 enum hf_err hf_provider_fetch(const char *url, const char *const *form,
                               struct hf_buf *to, struct hf_error *error)
 {
-    const char *ca = getenv("SSL_CERT_FILE");
-    char why[CURL_ERROR_SIZE] = "";
+    char why[CURL_ERROR_SIZE];
+    const struct hf_curl_options options = {.url = url,
+                                            .ca_file = getenv("SSL_CERT_FILE"),
+                                            .answer = to,
+                                            .why = why};
     CURL *easy = curl_easy_init();
     CURLcode result;
     long status = 0;
 
-    if (!easy || (form && !set_form(easy, form))) {
+    if (!hf_curl_set_up(easy, &options) || (form && !set_form(easy, form))) {
         curl_easy_cleanup(easy);
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     }
-    curl_easy_setopt(easy, CURLOPT_URL, url);
-    curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "https");
-    curl_easy_setopt(easy, CURLOPT_NOSIGNAL, 1L);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)LIMIT_MS);
-    curl_easy_setopt(easy, CURLOPT_ERRORBUFFER, why);
-    curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_bytes);
-    curl_easy_setopt(easy, CURLOPT_WRITEDATA, to);
-    if (ca && *ca)
-        curl_easy_setopt(easy, CURLOPT_CAINFO, ca);
     result = curl_easy_perform(easy);
     curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
     curl_easy_cleanup(easy);
     if (result != CURLE_OK)
         return hf_error_set(error, HF_ERR_UNAVAILABLE, "cannot read %s: %s",
-                            url, why[0] ? why : curl_easy_strerror(result));
+                            url, hf_curl_why(result, why));
     if (status != 200 && !(form && status / 100 == 4))
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "%s answers with status %ld", url, status);

@@ -224,7 +224,8 @@ suite_s3 = \
 suite_unit += $(suite_s3)
 check_PROGRAMS += $(suite_s3)
 endif
-HF_S3_LIBS = src/blob/libhf_blob.a $(HF_FENCE_LIBS) $(CURL_LIBS)
+HF_S3_LIBS = src/blob/libhf_blob.a src/http/libhf_http.a $(HF_FENCE_LIBS) \
+	$(CURL_LIBS)
 tests_unit_test_s3_config_LDADD = $(HF_UNIT_LIBS) $(HF_S3_LIBS)
 tests_unit_test_s3_config_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_s3_url_LDADD = $(HF_UNIT_LIBS) $(HF_S3_LIBS)
