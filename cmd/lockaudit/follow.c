@@ -18,7 +18,6 @@ _Static_assert(2 * BATCH + 3 <= HF_SINK_APPEND_MAX, "a batch must fit");
 
 #define CHECKPOINT_EVERY hf_span_ms(60000)
 #define BOOKMARK_EVERY hf_span_ms(10000)
-#define SILENCE_MAX hf_span_ms(5000)
 
 static struct hf_time now_of(const struct follow *follow)
 {
@@ -95,7 +94,7 @@ static enum hf_err watch(struct follow *follow, struct hf_request *request,
     hf_call_begin(ends->sys, ends->transport, request);
     if (!hf_call_wait(ends->sys, ends->transport, request,
                       hf_time_add(now_of(follow),
-                                  is_paged ? SILENCE_MAX : hf_span_ms(0)))) {
+                                  hf_call_watch_limit(ends->transport)))) {
         hf_call_cancel(ends->sys, ends->transport, request);
         hf_request_clear(request);
         /* The embedded store answers at once if it has changes. An arbiter is

@@ -10,8 +10,7 @@
 #include "client/command_key.h"
 #include "client/open.h"
 
-/* An arbiter stays silent if the last revisions of its etcd are not its own. */
-enum { PAGE_ROWS = 8192, QUIET_MS = 10000 };
+enum { PAGE_ROWS = 8192 };
 /* How many rows to search for one with a real time. */
 enum { NEXT_ROWS = 16 };
 
@@ -237,9 +236,7 @@ static enum hf_err read_changes(struct reading *reading, bool *is_complete,
                                .in.watch.after = reading->seam.revision,
                                .in.watch.until =
                                    reading->epoch.out.epoch.store_revision};
-    /* The embedded store answers at once as long as it has changes. */
-    struct hf_span quiet = hf_span_ms(
-        hf_supports(transport, HF_FEATURE_PAGED_WATCH) ? QUIET_MS : 0);
+    struct hf_span quiet = hf_call_watch_limit(transport);
     struct hf_sys *sys = reading->sys;
     enum hf_err err = HF_ERR_OK;
 

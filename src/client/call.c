@@ -71,6 +71,16 @@ enum hf_err hf_ask(struct hf_sys *sys, struct hf_transport *transport,
     return request->error.code;
 }
 
+struct hf_span hf_call_watch_limit(const struct hf_transport *transport)
+{
+    /* Twice, since a probe may go first. */
+    int64_t on_the_way_ms = 2 * hf_span_to_ms_up(transport->latency);
+
+    return hf_span_ms(hf_supports(transport, HF_FEATURE_PAGED_WATCH)
+                          ? 5000 + on_the_way_ms
+                          : 0);
+}
+
 uint32_t hf_call_page_size(const struct hf_transport *transport)
 {
     return hf_supports(transport, HF_FEATURE_PAGED_WATCH) ? 1000 : 0;

@@ -70,7 +70,10 @@ static enum outcome judge(const struct hf_http_client *http,
     bool is_unsettled;
 
     if (!call->status) {
-        (void)hf_error_wrap(&call->error, "cannot reach the arbiter at %s",
+        (void)hf_error_wrap(&call->error,
+                            call->error.code == HF_ERR_UNAVAILABLE
+                                ? "cannot reach the arbiter at %s"
+                                : "%s",
                             address);
         return call->is_sent ? PERHAPS_DONE : NOT_DONE;
     }

@@ -354,10 +354,11 @@ static void take_failure(struct transfer *transfer, CURLcode result)
     if (alert && (strstr(alert, "certificate") || strstr(alert, "unknown ca") ||
                   strstr(alert, "decrypt error"))) {
         call->is_sent = false;
-        (void)hf_error_set(&call->error, HF_ERR_DENIED,
-                           "it refuses the TLS certificate of this host (%s); "
-                           "enroll the host again",
-                           why);
+        (void)hf_error_set(
+            &call->error, HF_ERR_DENIED,
+            "the arbiter refuses the TLS certificate of this host (%s); "
+            "enroll the host again",
+            why);
         return;
     }
     if (result == CURLE_SSL_CERTPROBLEM || result == CURLE_SSL_CACERT_BADFILE)

@@ -286,6 +286,7 @@ static void remote_cancel(struct hf_transport *transport,
 
 static void learn(struct remote *remote, const struct hf_request *request)
 {
+    remote->transport.latency = remote->http->endpoints.latency;
     if (request->answer != HF_ANSWER_DONE)
         return;
     if (request->kind == HF_REQUEST_DESCRIBE)

@@ -56,6 +56,7 @@ struct hf_transport {
     /* Its database on this machine, which may not exist yet; or NULL. */
     const char *path;
     unsigned int missing_features; /* bits of enum hf_feature */
+    struct hf_span latency; /* how long an arbiter's last answer took, or 0 */
 };
 
 static inline bool hf_supports(const struct hf_transport *transport,

@@ -13,10 +13,6 @@
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/report/trail.h"
 
-/* How long an arbiter may take to report changes that it already has. It stays
- * silent if the last revisions were made by another user of its etcd. */
-#define QUIET hf_span_ms(3000)
-
 static void append(struct history *history, struct history_runs *to,
                    const struct history_run *run)
 {
@@ -248,7 +244,7 @@ static enum hf_err read_changes(struct lockctl *ctl, struct history *history,
         memcpy(request.cluster, epoch.cluster, sizeof(request.cluster));
         request.in.watch.until = epoch.out.epoch.store_revision;
         request.in.watch.most = hf_call_page_size(ctl->transport);
-        quiet = QUIET;
+        quiet = hf_call_watch_limit(ctl->transport);
         /* Only history says how far back the store remembers any key. */
         if (ctl->opts.command->id != LOCKCTL_HISTORY)
             memcpy(request.key, history->key, strlen(history->key) + 1);
