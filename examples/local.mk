@@ -15,7 +15,8 @@ nobase_dist_doc_DATA = \
 	examples/systemd/report.service \
 	examples/systemd/report.timer \
 	examples/systemd/scheduler.service \
-	examples/worker.c
+	examples/worker.c \
+	examples/worker.go
 dist_example_SCRIPTS = \
 	examples/backup.sh \
 	examples/cluster.sh \
@@ -24,4 +25,5 @@ dist_example_SCRIPTS = \
 	examples/job.sh \
 	examples/loop.sh \
 	examples/s3-publish.sh \
-	examples/tour.sh
+	examples/tour.sh \
+	examples/worker.py

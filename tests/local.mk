@@ -60,6 +60,7 @@ include tests/etcd/local.mk
 include tests/audit/local.mk
 include tests/cli/local.mk
 include tests/arbiter/local.mk
+include tests/network/local.mk
 include tests/oidc/local.mk
 include tests/guardian/local.mk
 include tests/attack/local.mk

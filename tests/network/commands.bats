@@ -1,0 +1,124 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Every command of every installed tool, over https, with the first address dead.
+load network
+load ../fence/pg
+
+setup_file() {
+    network_install
+    if pg_bin >/dev/null; then pg_start; fi
+}
+teardown_file() { pg_stop; }
+setup() { network_setup; }
+teardown() { arbiter_teardown; }
+
+# COMMAND|ARGUMENTS|STATUS|part of the output. All run at once. Where the status is not 0,
+# the text follows from what the arbiter has answered.
+rows() {
+    cat <<'END'
+lockrun|--key=t/n/run -- echo ran|0|ran
+lockctl ls||0|t/n/job
+lockctl show|t/n/job|0|t/n/job
+lockctl held|t/n/job|0|
+lockctl queue||0|
+lockctl jobs||0|t/n/job
+lockctl history|t/n/job|0|live
+lockctl risk||0|
+lockctl report contention||0|
+lockctl report per-record||0|
+lockctl report all||0|
+lockctl watch|-c 1 t/n/tick|0|t/n/tick
+lockctl top|--once|0|t/n/job
+lockctl shell|<<<ls|0|t/n/job
+lockctl acquire|t/n/script --pid $(cat script.pid)|0|
+lockctl release|t/n/loose --token $(. ./loose.env; echo $LOCK_TOKEN)|0|t/n/loose
+lockctl force-release|t/n/job --token $(cat job.token) --reason test|0|approve
+lockctl approve|$(cat request) --key t/n/stuck --digits $(tail -c 7 stuck.token)|0|t/n/stuck
+lockctl requests||0|
+lockctl freeze|t/cold/ --until 1h --why test|0|t/cold
+lockctl thaw|t/warm/|0|t/warm
+lockctl freezes||0|
+lockctl quota||0|
+lockctl config||0|locks.test
+lockctl login||78|oidc
+lockctl epoch show||0|epoch
+lockctl epoch advance|--yes --why test|77|only root on the arbiter's machine
+lockctl cluster status||64|not an arbiter of an etcd cluster
+lockctl cluster init|main --yes|1|epoch
+lockctl cluster move||64|map
+lockfence check|t/n/job $(cat job.token)|0|
+lockfence pg status|t/n/job|0|t/n/job
+lockfence pg bump|t/n/job|0|t/n/job
+lockfence pausetest|--key t/n/pause --write 'echo $LOCK_TOKEN >plain' --verify 'cat plain'|1|NOT FENCED
+lockaudit tail|--once --sink trail.db|77|only root
+lockaudit who|t/n/job|0|t/n/job
+lockaudit timeline|t/n/job|0|t/n/job
+lockaudit check||0|
+END
+}
+
+# These talk to no arbiter, or only as root on its socket.
+others() {
+    printf 'lockctl %s\n' logout 'class '{ls,lint,show} 'cluster '{snapshot,restore,drill}
+    printf 'lockfence %s\n' held filter 'file '{write,status} 'pg '{plan,init,check,write,run} \
+        's3 '{put,get,guard,status,probe}
+    printf 'lockaudit %s\n' export archive verify import
+}
+
+# From the command tables, which --help prints.
+commands() {
+    echo lockrun
+    for tool in lockctl lockfence lockaudit; do
+        "$tool" --help | sed -nE "/^Options|^About/q; s/^  ([a-z][-a-z0-9]*( [a-z][-a-z]*)?).*/$tool \1/p"
+    done
+}
+
+prepare() {
+    echo 'persons: {alice: [cert:web1], bob: [unix:root]}' >arbiter.yaml
+    printf '%s\n' 'operators: [cert:web1, unix:root]' 'reserves: [t/*]' >classes/batch.yaml
+    serve --config=arbiter.yaml
+    pg_fresh
+    holds job
+    echo "$started" >script.pid
+    HOLDFAST_STORE=unix:$socket lockfence pg bump t/n/job
+    holds stuck
+    lockctl --store="unix:$socket" force-release t/n/stuck --token "$(cat stuck.token)" \
+        --reason test --json | member id >request
+    lockctl --store="unix:$socket" freeze t/warm/ --until 1h --why test
+    "${IN[@]}" lockctl acquire t/n/loose --pid "$(cat script.pid)" >loose.env 2>loose.out 3>&-
+    starts tick sh -c "while lockrun --store=unix:$socket --key=t/n/tick -- sleep 0.3; do :; done"
+}
+
+# all_work FIRST-ADDRESS
+all_work() {
+    local command arguments wanted text status failed=0
+    local -A running
+    pg_bin || skip 'needs PostgreSQL'
+    prepare
+    sed -i "s|^store:.*|store: $1,$DIRECT|" web1.yaml
+    while IFS='|' read -r command arguments wanted text; do
+        starts "$command" timeout 120 bash -c "$command $arguments" </dev/null
+        running[$command]=$started
+    done < <(rows)
+    while IFS='|' read -r command arguments wanted text; do
+        status=0
+        wait "${running[$command]}" || status=$?
+        [[ $status == "$wanted" && $(<"$command.out") == *"$text"* ]] &&
+            lacks "$command.out" 'cannot reach|does not answer' && continue
+        echo "$command: status $status: $(<"$command.out")"
+        failed=1
+    done < <(rows)
+    return $failed
+}
+
+@test "no command is forgotten here" {
+    diff <(commands | sort) <({ rows | cut -d'|' -f1; others; } | sort)
+}
+
+@test "J16, J18: every command works if the first address refuses" {
+    all_work $REFUSING
+}
+
+@test "J16, J18: every command works if the first address is silent" {
+    all_work $SILENT
+}

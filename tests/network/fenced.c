@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Holds the key in argv[1]. Only its fence callback ends it. */
+#include <holdfast.h>
+#include <stdio.h>
+#include <unistd.h>
+
+static void fence(void *context, int64_t left_ms)
+{
+    (void)context;
+    if (left_ms == 0)
+        _exit(HOLDFAST_LOST);
+}
+
+int main(int argc, char **argv)
+{
+    const struct holdfast_options options = {.fence = fence};
+    struct holdfast_session *session;
+
+    if (argc != 2 || holdfast_open(&options, &session) ||
+        holdfast_try(session, argv[1], HOLDFAST_EXCLUSIVE))
+        return 1;
+    fputs("held\n", stderr);
+    for (;;)
+        pause();
+}
