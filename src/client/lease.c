@@ -7,6 +7,8 @@
  * long, because signals are not handled meanwhile. */
 #define STAND_LEAST hf_span_ms(50)
 #define STAND_MOST hf_span_ms(1000)
+/* So many slow answers are no accident. */
+enum { SLOW_RENEWALS_MAX = 5 };
 
 void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
                     struct hf_span ttl, struct hf_span grace)
@@ -23,6 +25,23 @@ void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
 bool hf_lease_is_old(const struct hf_lease *lease, struct hf_time now)
 {
     return hf_time_reached(hf_deadline_renew_at(&lease->deadline), now);
+}
+
+bool hf_lease_is_too_short(struct hf_lease *lease, struct hf_time sent_at,
+                           struct hf_time now)
+{
+    struct hf_deadline next = {.sent_at = sent_at, .ttl = lease->deadline.ttl};
+
+    return hf_time_reached(hf_deadline_renew_at(&next), now) &&
+           ++lease->slow_renewals >= SLOW_RENEWALS_MAX;
+}
+
+bool hf_lease_overdue(struct hf_lease *lease)
+{
+    bool is_first = !lease->in_doubt;
+
+    lease->in_doubt = true;
+    return is_first;
 }
 
 void hf_lease_sent(struct hf_lease *lease)
@@ -55,11 +74,8 @@ bool hf_lease_renewed(struct hf_lease *lease, struct hf_time sent_at,
 
 bool hf_lease_failed(struct hf_lease *lease, struct hf_time now)
 {
-    bool is_first = !lease->in_doubt;
-
     lease->renew_at = hf_deadline_retry_at(&lease->deadline, now);
-    lease->in_doubt = true;
-    return is_first;
+    return hf_lease_overdue(lease);
 }
 
 bool hf_lease_lose(struct hf_lease *lease)

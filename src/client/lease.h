@@ -22,8 +22,9 @@ struct hf_lease {
     struct hf_span stood;    /* see hf_session_stood */
     struct hf_time kill_due; /* fixed with the verdict TERM */
     enum hf_verdict verdict;
-    bool in_doubt; /* the last renewal failed */
-    bool is_gone;  /* the store has said so */
+    unsigned slow_renewals; /* before the job */
+    bool in_doubt;          /* the last renewal failed, or is overdue */
+    bool is_gone;           /* the store has said so */
 };
 
 /* A new lease, asked for at `sent_at`. A negative grace means the default. */
@@ -31,6 +32,12 @@ void hf_lease_begin(struct hf_lease *lease, struct hf_time sent_at,
                     struct hf_span ttl, struct hf_span grace);
 /* Is it too old to start a job without renewing it first? */
 bool hf_lease_is_old(const struct hf_lease *lease, struct hf_time now);
+/* Call this for each such renewal that is answered. True: so many answers were
+ * old at once that the job would never start, and the key never be free. */
+bool hf_lease_is_too_short(struct hf_lease *lease, struct hf_time sent_at,
+                           struct hf_time now);
+/* A renewal that is still open takes long. True: the doubt begins with it. */
+bool hf_lease_overdue(struct hf_lease *lease);
 
 /* A renewal is sent. One of the next five functions follows. */
 void hf_lease_sent(struct hf_lease *lease);

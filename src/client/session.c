@@ -40,9 +40,6 @@ static const unsigned int moves[] = {
 };
 
 enum { NEWS_MAX = 8 };
-/* After so many renewals that were too slow to start the job, it is no
- * accident. */
-enum { SLOW_RENEWALS_MAX = 5 };
 
 struct hf_session {
     struct hf_transport *transport;
@@ -59,8 +56,7 @@ struct hf_session {
     struct hf_hold_ref hold;
     struct hf_result result;
     struct hf_lease lease;
-    unsigned slow_renewals; /* while VERIFYING */
-    bool kept;              /* hold_min is recorded */
+    bool kept; /* hold_min is recorded */
 
     /* One request for each kind of work; *_out while the transport has it. */
     struct hf_request main;
@@ -432,21 +428,15 @@ static void renewed(struct hf_session *session, struct hf_time now,
     }
 }
 
-/* If each answer comes when the next renewal is due, the job can never start,
- * and we would keep the key for ever. */
 static bool is_too_slow(struct hf_session *session, struct hf_time now)
 {
-    struct hf_deadline next = session->lease.deadline;
-
-    next.sent_at = session->renew.sent_at;
     if (session->state != VERIFYING || session->local ||
-        !hf_time_reached(hf_deadline_renew_at(&next), now) ||
-        ++session->slow_renewals < SLOW_RENEWALS_MAX)
+        !hf_lease_is_too_short(&session->lease, session->renew.sent_at, now))
         return false;
     (void)hf_error_set(&session->error, HF_ERR_OVERLOADED,
                        "answers of the arbiter take more than a third of the "
                        "TTL (%s); use a longer TTL",
-                       hf_duration_print(next.ttl).text);
+                       hf_duration_print(session->lease.deadline.ttl).text);
     return true;
 }
 
@@ -538,10 +528,9 @@ static struct hf_time renew_at(const struct hf_session *session)
 static bool judge_renewal(struct hf_session *session)
 {
     if (!session->renew_out || !session->renew.is_overdue ||
-        session->lease.in_doubt)
+        !hf_lease_overdue(&session->lease))
         return false;
     session->error = session->renew.error;
-    session->lease.in_doubt = true;
     tell(session, HF_NEWS_DOUBT);
     return true;
 }
