@@ -24,8 +24,8 @@ void hf_server_options_init(struct hf_server_options *options)
         .connections_max = 10000,
         .connections_reserve = 1000,
         .stream_bytes_max = 262144,
-        /* Enough for a TLS handshake over a bad line with a lost packet. */
-        .request_limit = hf_span_ms(10000),
+        /* For a TLS handshake on a slow line: longer than clients wait. */
+        .request_limit = hf_span_ms(30000),
         /* Longer than renewals are apart, so that each holder keeps its
          * connection. */
         .idle_limit = hf_span_ms(120000),

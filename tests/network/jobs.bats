@@ -39,14 +39,20 @@ short_class() { echo 'ttl: {min: 6s, default: 6s}' >classes/batch.yaml; }
     ends "$started" 79
 }
 
-@test "J11: a job lives while answers take 2.5 s" {
+@test "J11: a job lives while answers take 2.5 s, and a handshake may take 11 s" {
     serve
+    starts handshake python3 -c 'import socket, ssl, time
+line = socket.create_connection(("127.0.0.1", 7420))
+time.sleep(11)
+ssl._create_unverified_context().wrap_socket(line)'
+    handshake=$started
     holds job --ttl=15s
     echo 2.5 >delay
     is_renewed job
     rm delay
     touch job.end
     ends "$started" 0
+    ends "$handshake" 0
 }
 
 @test "J13: the first name server is dead" {
