@@ -166,7 +166,9 @@ END
 
 @test "the examples in Python and Go hold a key, release it, and stop when it is lost" {
     command -v go || skip 'needs Go'
-    go build -o worker "$HF_SRC/examples/worker.go"
+    # A copy, since the cache of Go would keep the library path of an earlier run.
+    cp "$HF_SRC/examples/worker.go" .
+    go build worker.go
     short_class
     serve
     workers=()
