@@ -284,10 +284,10 @@ func (c *cluster) run() {
 		from := now()
 		note("%s begins", name)
 		faultNamed(name).strike(c)
-		c.settle()
 		if faultNamed(name).isFatal {
 			recordOutage(from, longTTL, name)
 		}
+		c.settle()
 		record(event{Who: "gate", What: "fault", Text: name, From: from})
 	}
 	from := now()
@@ -295,7 +295,9 @@ func (c *cluster) run() {
 		c.first(key+" is granted again", func(e event) bool { return e.isGrant() && e.Key == key && e.At > from })
 	}
 	c.first("a job writes", func(e event) bool { return e.Pid != 0 && e.Answer == "accepted" })
-	c.awaitDeadClients()
+	if c.judgesLiveness() {
+		c.awaitDeadClients()
+	}
 	rows := must(c.db.Query("SELECT key, token, value FROM written ORDER BY place"))
 	for rows.Next() {
 		e := event{Who: "store", What: "written"}

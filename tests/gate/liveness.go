@@ -24,6 +24,11 @@ const (
 
 var longJobs = []string{"long-direct", "long-proxied", "long-library"}
 
+// A mutant that is to break safety must get to do so.
+func (p plan) judgesLiveness() bool {
+	return p.Mutant == "" || slices.Contains(livenessMutants, p.Mutant)
+}
+
 // startLongJobs runs real clients that never let go. One that ends is started again.
 func (c *cluster) startLongJobs() {
 	for i, name := range longJobs {
@@ -64,7 +69,12 @@ func libraryHolder(name, store, key string, ttl time.Duration) []string {
 // awaitLongJobs waits until each has an answer to a request that it sent after `from`.
 func (c *cluster) awaitLongJobs(from int64) {
 	for _, name := range longJobs {
-		c.first(name+" renews", func(e event) bool { return e.Who == name && e.Until > from+(longTTL-longTTL/128).Microseconds() })
+		c.first(name+" renews", func(e event) bool {
+			if e.Who == name && e.What == "exit" && e.At > from && c.judgesLiveness() && livenessFinding(c.events) != nil {
+				fail("a long job has lost its lock")
+			}
+			return e.Who == name && e.Until > from+(longTTL-longTTL/128).Microseconds()
+		})
 	}
 }
 
