@@ -130,11 +130,11 @@ type table [][]string
 // tables also tells whether all targets were met.
 func tables(verdicts []verdict) (all []table, met bool) {
 	struck, values := map[string][]strike{}, map[string][]float64{}
-	planted := table{{"mutant", "fault", "lockaudit", "Porcupine", "the gate"}}
+	planted := table{{"mutant", "fault", "lockaudit", "Porcupine", "the gate", "liveness"}}
 	for _, v := range verdicts {
 		if v.Mutant != "" {
 			word := map[bool]string{true: "caught", false: "-"}
-			planted = append(planted, []string{v.Mutant, v.Faults[0], word[v.audit != nil], word[v.porcupine != nil], word[v.gate != nil]})
+			planted = append(planted, []string{v.Mutant, v.Faults[0], word[v.audit != nil], word[v.porcupine != nil], word[v.gate != nil], word[v.liveness != nil]})
 			continue
 		}
 		for _, s := range v.strikes {
