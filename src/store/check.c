@@ -259,6 +259,8 @@ void hf_store_answer_reset(struct hf_store_request *request)
     request->revision = 0;
     request->identity = (struct hf_store_identity){.epoch_min = 0};
     request->remaining_ms = 0;
+    request->is_upper_bound = false;
+    request->lease_version = 0;
     request->proof = HF_PROOF_NONE;
     request->state_path = NULL;
     request->state_fd = -1;

@@ -75,6 +75,7 @@ noinst_LIBRARIES += src/store/libhf_etcd.a
 ETCD_INCLUDES = -Isrc/store/etcd -idirafter $(top_srcdir)/src/store/etcd
 src_store_libhf_etcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
 src_store_libhf_etcd_a_SOURCES = \
+	src/store/etcd/cache.c \
 	src/store/etcd/cluster.c \
 	src/store/etcd/compare_members.c \
 	src/store/etcd/connection.c \
@@ -92,7 +93,7 @@ src_store_libhf_etcd_a_SOURCES = \
 	src/store/etcd/grpc_state.h \
 	src/store/etcd/h2.c \
 	src/store/etcd/h2.h \
-	src/store/etcd/keys.c \
+	src/store/etcd/heartbeat.c \
 	src/store/etcd/last_seen.c \
 	src/store/etcd/last_seen.h \
 	src/store/etcd/lease.c \
@@ -102,10 +103,11 @@ src_store_libhf_etcd_a_SOURCES = \
 	src/store/etcd/resolver.h \
 	src/store/etcd/rpc.c \
 	src/store/etcd/rpc.h \
-	src/store/etcd/scan.c \
 	src/store/etcd/seal.c \
 	src/store/etcd/space.c \
 	src/store/etcd/state.h \
+	src/store/etcd/sweep.c \
+	src/store/etcd/timekeeper.c \
 	src/store/etcd/txn.c \
 	src/store/etcd/txn_read.c \
 	src/store/etcd/txn_use.c \

@@ -66,6 +66,9 @@ struct hf_bytes {
 
 /* Identifies a lease within one store; 0 means "no lease". */
 typedef uint64_t hf_lease_id;
+/* For LEASE_SHOW, if the store has the trait `shows_all_leases`: `remaining_ms`
+ * is then how long any lease that has keys and is not fixed may still last. */
+#define HF_LEASE_ALL UINT64_MAX
 
 enum hf_store_kind {
     HF_STORE_TXN,
@@ -139,10 +142,10 @@ enum hf_action_kind {
     HF_DO_DELETE_PREFIX, /* delete every key that begins with `key` */
     HF_DO_GET,           /* read `key` */
     HF_DO_LIST,  /* read at most `limit` of the keys that begin with `key`, in
-                   the  order of their creation; keys created by the same revision
-                   are  in byte order. `count` is the number of all such keys. The
-                   store may read them all to find the oldest, so this is for
-                   queues */
+                   the  order of their creation; keys created by the same
+                   revision  are  in byte order. `count` is the number of all such
+                   keys. The  store may read them all to find the oldest, so this
+                   is for  queues */
     HF_DO_RANGE, /* read at most `limit` of the keys that begin with `key` and
                     are greater than `value`, in byte order. `count` is above
                     the number of records if there are more */
@@ -198,6 +201,15 @@ struct hf_branch {
     size_t then_count;
     const struct hf_action *otherwise;
     size_t otherwise_count;
+
+    /*
+     * Unless 0: the client of this lease must learn what `then` does, because
+     * it takes a key from the lease or puts a message on it. See
+     * `lease_version`.
+     */
+    hf_lease_id disturbs;
+    /* A hint: that lease is about to be revoked. */
+    bool is_last;
 
     /* Answer. */
     bool held; /* all conditions held: `then` was executed */
@@ -322,6 +334,8 @@ struct hf_store_request {
     /* TXN */
     struct hf_branch *branches;
     size_t branch_count;
+    /* A hint: no branch writes what another one reads. */
+    bool are_independent;
     /*
      * The epoch that this transaction puts into use, or 0. If the transaction
      * writes, the store first raises its epoch_min to at least this value,
@@ -336,6 +350,8 @@ struct hf_store_request {
      * acquiring it twice.
      */
     bool more;
+    /* An operator wants it, so it may use the last space of the store. */
+    bool by_operator;
 
     /* Any kind: how long to wait, at most, for other processes that are using
      * the store; a moment on the steady clock. 0: the store's own limit. A
@@ -348,6 +364,10 @@ struct hf_store_request {
     enum hf_lease_phase phase; /* LEASE_PHASE; also an answer of LEASE_SHOW */
     struct hf_lease_left left; /* the same */
     const char *cgroup;        /* LEASE_PHASE; may be NULL */
+    bool is_fixed; /* LEASE_GRANT, a hint: it will never be renewed */
+    bool may_lag;  /* LEASE_SHOW: the answer is only shown to people */
+    /* LEASE_RENEW: HF_IF_UNCHANGED, or no key. See `lease_version`. */
+    struct hf_condition guard;
 
     /* WATCH: report changes of keys that begin with `prefix`, of revisions
      * above `after`. `after` may be a revision that the store has not reached
@@ -403,6 +423,14 @@ struct hf_store_request {
      *              while: `remaining_ms`, for how long at most. Otherwise 0.
      */
     int64_t remaining_ms; /* below 0: lapsed, but not removed yet */
+    bool is_upper_bound;  /* of remaining_ms: another handle keeps the time */
+    /*
+     * LEASE_RENEW. If an earlier renewal of the lease by this handle had the
+     * same number, then `guard` holds, and no branch that disturbs the lease
+     * was executed between the two. So what the caller has read after that one
+     * is still true. 0 promises nothing, and a store may always answer it.
+     */
+    uint64_t lease_version;
     enum hf_lease_proof {
         HF_PROOF_NONE,  /* the kernel proves nothing: only the clock counts */
         HF_PROOF_LIVES, /* a process of the lease is alive */
@@ -466,6 +494,14 @@ struct hf_store_traits {
      * machine has all its data: a missing or outdated epoch record is written
      * without an operator. */
     bool keeps_epoch;
+    bool shows_all_leases; /* see HF_LEASE_ALL */
+    /*
+     * May be NULL. A guess that costs no request: is this key on a lease, or,
+     * if it ends with "//", any key that begins with it? No decision may rest
+     * on it.
+     */
+    bool (*has_seen)(const void *context, struct hf_bytes key);
+    const void *context;
     /* May be NULL. The store owns it and keeps it up to date. */
     const struct hf_store_status *status;
     /* Only a cluster has these two. The store owns what they point to and keeps

@@ -122,6 +122,7 @@ static bool can_lose(const struct hf_store_request *request)
 
     return request->branch_count == 1 && branch->condition_count &&
            count == count_of(branch->otherwise, count, HF_DO_GET) +
+                        count_of(branch->otherwise, count, HF_DO_RANGE) +
                         count_of(branch->otherwise, count, HF_DO_LIST);
 }
 
@@ -133,11 +134,11 @@ static struct members *queue_for(struct batch *batch,
     struct hf_error ignored;
 
     if (request->kind != HF_STORE_TXN || request->epoch ||
-        hf_store_request_check(request, &ignored))
+        request->by_operator || hf_store_request_check(request, &ignored))
         return NULL;
     if (hf_store_txn_writes(request))
         return &batch->writes;
-    /* etcd would commit a group of reads with conditions. And a survey, which
+    /* etcd would commit a group of reads with conditions. And a request that
      * is mostly lists, would keep the others waiting. */
     if (request->branch_count != 1 || branch->condition_count ||
         2 * count_of(branch->then, branch->then_count, HF_DO_GET) <

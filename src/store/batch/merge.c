@@ -129,6 +129,8 @@ bool hf_merge_add(struct hf_merged *merged, const struct hf_store_request *from)
 
     hf_assert(all->branch_count + from->branch_count <= HF_STORE_BRANCHES_MAX);
     all->kind = HF_STORE_TXN;
+    all->are_independent =
+        from->branch_count == 1 && (!all->branch_count || all->are_independent);
     all->expect = from->expect;
     all->branches = merged->branches;
     for (size_t i = 0; i < from->branch_count; i++) {

@@ -51,7 +51,6 @@ void hf_task_free(struct hf_task *task)
     hf_rpc_clear(&task->call);
     hf_etcd_free(&task->memory);
     free(task->uses);
-    free(task->endings);
     free(task);
 }
 
@@ -217,14 +216,13 @@ static bool begin(struct hf_etcd *etcd, struct hf_task *task)
     case HF_STORE_TXN:
         return hf_etcd_txn_send(etcd, task);
     case HF_STORE_LEASE_GRANT:
-        hf_etcd_last_seen_ttl(etcd, request->ttl_ms);
         return hf_etcd_lease_grant(etcd, task);
     case HF_STORE_LEASE_RENEW:
         return hf_etcd_lease_renew(etcd, task);
     case HF_STORE_LEASE_REVOKE:
         return hf_etcd_lease_revoke(etcd, task);
     case HF_STORE_LEASE_SHOW:
-        hf_etcd_show_send(etcd, task);
+        hf_etcd_lease_show(etcd, task);
         return true;
     case HF_STORE_LEASE_PHASE: /* only the clock counts here */
         hf_etcd_probe(etcd, task, HF_PROBE_COMMIT);
@@ -279,8 +277,10 @@ static bool has_committed(const struct hf_task *task)
 {
     switch (task->kind) {
     case HF_TASK_TXN:
-        return !task->is_reading;
     case HF_TASK_RENEW:
+        return !task->is_reading;
+    case HF_TASK_TIMERS:
+    case HF_TASK_BEAT:
     case HF_TASK_END:
     case HF_TASK_REVOKE:
     case HF_TASK_BACKING:
@@ -324,6 +324,10 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
         hf_etcd_watch_answer(etcd, task);
         return;
     }
+    if (task->kind == HF_TASK_CACHE) {
+        hf_etcd_cache_answer(etcd, task);
+        return;
+    }
     if (task->call.end == HF_RPC_OPEN)
         return; /* the status follows */
     etcd->calls--;
@@ -334,8 +338,8 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
     case HF_TASK_TXN:
         hf_etcd_txn_answer(etcd, task);
         break;
-    case HF_TASK_SHOW:
-        hf_etcd_show_answer(etcd, task);
+    case HF_TASK_TIMERS:
+        hf_etcd_timers_answer(etcd, task);
         break;
     case HF_TASK_RENEW:
         hf_etcd_renew_answer(etcd, task);
@@ -352,8 +356,8 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
     case HF_TASK_KEEP:
         hf_etcd_keep_answer(etcd, task);
         break;
-    case HF_TASK_SCAN:
-        hf_etcd_scan_answer(etcd, task);
+    case HF_TASK_BEAT:
+        hf_etcd_beat_answer(etcd, task);
         break;
     case HF_TASK_SPACE:
         hf_etcd_space_answer(etcd, task);
@@ -365,15 +369,23 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
         hf_etcd_readers_answer(etcd, task);
         break;
     case HF_TASK_COMPACT:
-        hf_etcd_compact_answer(etcd, task);
+        hf_task_free(task); /* if it has failed, the next one does its work */
         break;
     case HF_TASK_WATCH:
+    case HF_TASK_CACHE:
     case HF_TASK_CHECK:
     case HF_TASK_BIND:
         hf_etcd_greet_answer(etcd, task);
         break;
     }
 }
+
+/* What goes on by itself while the cluster can be used. */
+static struct hf_time (*const chores[])(struct hf_etcd *etcd) = {
+    hf_etcd_space_tend, hf_etcd_leases_tend, hf_etcd_cache_tend,
+    hf_etcd_beat_tend,  hf_etcd_timers_tend, hf_etcd_sweep_tend,
+    hf_etcd_watch_tend,
+};
 
 static void work(struct hf_etcd *etcd)
 {
@@ -388,19 +400,14 @@ static void work(struct hf_etcd *etcd)
     }
     check_at = hf_etcd_round_tend(etcd);
     check_at = hf_time_min(check_at, hf_etcd_last_seen_tend(etcd));
-    etcd->wake_at = HF_TIME_NEVER;
-    if (etcd->is_ready) {
-        etcd->wake_at = hf_time_min(
-            hf_time_min(hf_etcd_space_tend(etcd), hf_etcd_leases_tend(etcd)),
-            hf_time_min(hf_etcd_scan_tend(etcd), hf_etcd_watch_tend(etcd)));
-    }
-    etcd->wake_at = hf_time_min(etcd->wake_at, check_at);
     if (etcd->has_news || hf_time_reached(etcd->give_up_at, etcd->now)) {
         etcd->give_up_at = hf_time_add(etcd->now, hf_span_ms(200));
         begin_all(etcd);
     }
-    if (etcd->is_ready)
-        hf_etcd_renew_send(etcd);
+    etcd->wake_at = hf_time_min(check_at, hf_etcd_renew_tend(etcd));
+    for (size_t i = 0; etcd->is_ready && i < sizeof(chores) / sizeof(*chores);
+         i++)
+        etcd->wake_at = hf_time_min(etcd->wake_at, chores[i](etcd));
     if (etcd->waiting.first)
         etcd->wake_at = hf_time_min(etcd->wake_at, etcd->give_up_at);
 }
@@ -489,7 +496,6 @@ static void submit(struct hf_store *store, struct hf_store_request *request,
         return;
     }
     task->request = request;
-    task->is_for_request = true;
     request->link = (struct hf_store_request *)task;
     if (hf_store_request_check(request, &request->error)) {
         hf_task_answer(etcd, task, HF_OUTCOME_FAILED);
@@ -542,10 +548,16 @@ static void close_handle(struct hf_store *store)
         hf_grpc_close(etcd->grpc);
     }
     free_list(&etcd->waiting);
-    free_list(&etcd->renewals);
+    free_list(&etcd->renewals[0].list);
+    free_list(&etcd->renewals[1].list);
+    free_list(&etcd->sweep.waiting);
+    free_list(&etcd->sweep.served);
     free_list(&etcd->answered);
-    hf_etcd_leases_free(etcd);
-    hf_etcd_marks_free(etcd);
+    hf_etcd_leases_clear(etcd);
+    hf_table_clear(&etcd->seen);
+    hf_table_clear(&etcd->sweep.backings);
+    free(etcd->backings);
+    free(etcd->scratch);
     free(etcd->prefix);
     free(etcd->user);
     free(etcd->password_file);
@@ -604,6 +616,7 @@ static enum hf_err set_up(struct hf_etcd *etcd,
     if (errnum)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
                                   "cannot get random bytes from the kernel");
+    etcd->name = hf_etcd_key_hash(etcd, (struct hf_bytes){0}) >> 1 | 1;
     if (size < 2 || size > 200 || prefix[size - 1] != '/')
         return hf_error_set(error, HF_ERR_USAGE,
                             "the prefix \"%s\" of the keys in etcd must end "
@@ -633,6 +646,10 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->store.ops = &ops;
     etcd->store.traits.checks = &etcd->checks;
     etcd->store.traits.lost_leases_end = &etcd->lost_leases_end;
+    etcd->store.traits.status = &etcd->status;
+    etcd->store.traits.shows_all_leases = true;
+    etcd->store.traits.has_seen = hf_etcd_has_seen;
+    etcd->store.traits.context = etcd;
     etcd->sys = sys;
     etcd->allow_unsafe = options->allow_unsafe;
     etcd->quota_bytes = options->quota_bytes;
@@ -640,7 +657,11 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->compact_every = options->compact_every;
     etcd->backing_goal = HF_ETCD_BACKINGS_FIRST;
     etcd->waiting.end = &etcd->waiting.first;
-    etcd->renewals.end = &etcd->renewals.first;
+    for (int i = 0; i < 2; i++)
+        etcd->renewals[i].list.end = &etcd->renewals[i].list.first;
+    etcd->sweep.waiting.end = &etcd->sweep.waiting.first;
+    etcd->sweep.served.end = &etcd->sweep.served.first;
+    etcd->sweep.fills_cache = true;
     etcd->answered.end = &etcd->answered.first;
     err = set_up(etcd, options, error);
     if (err)

@@ -15,8 +15,8 @@
 
 enum { FILE_VERSION = 1, FILE_SIZE = 4096 };
 
-/* Saving blocks, so commits are saved no more often. Epochs and seals are saved
- * before they are used. */
+/* Commits are saved this often, by a thread, so that a slow disk delays no
+ * renewal. Epochs and seals are saved before they are used. */
 #define SAVE_EVERY hf_span_ms(1000)
 
 #define FIELD(name, member, kind)                                              \
@@ -74,35 +74,60 @@ static int replace(struct hf_sys *sys, const char *path,
     return fd < 0 ? fd : sync_and_close(sys, fd);
 }
 
-static int save(struct hf_etcd *etcd)
+static void *write_copy(void *data)
 {
+    struct hf_etcd *etcd = data;
     struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
     struct hf_buf text;
-    int status = -ENOMEM;
 
-    last_seen->memory.revision = etcd->revision;
+    last_seen->status = -ENOMEM;
     hf_buf_init(&text, FILE_SIZE);
-    if (!hf_field_encode(fields, &last_seen->memory, &text) &&
+    if (!hf_field_encode(fields, &last_seen->copy, &text) &&
         !hf_buf_add(&text, "\n", 1))
-        status = replace(etcd->sys, last_seen->path, &text);
+        last_seen->status = replace(etcd->sys, last_seen->path, &text);
     hf_buf_clear(&text);
-    last_seen->is_dirty = status != 0;
-    last_seen->save_at = hf_time_add(etcd->now, SAVE_EVERY);
-    etcd->checks.has_state_file = !status;
-    return status;
+    return NULL;
 }
 
-void hf_etcd_last_seen_save(struct hf_etcd *etcd)
+static void begin_save(struct hf_etcd *etcd)
 {
-    bool has_worked = etcd->checks.has_state_file;
-    int status = etcd->last_seen.path ? save(etcd) : 0;
+    struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
+
+    last_seen->memory.revision = etcd->revision;
+    last_seen->copy = last_seen->memory;
+    last_seen->is_dirty = false;
+    last_seen->save_at = hf_time_add(etcd->now, SAVE_EVERY);
+}
+
+static int end_save(struct hf_etcd *etcd)
+{
+    int status = etcd->last_seen.status;
 
     /* A full disk here is no reason to stop every job. */
-    if (status && has_worked)
+    if (status && etcd->checks.has_state_file)
         snprintf(etcd->notice, sizeof(etcd->notice),
                  "cannot write %.400s: %s; after a restart this arbiter may "
                  "not notice that etcd has lost data",
                  etcd->last_seen.path, strerror(-status));
+    etcd->last_seen.has_writer = false;
+    etcd->last_seen.is_dirty |= status != 0;
+    etcd->checks.has_state_file = !status;
+    return status;
+}
+
+static int save(struct hf_etcd *etcd)
+{
+    if (etcd->last_seen.has_writer)
+        (void)pthread_join(etcd->last_seen.writer, NULL);
+    begin_save(etcd);
+    (void)write_copy(etcd);
+    return end_save(etcd);
+}
+
+void hf_etcd_last_seen_save(struct hf_etcd *etcd)
+{
+    if (etcd->last_seen.path)
+        (void)save(etcd);
 }
 
 static enum hf_err load(struct hf_etcd *etcd, const char *path,
@@ -179,7 +204,7 @@ static bool is_dirty(const struct hf_etcd *etcd)
 
 void hf_etcd_last_seen_close(struct hf_etcd *etcd)
 {
-    if (is_dirty(etcd))
+    if (is_dirty(etcd) || etcd->last_seen.has_writer)
         (void)save(etcd);
     if (etcd->last_seen.path && etcd->last_seen.lock >= 0)
         (void)etcd->sys->close(etcd->sys, etcd->last_seen.lock);
@@ -195,10 +220,20 @@ struct hf_time hf_etcd_last_seen_tend(struct hf_etcd *etcd)
         last_seen->minute_ends = hf_time_add(etcd->now, hf_span_ms(60000));
         last_seen->is_dirty |= last_seen->memory.ttl_ms != last_seen->ttl_ms;
         last_seen->memory.ttl_ms = last_seen->ttl_ms;
-        last_seen->ttl_ms = 0;
+        last_seen->ttl_ms = hf_etcd_longest_ttl_ms(etcd);
     }
-    if (is_dirty(etcd) && hf_time_reached(last_seen->save_at, etcd->now))
-        hf_etcd_last_seen_save(etcd);
+    if (last_seen->has_writer && !pthread_tryjoin_np(last_seen->writer, NULL))
+        (void)end_save(etcd);
+    if (!last_seen->has_writer && is_dirty(etcd) &&
+        hf_time_reached(last_seen->save_at, etcd->now)) {
+        begin_save(etcd);
+        last_seen->has_writer =
+            !pthread_create(&last_seen->writer, NULL, write_copy, etcd);
+        if (!last_seen->has_writer)
+            (void)save(etcd);
+    }
+    if (last_seen->has_writer)
+        return hf_time_add(etcd->now, hf_span_ms(100));
     return is_dirty(etcd) ? last_seen->save_at : HF_TIME_NEVER;
 }
 
@@ -269,8 +304,6 @@ void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms)
 {
     struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
 
-    if (ttl_ms == INT64_MAX) /* a record that cannot be read, see scan.c */
-        return;
     if (ttl_ms > last_seen->ttl_ms)
         last_seen->ttl_ms = ttl_ms;
     if (ttl_ms > last_seen->memory.ttl_ms) {

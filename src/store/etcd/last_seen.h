@@ -7,6 +7,8 @@
 #ifndef HF_STORE_ETCD_LAST_SEEN_H
 #define HF_STORE_ETCD_LAST_SEEN_H
 
+#include <pthread.h>
+
 #include "store/store.h"
 
 struct hf_etcd;
@@ -43,6 +45,11 @@ struct hf_etcd_last_seen {
     struct hf_time save_at; /* not before */
     int64_t ttl_ms;         /* the longest of this minute */
     struct hf_time minute_ends;
+    /* While there is a writer, `copy` and `status` belong to it. */
+    bool has_writer;
+    pthread_t writer;
+    struct hf_etcd_memory copy;
+    int status; /* 0 or -errno */
 };
 
 /* Lock and read the state file, or create it. Errors: CONFIG (it is in use or

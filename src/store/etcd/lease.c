@@ -2,7 +2,7 @@
 /*
  * The leases of this handle, and the etcd leases that serve as their backing
  * leases. A backing lease lives for a day and is kept alive, so that no time of
- * etcd's counts; when a lease is over, scan.c decides. Backing leases are
+ * etcd's counts; when a lease is over, timekeeper.c decides. Backing leases are
  * granted ahead, and used again when they are certainly empty.
  */
 #include <stdlib.h>
@@ -12,22 +12,26 @@
 
 enum {
     BACKING_TTL_S = 24 * 60 * 60,
-    BACKINGS_MOST =
-        256, /* that are ready, when they were used up several times */
-    BACKINGS_KEPT = 4096, /* more than these are left to lapse */
-    KEPT_TOGETHER = 1000
+    BACKINGS_MOST = 256, /* that are granted ahead */
+    BACKINGS_KEPT = 4096 /* more than these are left to lapse */
 };
 
-#define KEEP_EVERY hf_span_ms(4 * 60 * 60 * 1000)
-#define LOOK_EVERY hf_span_ms(1000)
+#define KEEP_EVERY hf_span_ms(60 * 60 * 1000)
+#define RETRY_AFTER hf_span_ms(1000)
 
 struct hf_etcd_lease *hf_etcd_lease_find(struct hf_etcd *etcd, hf_lease_id id)
 {
     return hf_table_find(&etcd->leases, id);
 }
 
-/* ---- backing leases
- * ---------------------------------------------------------------- */
+struct hf_etcd_lease *hf_etcd_lease_own(struct hf_etcd *etcd, hf_lease_id id)
+{
+    struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, id);
+
+    return lease && lease->is_own ? lease : NULL;
+}
+
+/* ---- backing leases ------------------------------------------------------ */
 
 static void add_backing(struct hf_etcd *etcd, hf_lease_id id)
 {
@@ -74,7 +78,7 @@ void hf_etcd_backing_answer(struct hf_etcd *etcd, struct hf_task *task)
     if (task->call.end == HF_RPC_ANSWERED && task->call.status == HF_RPC_OK)
         add_backing(etcd, task->lease);
     else
-        etcd->backings_at = hf_time_add(etcd->now, LOOK_EVERY);
+        etcd->backings_at = hf_time_add(etcd->now, RETRY_AFTER);
     hf_task_free(task);
 }
 
@@ -113,60 +117,74 @@ void hf_etcd_keep_answer(struct hf_etcd *etcd, struct hf_task *task)
     hf_task_free(task);
 }
 
-struct keeping {
-    struct hf_etcd *etcd;
-    struct hf_task *task;
-    size_t count;
-};
-
-static void keep_end(struct keeping *keeping)
+static struct hf_task *keep_begin(struct hf_etcd *etcd)
 {
-    if (!keeping->task)
-        return;
-    keeping->task->call.is_out_over = true;
-    hf_task_send(keeping->etcd, keeping->task);
-    keeping->task = NULL;
-    keeping->count = 0;
+    return hf_task_new(etcd, HF_TASK_KEEP, "/etcdserverpb.Lease/LeaseKeepAlive",
+                       false);
 }
 
-static void keep(struct keeping *keeping, hf_lease_id id)
+static void keep(struct hf_task *task, uint64_t backing)
 {
-    Hf__LeaseKeepAlive message;
+    Hf__LeaseKeepAlive message = HF__LEASE_KEEP_ALIVE__INIT;
 
-    if (!keeping->task)
-        keeping->task =
-            hf_task_new(keeping->etcd, HF_TASK_KEEP,
-                        "/etcdserverpb.Lease/LeaseKeepAlive", false);
-    if (!keeping->task)
-        return;
-    hf__lease_keep_alive__init(&message);
-    message.id = (int64_t)(id >> 16);
-    (void)hf_etcd_pack(&keeping->task->call, &message.base);
-    if (++keeping->count == KEPT_TOGETHER)
-        keep_end(keeping);
+    message.id = (int64_t)backing;
+    if (task)
+        (void)hf_etcd_pack(&task->call, &message.base);
 }
 
-/* All backing leases that anybody uses: whoever granted one may be gone. */
+static void keep_send(struct hf_etcd *etcd, struct hf_task *task)
+{
+    if (!task || !task->call.out.size) {
+        hf_task_free(task);
+        return;
+    }
+    task->call.is_out_over = true;
+    hf_task_send(etcd, task);
+}
+
+void hf_etcd_keep_alive(struct hf_etcd *etcd, const Hf__RangeResponse *records)
+{
+    struct hf_task *task = keep_begin(etcd);
+
+    for (size_t i = 0; i < records->n_kvs; i++)
+        keep(task, (uint64_t)records->kvs[i]->lease);
+    keep_send(etcd, task);
+}
+
+/* The sweep sees to those that have a record. One that both miss, because its
+ * record goes just now, has 23 more chances. */
 static void keep_all(struct hf_etcd *etcd)
 {
-    struct keeping keeping = {.etcd = etcd};
-    const struct hf_etcd_mark *mark;
+    struct hf_task *task = keep_begin(etcd);
     const struct hf_etcd_lease *lease;
     size_t at = 0;
 
-    while ((mark = hf_table_next(&etcd->marks, &at)))
-        keep(&keeping, mark->id);
-    at = 0;
     while ((lease = hf_table_next(&etcd->leases, &at))) {
-        if (!hf_table_find(&etcd->marks, lease->id))
-            keep(&keeping, lease->id);
+        if (hf_etcd_is_private(lease))
+            keep(task, lease->id >> 16);
     }
     for (size_t i = 0; i < etcd->backing_count; i++)
-        keep(&keeping, etcd->backings[i]);
-    keep_end(&keeping);
+        keep(task, etcd->backings[i] >> 16);
+    keep_send(etcd, task);
+    hf_etcd_sweep_abort(etcd);
+    etcd->sweep.keeps_alive = true;
+    etcd->sweep.leases_at = etcd->now;
 }
 
 /* ---- leases -------------------------------------------------------------- */
+
+struct hf_etcd_lease *hf_etcd_lease_add(struct hf_etcd *etcd, hf_lease_id id)
+{
+    struct hf_etcd_lease *lease = calloc(1, sizeof(*lease));
+
+    if (!lease || hf_timers_reserve(&etcd->timers, etcd->leases.count + 1) ||
+        !hf_table_add(&etcd->leases, id, lease)) {
+        free(lease);
+        return NULL;
+    }
+    lease->id = id;
+    return lease;
+}
 
 bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task)
 {
@@ -180,16 +198,15 @@ bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task)
         need_backings(etcd);
         return false;
     }
-    lease = calloc(1, sizeof(*lease));
-    if (lease) {
-        lease->id = etcd->backings[etcd->backing_count - 1];
-        lease->ttl_ms = request->ttl_ms;
-        lease->lapses = hf_time_add(etcd->now, hf_span_ms(request->ttl_ms));
-    }
-    if (!lease || !hf_table_add(&etcd->leases, lease->id, lease)) {
-        free(lease);
+    lease = hf_etcd_lease_add(etcd, etcd->backings[etcd->backing_count - 1]);
+    if (!lease)
         return false;
-    }
+    lease->is_own = true;
+    lease->ttl_ms = request->ttl_ms;
+    lease->is_fixed = request->is_fixed;
+    hf_etcd_restart_timer(etcd, lease);
+    if (!lease->is_fixed)
+        hf_etcd_last_seen_ttl(etcd, lease->ttl_ms);
     etcd->backing_count--;
     request->lease = lease->id;
     hf_task_refuse(etcd, task, HF_REFUSED_NOT);
@@ -202,14 +219,16 @@ void hf_etcd_lease_drop(struct hf_etcd *etcd, hf_lease_id id)
 
     if (!lease)
         return;
-    hf_etcd_keys_drop(etcd, lease);
+    hf_timers_set(&etcd->timers, &lease->timer, HF_TIME_NEVER);
+    if (lease->keeper)
+        lease->keeper->leases--;
     free(lease);
 }
 
 void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 {
     hf_lease_id id = lease->id;
-    bool is_clean = !lease->is_spoilt && !lease->is_unsure && !lease->keys;
+    bool is_clean = !lease->is_spoilt;
 
     hf_etcd_lease_drop(etcd, id);
     if (is_clean && (id & UINT16_MAX) != UINT16_MAX)
@@ -218,50 +237,113 @@ void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
         hf_etcd_revoke_send(etcd, id, NULL);
 }
 
-/* Leases that never got a key end here, since nobody else knows them. */
-static void look_for_unused(struct hf_etcd *etcd)
-{
-    struct hf_etcd_lease *lease;
-    size_t at = 0;
-
-    while ((lease = hf_table_next(&etcd->leases, &at))) {
-        if (!lease->created && !lease->is_unsure && !lease->flights &&
-            hf_time_reached(lease->lapses, etcd->now)) {
-            hf_etcd_lease_recycle(etcd, lease);
-            at = at ? at - 1 : 0; /* another one may have its place now */
-        }
-    }
-}
-
 struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd)
 {
     need_backings(etcd);
-    if (hf_time_reached(etcd->look_at, etcd->now)) {
-        etcd->look_at = hf_time_add(etcd->now, LOOK_EVERY);
-        look_for_unused(etcd);
-    }
-    /* Only a scan tells which backing leases are in use. Its answer will wake
-     * us. */
-    if (!etcd->scanned_at.ns)
-        return etcd->look_at;
     if (hf_time_reached(etcd->keep_at, etcd->now)) {
         etcd->keep_at = hf_time_add(etcd->now, KEEP_EVERY);
         keep_all(etcd);
     }
-    return hf_time_min(etcd->keep_at,
-                       etcd->leases.count ? etcd->look_at : HF_TIME_NEVER);
+    return etcd->keep_at;
 }
 
-void hf_etcd_leases_free(struct hf_etcd *etcd)
+void hf_etcd_leases_clear(struct hf_etcd *etcd)
 {
     struct hf_etcd_lease *lease;
     size_t at = 0;
 
-    while ((lease = hf_table_next(&etcd->leases, &at))) {
-        hf_etcd_keys_drop(etcd, lease);
+    while ((lease = hf_table_next(&etcd->leases, &at)))
         free(lease);
-    }
     hf_table_clear(&etcd->leases);
-    hf_table_clear(&etcd->keys);
-    free(etcd->backings);
+    hf_timers_clear(&etcd->timers);
+    etcd->backing_count = 0;
+    while (etcd->peers) {
+        struct hf_etcd_peer *peer = etcd->peers;
+
+        etcd->peers = peer->next;
+        free(peer);
+    }
+}
+
+/* ---- revoking: first the record, then the backing lease ------------------ */
+
+bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task)
+{
+    struct hf_etcd_lease *lease = hf_etcd_lease_own(etcd, task->request->lease);
+    struct hf_build build;
+    Hf__TxnRequest *txn;
+
+    if (lease && lease->flights)
+        return false;
+    if (hf_etcd_is_private(lease)) {
+        hf_etcd_lease_recycle(etcd, lease);
+        hf_task_refuse(etcd, task, HF_REFUSED_NOT);
+        return true;
+    }
+    if (lease)
+        lease->is_spoilt = true;
+    task->kind = HF_TASK_END;
+    task->lease = task->request->lease;
+    txn = hf_build_guarded(etcd, &build, 1);
+    if (txn)
+        txn->success[txn->n_success++] = hf_build_delete(
+            &build, hf_build_lease_key(&build, "lease/", task->lease));
+    hf_task_send_txn(etcd, task, txn);
+    return true;
+}
+
+void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task)
+{
+    const Hf__TxnResponse *answer = hf_task_guarded_answer(etcd, task);
+
+    if (answer) {
+        hf_etcd_lease_drop(etcd, task->lease);
+        if (hf_etcd_has_deleted(answer))
+            hf_etcd_revoke_send(etcd, task->lease, task);
+        else
+            hf_task_refuse(etcd, task, HF_REFUSED_LEASE);
+    } else if (task->call.end == HF_RPC_UNSENT) {
+        hf_task_again(etcd, task);
+    } else {
+        hf_etcd_sweep_soon(etcd);
+        hf_task_fail(etcd, task, &task->call);
+    }
+}
+
+void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
+                         struct hf_task *task)
+{
+    const char *path = "/etcdserverpb.Lease/LeaseRevoke";
+    Hf__LeaseRevokeRequest revoke;
+
+    if (task)
+        hf_task_reset(task, HF_TASK_REVOKE, path, false);
+    else
+        task = hf_task_new(etcd, HF_TASK_REVOKE, path, false);
+    if (!task)
+        return; /* the next sweep will find the keys */
+    etcd->revokes++;
+    hf__lease_revoke_request__init(&revoke);
+    revoke.id = (int64_t)(lease >> 16);
+    (void)hf_task_once(etcd, task, &revoke.base);
+}
+
+void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
+{
+    const struct hf_rpc *call = &task->call;
+    const Hf__LeaseRevokeResponse *answer;
+
+    etcd->revokes--;
+    if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_OK) {
+        answer = hf_etcd_unpack(
+            &task->call, &hf__lease_revoke_response__descriptor, &task->memory);
+        if (answer)
+            hf_etcd_see(etcd, task, answer->header);
+    } else if (call->end != HF_RPC_ANSWERED ||
+               call->status != HF_RPC_NOT_FOUND) {
+        hf_etcd_sweep_soon(etcd);
+        hf_task_fail(etcd, task, call);
+        return;
+    }
+    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
 }

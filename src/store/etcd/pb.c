@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* From messages to bytes and back, and the parts of a transaction. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "store/etcd/state.h"
 
 /* ---- memory -------------------------------------------------------------- */
@@ -95,6 +97,17 @@ void *hf_etcd_unpack(struct hf_rpc *call,
 
 /* ---- building ------------------------------------------------------------ */
 
+bool hf_build_begin(struct hf_etcd *etcd, struct hf_build *build, size_t size)
+{
+    if (size > etcd->scratch_size) {
+        free(etcd->scratch);
+        etcd->scratch = malloc(size);
+        etcd->scratch_size = etcd->scratch ? size : 0;
+    }
+    *build = (struct hf_build){.etcd = etcd, .at = etcd->scratch, .left = size};
+    return build->at != NULL;
+}
+
 void *hf_build_take(struct hf_build *build, size_t size)
 {
     char *at = build->at;
@@ -103,7 +116,7 @@ void *hf_build_take(struct hf_build *build, size_t size)
     hf_assert(size <= build->left);
     build->at += size;
     build->left -= size;
-    return at;
+    return memset(at, 0, size);
 }
 
 static ProtobufCBinaryData join(struct hf_build *build, const char *area,
@@ -229,4 +242,70 @@ void hf_build_if(struct hf_build *build, Hf__TxnRequest *txn,
         compare->mod_revision = (int64_t)revision;
     }
     txn->compare[txn->n_compare++] = compare;
+}
+
+Hf__Op *hf_build_area(struct hf_build *build, const char *area)
+{
+    Hf__Op *op = hf_build_range(build, join(build, area, "", 0));
+
+    op->range->range_end = hf_build_end(build, op->range->key);
+    return op;
+}
+
+bool hf_etcd_id_of(const struct hf_etcd *etcd, const Hf__KeyValue *kv,
+                   const char *area, uint64_t *id)
+{
+    size_t skip = strlen(etcd->prefix);
+    size_t size = strlen(area);
+
+    return kv->key.len == skip + size + 16 &&
+           memcmp(kv->key.data + skip, area, size) == 0 &&
+           hf_hex_u64((const char *)kv->key.data + skip + size, id);
+}
+
+/* ---- the transactions of the store itself -------------------------------- */
+
+Hf__TxnRequest *hf_build_guarded(struct hf_etcd *etcd, struct hf_build *build,
+                                 size_t count)
+{
+    Hf__TxnRequest *txn;
+
+    if (!hf_build_begin(etcd, build,
+                        (count + 2) * 6 * (HF_BUILD_OP + strlen(etcd->prefix))))
+        return NULL;
+    txn = hf_build_txn(build, 1, count, 0);
+    hf_build_if(build, txn, join(build, "store", "", 0),
+                HF__COMPARE_TARGET__COMPARE_MOD,
+                HF__COMPARE_RESULT__COMPARE_EQUAL, etcd->identity_revision);
+    return txn;
+}
+
+void hf_task_send_txn(struct hf_etcd *etcd, struct hf_task *task,
+                      const Hf__TxnRequest *txn)
+{
+    hf_task_reset(task, task->kind, "/etcdserverpb.KV/Txn", false);
+    if (txn)
+        (void)hf_etcd_pack(&task->call, &txn->base);
+    else
+        task->call.out.failed = HF_ERR_NOMEM;
+    task->call.is_out_over = true;
+    hf_task_send(etcd, task);
+}
+
+const Hf__TxnResponse *hf_task_guarded_answer(struct hf_etcd *etcd,
+                                              struct hf_task *task)
+{
+    const Hf__TxnResponse *answer = NULL;
+
+    if (task->call.end == HF_RPC_ANSWERED && task->call.status == HF_RPC_OK)
+        answer = hf_etcd_unpack(&task->call, &hf__txn_response__descriptor,
+                                &task->memory);
+    if (!answer || !answer->header)
+        return NULL;
+    hf_etcd_see(etcd, task, answer->header);
+    if (answer->succeeded)
+        return answer;
+    (void)hf_etcd_identify(etcd, NULL);
+    task->call.end = HF_RPC_UNSENT;
+    return NULL;
 }

@@ -1,427 +1,309 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Renewing, showing and ending leases. A lease is renewed by putting its record
- * again, which changes nothing but its revision; whoever wants to end it sees
- * that. Renewals that come together share one transaction.
+ * Renewing and showing leases. At its timekeeper a renewal restarts the timer,
+ * and then only reads whether the record is unchanged. Anywhere else it writes
+ * the record. Requests that come together share one transaction.
  */
-#include <stdlib.h>
-#include <string.h>
-
+#include "store/check.h"
 #include "store/etcd/state.h"
 
-/* A transaction with one child for each of `count` leases. */
-struct common {
-    struct hf_build build;
-    void *memory;
-    Hf__TxnRequest *txn;
-};
+enum { READS, WRITES };
 
-static bool common_begin(struct hf_etcd *etcd, struct common *common,
-                         size_t count)
+/* A call costs etcd as much as 50 renewals in it. So one that is not full
+ * follows the last one after this time, or after the longer one if that has no
+ * answer yet. */
+#define GATHER hf_span_ms(4)
+#define GATHER_BEHIND hf_span_ms(50)
+/* If a read takes longer, etcd is left alone for SPARE times as long. */
+#define SLOW hf_span_ms(250)
+enum { SPARE = 4 };
+
+static void enqueue(struct hf_etcd *etcd, int queue, struct hf_task *task)
 {
-    size_t size = (count + 2) * 6 * (HF_BUILD_OP + strlen(etcd->prefix));
-
-    *common = (struct common){.build = {.etcd = etcd, .left = size}};
-    common->build.at = hf_etcd_alloc(&common->memory, size);
-    if (common->build.at)
-        common->txn = hf_build_txn(&common->build, 1, count, 1);
-    return common->txn != NULL;
+    task->lease = task->request->lease;
+    hf_task_append(&etcd->renewals[queue].list, task);
+    etcd->renewals[queue].count++;
 }
 
-static void common_send(struct hf_etcd *etcd, struct common *common,
-                        struct hf_task *task)
-{
-    if (common->txn)
-        (void)hf_etcd_pack(&task->call, &common->txn->base);
-    else
-        task->call.out.failed = HF_ERR_NOMEM;
-    hf_etcd_free(&common->memory);
-    task->call.is_out_over = true;
-    hf_task_send(etcd, task);
-}
-
-static const Hf__TxnResponse *answer_of(struct hf_task *task)
-{
-    const Hf__TxnResponse *answer = NULL;
-
-    if (task->call.end == HF_RPC_ANSWERED && task->call.status == HF_RPC_OK)
-        answer = hf_etcd_unpack(&task->call, &hf__txn_response__descriptor,
-                                &task->memory);
-    return answer && answer->header ? answer : NULL;
-}
-
-static const Hf__TxnResponse *child_of(const Hf__TxnResponse *answer,
-                                       size_t index)
-{
-    static const Hf__TxnResponse none = HF__TXN_RESPONSE__INIT;
-    const Hf__OpResponse *child =
-        index < answer->n_responses ? answer->responses[index] : NULL;
-
-    return child && child->is_case == HF__OP_RESPONSE__IS_TXN ? child->txn
-                                                              : &none;
-}
-
-/* ---- renewing ------------------------------------------------------------ */
+/* ---- requests ------------------------------------------------------------ */
 
 bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task)
 {
     struct hf_etcd_lease *lease =
         hf_etcd_lease_find(etcd, task->request->lease);
 
-    if (lease && lease->is_moving)
+    task->kept = 0;
+    if (!lease) {
+        enqueue(etcd, READS, task); /* to learn its TTL */
+        return true;
+    }
+    if (lease->is_moving)
         return false;
-    if (lease && !lease->created && !lease->is_unsure) {
-        lease->lapses = hf_time_add(etcd->now, hf_span_ms(lease->ttl_ms));
-        task->request->ttl_ms = lease->ttl_ms;
+    task->request->ttl_ms = lease->ttl_ms;
+    if (hf_etcd_is_private(lease)) {
+        hf_etcd_restart_timer(etcd, lease);
         hf_task_refuse(etcd, task, HF_REFUSED_NOT);
+    } else if (lease->kept && !etcd->allow_unsafe) {
+        /* Rule 2: first the timer, then the read. An unsafe etcd might answer
+         * that from the past. */
+        task->kept = lease->kept;
+        hf_etcd_restart_timer(etcd, lease);
+        enqueue(etcd, READS, task);
+    } else if (etcd->has_alarm) {
+        (void)hf_error_set(
+            &task->request->error, HF_ERR_NOSPACE,
+            "etcd is out of space (alarm NOSPACE), so only the arbiter that "
+            "renewed this session last can renew it; try the next address");
+        hf_task_answer(etcd, task, HF_OUTCOME_FAILED);
     } else {
-        hf_task_append(&etcd->renewals, task);
+        enqueue(etcd, WRITES, task);
     }
     return true;
 }
 
-static void add_renewal(struct common *common, hf_lease_id id)
+static void show(struct hf_etcd *etcd, struct hf_task *task,
+                 const struct hf_etcd_lease *lease)
 {
-    struct hf_build *build = &common->build;
-    const struct hf_etcd_lease *lease = hf_table_find(&build->etcd->leases, id);
-    /* Its record may have gone while the renewal waited. To put a key again
-     * that does not exist would fail the renewals of all the others. */
-    bool is_known = lease && !lease->is_unsure && lease->created;
-    ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", id);
-    Hf__TxnRequest *txn = hf_build_txn(build, 1, 2, 0);
-    Hf__Op *put = hf_build_put(build, key, (ProtobufCBinaryData){0, NULL}, 0);
+    struct hf_store_request *request = task->request;
 
-    put->put->ignore_value = true;
-    put->put->ignore_lease = true;
-    hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_CREATE,
-                is_known ? HF__COMPARE_RESULT__COMPARE_EQUAL
-                         : HF__COMPARE_RESULT__COMPARE_GREATER,
-                is_known ? lease->created : 0);
+    request->ttl_ms = request->remaining_ms = lease->ttl_ms;
+    if (lease->has_lapsed)
+        request->remaining_ms = -1;
+    else if (lease->kept || lease->is_fixed || hf_etcd_is_private(lease))
+        request->remaining_ms =
+            (hf_time_since(lease->timer.at, etcd->sys->steady(etcd->sys)).ns -
+             hf_span_ms(lease->ttl_ms).ns / 100) /
+            1000000;
+    else
+        request->is_upper_bound = true;
+    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
+}
+
+/* A full TTL, since any lease may just have been renewed elsewhere. */
+void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task)
+{
+    if (task->request)
+        task->request->remaining_ms = hf_etcd_longest_ttl_ms(etcd) * 101 / 100;
+    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
+}
+
+void hf_etcd_lease_show(struct hf_etcd *etcd, struct hf_task *task)
+{
+    const struct hf_store_request *request = task->request;
+    const struct hf_etcd_lease *lease =
+        hf_etcd_lease_find(etcd, request->lease);
+
+    task->is_reading = true;
+    if (request->lease == HF_LEASE_ALL && request->may_lag &&
+        !etcd->sweep.fills_cache)
+        hf_etcd_show_all(etcd, task);
+    else if (request->lease == HF_LEASE_ALL)
+        hf_task_append(&etcd->sweep.waiting, task);
+    else if (lease && request->may_lag)
+        show(etcd, task, lease);
+    else
+        enqueue(etcd, READS, task);
+}
+
+/* ---- sending ------------------------------------------------------------- */
+
+/* Rule 3: write the record if it still exists. */
+static Hf__Op *write_record(struct hf_build *build,
+                            const struct hf_etcd_lease *lease)
+{
+    Hf__TxnRequest *txn = hf_build_txn(build, 1, 1, 0);
+    Hf__Op *put = hf_build_lease_put(build, lease);
+
+    hf_build_if(build, txn, put->put->key, HF__COMPARE_TARGET__COMPARE_CREATE,
+                HF__COMPARE_RESULT__COMPARE_GREATER, 0);
     txn->success[txn->n_success++] = put;
-    txn->success[txn->n_success++] = hf_build_range(build, key);
-    common->txn->success[common->txn->n_success++] =
-        hf_build_txn_op(build, txn);
+    return hf_build_txn_op(build, txn);
 }
 
-/* Is the same lease renewed already? etcd takes each key only once. */
-static bool has_member(const struct hf_task *task, hf_lease_id lease)
+/* Requests for one lease share an operation: etcd takes a put only once. */
+static void add_member(struct hf_build *build, Hf__TxnRequest *txn,
+                       struct hf_task *task, struct hf_task *member,
+                       const struct hf_etcd_lease *lease)
 {
-    const struct hf_task *member = task->members;
-
-    while (member && member->lease != lease)
-        member = member->next;
-    return member != NULL;
-}
-
-/* Take the requests for the next transaction; returns how many. */
-static size_t gather(struct hf_etcd *etcd, struct hf_task *task)
-{
-    struct hf_task_list left = {.end = &left.first};
     struct hf_task **end = &task->members;
-    struct hf_task *member;
-    size_t count = 0;
 
-    while ((member = hf_task_take(&etcd->renewals))) {
-        if (!member->request) {
-            hf_task_free(member);
-            continue;
-        }
+    member->index = txn->n_success;
+    for (; *end; end = &(*end)->next) {
+        if ((*end)->lease == member->lease)
+            member->index = (*end)->index;
+    }
+    *end = member;
+    if (member->index == txn->n_success)
+        txn->success[txn->n_success++] =
+            task->is_reading
+                ? hf_build_range(
+                      build, hf_build_lease_key(build, "lease/", member->lease))
+                : write_record(build, lease);
+}
+
+/* False: no memory. */
+static bool send_page(struct hf_etcd *etcd, int which)
+{
+    struct hf_etcd_renewals *queue = &etcd->renewals[which];
+    struct hf_bytes guard = {NULL, 0};
+    struct hf_build build;
+    Hf__TxnRequest *txn =
+        hf_build_guarded(etcd, &build, HF_ETCD_TOGETHER_MAX + 1);
+    struct hf_task *task =
+        txn ? hf_task_new(etcd, HF_TASK_RENEW, "", false) : NULL;
+
+    if (!task)
+        return false;
+    task->is_reading = which == READS;
+    for (int i = 0; queue->count && i < HF_ETCD_TOGETHER_MAX; i++) {
+        struct hf_task *member = hf_task_take(&queue->list);
+        const struct hf_etcd_lease *lease =
+            hf_etcd_lease_find(etcd, member->lease);
+
+        queue->count--;
         /* The store may have been sealed while it waited. */
-        if (!hf_task_is_expected(etcd, member)) {
+        if (!member->request || !etcd->is_ready ||
+            !hf_task_is_expected(etcd, member) || (which == WRITES && !lease)) {
             hf_task_again(etcd, member);
             continue;
         }
-        member->lease = member->request->lease;
-        if (count == HF_ETCD_TOGETHER_MAX || has_member(task, member->lease)) {
-            hf_task_append(&left, member);
-            continue;
-        }
-        *end = member;
-        end = &member->next;
-        *end = NULL;
-        count++;
+        add_member(&build, txn, task, member, lease);
+        if (member->kept)
+            guard = member->request->guard.key;
     }
-    while ((member = hf_task_take(&left)))
-        hf_task_append(&etcd->renewals, member);
-    return count;
-}
-
-void hf_etcd_renew_send(struct hf_etcd *etcd)
-{
-    struct hf_task *task;
-    struct common common;
-    size_t count;
-
-    if (etcd->is_renewing || !etcd->renewals.first)
-        return;
-    task = hf_task_new(etcd, HF_TASK_RENEW, "/etcdserverpb.KV/Txn", false);
-    if (!task)
-        return;
-    count = gather(etcd, task);
-    if (!count) {
+    if (!task->members) {
         hf_task_free(task);
-        return;
+        return true;
     }
-    etcd->is_renewing = true;
-    if (common_begin(etcd, &common, count)) {
-        struct hf_build *build = &common.build;
-        ProtobufCBinaryData store =
-            hf_build_key(build, "store", (struct hf_bytes){0});
-
-        hf_build_if(build, common.txn, store, HF__COMPARE_TARGET__COMPARE_MOD,
-                    HF__COMPARE_RESULT__COMPARE_EQUAL, etcd->identity_revision);
-        common.txn->failure[common.txn->n_failure++] =
-            hf_build_range(build, store);
-        for (const struct hf_task *member = task->members; member;
-             member = member->next)
-            add_renewal(&common, member->lease);
-    }
-    common_send(etcd, &common, task);
+    if (guard.size)
+        txn->success[txn->n_success++] =
+            hf_build_range(&build, hf_build_key(&build, "kv/", guard));
+    /* A lone client does not wait: nobody would join it. */
+    queue->is_busy = task->members->next || queue->flights;
+    queue->flights++;
+    queue->sent_at = etcd->now;
+    hf_task_send_txn(etcd, task, txn);
+    return true;
 }
 
-static void renewed(struct hf_etcd *etcd, struct hf_task *member,
-                    const Hf__TxnResponse *child)
+struct hf_time hf_etcd_renew_tend(struct hf_etcd *etcd)
 {
-    const Hf__RangeResponse *range =
-        child->n_responses == 2 &&
-                child->responses[1]->is_case == HF__OP_RESPONSE__IS_RANGE
-            ? child->responses[1]->range
-            : NULL;
-    const struct hf_etcd_mark *mark =
-        range && range->n_kvs ? hf_etcd_mark(etcd, range->kvs[0]) : NULL;
-    const struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, member->lease);
+    struct hf_time next = HF_TIME_NEVER;
 
-    if (!child->succeeded && lease &&
-        (lease->is_moving || (!lease->created && !lease->is_unsure))) {
-        hf_task_again(etcd, member); /* its last key was just deleted */
-        return;
+    for (int which = READS; which <= WRITES; which++) {
+        const struct hf_etcd_renewals *queue = &etcd->renewals[which];
+
+        while (queue->count) {
+            struct hf_time at =
+                hf_time_add(queue->sent_at, queue->flights   ? GATHER_BEHIND
+                                            : queue->is_busy ? GATHER
+                                                             : hf_span_ms(0));
+
+            if ((queue->count < HF_ETCD_TOGETHER_MAX &&
+                 !hf_time_reached(at, etcd->now)) ||
+                !send_page(etcd, which)) {
+                next = hf_time_min(next, at);
+                break;
+            }
+        }
     }
-    if (!child->succeeded) {
-        hf_etcd_lease_drop(etcd, member->lease);
+    return next;
+}
+
+/* ---- answers ------------------------------------------------------------- */
+
+static void has_no_record(struct hf_etcd *etcd, struct hf_task *member)
+{
+    const struct hf_etcd_lease *lease;
+
+    hf_etcd_lease_absent(etcd, member->lease, member->revision);
+    lease = hf_etcd_lease_find(etcd, member->lease);
+    if (!lease || !member->request)
         hf_task_refuse(etcd, member, HF_REFUSED_LEASE);
-        return;
+    else if (member->request->kind == HF_STORE_LEASE_SHOW)
+        show(etcd, member, lease);
+    else
+        hf_task_again(etcd, member); /* its last key was just deleted */
+}
+
+static bool guard_holds(const struct hf_etcd *etcd,
+                        const struct hf_condition *guard,
+                        const Hf__TxnResponse *answer)
+{
+    const Hf__KeyValue *last = hf_etcd_identity_in(answer);
+    struct hf_record record;
+
+    return !guard->key.size || (last && hf_etcd_record(etcd, last, &record) &&
+                                record.changed == guard->revision &&
+                                hf_bytes_compare(record.key, guard->key) == 0);
+}
+
+static void was_read(struct hf_etcd *etcd, struct hf_task *member,
+                     const Hf__KeyValue *kv, const Hf__TxnResponse *answer)
+{
+    const struct hf_etcd_lease *lease = hf_etcd_lease_seen(etcd, kv);
+    struct hf_store_request *request = member->request;
+
+    if (!lease || !request) {
+        hf_task_fail(
+            etcd, member,
+            &(struct hf_rpc){.end = HF_RPC_UNSENT,
+                             .why = "the record of the lease cannot be read"});
+    } else if (request->kind == HF_STORE_LEASE_SHOW) {
+        show(etcd, member, lease);
+    } else if ((uint64_t)kv->mod_revision == member->kept) {
+        if (lease->kept == member->kept && !lease->disturbed &&
+            guard_holds(etcd, &request->guard, answer))
+            request->lease_version = lease->version;
+        hf_task_refuse(etcd, member, HF_REFUSED_NOT);
+    } else if (!hf_etcd_lease_renew(etcd, member)) {
+        hf_task_again(etcd, member);
+    }
+}
+
+static void was_written(struct hf_etcd *etcd, struct hf_task *member)
+{
+    struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, member->lease);
+
+    if (lease && !hf_etcd_is_private(lease)) {
+        hf_etcd_lease_written(etcd, lease, member);
+        /* A new number, so it needs no guard. */
+        if (member->request && lease->kept == member->revision)
+            member->request->lease_version = lease->version;
     }
     hf_etcd_last_seen_renewal(etcd, member->lease, member->revision);
-    if (mark && member->request)
-        member->request->ttl_ms = mark->ttl_ms;
     hf_task_refuse(etcd, member, HF_REFUSED_NOT);
 }
 
 void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    const Hf__TxnResponse *answer = answer_of(task);
+    const Hf__TxnResponse *answer = hf_task_guarded_answer(etcd, task);
+    struct hf_span took = hf_time_since(etcd->now, task->since);
     struct hf_task *next;
-    size_t index = 0;
 
-    etcd->is_renewing = false;
-    if (answer) {
-        hf_etcd_see(etcd, task, answer->header);
-        if (!answer->succeeded)
-            (void)hf_etcd_identify(etcd, hf_etcd_identity_in(answer));
-    }
+    etcd->renewals[task->is_reading ? READS : WRITES].flights--;
+    if (answer && task->is_reading && took.ns > SLOW.ns)
+        etcd->slow_until =
+            hf_time_add(etcd->now, (struct hf_span){SPARE * took.ns});
     for (struct hf_task *member = task->members; member; member = next) {
+        const Hf__TxnResponse *child = hf_etcd_txn_at(answer, member->index);
+        const Hf__RangeResponse *range =
+            answer ? hf_etcd_range_at(answer, member->index) : NULL;
+
         next = member->next;
         member->revision = task->revision;
-        if (answer && answer->succeeded)
-            renewed(etcd, member, child_of(answer, index++));
-        else if (answer || task->call.end == HF_RPC_UNSENT)
-            hf_task_again(etcd, member);
+        if (range && range->n_kvs)
+            was_read(etcd, member, range->kvs[0], answer);
+        else if (child && child->succeeded)
+            was_written(etcd, member);
+        else if (range || child)
+            has_no_record(etcd, member);
+        else if (task->call.end != HF_RPC_ANSWERED)
+            hf_task_again(etcd,
+                          member); /* a write too: a late one only adopts */
         else
             hf_task_fail(etcd, member, &task->call);
     }
     task->members = NULL;
     hf_task_free(task);
-}
-
-/* ---- showing ------------------------------------------------------------- */
-
-void hf_etcd_show_send(struct hf_etcd *etcd, struct hf_task *task)
-{
-    struct hf_build build = {.etcd = etcd,
-                             .left = 2 * HF_BUILD_OP + strlen(etcd->prefix)};
-    void *memory = NULL;
-
-    hf_task_reset(task, HF_TASK_SHOW, "/etcdserverpb.KV/Range", false);
-    task->is_reading = true;
-    task->lease = task->request->lease;
-    build.at = hf_etcd_alloc(&memory, build.left);
-    if (build.at) {
-        const Hf__Op *op = hf_build_range(
-            &build, hf_build_lease_key(&build, "lease/", task->lease));
-
-        (void)hf_etcd_pack(&task->call, &op->range->base);
-    } else {
-        task->call.out.failed = HF_ERR_NOMEM;
-    }
-    hf_etcd_free(&memory);
-    task->call.is_out_over = true;
-    hf_task_send(etcd, task);
-}
-
-void hf_etcd_show_answer(struct hf_etcd *etcd, struct hf_task *task)
-{
-    const struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, task->lease);
-    const struct hf_etcd_mark *mark = NULL;
-    const Hf__RangeResponse *answer = NULL;
-    struct hf_time lapses;
-
-    if (task->call.end == HF_RPC_ANSWERED && task->call.status == HF_RPC_OK)
-        answer = hf_etcd_unpack(&task->call, &hf__range_response__descriptor,
-                                &task->memory);
-    if (!answer || !answer->header) {
-        if (task->call.end == HF_RPC_ANSWERED)
-            hf_task_fail(etcd, task, &task->call);
-        else
-            hf_task_again(etcd, task);
-        return;
-    }
-    hf_etcd_see(etcd, task, answer->header);
-    if (answer->n_kvs)
-        mark = hf_etcd_mark(etcd, answer->kvs[0]);
-    if (!task->request || (!mark && (!lease || lease->created))) {
-        hf_task_refuse(etcd, task, HF_REFUSED_LEASE);
-        return;
-    }
-    task->request->ttl_ms = mark ? mark->ttl_ms : lease->ttl_ms;
-    lapses = mark ? hf_time_add(mark->since, hf_span_ms(mark->ttl_ms))
-                  : lease->lapses;
-    task->request->remaining_ms =
-        hf_time_since(lapses, etcd->now).ns / INT64_C(1000000);
-    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
-}
-
-/* ---- ending -------------------------------------------------------------- */
-
-bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task)
-{
-    struct hf_etcd_lease *lease =
-        hf_etcd_lease_find(etcd, task->request->lease);
-
-    if (lease && (lease->is_moving || lease->flights))
-        return false;
-    if (lease && !lease->created && !lease->is_unsure) {
-        hf_etcd_lease_recycle(etcd, lease);
-        hf_task_refuse(etcd, task, HF_REFUSED_NOT);
-        return true;
-    }
-    free(task->endings);
-    task->endings = calloc(1, sizeof(*task->endings));
-    if (!task->endings)
-        return false;
-    task->endings[0].id = task->request->lease;
-    task->ending_count = 1;
-    hf_etcd_end_send(etcd, task);
-    return true;
-}
-
-void hf_etcd_end_send(struct hf_etcd *etcd, struct hf_task *task)
-{
-    struct common common;
-
-    hf_task_reset(task, HF_TASK_END, "/etcdserverpb.KV/Txn", false);
-    if (common_begin(etcd, &common, task->ending_count)) {
-        for (size_t i = 0; i < task->ending_count; i++) {
-            const struct hf_etcd_ending *ending = &task->endings[i];
-            struct hf_build *build = &common.build;
-            ProtobufCBinaryData key =
-                hf_build_lease_key(build, "lease/", ending->id);
-            Hf__TxnRequest *txn = hf_build_txn(build, 1, 1, 0);
-
-            hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
-                        ending->changed ? HF__COMPARE_RESULT__COMPARE_EQUAL
-                                        : HF__COMPARE_RESULT__COMPARE_GREATER,
-                        ending->changed);
-            txn->success[txn->n_success++] = hf_build_delete(build, key);
-            common.txn->success[common.txn->n_success++] =
-                hf_build_txn_op(build, txn);
-        }
-    }
-    common_send(etcd, &common, task);
-}
-
-/* The record is gone, by us: so the keys may go, and nobody else ends it. */
-static void ended(struct hf_etcd *etcd, hf_lease_id lease, struct hf_task *task)
-{
-    hf_etcd_lease_drop(etcd, lease);
-    free(hf_table_remove(&etcd->marks, lease));
-    hf_etcd_revoke_send(etcd, lease, task);
-}
-
-static void not_ended(struct hf_etcd *etcd, hf_lease_id lease)
-{
-    struct hf_etcd_mark *mark = hf_table_find(&etcd->marks, lease);
-
-    if (mark)
-        mark->is_ending = false;
-}
-
-void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task)
-{
-    const Hf__TxnResponse *answer = answer_of(task);
-    bool is_for_request = task->is_for_request;
-    hf_lease_id lease = task->endings[0].id;
-
-    if (answer)
-        hf_etcd_see(etcd, task, answer->header);
-    if (!is_for_request) {
-        for (size_t i = 0; i < task->ending_count; i++) {
-            if (answer && child_of(answer, i)->succeeded)
-                ended(etcd, task->endings[i].id, NULL);
-            else
-                not_ended(etcd, task->endings[i].id);
-        }
-        hf_task_free(task);
-    } else if (task->call.end == HF_RPC_UNSENT) {
-        hf_task_again(etcd, task);
-    } else if (!answer) {
-        struct hf_etcd_lease *own = hf_etcd_lease_find(etcd, lease);
-
-        if (own)
-            own->is_unsure = own->is_spoilt = true;
-        hf_task_fail(etcd, task, &task->call);
-    } else if (child_of(answer, 0)->succeeded) {
-        ended(etcd, lease, task);
-    } else {
-        hf_etcd_lease_drop(etcd, lease);
-        hf_task_refuse(etcd, task, HF_REFUSED_LEASE);
-    }
-}
-
-void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
-                         struct hf_task *task)
-{
-    const char *path = "/etcdserverpb.Lease/LeaseRevoke";
-    Hf__LeaseRevokeRequest revoke;
-
-    if (task)
-        hf_task_reset(task, HF_TASK_REVOKE, path, false);
-    else
-        task = hf_task_new(etcd, HF_TASK_REVOKE, path, false);
-    if (!task)
-        return; /* the next sweep will find the keys */
-    hf__lease_revoke_request__init(&revoke);
-    revoke.id = (int64_t)(lease >> 16);
-    (void)hf_task_once(etcd, task, &revoke.base);
-}
-
-void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
-{
-    const struct hf_rpc *call = &task->call;
-    const Hf__LeaseRevokeResponse *answer;
-
-    if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_OK) {
-        answer = hf_etcd_unpack(
-            &task->call, &hf__lease_revoke_response__descriptor, &task->memory);
-        if (answer)
-            hf_etcd_see(etcd, task, answer->header);
-    } else if (call->end != HF_RPC_ANSWERED ||
-               call->status != HF_RPC_NOT_FOUND) {
-        /* Nobody uses the backing lease any more. Look soon whether keys are
-         * left. */
-        etcd->sweep_at = hf_time_min(etcd->sweep_at,
-                                     hf_time_add(etcd->now, hf_span_ms(2000)));
-        hf_task_fail(etcd, task, call);
-        return;
-    }
-    hf_task_refuse(etcd, task, HF_REFUSED_NOT);
 }

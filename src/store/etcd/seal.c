@@ -15,7 +15,7 @@
 
 /* Higher than those of smaller stores, so that tokens rise when a team moves
  * here. */
-enum { RECORD_VERSION = 1, FIRST_EPOCH = 1000, RECORD_SIZE = 2048 };
+enum { RECORD_VERSION = 2, FIRST_EPOCH = 1000, RECORD_SIZE = 2048 };
 
 /* A member may count what it is just executing in one number and not yet in the
  * other. */
@@ -63,9 +63,11 @@ static enum hf_err decode(const Hf__KeyValue *kv, struct record *record,
                                       kv->value.len, record, error);
 
     if (!err && record->version != RECORD_VERSION)
-        err = hf_error_set(error, HF_ERR_DAMAGED,
-                           "the record of the store has version %u",
-                           record->version);
+        err = hf_error_set(
+            error, HF_ERR_DAMAGED,
+            "the store has format %u, but this arbiter needs format %d; use "
+            "the Holdfast that wrote it, or a new --etcd-prefix",
+            record->version, RECORD_VERSION);
     if (err)
         free(record->members);
     return err;
@@ -219,16 +221,9 @@ static void plan_seal(struct hf_etcd *etcd)
  * A backing lease that was empty may be gone, or have its old keys again. */
 static void forget_data(struct hf_etcd *etcd)
 {
-    const struct hf_etcd_lease *lease;
-    size_t at = 0;
-
-    while ((lease = hf_table_next(&etcd->leases, &at))) {
-        hf_etcd_lease_drop(etcd, lease->id);
-        at = at ? at - 1 : 0;
-    }
-    etcd->backing_count = 0;
+    hf_etcd_leases_clear(etcd);
     etcd->compact_to = etcd->compact_now = 0;
-    hf_etcd_marks_free(etcd);
+    hf_etcd_cache_reset(etcd);
     hf_etcd_watch_refuse_all(etcd);
 }
 
@@ -325,8 +320,10 @@ enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
     struct record record;
 
     if (kv) {
-        if (decode(kv, &record, error))
+        if (decode(kv, &record, error)) {
+            etcd->is_unusable = true;
             return HF_VERDICT_ERROR;
+        }
         verdict = judge_record(etcd, &record, kv);
         free(record.members);
         return verdict;

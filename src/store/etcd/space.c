@@ -1,29 +1,33 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Keeps room in etcd for renewals. They are writes, so a database that reaches
- * its quota costs every job its lock. From 80 % on, and while etcd's alarm is
- * raised, nothing new is put on a lease.
+ * Keeps room in etcd, by compaction and by refusals. A full etcd takes no put,
+ * so no session could move to another arbiter. From 80 % of the quota on, only
+ * operators can add anything.
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "store/etcd/state.h"
 
 enum { PERCENT_MAX = 80, MIB = 1024 * 1024 };
 #define ASK_EVERY hf_span_ms(2000)
+#define COMPACT_EVERY hf_span_ms(5 * 60 * 1000)
+#define COMPACT_HALF_FULL hf_span_ms(60 * 1000)
 #define QUOTA_DEFAULT (INT64_C(2048) * MIB) /* that of etcd */
 
 static const char alarm_text[] =
-    "etcd is out of space (alarm NOSPACE), so no lock is granted or renewed; "
+    "etcd is out of space (alarm NOSPACE), so no lock is granted; "
     "compact and defragment it, then run \"etcdctl alarm disarm\"";
 
 /* `why` is empty if there is room. */
 static void note(struct hf_etcd *etcd, const char *why)
 {
-    if (strcmp(etcd->no_space, why) == 0)
+    etcd->has_alarm = why == alarm_text;
+    if (strcmp(etcd->status.no_grants, why) == 0)
         return;
-    snprintf(etcd->no_space, sizeof(etcd->no_space), "%s", why);
+    snprintf(etcd->status.no_grants, sizeof(etcd->status.no_grants), "%s", why);
     snprintf(etcd->notice, sizeof(etcd->notice), "%s",
              why[0] ? why : "etcd has space again");
 }
@@ -34,10 +38,11 @@ static void judge(struct hf_etcd *etcd, const Hf__StatusResponse *status)
     int64_t quota = status->db_size_quota > 0 ? status->db_size_quota
                     : etcd->quota_bytes       ? etcd->quota_bytes
                                               : QUOTA_DEFAULT;
-    char why[sizeof(etcd->no_space)] = "";
+    char why[sizeof(etcd->status.no_grants)] = "";
 
-    etcd->is_history_full = status->db_size_in_use >= quota / 2 ||
-                            status->db_size_in_use >= etcd->history_bytes;
+    etcd->is_half_full = status->db_size_in_use >= quota / 2;
+    etcd->is_history_full =
+        etcd->is_half_full || status->db_size_in_use >= etcd->history_bytes;
     for (size_t i = 0; i < status->n_errors; i++) {
         if (strstr(status->errors[i], "NOSPACE")) {
             note(etcd, alarm_text);
@@ -67,20 +72,93 @@ void hf_etcd_space_answer(struct hf_etcd *etcd, struct hf_task *task)
     hf_task_free(task);
 }
 
+/* How far a bookmark lets us compact, at most `to`. Locks matter more than
+ * their history, so it counts only while the database is small. */
+static uint64_t spare(struct hf_etcd *etcd, const Hf__KeyValue *kv, uint64_t to)
+{
+    char text[24] = "";
+    uint64_t after;
+
+    if (kv->value.len && kv->value.len < sizeof(text))
+        memcpy(text, kv->value.data, kv->value.len);
+    after = strtoull(text, NULL, 10);
+    if (!etcd->is_history_full) {
+        after = after > HF_ETCD_LOOK_BACK ? after - HF_ETCD_LOOK_BACK : 0;
+        return after < to ? after : to;
+    }
+    if (after < to)
+        snprintf(etcd->notice, sizeof(etcd->notice),
+                 "etcd is half full or above --etcd-history, so compaction "
+                 "does not wait for %.*s; "
+                 "that audit trail may get a gap",
+                 (int)kv->key.len, (const char *)kv->key.data);
+    return to;
+}
+
+void hf_etcd_readers_answer(struct hf_etcd *etcd, struct hf_task *task)
+{
+    const Hf__TxnResponse *answer = hf_task_guarded_answer(etcd, task);
+    const Hf__RangeResponse *all = answer ? hf_etcd_range_at(answer, 0) : NULL;
+    uint64_t to = all ? etcd->compact_now : 0;
+    Hf__CompactRequest message;
+
+    for (size_t i = 0; all && i < all->n_kvs; i++)
+        to = spare(etcd, all->kvs[i], to);
+    hf_task_free(task);
+    if (!to)
+        return;
+    task =
+        hf_task_new(etcd, HF_TASK_COMPACT, "/etcdserverpb.KV/Compact", false);
+    if (!task)
+        return;
+    hf__compact_request__init(&message);
+    message.revision = (int64_t)to;
+    (void)hf_task_once(etcd, task, &message.base);
+}
+
+/* Nobody else compacts. Keep at least the changes of the last minutes, and what
+ * our own watches have not told yet. */
+static struct hf_time compact(struct hf_etcd *etcd)
+{
+    struct hf_span every = etcd->compact_every.ns ? etcd->compact_every
+                           : etcd->is_half_full   ? COMPACT_HALF_FULL
+                                                  : COMPACT_EVERY;
+    struct hf_task *task = NULL;
+    struct hf_build build;
+    Hf__TxnRequest *txn;
+
+    if (!etcd->compacted_at.ns)
+        etcd->compacted_at = etcd->now;
+    if (!hf_time_reached(hf_time_add(etcd->compacted_at, every), etcd->now))
+        return hf_time_add(etcd->compacted_at, every);
+    etcd->compacted_at = etcd->now;
+    etcd->compact_now = etcd->compact_to;
+    etcd->compact_to = etcd->revision;
+    txn = hf_build_guarded(etcd, &build, 1);
+    if (txn && etcd->compact_now && !hf_etcd_watch_is_behind(etcd))
+        task = hf_task_new(etcd, HF_TASK_READERS, "", false);
+    if (task) {
+        txn->success[txn->n_success++] =
+            hf_build_area(&build, "kv/" HF_STORE_BOOKMARKS);
+        hf_task_send_txn(etcd, task, txn);
+    }
+    return hf_time_add(etcd->now, every);
+}
+
 struct hf_time hf_etcd_space_tend(struct hf_etcd *etcd)
 {
     Hf__StatusRequest message;
     struct hf_task *task;
 
     if (!hf_time_reached(etcd->space_at, etcd->now))
-        return etcd->space_at;
+        return hf_time_min(etcd->space_at, compact(etcd));
     etcd->space_at = hf_time_add(etcd->now, ASK_EVERY);
     hf__status_request__init(&message);
     task = hf_task_new(etcd, HF_TASK_SPACE, "/etcdserverpb.Maintenance/Status",
                        false);
     if (task)
         (void)hf_task_once(etcd, task, &message.base);
-    return etcd->space_at;
+    return hf_time_min(etcd->space_at, compact(etcd));
 }
 
 void hf_etcd_space_hear(struct hf_etcd *etcd, const struct hf_rpc *call)
@@ -91,10 +169,10 @@ void hf_etcd_space_hear(struct hf_etcd *etcd, const struct hf_rpc *call)
         note(etcd, alarm_text);
 }
 
-static bool puts_on_lease(const struct hf_action *actions, size_t count)
+static bool has_put(const struct hf_action *actions, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        if (actions[i].kind == HF_DO_PUT && actions[i].lease)
+        if (actions[i].kind == HF_DO_PUT)
             return true;
     }
     return false;
@@ -108,8 +186,8 @@ static bool needs_space(const struct hf_etcd *etcd,
     for (size_t i = 0; i < request->branch_count; i++) {
         const struct hf_branch *branch = &request->branches[i];
 
-        if (puts_on_lease(branch->then, branch->then_count) ||
-            puts_on_lease(branch->otherwise, branch->otherwise_count))
+        if (has_put(branch->then, branch->then_count) ||
+            has_put(branch->otherwise, branch->otherwise_count))
             return true;
     }
     return false;
@@ -117,10 +195,11 @@ static bool needs_space(const struct hf_etcd *etcd,
 
 bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_task *task)
 {
-    if (!etcd->no_space[0] || !needs_space(etcd, task->request))
+    if (!etcd->status.no_grants[0] || !needs_space(etcd, task->request) ||
+        (task->request->by_operator && !etcd->has_alarm))
         return false;
     (void)hf_error_set(&task->request->error, HF_ERR_NOSPACE, "%s",
-                       etcd->no_space);
+                       etcd->status.no_grants);
     hf_task_answer(etcd, task, HF_OUTCOME_FAILED);
     return true;
 }

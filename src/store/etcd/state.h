@@ -9,6 +9,7 @@
 #include <etcd.pb-c.h>
 
 #include "base/hash_table.h"
+#include "base/timers.h"
 #include "store/etcd/etcd.h"
 #include "store/etcd/grpc.h"
 #include "store/etcd/last_seen.h"
@@ -29,14 +30,15 @@ enum { HF_ETCD_LOOK_BACK = 1000 };
 
 enum hf_task_kind {
     HF_TASK_TXN,     /* for a request: a transaction */
-    HF_TASK_SHOW,    /* for a request: read one lease */
-    HF_TASK_RENEW,   /* many renewals at once */
-    HF_TASK_END,     /* delete the records of leases that are over */
+    HF_TASK_RENEW,   /* read or write the records of many leases */
+    HF_TASK_END,     /* for a request: delete the record of a lease */
+    HF_TASK_TIMERS,  /* end or adopt the leases whose timers have run out */
     HF_TASK_REVOKE,  /* revoke a backing lease */
     HF_TASK_BACKING, /* grant a backing lease */
     HF_TASK_KEEP,    /* keep backing leases alive */
-    HF_TASK_SCAN,    /* read all lease records */
-    HF_TASK_SWEEP,   /* look for keys without a lease record */
+    HF_TASK_BEAT,    /* write our heartbeat, and read those of the others */
+    HF_TASK_SWEEP,   /* one page of the sweep */
+    HF_TASK_CACHE,   /* the watch that feeds cache.c */
     HF_TASK_SPACE,   /* how full is the database? */
     HF_TASK_WATCH,   /* the stream of all watches */
     HF_TASK_READERS, /* read the bookmarks */
@@ -58,9 +60,11 @@ struct hf_task {
     void *memory;      /* what was read; goes to the request with the answer */
     uint64_t revision; /* of the answer; 0: it does not come from etcd */
     hf_lease_id lease;
-    bool is_for_request;
+    uint64_t kept;   /* a renewal: `kept` of its lease when it arrived */
+    size_t index;    /* and its operation in the common transaction */
     bool is_reading; /* it changes nothing, so it may be asked again */
     bool is_flat;    /* see txn.c */
+    bool is_split;   /* the reads of all branches come first, see txn.c */
     bool is_wide;    /* ask for longer lists, see txn.c */
     enum hf_task_probe {
         HF_PROBE_NOT,
@@ -71,9 +75,7 @@ struct hf_task {
     size_t branch_count;
     struct hf_etcd_use *uses; /* of leases */
     size_t use_count;
-    struct hf_task *members;        /* RENEW: the requests */
-    struct hf_etcd_ending *endings; /* END: the leases */
-    size_t ending_count;
+    struct hf_task *members; /* RENEW: the requests */
 };
 
 struct hf_task_list {
@@ -83,62 +85,94 @@ struct hf_task_list {
 
 /* ---- leases -------------------------------------------------------------- */
 
+/* A job needs its hold or its row in the queue, and a session record. */
+enum { HF_ETCD_KEYS_KNOWN = 2 };
+
 /*
- * A lease that this handle has granted. Its id is that of an etcd lease, the
- * backing lease, times 65536, and the number of times that the backing lease
- * was used before.
+ * A lease that this handle has granted, or whose record it has seen. Its id is
+ * that of an etcd lease, the backing lease, times 65536, and the number of
+ * times that the backing lease was used before.
  */
 struct hf_etcd_lease {
+    struct hf_timer timer; /* first; see take_timer in timekeeper.c */
     hf_lease_id id;
     int64_t ttl_ms;
-    struct hf_time lapses; /* while it has no record: when to forget it */
-    uint64_t created;      /* revision of its record; 0: it has none */
-    unsigned int flights;  /* transactions on the way that put keys on it */
-    bool is_moving;        /* one of them creates or deletes the record */
-    bool is_unsure;        /* what became of one is unknown */
-    bool is_spoilt;        /* its backing lease must not be used again */
-    struct hf_etcd_key *keys;
+    bool is_fixed;
+    uint64_t changed; /* the newest revision of its record; 0: it has none */
+    struct hf_etcd_peer *keeper; /* whom the record names; NULL: this handle */
+    unsigned int sweep;          /* the last one that has seen it */
+
+    /* The revision of our own write while we are its timekeeper; else 0. */
+    uint64_t kept;
+    bool has_lapsed;        /* the time of the revision `changed` has run out */
+    uint64_t version;       /* see lease_version in store.h */
+    unsigned int disturbed; /* by so many transactions without an answer */
+
+    /* The rest is for a lease that was granted here. */
+    bool is_own;
+    bool has_record;
+    bool is_moving;       /* a transaction creates or deletes the record */
+    bool is_unsure;       /* what became of one is unknown */
+    bool is_spoilt;       /* its backing lease must not be used again */
+    unsigned int flights; /* transactions on the way that use it */
+    uint64_t keys[HF_ETCD_KEYS_KNOWN]; /* hashes of those on it; 0: none */
 };
 
-/* A key that is attached to such a lease. */
-struct hf_etcd_key {
-    struct hf_etcd_key *next; /* of the same lease */
-    struct hf_etcd_lease *lease;
-    uint64_t hash;
-    uint64_t revision; /* of its last put */
-    size_t size;
-    char key[];
+/* Does only this handle know of it? */
+static inline bool hf_etcd_is_private(const struct hf_etcd_lease *lease)
+{
+    return lease && lease->is_own && !lease->has_record && !lease->is_unsure;
+}
+
+/* Another handle of the same store, usually another arbiter. */
+struct hf_etcd_peer {
+    struct hf_etcd_peer *next;
+    uint64_t name;
+    size_t leases;        /* whose records name it */
+    uint64_t heartbeat;   /* its revision; 0: there is none */
+    struct hf_time since; /* it has stood still since then, */
+    unsigned int missed;  /* while so many of ours were committed */
+    bool is_dead;
 };
 
-/* How a transaction uses a lease of this handle. */
+/* How a transaction uses a lease. */
 #define HF_USE_BY_MANY SIZE_MAX
 struct hf_etcd_use {
     hf_lease_id lease;
     size_t branch;     /* BY_MANY: the whole transaction creates the record */
     bool is_otherwise; /* on that side */
     enum hf_etcd_use_kind {
-        HF_USE_PUT,  /* puts keys on it */
-        HF_USE_OPEN, /* the same, and creates its record */
-        HF_USE_CLOSE /* deletes its last keys, and its record */
+        HF_USE_PUT,     /* puts keys on it */
+        HF_USE_OPEN,    /* the same, and creates its record */
+        HF_USE_CLOSE,   /* deletes its last keys, and its record */
+        HF_USE_DISTURB, /* see struct hf_branch */
+        HF_USE_EXPIRE,  /* these two are for timekeeper.c */
+        HF_USE_ADOPT
     } kind;
-    size_t index; /* CLOSE: where the answer says whether it did */
+    uint64_t kept; /* CLOSE, DISTURB: of the lease, when this was sent */
+    size_t index;  /* CLOSE: where the answer says whether it did */
 };
 
-/* What the records of all leases look like from here, see scan.c. */
-struct hf_etcd_mark {
-    hf_lease_id id;
-    int64_t ttl_ms;
-    uint64_t changed;
-    struct hf_time since; /* when an answer first showed `changed` */
-    unsigned int scan;    /* the last one that has shown it */
-    bool is_ending;
-};
-
-/* A lease that is over if its record was last changed at `changed`; 0: over
- * whenever that was. */
-struct hf_etcd_ending {
-    hf_lease_id id;
-    uint64_t changed;
+/* Reads all lease records, and then perhaps all keys, at one revision. */
+struct hf_etcd_sweep {
+    enum { HF_SWEEP_IDLE, HF_SWEEP_LEASES, HF_SWEEP_KEYS } step;
+    unsigned int number;
+    struct hf_task *task; /* the page that is on its way */
+    uint64_t revision;
+    char after[HF_STORE_KEY_BYTES_MAX]; /* the last key that was read */
+    size_t after_size;
+    struct hf_table backings; /* that have a record, or were revoked */
+    struct hf_time began;
+    struct hf_time page_at;
+    struct hf_time leases_at; /* when the next one begins */
+    struct hf_time keys_at;   /* the same for one that reads the keys */
+    bool reads_keys;
+    bool keeps_alive; /* the backing leases are due for that */
+    bool fills_cache;
+    /* Requests for HF_LEASE_ALL that wait for the next one, and for this one.
+     */
+    struct hf_task_list waiting;
+    struct hf_task_list served;
 };
 
 /* ---- the handle ---------------------------------------------------------- */
@@ -226,17 +260,45 @@ struct hf_etcd {
     struct hf_time lost_leases_end;
 
     struct hf_task_list waiting;
-    struct hf_task_list renewals;
     struct hf_task_list answered;
     struct hf_store_request *starved; /* no memory for a task */
     bool has_news;                    /* look at `waiting` again */
     struct hf_time give_up_at; /* the same, for those that wait too long */
     struct hf_time wake_at;
-    bool is_renewing;
+    char *scratch; /* for hf_build_begin */
+    size_t scratch_size;
+
+    /* renew.c; the first queue reads, the second one writes. */
+    struct hf_etcd_renewals {
+        struct hf_task_list list;
+        size_t count;
+        unsigned int flights;
+        bool is_busy;
+        struct hf_time sent_at;
+    } renewals[2];
+    struct hf_time slow_until; /* a renewal was slow: spare etcd until then */
+
+    /* timekeeper.c */
+    uint64_t name;           /* random, for each handle */
+    struct hf_timers timers; /* of leases */
+    uint64_t versions;       /* the last lease_version */
+    bool has_timers_out;
+    unsigned int revokes; /* on the way */
+
+    /* heartbeat.c */
+    struct hf_etcd_peer *peers;
+    struct hf_time beat_at;
+    struct hf_time ask_until;   /* others keep leases, so we want their beats */
+    struct hf_time asked_until; /* others want ours */
+    bool is_beating;
+
+    /* cache.c */
+    struct hf_table seen; /* the lease of a key, by its hash */
+    struct hf_task *cache_stream;
+    struct hf_time cache_at; /* do not open it before */
 
     /* lease.c */
     struct hf_table leases; /* struct hf_etcd_lease by id */
-    struct hf_table keys;   /* struct hf_etcd_key by hash */
     uint8_t hash_key[16];
     hf_lease_id *backings; /* the next ids of unused backing leases */
     size_t backing_count;
@@ -244,29 +306,22 @@ struct hf_etcd {
     size_t backings_asked;
     size_t backing_goal;        /* how many to have ready */
     struct hf_time backings_at; /* not before: etcd gave none */
-    struct hf_time look_at;     /* look for unused leases */
     struct hf_time keep_at;     /* keep the backing leases alive */
 
-    /* scan.c */
-    struct hf_table marks;
-    struct hf_time scan_sent_at;
-    struct hf_time scanned_at; /* the answer of the last one */
-    struct hf_time sweep_at;
-    struct hf_time compact_at;
+    struct hf_etcd_sweep sweep;
+
+    /* space.c */
+    struct hf_time compacted_at;
     struct hf_span compact_every; /* 0: the default */
     uint64_t compact_to;          /* next time */
     uint64_t compact_now;         /* if the bookmarks allow it */
-    unsigned int scans;           /* the number of the newest */
-    bool is_scanning;
-    bool is_sweeping;
-    int64_t ttl_least_ms; /* of all leases; 0: there is none */
-
-    /* space.c */
     int64_t quota_bytes;
     int64_t history_bytes;
     bool is_history_full;
     struct hf_time space_at; /* ask again */
-    char no_space[200];      /* why not, as a sentence; "": there is room */
+    bool is_half_full;
+    bool has_alarm; /* NOSPACE: etcd takes no put at all */
+    struct hf_store_status status;
 
     struct hf_feeds *feeds; /* watch.c */
 };
@@ -321,6 +376,25 @@ struct hf_build {
     char *at;
     size_t left;
 };
+/* Begin a message of at most `size` bytes, which lasts until the next call.
+ * False: no memory. */
+bool hf_build_begin(struct hf_etcd *etcd, struct hf_build *build, size_t size);
+/* The same for a transaction of `count` small operations, which is executed
+ * only if the record of the store is unchanged. NULL: no memory. */
+Hf__TxnRequest *hf_build_guarded(struct hf_etcd *etcd, struct hf_build *build,
+                                 size_t count);
+/* Send it as the call of the task. With NULL, the call fails. */
+void hf_task_send_txn(struct hf_etcd *etcd, struct hf_task *task,
+                      const Hf__TxnRequest *txn);
+/* The answer of a guarded transaction. NULL: the call has failed; if that is
+ * because the store has changed, it counts as UNSENT. */
+const Hf__TxnResponse *hf_task_guarded_answer(struct hf_etcd *etcd,
+                                              struct hf_task *task);
+/* Is the key "PREFIX" "area" and 16 hex digits? */
+bool hf_etcd_id_of(const struct hf_etcd *etcd, const Hf__KeyValue *kv,
+                   const char *area, uint64_t *id);
+/* A read of all keys of an area. */
+Hf__Op *hf_build_area(struct hf_build *build, const char *area);
 void *hf_build_take(struct hf_build *build, size_t size);
 /* "PREFIX" "area" "name" */
 ProtobufCBinaryData hf_build_key(struct hf_build *build, const char *area,
@@ -374,56 +448,97 @@ const Hf__TxnResponse *hf_etcd_branch_of(const struct hf_task *task,
 /* The answer to operation `index`; NULL if that is not a read. */
 const Hf__RangeResponse *hf_etcd_range_at(const Hf__TxnResponse *answer,
                                           size_t index);
+/* The same for a transaction; `answer` may be NULL. */
+const Hf__TxnResponse *hf_etcd_txn_at(const Hf__TxnResponse *answer,
+                                      size_t index);
+/* Was its first operation a delete that found a key? */
+bool hf_etcd_has_deleted(const Hf__TxnResponse *answer);
 /* The record of the store, where a transaction has read it last; or NULL. */
 const Hf__KeyValue *hf_etcd_identity_in(const Hf__TxnResponse *answer);
 /* A record as the user knows it. False: it is none of the user's. */
 bool hf_etcd_record(const struct hf_etcd *etcd, const Hf__KeyValue *from,
                     struct hf_record *to);
 
-/* ---- lease.c: the leases of this handle, and their backing leases
- * ------------------ */
+/* ---- lease.c: granting and revoking -------------------------------------- */
 
 struct hf_etcd_lease *hf_etcd_lease_find(struct hf_etcd *etcd, hf_lease_id id);
-/* Answer a GRANT, or return false: there is no backing lease yet. */
-bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task);
-/* Forget a lease that is over. */
+/* The same, but only if this handle has granted it. */
+struct hf_etcd_lease *hf_etcd_lease_own(struct hf_etcd *etcd, hf_lease_id id);
+/* NULL: no memory. */
+struct hf_etcd_lease *hf_etcd_lease_add(struct hf_etcd *etcd, hf_lease_id id);
 void hf_etcd_lease_drop(struct hf_etcd *etcd, hf_lease_id id);
-/* It has neither keys nor a record: its backing lease can be used again. */
+/* It has no record: use its backing lease again, or revoke that. */
 void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
-void hf_etcd_backing_answer(struct hf_etcd *etcd, struct hf_task *task);
-void hf_etcd_keep_answer(struct hf_etcd *etcd, struct hf_task *task);
-struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd);
-void hf_etcd_leases_free(struct hf_etcd *etcd);
-
-/* keys.c: which keys are attached to them */
-struct hf_etcd_key *hf_etcd_key_find(struct hf_etcd *etcd, struct hf_bytes key);
-/* The key was put at `revision`, on this lease or (NULL) on another one. */
-void hf_etcd_key_put(struct hf_etcd *etcd, struct hf_bytes key,
-                     struct hf_etcd_lease *lease, uint64_t revision);
-void hf_etcd_key_delete(struct hf_etcd *etcd, struct hf_bytes key,
-                        uint64_t revision);
-void hf_etcd_keys_drop(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
-
-/* ---- renew.c: renewing, showing and ending ------------------------------- */
-
-/* Answer a LEASE_RENEW, or let it wait for the next common one. False: it has
- * to wait for a transaction. */
-bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task);
-void hf_etcd_renew_send(struct hf_etcd *etcd);
-void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task);
-void hf_etcd_show_send(struct hf_etcd *etcd, struct hf_task *task);
-void hf_etcd_show_answer(struct hf_etcd *etcd, struct hf_task *task);
-/* End leases whose records are still as in task->endings; for the request of
- * this task, if it has one. */
-void hf_etcd_end_send(struct hf_etcd *etcd, struct hf_task *task);
-void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task);
-/* Answer a LEASE_REVOKE, or send it. False: it has to wait. */
+/* Answer the request, or send it. False: it has to wait. */
+bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task);
 bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task);
 /* Revoke the backing lease of a lease that has no record any more; `task` has
  * the request that wants it, or is NULL. */
 void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
                          struct hf_task *task);
+/* Keep the backing leases of these records alive. */
+void hf_etcd_keep_alive(struct hf_etcd *etcd, const Hf__RangeResponse *records);
+void hf_etcd_backing_answer(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_keep_answer(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task);
 void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task);
+/* Each function *_tend does what is due, and returns when to call it again. */
+struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd);
+/* Forget all leases, with their timers and timekeepers. */
+void hf_etcd_leases_clear(struct hf_etcd *etcd);
+
+/* ---- timekeeper.c: who ends a lease, and when ---------------------------- */
+
+/* A put of the record, which names this handle. */
+Hf__Op *hf_build_lease_put(struct hf_build *build,
+                           const struct hf_etcd_lease *lease);
+/* etcd has answered that put of `task`. */
+void hf_etcd_lease_written(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
+                           const struct hf_task *task);
+void hf_etcd_restart_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
+/* A read or the watch shows this record. NULL: it is damaged, or no memory. */
+struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
+                                         const Hf__KeyValue *kv);
+/* The lease had no record at this revision. */
+void hf_etcd_lease_absent(struct hf_etcd *etcd, hf_lease_id id,
+                          uint64_t revision);
+/* Of the known leases that are not fixed; 0 if there are none. */
+int64_t hf_etcd_longest_ttl_ms(const struct hf_etcd *etcd);
+struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd);
+void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task);
+
+/* ---- renew.c: renewing and showing --------------------------------------- */
+
+/* Answer the request, or queue it. False: it has to wait. */
+bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_lease_show(struct hf_etcd *etcd, struct hf_task *task);
+/* Answer a request for HF_LEASE_ALL from what is known. */
+void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task);
+struct hf_time hf_etcd_renew_tend(struct hf_etcd *etcd);
+void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task);
+
+/* ---- heartbeat.c: which timekeepers are alive? --------------------------- */
+
+/* Find or add a peer. NULL: it is this handle, or there is no memory. */
+struct hf_etcd_peer *hf_etcd_peer(struct hf_etcd *etcd, uint64_t name);
+/* A read or the watch shows this key, which may be a heartbeat. */
+void hf_etcd_beat_seen(struct hf_etcd *etcd, const Hf__KeyValue *kv);
+struct hf_time hf_etcd_beat_tend(struct hf_etcd *etcd);
+void hf_etcd_beat_answer(struct hf_etcd *etcd, struct hf_task *task);
+
+/* ---- cache.c: what the store probably contains --------------------------- */
+
+/* Never 0. */
+uint64_t hf_etcd_key_hash(const struct hf_etcd *etcd, struct hf_bytes key);
+/* See struct hf_store_traits. */
+bool hf_etcd_has_seen(const void *etcd, struct hf_bytes key);
+/* The key is on this lease; 0: on none, or it does not exist. */
+void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
+                       hf_lease_id lease);
+/* Begin again, with a new watch. */
+void hf_etcd_cache_reset(struct hf_etcd *etcd);
+struct hf_time hf_etcd_cache_tend(struct hf_etcd *etcd);
+void hf_etcd_cache_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 /* ---- space.c: the quota -------------------------------------------------- */
 
@@ -435,17 +550,17 @@ void hf_etcd_space_hear(struct hf_etcd *etcd, const struct hf_rpc *call);
 /* True: there is no room for the request, and it was answered as FAILED. */
 bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_task *task);
 
-/* ---- scan.c: ending the leases of clients that are gone ------------------ */
-
-/* An answer shows that a record was last changed at `changed`. */
-struct hf_etcd_mark *hf_etcd_mark(struct hf_etcd *etcd, const Hf__KeyValue *kv);
-void hf_etcd_scan_answer(struct hf_etcd *etcd, struct hf_task *task);
-void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_task *task);
 void hf_etcd_readers_answer(struct hf_etcd *etcd, struct hf_task *task);
-void hf_etcd_compact_answer(struct hf_etcd *etcd, struct hf_task *task);
-/* Do what is due, and return when to call this again. */
-struct hf_time hf_etcd_scan_tend(struct hf_etcd *etcd);
-void hf_etcd_marks_free(struct hf_etcd *etcd);
+
+/* ---- sweep.c: what the watch has missed, and what dead arbiters have left -
+ */
+
+/* There may be keys whose lease has no record. */
+void hf_etcd_sweep_soon(struct hf_etcd *etcd);
+/* Give up the one that is running; another one follows soon. */
+void hf_etcd_sweep_abort(struct hf_etcd *etcd);
+struct hf_time hf_etcd_sweep_tend(struct hf_etcd *etcd);
+void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 /* ---- cluster.c: which cluster is this? ----------------------------------- */
 
@@ -462,8 +577,7 @@ void hf_etcd_doubt(struct hf_etcd *etcd);
 /* Do what is due, and return when to call this again. */
 struct hf_time hf_etcd_round_tend(struct hf_etcd *etcd);
 
-/* ---- compare_members.c: do the members have the same data?
- * ------------------------- */
+/* ---- compare_members.c: do the members have the same data? --------------- */
 
 void hf_etcd_agree_start(struct hf_etcd *etcd);
 struct hf_time hf_etcd_agree_tend(struct hf_etcd *etcd);

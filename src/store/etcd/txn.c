@@ -5,10 +5,11 @@
  * In etcd a transaction can have transactions as its operations. All their
  * conditions see the state before the whole, but reads see what was written
  * before them. So a branch is such a child, in which the reads come first; with
- * several branches the reads of all come first, in children of their own:
+ * several branches that are not independent, the reads of all come first, in
+ * children of their own:
  *
  *   if the record of the store is unchanged
- *       [if CONDITIONS: reads, else reads] ...     only if there are reads
+ *       [if CONDITIONS: reads, else reads] ...
  *       [if CONDITIONS: writes, else writes] ...
  *   else read that record
  *
@@ -161,22 +162,9 @@ static ProtobufCBinaryData value_of(struct plan *plan,
     return (ProtobufCBinaryData){size + 5, (uint8_t *)value};
 }
 
-static ProtobufCBinaryData lease_record(struct plan *plan, int64_t ttl_ms)
-{
-    char *value = hf_build_take(plan->build, 64);
-    int size = snprintf(value, 64, "{\"version\":1,\"ttl_ms\":%lld}",
-                        (long long)ttl_ms);
-
-    return (ProtobufCBinaryData){(size_t)size, (uint8_t *)value};
-}
-
 static Hf__Op *put_record(struct plan *plan, hf_lease_id id)
 {
-    const struct hf_etcd_lease *lease = hf_etcd_lease_find(plan->etcd, id);
-
-    return hf_build_put(plan->build,
-                        hf_build_lease_key(plan->build, "lease/", id),
-                        lease_record(plan, lease->ttl_ms), id);
+    return hf_build_lease_put(plan->build, hf_etcd_lease_find(plan->etcd, id));
 }
 
 /* Is the lease still what we think that it is? */
@@ -184,15 +172,13 @@ static void add_lease(struct plan *plan, Hf__TxnRequest *txn, hf_lease_id id,
                       size_t branch)
 {
     struct hf_build *build = plan->build;
-    const struct hf_etcd_lease *lease = hf_etcd_lease_find(plan->etcd, id);
+    const struct hf_etcd_lease *lease = hf_etcd_lease_own(plan->etcd, id);
     ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", id);
     char name[32];
 
-    if (lease && !lease->is_unsure) {
-        hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_CREATE,
-                    HF__COMPARE_RESULT__COMPARE_EQUAL, lease->created);
+    /* Nobody else can create its record, and no request is sent twice. */
+    if (hf_etcd_is_private(lease))
         return;
-    }
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_CREATE,
                 HF__COMPARE_RESULT__COMPARE_GREATER, 0);
     if (lease)
@@ -228,7 +214,7 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
         if (j == i) /* the first put on this lease */
             add_lease(plan, txn, actions[i].lease, branch);
     }
-    if (!txn->n_compare)
+    if (!txn->n_success)
         return NULL;
     for (size_t i = 0; i < plan->task->use_count; i++) {
         const struct hf_etcd_use *use = &plan->task->uses[i];
@@ -237,6 +223,8 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
             use->is_otherwise == is_otherwise)
             txn->success[txn->n_success++] = put_record(plan, use->lease);
     }
+    if (!txn->n_compare)
+        return hf_build_txn_op(build, txn);
     snprintf(name, sizeof(name), "%zu", branch);
     txn->failure[txn->n_failure++] = hf_build_put(
         build,
@@ -245,21 +233,52 @@ static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
     return hf_build_txn_op(build, txn);
 }
 
+/*
+ * Rule 6: unless we are still its timekeeper, and so know of this anyway, put
+ * the record of the lease again. Its timekeeper then finds another revision.
+ */
+static Hf__Op *touch(struct hf_build *build, const struct hf_etcd_use *use)
+{
+    ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", use->lease);
+    Hf__Op *put = hf_build_put(build, key, (ProtobufCBinaryData){0, NULL}, 0);
+    Hf__TxnRequest *txn = hf_build_txn(build, 1, 1, 0);
+
+    put->put->ignore_value = put->put->ignore_lease = true;
+    hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
+                HF__COMPARE_RESULT__COMPARE_GREATER, use->kept);
+    /* A full etcd must still take releases. The holder's own identity has asked
+     * for this one, since all else has other puts. */
+    if (!build->etcd->has_alarm)
+        txn->success[txn->n_success++] = put;
+    return hf_build_txn_op(build, txn);
+}
+
+static void add_touches(struct plan *plan, Hf__TxnRequest *to)
+{
+    const struct hf_task *task = plan->task;
+    Hf__TxnRequest *txn = hf_build_txn(plan->build, 0, task->use_count, 0);
+
+    for (size_t i = 0; i < task->use_count; i++) {
+        if (task->uses[i].kind == HF_USE_DISTURB)
+            txn->success[txn->n_success++] = touch(plan->build, &task->uses[i]);
+    }
+    if (txn->n_success)
+        to->success[to->n_success++] = hf_build_txn_op(plan->build, txn);
+}
+
 /* "If nobody else has put anything on it, delete the record of the lease." */
-static Hf__Op *close_lease(struct plan *plan, hf_lease_id id)
+static Hf__Op *close_lease(struct plan *plan, const struct hf_etcd_use *use)
 {
     struct hf_build *build = plan->build;
-    const struct hf_etcd_lease *lease = hf_etcd_lease_find(plan->etcd, id);
-    ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", id);
-    ProtobufCBinaryData more = hf_build_lease_key(build, "more/", id);
-    Hf__TxnRequest *txn = hf_build_txn(build, 2, 1, 0);
+    ProtobufCBinaryData more = hf_build_lease_key(build, "more/", use->lease);
+    Hf__TxnRequest *txn = hf_build_txn(build, 1, 1, 1);
 
-    hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_CREATE,
-                HF__COMPARE_RESULT__COMPARE_EQUAL, lease->created);
     hf_build_if(build, txn, more, HF__COMPARE_TARGET__COMPARE_CREATE,
                 HF__COMPARE_RESULT__COMPARE_EQUAL, 0);
-    txn->compare[1]->range_end = hf_build_end(build, more);
-    txn->success[txn->n_success++] = hf_build_delete(build, key);
+    txn->compare[0]->range_end = hf_build_end(build, more);
+    txn->success[txn->n_success++] =
+        hf_build_delete(build, hf_build_lease_key(build, "lease/", use->lease));
+    txn->failure[txn->n_failure++] = touch(build, use);
     return hf_build_txn_op(build, txn);
 }
 
@@ -307,7 +326,10 @@ static void add_writes(struct plan *plan, Hf__Op **ops, size_t *count,
             ops[*count]->delete_->range_end = hf_build_end(build, key);
         ++*count;
     }
-    if (leased)
+    for (size_t i = 0;
+         leased && !leased->txn->n_compare && i < leased->txn->n_success; i++)
+        ops[(*count)++] = leased->txn->success[i];
+    if (leased && leased->txn->n_compare)
         ops[(*count)++] = leased;
     for (size_t i = 0; i < plan->task->use_count; i++) {
         struct hf_etcd_use *use = &plan->task->uses[i];
@@ -316,7 +338,7 @@ static void add_writes(struct plan *plan, Hf__Op **ops, size_t *count,
             use->is_otherwise != is_otherwise)
             continue;
         use->index = *count;
-        ops[(*count)++] = close_lease(plan, use->lease);
+        ops[(*count)++] = close_lease(plan, use);
     }
     if (writes && plan->task->request->branch_count == 1 && raises_epoch(plan))
         ops[(*count)++] = put_identity(plan);
@@ -366,15 +388,17 @@ static Hf__TxnRequest *build_nested(struct plan *plan)
 {
     struct hf_build *build = plan->build;
     bool is_single = plan->task->request->branch_count == 1;
-    Hf__TxnRequest *txn = hf_build_txn(build, 1, 3 + plan->task->use_count, 1);
+    Hf__TxnRequest *txn = hf_build_txn(build, 1, 4 + plan->task->use_count, 1);
 
     hf_build_if(build, txn, hf_build_key(build, "store", (struct hf_bytes){0}),
                 HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_EQUAL,
                 plan->etcd->identity_revision);
-    if (!is_single)
+    if (plan->task->is_split)
         txn->success[txn->n_success++] = children(plan, true, false);
-    txn->success[txn->n_success++] = children(plan, is_single, true);
+    txn->success[txn->n_success++] =
+        children(plan, !plan->task->is_split, true);
+    add_touches(plan, txn);
     if (!is_single && raises_epoch(plan))
         txn->success[txn->n_success++] = put_identity(plan);
     for (size_t i = 0; i < plan->task->use_count; i++) {
@@ -429,29 +453,21 @@ static bool is_flat(const struct hf_store_request *request)
 
 static void send_txn(struct hf_etcd *etcd, struct hf_task *task)
 {
-    size_t size = size_of(etcd, task) + 4096;
-    struct hf_build build = {.etcd = etcd, .left = size};
+    struct hf_build build;
     struct plan plan = {.etcd = etcd, .task = task, .build = &build};
-    void *memory = NULL;
-    const Hf__TxnRequest *txn;
+    const Hf__TxnRequest *txn = NULL;
 
-    hf_task_reset(task, HF_TASK_TXN, "/etcdserverpb.KV/Txn", false);
-    build.at = hf_etcd_alloc(&memory, size);
-    if (build.at) {
+    if (hf_build_begin(etcd, &build, size_of(etcd, task) + 4096))
         txn = task->is_flat ? build_flat(&plan) : build_nested(&plan);
-        (void)hf_etcd_pack(&task->call, &txn->base);
-    } else {
-        task->call.out.failed = HF_ERR_NOMEM;
-    }
-    hf_etcd_free(&memory);
-    task->call.is_out_over = true;
-    hf_task_send(etcd, task);
+    task->kind = HF_TASK_TXN;
+    hf_task_send_txn(etcd, task, txn);
 }
 
 bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_task *task)
 {
     task->branch_count = task->request->branch_count;
     task->is_reading = !hf_store_txn_writes(task->request);
+    task->is_split = task->branch_count != 1 && !task->request->are_independent;
     task->is_flat = task->is_reading && is_flat(task->request);
     if (!task->is_reading) {
         if (!hf_etcd_uses_find(etcd, task))

@@ -9,8 +9,8 @@
 
 /* ---- the form of the answer ---------------------------------------------- */
 
-static const Hf__TxnResponse *txn_at(const Hf__TxnResponse *answer,
-                                     size_t index)
+const Hf__TxnResponse *hf_etcd_txn_at(const Hf__TxnResponse *answer,
+                                      size_t index)
 {
     const Hf__OpResponse *response =
         answer && index < answer->n_responses ? answer->responses[index] : NULL;
@@ -27,8 +27,9 @@ const Hf__TxnResponse *hf_etcd_branch_of(const struct hf_task *task,
     if (task->is_flat)
         return answer;
     if (task->branch_count == 1)
-        return txn_at(answer, 0);
-    return txn_at(txn_at(answer, is_last), branch);
+        return hf_etcd_txn_at(answer, 0);
+    return hf_etcd_txn_at(hf_etcd_txn_at(answer, is_last && task->is_split),
+                          branch);
 }
 
 /* Is everything there that we are going to look at? */
@@ -55,6 +56,13 @@ const Hf__RangeResponse *hf_etcd_range_at(const Hf__TxnResponse *answer,
     return response && response->is_case == HF__OP_RESPONSE__IS_RANGE
                ? response->range
                : NULL;
+}
+
+bool hf_etcd_has_deleted(const Hf__TxnResponse *answer)
+{
+    return answer && answer->n_responses &&
+           answer->responses[0]->is_case == HF__OP_RESPONSE__IS_DELETE &&
+           answer->responses[0]->delete_->deleted > 0;
 }
 
 /* ---- records ------------------------------------------------------------- */
@@ -132,6 +140,8 @@ static enum reading read_action(struct hf_etcd *etcd, struct hf_task *task,
 
     if (!count) {
         result->count = range ? (uint64_t)range->count : 0;
+        if (!result->count)
+            hf_etcd_cache_set(etcd, action->key, 0);
         return READ;
     }
     records = hf_etcd_alloc(&task->memory, count * sizeof(*records));
@@ -141,6 +151,7 @@ static enum reading read_action(struct hf_etcd *etcd, struct hf_task *task,
         result->record_count +=
             hf_etcd_record(etcd, range->kvs[i], &records[result->record_count]);
     result->records = records;
+    hf_etcd_cache_set(etcd, records->key, records->lease);
     if (action->kind == HF_DO_RANGE)
         result->count = (uint64_t)range->count;
     if (action->kind != HF_DO_LIST)
@@ -251,7 +262,7 @@ static void note_epoch(struct hf_etcd *etcd, const struct hf_task *task,
         return;
     etcd->identity.epoch_min = request->epoch;
     etcd->identity_revision = (uint64_t)answer->header->revision;
-    hf_etcd_doubt(etcd); /* the witness learns the epoch before it is used */
+    hf_etcd_doubt(etcd); /* the state file gets the epoch before it is used */
 }
 
 static void executed(struct hf_etcd *etcd, struct hf_task *task,

@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * What a transaction means for the leases that this handle has granted. The
- * first transaction that puts a key on a lease also creates the record of the
- * lease, and the one that deletes its last key deletes the record. So the whole
- * life of a lease costs two transactions, and its backing lease is as good as
- * new.
+ * What a transaction means for leases. The first one that puts a key on a lease
+ * of this handle also creates its record, and the one that is marked as the
+ * last deletes it, if no key is left. So the whole life of a lease costs two
+ * transactions, and its backing lease is as good as new.
  */
 #include <stdlib.h>
-#include <string.h>
 
 #include "store/etcd/state.h"
 
@@ -56,14 +54,14 @@ static void add_use(struct hf_task *task, const struct side *side,
 static bool use_for_put(struct hf_etcd *etcd, struct hf_task *task,
                         const struct side *side, hf_lease_id id)
 {
-    const struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, id);
+    const struct hf_etcd_lease *lease = hf_etcd_lease_own(etcd, id);
     bool opens;
 
     if (!lease)
         return true;
     if (lease->is_moving)
         return false;
-    opens = !lease->created && !lease->is_unsure;
+    opens = hf_etcd_is_private(lease);
     for (size_t i = 0; i < task->use_count; i++) {
         struct hf_etcd_use *use = &task->uses[i];
 
@@ -89,35 +87,57 @@ static bool use_for_put(struct hf_etcd *etcd, struct hf_task *task,
 
 /* ---- deletes ------------------------------------------------------------- */
 
-/* Does this side take the key off its lease? */
-static bool removes(const struct side *side, const struct hf_etcd_key *key)
+/* Does this side take the key with this hash off its lease? */
+static bool removes(const struct hf_etcd *etcd, const struct side *side,
+                    uint64_t hash)
 {
     for (size_t i = 0; i < side->count; i++) {
         const struct hf_action *action = &side->actions[i];
 
         if ((action->kind == HF_DO_DELETE || action->kind == HF_DO_PUT) &&
-            action->key.size == key->size &&
-            memcmp(action->key.data, key->key, key->size) == 0)
+            hf_etcd_key_hash(etcd, action->key) == hash)
             return true;
     }
     return false;
 }
 
-static void use_for_delete(struct hf_etcd *etcd, struct hf_task *task,
-                           const struct side *side,
-                           const struct hf_action *action)
+static bool can_close(const struct hf_etcd *etcd, const struct hf_task *task,
+                      const struct side *side,
+                      const struct hf_etcd_lease *lease)
 {
-    const struct hf_etcd_key *key = hf_etcd_key_find(etcd, action->key);
-    const struct hf_etcd_lease *lease = key ? key->lease : NULL;
-
-    if (!lease || !lease->created || lease->is_unsure || lease->is_spoilt ||
-        lease->is_moving || lease->flights || find_use(task, lease->id))
-        return;
-    for (key = lease->keys; key; key = key->next) {
-        if (!removes(side, key))
-            return;
+    if (!lease || !lease->has_record || lease->is_spoilt || lease->flights ||
+        find_use(task, lease->id))
+        return false;
+    for (size_t i = 0; i < HF_ETCD_KEYS_KNOWN; i++) {
+        if (lease->keys[i] && !removes(etcd, side, lease->keys[i]))
+            return false;
     }
-    add_use(task, side, lease->id, HF_USE_CLOSE);
+    return true;
+}
+
+/* A transaction may write the record of a lease only once. */
+static void use_for_disturb(struct hf_etcd *etcd, struct hf_task *task,
+                            size_t index)
+{
+    const struct hf_branch *branch = &task->request->branches[index];
+    const struct hf_etcd_lease *lease =
+        hf_etcd_lease_find(etcd, branch->disturbs);
+    struct side side = side_of(task->request, 2 * index);
+
+    for (size_t i = 0; i < task->use_count; i++) {
+        struct hf_etcd_use *use = &task->uses[i];
+
+        if (use->lease != branch->disturbs || use->kind == HF_USE_PUT)
+            continue;
+        if (use->kind == HF_USE_CLOSE)
+            use->kind = HF_USE_DISTURB;
+        return;
+    }
+    add_use(task, &side, branch->disturbs,
+            branch->is_last && can_close(etcd, task, &side, lease)
+                ? HF_USE_CLOSE
+                : HF_USE_DISTURB);
+    task->uses[task->use_count - 1].kept = lease ? lease->kept : 0;
 }
 
 /* ---- the whole ----------------------------------------------------------- */
@@ -137,7 +157,8 @@ bool hf_etcd_uses_find(struct hf_etcd *etcd, struct hf_task *task)
 
     free(task->uses);
     task->use_count = 0;
-    task->uses = calloc(count_writes(request) + 1, sizeof(*task->uses));
+    task->uses = calloc(count_writes(request) + request->branch_count + 1,
+                        sizeof(*task->uses));
     if (!task->uses)
         return false;
     for (size_t i = 0; i < 2 * request->branch_count; i++) {
@@ -151,13 +172,9 @@ bool hf_etcd_uses_find(struct hf_etcd *etcd, struct hf_task *task)
             }
         }
     }
-    for (size_t i = 0; i < 2 * request->branch_count; i++) {
-        struct side side = side_of(request, i);
-
-        for (size_t j = 0; j < side.count; j++) {
-            if (side.actions[j].kind == HF_DO_DELETE)
-                use_for_delete(etcd, task, &side, &side.actions[j]);
-        }
+    for (size_t i = 0; i < request->branch_count; i++) {
+        if (request->branches[i].disturbs)
+            use_for_disturb(etcd, task, i);
     }
     return true;
 }
@@ -168,6 +185,10 @@ void hf_etcd_uses_begin(struct hf_etcd *etcd, struct hf_task *task)
         struct hf_etcd_lease *lease =
             hf_etcd_lease_find(etcd, task->uses[i].lease);
 
+        if (task->uses[i].kept)
+            lease->disturbed++;
+        if (task->uses[i].kind == HF_USE_DISTURB)
+            continue;
         lease->flights++;
         if (task->uses[i].kind != HF_USE_PUT)
             lease->is_moving = true;
@@ -185,39 +206,61 @@ static bool was_executed(const struct hf_task *task,
                is_otherwise;
 }
 
-/* Did the child transaction delete the record? */
-static bool has_closed(const struct hf_task *task,
-                       const Hf__TxnResponse *answer,
-                       const struct hf_etcd_use *use)
-{
-    const Hf__TxnResponse *branch =
-        hf_etcd_branch_of(task, answer, use->branch, true);
-    const Hf__OpResponse *child =
-        use->index < branch->n_responses ? branch->responses[use->index] : NULL;
-
-    return child && child->is_case == HF__OP_RESPONSE__IS_TXN &&
-           child->txn->succeeded;
-}
-
-static void end_use(const struct hf_task *task, const Hf__TxnResponse *answer,
+static void end_use(struct hf_etcd *etcd, const struct hf_task *task,
+                    const Hf__TxnResponse *answer,
                     const struct hf_etcd_use *use, struct hf_etcd_lease *lease)
 {
-    if (!was_executed(task, answer, use->branch, use->is_otherwise))
+    if (use->kind == HF_USE_PUT ||
+        !was_executed(task, answer, use->branch, use->is_otherwise))
         return;
-    if (use->kind == HF_USE_OPEN)
-        lease->created = (uint64_t)answer->header->revision;
-    if (use->kind == HF_USE_CLOSE && has_closed(task, answer, use))
-        lease->created = 0;
-    else if (use->kind == HF_USE_CLOSE)
-        lease->is_spoilt = true; /* another handle has put something on it */
+    if (use->kind == HF_USE_OPEN) {
+        lease->has_record = true;
+        hf_etcd_lease_written(etcd, lease, task);
+    } else if (hf_etcd_has_deleted(hf_etcd_txn_at(
+                   hf_etcd_branch_of(task, answer, use->branch, true),
+                   use->index))) {
+        lease->has_record = lease->has_lapsed = false;
+        lease->kept = 0;
+        hf_etcd_restart_timer(etcd, lease);
+    } else {
+        /* Another handle has put something on it, or is about to revoke it. */
+        lease->is_spoilt = true;
+    }
 }
 
-/* Which keys are on which leases now? */
+/*
+ * A key that is not known would stay in a backing lease that is used again. So
+ * a lease with more keys than are remembered is spoilt, and so is one with
+ * transactions whose order is not known.
+ */
+static void note_put(struct hf_etcd *etcd, const struct side *side,
+                     size_t index)
+{
+    const struct hf_action *put = &side->actions[index];
+    struct hf_etcd_lease *lease = hf_etcd_lease_own(etcd, put->lease);
+    uint64_t hash = hf_etcd_key_hash(etcd, put->key);
+
+    if (!lease)
+        return;
+    for (size_t i = 0; !lease->flights && i < HF_ETCD_KEYS_KNOWN; i++) {
+        uint64_t *known = &lease->keys[i];
+
+        for (size_t j = 0; *known && j < side->count; j++) {
+            if (side->actions[j].kind == HF_DO_DELETE &&
+                hf_etcd_key_hash(etcd, side->actions[j].key) == *known)
+                *known = 0;
+        }
+        if (!*known || *known == hash) {
+            *known = hash;
+            return;
+        }
+    }
+    lease->is_spoilt = true;
+}
+
 static void note_keys(struct hf_etcd *etcd, const struct hf_task *task,
                       const Hf__TxnResponse *answer)
 {
-    uint64_t revision = (uint64_t)answer->header->revision;
-
     for (size_t i = 0; i < 2 * task->request->branch_count; i++) {
         struct side side = side_of(task->request, i);
 
@@ -227,12 +270,12 @@ static void note_keys(struct hf_etcd *etcd, const struct hf_task *task,
         for (size_t j = 0; j < side.count; j++) {
             const struct hf_action *action = &side.actions[j];
 
-            if (action->kind == HF_DO_PUT)
-                hf_etcd_key_put(etcd, action->key,
-                                hf_etcd_lease_find(etcd, action->lease),
-                                revision);
-            else if (action->kind == HF_DO_DELETE)
-                hf_etcd_key_delete(etcd, action->key, revision);
+            if (action->kind == HF_DO_DELETE)
+                hf_etcd_cache_set(etcd, action->key, 0);
+            if (action->kind == HF_DO_PUT && action->lease) {
+                hf_etcd_cache_set(etcd, action->key, action->lease);
+                note_put(etcd, &side, j);
+            }
         }
     }
 }
@@ -246,13 +289,23 @@ void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_task *task,
 
         if (!lease)
             continue;
+        /* One without an answer may still be executed, so it counts for ever.
+         */
+        if (use->kept && lease->disturbed && !is_unsure) {
+            lease->disturbed--;
+            lease->version = ++etcd->versions;
+        }
+        if (use->kind == HF_USE_DISTURB || !lease->is_own)
+            continue;
         lease->flights--;
         if (use->kind != HF_USE_PUT)
             lease->is_moving = false;
         if (answer)
-            end_use(task, answer, use, lease);
-        if (is_unsure && use->kind != HF_USE_PUT)
+            end_use(etcd, task, answer, use, lease);
+        if (is_unsure && use->kind != HF_USE_PUT) {
             lease->is_unsure = true;
+            etcd->sweep.leases_at = etcd->now; /* has it a record now? */
+        }
         /* Without the request nobody knows any more what it put. */
         if (is_unsure || (answer && !task->request))
             lease->is_spoilt = true;

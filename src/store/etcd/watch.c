@@ -12,8 +12,9 @@
 
 enum {
     CHANGES_MAX = 20000,  /* that a feed keeps */
-    TOLD_TOGETHER = 2000, /* in one answer, or all of one revision */
+    TOLD_TOGETHER = 1000, /* in one answer, or all of one revision */
     FEEDS_MAX = 8,        /* etcd sends every change once for each */
+    BACKLOG_SMALL = 100,  /* revisions */
     ROOM_MIN = 64
 };
 
@@ -38,6 +39,7 @@ struct feed {
     size_t whole; /* how many of them are of complete answers */
     struct hf_task_list waiting;
     struct hf_time used_at;
+    bool is_catching_up;
     bool is_open; /* etcd knows of it */
     /* A reader of the history needs the changes from this revision on; or 0. */
     uint64_t needed;
@@ -128,6 +130,14 @@ static void send_message(struct hf_etcd *etcd, const Hf__WatchRequest *message)
     hf_grpc_send(etcd->grpc, call);
 }
 
+/* To catch up, etcd reads the whole backlog while it holds the lock of its
+ * store. That has to wait while renewals are slow. */
+static bool must_yield(const struct hf_etcd *etcd, const struct feed *feed)
+{
+    return feed->is_catching_up &&
+           !hf_time_reached(etcd->slow_until, etcd->now);
+}
+
 static void feed_open(struct hf_etcd *etcd, struct feed *feed)
 {
     struct hf_build build = {
@@ -136,7 +146,8 @@ static void feed_open(struct hf_etcd *etcd, struct feed *feed)
     Hf__WatchCreate create;
     void *memory = NULL;
 
-    if (feed->is_paused)
+    feed->is_catching_up = feed->told + BACKLOG_SMALL < etcd->revision;
+    if (feed->is_paused || must_yield(etcd, feed))
         return;
     build.at = hf_etcd_alloc(&memory, build.left);
     if (!build.at)
@@ -234,8 +245,16 @@ static bool tell(struct hf_etcd *etcd, const struct feed *feed, size_t start,
     struct hf_store_request *request = task->request;
     struct hf_change *changes;
     size_t count = 0;
-    size_t end = start;
+    size_t end = feed->whole;
 
+    while (start < end) { /* skip what the request knows */
+        size_t middle = start + (end - start) / 2;
+
+        if (feed->changes[middle]->of.revision > request->after)
+            end = middle;
+        else
+            start = middle + 1;
+    }
     for (; end < feed->whole; end++) {
         const struct change *change = feed->changes[end];
 
@@ -392,6 +411,7 @@ static void take_events(struct hf_etcd *etcd, struct feed *feed,
     feed->told =
         (uint64_t)answer->events[answer->n_events - 1]->kv->mod_revision;
     feed->whole = feed->count;
+    feed->is_catching_up &= feed->told + BACKLOG_SMALL < etcd->revision;
     tell_all(etcd, feed, start);
     while (feed->count > CHANGES_MAX) {
         size_t half = feed->count / 2;
@@ -553,7 +573,9 @@ static void tend_feed(struct hf_etcd *etcd, struct feed *feed)
         feed_close(etcd, feed);
         return;
     }
-    if (!feed->is_open && etcd->feeds->stream)
+    if (must_yield(etcd, feed) && feed->count == feed->whole)
+        feed_cancel(etcd, feed);
+    else if (!feed->is_open && etcd->feeds->stream)
         feed_open(etcd, feed);
 }
 
