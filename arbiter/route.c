@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/page.h"
 #include "arbiter/arbiter.h"
 #include "arbiter/store.h"
 
@@ -183,30 +184,16 @@ static bool add_freezes(struct hf_request *sum, const struct hf_request *part,
     return true;
 }
 
-/* Append the answer in `part` to `sum`, up to the limit for each kind of
- * record. */
 static bool add_list(struct hf_request *sum, const struct hf_request *part)
 {
-    struct hf_hold_info *all = reallocarray(
-        sum->out.records.infos,
-        sum->out.records.info_count + part->out.records.info_count + 1,
-        sizeof(*all));
-    size_t counts[HF_MIN_HOLD + 1] = {0};
+    struct hf_records *all = &sum->out.records;
 
-    if (!all)
+    if (!hf_request_merge(sum, part))
         return false;
-    sum->out.records.infos = all;
-    for (size_t i = 0; i < sum->out.records.info_count; i++)
-        counts[all[i].kind]++;
-    for (size_t i = 0; i < part->out.records.info_count; i++) {
-        if (counts[part->out.records.infos[i].kind]++ < part->in.list.limit)
-            all[sum->out.records.info_count++] = part->out.records.infos[i];
-        else
-            sum->out.records.more = true;
-    }
-    sum->out.records.held += part->out.records.held;
-    sum->out.records.waiting += part->out.records.waiting;
-    sum->out.records.more = sum->out.records.more || part->out.records.more;
+    all->held += part->out.records.held;
+    all->waiting += part->out.records.waiting;
+    hf_page_end_at(all, part->out.records.next);
+    hf_page_cut(all, &part->in.list);
     return true;
 }
 

@@ -35,6 +35,8 @@ static const char *const error_names[] = {
         HF_FIELD_AS("created", type, at created, U64, OPTIONAL),               \
         HF_FIELD_AS("revoked", type, at revoked, BOOL, OPTIONAL),              \
         HF_FIELD_AS("lease_known", type, at lease_known, BOOL, OPTIONAL),      \
+        HF_FIELD_AS("remaining_at_most", type, at is_upper_bound, BOOL,        \
+                    OPTIONAL),                                                 \
         HF_FIELD_AS("ttl_ms", type, at lease_ttl_ms, I64, OPTIONAL),           \
         HF_FIELD_AS("remaining_ms", type, at lease_remaining_ms, I64,          \
                     OPTIONAL)
@@ -275,6 +277,7 @@ static const struct hf_field SHOW_in[] = {CLUSTER, HF_FIELD_END};
 static const struct hf_field LIST_in[] = {
     CLUSTER,
     MEMBER("prefix", key, TEXT, OPTIONAL),
+    MEMBER("after", in.list.after, TEXT, OPTIONAL),
     MEMBER("limit", in.list.limit, U32, OPTIONAL),
     MEMBER("ended", in.list.ended, BOOL, OPTIONAL),
     MEMBER("refused_ms", in.list.refused_ms, U64, OPTIONAL),
@@ -283,6 +286,7 @@ static const struct hf_field LIST_in[] = {
 static const struct hf_field LIST_out[] = {
     HOLDERS(out.records),
     WAITING(out.records),
+    MEMBER("next", out.records.next, TEXT, OPTIONAL),
     MEMBER("held", out.records.held, U64, OPTIONAL),
     MEMBER("more", out.records.more, BOOL, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,

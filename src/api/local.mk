@@ -9,6 +9,8 @@ src_api_libhf_api_a_SOURCES = \
 	src/api/key.c \
 	src/api/key.h \
 	src/api/openapi.c \
+	src/api/page.c \
+	src/api/page.h \
 	src/api/refusals.c \
 	src/api/refusals.h \
 	src/api/request.c \

@@ -89,6 +89,7 @@ enum {
     HF_FORCE_ID_SIZE = 9, /* 8 hex, NUL */
     HF_FORCE_DIGITS_SIZE = 7,
     HF_FORCE_OPEN_MS = 600000, /* how long a request waits for its approval */
+    HF_CURSOR_SIZE = HF_KEY_SIZE + 2 + 2 * HF_GRANT_ID_SIZE, /* api/page.h */
     HF_RENEW_HOLDS_MAX = 500
 };
 
@@ -161,9 +162,10 @@ struct hf_hold_info {
     int64_t age_ms;   /* how long it has held or waited, as of the answer */
     hf_lease_id lease;
     bool revoked;     /* LIST, SHOW: its session is not renewed any more */
-    bool lease_known; /* the five members below are valid */
+    bool lease_known; /* the six members below are valid */
     int64_t lease_ttl_ms;
     int64_t lease_remaining_ms;
+    bool is_upper_bound; /* of that: another arbiter keeps the time */
     enum hf_lease_proof proof;
     enum hf_lease_phase phase;
     struct hf_lease_left left;
@@ -307,9 +309,10 @@ struct hf_job_in {
 struct hf_records {
     struct hf_hold_info *infos;
     size_t info_count;
-    uint64_t held; /* these two also count what is beyond the limit */
+    uint64_t held; /* on a first page, these two count all pages */
     uint64_t waiting;
-    bool more; /* there are more records than returned */
+    bool more;                 /* there are more records than returned */
+    char next[HF_CURSOR_SIZE]; /* LIST, with `more`: `after` of the next page */
 };
 
 /* ACQUIRE, and NOT_STARTED, which says what would have been asked for. */
@@ -360,8 +363,10 @@ struct hf_renew_out {
 
 /* LIST, with a prefix in `key`. A SHOW on this machine obeys `limit`. */
 struct hf_list_in {
-    uint32_t limit; /* most records of each kind, 1 to 1024 */
-    bool ended;     /* the last runs (core/last_run.h) instead of holds */
+    uint32_t limit;             /* most records of each kind, 1 to 1024 */
+    char after[HF_CURSOR_SIZE]; /* "": the first page */
+    bool all;   /* client/call.h follows the pages; not on the wire */
+    bool ended; /* the last runs (core/last_run.h) instead of holds */
     /* Unless 0: instead of holds, the keys that were refused in this time
      * (api/refusals.h): how often, and in who.since_wall_ms when last. */
     uint64_t refused_ms;

@@ -33,6 +33,11 @@ struct hf_acquire_seen {
     const struct hf_action_result *waits;
 };
 
+/* Change the state. A move that the table in op_acquire.c lacks is a bug. */
+void hf_acquire_move(struct hf_op *op, enum hf_acquire_state to);
+/* Do so many clients of this service wait for the key that the store should not
+ * have to sort its queue for yet another? */
+bool hf_acquire_is_crowded(const struct hf_op *op);
 /* Add the reads to one side of the transaction; get their results after
  * COMMITTED. */
 void hf_acquire_reads(struct hf_op *op, enum hf_side side);

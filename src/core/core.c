@@ -118,6 +118,7 @@ void hf_core_free(struct hf_core *core)
     free_all(core, &core->blocked);
     hf_queues_clear(&core->queues);
     hf_spaces_clear(core);
+    hf_memo_clear(&core->memo);
     free(core->seal.freezes.list);
     hf_timers_clear(&core->timers);
     hf_buf_clear(&core->trace);
@@ -221,9 +222,19 @@ void hf_op_send(struct hf_op *op, struct hf_send *send)
 {
     struct hf_core *core = op->core;
 
+    send->store.by_operator =
+        op->request && hf_request_row(op->request)->sender >= HF_SENDER_PERSON;
     dispatch(core, op, send);
     hf_timers_set(&core->timers, &op->timer,
                   hf_time_add(core->now, core->options.answer_limit));
+}
+
+bool hf_op_may_exist(const struct hf_op *op, const char *path)
+{
+    const struct hf_store_traits *traits = &op->core->options.traits;
+
+    return !traits->has_seen ||
+           traits->has_seen(traits->context, hf_bytes_of(path));
 }
 
 void hf_send_watch(struct hf_core *core, struct hf_op *op, struct hf_send *send)
@@ -369,7 +380,8 @@ static void take_gone(struct hf_core *core, struct hf_request *request)
         return;
     request->op = NULL;
     op->request = NULL;
-    op->kind->gone(op);
+    if (op->kind->gone)
+        op->kind->gone(op);
 }
 
 /*

@@ -13,6 +13,7 @@
 #include "base/timers.h"
 #include "core/core.h"
 #include "core/freeze.h"
+#include "core/memo.h"
 #include "core/quota.h"
 #include "core/record.h"
 #include "core/txn.h"
@@ -34,9 +35,10 @@ struct hf_op_kind {
     void (*start)(struct hf_op *op);
     /* The store has answered. After a timeout the outcome is UNKNOWN. */
     void (*answer)(struct hf_op *op, struct hf_send *send);
-    /* The time of hf_op_wake_at was reached. */
+    /* The time of hf_op_wake_at was reached. NULL if it is never called. */
     void (*timer)(struct hf_op *op);
-    /* The client has gone; op->request is already NULL. */
+    /* The client has gone; op->request is already NULL. hf_op_end will do for
+     * an operation that only reads. NULL: it goes on. */
     void (*gone)(struct hf_op *op);
 };
 
@@ -58,6 +60,8 @@ struct hf_acquire {
     struct hf_session_ref session;
     struct hf_admission quota;
     bool prepared;
+    bool is_blind; /* the try that was sent reads nothing if it fails */
+    bool has_tried;
     bool waits;   /* the key was not free, and the client wants to wait */
     bool has_key; /* it was granted, and the client knows it */
     int64_t since_wall_ms;
@@ -91,6 +95,10 @@ struct hf_release {
     struct hf_hold_ref hold;
     struct hf_session_ref session;
     bool last;
+    bool is_blind; /* nothing was read, and the try reads nothing if it fails */
+    bool has_no_session_record;
+    bool sweeps;
+    hf_lease_id lease;               /* of the hold */
     bool unsure;                     /* the outcome of a try was unknown */
     struct hf_store_identity expect; /* the store that the token is from */
     unsigned retries;
@@ -122,7 +130,8 @@ struct hf_forcing {
     struct hf_store_identity identity;
     bool unsure; /* the outcome of a write was unknown */
     unsigned retries;
-    const char *hold; /* paths */
+    const char *hold;         /* paths */
+    char after[HF_PATH_SIZE]; /* the shares are read in pages */
     char request[HF_PATH_SIZE];
     char event[HF_PATH_SIZE];
     char revoked[HF_PATH_SIZE];
@@ -131,6 +140,8 @@ struct hf_forcing {
 struct hf_looking {
     size_t next;               /* index of the info whose lease is being read */
     char ran[2][HF_PATH_SIZE]; /* prefixes in two periods */
+    char cursor[HF_CURSOR_SIZE];
+    char after[HF_MIN_HOLD + 1][HF_PATH_SIZE]; /* as a path of each kind */
 };
 
 struct hf_op {
@@ -192,15 +203,17 @@ struct hf_op {
             size_t next;
             size_t count;
             hf_lease_id *leases;
+            char after[HF_PATH_SIZE]; /* more sessions follow this one; or "" */
             unsigned retries;
             bool is_ours; /* the seal was put by this operation */
         } epoch;
         struct {
             struct hf_time sent_at;
             unsigned retries;
-            size_t first; /* of the holds that are being read */
-            char paths[HF_RENEW_PAGE][HF_PATH_SIZE];
+            uint64_t digest; /* see hf_memo_digest; 0: remember nothing */
+            size_t first;    /* of the holds that are being read */
             char revoked[HF_PATH_SIZE];
+            char paths[HF_RENEW_PAGE][HF_PATH_SIZE];
         } renew;
     } u;
 };
@@ -233,6 +246,9 @@ struct hf_core {
         *refusals;           /* all sets; NULL until the first refusal */
     struct hf_op *graveyard; /* ended in this step; freed in the next */
     struct hf_seal seal;
+    struct hf_memo memo;
+    struct hf_time sweep_at; /* look for old results again; see op_release.c */
+    struct hf_time watch_at; /* decode the next changes; see op_watch.c */
     struct hf_space *spaces; /* the most recently used first */
     /* The last leases that renewals have found revoked; see op_renew.c. */
     hf_lease_id revoked[HF_REVOKED_MAX];
@@ -281,6 +297,8 @@ void hf_op_fail_with(struct hf_op *op, const struct hf_error *error);
 /* Note in one line what was decided, and why. Costs nothing if nobody asks. */
 void hf_trace(struct hf_op *op, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* A guess: might the store have this path, or one with this prefix? */
+bool hf_op_may_exist(const struct hf_op *op, const char *path);
 /* End the operation: cancel its requests, and free it after this step. */
 void hf_op_end(struct hf_op *op);
 

@@ -27,6 +27,40 @@ enum {
 /* Rows to read from the head of the queue: enough to see if we are there. */
 enum { WAITS_READ = HF_AHEAD_MAX + 2 };
 
+enum { CROWD = 64 };
+
+void hf_acquire_move(struct hf_op *op, enum hf_acquire_state to)
+{
+#define TO(state) (1u << HF_ACQUIRE_##state)
+    static const unsigned moves[] = {
+        [HF_ACQUIRE_START] =
+            TO(START) | TO(READ) | TO(TRY) | TO(ENQUEUE) | TO(LOOK) | TO(LEAVE),
+        [HF_ACQUIRE_READ] = TO(START) | TO(TRY) | TO(SETTLE) | TO(ORPHAN),
+        [HF_ACQUIRE_TRY] = TO(START) | TO(SETTLE) | TO(ORPHAN),
+        [HF_ACQUIRE_ENQUEUE] = TO(START) | TO(SETTLE) | TO(LEAVE),
+        [HF_ACQUIRE_LOOK] = TO(START) | TO(SETTLE) | TO(LEAVE) | TO(ORPHAN),
+        [HF_ACQUIRE_LEAVE] = TO(LEAVE) | TO(ORPHAN),
+        [HF_ACQUIRE_SETTLE] = TO(START) | TO(SETTLE) | TO(ORPHAN),
+        [HF_ACQUIRE_ORPHAN] = TO(ORPHAN),
+    };
+#undef TO
+
+    hf_assert(moves[op->state] & 1u << to);
+    op->state = (int)to;
+}
+
+bool hf_acquire_is_crowded(const struct hf_op *op)
+{
+    const struct hf_waiter *waiter = op->u.acquire.waiter;
+    const struct hf_wait_queue *queue =
+        waiter        ? waiter->queue
+        : op->request ? hf_queues_find(&op->core->queues, op->request->key)
+                      : NULL;
+
+    return !op->core->options.traits.cheap_conflict && queue &&
+           queue->count > CROWD;
+}
+
 const char *hf_acquire_mine(const struct hf_op *op)
 {
     return op->u.acquire.mode == HF_SHARED ? op->paths.share : op->paths.hold;
@@ -42,7 +76,10 @@ void hf_acquire_reads(struct hf_op *op, enum hf_side side)
     (void)hf_txn_get(txn, side, op->paths.share);
     (void)hf_txn_get(txn, side, op->paths.wait);
     (void)hf_txn_get(txn, side, op->paths.min_hold);
-    (void)hf_txn_list(txn, side, op->paths.shares, 1);
+    if (op->core->options.traits.cheap_conflict)
+        (void)hf_txn_list(txn, side, op->paths.shares, 1);
+    else /* any one of them, which saves sorting them */
+        (void)hf_txn_range(txn, side, op->paths.shares, "", 1);
     (void)hf_txn_list(txn, side, op->paths.waits, WAITS_READ);
 }
 
@@ -162,9 +199,32 @@ static void look_first(struct hf_op *op)
 {
     hf_txn_begin(&op->txn);
     hf_acquire_reads(op, HF_THEN);
+    if (hf_acquire_is_crowded(op))
+        op->txn.then[READ_WAITS].kind = HF_DO_COUNT;
     hf_quota_count(op);
-    op->state = HF_ACQUIRE_READ;
+    hf_acquire_move(op, HF_ACQUIRE_READ);
     hf_op_send(op, &op->txn.send);
+}
+
+/* Only if the key looks free is it tried without a read, since a try that fails
+ * costs a commit. */
+static bool looks_free(const struct hf_op *op)
+{
+    const struct hf_acquire *acquire = &op->u.acquire;
+
+    return !acquire->has_tried && !hf_op_may_exist(op, op->paths.hold) &&
+           !hf_op_may_exist(op, op->paths.min_hold) &&
+           !hf_op_may_exist(op, op->paths.shares) &&
+           !hf_op_may_exist(op, op->paths.waits) &&
+           (acquire->session.revision ||
+            !hf_op_may_exist(op, op->paths.session));
+}
+
+/* An advance of the epoch finds leases by the records of their sessions, unless
+ * the store can show them all. Then only waiting and settling need one. */
+static bool grant_puts_session(const struct hf_op *op)
+{
+    return !op->core->options.traits.shows_all_leases;
 }
 
 static void send_grant(struct hf_op *op)
@@ -180,13 +240,18 @@ static void send_grant(struct hf_op *op)
     if (acquire->mode == HF_EXCLUSIVE)
         hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
     hf_txn_if_prefix_absent(&op->txn, op->paths.waits);
-    hf_acquire_put_session(op, HF_THEN);
+    if (grant_puts_session(op))
+        hf_acquire_put_session(op, HF_THEN);
     hf_txn_put(&op->txn, HF_THEN, hf_acquire_mine(op),
                acquire->holder_value.text, acquire->holder_value.size,
                acquire->session.lease);
     hf_acquire_spare_share(op);
-    hf_acquire_reads(op, HF_OTHERWISE);
-    op->state = HF_ACQUIRE_TRY;
+    acquire->has_tried = true;
+    acquire->is_blind = op->state == HF_ACQUIRE_START &&
+                        !op->core->options.traits.cheap_conflict;
+    if (!acquire->is_blind)
+        hf_acquire_reads(op, HF_OTHERWISE);
+    hf_acquire_move(op, HF_ACQUIRE_TRY);
     hf_op_send(op, &op->txn.send);
 }
 
@@ -194,7 +259,7 @@ void hf_acquire_go(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
-    op->state = HF_ACQUIRE_START;
+    hf_acquire_move(op, HF_ACQUIRE_START);
     if (!op->request) {
         if (acquire->wait_revision)
             hf_wait_leave(op);
@@ -208,8 +273,8 @@ void hf_acquire_go(struct hf_op *op)
         hf_wait_look(op);
     else if (acquire->waits)
         hf_wait_enqueue(op);
-    else if (op->core->options.traits.cheap_conflict && !acquire->quota.space &&
-             !hf_is_frozen(op))
+    else if ((op->core->options.traits.cheap_conflict || looks_free(op)) &&
+             !acquire->quota.space && !hf_is_frozen(op))
         send_grant(op);
     else
         look_first(op);
@@ -242,7 +307,7 @@ static void release_orphan(struct hf_op *op, uint64_t revision)
     hf_txn_begin(&op->txn);
     hf_txn_if_unchanged(&op->txn, hf_acquire_mine(op), revision);
     hf_txn_delete(&op->txn, HF_THEN, hf_acquire_mine(op));
-    op->state = HF_ACQUIRE_ORPHAN;
+    hf_acquire_move(op, HF_ACQUIRE_ORPHAN);
     hf_op_send(op, &op->txn.send);
 }
 
@@ -301,13 +366,18 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
            sizeof(request->out.acquire.grant));
     request->out.acquire.waited = acquire->waits;
     acquire->has_key = true;
+    if (op->core->options.is_shared && op->state == HF_ACQUIRE_TRY &&
+        op->txn.branch.held)
+        hf_memo_put_grant(op->core, hf_acquire_mine(op),
+                          request->out.acquire.token, &acquire->holder_value,
+                          acquire->session.revision != 0);
     hf_op_reply(op, HF_ANSWER_GRANTED);
     hf_op_end(op);
 }
 
 /* Our place in the queue, or the one that we would get; 1 is next. */
-static uint64_t place_of(const struct hf_op *op,
-                         const struct hf_acquire_seen *seen)
+static uint64_t position_of(const struct hf_op *op,
+                            const struct hf_acquire_seen *seen)
 {
     size_t size = strlen(op->paths.wait);
     size_t i;
@@ -337,8 +407,12 @@ void hf_acquire_tell_who(struct hf_op *op, const struct hf_acquire_seen *seen)
         who = &seen->shares->records[0];
     if (!who && seen->waits->record_count > 0)
         who = &seen->waits->records[0];
-    request->out.acquire.blockers.waiting = seen->waits->count;
-    request->out.acquire.position = place_of(op, seen);
+    /* Who leaves a crowd does not read it, and keeps the earlier figures. */
+    if (op->state != HF_ACQUIRE_LEAVE || seen->waits->record_count ||
+        !seen->waits->count) {
+        request->out.acquire.blockers.waiting = seen->waits->count;
+        request->out.acquire.position = position_of(op, seen);
+    }
     free(request->out.acquire.blockers.infos);
     request->out.acquire.blockers.info_count = 0;
     request->out.acquire.blockers.infos =
@@ -467,7 +541,7 @@ void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store)
         return;
     }
     hf_trace(op, "has to wait: the store is in a grace period");
-    op->state = HF_ACQUIRE_START;
+    hf_acquire_move(op, HF_ACQUIRE_START);
     hf_op_wake_at(op, hf_time_min(acquire->until, hf_time_add(now, pause)));
 }
 
@@ -513,6 +587,16 @@ static uint64_t granted_before(struct hf_op *op,
     return found->changed;
 }
 
+/* A session that waited for its own hold would wait for ever. */
+static bool blocks_itself(const struct hf_op *op,
+                          const struct hf_acquire_seen *seen)
+{
+    const struct hf_record *holder =
+        seen->shares->record_count ? seen->shares->records : seen->hold;
+
+    return holder && holder->lease == op->u.acquire.session.lease;
+}
+
 static void tried(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
@@ -527,9 +611,13 @@ static void tried(struct hf_op *op)
         return;
     }
     if (op->state == HF_ACQUIRE_TRY && op->txn.branch.held) {
-        if (acquire->session.revision == 0)
+        if (acquire->session.revision == 0 && grant_puts_session(op))
             acquire->session.revision = store->revision;
         hf_acquire_granted(op, store->revision);
+        return;
+    }
+    if (op->state == HF_ACQUIRE_TRY && acquire->is_blind) {
+        hf_acquire_go(op);
         return;
     }
     hf_acquire_see(op, &seen);
@@ -556,7 +644,8 @@ static void tried(struct hf_op *op)
             send_grant(op);
         return;
     }
-    if (!op->request || hf_time_reached(acquire->until, op->core->now)) {
+    if (!op->request || hf_time_reached(acquire->until, op->core->now) ||
+        blocks_itself(op, &seen)) {
         hf_acquire_busy(op, &seen);
         return;
     }
@@ -564,6 +653,8 @@ static void tried(struct hf_op *op)
         return;
     hf_trace(op, "has to wait: %s",
              hf_is_frozen(op) ? "it is frozen" : why_busy(&seen));
+    if (op->request->in.acquire.tell_early && hf_acquire_is_crowded(op))
+        hf_acquire_tell_who(op, &seen);
     acquire->waits = true;
     hf_acquire_go(op);
 }
@@ -593,7 +684,7 @@ void hf_acquire_settle(struct hf_op *op)
     put_session(op, HF_THEN);
     hf_acquire_reads(op, HF_THEN);
     hf_acquire_reads(op, HF_OTHERWISE);
-    op->state = HF_ACQUIRE_SETTLE;
+    hf_acquire_move(op, HF_ACQUIRE_SETTLE);
     hf_op_send(op, &op->txn.send);
 }
 

@@ -51,16 +51,10 @@ static void bookmark_answer(struct hf_op *op, struct hf_send *send)
     }
 }
 
-static void bookmark_timer(struct hf_op *op)
-{
-    (void)op;
-}
-
 const struct hf_op_kind hf_op_bookmark = {
     .name = "BOOKMARK",
     .size = sizeof(((struct hf_op *)0)->u.bookmark),
     .start = bookmark_start,
     .answer = bookmark_answer,
-    .timer = bookmark_timer,
     .gone = hf_op_end,
 };

@@ -61,23 +61,14 @@ static void describe_answer(struct hf_op *op, struct hf_send *send)
     (void)send;
 }
 
-static void describe_nothing(struct hf_op *op)
-{
-    (void)op;
-}
-
 const struct hf_op_kind hf_op_describe = {
     .name = "DESCRIBE",
     .start = describe_start,
     .answer = describe_answer,
-    .timer = describe_nothing,
-    .gone = describe_nothing,
 };
 
 const struct hf_op_kind hf_op_risk = {
     .name = "RISK",
     .start = risk_start,
     .answer = describe_answer,
-    .timer = describe_nothing,
-    .gone = describe_nothing,
 };

@@ -13,7 +13,7 @@
 #include "base/hex.h"
 #include "core/op.h"
 
-enum { START, READ, SEAL, LEASES, WAITING, ADVANCE };
+enum { START, READ, SEAL, LEASES, PAUSE, WAITING, ADVANCE };
 enum { READ_EPOCH, READ_SESSIONS };
 enum { RETRIES_MAX = 5 };
 
@@ -28,9 +28,9 @@ static void read_all(struct hf_op *op)
     hf_op_prefixes(op, "");
     hf_txn_begin(&op->txn);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.epoch);
-    if (!ignores_leases(op))
-        (void)hf_txn_list(&op->txn, HF_THEN, op->paths.session,
-                          HF_STORE_LIST_MAX);
+    if (!ignores_leases(op) && !op->core->options.traits.shows_all_leases)
+        (void)hf_txn_range(&op->txn, HF_THEN, op->paths.session,
+                           op->u.epoch.after, HF_STORE_LIST_MAX);
     op->state = READ;
     hf_op_send(op, &op->txn.send);
 }
@@ -142,26 +142,25 @@ static void next_lease(struct hf_op *op);
 
 static void gather_leases(struct hf_op *op)
 {
-    const struct hf_action_result *list =
-        hf_txn_list_of(&op->txn, READ_SESSIONS);
-    size_t i;
+    const struct hf_record all = {.lease = HF_LEASE_ALL};
+    struct hf_action_result page = {.records = &all, .record_count = 1};
 
-    op->u.epoch.count = 0;
-    op->u.epoch.next = 0;
-    op->u.epoch.longest_ms = lost_leases_ms(op->core);
-    if (list->count > list->record_count)
-        op->u.epoch.longest_ms = HF_TTL_MOST_MS;
-    if (list->record_count) {
-        free(op->u.epoch.leases);
-        op->u.epoch.leases =
-            calloc(list->record_count, sizeof(*op->u.epoch.leases));
-        if (!op->u.epoch.leases) {
-            hf_op_fail(op, HF_ERR_NOMEM, "out of memory");
-            return;
-        }
+    if (!op->core->options.traits.shows_all_leases)
+        page = *hf_txn_list_of(&op->txn, READ_SESSIONS);
+    if (!op->u.epoch.after[0])
+        op->u.epoch.longest_ms = lost_leases_ms(op->core);
+    if (!hf_range_goes_on(&page, op->u.epoch.after, HF_PATH_SIZE))
+        op->u.epoch.after[0] = '\0';
+    free(op->u.epoch.leases);
+    op->u.epoch.leases = calloc(page.record_count + 1, sizeof(hf_lease_id));
+    if (!op->u.epoch.leases) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory");
+        return;
     }
-    for (i = 0; i < list->record_count; i++)
-        op->u.epoch.leases[op->u.epoch.count++] = list->records[i].lease;
+    op->u.epoch.count = page.record_count;
+    op->u.epoch.next = 0;
+    for (size_t i = 0; i < page.record_count; i++)
+        op->u.epoch.leases[i] = page.records[i].lease;
     next_lease(op);
 }
 
@@ -171,6 +170,11 @@ static void next_lease(struct hf_op *op)
 {
     struct hf_store_request *store = &op->txn.send.store;
 
+    if (op->u.epoch.next == op->u.epoch.count && op->u.epoch.after[0]) {
+        op->state = PAUSE; /* let others have the store between two pages */
+        hf_op_wake_at(op, hf_time_add(op->core->now, hf_span_ms(1)));
+        return;
+    }
     if (op->u.epoch.next == op->u.epoch.count) {
         op->request->out.epoch.longest_lease_ms = op->u.epoch.longest_ms;
         if (op->kind == &hf_op_epoch_show) {
@@ -184,6 +188,7 @@ static void next_lease(struct hf_op *op)
     hf_store_request_clear(store);
     store->kind = HF_STORE_LEASE_SHOW;
     store->lease = op->u.epoch.leases[op->u.epoch.next];
+    store->may_lag = op->kind == &hf_op_epoch_show;
     op->state = LEASES;
     hf_op_send(op, &op->txn.send);
 }
@@ -402,6 +407,8 @@ static void epoch_timer(struct hf_op *op)
 {
     if (op->request && op->state == WAITING)
         advance(op);
+    else if (op->state == PAUSE)
+        read_all(op);
 }
 
 static void epoch_gone(struct hf_op *op)

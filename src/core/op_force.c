@@ -42,7 +42,8 @@ static void look(struct hf_op *op)
     hf_txn_begin(&op->txn);
     op->txn.send.store.expect = forcing->identity;
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.hold);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.shares, HF_STORE_LIST_MAX);
+    (void)hf_txn_range(&op->txn, HF_THEN, op->paths.shares, forcing->after,
+                       HF_STORE_LIST_MAX);
     (void)hf_txn_list(&op->txn, HF_THEN, HF_PATH_REVOKED, HF_STORE_LIST_MAX);
     (void)hf_txn_get(&op->txn, HF_THEN, forcing->request);
     (void)hf_txn_get(&op->txn, HF_THEN, forcing->event);
@@ -127,7 +128,10 @@ static bool find_hold(struct hf_op *op, uint64_t token, const char *session,
             found++;
         }
     }
-    if (found == 0)
+    if (found == 0 && hf_range_goes_on(hf_txn_list_of(&op->txn, READ_SHARES),
+                                       op->u.force.after, HF_PATH_SIZE))
+        look(op);
+    else if (found == 0)
         hf_op_fail(
             op, HF_ERR_NOT_HELD,
             "the key is not held with token %" PRIu64
@@ -233,6 +237,7 @@ static void ask(struct hf_op *op)
         hf_store_request_clear(store);
         store->kind = HF_STORE_LEASE_GRANT;
         store->ttl_ms = HF_FORCE_OPEN_MS;
+        store->is_fixed = true;
         op->state = LEASE;
         hf_op_send(op, &op->txn.send);
     }
@@ -276,6 +281,7 @@ static void carry_out(struct hf_op *op, uint64_t request_revision)
     hf_txn_if_unchanged(&op->txn, forcing->request, request_revision);
     hf_txn_delete(&op->txn, HF_THEN, forcing->request);
     put(op, forcing->event, 0);
+    op->txn.branch.disturbs = forcing->record.hold.lease;
     if (forcing->record.fenced)
         hf_txn_delete(&op->txn, HF_THEN, forcing->hold);
     else
@@ -374,17 +380,11 @@ static void force_answer(struct hf_op *op, struct hf_send *send)
     }
 }
 
-static void force_nothing(struct hf_op *op)
-{
-    (void)op;
-}
-
 const struct hf_op_kind hf_op_force = {
     .name = "FORCE",
     .size = sizeof(struct hf_forcing),
     .start = force_start,
     .answer = force_answer,
-    .timer = force_nothing,
     .gone = hf_op_end,
 };
 
@@ -393,7 +393,6 @@ const struct hf_op_kind hf_op_approve = {
     .size = sizeof(struct hf_forcing),
     .start = force_start,
     .answer = force_answer,
-    .timer = force_nothing,
     .gone = hf_op_end,
 };
 
@@ -467,6 +466,5 @@ const struct hf_op_kind hf_op_force_list = {
     .size = sizeof(struct hf_forcing),
     .start = list_start,
     .answer = list_answer,
-    .timer = force_nothing,
     .gone = hf_op_end,
 };

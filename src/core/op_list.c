@@ -3,16 +3,18 @@
  * LIST and SHOW: read the records of all keys with a prefix, or of one key. The
  * lease of each record is then read one by one.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/page.h"
 #include "api/refusals.h"
 #include "core/force.h"
 #include "core/last_run.h"
 #include "core/op.h"
 
 enum { START, READ, LEASES };
-enum { READ_HOLDS, READ_SHARES, READ_WAITS, READ_MIN_HOLDS, READ_REVOKED };
+enum { READ_HOLDS, READ_SHARES, READ_WAITS, READ_MIN_HOLDS, READ_COUNTS };
 enum { SHOW_MAX = HF_STORE_LIST_MAX };
 
 static void read_begin(struct hf_op *op)
@@ -28,20 +30,42 @@ static void read_send(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
-static void list_ended(struct hf_op *op)
+/* The next page of one kind of records. `prefix` ends with that of the keys. */
+static void add_page(struct hf_op *op, const char *prefix)
 {
-    static const enum hf_period periods[] = {HF_PERIOD_PREVIOUS,
-                                             HF_PERIOD_CURRENT};
+    char *after = op->u.looking.after[op->txn.branch.then_count];
 
+    snprintf(after, HF_PATH_SIZE, "%.*s%s",
+             (int)(strlen(prefix) - strlen(op->request->key)), prefix,
+             op->u.looking.cursor);
+    (void)hf_txn_range(&op->txn, HF_THEN, prefix, after,
+                       op->request->in.list.limit);
+}
+
+static void read_page(struct hf_op *op)
+{
+    const struct hf_request *request = op->request;
+
+    hf_op_prefixes(op, request->key);
     read_begin(op);
-    for (size_t i = 0; i < 2; i++) {
-        char *prefix = op->u.looking.ran[i];
-
-        hf_last_run_path(prefix, op->core->wall, periods[i], op->request->key);
-        (void)hf_txn_list(&op->txn, HF_THEN, prefix,
-                          op->request->in.list.limit);
+    for (size_t i = 0; request->in.list.ended && i < 2; i++) {
+        hf_last_run_path(op->u.looking.ran[i], op->core->wall,
+                         i ? HF_PERIOD_CURRENT : HF_PERIOD_PREVIOUS,
+                         request->key);
+        add_page(op, op->u.looking.ran[i]);
     }
-    hf_op_send(op, &op->txn.send);
+    if (!request->in.list.ended) {
+        add_page(op, op->paths.hold);
+        add_page(op, op->paths.shares);
+        add_page(op, op->paths.waits);
+        add_page(op, op->paths.min_hold);
+    }
+    if (!request->in.list.ended && !request->in.list.after[0]) {
+        (void)hf_txn_count(&op->txn, HF_THEN, op->paths.hold);
+        (void)hf_txn_count(&op->txn, HF_THEN, op->paths.shares);
+        (void)hf_txn_count(&op->txn, HF_THEN, op->paths.waits);
+    }
+    read_send(op);
 }
 
 void hf_list_count_refusal(const struct hf_op *op)
@@ -71,17 +95,13 @@ static void list_refused(struct hf_op *op)
         }
     }
     for (size_t i = 0; i < request->out.records.info_count; i++) {
-        if (hf_policy_shows(op, request->out.records.infos[i].key))
+        if (hf_policy_shows(op, request->out.records.infos[i].key) &&
+            strcmp(request->out.records.infos[i].key, request->in.list.after) >
+                0)
             request->out.records.infos[shown++] = request->out.records.infos[i];
     }
-    request->out.records.more = shown > request->in.list.limit;
-    request->out.records.info_count =
-        request->out.records.more ? request->in.list.limit : shown;
-    /* An empty list, unlike none, would tell of hidden keys. */
-    if (!shown) {
-        free(request->out.records.infos);
-        request->out.records.infos = NULL;
-    }
+    request->out.records.info_count = shown;
+    hf_page_cut(&request->out.records, &request->in.list);
     hf_op_reply(op, HF_ANSWER_DONE);
     hf_op_end(op);
 }
@@ -100,19 +120,9 @@ static void list_start(struct hf_op *op)
         list_refused(op);
         return;
     }
-    if (!hf_seal_known(op))
-        return;
-    if (request->in.list.ended) {
-        list_ended(op);
-        return;
-    }
-    hf_op_prefixes(op, request->key);
-    read_begin(op);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.hold, limit);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.shares, limit);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.waits, limit);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.min_hold, limit);
-    read_send(op);
+    memcpy(op->u.looking.cursor, request->in.list.after, HF_CURSOR_SIZE);
+    if (hf_seal_known(op))
+        read_page(op);
 }
 
 /* Each waiter that is shown costs a request for its lease. */
@@ -166,93 +176,117 @@ static void next_lease(struct hf_op *op)
     hf_store_request_clear(store);
     store->kind = HF_STORE_LEASE_SHOW;
     store->lease = request->out.records.infos[*next].lease;
+    store->may_lag = true;
     op->state = LEASES;
     hf_op_send(op, &op->txn.send);
 }
 
-/* The counts of the store would tell of keys that the client may not see. */
-static void recount(const struct hf_op *op)
+static size_t list_count(const struct hf_op *op)
 {
-    struct hf_request *request = op->request;
-
-    if (request->kind != HF_REQUEST_LIST || hf_policy_shows(op, NULL))
-        return;
-    request->out.records.more =
-        request->out.records.more && hf_policy_shows(op, request->key);
-    request->out.records.held = request->out.records.waiting = 0;
-    if (!request->out.records.info_count) {
-        free(request->out.records.infos);
-        request->out.records.infos = NULL;
-    }
-    for (size_t i = 0;
-         !request->in.list.ended && i < request->out.records.info_count; i++) {
-        enum hf_hold_kind kind = request->out.records.infos[i].kind;
-
-        request->out.records.held += kind == HF_HOLD || kind == HF_SHARE;
-        request->out.records.waiting += kind == HF_WAITER;
-    }
+    return op->request->in.list.ended ? 2 : READ_COUNTS;
 }
 
-/* Leave out records that cannot be parsed: somebody else put them there. */
+/* Leave out records that cannot be parsed: somebody else put them there. False:
+ * the operation has failed and ended. */
+static bool add_record(struct hf_op *op, const struct hf_record *record)
+{
+    struct hf_records *out = &op->request->out.records;
+    struct hf_hold_info *info = &out->infos[out->info_count];
+    struct hf_error error = {.code = HF_ERR_NOMEM,
+                             .text = "out of memory for the list"};
+    bool ended = op->request->in.list.ended;
+    enum hf_err err = ended ? hf_last_run_info(record, info)
+                            : hf_record_info(record, info, &error);
+
+    /* Fail, because a list must not omit a valid record. */
+    if (err == HF_ERR_NOMEM ||
+        (err && hf_record_check_version(record, &error))) {
+        hf_op_fail_with(op, &error);
+        return false;
+    }
+    if (err || !hf_policy_shows(op, info->key))
+        return true;
+    hf_since_age(op->core, info);
+    info->revoked = op->core->options.is_shared && !ended &&
+                    hf_force_has_revoked(
+                        hf_txn_list_of(&op->txn, op->txn.branch.then_count - 1),
+                        info->who.session);
+    out->info_count++;
+    return true;
+}
+
+static void set_counts(struct hf_op *op, size_t at)
+{
+    struct hf_records *out = &op->request->out.records;
+
+    out->held = hf_txn_list_of(&op->txn, at + READ_HOLDS)->count +
+                hf_txn_list_of(&op->txn, at + READ_SHARES)->count;
+    out->waiting = hf_txn_list_of(&op->txn, at + READ_WAITS)->count;
+}
+
+/* False: the page has nothing that the client may see, and more follows. */
+static bool finish_page(struct hf_op *op)
+{
+    const struct hf_list_in *in = &op->request->in.list;
+    struct hf_records *out = &op->request->out.records;
+
+    /* All kinds of records are complete up to the first of these ends. */
+    out->next[0] = '\0';
+    for (size_t i = 0; i < list_count(op); i++) {
+        char last[HF_PATH_SIZE];
+
+        if (hf_range_goes_on(hf_txn_list_of(&op->txn, i), last, sizeof(last)))
+            hf_page_end_at(out, last + op->txn.then[i].key.size -
+                                    strlen(op->request->key));
+    }
+    hf_page_cut(out, in);
+    if (out->more && !out->info_count) {
+        memcpy(op->u.looking.cursor, out->next, HF_CURSOR_SIZE);
+        out->next[0] = '\0';
+        return false;
+    }
+    /* The counts of the store would tell of keys that the client may not see.
+     */
+    if (!in->ended && !in->after[0] && hf_policy_shows(op, NULL))
+        set_counts(op, READ_COUNTS);
+    else if (!in->ended)
+        hf_page_count(out);
+    return true;
+}
+
 static void gather(struct hf_op *op)
 {
-    struct hf_request *request = op->request;
-    size_t place;
+    struct hf_records *out = &op->request->out.records;
     size_t total = 0;
-    size_t lists = request->in.list.ended ? 2 : READ_REVOKED;
 
-    for (place = READ_HOLDS; place < lists; place++) {
-        const struct hf_action_result *list = hf_txn_list_of(&op->txn, place);
+    for (size_t i = 0; i < list_count(op); i++) {
+        const struct hf_action_result *list = hf_txn_list_of(&op->txn, i);
 
         total += list->record_count;
-        request->out.records.more =
-            request->out.records.more || list->count > list->record_count;
+        out->more |= list->count > list->record_count;
     }
-    if (!request->in.list.ended) {
-        request->out.records.waiting =
-            hf_txn_list_of(&op->txn, READ_WAITS)->count;
-        request->out.records.held =
-            hf_txn_list_of(&op->txn, READ_HOLDS)->count +
-            hf_txn_list_of(&op->txn, READ_SHARES)->count;
-    }
-    free(request->out.records.infos);
-    request->out.records.infos =
-        total ? calloc(total, sizeof(*request->out.records.infos)) : NULL;
-    if (total && !request->out.records.infos) {
+    free(out->infos);
+    out->infos = total ? calloc(total, sizeof(*out->infos)) : NULL;
+    if (total && !out->infos) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
         return;
     }
-    for (place = READ_HOLDS; place < lists; place++) {
-        const struct hf_action_result *list = hf_txn_list_of(&op->txn, place);
-        size_t i;
+    for (size_t i = 0; total && i < list_count(op); i++) {
+        const struct hf_action_result *list = hf_txn_list_of(&op->txn, i);
 
-        for (i = 0; i < list->record_count; i++) {
-            struct hf_hold_info *info =
-                &request->out.records.infos[request->out.records.info_count];
-            struct hf_error error = {.code = HF_ERR_NOMEM,
-                                     .text = "out of memory for the list"};
-            enum hf_err err =
-                request->in.list.ended
-                    ? hf_last_run_info(&list->records[i], info)
-                    : hf_record_info(&list->records[i], info, &error);
-
-            /* Fail, because a list must not omit a valid record. */
-            if (err == HF_ERR_NOMEM ||
-                (err && hf_record_check_version(&list->records[i], &error))) {
-                hf_op_fail_with(op, &error);
+        for (size_t j = 0; j < list->record_count; j++) {
+            if (!add_record(op, &list->records[j]))
                 return;
-            }
-            if (err || !hf_policy_shows(op, info->key))
-                continue;
-            hf_since_age(op->core, info);
-            info->revoked =
-                op->core->options.is_shared && !request->in.list.ended &&
-                hf_force_has_revoked(hf_txn_list_of(&op->txn, READ_REVOKED),
-                                     info->who.session);
-            request->out.records.info_count++;
         }
     }
-    recount(op);
+    if (op->kind == &hf_op_show) {
+        set_counts(op, 0);
+        if (op->core->options.is_shared)
+            hf_page_fit(out);
+    } else if (!finish_page(op)) {
+        hf_op_wake_at(op, hf_time_add(op->core->now, hf_span_ms(1)));
+        return;
+    }
     next_lease(op);
 }
 
@@ -272,6 +306,7 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
             info->lease_known = true;
             info->lease_ttl_ms = store->ttl_ms;
             info->lease_remaining_ms = store->remaining_ms;
+            info->is_upper_bound = store->is_upper_bound;
             info->proof = store->proof;
             info->phase = store->phase;
             info->left = store->left;
@@ -287,23 +322,13 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
         hf_op_fail_with(op, &store->error);
 }
 
-static void list_nothing(struct hf_op *op)
-{
-    (void)op;
-}
-
-static void list_gone(struct hf_op *op)
-{
-    hf_op_end(op);
-}
-
 const struct hf_op_kind hf_op_list = {
     .name = "LIST",
     .size = sizeof(struct hf_looking),
     .start = list_start,
+    .timer = read_page,
     .answer = list_answer,
-    .timer = list_nothing,
-    .gone = list_gone,
+    .gone = hf_op_end,
 };
 
 const struct hf_op_kind hf_op_show = {
@@ -311,6 +336,5 @@ const struct hf_op_kind hf_op_show = {
     .size = sizeof(struct hf_looking),
     .start = show_start,
     .answer = list_answer,
-    .timer = list_nothing,
-    .gone = list_gone,
+    .gone = hf_op_end,
 };

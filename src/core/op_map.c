@@ -143,16 +143,10 @@ static void map_answer(struct hf_op *op, struct hf_send *send)
     }
 }
 
-static void map_timer(struct hf_op *op)
-{
-    (void)op;
-}
-
 const struct hf_op_kind hf_op_map = {
     .name = "MAP",
     .size = sizeof(((struct hf_op *)0)->u.map),
     .start = map_start,
     .answer = map_answer,
-    .timer = map_timer,
     .gone = hf_op_end,
 };

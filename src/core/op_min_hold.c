@@ -36,6 +36,7 @@ static void get_lease(struct hf_op *op)
     hf_store_request_clear(&op->txn.send.store);
     op->txn.send.store.kind = HF_STORE_LEASE_GRANT;
     op->txn.send.store.ttl_ms = op->request->in.hold.keep_ms;
+    op->txn.send.store.is_fixed = true;
     op->state = LEASE;
     hf_op_send(op, &op->txn.send);
 }
@@ -185,16 +186,9 @@ static void keep_answer(struct hf_op *op, struct hf_send *send)
     }
 }
 
-static void keep_nothing(struct hf_op *op)
-{
-    (void)op;
-}
-
 const struct hf_op_kind hf_op_min_hold = {
     .name = "MIN_HOLD",
     .size = sizeof(((struct hf_op *)0)->u.keep),
     .start = keep_start,
     .answer = keep_answer,
-    .timer = keep_nothing,
-    .gone = keep_nothing,
 };

@@ -66,16 +66,10 @@ static void answer(struct hf_op *op, struct hf_send *send)
     }
 }
 
-static void nothing(struct hf_op *op)
-{
-    (void)op;
-}
-
 const struct hf_op_kind hf_op_not_started = {
     .name = "NOT_STARTED",
     .size = sizeof(((struct hf_op *)0)->u.not_started),
     .start = start,
     .answer = answer,
-    .timer = nothing,
     .gone = hf_op_end,
 };

@@ -22,6 +22,8 @@ enum { RETRIES_MAX = 6 };
 /* One release in eight removes up to 16 old results: more than they add. */
 enum { SWEEP_EVERY = 8, SWEEP_MAX = HF_STORE_ACTIONS_MAX };
 
+#define SWEEP_PAUSE hf_span_ms(3600 * 1000) /* after it has found none */
+
 static const char *mine(const struct hf_op *op)
 {
     return op->u.release.hold.mode == HF_SHARED ? op->paths.share
@@ -76,24 +78,22 @@ static void note_own_result(struct hf_op *op)
     note_result(op, &who);
 }
 
-static bool sweeps(const struct hf_op *op)
-{
-    return op->u.release.ran.text &&
-           op->u.release.hold.grant[0] % SWEEP_EVERY == 0;
-}
-
 /* These must be the last actions of their side. */
 static void put_result(struct hf_op *op)
 {
-    const struct hf_release *release = &op->u.release;
+    struct hf_release *release = &op->u.release;
 
+    release->sweeps = release->ran.text &&
+                      release->hold.grant[0] % SWEEP_EVERY == 0 &&
+                      (!op->core->sweep_at.ns ||
+                       hf_time_reached(op->core->sweep_at, op->core->now));
     if (release->ran.text)
         hf_txn_put(&op->txn, HF_THEN, release->ran_path, release->ran.text,
                    release->ran.size, 0);
-    if (sweeps(op))
-        (void)hf_txn_list(&op->txn, HF_THEN,
-                          hf_last_run_prefix(op->core->wall, HF_PERIOD_STALE),
-                          SWEEP_MAX);
+    if (release->sweeps)
+        (void)hf_txn_range(&op->txn, HF_THEN,
+                           hf_last_run_prefix(op->core->wall, HF_PERIOD_STALE),
+                           "", SWEEP_MAX);
 }
 
 /* Delete what put_result has listed. False: there is nothing to do. */
@@ -112,8 +112,10 @@ static bool sweep(struct hf_op *op)
         if (path.size < HF_PATH_SIZE)
             memcpy(release->stale[count++], path.data, path.size);
     }
-    if (count == 0)
+    if (count == 0) {
+        op->core->sweep_at = hf_time_add(op->core->now, SWEEP_PAUSE);
         return false;
+    }
     hf_txn_begin(&op->txn);
     for (size_t i = 0; i < count; i++)
         hf_txn_delete(&op->txn, HF_THEN, release->stale[i]);
@@ -132,17 +134,24 @@ static void look(struct hf_op *op)
 {
     hf_txn_begin(&op->txn);
     reads(op, HF_THEN);
+    op->u.release.is_blind = false;
     op->state = LOOK;
     hf_op_send(op, &op->txn.send);
 }
 
-/* Delete the session record with its last hold, unless it must outlive the
- * holds (see was_unsure); then the end of its lease deletes it. */
-static void delete_session(struct hf_op *op)
+/* The session must learn of the release. Delete its record with its last hold,
+ * unless it must outlive the holds (see was_unsure); then the end of its lease
+ * deletes it. */
+static void update_session(struct hf_op *op)
 {
     const struct hf_release *release = &op->u.release;
 
-    if (release->last && release->session.id[0] && !release->session.was_unsure)
+    op->txn.branch.disturbs = release->lease;
+    op->txn.branch.is_last = release->last &&
+                             release->lease == release->session.lease &&
+                             !release->session.was_unsure;
+    if (release->last && release->session.id[0] &&
+        !release->session.was_unsure && !release->has_no_session_record)
         hf_txn_delete(&op->txn, HF_THEN, op->paths.session);
 }
 
@@ -156,8 +165,9 @@ static void release_alone(struct hf_op *op, bool even_if_awaited)
     if (!even_if_awaited)
         hf_txn_if_prefix_absent(&op->txn, op->paths.waits);
     hf_txn_delete(&op->txn, HF_THEN, mine(op));
-    delete_session(op);
-    reads(op, HF_OTHERWISE);
+    update_session(op);
+    if (!op->u.release.is_blind)
+        reads(op, HF_OTHERWISE);
     put_result(op);
     op->state = even_if_awaited ? PLAIN : TRY;
     hf_op_send(op, &op->txn.send);
@@ -198,7 +208,7 @@ static void hand_off(struct hf_op *op)
     put_next_holders(op);
     if (!overwritten)
         hf_txn_delete(&op->txn, HF_THEN, mine(op));
-    delete_session(op);
+    update_session(op);
     reads(op, HF_OTHERWISE);
     put_result(op);
     op->state = HANDOFF;
@@ -220,6 +230,28 @@ static void pass_on_shared(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
+/* Do we remember the hold as that of the client's session, and does nobody seem
+ * to wait? Then it need not be read. */
+static bool recall(struct hf_op *op)
+{
+    struct hf_release *release = &op->u.release;
+    const struct hf_memo_grant *grant =
+        hf_memo_grant(op->core, mine(op), release->hold.token);
+    struct hf_holder who;
+
+    if (!grant || hf_op_may_exist(op, op->paths.waits) ||
+        !hf_op_may_exist(op, mine(op)) ||
+        hf_record_decode_holder(
+            (struct hf_bytes){grant->holder.text, grant->holder.size}, &who,
+            NULL) ||
+        strcmp(who.session, release->session.id) != 0)
+        return false;
+    release->is_blind = true;
+    release->has_no_session_record = !grant->has_session_record;
+    note_result(op, &who);
+    return true;
+}
+
 static void release_start(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
@@ -238,6 +270,7 @@ static void release_start(struct hf_op *op)
     }
     release->hold = hf_request_hold(request);
     release->session = request->session;
+    release->lease = request->session.lease;
     release->last = request->in.hold.last;
     if (hf_key_check(release->hold.key, &error)) {
         hf_op_fail_with(op, &error);
@@ -247,8 +280,9 @@ static void release_start(struct hf_op *op)
     hf_op_paths(op, release->hold.key,
                 release->session.id[0] ? release->session.id : NULL,
                 release->hold.grant);
-    if (op->core->options.is_shared || !op->core->seal.known ||
-        op->core->seal.epoch != hf_token_epoch(release->hold.token)) {
+    if (!op->core->seal.known ||
+        op->core->seal.epoch != hf_token_epoch(release->hold.token) ||
+        (op->core->options.is_shared && !recall(op))) {
         look(op);
         return;
     }
@@ -351,6 +385,7 @@ static void looked(struct hf_op *op)
     } else if (!err && who.epoch == hf_token_epoch(release->hold.token) &&
                may_release(op, &who)) {
         release->expect = op->txn.send.store.identity;
+        release->lease = hold->lease;
         note_result(op, &who);
         /* A plain release would fail, and that may cost a commit. */
         if (hf_txn_list_of(&op->txn, READ_WAITS)->count > 0)
@@ -375,7 +410,7 @@ static void went(struct hf_op *op)
         pass_on_shared(op);
         return;
     }
-    if (!sweeps(op) || !sweep(op))
+    if (!release->sweeps || !sweep(op))
         released(op);
 }
 
@@ -395,6 +430,8 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
             looked(op);
         else if (op->txn.branch.held)
             went(op);
+        else if (release->is_blind)
+            look(op);
         else
             blocked(op);
         return;
@@ -439,16 +476,9 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
     hf_op_fail_with(op, &store->error);
 }
 
-static void release_nothing(struct hf_op *op)
-{
-    (void)op;
-}
-
 const struct hf_op_kind hf_op_release = {
     .name = "RELEASE",
     .size = sizeof(struct hf_release),
     .start = release_start,
     .answer = release_answer,
-    .timer = release_nothing,
-    .gone = release_nothing,
 };

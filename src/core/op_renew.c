@@ -6,6 +6,9 @@
  * epoch record, the session record and the holds. The client counts its
  * deadline from before the keepalive was sent.
  *
+ * The read is left out if the store promises, with the version of the lease,
+ * that it would show the same as last time.
+ *
  * If that read finds the session revoked, the renewal is refused. The core
  * remembers that, and next time reads first, so that a client which goes on
  * asking does not keep its lease alive.
@@ -29,6 +32,9 @@ static void keepalive(struct hf_op *op)
     store->lease = op->request->session.lease;
     store->expect = op->core->seal.identity;
     store->stand_until = op->request->in.renew.stand_until;
+    store->guard = (struct hf_condition){HF_IF_UNCHANGED,
+                                         hf_bytes_of(HF_PATH_ROOT "epoch"),
+                                         op->core->seal.revision};
     op->state = KEEPALIVE;
     hf_op_send(op, &op->txn.send);
     op->u.renew.sent_at = op->txn.send.sent_at;
@@ -134,6 +140,13 @@ static void begin_again(struct hf_op *op)
         keepalive(op);
 }
 
+static void renewed(struct hf_op *op)
+{
+    op->request->sent_at = op->u.renew.sent_at;
+    hf_op_reply(op, HF_ANSWER_DONE);
+    hf_op_end(op);
+}
+
 static void looked(struct hf_op *op)
 {
     struct hf_request *request = op->request;
@@ -154,26 +167,46 @@ static void looked(struct hf_op *op)
         request->session.revision = session->changed;
     for (i = op->u.renew.first; i < page_end(op); i++) {
         const struct hf_record *hold =
-            session ? hf_txn_record(&op->txn, READ_HOLDS + i % HF_RENEW_PAGE)
-                    : NULL;
+            hf_txn_record(&op->txn, READ_HOLDS + i % HF_RENEW_PAGE);
         struct hf_error error;
 
         if (judge_hold(hold, &request->in.renew.holds[i], &error)) {
             hf_op_fail_with(op, &error);
             return;
         }
-        if (!request->in.renew.holds[i].is_held)
-            hf_trace(op, "%s is no longer held",
-                     request->in.renew.holds[i].key);
+        if (request->in.renew.holds[i].is_held)
+            continue;
+        hf_trace(op, "%s is no longer held", request->in.renew.holds[i].key);
+        op->u.renew.digest = 0;
     }
     if (i < request->in.renew.hold_count) {
         op->u.renew.first = i;
         look(op, op->state);
         return;
     }
-    request->sent_at = op->u.renew.sent_at;
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_memo_put_renewal(&op->core->memo, op->u.renew.digest);
+    /* Otherwise the guard of every renewal would fail from now on. */
+    if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
+        hf_seal_forget(op->core);
+    renewed(op);
+}
+
+static void kept_alive(struct hf_op *op, const struct hf_store_request *store)
+{
+    const struct hf_renew_in *in = &op->request->in.renew;
+    const struct hf_seal *seal = &op->core->seal;
+
+    op->request->out.renew.ttl_ms = store->ttl_ms;
+    op->u.renew.digest = hf_memo_digest(
+        op->core, op->request,
+        store->guard.revision == seal->revision ? store->lease_version : 0);
+    if (!hf_memo_has_renewal(&op->core->memo, op->u.renew.digest)) {
+        look(op, LOOK);
+        return;
+    }
+    for (size_t i = 0; i < in->hold_count; i++)
+        in->holds[i].is_held = true;
+    renewed(op);
 }
 
 static const struct hf_record *revocation(const struct hf_op *op)
@@ -222,8 +255,7 @@ static void renew_answer(struct hf_op *op, struct hf_send *send)
     switch (store->outcome) {
     case HF_OUTCOME_COMMITTED:
         if (op->state == KEEPALIVE) {
-            op->request->out.renew.ttl_ms = store->ttl_ms;
-            look(op, LOOK);
+            kept_alive(op, store);
         } else if (revocation(op)) {
             refuse_revoked(op);
         } else if (op->state == LOOK_FIRST) {
@@ -248,11 +280,6 @@ static void renew_answer(struct hf_op *op, struct hf_send *send)
     }
 }
 
-static void renew_nothing(struct hf_op *op)
-{
-    (void)op;
-}
-
 /* The holds are in the client's memory, so do not continue. */
 static void renew_gone(struct hf_op *op)
 {
@@ -262,8 +289,8 @@ static void renew_gone(struct hf_op *op)
 const struct hf_op_kind hf_op_renew = {
     .name = "RENEW",
     .size = sizeof(((struct hf_op *)0)->u.renew),
+    .unset = sizeof(((struct hf_op *)0)->u.renew.paths),
     .start = renew_start,
     .answer = renew_answer,
-    .timer = renew_nothing,
     .gone = renew_gone,
 };

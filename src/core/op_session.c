@@ -92,17 +92,10 @@ static void open_answer(struct hf_op *op, struct hf_send *send)
     hf_op_end(op);
 }
 
-static void session_nothing(struct hf_op *op)
-{
-    (void)op;
-}
-
 const struct hf_op_kind hf_op_session_open = {
     .name = "SESSION_OPEN",
     .start = open_start,
     .answer = open_answer,
-    .timer = session_nothing,
-    .gone = session_nothing,
 };
 
 static void close_start(struct hf_op *op)
@@ -131,8 +124,6 @@ const struct hf_op_kind hf_op_session_close = {
     .name = "SESSION_CLOSE",
     .start = close_start,
     .answer = plain_answer,
-    .timer = session_nothing,
-    .gone = session_nothing,
 };
 
 static void job_start(struct hf_op *op)
@@ -154,6 +145,5 @@ const struct hf_op_kind hf_op_job = {
     .name = "JOB",
     .start = job_start,
     .answer = plain_answer,
-    .timer = session_nothing,
     .gone = job_gone,
 };

@@ -27,7 +27,7 @@ enum { DEEP_FACTOR = 4 };
  * them shares this many polls a second. */
 enum { CROWD_POLLS = 64, CROWD_MAX_S = 120 };
 
-/* The next in wait queue polls after 25 ms first, then after 50 and so on. */
+/* The next in the queue polls after 25 ms first, then after 50 and so on. */
 enum { FIRST_POLL_MS = 25, EARLY_POLLS = 5 };
 
 /*
@@ -91,7 +91,7 @@ void hf_wait_enqueue(struct hf_op *op)
     hf_acquire_put_session(op, HF_THEN);
     hf_txn_put(&op->txn, HF_THEN, op->paths.wait, acquire->holder_value.text,
                acquire->holder_value.size, acquire->session.lease);
-    op->state = HF_ACQUIRE_ENQUEUE;
+    hf_acquire_move(op, HF_ACQUIRE_ENQUEUE);
     hf_op_send(op, &op->txn.send);
 }
 
@@ -137,8 +137,15 @@ void hf_wait_enqueued(struct hf_op *op)
     if (acquire->session.revision == 0)
         acquire->session.revision = store->revision;
     if (!seen.waits) {
+        const struct hf_waiter *first = acquire->waiter->queue->first;
+
         acquire->saw_free = false;
-        hf_acquire_go(op);
+        /* It looks when it has become the first one here. */
+        if (hf_acquire_is_crowded(op) && first &&
+            first->created < acquire->wait_created)
+            hf_wait_stay(op);
+        else
+            hf_acquire_go(op);
         return;
     }
     hf_queue_ahead(acquire, op->paths.wait, acquire->mode, seen.waits);
@@ -403,7 +410,7 @@ void hf_wait_look(struct hf_op *op)
         look_from_afar(op);
     else
         take_if_free(op);
-    op->state = HF_ACQUIRE_LOOK;
+    hf_acquire_move(op, HF_ACQUIRE_LOOK);
     hf_op_send(op, &op->txn.send);
 }
 
@@ -485,7 +492,14 @@ void hf_wait_leave(struct hf_op *op)
     hf_txn_delete(&op->txn, HF_THEN, op->paths.wait);
     hf_acquire_reads(op, HF_THEN);
     hf_acquire_reads(op, HF_OTHERWISE);
-    op->state = HF_ACQUIRE_LEAVE;
+    /* Those who do not read the queue can leave it in one group commit. */
+    if (hf_acquire_is_crowded(op)) {
+        op->txn.then[op->txn.branch.then_count - 1] =
+            op->txn.otherwise[op->txn.branch.otherwise_count - 1] =
+                (struct hf_action){.kind = HF_DO_COUNT,
+                                   .key = hf_bytes_of(op->paths.wait)};
+    }
+    hf_acquire_move(op, HF_ACQUIRE_LEAVE);
     hf_op_send(op, &op->txn.send);
 }
 

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/page.h"
 #include "core/force.h"
 #include "core/last_run.h"
 #include "core/op.h"
@@ -28,6 +29,9 @@ struct seen {
     enum hf_event_kind force_kind;
     struct hf_force_words force;
 };
+
+/* About three times what it takes to decode a change and to send it. */
+enum { NS_PER_CHANGE = 25000, NS_AT_ONCE = 2000000 };
 
 /* All changes of one revision. */
 struct step {
@@ -205,14 +209,11 @@ static void add_result(const struct step *step, struct hf_event *event)
     }
 }
 
-/* No notice is longer as JSON, where a byte of free text can take six. */
+/* No event is longer as JSON, where a byte of free text can take six. */
 static size_t bytes_of(const struct seen *seen)
 {
-    const struct hf_holder *who = &seen->info.who;
-
-    return 900 + strlen(seen->info.key) +
-           6 * (strlen(who->host) + strlen(who->program) + strlen(who->note) +
-                (seen->is_force ? sizeof(seen->force) : 0));
+    return hf_info_bytes(&seen->info) +
+           (seen->is_force ? 6 * sizeof(seen->force) : 0);
 }
 
 /* Report first what has ended, then what has started. */
@@ -337,8 +338,9 @@ static void tell(struct hf_op *op, uint64_t revision)
     hf_op_end(op);
 }
 
-static void changed(struct hf_op *op, const struct hf_store_request *store)
+static void changed(struct hf_op *op)
 {
+    const struct hf_store_request *store = &op->txn.send.store;
     uint64_t revision = store->revision;
 
     if (store->change_count && !judge(op, store)) {
@@ -361,13 +363,28 @@ static void changed(struct hf_op *op, const struct hf_store_request *store)
     watch_on(op, revision);
 }
 
+/* Each watcher decodes each change. In a shared service all of them together
+ * get a part of the time, however many there are. */
+static void take_turn(struct hf_op *op, size_t changes)
+{
+    struct hf_core *core = op->core;
+    struct hf_time at =
+        hf_time_reached(core->watch_at, core->now) ? core->now : core->watch_at;
+
+    core->watch_at.ns = at.ns + (int64_t)changes * NS_PER_CHANGE;
+    if (!core->options.is_shared || at.ns < core->now.ns + NS_AT_ONCE)
+        changed(op);
+    else
+        hf_op_wake_at(op, at);
+}
+
 static void watch_answer(struct hf_op *op, struct hf_send *send)
 {
     struct hf_store_request *store = &send->store;
 
     switch (store->outcome) {
     case HF_OUTCOME_COMMITTED:
-        changed(op, store);
+        take_turn(op, store->change_count);
         return;
     case HF_OUTCOME_REFUSED:
         op->request->out.watch.missed = true;
@@ -381,20 +398,10 @@ static void watch_answer(struct hf_op *op, struct hf_send *send)
     hf_op_fail_with(op, &store->error);
 }
 
-static void watch_nothing(struct hf_op *op)
-{
-    (void)op;
-}
-
-static void watch_gone(struct hf_op *op)
-{
-    hf_op_end(op);
-}
-
 const struct hf_op_kind hf_op_watch = {
     .name = "WATCH",
     .start = watch_start,
     .answer = watch_answer,
-    .timer = watch_nothing,
-    .gone = watch_gone,
+    .timer = changed,
+    .gone = hf_op_end,
 };

@@ -11,6 +11,7 @@
 /* The pauses double from 4 ms, and add up to 8 s: longer than etcd's election.
  */
 enum { RECOUNTS_MAX = 11 };
+enum { LARGE = 1000 };
 
 struct hf_space *hf_space_use(struct hf_core *core, const char *key,
                               const struct hf_class *class)
@@ -67,7 +68,7 @@ size_t hf_space_count(struct hf_txn *txn, const char *name,
 
         hf_path_of(path, nouns[i], name);
         memcpy(paths[i], path, strlen(path) + 1);
-        (void)hf_txn_list(txn, HF_THEN, paths[i], 1);
+        (void)hf_txn_count(txn, HF_THEN, paths[i]);
     }
     return at;
 }
@@ -119,12 +120,36 @@ static bool needs_count(const struct hf_admission *quota)
     return quota->limits[HF_QUOTA_HOLDS] || quota->limits[HF_QUOTA_WAITERS];
 }
 
+/* To count a large namespace takes the store milliseconds. So that is done once
+ * a second, while no more than half of the room that was left is used. */
+static bool is_far_below(const struct hf_op *op)
+{
+    const struct hf_admission *quota = &op->u.acquire.quota;
+    struct hf_space *space = quota->space;
+
+    if (space->counted[0] + space->counted[1] < LARGE ||
+        hf_time_reached(hf_time_add(space->counted_at, SECOND), op->core->now))
+        return false;
+    for (int kind = 0; kind < 2; kind++) {
+        uint64_t since =
+            space->admitted[kind] - space->in_count[kind] + space->users;
+
+        if (quota->limits[kind] &&
+            space->counted[kind] + 2 * since >= (uint64_t)quota->limits[kind])
+            return false;
+    }
+    return true;
+}
+
 void hf_quota_count(struct hf_op *op)
 {
     struct hf_admission *quota = &op->u.acquire.quota;
 
     settle(quota);
     if (!needs_count(quota))
+        return;
+    quota->counts_at = 0;
+    if (is_far_below(op))
         return;
     memcpy(quota->answered, quota->space->answered, sizeof(quota->answered));
     quota->counts_at =
@@ -156,6 +181,9 @@ static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
     uint64_t used[2];
 
     hf_space_counted(&op->txn, quota->counts_at, used);
+    memcpy(quota->space->counted, used, sizeof(used));
+    memcpy(quota->space->in_count, quota->answered, sizeof(used));
+    quota->space->counted_at = op->core->now;
     /* Waiters become holders unchecked, so the queue must not be a way in. */
     if (holds && used[HF_QUOTA_HOLDS] > holds)
         return refuse(op, HF_QUOTA_HOLDS);
@@ -165,7 +193,7 @@ static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
         return refuse(op, kind);
     /* Those writes may fail, or be in the count already. */
     hf_trace(op, "counts again: other requests may use up the quota");
-    op->state = HF_ACQUIRE_START;
+    hf_acquire_move(op, HF_ACQUIRE_START);
     hf_op_wake_at(
         op, hf_time_add(op->core->now, hf_span_ms(4 << quota->recounts++)));
     return false;
@@ -200,7 +228,7 @@ bool hf_quota_admits(struct hf_op *op, enum hf_quota_kind kind)
         hf_acquire_go(op);
         return false;
     }
-    if ((needs_count(quota) && !has_room(op, kind)) || !pay(op))
+    if ((quota->counts_at && !has_room(op, kind)) || !pay(op))
         return false;
     quota->space->admitted[kind]++;
     quota->pending = &quota->space->answered[kind];

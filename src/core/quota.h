@@ -26,6 +26,10 @@ struct hf_space {
     /* Writes of holds and of waiters: admitted, and of those, answered. */
     uint64_t admitted[2];
     uint64_t answered[2];
+    /* The last count, and `answered` when it was sent. */
+    uint64_t counted[2];
+    uint64_t in_count[2];
+    struct hf_time counted_at;
     struct hf_time paid_until; /* each admission adds 1 s / rate */
     uint64_t refused;
     char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE];
@@ -37,7 +41,7 @@ struct hf_admission {
     int64_t limits[HF_QUOTA_KINDS];
     uint64_t answered[2]; /* of the space, when the count was sent */
     uint64_t *pending;    /* which of them our write will raise, or NULL */
-    size_t counts_at;     /* index of the first counting read */
+    size_t counts_at;     /* index of the first counting read; 0: none */
     unsigned recounts;
     bool has_paid; /* its part of the rate */
 };

@@ -191,18 +191,11 @@ static void seal_answer(struct hf_op *op, struct hf_send *send)
     read_record(op);
 }
 
-static void seal_nothing(struct hf_op *op)
-{
-    (void)op;
-}
-
 const struct hf_op_kind hf_op_seal = {
     .name = "SEAL",
     .size = sizeof(((struct hf_op *)0)->u.seal),
     .start = seal_start,
     .answer = seal_answer,
-    .timer = seal_nothing,
-    .gone = seal_nothing,
 };
 
 bool hf_seal_known(struct hf_op *op)
@@ -230,13 +223,12 @@ bool hf_seal_known(struct hf_op *op)
 bool hf_seal_need(struct hf_op *op)
 {
     struct hf_core *core = op->core;
-    struct hf_error why = core->seal.why;
 
     if (!hf_seal_known(op))
         return false;
     if (!core->seal.sealed)
         return true;
-    hf_op_fail_with(op, &why);
+    hf_op_fail_with(op, &core->seal.why);
     return false;
 }
 
@@ -256,7 +248,7 @@ bool hf_seal_continues(const struct hf_core *core,
     const struct hf_seal *seal = &core->seal;
     struct hf_epoch_record now;
 
-    if (hf_seal_agrees(core, record))
+    if (record && !seal->sealed && record->changed == seal->revision)
         return true;
     return record && !seal->sealed && record->changed > seal->revision &&
            !hf_record_decode_epoch(record->value, &now, NULL) && !now.sealed &&

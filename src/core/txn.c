@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "core/txn.h"
 
+#include <stdio.h>
+
 #include "core/record.h"
 
 void hf_txn_begin(struct hf_txn *txn)
@@ -112,4 +114,36 @@ const struct hf_record *hf_txn_record(const struct hf_txn *txn, size_t place)
     const struct hf_action_result *result = hf_txn_list_of(txn, place);
 
     return result->record_count > 0 ? &result->records[0] : NULL;
+}
+
+size_t hf_txn_range(struct hf_txn *txn, enum hf_side side, const char *prefix,
+                    const char *after, uint32_t limit)
+{
+    size_t at = hf_txn_list(txn, side, prefix, limit);
+    struct hf_action *range =
+        side == HF_THEN ? &txn->then[at] : &txn->otherwise[at];
+
+    range->kind = HF_DO_RANGE;
+    range->value = hf_bytes_of(after);
+    return at;
+}
+
+size_t hf_txn_count(struct hf_txn *txn, enum hf_side side, const char *prefix)
+{
+    size_t at = hf_txn_get(txn, side, prefix);
+
+    (side == HF_THEN ? txn->then : txn->otherwise)[at].kind = HF_DO_COUNT;
+    return at;
+}
+
+bool hf_range_goes_on(const struct hf_action_result *range, char *after,
+                      size_t size)
+{
+    struct hf_bytes last;
+
+    if (!range->record_count || range->count <= range->record_count)
+        return false;
+    last = range->records[range->record_count - 1].key;
+    snprintf(after, size, "%.*s", (int)last.size, last.data);
+    return true;
 }

@@ -15,10 +15,18 @@ static int compare(const void *a, const void *b)
     return strcmp(*(const char *const *)a, *(const char *const *)b);
 }
 
-/* Find the wait queue of this key, or create it. */
-static struct hf_wait_queue *line_of(struct hf_queues *keys, const char *key)
+struct hf_wait_queue *hf_queues_find(const struct hf_queues *queues,
+                                     const char *key)
 {
-    struct hf_wait_queue **found = tfind(&key, &keys->tree, compare);
+    struct hf_wait_queue **found = tfind(&key, &queues->tree, compare);
+
+    return found ? *found : NULL;
+}
+
+/* Find the wait queue of this key, or create it. */
+static struct hf_wait_queue *queue_of(struct hf_queues *queues, const char *key)
+{
+    struct hf_wait_queue *found = hf_queues_find(queues, key);
     static const char root[] = HF_PATH_ROOT "wait/";
     size_t size = strlen(key) + 1;
     size_t row_size = sizeof(root) + size + 2 + 2 * HF_GRANT_ID_SIZE;
@@ -26,7 +34,7 @@ static struct hf_wait_queue *line_of(struct hf_queues *keys, const char *key)
     char *texts;
 
     if (found)
-        return *found;
+        return found;
     queue = calloc(1, sizeof(*queue) + size + row_size);
     if (!queue)
         return NULL;
@@ -36,28 +44,28 @@ static struct hf_wait_queue *line_of(struct hf_queues *keys, const char *key)
     queue->row = texts + size;
     queue->row_grant =
         queue->row + snprintf(queue->row, row_size, "%s%s//", root, key);
-    if (tsearch(queue, &keys->tree, compare))
+    if (tsearch(queue, &queues->tree, compare))
         return queue;
     free(queue);
     return NULL;
 }
 
-struct hf_waiter *hf_queues_add(struct hf_queues *keys, const char *key)
+struct hf_waiter *hf_queues_add(struct hf_queues *queues, const char *key)
 {
     struct hf_waiter *waiter;
 
-    if (hf_timers_reserve(&keys->timers, keys->waiters + 1))
+    if (hf_timers_reserve(&queues->timers, queues->waiters + 1))
         return NULL;
     waiter = calloc(1, sizeof(*waiter));
     if (!waiter)
         return NULL;
-    waiter->queue = line_of(keys, key);
+    waiter->queue = queue_of(queues, key);
     if (!waiter->queue) {
         free(waiter);
         return NULL;
     }
     waiter->queue->count++;
-    keys->waiters++;
+    queues->waiters++;
     return waiter;
 }
 
@@ -100,41 +108,41 @@ void hf_queues_displace(struct hf_waiter *waiter)
     waiter->placed = false;
 }
 
-void hf_queues_remove(struct hf_queues *keys, struct hf_waiter *waiter)
+void hf_queues_remove(struct hf_queues *queues, struct hf_waiter *waiter)
 {
     struct hf_wait_queue *queue = waiter->queue;
 
     hf_queues_displace(waiter);
-    hf_timers_set(&keys->timers, &waiter->timer, HF_TIME_NEVER);
+    hf_timers_set(&queues->timers, &waiter->timer, HF_TIME_NEVER);
     free(waiter);
-    keys->waiters--;
+    queues->waiters--;
     if (--queue->count > 0)
         return;
-    (void)tdelete(queue, &keys->tree, compare);
-    queue->buried = keys->graveyard;
-    keys->graveyard = queue;
+    (void)tdelete(queue, &queues->tree, compare);
+    queue->buried = queues->graveyard;
+    queues->graveyard = queue;
 }
 
-void hf_queues_bury(struct hf_queues *keys)
+void hf_queues_bury(struct hf_queues *queues)
 {
-    while (keys->graveyard) {
-        struct hf_wait_queue *queue = keys->graveyard;
+    while (queues->graveyard) {
+        struct hf_wait_queue *queue = queues->graveyard;
 
-        keys->graveyard = queue->buried;
+        queues->graveyard = queue->buried;
         hf_store_request_clear(&queue->watch.store);
         free(queue);
     }
 }
 
-void hf_queues_clear(struct hf_queues *keys)
+void hf_queues_clear(struct hf_queues *queues)
 {
     /* Each node of the tree begins with the pointer to its wait queue. */
-    while (keys->tree) {
+    while (queues->tree) {
         const struct hf_wait_queue *queue =
-            *(struct hf_wait_queue **)keys->tree;
+            *(struct hf_wait_queue **)queues->tree;
 
-        hf_queues_remove(keys, queue->first);
+        hf_queues_remove(queues, queue->first);
     }
-    hf_queues_bury(keys);
-    hf_timers_clear(&keys->timers);
+    hf_queues_bury(queues);
+    hf_timers_clear(&queues->timers);
 }

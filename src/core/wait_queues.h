@@ -17,13 +17,13 @@ enum { HF_AHEAD_MAX = 6 };
 /* A key that somebody waits for. */
 struct hf_wait_queue {
     const char *key;         /* first, so that a key alone can be compared */
-    struct hf_waiter *first; /* those that have a place, in order */
+    struct hf_waiter *first; /* those that have a position, in order */
     struct hf_waiter *last;
-    size_t count;                 /* of its waiters, with a place or without */
-    struct hf_send watch;         /* on the row of the first waiter */
-    char *row;                    /* the path of that row, */
-    char *row_grant;              /* which ends with the grant id */
-    struct hf_wait_queue *buried; /* the next in keys->graveyard */
+    size_t count;         /* of its waiters, with a position or without */
+    struct hf_send watch; /* on the row of the first waiter */
+    char *row;            /* the path of that row, */
+    char *row_grant;      /* which ends with the grant id */
+    struct hf_wait_queue *buried; /* the next in queues->graveyard */
 };
 
 struct hf_waiter {
@@ -31,7 +31,7 @@ struct hf_waiter {
     struct hf_wait_queue *queue;
     struct hf_waiter *next;
     struct hf_waiter *prev;
-    uint64_t created; /* revision that created its row; gives its place */
+    uint64_t created; /* revision that created its row; gives its position */
     uint8_t grant[HF_GRANT_ID_SIZE];
     bool placed;
     bool asleep; /* it has no operation; what follows is valid */
@@ -66,17 +66,20 @@ hf_wait_queue_of_watch(struct hf_send *watch)
                                     offsetof(struct hf_wait_queue, watch));
 }
 
-/* Create a waiter for this key, without a place. NULL if out of memory. */
-struct hf_waiter *hf_queues_add(struct hf_queues *keys, const char *key);
-/* Give the waiter its place among those of this service. */
+/* NULL: nobody here waits for this key. */
+struct hf_wait_queue *hf_queues_find(const struct hf_queues *queues,
+                                     const char *key);
+/* Create a waiter for this key, without a position. NULL if out of memory. */
+struct hf_waiter *hf_queues_add(struct hf_queues *queues, const char *key);
+/* Give the waiter its position among those of this service. */
 void hf_queues_position(struct hf_waiter *waiter, uint64_t created);
-/* Take its place away. */
+/* Take its position away. */
 void hf_queues_displace(struct hf_waiter *waiter);
 /* Free the waiter. If it was the last one, its wait queue is no longer found,
  * and freed by hf_queues_bury: its watch may still have to be cancelled. */
-void hf_queues_remove(struct hf_queues *keys, struct hf_waiter *waiter);
-void hf_queues_bury(struct hf_queues *keys);
+void hf_queues_remove(struct hf_queues *queues, struct hf_waiter *waiter);
+void hf_queues_bury(struct hf_queues *queues);
 /* Free everything. */
-void hf_queues_clear(struct hf_queues *keys);
+void hf_queues_clear(struct hf_queues *queues);
 
 #endif

@@ -71,10 +71,17 @@ static void do_grant(struct sim_state *state, uint32_t process,
 static void do_renew(struct sim_state *state, struct hf_store_request *request)
 {
     struct sim_lease *lease = sim_lease_find(state, request->lease);
+    const struct sim_key *guard = request->guard.key.size
+                                      ? sim_key_find(state, request->guard.key)
+                                      : NULL;
 
     if (lease) {
         sim_lease_renew(state, lease);
         request->ttl_ms = lease->ttl_ms;
+        if (state->options.traits.shows_all_leases &&
+            (!request->guard.key.size ||
+             (guard && guard->changed == request->guard.revision)))
+            request->lease_version = lease->disturbed + 1;
     } else if (!hf_sim_random_hits(&state->random,
                                    state->options.faults.keepalive_lies)) {
         refuse_lease(request);
@@ -87,6 +94,15 @@ static void do_show(struct sim_state *state, struct hf_store_request *request)
 {
     const struct sim_lease *lease = sim_lease_find(state, request->lease);
 
+    if (request->lease == HF_LEASE_ALL) {
+        for (size_t i = 0; i < state->lease_count; i++) {
+            if (state->leases[i]->keys &&
+                state->leases[i]->ttl_ms > request->remaining_ms)
+                request->remaining_ms = state->leases[i]->ttl_ms;
+        }
+        request->remaining_ms += request->remaining_ms / 100;
+        return;
+    }
     if (!lease) {
         refuse_lease(request);
         return;

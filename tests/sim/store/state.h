@@ -38,6 +38,7 @@ struct sim_lease {
     enum hf_lease_phase phase;
     struct hf_lease_left left;
     bool has_cgroup;
+    uint64_t disturbed; /* the revision that did that last */
     struct sim_key *keys;
 };
 

@@ -288,9 +288,12 @@ static void write_branch(struct writing *writing,
 {
     size_t count;
     const struct hf_action *actions = side_of(branch, &count);
+    struct sim_lease *lease = sim_lease_find(writing->state, branch->disturbs);
 
     for (size_t i = 0; i < count; i++)
         write_action(writing, &actions[i]);
+    if (lease && branch->held && writing->revision)
+        lease->disturbed = writing->revision;
 }
 
 void sim_txn(struct sim_state *state, uint32_t process,

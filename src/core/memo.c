@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/memo.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/op.h"
+
+/* Some 5 MB, and 8 MB. */
+enum { GRANTS = 16384, RENEWALS_MAX = 100000 };
+
+/* Keyed with the secret of the store, so no client can find a collision. */
+static uint64_t mix(const struct hf_core *core, uint64_t hash, const void *data,
+                    size_t size)
+{
+    const uint8_t *key = core->options.session_key_at;
+    const uint64_t pair[] = {hash, hf_siphash(key, data, size)};
+
+    return hf_siphash(key, pair, sizeof(pair));
+}
+
+static uint64_t name_of(const struct hf_core *core, const char *path,
+                        uint64_t token)
+{
+    return mix(core, mix(core, token, path, strlen(path)), &core->seal.identity,
+               sizeof(core->seal.identity));
+}
+
+void hf_memo_put_grant(struct hf_core *core, const char *path, uint64_t token,
+                       struct hf_value *holder, bool has_session_record)
+{
+    uint64_t name = name_of(core, path, token);
+    struct hf_memo_grant *slot;
+
+    if (!core->memo.grants)
+        core->memo.grants = calloc(GRANTS, sizeof(*slot));
+    if (!core->memo.grants)
+        return;
+    slot = &core->memo.grants[name % GRANTS];
+    hf_value_clear(&slot->holder);
+    *slot = (struct hf_memo_grant){name, *holder, has_session_record};
+    *holder = (struct hf_value){NULL, 0};
+}
+
+const struct hf_memo_grant *hf_memo_grant(const struct hf_core *core,
+                                          const char *path, uint64_t token)
+{
+    uint64_t name = name_of(core, path, token);
+    const struct hf_memo_grant *slot =
+        core->memo.grants ? &core->memo.grants[name % GRANTS] : NULL;
+
+    return slot && slot->name == name ? slot : NULL;
+}
+
+uint64_t hf_memo_digest(const struct hf_core *core,
+                        const struct hf_request *renew, uint64_t version)
+{
+    uint64_t digest = mix(core, name_of(core, renew->session.id, version),
+                          &core->seal.epoch, sizeof(core->seal.epoch));
+
+    for (size_t i = 0; version && i < renew->in.renew.hold_count; i++) {
+        const struct hf_hold_ref *hold = &renew->in.renew.holds[i];
+
+        digest = mix(core, digest ^ hold->token, hold->key, strlen(hold->key));
+        digest =
+            mix(core, digest ^ hold->mode, hold->grant, sizeof(hold->grant));
+    }
+    return version ? digest : 0;
+}
+
+void hf_memo_put_renewal(struct hf_memo *memo, uint64_t digest)
+{
+    if (memo->renewals.count >= RENEWALS_MAX) {
+        hf_table_clear(&memo->old_renewals);
+        memo->old_renewals = memo->renewals;
+        memo->renewals = (struct hf_table){.rows = NULL};
+    }
+    if (digest)
+        (void)hf_table_add(&memo->renewals, digest, memo);
+}
+
+bool hf_memo_has_renewal(struct hf_memo *memo, uint64_t digest)
+{
+    if (hf_table_find(&memo->renewals, digest))
+        return true;
+    if (!hf_table_find(&memo->old_renewals, digest))
+        return false;
+    hf_memo_put_renewal(memo, digest);
+    return true;
+}
+
+void hf_memo_clear(struct hf_memo *memo)
+{
+    for (size_t i = 0; memo->grants && i < GRANTS; i++)
+        hf_value_clear(&memo->grants[i].holder);
+    free(memo->grants);
+    hf_table_clear(&memo->renewals);
+    hf_table_clear(&memo->old_renewals);
+}
