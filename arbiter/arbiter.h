@@ -7,9 +7,8 @@
 #ifndef ARBITER_ARBITER_H
 #define ARBITER_ARBITER_H
 
-#include <sys/queue.h>
-
 #include "api/wire.h"
+#include "arbiter/admission.h"
 #include "arbiter/cert_expiry.h"
 #include "arbiter/class_drift.h"
 #include "arbiter/config.h"
@@ -29,8 +28,6 @@ struct hf_tls;
 struct arbiter_shard {
     struct hf_service *service;
     struct hf_map_config config;
-    size_t lists; /* that the service has; see dispatch.c */
-    TAILQ_HEAD(arbiter_works, hf_exchange_work) deferred; /* further ones */
     struct arbiter_probe probe;
     char label[HF_CLUSTER_NAME_SIZE +
                16]; /* for messages: "cluster NAME: " or "" */
@@ -53,7 +50,7 @@ struct arbiter {
     void *acquires;          /* those that are an ACQUIRE, for tsearch(3) */
     struct hf_timers timers; /* of works */
     size_t work_count;
-    size_t work_max; /* more refuses new locks; see status_endpoints.c */
+    struct arbiter_admission admission;
     struct arbiter_drift drift;
     struct arbiter_metrics metrics;
     bool has_cluster; /* the store is on etcd */
@@ -64,8 +61,14 @@ struct arbiter {
 
 /* ---- dispatch.c: from a request to its answer ---- */
 
-/* Handle what the server has to say about an exchange. */
-void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange);
+/* Serve a request whose turn has come. Takes over the ticket. */
+void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange,
+                  struct hf_exchange_ticket *ticket);
+/* The client of an exchange has gone. */
+void arbiter_gone(struct arbiter *arbiter, struct hf_exchange *exchange);
+/* Answer with an error. A `status` of 0 is that of the error. */
+void arbiter_refuse(struct arbiter *arbiter, struct hf_exchange *exchange,
+                    int status, const struct hf_error *error);
 /* The service has answered a request. */
 void arbiter_answered(struct arbiter *arbiter, struct hf_request *request);
 /* Do what is due according to arbiter->timers. */
@@ -97,8 +100,6 @@ struct arbiter_shard *arbiter_list_on(const struct arbiter *arbiter,
  * for arbiter_take. */
 bool arbiter_serve_status(struct arbiter *arbiter,
                           struct hf_exchange *exchange);
-/* Refuse a new lock if there are too many operations. */
-bool arbiter_is_full(struct arbiter *arbiter, struct hf_exchange *exchange);
 
 /* ---- request_log.c: what is remembered of an answer ---- */
 

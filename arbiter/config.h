@@ -44,6 +44,10 @@ struct arbiter_options {
     struct arbiter_oidc_options oidc;
     struct hf_opt_number connections;
     struct hf_opt_number operations;
+    struct hf_opt_number identity_connections;
+    struct hf_opt_number identity_requests;
+    struct hf_opt_number identity_sessions;
+    struct hf_opt_number identity_records;
     struct hf_opt_number etcd_quota;   /* MiB */
     struct hf_opt_number etcd_history; /* MiB */
     struct hf_opt_span etcd_compact_every;

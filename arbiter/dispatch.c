@@ -3,8 +3,8 @@
  * From a request to its answer. Most requests are passed to the service, and
  * its answer is sent back. ACQUIRE is special in two ways:
  *
- * - Without a session the arbiter opens one first, renews it while the client
- *   waits, and closes it if the key was not granted. So `curl` needs one
+ * - Without a session the arbiter opens one first, renews it when the client
+ *   asks again, and closes it if the key was not granted. So `curl` needs one
  *   request for a lock.
  * - A long wait is a row of requests with the same grant id. After a while
  *   the client is told to ask again (202), and after a lost connection it does
@@ -23,20 +23,16 @@
 /* For the next request of a row, and for a client that connects again. */
 #define PATIENCE hf_span_ms(2000)
 
-/* For each shard. A list request may take megabytes, and keeps the store busy.
- */
-enum { LISTS_MAX = 4 };
-
 enum stage {
-    ASKED,    /* the service has the request */
-    DEFERRED, /* a list request that waits for its turn */
-    OPENING,  /* it opens a session for an ACQUIRE */
-    GRANTED,  /* an ACQUIRE whose answer nobody has got yet */
+    ASKED,   /* the service has the request */
+    OPENING, /* it opens a session for an ACQUIRE */
+    GRANTED, /* an ACQUIRE whose answer nobody has got yet */
 };
 
 struct hf_exchange_work {
     struct hf_request request;    /* first: the service returns its request */
     struct hf_exchange *exchange; /* NULL: nobody waits for the answer */
+    struct hf_exchange_ticket *ticket; /* may be NULL */
     struct arbiter_shard *shard;
     struct hf_request *listed; /* LIST: the answers of earlier shards */
     enum stage stage;
@@ -47,11 +43,8 @@ struct hf_exchange_work {
     struct hf_acquire_in *asked; /* while the request is a SESSION_OPEN */
     int64_t ttl_ms;
     uint8_t grant[HF_GRANT_ID_SIZE]; /* of an ACQUIRE, as the client chose it */
-    struct hf_time due;              /* ask again, or give up */
-    struct hf_time renew_at;         /* the session that was opened here */
-    struct hf_timer timer;           /* the earlier one of these two */
+    struct hf_timer timer;           /* ask again, or give up */
     bool is_listed;                  /* in arbiter->acquires */
-    TAILQ_ENTRY(hf_exchange_work) turn; /* while DEFERRED */
     struct hf_exchange_work *next;
     struct hf_exchange_work **link;
 };
@@ -66,7 +59,6 @@ static struct hf_exchange_work *work_new(struct arbiter *arbiter)
         free(work);
         return NULL;
     }
-    work->due = work->renew_at = HF_TIME_NEVER;
     work->next = arbiter->works;
     work->link = &arbiter->works;
     if (work->next)
@@ -87,29 +79,16 @@ static int by_grant(const void *left, const void *right)
     return order ? order : strcmp(a->identity, b->identity);
 }
 
-static void set_timer(struct arbiter *arbiter, struct hf_exchange_work *work)
-{
-    hf_timers_set(&arbiter->timers, &work->timer,
-                  hf_time_min(work->due, work->renew_at));
-}
-
 static void due_after(struct arbiter *arbiter, struct hf_exchange_work *work,
                       struct hf_span span)
 {
-    work->due = hf_time_add(arbiter->now, span);
-    set_timer(arbiter, work);
-}
-
-static void plan_renewal(struct arbiter *arbiter, struct hf_exchange_work *work)
-{
-    work->renew_at = hf_time_add(arbiter->now, hf_span_ms(work->ttl_ms / 3));
-    set_timer(arbiter, work);
+    hf_timers_set(&arbiter->timers, &work->timer,
+                  hf_time_add(arbiter->now, span));
 }
 
 static void work_free(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
-    if (work->stage == DEFERRED)
-        TAILQ_REMOVE(&work->shard->deferred, work, turn);
+    admission_end(arbiter, work->ticket);
     if (work->is_listed)
         (void)tdelete(work, &arbiter->acquires, by_grant);
     hf_timers_set(&arbiter->timers, &work->timer, HF_TIME_NEVER);
@@ -126,42 +105,18 @@ static void work_free(struct arbiter *arbiter, struct hf_exchange_work *work)
     free(work);
 }
 
-/* Does it read the records of many keys? */
-static bool is_list(const struct hf_exchange_work *work)
-{
-    return hf_request_row(&work->request)->effect == HF_EFFECT_SCANS;
-}
-
 static void submit(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
-    if (is_list(work) && work->shard->lists == LISTS_MAX) {
-        work->stage = DEFERRED;
-        TAILQ_INSERT_TAIL(&work->shard->deferred, work, turn);
-        return;
-    }
-    work->shard->lists += is_list(work);
     work->request.caller.identity = work->identity;
     work->request.caller.names = work->names ? work->names : work->identity;
     hf_service_submit(work->shard->service, &work->request, arbiter->now,
                       arbiter->wall);
 }
 
-static void end_list(struct arbiter *arbiter, struct arbiter_shard *shard)
-{
-    struct hf_exchange_work *next = TAILQ_FIRST(&shard->deferred);
-
-    shard->lists--;
-    if (!next)
-        return;
-    TAILQ_REMOVE(&shard->deferred, next, turn);
-    next->stage = ASKED;
-    submit(arbiter, next);
-}
-
 /* Ask the service for something about a session of `from`, without anybody
- * who waits for the answer. If memory has run out, the lease ends by itself. */
-static void submit_aside(struct arbiter *arbiter,
-                         const struct hf_exchange_work *from,
+ * who waits for the answer. If memory has run out, the lease ends by itself. It
+ * counts for the client in the place of `from`. */
+static void submit_aside(struct arbiter *arbiter, struct hf_exchange_work *from,
                          enum hf_request_kind kind,
                          const struct hf_session_ref *session)
 {
@@ -172,6 +127,11 @@ static void submit_aside(struct arbiter *arbiter,
         return;
     work->shard = from->shard;
     request = &work->request;
+    if (from->ticket) {
+        work->ticket = from->ticket;
+        work->ticket->request = request;
+        from->ticket = NULL;
+    }
     request->kind = kind;
     request->caller.uid = from->request.caller.uid;
     request->session = *session;
@@ -214,6 +174,7 @@ static void send_body(struct arbiter *arbiter, struct hf_exchange *exchange,
                       int status, struct hf_buf *body)
 {
     bool is_problem = status >= 400 && status != 409 && status != 412;
+    char after[2] = "";
     char methods[HF_WIRE_METHODS_SIZE];
     struct hf_http_header headers[] = {
         {"Content-Type",
@@ -223,15 +184,20 @@ static void send_body(struct arbiter *arbiter, struct hf_exchange *exchange,
 
     if (status == 405) {
         hf_wire_methods(exchange->request, methods);
-        headers[1] = (struct hf_http_header){"Allow", methods};
+        headers[1] =
+            (struct hf_http_header){"Allow", *methods ? methods : "GET, HEAD"};
+    } else if (status == 503) {
+        /* Not all at the same time. */
+        after[0] = (char)('1' + arbiter->now.ns / 1000 % 8);
+        headers[1] = (struct hf_http_header){"Retry-After", after};
     }
     hf_exchange_answer(exchange, status, status == 204 ? NULL : headers,
                        body->data, body->size, arbiter->now);
     hf_buf_clear(body);
 }
 
-static void send_problem(struct arbiter *arbiter, struct hf_exchange *exchange,
-                         int status, const struct hf_error *error)
+void arbiter_refuse(struct arbiter *arbiter, struct hf_exchange *exchange,
+                    int status, const struct hf_error *error)
 {
     struct hf_buf body;
 
@@ -271,7 +237,7 @@ static void send_answer(struct arbiter *arbiter, struct hf_exchange_work *work,
     hf_buf_clear(&body);
     (void)hf_error_set(&error, HF_ERR_NOMEM,
                        "the answer is too long; ask for less");
-    send_problem(arbiter, exchange, 0, &error);
+    arbiter_refuse(arbiter, exchange, 0, &error);
 }
 
 /* Tell the client to ask again. */
@@ -354,6 +320,12 @@ static bool take_up(struct arbiter *arbiter, struct hf_exchange_work *again)
         still_waiting(arbiter, work);
     work->exchange = again->exchange;
     work->exchange->work = work;
+    /* Only a sign of life keeps the lease, so that a client that has vanished
+     * is out of the queue after one TTL. */
+    memcpy(again->request.secret, work->request.secret, HF_SECRET_SIZE);
+    again->shard = work->shard;
+    if (work->has_own_session)
+        submit_aside(arbiter, again, HF_REQUEST_RENEW, &work->request.session);
     work_free(arbiter, again);
     if (work->stage == GRANTED) {
         send_answer(arbiter, work, 0);
@@ -372,6 +344,18 @@ static bool is_zero(const uint8_t *bytes, size_t size)
     return size == 0;
 }
 
+/* False: it was refused, and the work is freed. */
+static bool admit(struct arbiter *arbiter, struct hf_exchange_work *work)
+{
+    struct hf_error error;
+
+    if (!admission_check(arbiter, work->ticket, &work->request, &error))
+        return true;
+    arbiter_refuse(arbiter, work->exchange, 0, &error);
+    work_free(arbiter, work);
+    return false;
+}
+
 static void take_acquire(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
     struct hf_request *request = &work->request;
@@ -382,10 +366,8 @@ static void take_acquire(struct arbiter *arbiter, struct hf_exchange_work *work)
     memcpy(work->grant, request->in.acquire.grant, sizeof(work->grant));
     if (take_up(arbiter, work))
         return;
-    if (arbiter_is_full(arbiter, work->exchange)) {
-        work_free(arbiter, work);
+    if (!admit(arbiter, work))
         return;
-    }
     work->is_listed = tsearch(work, &arbiter->acquires, by_grant) != NULL;
     if (!request->session.id[0])
         work->asked = malloc(sizeof(*work->asked));
@@ -486,7 +468,8 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
     return 0;
 }
 
-static void take_request(struct arbiter *arbiter, struct hf_exchange *exchange)
+void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange,
+                  struct hf_exchange_ticket *ticket)
 {
     struct hf_exchange_work *work = work_new(arbiter);
     struct hf_error error;
@@ -495,6 +478,8 @@ static void take_request(struct arbiter *arbiter, struct hf_exchange *exchange)
     (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
     if (work) {
         work->exchange = exchange;
+        work->ticket = ticket;
+        ticket->request = &work->request;
         switch (
             hf_wire_read_request(exchange->request, &work->request, &error)) {
         case HF_WIRE_REQUEST:
@@ -519,7 +504,9 @@ static void take_request(struct arbiter *arbiter, struct hf_exchange *exchange)
     if (status) {
         if (work)
             work_free(arbiter, work);
-        send_problem(arbiter, exchange, status, &error);
+        else
+            admission_end(arbiter, ticket);
+        arbiter_refuse(arbiter, exchange, status, &error);
         return;
     }
     exchange->work = work;
@@ -529,7 +516,7 @@ static void take_request(struct arbiter *arbiter, struct hf_exchange *exchange)
              !work->request.in.hold.token &&
              !hf_key_check(work->request.key, NULL))
         cancel_wait(arbiter, work);
-    else
+    else if (admit(arbiter, work))
         submit(arbiter, work);
 }
 
@@ -545,35 +532,20 @@ static void give_up(struct arbiter *arbiter, struct hf_exchange_work *work)
     work_free(arbiter, work);
 }
 
-static void take_gone(struct arbiter *arbiter, struct hf_exchange *exchange)
+void arbiter_gone(struct arbiter *arbiter, struct hf_exchange *exchange)
 {
     struct hf_exchange_work *work = exchange->work;
 
+    admission_end(arbiter, exchange->ticket);
     if (!work)
         return;
     exchange->work = NULL;
     work->exchange = NULL;
-    /* No limit of connections bounds what clients leave behind. */
-    if (work->stage == DEFERRED)
-        work_free(arbiter, work);
-    else if (hf_request_row(&work->request)->effect == HF_EFFECT_READS)
+    /* All else goes on, and keeps its seats while the store works on it. */
+    if (work->request.kind == HF_REQUEST_WATCH)
         give_up(arbiter, work);
     else if (is_acquire(work))
         due_after(arbiter, work, PATIENCE);
-}
-
-void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange)
-{
-    switch (exchange->news) {
-    case HF_EXCHANGE_REQUEST:
-        take_request(arbiter, exchange);
-        return;
-    case HF_EXCHANGE_GONE:
-        take_gone(arbiter, exchange);
-        return;
-    case HF_EXCHANGE_ROOM:
-        return;
-    }
 }
 
 /* ---- what the service says ----------------------------------------------- */
@@ -597,7 +569,6 @@ static void opened(struct arbiter *arbiter, struct hf_exchange_work *work)
     }
     work->has_own_session = true;
     work->opened = request->session;
-    plan_renewal(arbiter, work);
     start_acquire(arbiter, work);
 }
 
@@ -616,18 +587,19 @@ void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
     bool is_granted = request->kind == HF_REQUEST_ACQUIRE &&
                       request->answer == HF_ANSWER_GRANTED;
 
+    if (work->ticket)
+        admission_answered(arbiter, work->ticket, request);
     if (work->stage == OPENING) {
         opened(arbiter, work);
         return;
     }
-    if (is_list(work))
-        end_list(arbiter, work->shard);
     if (arbiter_is_joined(request)) {
         struct arbiter_shard *next =
             arbiter_list_on(arbiter, work->shard, request, &work->listed);
 
         /* A freeze is finished even if its client has gone. */
-        if (next && (work->exchange || !is_list(work))) {
+        if (next && (work->exchange ||
+                     hf_request_row(request)->effect == HF_EFFECT_WRITES)) {
             work->shard = next;
             submit(arbiter, work);
             return;
@@ -679,12 +651,7 @@ void arbiter_tick(struct arbiter *arbiter)
         struct hf_exchange_work *work =
             (void *)((char *)timer - offsetof(struct hf_exchange_work, timer));
 
-        if (hf_time_reached(work->due, arbiter->now)) {
-            due(arbiter, work);
-            continue;
-        }
-        submit_aside(arbiter, work, HF_REQUEST_RENEW, &work->request.session);
-        plan_renewal(arbiter, work);
+        due(arbiter, work);
     }
 }
 
@@ -704,7 +671,7 @@ void arbiter_dismiss(struct arbiter *arbiter)
         if (work->request.kind == HF_REQUEST_WATCH) {
             exchange->work = NULL;
             work->exchange = NULL;
-            send_problem(arbiter, exchange, 503, &error);
+            arbiter_refuse(arbiter, exchange, 503, &error);
             give_up(arbiter, work);
         } else if (is_acquire(work) &&
                    (work->asked ? work->asked : &work->request.in.acquire)

@@ -93,7 +93,12 @@ bool arbiter_probe_answered(struct arbiter *arbiter,
         request->answer == HF_ANSWER_DONE) {
         probe->freezes = request->out.freezes.count;
         hf_request_clear(&probe->request);
-        ask(arbiter, shard, HF_REQUEST_LIST);
+        /* To count takes the store a millisecond for 10,000 keys. */
+        probe->is_asked = false;
+        if (probe->uncounted++ >= (probe->held + probe->waiting) / 10000) {
+            probe->uncounted = 0;
+            ask(arbiter, shard, HF_REQUEST_LIST);
+        }
         return true;
     }
     probe->is_asked = false;
@@ -116,7 +121,8 @@ bool arbiter_probe_answered(struct arbiter *arbiter,
 }
 
 static bool is_ready(const struct arbiter *arbiter,
-                     const struct arbiter_shard *shard, struct hf_error *why)
+                     const struct arbiter_shard *shard, bool for_grants,
+                     struct hf_error *why)
 {
     const struct arbiter_probe *probe = &shard->probe;
     const struct hf_store_status *status =
@@ -144,9 +150,9 @@ static bool is_ready(const struct arbiter *arbiter,
     else if (probe->is_sealed)
         (void)hf_error_set(why, HF_ERR_SEALED,
                            "the store is sealed until its epoch is advanced");
-    else if (probe->mismatch.code)
+    else if (for_grants && probe->mismatch.code)
         *why = probe->mismatch;
-    else if (status && status->no_grants[0])
+    else if (for_grants && status && status->no_grants[0])
         (void)hf_error_set(why, HF_ERR_UNAVAILABLE, "%s", status->no_grants);
     else
         return true;
@@ -158,11 +164,22 @@ bool arbiter_is_ready(const struct arbiter *arbiter, struct hf_error *why)
     for (size_t i = 0; i < arbiter->shard_count; i++) {
         const struct arbiter_shard *shard = &arbiter->shards[i];
 
-        if (is_ready(arbiter, shard, why))
+        if (is_ready(arbiter, shard, true, why))
             continue;
         if (shard->config.name[0])
             (void)hf_error_wrap(why, "cluster %s", shard->config.name);
         return false;
     }
-    return true;
+    return !admission_check_load(arbiter, arbiter->work_count + 1, why);
+}
+
+/* A cluster that is away is so for all arbiters, most likely, and the jobs of
+ * the others need one. */
+bool arbiter_can_renew(const struct arbiter *arbiter, struct hf_error *why)
+{
+    for (size_t i = 0; i < arbiter->shard_count; i++) {
+        if (is_ready(arbiter, &arbiter->shards[i], false, why))
+            return true;
+    }
+    return false;
 }

@@ -28,6 +28,7 @@ struct arbiter_probe {
     uint32_t epoch;
     uint64_t held;
     uint64_t waiting;
+    uint64_t uncounted; /* rounds since those two were read */
     uint64_t freezes;
 };
 
@@ -39,5 +40,7 @@ bool arbiter_probe_answered(struct arbiter *arbiter,
                             const struct hf_request *request);
 /* Can locks be granted? If not, `why` says why. */
 bool arbiter_is_ready(const struct arbiter *arbiter, struct hf_error *why);
+/* The same for renewals, in at least one cluster. */
+bool arbiter_can_renew(const struct arbiter *arbiter, struct hf_error *why);
 
 #endif

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "arbiter/log.h"
 
+#include <poll.h>
 #include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -11,6 +12,9 @@
 #include <unistd.h>
 
 #include "base/err.h"
+
+/* Lines, and how many of them the log itself has told of. */
+static uint64_t dropped, reported;
 
 /* systemd says which socket or pipe leads to the journal. */
 static bool is_journal(void)
@@ -26,6 +30,19 @@ static bool is_journal(void)
     return strcmp(stream, ours) == 0;
 }
 
+/* A line is shorter than PIPE_BUF, so it fits if there is room at all.
+ * O_NONBLOCK is no choice: other processes may share the open file. */
+static bool write_line(enum arbiter_priority priority, const char *text)
+{
+    struct pollfd log = {.fd = STDERR_FILENO, .events = POLLOUT};
+
+    if (poll(&log, 1, 0) != 1)
+        return false;
+    if (is_journal())
+        return fprintf(stderr, "<%d>%s\n", (int)priority, text) > 0;
+    return fprintf(stderr, "arbiter: %s\n", text) > 0;
+}
+
 void arbiter_log(enum arbiter_priority priority, const char *format, ...)
 {
     char text[HF_ERROR_TEXT_MAX];
@@ -36,8 +53,18 @@ void arbiter_log(enum arbiter_priority priority, const char *format, ...)
     (void)vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     (void)hf_error_set(&line, HF_ERR_OK, "%s", text); /* makes it safe */
-    if (is_journal())
-        fprintf(stderr, "<%d>%s\n", (int)priority, line.text);
-    else
-        fprintf(stderr, "arbiter: %s\n", line.text);
+    if (dropped > reported) {
+        (void)snprintf(
+            text, sizeof(text),
+            "%ju lines of the log were dropped, because nobody read them",
+            (uintmax_t)(dropped - reported));
+        if (write_line(ARBITER_WARNING, text))
+            reported = dropped;
+    }
+    dropped += !write_line(priority, line.text);
+}
+
+uint64_t arbiter_log_dropped(void)
+{
+    return dropped;
 }

@@ -6,6 +6,8 @@
 #ifndef ARBITER_LOG_H
 #define ARBITER_LOG_H
 
+#include <stdint.h>
+
 enum arbiter_priority {
     ARBITER_ERROR = 3, /* somebody has to do something */
     ARBITER_WARNING = 4,
@@ -17,5 +19,7 @@ enum arbiter_priority {
  * not log ids of sessions and grants: whoever knows them could use them. */
 void arbiter_log(enum arbiter_priority priority, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* The log never waits for its reader. So many lines were lost that way. */
+uint64_t arbiter_log_dropped(void);
 
 #endif

@@ -207,13 +207,15 @@ static void print_connections(const struct arbiter *arbiter, struct hf_buf *to)
         "Clients that have connected.", count.accepted);
     head(to, "refused_total", "counter",
          "Requests that were refused without being processed.");
-    (void)hf_buf_printf(
-        to,
-        "holdfast_refused_total{reason=\"full\"} %" PRIu64 "\n"
-        "holdfast_refused_total{reason=\"invalid\"} %" PRIu64 "\n"
-        "holdfast_refused_total{reason=\"late\"} %" PRIu64 "\n"
-        "holdfast_refused_total{reason=\"shed\"} %" PRIu64 "\n",
-        arbiter->metrics.full, count.refused, count.late, count.shed);
+    (void)hf_buf_printf(to,
+                        "holdfast_refused_total{reason=\"full\"} %" PRIu64 "\n"
+                        "holdfast_refused_total{reason=\"limit\"} %" PRIu64 "\n"
+                        "holdfast_refused_total{reason=\"invalid\"} %" PRIu64
+                        "\n"
+                        "holdfast_refused_total{reason=\"late\"} %" PRIu64 "\n"
+                        "holdfast_refused_total{reason=\"shed\"} %" PRIu64 "\n",
+                        arbiter->metrics.full, arbiter->metrics.limited,
+                        count.refused, count.late, count.shed);
 }
 
 /* One value for each shard, with the label "cluster" if they have names. */
@@ -276,6 +278,11 @@ enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
     print_stores(arbiter, to);
     one(to, "operations", "gauge", "Requests in progress.",
         arbiter->work_count);
+    one(to, "overloaded", "gauge", "1 while renewals are slow.",
+        arbiter->admission.is_overloaded);
+    one(to, "log_lines_dropped_total", "counter",
+        "Lines that the reader of the log had no room for.",
+        arbiter_log_dropped());
     print_requests(metrics, to);
     print_times(metrics, to);
     print_reports(arbiter, to);

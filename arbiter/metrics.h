@@ -26,7 +26,8 @@ struct arbiter_metrics {
     uint64_t took[ARBITER_KINDS][ARBITER_BUCKETS + 1];
     int64_t took_ns[ARBITER_KINDS];
     uint64_t over_quota[HF_QUOTA_KINDS];
-    uint64_t full;     /* refused because of too many operations */
+    uint64_t full;     /* refused because of overload */
+    uint64_t limited;  /* refused by the limit of an identity */
     uint64_t reloads;  /* of classes and certificates */
     uint64_t failures; /* of them: nothing was changed */
 };

@@ -72,7 +72,6 @@ static enum hf_err start_shards(struct arbiter *arbiter,
             (void)snprintf(shard->label, sizeof(shard->label),
                            "cluster %s: ", name);
         }
-        TAILQ_INIT(&shard->deferred);
         shard->config = own.shards;
         if (arbiter_store_open(arbiter->sys, &own, &store, error) ||
             start_service(arbiter, shard, store, error))
@@ -108,6 +107,20 @@ static unsigned int allow_connections(int64_t wanted)
     return (unsigned int)wanted;
 }
 
+static void set_limits(struct arbiter_admission *to,
+                       const struct arbiter_options *options,
+                       unsigned int connections)
+{
+    to->operations_max = (size_t)options->operations.number;
+    to->connections_max = (unsigned int)options->identity_connections.number;
+    if (to->connections_max > connections / 4)
+        to->connections_max = connections / 4;
+    to->requests_max = (size_t)options->identity_requests.number;
+    to->used_max[USAGE_SESSIONS] = (uint64_t)options->identity_sessions.number;
+    to->used_max[USAGE_RECORDS] = to->used_max[USAGE_RESULTS] =
+        (uint64_t)options->identity_records.number;
+}
+
 static enum hf_err start(struct arbiter *arbiter,
                          const struct arbiter_options *options,
                          struct hf_error *error)
@@ -125,6 +138,8 @@ static enum hf_err start(struct arbiter *arbiter,
     limits.limits.body_bytes_max = HF_WIRE_REQUEST_MAX;
     limits.connections_max = allow_connections(options->connections.number);
     limits.connections_reserve = limits.connections_max / 10;
+    set_limits(&arbiter->admission, options, limits.connections_max);
+    admission_init(arbiter);
     err = hf_server_new(&limits, &arbiter->server, error);
     return err ? err
                : arbiter_listen(arbiter->server, hf_server_handed(), options,
@@ -243,13 +258,15 @@ static void turn(struct arbiter *arbiter, struct hf_time *wake_at)
     arbiter->wall = arbiter->sys->wall(arbiter->sys);
     arbiter_expiry_tick(arbiter);
     while ((exchange = hf_server_next(arbiter->server, arbiter->now))) {
-        /* We may have been paused. A lease that counts from before its request
-         * was sent would end before the deadline of its holder. */
-        arbiter->now = arbiter->sys->steady(arbiter->sys);
-        if (exchange->news != HF_EXCHANGE_REQUEST ||
-            !arbiter_serve_status(arbiter, exchange))
-            arbiter_take(arbiter, exchange);
+        if (exchange->news == HF_EXCHANGE_REQUEST)
+            admission_enqueue(arbiter, exchange);
+        else
+            arbiter_gone(arbiter, exchange);
     }
+    /* We may have been paused. A lease that counts from before its request
+     * was sent would end before the deadline of its holder. */
+    arbiter->now = arbiter->sys->steady(arbiter->sys);
+    admission_serve(arbiter);
     arbiter_tick(arbiter);
     *wake_at = HF_TIME_NEVER;
     for (size_t i = 0; i < arbiter->shard_count; i++)
@@ -265,6 +282,7 @@ static void turn(struct arbiter *arbiter, struct hf_time *wake_at)
                                hf_service_wake_at(arbiter->shards[i].service));
     *wake_at = hf_time_min(*wake_at, hf_timers_next(&arbiter->timers));
     *wake_at = hf_time_min(*wake_at, hf_server_wake_at(arbiter->server));
+    *wake_at = hf_time_min(*wake_at, admission_wake_at(arbiter));
 }
 
 static int run(struct arbiter *arbiter, int signals,
@@ -310,6 +328,7 @@ static void stop(struct arbiter *arbiter)
         hf_request_clear(&arbiter->shards[i].probe.request);
     }
     arbiter_forget_all(arbiter);
+    admission_clear(arbiter);
     arbiter_drift_clear(&arbiter->drift);
     free(arbiter->shards);
     hf_classes_clear(&arbiter->classes);
@@ -323,8 +342,7 @@ int arbiter_serve(const struct arbiter_options *options)
                               .is_trial = options->is_unsafe_allowed,
                               .proxies = options->proxies,
                               .drift.listen = options->listen,
-                              .has_cluster = arbiter_cluster(options) != NULL,
-                              .work_max = (size_t)options->operations.number};
+                              .has_cluster = arbiter_cluster(options) != NULL};
     struct arbiter_notify notify;
     struct hf_error error;
     struct hf_sys sys;

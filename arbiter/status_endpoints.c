@@ -52,6 +52,18 @@ static int print_ready(const struct arbiter *arbiter, const char *nonce,
     return 503;
 }
 
+/* For load balancers. Overload must not drive running jobs away. */
+static int print_renewing(const struct arbiter *arbiter, const char *nonce,
+                          struct hf_buf *to)
+{
+    struct hf_error why;
+
+    if (arbiter_can_renew(arbiter, &why))
+        return print_health(arbiter, nonce, to);
+    (void)hf_buf_printf(to, "cannot renew: %s\n", why.text);
+    return 503;
+}
+
 static int print_metrics(const struct arbiter *arbiter, const char *nonce,
                          struct hf_buf *to)
 {
@@ -90,6 +102,7 @@ static const struct page pages[] = {
     {"/", "text/html; charset=utf-8", print_html},
     {"/healthz", "text/plain; charset=utf-8", print_health},
     {"/readyz", "text/plain; charset=utf-8", print_ready},
+    {"/renewz", "text/plain; charset=utf-8", print_renewing},
     {"/metrics", "text/plain; version=0.0.4; charset=utf-8", print_metrics},
     {"/v1/openapi.json", "application/json", print_openapi},
 };
@@ -129,42 +142,10 @@ static void send_page(struct arbiter *arbiter, struct hf_exchange *exchange,
 static void refuse(struct arbiter *arbiter, struct hf_exchange *exchange,
                    int status, enum hf_err code, const char *why)
 {
-    struct hf_http_header headers[] = {
-        {"Content-Type", "application/problem+json"},
-        {NULL, NULL},
-        {NULL, NULL}};
     struct hf_error error;
-    struct hf_buf body;
-    char after[8];
-    uint8_t jitter = 0;
 
-    if (status == 503) {
-        /* Not all at the same time. */
-        (void)arbiter->sys->random(arbiter->sys, &jitter, sizeof(jitter));
-        (void)snprintf(after, sizeof(after), "%d", 1 + jitter % 8);
-        headers[1] = (struct hf_http_header){"Retry-After", after};
-    }
-    if (status == 405)
-        headers[1] = (struct hf_http_header){"Allow", "GET, HEAD"};
-    arbiter_log_request(arbiter, exchange, status, NULL, why);
     (void)hf_error_set(&error, code, "%s", why);
-    hf_buf_init(&body, HF_WIRE_ANSWER_MAX);
-    if (hf_wire_add_problem(&error, &status, &body))
-        hf_buf_clear(&body);
-    hf_exchange_answer(exchange, status, headers, body.data, body.size,
-                       arbiter->now);
-    hf_buf_clear(&body);
-}
-
-bool arbiter_is_full(struct arbiter *arbiter, struct hf_exchange *exchange)
-{
-    /* With this one, which may not have any work yet. */
-    if (arbiter->work_count + !exchange->work <= arbiter->work_max)
-        return false;
-    arbiter->metrics.full++;
-    refuse(arbiter, exchange, 503, HF_ERR_OVERLOADED,
-           "the arbiter is overloaded and takes no new locks; try again later");
-    return true;
+    arbiter_refuse(arbiter, exchange, status, &error);
 }
 
 /*
@@ -219,7 +200,5 @@ bool arbiter_serve_status(struct arbiter *arbiter, struct hf_exchange *exchange)
             refuse(arbiter, exchange, status, error.code, error.text);
         return true;
     }
-    /* Whoever opens a session wants a lock. */
-    return hf_wire_kind(request) == HF_REQUEST_SESSION_OPEN &&
-           arbiter_is_full(arbiter, exchange);
+    return false;
 }

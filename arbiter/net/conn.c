@@ -10,45 +10,45 @@
 
 /* ---- lists -------------------------------------------------------------- */
 
-static void leave_place(struct hf_conn *conn)
+static void leave_state(struct hf_conn *conn)
 {
-    struct hf_conn_list *list = &conn->server->places[conn->place];
+    struct hf_conn_list *list = &conn->server->states[conn->state];
 
     *(conn->before ? &conn->before->after : &list->first) = conn->after;
     *(conn->after ? &conn->after->before : &list->last) = conn->before;
-    if (conn->place == HF_CONN_IDLE)
+    if (conn->state == HF_CONN_IDLE)
         conn->server->count.idle--;
-    else if (conn->place == HF_CONN_WAITING)
+    else if (conn->state == HF_CONN_WAITING)
         conn->server->count.waiting--;
 }
 
-static void enter_place(struct hf_conn *conn, enum hf_conn_state place,
+static void enter_state(struct hf_conn *conn, enum hf_conn_state state,
                         struct hf_time now)
 {
-    struct hf_conn_list *list = &conn->server->places[place];
+    struct hf_conn_list *list = &conn->server->states[state];
 
-    conn->place = place;
+    conn->state = state;
     conn->since = now;
     conn->before = list->last;
     conn->after = NULL;
     *(list->last ? &list->last->after : &list->first) = conn;
     list->last = conn;
-    if (place == HF_CONN_IDLE)
+    if (state == HF_CONN_IDLE)
         conn->server->count.idle++;
-    else if (place == HF_CONN_WAITING)
+    else if (state == HF_CONN_WAITING)
         conn->server->count.waiting++;
 }
 
-static void move(struct hf_conn *conn, enum hf_conn_state place,
+static void move(struct hf_conn *conn, enum hf_conn_state state,
                  struct hf_time now)
 {
-    leave_place(conn);
-    enter_place(conn, place, now);
+    leave_state(conn);
+    enter_state(conn, state, now);
 }
 
-static enum hf_conn_state place_of(const struct hf_conn *conn)
+static enum hf_conn_state state_of(const struct hf_conn *conn)
 {
-    if (conn->place == HF_CONN_ENDING)
+    if (conn->state == HF_CONN_ENDING)
         return HF_CONN_ENDING;
     if (hf_conn_unsent(conn) > 0)
         return HF_CONN_SENDING;
@@ -61,23 +61,27 @@ static enum hf_conn_state place_of(const struct hf_conn *conn)
 
 void hf_conn_settle(struct hf_conn *conn, struct hf_time now)
 {
-    enum hf_conn_state place = place_of(conn);
+    enum hf_conn_state state = state_of(conn);
 
-    if (!conn->is_lost && place != conn->place)
-        move(conn, place, now);
+    if (!conn->is_lost && state != conn->state)
+        move(conn, state, now);
 }
 
 void hf_conn_set_ready(struct hf_conn *conn)
 {
     struct hf_server *server = conn->server;
+    struct hf_conn_list *list =
+        &server->ready[conn->has_asked || conn->is_lost ? HF_RANK_KNOWN
+                       : server->newcomers[conn->peer.source] < HF_CROWD
+                           ? HF_RANK_NEW
+                           : HF_RANK_CROWD];
 
     if (conn->is_ready)
         return;
     conn->is_ready = true;
     conn->next_ready = NULL;
-    *(server->last_ready ? &server->last_ready->next_ready
-                         : &server->first_ready) = conn;
-    server->last_ready = conn;
+    *(list->last ? &list->last->next_ready : &list->first) = conn;
+    list->last = conn;
 }
 
 /* ---- from beginning to end ---------------------------------------------- */
@@ -108,7 +112,7 @@ struct hf_conn *hf_conn_new(struct hf_server *server, int fd,
     hf_http_reader_init(&conn->reader, HF_HTTP_REQUEST,
                         &server->options.limits);
     hf_buf_init(&conn->out, HF_OUT_MAX);
-    enter_place(conn, HF_CONN_RECEIVING, now);
+    enter_state(conn, HF_CONN_RECEIVING, now);
     server->count.connections++;
     return conn;
 }
@@ -128,12 +132,16 @@ void hf_conn_lose(struct hf_conn *conn)
         return;
     if (conn->tls)
         hf_tls_conn_end(conn->tls);
-    leave_place(conn);
+    leave_state(conn);
     /* Closing is not enough while a child has a copy of the descriptor. */
     (void)epoll_ctl(conn->server->epoll, EPOLL_CTL_DEL, conn->fd, NULL);
     (void)close(conn->fd);
     conn->is_lost = true;
     conn->server->count.connections--;
+    conn->server->newcomers[conn->peer.source] -= !conn->has_asked;
+    conn->server->unsent -= hf_conn_unsent(conn);
+    if (conn->counter)
+        --*conn->counter;
     /* Its place is free for somebody who waits to be accepted. */
     conn->server->resume_at = (struct hf_time){0};
     hf_conn_set_ready(conn);
@@ -213,6 +221,7 @@ void hf_conn_send(struct hf_conn *conn, const struct hf_buf *bytes,
         hf_conn_lose(conn);
         return;
     }
+    conn->server->unsent += bytes->size - (size_t)done;
     if (is_first && hf_conn_unsent(conn) > 0)
         watch_writes(conn, true);
     else if (is_first)
@@ -235,6 +244,7 @@ void hf_conn_flush(struct hf_conn *conn, struct hf_time now)
     if (done == 0)
         return;
     conn->sent += (size_t)done;
+    conn->server->unsent -= (size_t)done;
     unsent -= (size_t)done;
     if (unsent == 0) {
         conn->sent = 0;
@@ -254,7 +264,7 @@ void hf_conn_flush(struct hf_conn *conn, struct hf_time now)
 
 void hf_conn_end(struct hf_conn *conn, struct hf_time now)
 {
-    if (conn->is_lost || conn->place == HF_CONN_ENDING)
+    if (conn->is_lost || conn->state == HF_CONN_ENDING)
         return;
     if (conn->tls)
         hf_tls_conn_end(conn->tls);

@@ -28,7 +28,7 @@ enum hf_conn_state {
 struct hf_conn {
     struct hf_exchange exchange; /* first: hf_conn_of */
     struct hf_server *server;
-    struct hf_conn *before; /* in its place */
+    struct hf_conn *before; /* in its state */
     struct hf_conn *after;
     struct hf_conn *next_ready;
     struct hf_time since;
@@ -39,7 +39,7 @@ struct hf_conn {
     struct hf_peer peer;
     char address[56];
     int fd;
-    enum hf_conn_state place;
+    enum hf_conn_state state;
     bool is_ready;       /* in the list of the server */
     bool can_read;       /* until the socket says otherwise */
     bool is_hung_up;     /* the client will send nothing more */
@@ -49,19 +49,22 @@ struct hf_conn {
     bool has_asked;      /* at least one request */
     bool is_with_caller; /* the exchange */
     bool may_wait;
-    /* About a streamed answer. */
-    bool is_stream;
-    bool is_chunked;
-    bool has_body; /* false after HEAD */
-    bool wants_room;
+    bool has_body;         /* false after HEAD */
+    unsigned int *counter; /* see hf_exchange_count */
 };
+
+/* A handshake costs as much as a hundred requests, and comes before we know who
+ * it is. So new connections have their own part of each turn, and so have those
+ * of a source with many new ones. */
+enum hf_conn_rank { HF_RANK_KNOWN, HF_RANK_NEW, HF_RANK_CROWD, HF_RANKS };
+enum { HF_CROWD = 16 };
 
 struct hf_conn_list {
     struct hf_conn *first;
     struct hf_conn *last;
 };
 
-/* OUT_MAX: an answer is a page of locks at most; a stream has its own limit. */
+/* OUT_MAX: an answer is a page of locks at most. */
 enum {
     HF_LISTENERS_MAX = 16,
     HF_READ_SIZE = 16384,
@@ -82,12 +85,14 @@ struct hf_server {
     struct hf_listener listeners[HF_LISTENERS_MAX];
     unsigned int listener_count;
     uint16_t port;
-    struct hf_conn_list places[HF_CONN_STATES];
-    struct hf_conn *first_ready; /* have something to do */
-    struct hf_conn *last_ready;
+    struct hf_conn_list states[HF_CONN_STATES];
+    struct hf_conn_list ready[HF_RANKS]; /* have something to do */
+    int spent[HF_RANKS];                 /* in this turn; see next_ready */
+    int polls;                           /* in this turn */
+    unsigned int newcomers[HF_SOURCES];  /* that have sent no request yet */
+    size_t unsent;
     struct hf_conn *gone; /* returned last; freed in the next call */
     struct hf_server_count count;
-    bool has_polled; /* since hf_server_next returned NULL */
     bool is_draining;
     bool is_paused;           /* does not accept */
     struct hf_time resume_at; /* if so */

@@ -23,27 +23,25 @@ static void send_scratch(struct hf_conn *conn, struct hf_time now)
 }
 
 static void add_head(struct hf_conn *conn, int status,
-                     const struct hf_http_header *headers,
-                     enum hf_http_body kind, size_t body_size)
+                     const struct hf_http_header *headers, size_t body_size)
 {
     const struct hf_http_message *request = conn->exchange.request;
 
     conn->has_body = status != 204 && status != 304 &&
                      (!request || strcmp(request->method, "HEAD") != 0);
-    if (!request || !request->is_kept || kind == HF_HTTP_TO_END ||
-        conn->server->is_draining)
+    if (!request || !request->is_kept || conn->server->is_draining)
         conn->is_last = true;
     /* A header with a line end is a bug of the caller. */
     hf_assert(hf_http_add_response(&conn->server->scratch, status, headers,
-                                   kind, body_size,
+                                   HF_HTTP_SIZED, body_size,
                                    !conn->is_last) != HF_ERR_USAGE);
 }
 
 /* The caller has done its part. */
 static void finish(struct hf_conn *conn, struct hf_time now)
 {
-    conn->is_with_caller = conn->is_stream = false;
-    conn->may_wait = conn->wants_room = false;
+    conn->is_with_caller = false;
+    conn->may_wait = false;
     conn->exchange.request = NULL;
     conn->exchange.work = NULL;
     hf_conn_settle(conn, now);
@@ -56,8 +54,8 @@ void hf_exchange_answer(struct hf_exchange *exchange, int status,
 {
     struct hf_conn *conn = hf_conn_of(exchange);
 
-    hf_assert(conn->is_with_caller && !conn->is_stream);
-    add_head(conn, status, headers, HF_HTTP_SIZED, body_size);
+    hf_assert(conn->is_with_caller);
+    add_head(conn, status, headers, body_size);
     if (conn->has_body)
         (void)hf_buf_add(&conn->server->scratch, body, body_size);
     send_scratch(conn, now);
@@ -75,58 +73,20 @@ void hf_exchange_may_wait(struct hf_exchange *exchange, struct hf_time now)
     if (server->count.waiting > 0 &&
         server->count.waiting + server->options.connections_reserve >
             server->options.connections_max)
-        hf_conn_shed(server->places[HF_CONN_WAITING].first, now);
+        hf_conn_shed(server->states[HF_CONN_WAITING].first, now);
 }
 
-/* ---- streams ------------------------------------------------------------ */
-
-void hf_exchange_begin(struct hf_exchange *exchange, int status,
-                       const struct hf_http_header *headers, struct hf_time now)
+bool hf_exchange_count(struct hf_exchange *exchange, unsigned int *counter,
+                       unsigned int most)
 {
     struct hf_conn *conn = hf_conn_of(exchange);
 
-    hf_assert(conn->is_with_caller && !conn->is_stream);
-    conn->is_stream = true;
-    conn->is_chunked = !exchange->request->is_1_0;
-    add_head(conn, status, headers,
-             conn->is_chunked ? HF_HTTP_CHUNKED : HF_HTTP_TO_END, 0);
-    send_scratch(conn, now);
-}
-
-bool hf_exchange_write(struct hf_exchange *exchange, const void *data,
-                       size_t size, struct hf_time now)
-{
-    struct hf_conn *conn = hf_conn_of(exchange);
-    size_t unsent = hf_conn_unsent(conn);
-
-    hf_assert(conn->is_with_caller && conn->is_stream);
-    /* An empty chunk would end the answer. */
-    if (size == 0 || !conn->has_body)
-        return true;
-    if (unsent > 0 && unsent + size > conn->server->options.stream_bytes_max) {
-        conn->wants_room = true;
-        return false;
+    if (!conn->counter && !conn->is_lost && *counter < most) {
+        conn->counter = counter;
+        ++*counter;
     }
-    if (conn->is_chunked)
-        (void)hf_http_add_chunk(&conn->server->scratch, data, size);
-    else
-        (void)hf_buf_add(&conn->server->scratch, data, size);
-    send_scratch(conn, now);
-    return true;
-}
-
-void hf_exchange_end(struct hf_exchange *exchange, bool is_whole,
-                     struct hf_time now)
-{
-    struct hf_conn *conn = hf_conn_of(exchange);
-
-    hf_assert(conn->is_with_caller && conn->is_stream);
-    if (!is_whole)
-        conn->is_last = true;
-    else if (conn->is_chunked && conn->has_body)
-        (void)hf_http_add_chunk(&conn->server->scratch, NULL, 0);
-    send_scratch(conn, now);
-    finish(conn, now);
+    conn->is_last |= !conn->counter;
+    return conn->counter != NULL;
 }
 
 /* ---- answers of the server itself --------------------------------------- */
@@ -160,8 +120,7 @@ void hf_exchange_refuse(struct hf_conn *conn, int status, const char *why,
     if (hf_json_end(&json)) {
         hf_conn_lose(conn);
     } else {
-        add_head(conn, status, status == 503 ? later : headers, HF_HTTP_SIZED,
-                 body.size);
+        add_head(conn, status, status == 503 ? later : headers, body.size);
         if (conn->has_body)
             (void)hf_buf_add(&conn->server->scratch, body.data, body.size);
         send_scratch(conn, now);
@@ -179,8 +138,8 @@ void hf_exchange_continue(struct hf_conn *conn, struct hf_time now)
 
 void hf_conn_shed(struct hf_conn *conn, struct hf_time now)
 {
-    conn->server->count.shed += conn->place != HF_CONN_ENDING;
-    if (conn->is_with_caller && !conn->is_stream)
+    conn->server->count.shed += conn->state != HF_CONN_ENDING;
+    if (conn->is_with_caller)
         hf_exchange_refuse(conn, 503, "too many clients are waiting", now);
     hf_conn_lose(conn);
 }

@@ -357,6 +357,11 @@ static void learn_peer(struct hf_conn *conn, const union address *address)
     conn->peer.gid = who.gid;
     conn->peer.pid = who.pid;
     conn->peer.address = conn->address;
+    conn->peer.source = who.uid;
+    for (const char *at = conn->address; strchr(at, ':'); at++)
+        conn->peer.source = conn->peer.source * 31 + (unsigned char)*at;
+    conn->peer.source %= HF_SOURCES;
+    conn->server->newcomers[conn->peer.source]++;
 }
 
 void hf_listener_accept(struct hf_server *server, struct hf_listener *listener,

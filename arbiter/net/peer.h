@@ -14,6 +14,8 @@ enum hf_peer_kind {
     HF_PEER_TCP   /* somebody on this machine; nothing else is known */
 };
 
+enum { HF_SOURCES = 4096 };
+
 struct hf_peer {
     enum hf_peer_kind kind;
     uid_t uid; /* when it connected; (uid_t)-1 if unknown */
@@ -26,6 +28,8 @@ struct hf_peer {
     time_t expires;     /* seconds since 1970; 0 without a certificate */
     /* "192.0.2.1:443" or "[2001:db8::1]:443"; "" for Unix sockets */
     const char *address;
+    /* A hash of the user or the host, below HF_SOURCES. */
+    unsigned int source;
 };
 
 #endif

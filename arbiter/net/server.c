@@ -3,13 +3,20 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include "arbiter/net/conn.h"
 
-enum { EVENTS_MAX = 128 };
+/* One turn, until hf_server_next returns NULL, is some 10 ms at most. */
+enum {
+    EVENTS_MAX = 128,
+    TURN_POLLS = 16,
+    TURN_STEPS = 1024,
+    HANDSHAKE_STEPS = 128
+};
 
 /* After the last answer, a client has this time to close the connection. */
 #define ENDING_LIMIT hf_span_ms(2000)
@@ -23,7 +30,7 @@ void hf_server_options_init(struct hf_server_options *options)
         .limits = {.head_bytes_max = 16384, .body_bytes_max = 65536},
         .connections_max = 10000,
         .connections_reserve = 1000,
-        .stream_bytes_max = 262144,
+        .unsent_bytes_max = HF_OUT_MAX,
         /* For a TLS handshake on a slow line: longer than clients wait. */
         .request_limit = hf_span_ms(30000),
         /* Longer than renewals are apart, so that each holder keeps its
@@ -52,18 +59,39 @@ enum hf_err hf_server_new(const struct hf_server_options *options,
     return HF_ERR_OK;
 }
 
-/* Take the first connection that has something to do. */
+/* Take the first connection that has something to do, while its rank has some
+ * of this turn left. */
 static struct hf_conn *next_ready(struct hf_server *server)
 {
-    struct hf_conn *conn = server->first_ready;
+    for (int rank = 0; rank < HF_RANKS; rank++) {
+        struct hf_conn_list *list = &server->ready[rank];
+        struct hf_conn *conn = list->first;
 
-    if (!conn)
-        return NULL;
-    server->first_ready = conn->next_ready;
-    if (!server->first_ready)
-        server->last_ready = NULL;
-    conn->is_ready = false;
-    return conn;
+        if (!conn || server->spent[rank] >= TURN_STEPS)
+            continue;
+        server->spent[rank] += conn->tls && !conn->has_asked && !conn->is_lost
+                                   ? HANDSHAKE_STEPS
+                                   : 1;
+        list->first = conn->next_ready;
+        if (!list->first)
+            list->last = NULL;
+        conn->is_ready = false;
+        return conn;
+    }
+    return NULL;
+}
+
+static bool has_ready(const struct hf_server *server)
+{
+    return server->ready[HF_RANK_KNOWN].first ||
+           server->ready[HF_RANK_NEW].first ||
+           server->ready[HF_RANK_CROWD].first;
+}
+
+static void begin_turn(struct hf_server *server)
+{
+    memset(server->spent, 0, sizeof(server->spent));
+    server->polls = 0;
 }
 
 void hf_server_close(struct hf_server *server)
@@ -71,10 +99,10 @@ void hf_server_close(struct hf_server *server)
     if (!server)
         return;
     hf_listener_close_all(server);
-    for (int place = 0; place < HF_CONN_STATES; place++)
-        while (server->places[place].first)
-            hf_conn_lose(server->places[place].first);
-    while (server->first_ready)
+    for (int state = 0; state < HF_CONN_STATES; state++)
+        while (server->states[state].first)
+            hf_conn_lose(server->states[state].first);
+    for (begin_turn(server); has_ready(server); begin_turn(server))
         hf_conn_free(next_ready(server));
     if (server->gone)
         hf_conn_free(server->gone);
@@ -97,9 +125,9 @@ void hf_server_count(const struct hf_server *server,
 /* ---- time --------------------------------------------------------------- */
 
 static struct hf_span limit_of(const struct hf_server *server,
-                               enum hf_conn_state place)
+                               enum hf_conn_state state)
 {
-    switch (place) {
+    switch (state) {
     case HF_CONN_RECEIVING:
         return server->options.request_limit;
     case HF_CONN_IDLE:
@@ -118,11 +146,11 @@ static struct hf_span limit_of(const struct hf_server *server,
 
 /* When the time of the first connection there is over. */
 static struct hf_time end_of(const struct hf_server *server,
-                             enum hf_conn_state place)
+                             enum hf_conn_state state)
 {
-    const struct hf_conn *first = server->places[place].first;
+    const struct hf_conn *first = server->states[state].first;
 
-    return first ? hf_time_add(first->since, limit_of(server, place))
+    return first ? hf_time_add(first->since, limit_of(server, state))
                  : HF_TIME_NEVER;
 }
 
@@ -130,27 +158,27 @@ struct hf_time hf_server_wake_at(const struct hf_server *server)
 {
     struct hf_time at = server->is_paused ? server->resume_at : HF_TIME_NEVER;
 
-    if (server->first_ready)
+    if (has_ready(server))
         return (struct hf_time){0};
-    for (int place = 0; place < HF_CONN_STATES; place++)
-        at = hf_time_min(at, end_of(server, place));
+    for (int state = 0; state < HF_CONN_STATES; state++)
+        at = hf_time_min(at, end_of(server, state));
     return at;
 }
 
 static void end_late(struct hf_server *server, struct hf_time now)
 {
-    for (int place = 0; place < HF_CONN_STATES; place++)
-        while (hf_time_reached(end_of(server, place), now)) {
-            struct hf_conn *conn = server->places[place].first;
+    for (int state = 0; state < HF_CONN_STATES; state++)
+        while (hf_time_reached(end_of(server, state), now)) {
+            struct hf_conn *conn = server->states[state].first;
 
-            if (place != HF_CONN_ENDING && place != HF_CONN_IDLE)
+            if (state != HF_CONN_ENDING && state != HF_CONN_IDLE)
                 server->count.late++;
-            if (place == HF_CONN_RECEIVING &&
+            if (state == HF_CONN_RECEIVING &&
                 !hf_http_reader_is_empty(&conn->reader))
                 hf_exchange_refuse(conn, 408, "the request took too long", now);
-            if (server->places[place].first != conn)
+            if (server->states[state].first != conn)
                 continue;
-            if (place == HF_CONN_RECEIVING && conn->is_last)
+            if (state == HF_CONN_RECEIVING && conn->is_last)
                 hf_conn_end(conn, now);
             else
                 hf_conn_lose(conn);
@@ -164,8 +192,19 @@ bool hf_server_make_room(struct hf_server *server, struct hf_time now)
     static const enum hf_conn_state order[] = {
         HF_CONN_ENDING, HF_CONN_IDLE, HF_CONN_RECEIVING, HF_CONN_WAITING};
 
+    /* Before anybody else's, those of a source that only connects. */
+    struct hf_conn *silent = server->states[HF_CONN_RECEIVING].first;
+
+    for (int i = 0; silent && i < EVENTS_MAX; i++, silent = silent->after) {
+        if (!silent->has_asked &&
+            server->newcomers[silent->peer.source] >
+                HF_CROWD + server->options.connections_max / 4) {
+            hf_conn_shed(silent, now);
+            return true;
+        }
+    }
     for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++) {
-        struct hf_conn *conn = server->places[order[i]].first;
+        struct hf_conn *conn = server->states[order[i]].first;
 
         /* Its next request has just arrived. */
         while (conn && order[i] == HF_CONN_IDLE && conn->can_read)
@@ -181,15 +220,15 @@ bool hf_server_make_room(struct hf_server *server, struct hf_time now)
 
 void hf_server_drain(struct hf_server *server, struct hf_time now)
 {
-    static const enum hf_conn_state places[] = {HF_CONN_IDLE,
+    static const enum hf_conn_state states[] = {HF_CONN_IDLE,
                                                 HF_CONN_RECEIVING};
 
     server->is_draining = true;
     hf_listener_empty_all(server, now);
     hf_listener_close_all(server);
     /* See whether a request has just arrived; if not, `receive` closes. */
-    for (size_t i = 0; i < sizeof(places) / sizeof(places[0]); i++)
-        for (struct hf_conn *conn = server->places[places[i]].first; conn;
+    for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
+        for (struct hf_conn *conn = server->states[states[i]].first; conn;
              conn = conn->after) {
             conn->can_read = true;
             hf_conn_set_ready(conn);
@@ -199,7 +238,7 @@ void hf_server_drain(struct hf_server *server, struct hf_time now)
 bool hf_server_is_drained(const struct hf_server *server)
 {
     return server->is_draining && server->count.connections == 0 &&
-           !server->first_ready;
+           !has_ready(server);
 }
 
 /* ---- one connection ----------------------------------------------------- */
@@ -225,6 +264,7 @@ static bool ask(struct hf_conn *conn, const struct hf_http_message *request,
         conn->is_known = true;
     }
     conn->server->count.requests++;
+    conn->server->newcomers[conn->peer.source] -= !conn->has_asked;
     conn->has_asked = conn->is_with_caller = true;
     conn->exchange.request = request;
     conn->exchange.asked_at = now;
@@ -248,7 +288,7 @@ static bool receive(struct hf_conn *conn, struct hf_time now)
 
     if (room > sizeof(server->in))
         room = sizeof(server->in);
-    for (;;) {
+    for (int reads = 0;; reads++) {
         got = hf_http_read(&conn->reader, &request);
         if (got == HF_HTTP_WHOLE)
             return ask(conn, request, now);
@@ -262,6 +302,11 @@ static bool receive(struct hf_conn *conn, struct hf_time now)
             hf_exchange_continue(conn, now);
         if (!conn->can_read || conn->is_lost)
             break;
+        if (reads == 2) { /* others have their turn in between */
+            server->spent[HF_RANK_KNOWN] += 16;
+            hf_conn_set_ready(conn);
+            break;
+        }
         done = hf_conn_read(conn, server->in, room);
         if (done == -EAGAIN) {
             conn->can_read = false;
@@ -298,9 +343,7 @@ static void discard(struct hf_conn *conn)
 /* Do what is possible. Returns whether there is news for the caller. */
 static bool run(struct hf_conn *conn, struct hf_time now)
 {
-    size_t room = conn->server->options.stream_bytes_max / 2;
-
-    if (conn->place == HF_CONN_ENDING) {
+    if (conn->state == HF_CONN_ENDING) {
         discard(conn);
         return false;
     }
@@ -308,13 +351,8 @@ static bool run(struct hf_conn *conn, struct hf_time now)
     if (conn->is_lost)
         return false;
     if (conn->is_with_caller) {
-        if (conn->is_hung_up) {
+        if (conn->is_hung_up)
             hf_conn_lose(conn);
-        } else if (conn->wants_room && hf_conn_unsent(conn) <= room) {
-            conn->wants_room = false;
-            conn->exchange.news = HF_EXCHANGE_ROOM;
-            return true;
-        }
         return false;
     }
     if (hf_conn_unsent(conn) > 0)
@@ -334,7 +372,7 @@ static void poll_all(struct hf_server *server, struct hf_time now)
     struct epoll_event events[EVENTS_MAX];
     int count = epoll_wait(server->epoll, events, EVENTS_MAX, 0);
 
-    server->has_polled = count < EVENTS_MAX;
+    server->polls = count < EVENTS_MAX ? TURN_POLLS : server->polls + 1;
     /* Nothing may be freed before all events were seen. */
     for (int i = 0; i < count; i++) {
         struct hf_conn *conn = events[i].data.ptr;
@@ -355,13 +393,17 @@ static void poll_all(struct hf_server *server, struct hf_time now)
 /* Do what is due at this time. Returns whether that gave us something to do. */
 static bool pass_time(struct hf_server *server, struct hf_time now)
 {
+    bool was_busy = has_ready(server);
+
     end_late(server, now);
+    while (server->unsent > server->options.unsent_bytes_max &&
+           server->states[HF_CONN_SENDING].first)
+        hf_conn_shed(server->states[HF_CONN_SENDING].first, now);
     if (server->is_paused && hf_time_reached(server->resume_at, now)) {
         hf_listener_resume(server);
-        server->has_polled = false;
-        return true;
+        poll_all(server, now);
     }
-    return server->first_ready != NULL;
+    return !was_busy && has_ready(server);
 }
 
 struct hf_exchange *hf_server_next(struct hf_server *server, struct hf_time now)
@@ -375,10 +417,10 @@ struct hf_exchange *hf_server_next(struct hf_server *server, struct hf_time now)
         conn = next_ready(server);
         if (!conn) {
             /* First hear the clients: one may have done its part in time. */
-            if (!server->has_polled) {
+            if (server->polls < TURN_POLLS) {
                 poll_all(server, now);
             } else if (!pass_time(server, now)) {
-                server->has_polled = false;
+                begin_turn(server);
                 return NULL;
             }
         } else if (!conn->is_lost) {

@@ -39,7 +39,9 @@ struct hf_server_options {
     unsigned int connections_max;
     /* Of these, places that waiting exchanges never take. */
     unsigned int connections_reserve;
-    size_t stream_bytes_max;      /* unsent bytes of a streamed answer */
+    /* Of all answers. Beyond it, who has read nothing for longest is cut off.
+     */
+    size_t unsent_bytes_max;
     struct hf_span request_limit; /* to connect and send a complete request */
     struct hf_span idle_limit;    /* between two requests */
     struct hf_span send_limit;    /* without the client reading anything */
@@ -91,11 +93,12 @@ enum hf_exchange_news {
     HF_EXCHANGE_REQUEST, /* new: answer it, now or later */
     /* The client has disconnected, reads too slowly, or had to make room.
      * Forget the exchange: it is valid only until the next hf_server_next. */
-    HF_EXCHANGE_GONE,
-    HF_EXCHANGE_ROOM /* hf_exchange_write had refused; it works again */
+    HF_EXCHANGE_GONE
 };
 
-/* What the caller needs to remember for an exchange. The caller defines it. */
+/* What the caller needs to remember for an exchange. The caller defines them.
+ */
+struct hf_exchange_ticket;
 struct hf_exchange_work;
 
 /* One request and its answer. A connection has one at a time. */
@@ -104,13 +107,15 @@ struct hf_exchange {
     /* Both belong to the server, and last until the exchange is answered. */
     const struct hf_http_message *request;
     const struct hf_peer *peer;
-    struct hf_time asked_at;       /* when the request was complete */
-    struct hf_exchange_work *work; /* the caller's; NULL at first */
+    struct hf_time asked_at;           /* when the request was complete */
+    struct hf_exchange_work *work;     /* the caller's; NULL at first */
+    struct hf_exchange_ticket *ticket; /* the same */
 };
 
 /*
  * Do what can be done without waiting, and return an exchange with news, or
- * NULL. Call it until it returns NULL.
+ * NULL. Call it until it returns NULL, which it does after a bounded amount of
+ * work, whatever clients send.
  */
 struct hf_exchange *hf_server_next(struct hf_server *server,
                                    struct hf_time now);
@@ -149,9 +154,9 @@ size_t hf_exchange_groups(const struct hf_exchange *exchange, gid_t *to,
 /* ---- answers ------------------------------------------------------------ */
 
 /*
- * These end the caller's use of the exchange: hf_exchange_answer and
- * hf_exchange_end. `headers` may be NULL. If an answer cannot be sent, the
- * connection is closed, which is all that could be done about it.
+ * This ends the caller's use of the exchange. `headers` may be NULL. If an
+ * answer cannot be sent, the connection is closed, which is all that could be
+ * done about it.
  */
 void hf_exchange_answer(struct hf_exchange *exchange, int status,
                         const struct hf_http_header *headers, const void *body,
@@ -162,19 +167,12 @@ void hf_exchange_answer(struct hf_exchange *exchange, int status,
  */
 void hf_exchange_may_wait(struct hf_exchange *exchange, struct hf_time now);
 
-/* An answer in pieces, such as events as they happen. */
-void hf_exchange_begin(struct hf_exchange *exchange, int status,
-                       const struct hf_http_header *headers,
-                       struct hf_time now);
 /*
- * Send all of this or nothing. False: the client reads too slowly and nothing
- * was taken; HF_EXCHANGE_ROOM follows, or HF_EXCHANGE_GONE. One piece may have
- * any size up to `stream_bytes_max`.
+ * Count the connection in *counter for as long as it is open, unless it is
+ * counted already. False: *counter has reached `most`, and the connection is
+ * closed after this answer.
  */
-bool hf_exchange_write(struct hf_exchange *exchange, const void *data,
-                       size_t size, struct hf_time now);
-/* `is_whole` false: something is missing, and the client must notice that. */
-void hf_exchange_end(struct hf_exchange *exchange, bool is_whole,
-                     struct hf_time now);
+bool hf_exchange_count(struct hf_exchange *exchange, unsigned int *counter,
+                       unsigned int most);
 
 #endif

@@ -284,6 +284,8 @@ void hf_wire_methods(const struct hf_http_message *message,
     size_t used = 0;
 
     *to = '\0';
+    if (strncmp(message->path, ROOT, strlen(ROOT)) != 0)
+        return;
     for (int i = 0; i < HF_REQUEST_COUNT; i++)
         if (fits(&hf_wire_rows[i], message->path + strlen(ROOT), &rest))
             used +=

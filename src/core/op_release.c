@@ -386,6 +386,8 @@ static void looked(struct hf_op *op)
                may_release(op, &who)) {
         release->expect = op->txn.send.store.identity;
         release->lease = hold->lease;
+        if (op->request && !release->session.id[0])
+            op->request->session.lease = hold->lease; /* say whose it was */
         note_result(op, &who);
         /* A plain release would fail, and that may cost a commit. */
         if (hf_txn_list_of(&op->txn, READ_WAITS)->count > 0)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "api/token.h"
+#include "base/hex.h"
 #include "tests/sim/control.h"
 #include "tests/sim/oracle_state.h"
 
@@ -467,7 +468,8 @@ static void note_sessions(struct sim_oracle *oracle)
     }
 }
 
-/* Each hold must have the record of its session, on the same lease. */
+/* Each hold must be on the lease of its session, and an advance of the epoch
+ * must be able to find that lease. */
 static void judge_attachment(struct sim_run *run)
 {
     struct state *state = &run->oracle->state;
@@ -475,11 +477,15 @@ static void judge_attachment(struct sim_run *run)
     for (size_t i = 0; i < state->row_count; i++) {
         const struct row *row = &state->rows[i];
         const struct session *session;
+        hf_lease_id lease;
 
         if (!sim_row_is_grant(row))
             continue;
         session = session_find(state, row->session);
-        if (!session || session->lease != row->lease || !row->lease)
+        if (!hf_hex_u64(row->session, &lease) || lease != row->lease ||
+            !lease ||
+            (session ? session->lease != lease
+                     : !run->core.traits.shows_all_leases))
             sim_broken(run,
                        "attachment: the %s on %s of process %" PRIu32
                        " stands without its session",

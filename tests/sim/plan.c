@@ -64,6 +64,12 @@ static uint32_t draw_faults(struct hf_sim_random *random,
     return allowed & drawn;
 }
 
+static bool guess(const void *context, struct hf_bytes key)
+{
+    (void)context;
+    return key.data[key.size - 1] % 4 == 0;
+}
+
 static void draw_store(struct hf_sim_random *random, struct sim_plan *plan)
 {
     struct hf_sim_options *store = &plan->store;
@@ -73,6 +79,11 @@ static void draw_store(struct hf_sim_random *random, struct sim_plan *plan)
     store->seed = hf_sim_random_next(random);
     store->traits = (struct hf_store_traits){
         .cheap_conflict = !server, .local = !server, .keeps_epoch = !server};
+    /* As etcd, but with guesses that are often wrong. */
+    if (server && store->seed % 4) {
+        store->traits.shows_all_leases = true;
+        store->traits.has_seen = store->seed % 4 == 1 ? NULL : guess;
+    }
     store->expires_by_itself = server;
     store->first_revision = 1 + hf_sim_random_below(random, 1 << 20);
     /* Usually by one, so that revisions are likely to repeat after a restore.

@@ -150,7 +150,10 @@ static void new_world(struct story *story, bool local)
 {
     struct hf_sim_options options = {
         .seed = 1,
-        .traits = {.cheap_conflict = local, .local = true, .keeps_epoch = true},
+        .traits = {.cheap_conflict = local,
+                   .local = true,
+                   .keeps_epoch = true,
+                   .shows_all_leases = !local},
         .first_revision = 100,
         .expires_by_itself = !local,
     };

@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Counts what each identity has left in the store through this arbiter:
+ * sessions, their holds, and records that outlast them. It is in memory, so
+ * each arbiter counts by itself, and from its start. Without memory, something
+ * is not counted.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "arbiter/admission.h"
+
+enum {
+    UNKNOWN_TTL_MS = 60000, /* of a session that was not renewed here yet */
+    BOOKMARK_WEIGHT = 1000  /* each compaction reads them all */
+};
+#define RESULT_MS (INT64_C(64) * 86400000) /* see core/last_run.h */
+
+/* A session with its holds, or one other record. */
+struct charge {
+    struct hf_timer timer; /* first; when it is gone from the store */
+    uint64_t id;
+    struct arbiter_account *account;
+    uint64_t amounts[USAGES];
+};
+
+static void set_amount(struct charge *charge, enum arbiter_usage usage,
+                       uint64_t amount)
+{
+    if (!charge)
+        return;
+    charge->account->used[usage] += amount - charge->amounts[usage];
+    charge->amounts[usage] = amount;
+}
+
+static void drop(struct arbiter_admission *all, struct charge *charge)
+{
+    if (!charge)
+        return;
+    for (int i = 0; i < USAGES; i++)
+        set_amount(charge, (enum arbiter_usage)i, 0);
+    hf_timers_set(&all->timers, &charge->timer, HF_TIME_NEVER);
+    free(hf_table_remove(&all->charges, charge->id));
+}
+
+void usage_expire(struct arbiter_admission *all, struct hf_time now)
+{
+    struct hf_timer *timer;
+
+    while ((timer = hf_timers_ring(&all->timers, now, UINT64_MAX)))
+        drop(all, (struct charge *)timer);
+}
+
+/* Find or add it, and let it last for `ms` from now. */
+static struct charge *extend(struct arbiter_admission *all,
+                             struct arbiter_account *account, uint64_t id,
+                             struct hf_time now, int64_t ms)
+{
+    struct charge *charge = hf_table_find(&all->charges, id);
+
+    if (!charge) {
+        charge = calloc(1, sizeof(*charge));
+        if (!charge ||
+            hf_timers_reserve(&all->timers, all->charges.count + 1) ||
+            !hf_table_add(&all->charges, id, charge)) {
+            free(charge);
+            return NULL;
+        }
+        charge->id = id;
+        charge->account = account;
+    }
+    hf_timers_set(&all->timers, &charge->timer,
+                  hf_time_add(now, hf_span_ms(ms)));
+    return charge;
+}
+
+/* To write the record of the same key again adds nothing. */
+static uint64_t record_id(const struct arbiter_admission *all,
+                          const struct arbiter_account *account,
+                          const struct hf_request *request)
+{
+    return hf_siphash(all->key, request->key, strlen(request->key)) +
+           account->id + request->kind;
+}
+
+/* What a request adds to the records that have no lease. */
+static uint64_t result_weight(const struct hf_request *request)
+{
+    if (request->kind == HF_REQUEST_BOOKMARK)
+        return request->in.bookmark.remove ? 0 : BOOKMARK_WEIGHT;
+    return request->kind == HF_REQUEST_NOT_STARTED ||
+           (request->kind == HF_REQUEST_RELEASE &&
+            request->in.hold.result.ending);
+}
+
+const char *usage_check(const struct arbiter_admission *all,
+                        const struct arbiter_account *account,
+                        struct hf_request *request)
+{
+    enum hf_request_kind kind = request->kind;
+    bool is_full[USAGES];
+
+    for (int i = 0; i < USAGES; i++)
+        is_full[i] = account->used[i] >= all->used_max[i];
+    if (is_full[USAGE_SESSIONS] &&
+        (kind == HF_REQUEST_SESSION_OPEN ||
+         (kind == HF_REQUEST_ACQUIRE && !request->session.id[0])))
+        return "sessions";
+    if (is_full[USAGE_RECORDS] &&
+        (kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_MIN_HOLD ||
+         kind == HF_REQUEST_FORCE))
+        return "records";
+    if (!is_full[USAGE_RESULTS] || !result_weight(request) ||
+        hf_table_find(&all->charges, record_id(all, account, request)))
+        return NULL;
+    if (kind != HF_REQUEST_RELEASE)
+        return "records";
+    request->in.hold.result.ending =
+        HF_ENDING_UNKNOWN; /* it is never refused */
+    return NULL;
+}
+
+void usage_note(struct arbiter_admission *all, struct arbiter_account *account,
+                const struct hf_request *request, struct hf_time now)
+{
+    uint64_t id = account->id + request->session.lease;
+    struct charge *session = hf_table_find(&all->charges, id);
+
+    if (request->answer != HF_ANSWER_DONE &&
+        request->answer != HF_ANSWER_GRANTED)
+        return;
+    if (result_weight(request))
+        set_amount(extend(all, account, record_id(all, account, request), now,
+                          RESULT_MS),
+                   USAGE_RESULTS, result_weight(request));
+    switch (request->kind) {
+    case HF_REQUEST_SESSION_OPEN:
+        session = extend(all, account, id, now, request->out.open.ttl_ms);
+        break;
+    case HF_REQUEST_RENEW:
+        session = extend(all, account, id, now, request->out.renew.ttl_ms);
+        break;
+    case HF_REQUEST_ACQUIRE:
+        if (!session)
+            session = extend(all, account, id, now, UNKNOWN_TTL_MS);
+        if (session)
+            set_amount(session, USAGE_RECORDS,
+                       session->amounts[USAGE_RECORDS] + 1);
+        break;
+    case HF_REQUEST_RELEASE:
+        if (session && session->amounts[USAGE_RECORDS])
+            set_amount(session, USAGE_RECORDS,
+                       session->amounts[USAGE_RECORDS] - 1);
+        return;
+    case HF_REQUEST_SESSION_CLOSE:
+        drop(all, session);
+        return;
+    /* Each of these two has a new lease, even for the same key. */
+    case HF_REQUEST_MIN_HOLD:
+    case HF_REQUEST_FORCE:
+        set_amount(extend(all, account, ~all->timers.turns, now,
+                          request->kind == HF_REQUEST_FORCE
+                              ? HF_FORCE_OPEN_MS
+                              : request->in.hold.keep_ms),
+                   USAGE_RECORDS, 1);
+        return;
+    default:
+        return;
+    }
+    set_amount(session, USAGE_SESSIONS, 1);
+}
