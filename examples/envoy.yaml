@@ -48,6 +48,8 @@ static_resources:
                           route:
                             cluster: arbiters
                             priority: HIGH
+                            # Keep a session at one arbiter: each move costs a write.
+                            hash_policy: [{header: {header_name: ":path"}}]
                             hedge_policy: {hedge_on_per_try_timeout: true}
                             retry_policy:
                               retry_on: 5xx
@@ -83,7 +85,8 @@ static_resources:
               - endpoint: {address: {socket_address: {address: 192.0.2.1, port_value: 7420}}}
               - endpoint: {address: {socket_address: {address: 192.0.2.2, port_value: 7420}}}
       health_checks:
-        - http_health_check: {path: /readyz}
+        # Not /readyz: an arbiter that takes no new locks still renews its sessions.
+        - http_health_check: {path: /renewz}
           interval: 2s
           no_traffic_interval: 2s
           timeout: 5s

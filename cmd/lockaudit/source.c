@@ -359,6 +359,7 @@ static enum hf_err read_from_store(struct reading *reading,
     memcpy(reading->epoch.key, reading->source->key, HF_KEY_SIZE);
     list->kind = HF_REQUEST_LIST;
     list->in.list.limit = HF_STORE_LIST_MAX;
+    list->in.list.all = true;
     memcpy(list->key, reading->source->key, HF_KEY_SIZE);
     memcpy(list->cluster, reading->epoch.cluster, sizeof(list->cluster));
     if (is_hidden(reading, error) ||

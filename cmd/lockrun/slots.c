@@ -44,7 +44,8 @@ enum hf_err slots_list(const struct slots *slots, struct hf_sys *sys,
     enum hf_err err;
 
     *list = (struct hf_request){.kind = HF_REQUEST_LIST,
-                                .in.list.limit = HF_STORE_LIST_MAX};
+                                .in.list.limit = HF_STORE_LIST_MAX,
+                                .in.list.all = true};
     snprintf(list->key, sizeof(list->key), "%s" HF_KEY_SLOT, slots->key);
     err = hf_ask(sys, transport, list, error);
     if (!err && list->out.records.more)

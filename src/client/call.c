@@ -2,6 +2,9 @@
 #include "client/call.h"
 
 #include <poll.h>
+#include <string.h>
+
+#include "api/page.h"
 
 /* Longer than any store may take for an answer: the embedded one waits 10 s for
  * other processes, and a cluster as long for a new leader. */
@@ -54,8 +57,8 @@ void hf_call_cancel(struct hf_sys *sys, struct hf_transport *transport,
                            sys->wall(sys));
 }
 
-enum hf_err hf_ask(struct hf_sys *sys, struct hf_transport *transport,
-                   struct hf_request *request, struct hf_error *error)
+static enum hf_err call_once(struct hf_sys *sys, struct hf_transport *transport,
+                             struct hf_request *request, struct hf_error *error)
 {
     hf_call_begin(sys, transport, request);
     if (!hf_call_wait(sys, transport, request,
@@ -79,6 +82,73 @@ struct hf_span hf_call_watch_limit(const struct hf_transport *transport)
     return hf_span_ms(hf_supports(transport, HF_FEATURE_PAGED_WATCH)
                           ? 5000 + on_the_way_ms
                           : 0);
+}
+
+/* Add all further pages to the answer of a LIST. */
+static enum hf_err follow_pages(struct hf_sys *sys,
+                                struct hf_transport *transport,
+                                struct hf_request *list, struct hf_error *error)
+{
+    struct hf_records *all = &list->out.records;
+    enum hf_err err = HF_ERR_OK;
+
+    while (!err && all->more && all->next[0]) {
+        struct hf_request page = *list;
+
+        memset(&page.out, 0, sizeof(page.out));
+        memcpy(page.in.list.after, all->next, HF_CURSOR_SIZE);
+        err = call_once(sys, transport, &page, error);
+        if (!err && !hf_request_merge(list, &page))
+            err =
+                hf_error_set(error, HF_ERR_NOMEM,
+                             "out of memory for the list; use a longer prefix");
+        all->more = err || page.out.records.more;
+        memcpy(all->next, page.out.records.next, HF_CURSOR_SIZE);
+        hf_request_clear(&page);
+    }
+    hf_page_sort(all);
+    hf_page_count(all);
+    return err;
+}
+
+/* A key with more records than fit into the answer of a SHOW. */
+static enum hf_err show_by_pages(struct hf_sys *sys,
+                                 struct hf_transport *transport,
+                                 struct hf_request *show,
+                                 struct hf_error *error)
+{
+    struct hf_records *all = &show->out.records;
+    size_t count = 0;
+    enum hf_err err;
+
+    hf_request_clear(show);
+    show->kind = HF_REQUEST_LIST;
+    show->in.list =
+        (struct hf_list_in){.limit = HF_STORE_LIST_MAX, .all = true};
+    err = hf_ask(sys, transport, show, error);
+    show->kind = HF_REQUEST_SHOW;
+    show->in.list.limit = 0;
+    for (size_t i = 0; i < all->info_count; i++) {
+        if (strcmp(all->infos[i].key, show->key) == 0)
+            all->infos[count++] = all->infos[i];
+    }
+    all->info_count = count;
+    hf_page_count(all);
+    return err;
+}
+
+enum hf_err hf_ask(struct hf_sys *sys, struct hf_transport *transport,
+                   struct hf_request *request, struct hf_error *error)
+{
+    enum hf_err err = call_once(sys, transport, request, error);
+
+    if (!err && request->kind == HF_REQUEST_LIST && request->in.list.all &&
+        request->out.records.more)
+        return follow_pages(sys, transport, request, error);
+    if (!err && request->kind == HF_REQUEST_SHOW && !request->in.list.limit &&
+        request->out.records.more)
+        return show_by_pages(sys, transport, request, error);
+    return err;
 }
 
 uint32_t hf_call_page_size(const struct hf_transport *transport)

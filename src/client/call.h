@@ -16,7 +16,8 @@
  * Submits the request and waits for its answer, which the caller clears, also
  * after an error. Only the answer FAILED is an error; the caller checks the
  * others. Errors: that of the answer, or UNAVAILABLE if there was none within
- * 30 s. `error` may be NULL.
+ * 30 s. `error` may be NULL. A LIST with `all`, and a SHOW without a limit, get
+ * all their pages.
  */
 enum hf_err hf_ask(struct hf_sys *sys, struct hf_transport *transport,
                    struct hf_request *request, struct hf_error *error);

@@ -170,6 +170,10 @@ static void looked(struct hf_op *op)
             hf_txn_record(&op->txn, READ_HOLDS + i % HF_RENEW_PAGE);
         struct hf_error error;
 
+        /* No version of this lease would tell of the hold of another. */
+        if (hold && op->core->options.is_shared &&
+            hold->lease != request->session.lease)
+            hold = NULL;
         if (judge_hold(hold, &request->in.renew.holds[i], &error)) {
             hf_op_fail_with(op, &error);
             return;

@@ -21,7 +21,7 @@ void net_lab_init(struct net_lab *lab)
         .options = {.limits = {.head_bytes_max = 1000, .body_bytes_max = 1000},
                     .connections_max = 8,
                     .connections_reserve = 2,
-                    .stream_bytes_max = 1000,
+                    .unsent_bytes_max = 64 << 20,
                     .request_limit = hf_span_ms(10000),
                     .idle_limit = hf_span_ms(60000),
                     .send_limit = hf_span_ms(5000)},

@@ -276,9 +276,7 @@ static void each_allocation_may_fail(void **state)
                 net_lab_answer(lab, exchange, "a");
                 continue;
             }
-            hf_exchange_begin(exchange, 200, NULL, lab->now);
-            (void)hf_exchange_write(exchange, "b", 1, lab->now);
-            hf_exchange_end(exchange, true, lab->now);
+            net_lab_answer(lab, exchange, "b");
         }
         has_failed = nth_malloc_end();
         (void)net_lab_received(fd, text);

@@ -335,71 +335,54 @@ static void a_client_that_does_not_read_is_closed(void **state)
 
 /* ---- streams ------------------------------------------------------------ */
 
-static void an_answer_may_come_in_pieces(void **state)
+static void a_turn_ends_whatever_a_client_has_sent(void **state)
 {
+    enum { CLIENTS = 8, EACH = 200 };
     struct net_lab *lab = *state;
     struct hf_exchange *exchange;
-    int fd;
+    int fds[CLIENTS];
+    int count = 0;
 
+    lab->options.connections_max = 2 * CLIENTS;
     net_lab_start(lab);
-    fd = net_lab_connect(lab);
-    net_lab_send(fd, GET("/a") GET("/b"));
-    exchange = net_lab_request(lab, "GET /a");
-    hf_exchange_begin(exchange, 200, NULL, lab->now);
-    assert_true(hf_exchange_write(exchange, "1\n", 2, lab->now));
-    assert_true(hf_exchange_write(exchange, "", 0, lab->now));
-    assert_true(hf_exchange_write(exchange, "2\n", 2, lab->now));
-    net_lab_quiet(lab);
-    hf_exchange_end(exchange, true, lab->now);
-    net_lab_answer(lab, net_lab_request(lab, "GET /b"), "b");
-    assert_string_equal(net_lab_received(fd, text), "200 1\n2\n|200 b");
-    /* If something is missing, the client notices. */
-    net_lab_send(fd, GET("/a"));
-    exchange = net_lab_request(lab, "GET /a");
-    hf_exchange_begin(exchange, 200, NULL, lab->now);
-    assert_true(hf_exchange_write(exchange, "1\n", 2, lab->now));
-    hf_exchange_end(exchange, false, lab->now);
-    net_lab_quiet(lab);
-    assert_string_equal(net_lab_received(fd, text), "200 1\n...|end");
-    (void)close(fd);
+    for (int i = 0; i < CLIENTS; i++) {
+        fds[i] = net_lab_connect(lab);
+        net_lab_quiet(lab);
+    }
+    for (int i = 0; i < CLIENTS * EACH; i++)
+        net_lab_send(fds[i % CLIENTS], GET("/a"));
+    for (; (exchange = hf_server_next(lab->server, lab->now)); count++)
+        net_lab_answer(lab, exchange, "");
+    assert_in_range(count, CLIENTS, CLIENTS * EACH - 1);
+    assert_true(hf_time_reached(hf_server_wake_at(lab->server), lab->now));
+    for (int i = 0; i < CLIENTS; i++)
+        (void)close(fds[i]);
 }
 
 static void a_slow_reader_is_noticed(void **state)
 {
-    static char piece[1000];
+    static char body[4 << 20];
     struct net_lab *lab = *state;
-    struct hf_exchange *exchange;
-    size_t written = 0;
-    size_t got = 0;
-    ssize_t done;
-    int fd;
+    struct hf_server_count count;
+    int fds[2];
 
+    lab->options.unsent_bytes_max = sizeof(body);
     net_lab_start(lab);
-    fd = net_lab_connect(lab);
-    net_lab_send(fd, GET("/a"));
-    exchange = net_lab_request(lab, "GET /a");
-    hf_exchange_begin(exchange, 200, NULL, lab->now);
-    for (int i = 0; i < 3; i++) {
-        while (hf_exchange_write(exchange, piece, sizeof(piece), lab->now))
-            written++;
-        assert_true(written < 10000);
-        net_lab_quiet(lab);
-        /* Then the client reads everything. */
-        while ((done = recv(fd, text, sizeof(text), 0)) > 0)
-            got += (size_t)done;
-        assert_ptr_equal(net_lab_next(lab), exchange);
-        assert_int_equal(exchange->news, HF_EXCHANGE_ROOM);
-        net_lab_quiet(lab);
+    for (int i = 0; i < 2; i++) {
+        fds[i] = net_lab_connect(lab);
+        net_lab_send(fds[i], GET("/a"));
+        hf_exchange_answer(net_lab_request(lab, "GET /a"), 200, NULL, body,
+                           sizeof(body), lab->now);
     }
-    while (hf_exchange_write(exchange, piece, sizeof(piece), lab->now))
-        written++;
+    /* One goes to free memory, the other when its time is over. */
     net_lab_pass(lab, 4999);
-    lab->now = hf_time_add(lab->now, hf_span_ms(1));
-    assert_ptr_equal(net_lab_next(lab), exchange);
-    assert_int_equal(exchange->news, HF_EXCHANGE_GONE);
-    net_lab_quiet(lab);
-    assert_true(got > 0 && got < written * (sizeof(piece) + 7) + 100);
-    (void)close(fd);
+    hf_server_count(lab->server, &count);
+    assert_int_equal(count.connections, 1);
+    net_lab_pass(lab, 1);
+    hf_server_count(lab->server, &count);
+    assert_int_equal(count.connections, 0);
+    (void)close(fds[0]);
+    (void)close(fds[1]);
 }
 
 /* ---- the end ------------------------------------------------------------ */
@@ -561,7 +544,7 @@ int main(void)
         TEST(a_request_counts_although_its_client_has_left),
         TEST(slow_and_silent_clients_are_closed),
         TEST(a_client_that_does_not_read_is_closed),
-        TEST(an_answer_may_come_in_pieces),
+        TEST(a_turn_ends_whatever_a_client_has_sent),
         TEST(a_slow_reader_is_noticed),
         TEST(draining_ends_with_the_last_answer),
         TEST(an_address_is_used_by_one_server),

@@ -39,14 +39,8 @@ struct advancing {
 
 static void count(struct advancing *advancing)
 {
-    size_t i;
-
-    for (i = 0; i < advancing->list.out.records.info_count; i++) {
-        if (advancing->list.out.records.infos[i].kind == HF_WAITER)
-            advancing->waiters++;
-        else if (hold_is_hold(&advancing->list.out.records.infos[i]))
-            advancing->holds++;
-    }
+    advancing->holds = (size_t)advancing->list.out.records.held;
+    advancing->waiters = (size_t)advancing->list.out.records.waiting;
 }
 
 /* The arbiter decides this; here it is only announced. */
@@ -71,10 +65,10 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
     witnesses_text(&advancing->witnesses, to);
     (void)hf_buf_printf(to,
                         "\nAn advance ends %zu hold%s and removes %zu "
-                        "waiter%s from the queues%s%s\n",
+                        "waiter%s from the queues%s\n",
                         advancing->holds, advancing->holds == 1 ? "" : "s",
                         advancing->waiters, advancing->waiters == 1 ? "" : "s",
-                        advancing->list.out.records.more ? ", and more" : "",
+
                         advancing->holds > 0 ? ":" : ".");
     for (i = 0; i < advancing->list.out.records.info_count; i++) {
         const struct hf_hold_info *hold = &advancing->list.out.records.infos[i];

@@ -104,6 +104,16 @@ struct hf_utc_text hold_kept_until(const struct hf_hold_info *info,
     return time_print(until.ns / 1000000);
 }
 
+struct lease_text lease_left(const struct hf_hold_info *info)
+{
+    struct lease_text left;
+
+    snprintf(left.text, sizeof(left.text), "%s%s",
+             info->is_upper_bound ? "at most " : "",
+             age_print(info->lease_remaining_ms).text);
+    return left;
+}
+
 struct lease_text lease_print(const struct hf_hold_info *info)
 {
     int64_t left = info->lease_remaining_ms;
@@ -112,6 +122,12 @@ struct lease_text lease_print(const struct hf_hold_info *info)
 
     if (!info->lease_known)
         return lease;
+    if (info->is_upper_bound) {
+        snprintf(lease.text, sizeof(lease.text),
+                 "renewed at another arbiter, expires in at most %s",
+                 age_print(left).text);
+        return lease;
+    }
     snprintf(lease.text, sizeof(lease.text),
              left < 0 ? "%s, renewed %s ago, expired %s ago"
                       : "%s, renewed %s ago, expires in %s",
@@ -139,6 +155,8 @@ void hold_json(struct hf_json *json, const struct hf_hold_info *info,
         hf_json_null(json, "lease_ttl_ms");
         hf_json_null(json, "lease_remaining_ms");
     }
+    if (info->is_upper_bound)
+        hf_json_bool(json, "lease_remaining_at_most", true);
     if (info->revoked)
         hf_json_bool(json, "revoked", true);
     if (hold_state_of(info) == HOLD_LEFT) {

@@ -52,6 +52,8 @@ struct lease_text {
     char text[96];
 };
 struct lease_text lease_print(const struct hf_hold_info *info);
+/* "12s"; or "at most 15s" if another arbiter keeps the time. */
+struct lease_text lease_left(const struct hf_hold_info *info);
 
 /*
  * Add all fields to the open JSON object. `position` is that of a waiter in the

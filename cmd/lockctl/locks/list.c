@@ -138,7 +138,7 @@ static void add_line(struct table *table, const struct list_line *line)
     else if (info->lease_remaining_ms < 0 || state_of(line) == HOLD_DEAD)
         table_add(table, "ended");
     else
-        table_add(table, age_print(info->lease_remaining_ms).text);
+        table_add(table, lease_left(info).text);
     add_number(table, line->waiting);
     if (hold_is_hold(info))
         add_number(table, info->token);
@@ -204,6 +204,8 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
     memset(list, 0, sizeof(*list));
     list->request.kind = HF_REQUEST_LIST;
     list->request.in.list.limit = HF_STORE_LIST_MAX;
+    /* The others only offer names, or must be quick. */
+    list->request.in.list.all = ctl->opts.command->id == LOCKCTL_LS;
     memcpy(list->request.key, prefix, strlen(prefix) + 1);
     err = lockctl_call(ctl, &list->request, error);
     if (list->request.out.records.info_count)

@@ -45,8 +45,7 @@ int lockctl_ls(struct lockctl *ctl)
     if (list.count == 0)
         say_empty(ctl, prefix);
     if (list.request.out.records.more)
-        lockctl_note("the list is incomplete (limit %d): use a longer PREFIX",
-                     HF_STORE_LIST_MAX);
+        lockctl_note("the list is incomplete: use a longer PREFIX");
     list_clear(&list);
     return 0;
 }

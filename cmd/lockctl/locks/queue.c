@@ -97,7 +97,8 @@ static void print_text(struct lockctl *ctl, const struct hf_request *answer,
 int lockctl_queue(struct lockctl *ctl)
 {
     struct hf_request answer = {.kind = HF_REQUEST_LIST,
-                                .in.list.limit = HF_STORE_LIST_MAX};
+                                .in.list.limit = HF_STORE_LIST_MAX,
+                                .in.list.all = true};
     struct hf_error error;
     size_t count;
 

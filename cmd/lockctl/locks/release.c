@@ -333,7 +333,9 @@ int lockctl_release(struct lockctl *ctl)
     struct releasing releasing = {
         .ctl = ctl,
         .show = {.kind = HF_REQUEST_SHOW},
-        .list = {.kind = HF_REQUEST_LIST, .in.list.limit = HF_STORE_LIST_MAX},
+        .list = {.kind = HF_REQUEST_LIST,
+                 .in.list.limit = HF_STORE_LIST_MAX,
+                 .in.list.all = true},
         .release = {.kind = HF_REQUEST_RELEASE},
     };
     const char *token = ctl->options.token;

@@ -62,10 +62,10 @@ static void add_deadline(struct hf_buf *to, const struct hf_hold_info *info)
     if (!hold_is_valid(hold_state_of(info)))
         return;
     (void)hf_buf_printf(to,
-                        left_ms < 0 ? "%-9s passed %s ago\n"
-                                    : "%-9s in %s, unless the lease is "
+                        left_ms < 0 ? "%-9s passed %s%s ago\n"
+                                    : "%-9s in %s%s, unless the lease is "
                                       "renewed\n",
-                        "deadline",
+                        "deadline", info->is_upper_bound ? "at most " : "",
                         age_print(left_ms < 0 ? -left_ms : left_ms).text);
 }
 

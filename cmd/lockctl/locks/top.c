@@ -44,7 +44,9 @@ static size_t count_held(const struct list *list)
 
     for (size_t i = 0; i < list->count; i++)
         held += hold_is_hold(list->lines[i].info);
-    return held;
+    return list->request.out.records.more
+               ? (size_t)list->request.out.records.held
+               : held;
 }
 
 /* The two lines at the top. */
@@ -63,8 +65,8 @@ static void add_head(const struct top *top, const struct list *list,
     (void)hf_buf_printf(to, "\nq quit  s sort (%s first)  arrows scroll",
                         list_order_names[top->order]);
     if (list->request.out.records.more)
-        (void)hf_buf_printf(to, "  (incomplete, limit %d: use a longer PREFIX)",
-                            HF_STORE_LIST_MAX);
+        (void)hf_buf_printf(
+            to, "  (the first %zu by name: use a longer PREFIX)", list->count);
     (void)hf_buf_add_str(to, "\n\n");
 }
 

@@ -50,6 +50,6 @@ void waiters_add(struct table *table, const struct hf_hold_info *info,
     else if (info->lease_remaining_ms < 0)
         table_add(table, "ended");
     else
-        table_add(table, age_print(info->lease_remaining_ms).text);
+        table_add(table, lease_left(info).text);
     table_add(table, who->note);
 }

@@ -163,7 +163,7 @@ static void say_held(const struct why *why, const struct sum *sum,
         (void)hf_buf_printf(to,
                             "revoked by two operators: free when its job has "
                             "stopped, or when the lease expires in %s",
-                            age_print(holder->lease_remaining_ms).text);
+                            lease_left(holder).text);
         say_waiting(why, to);
         return;
     }
@@ -182,7 +182,7 @@ static void say_held(const struct why *why, const struct sum *sum,
                             "held, but it is unknown whether the job is still "
                             "running: free when the lease expires in %s, "
                             "unless it is renewed",
-                            age_print(holder->lease_remaining_ms).text);
+                            lease_left(holder).text);
         say_waiting(why, to);
         return;
     case HOLD_LAPSED:

@@ -359,6 +359,7 @@ static enum hf_err read_last_runs(struct lockctl *ctl, struct history *history,
 {
     struct hf_request list = {.kind = HF_REQUEST_LIST,
                               .in.list.limit = HF_STORE_LIST_MAX,
+                              .in.list.all = true,
                               .in.list.ended = true};
     enum hf_err err;
 
@@ -386,7 +387,8 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
                          struct hf_error *error)
 {
     struct hf_request list = {.kind = HF_REQUEST_LIST,
-                              .in.list.limit = HF_STORE_LIST_MAX};
+                              .in.list.limit = HF_STORE_LIST_MAX,
+                              .in.list.all = true};
     enum hf_err err;
 
     memcpy(list.key, history->key, strlen(history->key) + 1);

@@ -203,9 +203,7 @@ static void print(struct lockctl *ctl, struct history *history)
     else if (count)
         print_text(ctl, jobs, count, now_ms);
     if (history->more)
-        lockctl_note(
-            "the list may be incomplete (limit %d): use a longer PREFIX",
-            HF_STORE_LIST_MAX);
+        lockctl_note("the list may be incomplete: use a longer PREFIX");
     history_clear(&refused);
     free(jobs);
 }

@@ -21,6 +21,7 @@ static enum hf_err read_store(struct lockctl *ctl, struct history *to,
 {
     struct hf_request list = {.kind = HF_REQUEST_LIST,
                               .in.list.limit = HF_STORE_LIST_MAX,
+                              .in.list.all = true,
                               .in.list.refused_ms =
                                   (uint64_t)refused_span_ms(ctl)};
     enum hf_err err;
