@@ -40,8 +40,8 @@ static_resources:
                     - name: holdfast
                       domains: ["*"]
                       routes:
-                        # A renewal can go to any arbiter, and may be repeated. lockrun
-                        # waits two seconds for it, so ask a second arbiter after one.
+                        # A renewal can go to any arbiter, and may be repeated. So ask a
+                        # second arbiter after one second.
                         - match:
                             prefix: /v1/sessions/
                             headers: [{name: ":method", string_match: {exact: PUT}}]

@@ -77,3 +77,54 @@ idle_end() {
     [ "$alive" -le 50 ]
     [ "$alive" -ge 40 ]
 }
+
+@test "J06: a log that nobody reads loses lines, and says so later" {
+    mkfifo "$D/pipe"
+    exec 4<>"$D/pipe"
+    arbiter --verbose --store="sqlite:$D/lock.db" --listen="unix:$socket" \
+        --classes="$D/classes" 2>&4 3>&- &
+    pids+=($!)
+    within 15 answers 200 GET /readyz
+    curl -fsS --max-time 60 --fail-early --unix-socket "$socket" "http://a/v1/locks/a/b/[1-3000]" >/dev/null
+    ask GET /metrics | grep '^holdfast_log_lines_dropped_total [1-9]'
+    cat <&4 >"$D/log" 3>&- &
+    pids+=($!)
+    within 10 eval 'ask GET /v1/locks; logged "lines of the log were dropped"'
+}
+
+@test "J04, J05: 1,100 sessions with long notes blind no operator" {
+    local note=$(printf '\\u0001%.0s' {1..200})
+    arbiter_start
+    export HOLDFAST_STORE=unix:$socket
+    take() { curl -fsS -Z --unix-socket "$socket" -d "{\"ttl_ms\":600000,\"note\":\"$note\"$2}" $1 >/dev/null; }
+    take 'http://a/v1/locks/a/b/k[1-550]'
+    take "$(printf 'http://a/v1/locks/a/b/shared %.0s' {1..550})" ',"mode":"shared"'
+    grants() { lockctl --json "$@" | grep -o '"session":"[0-9a-f]*"' | sort -u | wc -l; }
+    [ "$(grants ls)" = 1100 ]
+    [ "$(grants show a/b/shared)" = 550 ]
+    lockctl top --once >/dev/null
+    lockaudit who a/b/k99 --at now
+    run lockctl epoch advance --why=test --dry-run
+    [[ $output == *'ends 1100 holds'* ]]
+    ask GET /v1/epoch | grep -E '"longest_lease_ms":(5[0-9]{5}|600000),'
+}
+
+@test "J21: a session that asks for its own key again is answered at once" {
+    arbiter_start
+    answers 201 POST /v1/locks/a/b/c
+    answers 409 POST /v1/locks/a/b/c "{\"session\":\"$(value session)\",\"wait_ms\":600000}"
+}
+
+@test "J16: a waiter that has vanished blocks a free key for one TTL at most" {
+    local token wait='{"wait_ms":600000,"ttl_ms":6000,"grant":"00000000000000000000000000000001"}'
+    arbiter_start
+    answers 201 POST /v1/locks/a/b/c
+    token=$(value token)
+    answers 202 POST /v1/locks/a/b/c "$wait"
+    # Its last sign of life. The arbiter must not renew the lease after that.
+    ask POST /v1/locks/a/b/c "$wait"
+    answers 204 DELETE "/v1/locks/a/b/c?token=$token"
+    answers 200 GET /v1/locks/a/b/c
+    lacks "$D/body" '"remaining_ms":(5[1-9]..|6...)'
+    within 30 answers 201 POST /v1/locks/a/b/c
+}

@@ -10,6 +10,9 @@ tests_bench_core_SOURCES = tests/bench/core.c tests/lib/load.c tests/lib/load.h
 tests_bench_core_LDADD = src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS) $(JANSSON_LIBS)
 # Arbiters beside raw etcd, etcdctl lock and flock: `./dev bench cluster`.
 EXTRA_DIST += tests/bench/cluster tests/bench/cluster.py
+# Very many sessions: `./dev bench scale`.
+EXTRA_DIST += tests/bench/scale tests/bench/scale.bash tests/bench/load tests/bench/plot.py
+CLEANFILES += tests/bench/load-generator latency.svg
 # The lag of the audit trail: `./dev bench audit`.
 EXTRA_DIST += tests/bench/audit
 if HAVE_ETCD

@@ -21,10 +21,14 @@ serve() {
     first_epoch
 }
 
-# costs SCENE COMMITS
+# costs SCENE COMMITS [PUTS [RANGES [CALLS]]]
 costs() {
     [ -n "$arbiter_pid" ] || { etcd_cluster one 1 --unsafe-no-fsync; serve; }
     "$HF_SRC/tests/etcd/crowd" "$socket" "$arbiter_pid" "$etcd_urls" "$@"
+}
+
+@test "a job of lockrun costs two commits, three puts, 11 ranges and two round trips" {
+    costs lockrun 2 3 11 2
 }
 
 @test "64 jobs at once cost a tenth of a commit each, at most" {
@@ -40,9 +44,10 @@ costs() {
     costs race 2
 }
 
-@test "one commit renews 100 sessions, or a session with 500 holds" {
-    costs sessions 1
-    costs many_holds 1
+@test "renewals write nothing, and 500 holds cost as much as one" {
+    costs sessions 0 0
+    costs many_holds 0 0
+    costs same_holds 0 0 3 1
 }
 
 @test "after a grant the arbiter sleeps" {
@@ -167,13 +172,19 @@ nearly_full() {
     nearly_full 64 --etcd-quota=8
 }
 
-@test "K05: without space 100 holders release, and grants resume after the alarm" {
+@test "K05, J07: without space 100 holders renew and release, and grants resume after the alarm" {
     etcd_cluster one 1 --quota-backend-bytes=$((2 << 20))
     serve
     start_jobs 100 --ttl=10m
+    local hold=$(ask POST /v1/locks/t/m/k '{"ttl_ms":600000}' | grep -o '"session":"[^"]*')
     while fill; do :; done
     ctl alarm list | grep NOSPACE
     within 20 is_refused 'alarm NOSPACE'
+    answers 503 GET /readyz
+    grep 'alarm NOSPACE' "$D/body"
+    answers 200 GET /renewz
+    answers 200 PUT "/v1/sessions/${hold##*\"}"
+    answers 204 DELETE "/v1/sessions/${hold##*\"}"
     end_jobs
     [ -z "$(ctl get --prefix --keys-only /holdfast/kv/ | grep /hold/)" ]
     make_room

@@ -34,12 +34,12 @@ begin_with() {
     begin "$(head -n 1 "$D/faults")"
 }
 
-@test "K04: a renewal is answered only if it was written, and not if the keys are gone" {
+@test "K04: a renewal is answered only if etcd confirms it, and not if the keys are gone" {
     begin
     hold
     renews
     renews
-    ctl get "/holdfast/lease/${session:0:16}" -w fields | grep -x '"Version" : 3'
+    ctl get "/holdfast/lease/${session:0:16}" -w fields | grep -x '"Version" : 1'
     ctl lease revoke "${session:0:12}"
     renews 410
 }

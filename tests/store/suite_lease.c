@@ -145,12 +145,59 @@ static void show_tells_what_is_left(void **state)
     hf_store_request_clear(&request);
     kit_pass_ms(kit, 5000);
     show(kit, kit->b, lease, &request);
+    if (request
+            .is_upper_bound) { /* then the handle that keeps the time knows */
+        assert_int_equal(request.remaining_ms, TTL_MS);
+        hf_store_request_clear(&request);
+        show(kit, kit->a, lease, &request);
+    }
     assert_in_range(request.remaining_ms, before - 7000, before - 4900);
     hf_store_request_clear(&request);
     assert_true(renew(kit, kit->a, lease));
     show(kit, kit->b, lease, &request);
     assert_in_range(request.remaining_ms, TTL_MS - 2000, TTL_MS);
     hf_store_request_clear(&request);
+}
+
+static uint64_t version_of(struct kit *kit, struct hf_store *store,
+                           hf_lease_id lease, uint64_t guard)
+{
+    struct hf_store_request request = {
+        .kind = HF_STORE_LEASE_RENEW,
+        .lease = lease,
+        .guard = {HF_IF_UNCHANGED, {"guard", 5}, guard}};
+
+    kit_run(kit, store, &request);
+    assert_int_equal(request.outcome, HF_OUTCOME_COMMITTED);
+    hf_store_request_clear(&request);
+    return request.lease_version;
+}
+
+static void a_version_does_not_outlast_a_disturbance_or_its_guard(void **state)
+{
+    struct kit *kit = *state;
+    hf_lease_id lease = grant(kit, kit->a, TTL_MS);
+    uint64_t guard = put(kit, kit->a, "guard", "v", 0);
+    uint64_t before;
+    struct txn txn;
+
+    put(kit, kit->a, "k", "v", lease);
+    /* Each handle disturbs it while each one renews it. */
+    for (int i = 0; i < 4; i++) {
+        struct hf_store *renewer = i / 2 ? kit->b : kit->a;
+
+        before = version_of(kit, renewer, lease, guard);
+        txn_begin(&txn);
+        txn_put(&txn, "message", "v", lease);
+        txn.branches[0].disturbs = lease;
+        txn_commit(kit, i % 2 ? kit->b : kit->a, &txn);
+        txn_end(&txn);
+        assert_true(!before ||
+                    version_of(kit, renewer, lease, guard) != before);
+    }
+    before = version_of(kit, kit->b, lease, guard);
+    put(kit, kit->a, "guard", "w", 0);
+    assert_true(!before || version_of(kit, kit->b, lease, guard) != before);
 }
 
 static void a_renewal_tells_the_ttl(void **state)
@@ -292,6 +339,7 @@ const struct CMUnitTest suite_lease[] = {
     KIT_TEST(a_lease_request_without_a_lease_fails),
     KIT_TEST(show_tells_what_is_left),
     KIT_TEST(a_renewal_tells_the_ttl),
+    KIT_TEST(a_version_does_not_outlast_a_disturbance_or_its_guard),
     KIT_TEST(a_put_replaces_the_former_attachment),
     KIT_TEST(a_deleted_key_put_again_has_no_lease),
     KIT_TEST(any_handle_may_use_a_lease_that_has_keys),

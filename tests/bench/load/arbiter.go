@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+import (
+	"bufio"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"math/rand/v2"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+)
+
+type connection struct {
+	net.Conn
+	reader *bufio.Reader
+}
+
+// The idle connections to each arbiter; nil is one that may be opened. net/http would
+// need more of the two processors than the arbiter does.
+var pools []chan *connection
+
+// call returns the status, or 0 if there was no answer.
+func call(arbiter int, method, path, body string) (status int, answer []byte) {
+	c := <-pools[arbiter]
+	defer func() { pools[arbiter] <- c }()
+	if c == nil {
+		conn, err := net.Dial("unix", flag.Arg(arbiter))
+		if err != nil {
+			return
+		}
+		c = &connection{conn, bufio.NewReader(conn)}
+	}
+	c.SetDeadline(time.Now().Add(*ttl))
+	fmt.Fprintf(c, "%s /v1/%s HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s", method, path, len(body), body)
+	line, err := c.reader.ReadString('\n')
+	for ; err == nil && line != "\r\n"; line, err = c.reader.ReadString('\n') {
+		if status == 0 {
+			status = must(strconv.Atoi(line[9:12]))
+		} else if size, ok := strings.CutPrefix(line, "Content-Length: "); ok {
+			answer = make([]byte, must(strconv.Atoi(strings.TrimSpace(size))))
+		}
+	}
+	if err == nil {
+		_, err = io.ReadFull(c.reader, answer)
+	}
+	if err != nil {
+		c.Close()
+		c, status = nil, 0
+	}
+	return
+}
+
+type grant struct {
+	Session, Token, Grant string
+	key                   string
+	arbiter               int
+	sent                  time.Time
+}
+
+// acquire insists. `member` names the session, or the TTL of a new one.
+func acquire(key, member string) grant {
+	g := grant{key: key}
+	body := fmt.Sprintf(`{%s,"grant":"%032x"}`, member, rand.Uint64())
+	for ; ; g.arbiter = (g.arbiter + 1) % len(pools) {
+		g.sent = time.Now()
+		switch status, answer := call(g.arbiter, "POST", "locks/"+key, body); status {
+		case 201:
+			must(0, json.Unmarshal(answer, &g))
+			return g
+		case 503:
+			refused.Add(1)
+			time.Sleep(time.Second)
+		case 0:
+			time.Sleep(10 * time.Millisecond)
+		default:
+			log.Fatalf("%s: %d %s", key, status, answer)
+		}
+	}
+}
+
+// renew stays with the arbiter that answers, and checks one hold, as lockrun does.
+func renew(g grant) {
+	body := fmt.Sprintf(`{"holds":[{"key":%q,"token":%q,"grant":%q}]}`, g.key, g.Token, g.Grant)
+	for next := g.sent.Add(*ttl / 3); ; {
+		time.Sleep(time.Until(next))
+		sent := time.Now()
+		status, answer := call(g.arbiter, "PUT", "sessions/"+g.Session, body)
+		switch {
+		case time.Since(g.sent) > *ttl, status == 410, status == 200 && !strings.Contains(string(answer), `"stands":true`):
+			lost.Add(1)
+			return
+		case status == 200:
+			renewals.since(sent)
+			g.sent, next = sent, next.Add(*ttl/3)
+		default:
+			g.arbiter, next = (g.arbiter+1)%len(pools), time.Now().Add(200*time.Millisecond)
+		}
+	}
+}
+
+func hold() {
+	for range flag.Args() {
+		pool := make(chan *connection, 900)
+		for range cap(pool) {
+			pool <- nil
+		}
+		pools = append(pools, pool)
+	}
+	newSession := fmt.Sprintf(`"ttl_ms":%d`, ttl.Milliseconds())
+	sustain(func(n int) {
+		first := acquire(fmt.Sprintf("%s/s%d/h0", *prefix, n), newSession)
+		go renew(first)
+		for h := 1; h < *holds; h++ {
+			acquire(fmt.Sprintf("%s/s%d/h%d", *prefix, n, h), fmt.Sprintf(`"session":%q`, first.Session))
+		}
+		held.Add(int64(*holds))
+	}, func() {
+		start := time.Now()
+		g := acquire(fmt.Sprint("short/job/", rand.Uint64()), newSession)
+		grants.since(start)
+		call(g.arbiter, "DELETE", fmt.Sprintf("locks/%s?token=%s&session=%s&last=true", g.key, g.Token, g.Session), "")
+	})
+}

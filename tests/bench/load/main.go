@@ -1,0 +1,110 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Load for tests/bench/scale, tests/bench/cluster and tests/etcd/scale.bats.
+//
+//	load hold [OPTION...] SOCKET...  hold and renew locks through arbiters
+//	load leases [OPTION...] URL      the same with plain etcd leases
+//	load mutex URL CLIENTS JOBS      jobs under the mutex of etcd's client; prints jobs/s
+//	load relay URL DELAY             prints a URL of etcd that is slow after SIGUSR1
+//
+// The first two print "ready" when everything is held, a line of figures after each
+// SIGUSR1, and end on SIGTERM: with status 1 if a session was lost.
+package main
+
+import (
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/signal"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+var (
+	sessions = flag.Int("sessions", 1000, "how many sessions")
+	holds    = flag.Int("holds", 6, "keys of each")
+	ttl      = flag.Duration("ttl", 15*time.Second, "each is renewed three times in it")
+	prefix   = flag.String("prefix", "load", "the first segment of all keys")
+
+	held, refused, lost atomic.Int64
+	renewals, grants    latencies
+)
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
+
+type latencies struct {
+	sync.Mutex
+	ms []float64
+}
+
+func (l *latencies) since(start time.Time) {
+	l.Lock()
+	defer l.Unlock()
+	l.ms = append(l.ms, time.Since(start).Seconds()*1000)
+}
+
+// take returns the median and the 99th percentile, and begins anew.
+func (l *latencies) take() string {
+	l.Lock()
+	ms := l.ms
+	l.ms = nil
+	l.Unlock()
+	if ms == nil {
+		return "- -"
+	}
+	slices.Sort(ms)
+	return fmt.Sprintf("%.1f %.1f", ms[len(ms)/2], ms[len(ms)*99/100])
+}
+
+// each calls do(0) to do(count-1), from so many clients at once.
+func each(clients, count int, do func(int)) {
+	var next atomic.Int64
+	var all sync.WaitGroup
+	all.Add(clients)
+	for range clients {
+		go func() {
+			defer all.Done()
+			for n := int(next.Add(1)); n <= count; n = int(next.Add(1)) {
+				do(n - 1)
+			}
+		}()
+	}
+	all.Wait()
+}
+
+// sustain opens all sessions, and then runs 20 short jobs a second.
+func sustain(open func(int), job func()) {
+	signals := make(chan os.Signal, 4)
+	signal.Notify(signals, syscall.SIGUSR1, syscall.SIGTERM)
+	go func() {
+		each(64, *sessions, open)
+		fmt.Println("ready")
+		for range time.Tick(50 * time.Millisecond) {
+			job()
+		}
+	}()
+	for <-signals == syscall.SIGUSR1 {
+		fmt.Println("figures", held.Load(), refused.Load(), lost.Load(), renewals.take(), grants.take())
+	}
+	if lost.Load() > 0 {
+		log.Fatal(lost.Load(), " sessions were lost")
+	}
+}
+
+func main() {
+	commands := map[string]func(){"hold": hold, "leases": leases, "mutex": mutex, "relay": relay}
+	if len(os.Args) < 3 || commands[os.Args[1]] == nil {
+		log.Fatal("usage: load hold|leases|mutex|relay ARGUMENT...")
+	}
+	flag.CommandLine.Parse(os.Args[2:])
+	commands[os.Args[1]]()
+}

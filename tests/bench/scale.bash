@@ -1,0 +1,95 @@
+# SPDX-License-Identifier: Apache-2.0
+# The scenes of tests/bench/scale. tests/etcd/scale.bats plays some at a small size.
+# Sourced after arbiter.bash and etcd.bash, with set -e.
+
+generator=$HF_BUILD/tests/bench/load-generator
+build_generator() {
+    mkdir -p "${generator%/*}"
+    go -C "$HF_SRC/tests/bench/load" build -modfile=../../peers/etcd/3.6.mod -buildvcs=false \
+        -trimpath -o "$generator" .
+}
+
+# serve NAME [URL]: an arbiter on the socket $D/NAME, which the tools use from now on.
+serve() {
+    socket=$D/$1
+    mkdir -p "$D/$1.state"
+    arbiter_run --store="etcd:${2:-$etcd_urls}" --listen="unix:$socket" \
+        --classes="$D/classes" --etcd-state="$D/$1.state"
+    export HOLDFAST_STORE=unix:$socket
+    [ -e "$D/has_epoch" ] || first_epoch >"$D/has_epoch"
+}
+
+# generate NAME ARGUMENT...: start the generator. Its pid is in ${load_pid[NAME]}.
+declare -gA load_pid
+generate() {
+    : >"$D/$1.out"
+    "$generator" "${@:2}" >>"$D/$1.out" 3>&- &
+    load_pid[$1]=$!
+    pids+=($!)
+}
+is_ready() {
+    until grep -qx ready "$D/$1.out"; do
+        kill -0 "${load_pid[$1]}"
+        sleep 0.2
+    done
+}
+none_lost() { kill "${load_pid[$1]}" && wait "${load_pid[$1]}"; }
+
+# figures NAME: sets $held, $refused and $lost, and the latencies since the last call.
+figures() {
+    local before=$(grep -c figures "$D/$1.out")
+    kill -USR1 "${load_pid[$1]}"
+    within 60 eval "((\$(grep -c figures '$D/$1.out') > before))"
+    read -r _ held refused lost renew50 renew99 grant50 grant99 < <(grep figures "$D/$1.out" | tail -n 1)
+}
+
+now_ms() { echo $((${EPOCHREALTIME/./} / 1000)); }
+timekeepers() {
+    "$etcdctl" --endpoints="$etcd_urls" --command-timeout=60s get --prefix /holdfast/lease/ |
+        grep -o '"keeper":"[0-9]*"' | sort -u
+}
+
+# failover SESSIONS TTL: an arbiter is killed, with a tenth as many clients again.
+failover() {
+    local keeper killed adopted
+    serve second
+    serve first
+    generate living hold -sessions "$1" -holds 1 -ttl "$2s" "$D/first" "$D/second"
+    generate dead hold -sessions $(($1 / 10)) -holds 1 -ttl "$2s" -prefix dead "$D/first"
+    is_ready living
+    is_ready dead
+    within 60 eval 'keeper=$(timekeepers) && [[ $keeper != *[[:space:]]* ]]'
+    kill -9 "$arbiter_pid" "${load_pid[dead]}"
+    killed=$(now_ms) socket=$D/second
+    within 60 eval '[[ $(timekeepers) != *$keeper* ]]'
+    adopted=$(now_ms)
+    within $((60 + $2)) eval '[ "$(ask GET "/v1/locks?prefix=dead/&limit=1")" = "{}" ]'
+    echo "One of two arbiters killed with $1 sessions: its leases were adopted after" \
+        "$((adopted - killed)) ms, and the keys of dead clients were free" \
+        "$(($(now_ms) - adopted)) ms later (TTL $2 s)."
+    ask GET '/v1/locks?prefix=load/&limit=1' | grep -q "\"held\":$1,"
+    none_lost living
+}
+
+# overload SESSIONS SECONDS: more and more clients come, and etcd is slow for that long.
+overload() {
+    generate relay relay "$etcd_urls" 600ms
+    within 30 test -s "$D/relay.out"
+    serve only "$(<"$D/relay.out")"
+    generate old hold -sessions "$1" -holds 1 "$socket"
+    is_ready old
+    kill -USR1 "${load_pid[relay]}"
+    generate new hold -sessions 1000000 -holds 1 -prefix new "$socket"
+    within 60 eval '[[ $(ask GET /readyz) == *"overloaded (renewals are slow)"* ]]'
+    answers 200 GET /renewz >/dev/null
+    within 60 eval 'figures new; ((refused > 0))'
+    logged 'refusing requests'
+    sleep "$2"
+    figures new
+    none_lost new
+    kill -USR1 "${load_pid[relay]}"
+    lockrun --wait=1m --key=t/n/k -- true
+    none_lost old
+    echo "etcd 600 ms late with $1 sessions: $held newcomers were taken," \
+        "$refused requests got 503, and no session was lost."
+}

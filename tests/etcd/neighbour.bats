@@ -1,0 +1,104 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# One host does its worst, and another one must not notice.
+load ../arbiter/arbiter
+load etcd
+
+setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    etcd_cluster one 1 --unsafe-no-fsync
+    "$HF_SRC/tests/lib/certificates" "$D"
+}
+teardown() {
+    arbiter_teardown
+    etcd_end
+}
+
+# The tools are the good host from now on.
+serve() {
+    local part
+    until port=$((20000 + RANDOM % 12000)) && port_is_free $port; do :; done
+    arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \
+        --listen="unix:$socket,https:127.0.0.1:$port" --tls-client-ca="$D/ca.pem" \
+        --tls-certificate="$D/server.pem" --tls-key="$D/key.pem" "$@"
+    HOLDFAST_STORE=unix:$socket first_epoch
+    export HOLDFAST_CONFIG=$D/good.yaml
+    echo "store: https://127.0.0.1:$port" >"$HOLDFAST_CONFIG"
+    for part in ca:ca certificate:host key:key; do
+        echo "${part%:*}: |"
+        sed 's/^/  /' "$D/${part#*:}.pem"
+    done >>"$HOLDFAST_CONFIG"
+    chmod 600 "$HOLDFAST_CONFIG"
+}
+
+# bad STATUS METHOD PATH [BODY]: a request of the other host.
+bad() {
+    local got=$(curl -sS --cacert "$D/ca.pem" --cert "$D/spiffe.pem" --key "$D/key.pem" \
+        -X "$2" ${4:+-d "$4"} -o "$D/body" -w '%{http_code}' "https://localhost:$port/v1/$3")
+    cat "$D/body"
+    [ "$got" = "$1" ]
+}
+value() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
+others_are_served() {
+    grep -F "spiffe://example.org/host/a has reached its limit of $1" "$D/body"
+    lockrun --key=good/n/k -- true
+}
+
+@test "J02, J03: under a flood of each request, another host keeps its job and gets new locks" {
+    serve
+    lockrun --key=good/n/long --ttl=10s -- \
+        "$BATS_TEST_DIRNAME/flood" "$port" "$D" lockrun --key=good/n/short -- true
+    grep VmHWM "/proc/$arbiter_pid/status"
+    (($(awk '/VmHWM/ { print $2 }' "/proc/$arbiter_pid/status") < 512 * 1024))
+}
+
+@test "an identity has a limit of sessions and of holds, and gets back what it releases" {
+    serve --identity-sessions=1 --identity-records=2
+    bad 201 POST locks/t/n/1 '{"ttl_ms":600000}'
+    local session=$(value session) token=$(value token)
+    bad 503 POST locks/t/n/2
+    others_are_served sessions
+    bad 201 POST locks/t/n/2 "{\"session\":\"$session\"}"
+    bad 503 POST locks/t/n/3 "{\"session\":\"$session\"}"
+    others_are_served records
+    bad 200 PUT "sessions/$session"
+    bad 204 DELETE "locks/t/n/1?token=$token"
+    bad 201 POST locks/t/n/3 "{\"session\":\"$session\"}"
+    bad 204 DELETE "sessions/$session"
+    bad 201 POST locks/t/n/1
+    for key in 1 2 3; do answers 201 POST /v1/locks/root/n/$key; done
+}
+
+@test "an identity has a limit of records that outlast its sessions" {
+    serve --identity-records=2
+    for key in 1 2 1; do bad 204 POST not-started/t/n/$key; done
+    bad 503 POST not-started/t/n/3
+    others_are_served records
+    bad 201 POST locks/t/n/4
+    bad 204 DELETE "locks/t/n/4?token=$(value token)&outcome=exit"
+    answers 200 GET '/v1/locks?ended=true'
+    lacks "$D/body" t/n/4
+}
+
+# watch_is_in_the_way LIMIT
+watch_is_in_the_way() {
+    serve "--identity-$1=1"
+    bad 201 POST locks/t/n/1 '{"ttl_ms":600000}'
+    local session=$(value session)
+    curl -sf --retry 100 --cacert "$D/ca.pem" --cert "$D/spiffe.pem" --key "$D/key.pem" \
+        "https://localhost:$port/v1/events?after=99999" 3>&- &
+    pids+=($!)
+    within 30 eval 'ask GET /metrics | grep -qx "holdfast_operations 1"'
+    bad 503 GET locks
+    others_are_served "$1"
+    bad 200 PUT "sessions/$session"
+}
+
+@test "beyond its limit of requests an identity can still renew" {
+    watch_is_in_the_way requests
+}
+
+@test "beyond its limit of connections an identity can still renew" {
+    watch_is_in_the_way connections
+}

@@ -1,0 +1,119 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Timekeepers, and more sessions than fit on a page. ./dev bench scale has the full size.
+load ../arbiter/arbiter
+load etcd
+load ../bench/scale
+
+setup_file() { ! etcd_find || build_generator; }
+setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    etcd_cluster one 1 --unsafe-no-fsync
+}
+teardown() {
+    arbiter_teardown
+    etcd_end
+}
+
+ctl() { "$etcdctl" --endpoints="$etcd_urls" --command-timeout=60s "$@"; }
+value() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
+hold() {
+    answers 201 POST /v1/locks/t/n/k "{\"ttl_ms\":${1:-600000}}"
+    session=$(value session) token=$(value token) grant=$(value grant)
+}
+# renew ARBITER
+renew() {
+    socket=$D/$1 answers 200 PUT "/v1/sessions/$session" \
+        "{\"holds\":[{\"key\":\"t/n/k\",\"token\":\"$token\",\"grant\":\"$grant\"}]}"
+}
+# How often each lease record was written.
+writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Version" : //p'; }
+
+@test "the leases of a dead arbiter are adopted: living clients keep them, dead ones lose them" {
+    failover 1200 10
+}
+
+@test "J01: when renewals are slow newcomers get 503, and no session is lost" {
+    overload 500 5
+}
+
+@test "a session that moves costs one write, and only its timekeeper knows its time" {
+    serve second
+    serve first
+    hold
+    renew first
+    [ "$(writes)" = 1 ]
+    renew second
+    renew second
+    [ "$(writes)" = 2 ]
+    within 10 eval '[[ $(lockctl show t/n/k) == *"expires in at most 10m"* ]]'
+    [[ $(lockctl --store="unix:$D/second" show t/n/k) != *'at most'* ]]
+}
+
+@test "a renewal learns of a hold that went at another arbiter, or by etcdctl" {
+    serve second
+    serve first
+    hold
+    renew first
+    [[ $(renew first) == *'"stands":true'* ]]
+    socket=$D/second answers 204 DELETE "/v1/locks/t/n/k?token=$token"
+    renew first
+    lacks "$D/body" stands
+    hold
+    renew first
+    ctl del /holdfast/kv/holdfast/hold/t/n/k
+    within 10 eval 'renew first && lacks "$D/body" stands'
+}
+
+@test "a seal at another arbiter stops renewals at the timekeeper" {
+    serve second
+    serve first
+    hold
+    renew first
+    lockctl --store="unix:$D/second" epoch advance --why=test --yes 3>&- &
+    pids+=($!)
+    within 30 eval 'ctl get /holdfast/kv/holdfast/epoch | grep "\"sealed\":true"'
+    answers 503 PUT "/v1/sessions/$session" \
+        "{\"holds\":[{\"key\":\"t/n/k\",\"token\":\"$token\",\"grant\":\"$grant\"}]}"
+}
+
+@test "a minimum hold is not adopted, and an old heartbeat is removed" {
+    serve second
+    serve first
+    lockrun --key=t/n/kept --hold-min=1h -- true
+    hold
+    beats() { [ "$(ctl get --prefix --keys-only /holdfast/alive/ | grep -c alive)" = "$1" ]; }
+    within 30 beats 2
+    kill -9 "$arbiter_pid"
+    within 30 beats 1
+    [ "$(writes | sort | paste -sd' ')" = '1 2' ]
+    [ "$(writes "${session:0:16}")" = 2 ]
+}
+
+@test "J04, J05: with 1,100 sessions ls shows all, the sweep spares them, and an advance waits one TTL" {
+    serve first
+    generate all hold -sessions 1100 -holds 2 -ttl 10s "$socket"
+    is_ready all
+    # A key whose lease has lost its record, on the last page.
+    hold
+    ctl del "/holdfast/lease/${session:0:16}"
+    serve second
+    lockrun --key=t/n/k --ttl=10s --wait=1m -- true
+    [ "$(lockctl ls load/ | cut -d' ' -f1 | sort -u | grep -c ^load/)" = 2200 ]
+    none_lost all
+    local began=$(now_ms)
+    timeout 120 lockctl epoch advance --why=test --yes
+    (($(now_ms) - began >= 10100))
+    lockrun -n --key=load/s0/h0 -- true
+}
+
+@test "a store in the former format is refused in one line" {
+    serve first
+    arbiter_stop
+    ctl put /holdfast/store "$(ctl get --print-value-only /holdfast/store | sed 's/"version":2/"version":1/')"
+    run timeout 60 arbiter --store="etcd:$etcd_urls" --listen="unix:$socket" \
+        --classes="$D/classes" --etcd-state="$D/first.state"
+    echo "$output"
+    [[ $status != 0 && ${#lines[@]} = 1 && $output == *'has format 1, but this arbiter needs format 2'* ]]
+}
