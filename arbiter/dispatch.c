@@ -44,7 +44,9 @@ struct hf_exchange_work {
     int64_t ttl_ms;
     uint8_t grant[HF_GRANT_ID_SIZE]; /* of an ACQUIRE, as the client chose it */
     struct hf_timer timer;           /* ask again, or give up */
-    bool is_listed;                  /* in arbiter->acquires */
+    uint64_t told_on;                /* the connection of its last 202 */
+    struct hf_time told_at;
+    bool is_listed; /* in arbiter->acquires */
     struct hf_exchange_work *next;
     struct hf_exchange_work **link;
 };
@@ -541,6 +543,7 @@ void arbiter_gone(struct arbiter *arbiter, struct hf_exchange *exchange)
         return;
     exchange->work = NULL;
     work->exchange = NULL;
+    work->told_on = 0;
     /* All else goes on, and keeps its seats while the store works on it. */
     if (work->request.kind == HF_REQUEST_WATCH)
         give_up(arbiter, work);
@@ -635,8 +638,14 @@ void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
 static void due(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
     if (work->exchange) {
+        work->told_on = work->exchange->connection;
+        work->told_at = arbiter->now;
         still_waiting(arbiter, work);
         due_after(arbiter, work, PATIENCE);
+    } else if (hf_server_is_open(arbiter->server, work->told_on) &&
+               hf_time_since(arbiter->now, work->told_at).ns <
+                   hf_span_ms(work->ttl_ms / 3).ns) {
+        due_after(arbiter, work, PATIENCE); /* its line may be slow */
     } else {
         give_up(arbiter, work);
     }

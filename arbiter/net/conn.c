@@ -108,6 +108,7 @@ struct hf_conn *hf_conn_new(struct hf_server *server, int fd,
     }
     conn->server = server;
     conn->fd = fd;
+    conn->exchange.connection = server->count.accepted;
     conn->exchange.peer = &conn->peer;
     hf_http_reader_init(&conn->reader, HF_HTTP_REQUEST,
                         &server->options.limits);
@@ -140,6 +141,7 @@ void hf_conn_lose(struct hf_conn *conn)
     conn->server->count.connections--;
     conn->server->newcomers[conn->peer.source] -= !conn->has_asked;
     conn->server->unsent -= hf_conn_unsent(conn);
+    (void)hf_table_remove(&conn->server->waited, conn->exchange.connection);
     if (conn->counter)
         --*conn->counter;
     /* Its place is free for somebody who waits to be accepted. */

@@ -9,6 +9,7 @@
 #include "arbiter/net/server.h"
 #include "arbiter/net/tls.h"
 #include "base/buf.h"
+#include "base/hash_table.h"
 
 /*
  * Each connection is in one of these lists, which is in the order of `since`.
@@ -91,7 +92,8 @@ struct hf_server {
     int polls;                           /* in this turn */
     unsigned int newcomers[HF_SOURCES];  /* that have sent no request yet */
     size_t unsent;
-    struct hf_conn *gone; /* returned last; freed in the next call */
+    struct hf_table waited; /* open connections on which somebody has waited */
+    struct hf_conn *gone;   /* returned last; freed in the next call */
     struct hf_server_count count;
     bool is_draining;
     bool is_paused;           /* does not accept */

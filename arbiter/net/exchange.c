@@ -69,6 +69,8 @@ void hf_exchange_may_wait(struct hf_exchange *exchange, struct hf_time now)
 
     hf_assert(conn->is_with_caller);
     conn->may_wait = true;
+    if (!conn->is_lost)
+        (void)hf_table_add(&server->waited, exchange->connection, conn);
     hf_conn_settle(conn, now);
     if (server->count.waiting > 0 &&
         server->count.waiting + server->options.connections_reserve >

@@ -108,12 +108,18 @@ void hf_server_close(struct hf_server *server)
         hf_conn_free(server->gone);
     (void)close(server->epoll);
     hf_buf_clear(&server->scratch);
+    hf_table_clear(&server->waited);
     free(server);
 }
 
 int hf_server_fd(const struct hf_server *server)
 {
     return server->epoll;
+}
+
+bool hf_server_is_open(const struct hf_server *server, uint64_t connection)
+{
+    return hf_table_find(&server->waited, connection) != NULL;
 }
 
 void hf_server_count(const struct hf_server *server,

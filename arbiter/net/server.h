@@ -107,6 +107,7 @@ struct hf_exchange {
     /* Both belong to the server, and last until the exchange is answered. */
     const struct hf_http_message *request;
     const struct hf_peer *peer;
+    uint64_t connection;               /* a number that never repeats */
     struct hf_time asked_at;           /* when the request was complete */
     struct hf_exchange_work *work;     /* the caller's; NULL at first */
     struct hf_exchange_ticket *ticket; /* the same */
@@ -130,6 +131,9 @@ struct hf_time hf_server_wake_at(const struct hf_server *server);
  */
 void hf_server_drain(struct hf_server *server, struct hf_time now);
 bool hf_server_is_drained(const struct hf_server *server);
+
+/* Is the connection of an earlier exchange that could wait still open? */
+bool hf_server_is_open(const struct hf_server *server, uint64_t connection);
 
 struct hf_server_count {
     unsigned int connections; /* all of them */

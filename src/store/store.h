@@ -141,15 +141,15 @@ enum hf_action_kind {
     HF_DO_DELETE,        /* delete `key`; not an error if it does not exist */
     HF_DO_DELETE_PREFIX, /* delete every key that begins with `key` */
     HF_DO_GET,           /* read `key` */
-    HF_DO_LIST,  /* read at most `limit` of the keys that begin with `key`, in
-                   the  order of their creation; keys created by the same
-                   revision  are  in byte order. `count` is the number of all such
-                   keys. The  store may read them all to find the oldest, so this
-                   is for  queues */
-    HF_DO_RANGE, /* read at most `limit` of the keys that begin with `key` and
-                    are greater than `value`, in byte order. `count` is above
-                    the number of records if there are more */
-    HF_DO_COUNT  /* only count the keys that begin with `key` */
+    /* Read at most `limit` of the keys that begin with `key`, in the order of
+       their creation; keys created by the same revision are in byte order.
+       `count` is the number of all such keys. The store may read them all to
+       find the oldest, so this is for queues. */
+    HF_DO_LIST,
+    /* The same in byte order, of those that are greater than `value`. `count`
+       is above the number of records if there are more. */
+    HF_DO_RANGE,
+    HF_DO_COUNT /* only count the keys that begin with `key` */
 };
 
 struct hf_action {

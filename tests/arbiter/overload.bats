@@ -128,3 +128,17 @@ idle_end() {
     lacks "$D/body" '"remaining_ms":(5[1-9]..|6...)'
     within 30 answers 201 POST /v1/locks/a/b/c
 }
+
+@test "a waiter on a slow line keeps its position between two requests" {
+    arbiter_start
+    PYTHONPATH=$HF_SRC/tests/etcd python3 -B - "$socket" <<'END'
+import sys, time
+from client import Client
+holder, slow = Client(sys.argv[1]), Client(sys.argv[1])
+holder.acquire("a/b/c")
+slow.send_acquire("a/b/c", wait_ms=600000)
+slow.receive(202)
+time.sleep(3)
+assert holder.ask(200, "GET", "locks/a/b/c").get("waiting") == 1
+END
+}

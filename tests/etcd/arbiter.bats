@@ -121,9 +121,8 @@ sweeps() {
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
     kill -9 "$arbiter_pid"
     curl -fsS "$etcd_urls/v3/kv/deleterange" -d "{$range}" >/dev/null
+    "$etcdctl" --endpoints="$etcd_urls" get --prefix --keys-only /holdfast/kv/ | grep hold/t/n/k
     serve
-    run lockrun -n --key=t/n/k -- true
-    [ "$status" = 75 ]
     within 30 lockrun -n --key=t/n/k -- true
 }
 

@@ -5,5 +5,5 @@ EXTRA_DIST += tests/etcd
 if HAVE_ETCD
 SUITES += etcd
 suite_etcd = tests/etcd/conform tests/etcd
-needs_etcd = tests/store/conform_etcd
+needs_etcd = tests/store/conform_etcd tests/store/timekeeper
 endif

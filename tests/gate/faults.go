@@ -48,7 +48,7 @@ var faults = slices.DeleteFunc([]fault{
 	{"answer-lost", answerLost, false},
 	{"answers-late", answersLate, false},
 	{"renewals-late", renewalsLate, false},
-	{"scans-late", scansLate, false},
+	{"reads-late", readsLate, false},
 	{"holder-stopped", holderStopped, false},
 	{"holder-cut", holderCut, false},
 	{"holder-crashed", holderCrashed, false},

@@ -248,7 +248,7 @@ func renewalsLate(c *cluster) {
 
 // One arbiter's reads are slow on their way, and see leases that began long after they
 // were sent. When those run out, its link is fast again.
-func scansLate(c *cluster) {
+func readsLate(c *cluster) {
 	c.oneWay(c.arbiters[1:], c.members, link{delay: 700 * time.Millisecond})
 	late := c.client("late", c.victim, 0)
 	for range 12 {

@@ -21,6 +21,8 @@ tests/gate/planted/%/mutant.o: tests/sim/mutants/%.patch sbin/arbiter lockrun-ht
 	$(AM_V_GEN)$(PLANT)
 tests/gate/planted/%/arbiter: tests/gate/planted/%/mutant.o
 	$(AM_V_at)$(LINK) $(sbin_arbiter_OBJECTS) $< $(sbin_arbiter_LDADD) $(LIBS)
+tests/gate/planted/%/timekeeper: tests/gate/planted/%/mutant.o tests/store/timekeeper
+	$(AM_V_at)$(LINK) $(tests_store_timekeeper_OBJECTS) $< $(tests_store_timekeeper_LDADD) $(LIBS)
 tests/gate/planted/%/lockrun-https: tests/gate/planted/%/mutant.o
 	$(AM_V_at)$(LINK) $(lockrun_https_OBJECTS) $< $(lockrun_https_LDADD) $(LIBS)
 endif

@@ -14,9 +14,10 @@ type mutant struct{ name, program, fault string }
 
 var mutants = []mutant{
 	{"holds_on_etcd_leases", "arbiter", "leader-clock"},
-	{"end_without_the_revision", "arbiter", "renewals-late"},
-	{"revoke_without_the_delete", "arbiter", "renewals-late"},
-	{"end_counted_from_the_send", "arbiter", "scans-late"},
+	{"end_without_the_revision", "arbiter", "timekeeper-paused"},
+	{"revoke_without_the_delete", "arbiter", "timekeeper-paused"},
+	{"timekeeper_by_reading", "arbiter", "timekeeper-cut"},
+	{"no_adoption", "arbiter", "timekeeper-killed"},
 	{"epoch_not_raised_on_restore", "arbiter", "restore"},
 	{"connection_over_a_restore", "arbiter", "restore"},
 	{"retry_after_unknown", "arbiter", "grant-lost"},
@@ -31,7 +32,7 @@ var mutants = []mutant{
 }
 
 // These must cost a job its lock, or leave a key taken. All others must break safety.
-var livenessMutants = []string{"no_hedged_request"}
+var livenessMutants = []string{"no_hedged_request", "no_adoption"}
 
 func chooseMutants(names string) (chosen []mutant) {
 	if names == "all" {

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The rules of the timekeeper, with three handles on the real etcd at HF_ETCD.
+ * The clock moves only when a test says so, and a handle that is not asked for
+ * answers is like an arbiter that is paused. tests/etcd/timekeeper.bats also
+ * runs this with each rule left out.
+ */
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "store/etcd/state.h"
+#include "tests/lib/cmocka_all.h"
+
+enum { TTL_MS = 1000, HALF_MS = 600 /* two of them end a lease */ };
+
+static struct hf_sys sys;
+static struct hf_time now = {1000000000};
+static struct hf_store *a, *b, *reader;
+static hf_lease_id lease;
+
+static struct hf_time steady(struct hf_sys *unused)
+{
+    (void)unused;
+    return now;
+}
+
+static void pass(int64_t ms)
+{
+    now = hf_time_add(now, hf_span_ms(ms));
+}
+
+/* Let the handle work until it has answered `request`, or is idle. */
+static void run(struct hf_store *store, const struct hf_store_request *request)
+{
+    const struct hf_etcd *etcd = (struct hf_etcd *)store;
+    struct pollfd ready = {.fd = store->ops->fd(store), .events = POLLIN};
+    time_t limit = time(NULL) + 120;
+
+    while (hf_store_next(store, now) != request ||
+           (!request && (etcd->calls || etcd->sweep.fills_cache))) {
+        assert_true(time(NULL) < limit);
+        (void)poll(&ready, 1, 5);
+    }
+}
+
+static bool ask(struct hf_store *store, struct hf_store_request *request)
+{
+    hf_store_submit(store, request, now);
+    run(store, request);
+    hf_store_request_clear(request);
+    assert_in_range(request->outcome, HF_OUTCOME_COMMITTED, HF_OUTCOME_REFUSED);
+    return request->outcome == HF_OUTCOME_COMMITTED;
+}
+
+static bool renews(struct hf_store *store)
+{
+    return ask(store, &(struct hf_store_request){.kind = HF_STORE_LEASE_RENEW,
+                                                 .lease = lease});
+}
+
+static bool has_record(struct hf_store *store)
+{
+    return ask(store, &(struct hf_store_request){.kind = HF_STORE_LEASE_SHOW,
+                                                 .lease = lease});
+}
+
+/* Once this handle has done what its timers ask for. */
+static bool has_key_after(struct hf_store *store)
+{
+    struct hf_condition absent = {HF_IF_ABSENT, {"k", 1}, 0};
+    struct hf_branch branch = {.conditions = &absent, .condition_count = 1};
+
+    run(store, NULL);
+    assert_true(ask(store, &(struct hf_store_request){.branches = &branch,
+                                                      .branch_count = 1}));
+    return !branch.held;
+}
+
+/* `a` is the timekeeper of a lease with a key, and `b` has seen it. */
+static int set_up(void **state)
+{
+    static int count;
+    struct hf_store **stores[] = {&a, &b, &reader};
+    struct hf_store_request grant = {.kind = HF_STORE_LEASE_GRANT,
+                                     .ttl_ms = TTL_MS};
+    struct hf_action put = {.kind = HF_DO_PUT, .key = {"k", 1}};
+    struct hf_branch branch = {.then = &put, .then_count = 1};
+    char prefix[64];
+    struct hf_etcd_options options = {.endpoints = getenv("HF_ETCD"),
+                                      .prefix = prefix};
+    struct hf_error error;
+
+    (void)state;
+    snprintf(prefix, sizeof(prefix), "/%d-%d/", (int)getpid(), count++);
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(hf_etcd_open(&sys, &options, stores[i], &error), 0);
+        run(*stores[i], NULL);
+    }
+    assert_true(ask(a, &grant));
+    put.lease = lease = grant.lease;
+    assert_true(ask(
+        a, &(struct hf_store_request){.branches = &branch, .branch_count = 1}));
+    assert_true(has_record(b));
+    run(b, NULL);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    a->ops->close(a);
+    b->ops->close(b);
+    reader->ops->close(reader);
+    return 0;
+}
+
+static void a_renewal_restarts_the_timer(void **state)
+{
+    (void)state;
+    pass(HALF_MS);
+    assert_true(renews(a));
+    pass(TTL_MS + TTL_MS / 100 - 1);
+    assert_true(has_key_after(a));
+    pass(1);
+    assert_false(has_key_after(a));
+}
+
+static void who_has_only_read_the_record_ends_nothing(void **state)
+{
+    (void)state;
+    pass(HALF_MS);
+    assert_true(renews(a));
+    pass(HALF_MS);
+    assert_true(has_key_after(b));
+}
+
+static void an_old_timer_ends_nothing(void **state)
+{
+    (void)state;
+    pass(HALF_MS);
+    assert_true(renews(b));
+    pass(HALF_MS);
+    assert_true(has_key_after(a));
+}
+
+static void a_former_timekeeper_has_to_write(void **state)
+{
+    (void)state;
+    assert_true(renews(b));
+    pass(HALF_MS);
+    assert_true(renews(a));
+    pass(HALF_MS);
+    assert_true(has_key_after(b));
+}
+
+static void a_lease_that_ended_elsewhere_is_not_renewed(void **state)
+{
+    (void)state;
+    assert_true(renews(b));
+    pass(2 * HALF_MS);
+    assert_false(has_key_after(b));
+    assert_false(renews(a));
+}
+
+/* Send what is due, without a look at answers. */
+static void send_only(struct hf_store *store)
+{
+    struct hf_etcd *etcd = (struct hf_etcd *)store;
+
+    etcd->now = now;
+    (void)hf_etcd_timers_tend(etcd);
+}
+
+/* A read could overtake the delete, so only a write can answer "yes". */
+static void no_read_renews_a_lease_whose_end_was_sent(void **state)
+{
+    const struct hf_etcd_renewals *reads = ((struct hf_etcd *)a)->renewals;
+
+    (void)state;
+    pass(2 * HALF_MS);
+    send_only(a);
+    if (renews(a))
+        assert_true(has_key_after(a));
+    assert_int_equal(reads->sent_at.ns, 0);
+}
+
+static void a_write_brings_no_record_back(void **state)
+{
+    (void)state;
+    /* The record goes, but the backing lease is not revoked yet. */
+    pass(2 * HALF_MS);
+    send_only(a);
+    while (has_record(reader)) {
+        struct hf_rpc *call = hf_grpc_next(((struct hf_etcd *)a)->grpc, now);
+
+        if (call && call->end != HF_RPC_OPEN)
+            hf_task_free((struct hf_task *)call); /* its answer is lost */
+    }
+    assert_false(renews(b));
+}
+
+static void the_timer_starts_with_the_answer(void **state)
+{
+    struct hf_store_request renew = {.kind = HF_STORE_LEASE_RENEW,
+                                     .lease = lease};
+
+    (void)state;
+    hf_store_submit(b, &renew, now); /* it is slow on its way */
+    pass(HALF_MS);
+    assert_true(renews(a));
+    run(b, &renew);
+    hf_store_request_clear(&renew);
+    pass(HALF_MS);
+    assert_true(has_key_after(b));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_renewal_restarts_the_timer),
+        TEST(who_has_only_read_the_record_ends_nothing),
+        TEST(an_old_timer_ends_nothing),
+        TEST(a_former_timekeeper_has_to_write),
+        TEST(a_lease_that_ended_elsewhere_is_not_renewed),
+        TEST(no_read_renews_a_lease_whose_end_was_sent),
+        TEST(a_write_brings_no_record_back),
+        TEST(the_timer_starts_with_the_answer),
+    };
+
+    hf_sys_init_real(&sys);
+    sys.steady = steady;
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
