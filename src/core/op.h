@@ -249,6 +249,7 @@ struct hf_core {
     struct hf_memo memo;
     struct hf_time sweep_at; /* look for old results again; see op_release.c */
     struct hf_time watch_at; /* decode the next changes; see op_watch.c */
+    struct hf_time decoding_until;
     struct hf_space *spaces; /* the most recently used first */
     /* The last leases that renewals have found revoked; see op_renew.c. */
     hf_lease_id revoked[HF_REVOKED_MAX];

@@ -363,19 +363,42 @@ static void changed(struct hf_op *op)
     watch_on(op, revision);
 }
 
-/* Each watcher decodes each change. In a shared service all of them together
- * get a part of the time, however many there are. */
-static void take_turn(struct hf_op *op, size_t changes)
+/* Does `*busy_until` leave time for these changes now? They are added to it. */
+static bool book(const struct hf_op *op, struct hf_time *busy_until)
 {
-    struct hf_core *core = op->core;
-    struct hf_time at =
-        hf_time_reached(core->watch_at, core->now) ? core->now : core->watch_at;
+    struct hf_time now = op->core->now;
+    bool is_free = busy_until->ns < now.ns + NS_AT_ONCE;
 
-    core->watch_at.ns = at.ns + (int64_t)changes * NS_PER_CHANGE;
-    if (!core->options.is_shared || at.ns < core->now.ns + NS_AT_ONCE)
+    if (busy_until->ns < now.ns)
+        *busy_until = now;
+    busy_until->ns += (int64_t)op->txn.send.store.change_count * NS_PER_CHANGE;
+    return is_free;
+}
+
+/* Each watcher decodes each change. In a shared service they take turns, and
+ * all together get a part of the time, however many there are. */
+static void take_turn(struct hf_op *op)
+{
+    struct hf_time at = op->core->watch_at;
+
+    if (!op->core->options.is_shared || book(op, &op->core->watch_at))
         changed(op);
     else
         hf_op_wake_at(op, at);
+}
+
+/* On a busy machine many turns are due at once. They must not be made up for.
+ */
+static void turn_has_come(struct hf_op *op)
+{
+    struct hf_time until = op->core->decoding_until;
+
+    if (book(op, &until)) {
+        op->core->decoding_until = until;
+        changed(op);
+    } else {
+        hf_op_wake_at(op, op->core->decoding_until);
+    }
 }
 
 static void watch_answer(struct hf_op *op, struct hf_send *send)
@@ -384,7 +407,7 @@ static void watch_answer(struct hf_op *op, struct hf_send *send)
 
     switch (store->outcome) {
     case HF_OUTCOME_COMMITTED:
-        take_turn(op, store->change_count);
+        take_turn(op);
         return;
     case HF_OUTCOME_REFUSED:
         op->request->out.watch.missed = true;
@@ -402,6 +425,6 @@ const struct hf_op_kind hf_op_watch = {
     .name = "WATCH",
     .start = watch_start,
     .answer = watch_answer,
-    .timer = changed,
+    .timer = turn_has_come,
     .gone = hf_op_end,
 };

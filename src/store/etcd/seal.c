@@ -287,8 +287,10 @@ static enum hf_etcd_verdict judge_record(struct hf_etcd *etcd,
     const char *failed = check_record(etcd, record);
 
     /* A check has failed before this handle had read any record. */
-    if (memory->failed[0] && !memory->identity.epoch_min)
+    if (memory->failed[0] && !memory->identity.epoch_min) {
         memory->identity.epoch_min = record->identity.epoch_min + 1;
+        hf_etcd_last_seen_save(etcd); /* or a restart would seal once more */
+    }
     memcpy(etcd->secret, record->secret, sizeof(etcd->secret));
     etcd->round.identity = record->identity;
     etcd->round.seal = record->seal;
