@@ -73,7 +73,8 @@ static enum hf_err start_shards(struct arbiter *arbiter,
                            "cluster %s: ", name);
         }
         shard->config = own.shards;
-        if (arbiter_store_open(arbiter->sys, &own, &store, error) ||
+        if (arbiter_store_open(arbiter->sys, &own, &arbiter->classes.known,
+                               &store, error) ||
             start_service(arbiter, shard, store, error))
             return *name ? hf_error_wrap(error, "cluster %s", name)
                          : error->code;

@@ -10,7 +10,7 @@
 #include "service/secret.h"
 #include "store/batch/batch.h"
 #include "store/etcd/etcd.h"
-#include "store/owner/owner.h"
+#include "store/sqlite/sqlite.h"
 
 #ifdef ARBITER_HAS_ETCD
 /* The state file of a cluster, or NULL. One that is too long fails to open. */
@@ -104,6 +104,7 @@ static enum hf_err open_cluster(struct hf_sys *sys,
 
 enum hf_err arbiter_store_open(struct hf_sys *sys,
                                const struct arbiter_options *options,
+                               const struct hf_core_classes *classes,
                                struct hf_store **store, struct hf_error *error)
 {
     char path[PATH_MAX];
@@ -112,6 +113,10 @@ enum hf_err arbiter_store_open(struct hf_sys *sys,
 
     if (arbiter_cluster(options))
         return open_cluster(sys, options, store, error);
+    for (size_t i = 0; i < classes->count; i++) {
+        if (classes->list[i]->ttl_max_ms > owner.ttl_max_ms)
+            owner.ttl_max_ms = classes->list[i]->ttl_max_ms;
+    }
     err = arbiter_database(options, path, error);
     if (!err)
         err = hf_owner_open(sys, &owner, store, error);
@@ -130,7 +135,7 @@ void arbiter_store_notice(bool is_cluster, const char *label,
         notice = hf_etcd_notice(hf_batch_inner(store));
 #endif
     if (!is_cluster)
-        notice = hf_owner_notice(store);
+        notice = hf_sqlite_notice(store);
     if (notice)
         arbiter_log(ARBITER_WARNING, "%s%s", label, notice);
 }

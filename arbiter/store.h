@@ -11,6 +11,7 @@
 /* Errors: those of hf_owner_open and hf_etcd_open, and CONFIG. */
 enum hf_err arbiter_store_open(struct hf_sys *sys,
                                const struct arbiter_options *options,
+                               const struct hf_core_classes *classes,
                                struct hf_store **store, struct hf_error *error);
 /* Log what the store has to say, after `label`. `is_cluster`: it is on etcd. */
 void arbiter_store_notice(bool is_cluster, const char *label,

@@ -16,7 +16,6 @@ HF_NET_LIBS = obj/libhf_net.a $(HF_HTTP_LIBS) $(OPENSSL_LIBS)
 HF_STORE_LIBS = src/store/libhf_store.a $(HF_BASE_LIBS)
 HF_SIM_LIBS = tests/sim/store/libhf_sim.a $(HF_STORE_LIBS)
 HF_SQLITE_LIBS = src/store/libhf_sqlite.a $(HF_STORE_LIBS) $(SQLITE_LIBS)
-HF_OWNER_LIBS = src/store/libhf_owner.a $(HF_STORE_LIBS) $(SQLITE_LIBS)
 HF_ETCD_LIBS = src/store/libhf_etcd.a $(HF_STORE_LIBS) $(ETCD_LIBS) \
 	$(OPENSSL_LIBS) $(JANSSON_LIBS)
 HF_CORE_LIBS = src/core/libhf_core.a $(HF_API_LIBS) $(HF_STORE_LIBS)

@@ -9,7 +9,7 @@
 #include "cmd/lockctl/locks/process.h"
 
 /* Completion must not make the user wait any longer for the store. */
-#define QUIET_GATE_LIMIT hf_span_ms(500)
+#define QUIET_LOCK_LIMIT hf_span_ms(500)
 
 /* Print what the store found and repaired. */
 static void tell_notices(struct lockctl *ctl)
@@ -31,7 +31,7 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
         .read_only = read_only,
         /* A dry run must fail where the real one would. */
         .is_strict = ctl->options.is_dry_run,
-        .gate_limit = ctl->is_quiet ? QUIET_GATE_LIMIT : hf_span_ms(0),
+        .lock_limit = ctl->is_quiet ? QUIET_LOCK_LIMIT : hf_span_ms(0),
     };
     enum hf_err err;
 

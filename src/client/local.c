@@ -11,7 +11,7 @@
 
 enum { PATH_SIZE = 4096 };
 
-#define GATE_LIMIT hf_span_ms(10000)
+#define LOCK_LIMIT hf_span_ms(10000)
 
 /* Get the absolute path of the database from "sqlite:PATH" or a plain path. */
 static enum hf_err place_of(const char *store, char to[PATH_SIZE],
@@ -52,7 +52,7 @@ enum hf_err hf_local_open(struct hf_sys *sys,
                           struct hf_error *error)
 {
     struct hf_sqlite_options with = {
-        .gate_limit = options->gate_limit.ns ? options->gate_limit : GATE_LIMIT,
+        .lock_limit = options->lock_limit.ns ? options->lock_limit : LOCK_LIMIT,
         .read_only = options->read_only,
         .is_strict = options->is_strict,
     };
@@ -73,7 +73,7 @@ enum hf_err hf_local_open(struct hf_sys *sys,
         err = place_of(options->store, place, error);
         if (err)
             return err;
-    } else if (hf_sqlite_place(geteuid(), place, sizeof(place))) {
+    } else if (hf_sqlite_default_path(geteuid(), place, sizeof(place))) {
         return hf_error_set(error, HF_ERR_INTERNAL,
                             "the path of the store of user %u is too long",
                             (unsigned)geteuid());
@@ -96,7 +96,7 @@ enum hf_err hf_local_open(struct hf_sys *sys,
 
 void hf_store_of_user(uid_t uid, char path[HF_USER_STORE_SIZE])
 {
-    (void)hf_sqlite_place(uid, path, HF_USER_STORE_SIZE);
+    (void)hf_sqlite_default_path(uid, path, HF_USER_STORE_SIZE);
 }
 
 const char *hf_local_notice(struct hf_transport *transport)

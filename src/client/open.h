@@ -21,7 +21,7 @@ struct hf_open_options {
     /* Directory of class files; NULL or empty: the compiled-in one. */
     const char *classes;
     /* How long to wait for access to the store; 0: 10 s. */
-    struct hf_span gate_limit;
+    struct hf_span lock_limit;
     bool read_only; /* create and change nothing */
     bool is_strict; /* as in hf_sqlite_options */
 };

@@ -17,7 +17,7 @@ static enum hf_err open_file(struct hf_transport *transport, int *fd,
 {
     struct hf_local *local = (struct hf_local *)transport;
 
-    return hf_sqlite_open_beside(hf_service_store(local->service), "refused",
+    return hf_sqlite_open_beside(hf_service_store(local->service), ".refused",
                                  fd, error);
 }
 

@@ -2,8 +2,7 @@
 # Add new files of this directory to their store below, including headers and
 # tables. There is one library for what all stores share and one for each store, so
 # that a program links only the store that it opens.
-noinst_LIBRARIES += src/store/libhf_store.a src/store/libhf_sqlite.a \
-	src/store/libhf_owner.a
+noinst_LIBRARIES += src/store/libhf_store.a src/store/libhf_sqlite.a
 src_store_libhf_store_a_SOURCES = \
 	src/store/batch/batch.c \
 	src/store/batch/batch.h \
@@ -14,58 +13,33 @@ src_store_libhf_store_a_SOURCES = \
 	src/store/request.c \
 	src/store/store.h
 src_store_libhf_sqlite_a_SOURCES = \
-	src/store/sqlite/aside.c \
+	src/store/sqlite/answer.c \
 	src/store/sqlite/cgroup.c \
-	src/store/sqlite/cgroup.h \
-	src/store/sqlite/edit.c \
-	src/store/sqlite/edit.h \
-	src/store/sqlite/fs.c \
-	src/store/sqlite/gate.c \
-	src/store/sqlite/gate.h \
-	src/store/sqlite/handle.h \
+	src/store/sqlite/commit.c \
+	src/store/sqlite/db.c \
+	src/store/sqlite/db.h \
+	src/store/sqlite/files.c \
 	src/store/sqlite/journal.c \
+	src/store/sqlite/key_cache.c \
 	src/store/sqlite/lease.c \
-	src/store/sqlite/lease.h \
-	src/store/sqlite/mark.c \
-	src/store/sqlite/mark.h \
-	src/store/sqlite/note.c \
-	src/store/sqlite/note.h \
-	src/store/sqlite/order.c \
-	src/store/sqlite/order.h \
-	src/store/sqlite/pin.c \
-	src/store/sqlite/pin.h \
-	src/store/sqlite/place.c \
-	src/store/sqlite/place.h \
-	src/store/sqlite/rebuild.c \
-	src/store/sqlite/rebuild.h \
+	src/store/sqlite/liveness_lock.c \
+	src/store/sqlite/owner.c \
+	src/store/sqlite/owner.h \
+	src/store/sqlite/owner_files.c \
+	src/store/sqlite/path.c \
+	src/store/sqlite/path.h \
+	src/store/sqlite/record.c \
 	src/store/sqlite/recover.c \
-	src/store/sqlite/recover.h \
 	src/store/sqlite/session.c \
 	src/store/sqlite/session.h \
-	src/store/sqlite/sqlite.c \
+	src/store/sqlite/shared.c \
+	src/store/sqlite/shared.h \
 	src/store/sqlite/sqlite.h \
-	src/store/sqlite/table.c \
-	src/store/sqlite/table.h \
+	src/store/sqlite/store_lock.c \
+	src/store/sqlite/superblock.c \
 	src/store/sqlite/txn.c \
-	src/store/sqlite/txn.h \
 	src/store/sqlite/vfs.c \
-	src/store/sqlite/vfs.h \
-	src/store/sqlite/wake.c \
-	src/store/sqlite/wake.h \
-	src/store/sqlite/watch.c \
-	src/store/sqlite/watch.h \
-	src/store/sqlite/way.c
-
-src_store_libhf_owner_a_SOURCES = \
-	src/store/owner/lease.c \
-	src/store/owner/open.c \
-	src/store/owner/owner.c \
-	src/store/owner/owner.h \
-	src/store/owner/state.h \
-	src/store/owner/table.c \
-	src/store/owner/txn.c \
-	src/store/owner/watch.c \
-	src/store/owner/witness.c
+	src/store/sqlite/wake.c
 
 # The store on etcd, with the messages that protoc-c writes. They are in the release
 # tarball, so that only those who change etcd.proto need protoc-c.

@@ -83,3 +83,26 @@ try_all() {
     [ "$(cat "$D"/ran/* | grep -c end)" -ge $((jobs + waiters)) ]
     ! grep -v 'renew\|cannot reach\|still valid' "$D/err"
 }
+
+@test "J30: a moved arbiter shows its grace period, and an operator ends it while a job runs" {
+    echo 'ttl: {min: 5s, default: 300s, max: 300s}' >"$D/classes/batch.yaml"
+    in_grace() { ask GET /readyz | grep -q 'grace period'; }
+    mkdir "$D/old"
+    arbiter_run --store="sqlite:$D/old/lock.db" --listen="unix:$socket" --classes="$D/classes"
+    lockrun --key=t/n/k -- sh -c 'touch "$0/up"
+        until [ -e "$0/stop" ]; do sleep 0.05; done' "$D" 3>&- &
+    holder=$!
+    pids+=("$holder")
+    within 30 test -e "$D/up"
+    arbiter_stop
+    cp -a "$D/old/." "$D"
+    arbiter_start
+    logged 'no new locks are granted for 300 s'
+    within 30 in_grace
+    run -69 lockrun -n --key=t/n/other -- true
+    touch "$D/lock.db.resume"
+    within 30 lockrun -n --key=t/n/other -- true
+    run -75 lockrun -n --key=t/n/k -- true
+    touch "$D/stop"
+    wait "$holder"
+}

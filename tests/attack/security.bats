@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Security requirements of the tools on one machine. Other suites test more of them: an
 # invalid key is refused and never changed (C23 in tests/cli); symlinks are not followed,
-# and only regular files are opened (tests/unit/test_sqlite_place, tests/cases); a job gets
+# and only regular files are opened (tests/unit/test_sqlite_path, tests/cases); a job gets
 # only its own descriptors (C33 and F02 in tests/cli); class files that others can write
 # are ignored (tests/cli); redirects are not followed, and certificates are checked
 # (tests/fence).

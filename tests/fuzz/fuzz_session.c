@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The store's part of a session file: the lease, and the note with its keys.
- * The input is used as the whole file; as a note with a correct checksum; and
+ * The store's part of a session file: the lease, and the cache with its keys.
+ * The input is used as the whole file; as a cache with a correct checksum; and
  * as a record, which must be read back whole or, after damage, not at all.
  */
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/sqlite/note.h"
+#include "store/sqlite/session.h"
+#include "store/sqlite/sqlite.h"
 #include "tests/fuzz/fuzz.h"
 #include "tests/fuzz/memory.h"
 
@@ -30,13 +31,14 @@ static void bed_init(struct bed *bed, const void *bytes, size_t size)
     must(bed->sq != NULL);
     bed->sq->sys = &bed->memory.sys;
     bed->sq->pid = PID;
-    memset(bed->sq->mark.id, 0x5a, sizeof(bed->sq->mark.id));
+    memset(bed->sq->super.id, 0x5a, sizeof(bed->sq->super.id));
     memset(bed->sq->boot, 0x3c, sizeof(bed->sq->boot));
 }
 
 static void bed_clear(struct bed *bed)
 {
     fuzz_memory_clear(&bed->memory);
+    hf_store_request_clear(&bed->sq->db.arena);
     free(bed->sq);
 }
 
@@ -44,14 +46,13 @@ static void bed_clear(struct bed *bed)
 static void make(struct bed *bed)
 {
     struct hf_sqlite_session session;
-    struct hf_error error;
 
-    must(!hf_sqlite_session_phase(bed->sq, &bed->lease, &error));
-    must(!hf_sqlite_session_renew(bed->sq, FUZZ_MEMORY_FD, 15000,
-                                  (struct hf_time){99}));
-    hf_sqlite_session_read(bed->sq, FUZZ_MEMORY_FD, &session);
-    must(session.is_whole && session.head.lease == LEASE);
-    must(session.head.pid == PID && session.head.phase == HF_PHASE_STARTED);
+    must(hf_sqlite_session_phase(bed->sq, &bed->lease));
+    must(hf_sqlite_session_renew(bed->sq, FUZZ_MEMORY_FD, 15000,
+                                 (struct hf_time){99}));
+    must(hf_sqlite_session_read(bed->sq->sys, FUZZ_MEMORY_FD, &session));
+    must(session.job.lease == LEASE);
+    must(session.job.pid == PID && session.job.phase == HF_PHASE_STARTED);
     must(session.term.ttl_ms == 15000 && session.term.expires == 99);
     must(session.changed == 0);
 }
@@ -59,41 +60,42 @@ static void make(struct bed *bed)
 static void read_any(struct bed *bed)
 {
     struct hf_sqlite_session session;
-    struct hf_sqlite_note note;
+    struct hf_buf cache;
     struct hf_record record;
+    struct hf_sqlite_evidence found;
     bool has_ended;
 
-    hf_sqlite_session_prove_open(bed->sq, FUZZ_MEMORY_FD, &session);
-    must(session.is_whole || session.proof == HF_PROOF_NONE);
-    must(session.proof != HF_PROOF_LIVES);
-    hf_sqlite_note_read(bed->sq, FUZZ_MEMORY_FD, &note);
-    for (size_t at = 0; hf_sqlite_note_next(&note, &at, &record);) {
+    hf_sqlite_session_examine(bed->sq, FUZZ_MEMORY_FD, &found);
+    must(found.is_valid || found.proof == HF_PROOF_NONE);
+    must(found.proof != HF_PROOF_LIVES);
+    cache = hf_sqlite_session_read_cache(bed->sq, FUZZ_MEMORY_FD);
+    for (size_t at = 0; hf_sqlite_cache_next(&cache, &at, &record);) {
         must(record.key.size <= HF_STORE_KEY_BYTES_MAX);
         must(record.value.size <= HF_STORE_VALUE_BYTES_MAX);
-        must(at <= note.size);
+        must(at <= cache.size);
     }
-    free(note.bytes);
+    free(cache.data);
     if (!hf_sqlite_lease_has_ended(&bed->memory.sys, FUZZ_MEMORY_FD,
                                    &has_ended))
-        must(!has_ended || session.changed == HF_SQLITE_ENDED);
+        must(!has_ended || found.session.changed == HF_SQLITE_ENDED);
     if (hf_sqlite_job_phase(&bed->memory.sys, FUZZ_MEMORY_FD, HF_PHASE_GONE))
         return;
-    hf_sqlite_session_read(bed->sq, FUZZ_MEMORY_FD, &session);
-    must(!session.is_whole || session.head.phase == HF_PHASE_GONE);
+    must(hf_sqlite_session_read(bed->sq->sys, FUZZ_MEMORY_FD, &session));
+    must(session.job.phase == HF_PHASE_GONE);
 }
 
 static bool reads_back(struct bed *bed, struct hf_bytes value)
 {
-    struct hf_sqlite_note note;
+    struct hf_buf cache;
     struct hf_record record;
     size_t at = 0;
     bool found;
 
-    hf_sqlite_note_read(bed->sq, FUZZ_MEMORY_FD, &note);
-    found = hf_sqlite_note_next(&note, &at, &record);
+    cache = hf_sqlite_session_read_cache(bed->sq, FUZZ_MEMORY_FD);
+    found = hf_sqlite_cache_next(&cache, &at, &record);
     must(!found || (record.changed == 9 && record.value.size == value.size &&
                     !memcmp(record.value.data, value.data, value.size)));
-    free(note.bytes);
+    free(cache.data);
     return found;
 }
 
@@ -102,8 +104,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct hf_bytes value = {size ? (const char *)data : "",
                              size % HF_STORE_VALUE_BYTES_MAX};
     struct hf_record record = {.key = {"k", 1}, .value = value, .changed = 9};
-    uint64_t header[] = {value.size, hf_sqlite_sum(value.data, value.size, 3)};
-    struct hf_sqlite_note note = {.size = 0};
+    uint64_t header[] = {value.size, hf_db_checksum(value.data, value.size, 3)};
+    struct hf_buf cache = {.size = 0};
     struct bed bed;
 
     bed_init(&bed, value.data, size);
@@ -112,15 +114,15 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 
     bed_init(&bed, "", 0);
     make(&bed);
-    must(hf_sqlite_note_add(&note, &record));
-    must(!hf_sqlite_note_write(bed.sq, FUZZ_MEMORY_FD, &note));
-    free(note.bytes);
+    hf_sqlite_cache_add(&cache, &record);
+    must(hf_sqlite_session_write_cache(bed.sq, FUZZ_MEMORY_FD, &cache));
+    free(cache.data);
     must(reads_back(&bed, value));
-    bed.memory.bytes[HF_SQLITE_NOTE_AT + header[1] % note.size] ^= 1;
+    bed.memory.bytes[HF_SQLITE_CACHE_AT + header[1] % cache.size] ^= 1;
     must(!reads_back(&bed, value));
 
-    memcpy(bed.memory.bytes + HF_SQLITE_NOTE_AT, header, sizeof(header));
-    memcpy(bed.memory.bytes + HF_SQLITE_NOTE_AT + sizeof(header), value.data,
+    memcpy(bed.memory.bytes + HF_SQLITE_CACHE_AT, header, sizeof(header));
+    memcpy(bed.memory.bytes + HF_SQLITE_CACHE_AT + sizeof(header), value.data,
            value.size);
     read_any(&bed);
     bed_clear(&bed);

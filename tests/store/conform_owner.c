@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "store/owner/owner.h"
+#include "store/sqlite/sqlite.h"
 #include "tests/lib/folder.h"
 #include "tests/lib/sys_fake.h"
 #include "tests/store/kit.h"

@@ -43,7 +43,7 @@ static void drop(struct bench *bench)
 static struct hf_store *open_handle(struct bench *bench)
 {
     const struct hf_sqlite_options options = {.path = bench->path,
-                                              .gate_limit = hf_span_ms(10000)};
+                                              .lock_limit = hf_span_ms(10000)};
     struct hf_store *store = NULL;
     struct hf_error error;
 

@@ -21,7 +21,7 @@ tests_store_libhf_conformance_a_SOURCES = \
 
 HF_CONFORMANCE_LIBS = tests/store/libhf_conformance.a $(HF_UNIT_LIBS)
 
-tests_store_conform_owner_LDADD = $(HF_CONFORMANCE_LIBS) $(HF_OWNER_LIBS)
+tests_store_conform_owner_LDADD = $(HF_CONFORMANCE_LIBS) $(HF_SQLITE_LIBS)
 tests_store_conform_sim_LDADD = $(HF_CONFORMANCE_LIBS) $(HF_SIM_LIBS)
 tests_store_conform_sqlite_LDADD = $(HF_CONFORMANCE_LIBS) $(HF_SQLITE_LIBS)
 

@@ -15,10 +15,10 @@ tests_unit_libhf_owner_lab_a_SOURCES = \
 	tests/unit/owner_lab.h
 
 HF_OWNER_LAB_LIBS = tests/unit/libhf_owner_lab.a $(HF_UNIT_LIBS) \
-	$(HF_OWNER_LIBS)
+	$(HF_SQLITE_LIBS)
 tests_unit_test_owner_commit_LDADD = $(HF_OWNER_LAB_LIBS)
 tests_unit_test_owner_commit_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_owner_core_LDADD = tests/unit/libhf_owner_lab.a $(HF_UNIT_LIBS) \
 	src/client/libhf_client.a src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) \
-	$(HF_OWNER_LIBS) $(JANSSON_LIBS) $(YAML_LIBS)
-tests_unit_test_owner_restart_LDADD = $(HF_OWNER_LAB_LIBS) $(HF_SQLITE_LIBS)
+	$(HF_SQLITE_LIBS) $(JANSSON_LIBS) $(YAML_LIBS)
+tests_unit_test_owner_restart_LDADD = $(HF_OWNER_LAB_LIBS)

@@ -7,7 +7,7 @@
 #ifndef HF_TESTS_OWNER_LAB_H
 #define HF_TESTS_OWNER_LAB_H
 
-#include "store/owner/owner.h"
+#include "store/sqlite/sqlite.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/sys_fake.h"
 

@@ -5,12 +5,12 @@ sqlite_programs = \
 	tests/unit/test_sqlite_damage \
 	tests/unit/test_sqlite_fail \
 	tests/unit/test_sqlite_full \
-	tests/unit/test_sqlite_gate \
+	tests/unit/test_sqlite_lock \
 	tests/unit/test_sqlite_job \
 	tests/unit/test_sqlite_kill \
 	tests/unit/test_sqlite_loss \
-	tests/unit/test_sqlite_mark \
-	tests/unit/test_sqlite_place \
+	tests/unit/test_sqlite_superblock \
+	tests/unit/test_sqlite_path \
 	tests/unit/test_sqlite_proof \
 	tests/unit/test_sqlite_rows \
 	tests/unit/test_sqlite_users \
@@ -28,12 +28,12 @@ tests_unit_test_sqlite_container_LDADD = $(HF_LAB_LIBS)
 tests_unit_test_sqlite_damage_LDADD = $(HF_LAB_LIBS)
 tests_unit_test_sqlite_fail_LDADD = $(HF_LAB_LIBS)
 tests_unit_test_sqlite_full_LDADD = $(HF_LAB_LIBS)
-tests_unit_test_sqlite_gate_LDADD = $(HF_LAB_LIBS)
+tests_unit_test_sqlite_lock_LDADD = $(HF_LAB_LIBS)
 tests_unit_test_sqlite_job_LDADD = $(HF_LAB_LIBS)
 tests_unit_test_sqlite_kill_LDADD = $(HF_LAB_LIBS)
 tests_unit_test_sqlite_loss_LDADD = $(HF_LAB_LIBS)
-tests_unit_test_sqlite_mark_LDADD = $(HF_LAB_LIBS)
-tests_unit_test_sqlite_place_LDADD = $(HF_LAB_LIBS)
+tests_unit_test_sqlite_superblock_LDADD = $(HF_LAB_LIBS)
+tests_unit_test_sqlite_path_LDADD = $(HF_LAB_LIBS)
 tests_unit_test_sqlite_proof_LDADD = $(HF_LAB_LIBS)
 tests_unit_test_sqlite_rows_LDADD = $(HF_LAB_LIBS)
 tests_unit_test_sqlite_users_LDADD = $(HF_LAB_LIBS)

@@ -177,7 +177,7 @@ static void each_write_may_fail(struct owner_lab *lab, int code, bool always)
         assert_true(owner_now(lab).revision >= before);
         assert_true(owner_put(lab, "after", lease) > before);
         owner_restart(lab);
-        assert_null(hf_owner_notice(lab->store));
+        assert_null(hf_sqlite_notice(lab->store));
         check_crowd(lab, &crowd, true);
         crowd_end(&crowd);
         for (size_t i = 0; i < CROWD; i++)
@@ -324,7 +324,7 @@ static void live_on_a_full_disk(struct owner_lab *lab)
         revoke.lease = lease;
         must(owner_run(lab, &revoke) == HF_OUTCOME_COMMITTED);
         owner_restart(lab); /* works without space, too */
-        must(!hf_owner_notice(lab->store));
+        must(!hf_sqlite_notice(lab->store));
         owner_close(lab);
         must(unlink(filler) == 0);
     }
@@ -377,7 +377,7 @@ static enum hf_outcome live(struct owner_lab *lab)
 static void check_life(struct owner_lab *lab, enum hf_outcome outcome)
 {
     owner_open(lab);
-    assert_null(hf_owner_notice(lab->store));
+    assert_null(hf_sqlite_notice(lab->store));
     if (outcome != HF_OUTCOME_UNKNOWN)
         assert_int_equal(owner_has(lab, "k"), outcome == HF_OUTCOME_COMMITTED);
     assert_int_equal(owner_delete(lab, "k"), HF_OUTCOME_COMMITTED);

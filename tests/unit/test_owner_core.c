@@ -102,7 +102,7 @@ static void after_a_loss_tokens_rise_and_nobody_overlaps(void **state)
     pass_ms(lab, transport, OWNER_TTL_MS + 200);
     token = acquire(lab, transport);
     assert_true(token > lost);
-    assert_int_equal(hf_token_epoch(token), 101);
+    assert_int_equal(hf_token_epoch(token), 120);
     transport->ops->close(transport);
 }
 

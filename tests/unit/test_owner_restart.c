@@ -21,6 +21,14 @@ static const char *copy_of(const struct owner_lab *lab)
     return path;
 }
 
+static void in_data(const struct owner_lab *lab, const char *command)
+{
+    char line[600];
+
+    snprintf(line, sizeof(line), "cd '%s' && %s", owner_data(lab), command);
+    assert_int_equal(system(line), 0);
+}
+
 /* ---- restarts ---- */
 
 static void everything_survives_a_restart(void **state)
@@ -38,7 +46,7 @@ static void everything_survives_a_restart(void **state)
     assert_int_equal(before.identity.epoch_min, 100);
     for (int i = 0; i < 3; i++) {
         owner_restart(lab);
-        assert_null(hf_owner_notice(lab->store));
+        assert_null(hf_sqlite_notice(lab->store));
         after = owner_now(lab);
         assert_memory_equal(&after.identity, &before.identity,
                             sizeof(after.identity));
@@ -167,7 +175,7 @@ static void put_until_killed(struct owner_lab *lab, int report, uint32_t first)
 
     lab->fake.seed ^= first;
     owner_open(lab);
-    must(!hf_owner_notice(lab->store));
+    must(!hf_sqlite_notice(lab->store));
     lease = owner_grant(lab, OWNER_TTL_MS);
     for (uint32_t i = first;; i++) {
         char key[16];
@@ -206,7 +214,7 @@ static void a_kill_loses_nothing_and_raises_no_alarm(void **state)
         close(ends[0]);
         assert_int_equal(waitpid(child, NULL, 0), child);
         owner_open(lab);
-        assert_null(hf_owner_notice(lab->store));
+        assert_null(hf_sqlite_notice(lab->store));
         assert_int_equal(owner_now(lab).identity.epoch_min, 100);
         for (; next <= last; next++) {
             snprintf(key, sizeof(key), "k/%u", next);
@@ -248,7 +256,7 @@ static bool live_until(struct owner_lab *lab, unsigned int nth)
         lab->fake.sys.rename = counted_rename;
         disk->kills_at = nth;
         owner_open(lab);
-        must(!hf_owner_notice(lab->store));
+        must(!hf_sqlite_notice(lab->store));
         (void)owner_put(lab, "k", owner_grant(lab, OWNER_TTL_MS));
         owner_close(lab);
         _exit(0);
@@ -267,7 +275,7 @@ static void a_kill_before_any_write_is_harmless(void **state)
 
         for (nth = 1; live_until(lab, nth); nth++) {
             owner_open(lab);
-            assert_null(hf_owner_notice(lab->store));
+            assert_null(hf_sqlite_notice(lab->store));
             assert_int_equal(owner_now(lab).identity.epoch_min, 100);
             (void)owner_delete(lab, "k");
             owner_close(lab);
@@ -287,12 +295,12 @@ static void a_kill_before_any_write_is_harmless(void **state)
  */
 static uint64_t expect_pause(struct owner_lab *lab, uint64_t before)
 {
-    const char *notice = hf_owner_notice(lab->store);
+    const char *notice = hf_sqlite_notice(lab->store);
     hf_lease_id lease = owner_grant(lab, OWNER_TTL_MS);
 
     assert_non_null(notice);
     assert_non_null(strstr(notice, lab->path));
-    assert_null(hf_owner_notice(lab->store));
+    assert_null(hf_sqlite_notice(lab->store));
     assert_true(owner_now(lab).identity.epoch_min > 100);
     assert_int_equal(owner_take(lab, "lost", lease, NULL), HF_OUTCOME_FAILED);
     assert_int_equal(lab->error.code, HF_ERR_UNAVAILABLE);
@@ -308,7 +316,7 @@ static uint64_t expect_pause(struct owner_lab *lab, uint64_t before)
     owner_pass_ms(lab, 400);
     before = owner_put(lab, "lost", lease);
     owner_restart(lab);
-    assert_null(hf_owner_notice(lab->store));
+    assert_null(hf_sqlite_notice(lab->store));
     (void)owner_put(lab, "more", lease);
     return owner_now(lab).revision;
 }
@@ -408,15 +416,16 @@ static void a_database_with_a_strange_log_is_noticed(void **state)
     owner_close(lab);
     owner_copy(owner_data(lab), copy_of(lab));
     owner_open(lab);
-    (void)owner_put(lab, "k/300/lost", 0);
+    assert_int_equal(owner_delete(lab, "k/300"), HF_OUTCOME_COMMITTED);
+    (void)owner_put(lab, "k/300", 0); /* this revision of it gets lost */
     owner_close(lab);
     put_in_log(lab, "k/600");
     snprintf(copy, sizeof(copy), "%s/arbiter.db", copy_of(lab));
     overwrite(copy, lab->path);
     owner_open(lab);
-    assert_non_null(hf_owner_notice(lab->store));
+    assert_non_null(hf_sqlite_notice(lab->store));
     assert_true(owner_has(lab, "k/600"));
-    assert_false(owner_has(lab, "k/300/lost"));
+    assert_true(lab->store->traits.status->no_grants[0]);
 }
 
 static void a_missing_log_is_noticed(void **state)
@@ -430,7 +439,7 @@ static void a_missing_log_is_noticed(void **state)
     snprintf(log, sizeof(log), "%s-wal", lab->path);
     assert_int_equal(unlink(log), 0);
     owner_open(lab);
-    assert_non_null(hf_owner_notice(lab->store));
+    assert_non_null(hf_sqlite_notice(lab->store));
     assert_false(owner_has(lab, "lost"));
 }
 
@@ -447,7 +456,7 @@ static void a_copy_from_any_moment_is_noticed(void **state)
         owner_copy_over(copy_of(lab), owner_data(lab));
         owner_open(lab);
         if (owner_now(lab).revision) /* otherwise it was never used */
-            assert_non_null(hf_owner_notice(lab->store));
+            assert_non_null(hf_sqlite_notice(lab->store));
         owner_close(lab);
         owner_empty(owner_data(lab));
         owner_open(lab);
@@ -470,16 +479,14 @@ static void a_missing_database_is_noticed(void **state)
 
 /* This is how an operator reports what the store cannot see: that the whole
  * file system was rolled back. */
-static void a_missing_note_is_a_loss(void **state)
+static void a_missing_commit_record_is_a_loss(void **state)
 {
     struct owner_lab *lab = *state;
     uint64_t before = lose_a_key(lab, false);
-    char note[300];
 
-    snprintf(note, sizeof(note), "%s.note", lab->path);
     assert_int_equal(owner_delete(lab, "lost"), HF_OUTCOME_COMMITTED);
     owner_close(lab);
-    assert_int_equal(unlink(note), 0);
+    in_data(lab, "rm .arbiter.db.commit-*");
     owner_open(lab);
     (void)expect_pause(lab, before);
 }
@@ -494,7 +501,7 @@ static void a_restart_does_not_end_the_pause(void **state)
     owner_copy(copy_of(lab), owner_data(lab));
     for (int i = 0; i < 3; i++) {
         owner_open(lab);
-        assert_int_equal(owner_now(lab).identity.epoch_min, 101);
+        assert_int_equal(owner_now(lab).identity.epoch_min, 120);
         owner_pass_ms(lab, OWNER_TTL_MS / 2);
         owner_close(lab);
     }
@@ -507,13 +514,16 @@ static void the_pause_covers_the_longest_lease(void **state)
 {
     struct owner_lab *lab = *state;
 
+    lab->ttl_max_ms = 7200000;
     owner_open(lab);
     (void)owner_put(lab, "long", owner_grant(lab, 7200000));
+    lab->ttl_max_ms = OWNER_TTL_MS;
+    owner_restart(lab);
     owner_close(lab);
     owner_copy(owner_data(lab), copy_of(lab));
     owner_copy(copy_of(lab), owner_data(lab));
     owner_open(lab);
-    assert_non_null(strstr(hf_owner_notice(lab->store), "7200 s"));
+    assert_non_null(strstr(hf_sqlite_notice(lab->store), "7200 s"));
     owner_close(lab);
     owner_empty(owner_data(lab));
     lab->ttl_max_ms = 0; /* unknown */
@@ -521,7 +531,82 @@ static void the_pause_covers_the_longest_lease(void **state)
     owner_close(lab);
     owner_copy(copy_of(lab), owner_data(lab));
     owner_open(lab);
-    assert_non_null(strstr(hf_owner_notice(lab->store), "86400 s"));
+    assert_non_null(strstr(hf_sqlite_notice(lab->store), "86400 s"));
+}
+
+/* J30: while it runs, after a stop, and after a kill. */
+static void chown_chmod_and_backups_cause_no_pause(void **state)
+{
+    struct owner_lab *lab = *state;
+
+    (void)lose_a_key(lab, true);
+    for (int i = 0; i < 3; i++) {
+        if (i > 0)
+            owner_close(lab);
+        if (i > 1)
+            put_in_log(lab, "killed");
+        in_data(lab, "chown -R $(id -u) . && chmod -R g+r . && touch * .a* && "
+                     "cp -al . ../links && rm -r ../links");
+        owner_restart(lab);
+        assert_null(hf_sqlite_notice(lab->store));
+        assert_int_equal(owner_now(lab).identity.epoch_min, 100);
+    }
+}
+
+/* J30. A minimum hold of a day does not make it longer. */
+static void an_operator_sees_the_pause_and_can_end_it(void **state)
+{
+    struct owner_lab *lab = *state;
+    hf_lease_id lease;
+
+    owner_open(lab);
+    lease = owner_grant(lab, 86400000);
+    (void)owner_put(lab, "kept", lease);
+    owner_close(lab);
+    in_data(lab, "touch arbiter.db.resume"); /* too early to count */
+    owner_copy(owner_data(lab), copy_of(lab));
+    owner_copy(copy_of(lab), owner_data(lab));
+    owner_open(lab);
+    assert_non_null(strstr(lab->store->traits.status->no_grants, "in 30 s"));
+    assert_int_equal(owner_take(lab, "k", lease, NULL), HF_OUTCOME_FAILED);
+    in_data(lab, "touch arbiter.db.resume");
+    owner_pass_ms(lab, 400);
+    assert_string_equal(lab->store->traits.status->no_grants, "");
+    owner_restart(lab);
+    assert_true(owner_has(lab, "kept"));
+    (void)owner_put(lab, "k", lease);
+}
+
+/* J31: with a margin if all is replaced, exactly if the commit record is left.
+ */
+static void the_epoch_rises_above_those_after_the_copy(void **state)
+{
+    struct hf_action put = {.kind = HF_DO_PUT, .key = {"epoch", 5}};
+    struct hf_branch branch = {.then = &put, .then_count = 1};
+    struct hf_store_request request = {.branches = &branch, .branch_count = 1};
+    struct owner_lab *lab = *state;
+
+    (void)lose_a_key(lab, false);
+    for (int is_left = 0; is_left < 2; is_left++) {
+        request.epoch = is_left ? 500 : 119;
+        assert_int_equal(owner_run(lab, &request), HF_OUTCOME_COMMITTED);
+        hf_store_request_clear(&request);
+        owner_close(lab);
+        (is_left ? owner_copy_over : owner_copy)(copy_of(lab), owner_data(lab));
+        owner_open(lab);
+        assert_true(owner_now(lab).identity.epoch_min > request.epoch);
+    }
+}
+
+/* J32 */
+static void deleting_all_visible_files_is_noticed(void **state)
+{
+    struct owner_lab *lab = *state;
+    uint64_t before = lose_a_key(lab, false);
+
+    in_data(lab, "rm *");
+    owner_restart(lab);
+    (void)expect_pause(lab, before);
 }
 
 /* ---- files that are not ours, or damaged ---- */
@@ -540,7 +625,7 @@ static void the_stores_refuse_each_other(void **state)
 {
     struct owner_lab *lab = *state;
     const struct hf_sqlite_options options = {.path = lab->path,
-                                              .gate_limit = hf_span_ms(1000)};
+                                              .lock_limit = hf_span_ms(1000)};
     struct hf_store *store;
 
     owner_open(lab);
@@ -618,7 +703,7 @@ static void a_place_that_does_not_work_is_refused(void **state)
     snprintf(lab->path, sizeof(lab->path), "%s/none/arbiter.db", lab->folder);
     expect_refusal(lab, HF_ERR_UNAVAILABLE, "No such file");
     snprintf(lab->path, sizeof(lab->path), "arbiter.db");
-    expect_refusal(lab, HF_ERR_USAGE, "absolute");
+    expect_refusal(lab, HF_ERR_USAGE, "must begin with /");
 }
 
 int main(void)
@@ -638,9 +723,13 @@ int main(void)
         OWNER_TEST(a_missing_log_is_noticed),
         OWNER_TEST(a_copy_from_any_moment_is_noticed),
         OWNER_TEST(a_missing_database_is_noticed),
-        OWNER_TEST(a_missing_note_is_a_loss),
+        OWNER_TEST(a_missing_commit_record_is_a_loss),
         OWNER_TEST(a_restart_does_not_end_the_pause),
         OWNER_TEST(the_pause_covers_the_longest_lease),
+        OWNER_TEST(chown_chmod_and_backups_cause_no_pause),
+        OWNER_TEST(an_operator_sees_the_pause_and_can_end_it),
+        OWNER_TEST(the_epoch_rises_above_those_after_the_copy),
+        OWNER_TEST(deleting_all_visible_files_is_noticed),
         OWNER_TEST(the_stores_refuse_each_other),
         OWNER_TEST(a_damaged_database_is_refused),
         OWNER_TEST(a_log_without_its_database_is_refused),

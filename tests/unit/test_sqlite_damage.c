@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Damaged files of the store, and how it repairs itself. */
 #include <fcntl.h>
+#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -38,7 +39,7 @@ static void damage_first_page(struct lab *lab)
     lab_scribble(lab->path, 0, rubbish, sizeof(rubbish));
 }
 
-static void damage_cells(struct lab *lab)
+static void damage_rows(struct lab *lab)
 {
     char rubbish[4096];
 
@@ -116,7 +117,7 @@ static void one_handle_mends_the_store_again_and_again(void **state)
     lab_close(holder);
 }
 
-static void a_damaged_header_is_kept_aside_and_holds_go_on(void **state)
+static void a_damaged_header_is_quarantined_and_holds_go_on(void **state)
 {
     check_damage(*state, damage_header, false);
 }
@@ -126,24 +127,24 @@ static void a_handle_in_use_finds_a_damaged_header(void **state)
     check_damage(*state, damage_header, true);
 }
 
-static void a_damaged_write_version_is_kept_aside(void **state)
+static void a_damaged_write_version_is_quarantined(void **state)
 {
     check_damage(*state, damage_write_version, false);
 }
 
-static void a_damaged_schema_format_is_kept_aside(void **state)
+static void a_damaged_schema_format_is_quarantined(void **state)
 {
     check_damage(*state, damage_schema_format, false);
 }
 
-static void a_damaged_first_page_is_kept_aside(void **state)
+static void a_damaged_first_page_is_quarantined(void **state)
 {
     check_damage(*state, damage_first_page, false);
 }
 
-static void a_damaged_page_of_cells_is_kept_aside(void **state)
+static void a_damaged_page_of_rows_is_quarantined(void **state)
 {
-    check_damage(*state, damage_cells, false);
+    check_damage(*state, damage_rows, false);
 }
 
 static void a_handle_in_use_finds_a_damaged_first_page(void **state)
@@ -151,7 +152,7 @@ static void a_handle_in_use_finds_a_damaged_first_page(void **state)
     check_damage(*state, damage_first_page, true);
 }
 
-static void a_truncated_file_is_kept_aside(void **state)
+static void a_truncated_file_is_quarantined(void **state)
 {
     check_damage(*state, damage_by_truncation, false);
 }
@@ -161,7 +162,7 @@ static void a_handle_in_use_finds_a_truncated_file(void **state)
     check_damage(*state, damage_by_truncation, true);
 }
 
-static void a_file_of_zeros_is_kept_aside(void **state)
+static void a_file_of_zeros_is_quarantined(void **state)
 {
     check_damage(*state, damage_by_zeros, false);
 }
@@ -182,7 +183,7 @@ static void a_flipped_bit_in_a_record_is_found(void **state)
     assert_non_null(file);
     size = fread(bytes, 1, sizeof(bytes), file);
     fclose(file);
-    /* "value" is next to "kheld", in the page of cells. */
+    /* "value" is next to "held", in the page of rows. */
     for (size_t i = 4096; i + 5 < size && i < 8192; i++) {
         if (!memcmp(bytes + i, "value", 5))
             at = (off_t)i;
@@ -197,6 +198,26 @@ static void a_flipped_bit_in_a_record_is_found(void **state)
     lab_close(holder);
 }
 
+static int history_leaf(struct lab *lab, const char *order)
+{
+    sqlite3_stmt *row;
+    char sql[160];
+    sqlite3 *db;
+    int page;
+
+    snprintf(sql, sizeof(sql),
+             "SELECT pageno - 1 FROM dbstat WHERE name = 'history' AND "
+             "pagetype = 'leaf' ORDER BY path %s",
+             order);
+    must(!sqlite3_open_v2(lab->path, &db, SQLITE_OPEN_READONLY, NULL));
+    must(!sqlite3_prepare_v2(db, sql, -1, &row, NULL));
+    must(sqlite3_step(row) == SQLITE_ROW);
+    page = sqlite3_column_int(row, 0);
+    sqlite3_finalize(row);
+    sqlite3_close(db);
+    return page;
+}
+
 /* Put the first leaf of the history in the place of the last one, and perhaps
  * the last one in its place. Every page is intact. */
 static void mix_up_history(struct lab *lab, bool both)
@@ -204,13 +225,10 @@ static void mix_up_history(struct lab *lab, bool both)
     char pages[64][4096];
     int fd = open(lab->path, O_RDWR | O_CLOEXEC);
     int count = (int)(read(fd, pages, sizeof(pages)) / 4096);
-    int first = 1;
-    int last = count - 1;
+    int first = history_leaf(lab, "ASC");
+    int last = history_leaf(lab, "DESC");
 
-    while (pages[first][0] != 13)
-        first++;
-    while (pages[last][0] != 13)
-        last--;
+    assert_true(last < count);
     assert_true(last > first);
     assert_int_equal(pwrite(fd, pages[first], 4096, 4096L * last), 4096);
     if (both)
@@ -354,17 +372,17 @@ static void a_journal_of_another_state_is_not_played_back(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        LAB_TEST(a_damaged_header_is_kept_aside_and_holds_go_on),
+        LAB_TEST(a_damaged_header_is_quarantined_and_holds_go_on),
         LAB_TEST(a_handle_in_use_finds_a_damaged_header),
         LAB_TEST(one_handle_mends_the_store_again_and_again),
-        LAB_TEST(a_damaged_write_version_is_kept_aside),
-        LAB_TEST(a_damaged_schema_format_is_kept_aside),
-        LAB_TEST(a_damaged_first_page_is_kept_aside),
-        LAB_TEST(a_damaged_page_of_cells_is_kept_aside),
+        LAB_TEST(a_damaged_write_version_is_quarantined),
+        LAB_TEST(a_damaged_schema_format_is_quarantined),
+        LAB_TEST(a_damaged_first_page_is_quarantined),
+        LAB_TEST(a_damaged_page_of_rows_is_quarantined),
         LAB_TEST(a_handle_in_use_finds_a_damaged_first_page),
-        LAB_TEST(a_truncated_file_is_kept_aside),
+        LAB_TEST(a_truncated_file_is_quarantined),
         LAB_TEST(a_handle_in_use_finds_a_truncated_file),
-        LAB_TEST(a_file_of_zeros_is_kept_aside),
+        LAB_TEST(a_file_of_zeros_is_quarantined),
         LAB_TEST(a_flipped_bit_in_a_record_is_found),
         LAB_TEST(a_history_out_of_order_is_damage),
         LAB_TEST(a_history_with_a_page_twice_is_damage),

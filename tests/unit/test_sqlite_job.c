@@ -10,7 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "store/sqlite/cgroup.h"
+#include "store/sqlite/session.h"
 #include "tests/unit/sqlite_lab.h"
 
 enum { TTL_MS = 60000 };
@@ -123,7 +123,7 @@ static void the_phase_of_the_job_counts_when_its_client_is_dead(void **state)
  */
 struct group {
     struct hf_sqlite sq;
-    struct hf_sqlite_session_head head;
+    struct hf_sqlite_job job;
     char path[HF_SQLITE_CGROUP_MAX];
 };
 
@@ -157,9 +157,9 @@ static void make_group(struct lab *lab, struct group *group, const char *name)
     assert_int_equal(mkdir(group->path, 0755), 0);
     write_file(group, "cgroup.events", "populated 0\nfrozen 0\n");
     write_file(group, "cgroup.kill", "");
-    group->head.cgroup_size = (uint32_t)strlen(group->path);
-    hf_sqlite_cgroup_identify(&group->sq, group->path, &group->head);
-    assert_true(group->head.cgroup_ino != 0);
+    group->job.cgroup_size = (uint32_t)strlen(group->path);
+    hf_sqlite_cgroup_identify(&group->sq, group->path, &group->job);
+    assert_true(group->job.cgroup_ino != 0);
 }
 
 static bool was_killed(const struct group *group)
@@ -178,7 +178,7 @@ static void the_cgroup_of_the_job_is_killed(void **state)
     struct group group;
 
     make_group(lab, &group, "holdfast-one");
-    assert_true(hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+    assert_true(hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job,
                                       &(struct stat){.st_uid = getuid()}));
     assert_true(was_killed(&group));
 }
@@ -189,7 +189,7 @@ static void a_cgroup_of_another_owner_is_not_killed(void **state)
     struct group group;
 
     make_group(lab, &group, "holdfast-one");
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job,
                           &(struct stat){.st_uid = getuid() + 1});
     assert_false(was_killed(&group));
 }
@@ -200,7 +200,7 @@ static void a_cgroup_that_lockrun_did_not_create_is_not_killed(void **state)
     struct group group;
 
     make_group(lab, &group, "system.slice");
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job,
                           &(struct stat){.st_uid = getuid()});
     assert_false(was_killed(&group));
 }
@@ -211,17 +211,17 @@ static void a_cgroup_with_another_inode_is_not_killed(void **state)
     struct group group;
 
     make_group(lab, &group, "holdfast-one");
-    group.head.cgroup_ino++;
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+    group.job.cgroup_ino++;
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job,
                           &(struct stat){.st_uid = getuid()});
     assert_false(was_killed(&group));
-    group.head.cgroup_ino--;
-    group.head.cgroup_parent_ino++;
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+    group.job.cgroup_ino--;
+    group.job.cgroup_parent_ino++;
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job,
                           &(struct stat){.st_uid = getuid()});
     assert_false(was_killed(&group));
-    group.head.cgroup_parent_ino = 0;
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+    group.job.cgroup_parent_ino = 0;
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job,
                           &(struct stat){.st_uid = getuid()});
     assert_false(was_killed(&group));
 }
@@ -232,8 +232,8 @@ static void without_a_cgroup_nothing_is_killed(void **state)
     struct group group;
 
     make_group(lab, &group, "holdfast-one");
-    group.head.cgroup_size = 0;
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+    group.job.cgroup_size = 0;
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job,
                           &(struct stat){.st_uid = getuid()});
     assert_false(was_killed(&group));
 }
@@ -258,7 +258,7 @@ static void a_removed_cgroup_counts_as_empty(void **state)
     make_group(lab, &group, "holdfast-one");
     lab->fake.sys.pread = reads_no_device;
     lab->fake.tick = hf_span_ms(500);
-    assert_true(hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+    assert_true(hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job,
                                       &(struct stat){.st_uid = getuid()}));
     assert_true(was_killed(&group));
 }
@@ -272,7 +272,7 @@ static void the_wait_for_an_empty_cgroup_is_limited(void **state)
     write_file(&group, "cgroup.events", "populated 1\nfrozen 0\n");
     /* Each reading of the clock takes half of the limit. */
     lab->fake.tick = hf_span_ms(500);
-    assert_false(hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head,
+    assert_false(hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job,
                                        &(struct stat){.st_uid = getuid()}));
     assert_true(was_killed(&group));
 }
@@ -284,7 +284,7 @@ static void a_file_that_others_can_write_gets_nothing_killed(void **state)
     struct group group;
 
     make_group(*state, &group, "holdfast-one");
-    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.head, &file);
+    hf_sqlite_cgroup_kill(&group.sq, group.path, &group.job, &file);
     assert_false(was_killed(&group));
 }
 

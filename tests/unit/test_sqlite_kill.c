@@ -234,14 +234,14 @@ static void replaced_again_and_again_it_stays_right(void **state)
     run(lab, put_back_older, KILLS);
 }
 
-static void delete_mark(struct lab *lab)
+static void delete_superblock(struct lab *lab)
 {
     (void)unlink(lab_file(lab, ".mark"));
 }
 
-static void without_a_mark_it_stays_right(void **state)
+static void without_a_superblock_it_stays_right(void **state)
 {
-    run(*state, delete_mark, KILLS);
+    run(*state, delete_superblock, KILLS);
 }
 
 static void delete_sessions(struct lab *lab)
@@ -264,7 +264,7 @@ int main(void)
         LAB_TEST(kill_at_any_moment_leaves_it_right),
         LAB_TEST(deleted_again_and_again_it_stays_right),
         LAB_TEST(replaced_again_and_again_it_stays_right),
-        LAB_TEST(without_a_mark_it_stays_right),
+        LAB_TEST(without_a_superblock_it_stays_right),
         LAB_TEST(without_its_session_folder_it_stays_right),
     };
 

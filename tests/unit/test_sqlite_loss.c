@@ -123,7 +123,7 @@ static void an_older_copy_brings_back_no_released_hold(void **state)
     lab_close(holder);
 }
 
-static void the_file_of_another_store_is_kept_aside(void **state)
+static void the_file_of_another_store_is_quarantined(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *holder = lab_open(lab);
@@ -200,7 +200,8 @@ static void a_store_deleted_when_nothing_ran_goes_on_rising(void **state)
     lab_close(store);
 }
 
-/* Delete db, mark and journal, but not the directory with the session files. */
+/* Delete db, superblock and journal, but not the directory with the session
+ * files. */
 static void wipe_state(struct lab *lab)
 {
     assert_int_equal(unlink(lab->path), 0);
@@ -220,7 +221,7 @@ static void a_wiped_state_folder_loses_no_hold(void **state)
     wipe_state(lab);
     other = lab_open(lab);
     assert_int_equal(lab_changed(lab, other, "held"), before);
-    /* The head has the last revision, so no new epoch is needed. */
+    /* The commit record has the last revision, so no new epoch is needed. */
     assert_int_equal(lab_identity(lab, other).epoch_min, 1);
     lab_close(other);
     lab_check_goes_on(lab, holder, lease, before);
@@ -261,7 +262,7 @@ static void the_holder_puts_its_session_file_back(void **state)
     assert_int_equal(pwrite(fd, "client", 6, 0), 6);
     lab_remove_tree(lab_file(lab, ".run"));
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
-    /* It has the same inode, contents and lock, and a complete note. */
+    /* It has the same inode, contents and lock, and a complete key cache. */
     assert_int_equal(pread(fd, text, 6, 0), 6);
     assert_string_equal(text, "client");
     other = lab_open(lab);
@@ -310,7 +311,8 @@ static void put_long(struct lab *lab, struct hf_store *store, const char *key,
     hf_store_request_clear(&request);
 }
 
-/* After days of taking and releasing keys, a note has only the current ones. */
+/* After days of taking and releasing keys, a key cache has only the current
+ * ones. */
 static void a_long_session_is_put_back_whole(void **state)
 {
     struct lab *lab = *state;
@@ -345,7 +347,8 @@ static void a_long_session_is_put_back_whole(void **state)
     lab_close(holder);
 }
 
-/* Session file and database are lost, but head and mark show it. */
+/* Session file and database are lost, but commit record and superblock show it.
+ */
 static void lost_rows_and_files_mean_a_grace_period(void **state)
 {
     struct lab *lab = *state;
@@ -405,7 +408,7 @@ static void find_all_lost(struct lab *lab, void *argument)
     must(lab_identity(lab, other).epoch_min == 1);
 }
 
-/* The mark is lost, too, but whoever has seen an epoch remembers it. */
+/* The superblock is lost, too, but whoever has seen an epoch remembers it. */
 static void check_epoch_after_all_is_lost(struct lab *lab, bool holder_is_first)
 {
     struct hf_store *holder = lab_open(lab);
@@ -446,7 +449,8 @@ static void hold_and_wait(struct lab *lab, void *argument)
     lab_ready(lab);
 }
 
-/* Everything is deleted. Only the pins of running processes show it. */
+/* Everything is deleted. Only the liveness locks of running processes show it.
+ */
 static void a_store_wiped_wholly_is_found_in_living_processes(void **state)
 {
     struct lab *lab = *state;
@@ -616,7 +620,7 @@ int main(void)
         LAB_TEST(the_holder_itself_finds_the_copy_moved_there),
         LAB_TEST(an_older_copy_knows_of_no_renewal_and_frees_nothing),
         LAB_TEST(an_older_copy_brings_back_no_released_hold),
-        LAB_TEST(the_file_of_another_store_is_kept_aside),
+        LAB_TEST(the_file_of_another_store_is_quarantined),
         LAB_TEST(a_store_deleted_under_a_job_is_made_again),
         LAB_TEST(the_holder_makes_a_deleted_store_again),
         LAB_TEST(a_store_deleted_when_nothing_ran_goes_on_rising),

@@ -9,14 +9,14 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "store/sqlite/table.h"
+#include "store/sqlite/db.h"
 #include "tests/unit/sqlite_lab.h"
 
 enum { TTL_MS = 60000, ROUNDS = 120, ROWS_MAX = 6, BYTES_MAX = 6000 };
 
 struct maker {
     uint64_t seed;
-    sqlite3 *db;
+    struct hf_db db;
     hf_lease_id lease;
 };
 
@@ -35,25 +35,6 @@ static void scribble(struct maker *maker, uint8_t *to, size_t size)
         to[i] = (uint8_t)below(maker, 256);
 }
 
-static void insert(struct maker *maker, const char *table, const void *key,
-                   size_t key_size, int64_t number, const void *value,
-                   size_t value_size)
-{
-    sqlite3_stmt *statement;
-    char sql[80];
-
-    snprintf(sql, sizeof(sql), "INSERT OR REPLACE INTO %s VALUES(?1,?2)",
-             table);
-    must(!sqlite3_prepare_v2(maker->db, sql, -1, &statement, NULL));
-    if (key)
-        must(!sqlite3_bind_blob(statement, 1, key, (int)key_size, NULL));
-    else
-        must(!sqlite3_bind_int64(statement, 1, number));
-    must(!sqlite3_bind_blob(statement, 2, value, (int)value_size, NULL));
-    must(sqlite3_step(statement) == SQLITE_DONE);
-    must(!sqlite3_finalize(statement));
-}
-
 /* A number that is small, near the right one, or anything. */
 static uint64_t number(struct maker *maker)
 {
@@ -62,87 +43,50 @@ static uint64_t number(struct maker *maker)
     return any >> below(maker, 64);
 }
 
-static void add_cell(struct maker *maker)
+/* The store's own functions write the checksums, and check nothing. */
+static void add_row(struct maker *maker)
 {
-    static const char kinds[] = "kalwmx";
-    static const size_t sizes[] = {1,    2,    3,    9,    10,   40,  600,
-                                   1025, 1033, 1065, 1066, 2000, 5000};
-    struct {
-        uint64_t created, changed, lease, sum;
-        uint8_t value[BYTES_MAX];
-    } row;
-    uint8_t key[BYTES_MAX];
-    size_t key_size = sizes[below(maker, sizeof(sizes) / sizeof(sizes[0]))];
-    size_t value_size =
-        below(maker, 4) ? below(maker, 200) : below(maker, BYTES_MAX);
-    uint64_t sum;
+    static const size_t sizes[] = {0, 1, 3, 40, 600, 1024, 1025, 2000, 5000};
+    struct hf_db *db = &maker->db;
+    uint8_t bytes[BYTES_MAX];
+    struct hf_record record = {.key.data = (char *)bytes,
+                               .value.data = (char *)bytes};
 
-    scribble(maker, key, key_size);
-    key[0] = (uint8_t)kinds[below(maker, sizeof(kinds) - 1)];
-    /* The row with the version of the database: a newer version is left alone,
-     * which test_sqlite_place tests. */
-    if (key[0] == 'm' && key_size == 1)
-        key[0] = 'k';
-    if (key[0] == 'w' && key_size > 3 && below(maker, 2)) {
-        /* A row that is read by whoever changes "one". */
-        memcpy(key + 1, "\0\3one", 5);
-        key_size = key_size < 6 ? 6 : key_size;
+    scribble(maker, bytes, sizeof(bytes));
+    if (below(maker, 2)) /* it is read by whoever changes "one" */
+        memcpy(bytes, "one//", 5);
+    record.key.size = sizes[below(maker, sizeof(sizes) / sizeof(sizes[0]))];
+    record.value.size = below(maker, below(maker, 4) ? 200 : BYTES_MAX);
+    record.created = number(maker);
+    record.changed = number(maker);
+    record.lease = below(maker, 2) ? maker->lease : number(maker);
+    db->revision = 1 + number(maker);
+    if (below(maker, 3)) {
+        hf_db_put(db, record, (int64_t)number(maker));
+    } else {
+        HF_EXECUTE(db, "REPLACE INTO watcher VALUES(?,?)",
+                   below(maker, 4) ? HF_BLOB(record.key) : HF_INT(7),
+                   HF_INT(record.created));
+        db->meta.watchers++;
     }
-    if (key[0] == 'a' && key_size > 9 && below(maker, 2)) {
-        for (int i = 0; i < 8; i++)
-            key[1 + i] = (uint8_t)(maker->lease >> (56 - 8 * i));
-    }
-    row.created = number(maker);
-    row.changed = number(maker);
-    row.lease = below(maker, 2) ? maker->lease : number(maker);
-    scribble(maker, row.value, value_size);
-    sum = hf_sqlite_sum(key, key_size, 1);
-    sum = hf_sqlite_sum(row.value, value_size, sum);
-    row.sum = hf_sqlite_sum(&row, 3 * sizeof(uint64_t), sum);
-    insert(maker, "cell", key, key_size, 0, &row,
-           4 * sizeof(uint64_t) + value_size);
-}
-
-static void add_change(struct maker *maker)
-{
-    struct {
-        uint64_t wall_ms, created, changed, lease;
-        uint32_t kind, key_size;
-        uint64_t sum;
-        uint8_t behind[BYTES_MAX];
-    } row;
-    size_t size = below(maker, BYTES_MAX);
-
-    row.wall_ms = number(maker);
-    row.created = number(maker);
-    row.changed = number(maker);
-    row.lease = number(maker);
-    row.kind = (uint32_t)below(maker, 4);
-    row.key_size =
-        (uint32_t)(below(maker, 2) ? below(maker, size + 2) : number(maker));
-    scribble(maker, row.behind, size);
-    row.sum = hf_sqlite_sum(
-        row.behind, size,
-        hf_sqlite_sum(&row, 4 * sizeof(uint64_t) + 2 * sizeof(uint32_t), 2));
-    insert(maker, "history", NULL, 0, (int64_t)number(maker), &row,
-           5 * sizeof(uint64_t) + 2 * sizeof(uint32_t) + size);
+    hf_db_clear_error(db); /* it may have read an earlier row */
 }
 
 static void plant(struct lab *lab, struct maker *maker)
 {
-    uint64_t rows = 1 + below(maker, ROWS_MAX);
+    static const struct hf_db_mode mode = {.history_max = 1000};
+    struct hf_db *db = &maker->db;
 
-    must(!sqlite3_open(lab->path, &maker->db));
-    must(!sqlite3_exec(maker->db, "PRAGMA journal_mode=MEMORY;BEGIN", NULL,
-                       NULL, NULL));
-    while (rows-- > 0) {
-        if (below(maker, 4))
-            add_cell(maker);
-        else
-            add_change(maker);
-    }
-    must(!sqlite3_exec(maker->db, "COMMIT", NULL, NULL, NULL));
-    must(!sqlite3_close(maker->db));
+    *db =
+        (struct hf_db){.mode = &mode, .sys = &lab->fake.sys, .path = lab->path};
+    must(hf_db_connect(db, NULL));
+    must(hf_db_exec(db, "PRAGMA journal_mode=MEMORY; PRAGMA synchronous=OFF"));
+    must(hf_db_begin(db) && hf_db_read_meta(db));
+    for (uint64_t rows = 1 + below(maker, ROWS_MAX); rows > 0; rows--)
+        add_row(maker);
+    db->meta.leases = db->committed.leases;
+    must(hf_db_commit(db));
+    hf_db_disconnect(db);
 }
 
 /* All requests of a client. Any answer is acceptable. */

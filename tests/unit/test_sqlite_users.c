@@ -147,7 +147,7 @@ static void check_group_store(struct lab *lab)
     for (size_t i = 0; i < sizeof(turns) / sizeof(turns[0]); i++) {
         assert_true(does(lab, turns[i], 077, runs_a_job));
         assert_true(does(lab, turns[i], 0, runs_a_job));
-        /* Every member may raise the mark. */
+        /* Every member may raise the superblock. */
         sys_fake_pass(&lab->fake, hf_span_ms(3 * 3600 * 1000));
     }
     assert_true(does(lab, THIRD, 0, is_denied));
@@ -334,7 +334,7 @@ static bool in_own_world(struct lab *lab)
 
 static struct hf_store *open_default(struct lab *lab)
 {
-    struct hf_sqlite_options options = {.gate_limit = hf_span_ms(5000)};
+    struct hf_sqlite_options options = {.lock_limit = hf_span_ms(5000)};
     struct hf_store *store = NULL;
 
     if (hf_sqlite_open(&lab->fake.sys, &options, &store, &lab->error))

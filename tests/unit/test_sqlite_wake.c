@@ -74,10 +74,8 @@ static int count_registrations(struct lab *lab)
 
     assert_int_equal(
         sqlite3_open_v2(lab->path, &db, SQLITE_OPEN_READONLY, NULL), 0);
-    assert_int_equal(sqlite3_prepare_v2(db,
-                                        "SELECT count(*) FROM cell WHERE "
-                                        "k>=x'77' AND k<x'78'",
-                                        -1, &statement, NULL),
+    assert_int_equal(sqlite3_prepare_v2(db, "SELECT count(*) FROM watcher", -1,
+                                        &statement, NULL),
                      0);
     assert_int_equal(sqlite3_step(statement), SQLITE_ROW);
     count = sqlite3_column_int(statement, 0);

@@ -67,7 +67,7 @@ static _Noreturn void serve(const struct lockctl *root, uid_t uid, int pipe_fd,
     const struct hf_open_options options = {
         .store = path,
         .read_only = true,
-        .gate_limit = hf_span_ms(SECONDS_MAX * 1000 / 2)};
+        .lock_limit = hf_span_ms(SECONDS_MAX * 1000 / 2)};
     struct hf_error error = {.text = "cannot become that user"};
     struct head head = {.count = 0};
 

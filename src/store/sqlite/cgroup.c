@@ -1,17 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "store/sqlite/cgroup.h"
-
+/* The cgroup of a lease's job: identify it, see whether it is empty, kill it.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "store/sqlite/session.h"
+
 #define CGROUP2_MAGIC UINT64_C(0x63677270)
 /* The prefix of the cgroups that lockrun creates (job/cgroup.c). */
 #define PREFIX "/holdfast-"
 /* Killed processes exit within a moment unless they hang in the kernel. We hold
- * the gate while we wait, so others wait too. */
+ * the store lock while we wait, so others wait too. */
 #define KILL_LIMIT hf_span_ms(1000)
 
 /* Path of the parent directory; false if there is none. */
@@ -27,7 +29,7 @@ static bool parent_of(const char *path, char *to, size_t size)
 }
 
 void hf_sqlite_cgroup_identify(struct hf_sqlite *sq, const char *path,
-                               struct hf_sqlite_session_head *head)
+                               struct hf_sqlite_job *job)
 {
     char parent[HF_SQLITE_CGROUP_MAX];
     struct stat own;
@@ -37,8 +39,8 @@ void hf_sqlite_cgroup_identify(struct hf_sqlite *sq, const char *path,
         sq->sys->lstat(sq->sys, AT_FDCWD, path, &own) ||
         sq->sys->lstat(sq->sys, AT_FDCWD, parent, &above))
         return;
-    head->cgroup_ino = own.st_ino;
-    head->cgroup_parent_ino = above.st_ino;
+    job->cgroup_ino = own.st_ino;
+    job->cgroup_parent_ino = above.st_ino;
 }
 
 static bool is_same_parent(struct hf_sqlite *sq, const char *path,
@@ -84,18 +86,17 @@ static bool says_empty(struct hf_sqlite *sq, int events)
 }
 
 bool hf_sqlite_cgroup_is_empty(struct hf_sqlite *sq, const char *path,
-                               const struct hf_sqlite_session_head *head)
+                               const struct hf_sqlite_job *job)
 {
     struct stat about;
     bool is_empty;
     int got;
     int fd;
 
-    if (!head->cgroup_size ||
-        !is_same_parent(sq, path, head->cgroup_parent_ino))
+    if (!job->cgroup_size || !is_same_parent(sq, path, job->cgroup_parent_ino))
         return false;
     got = sq->sys->lstat(sq->sys, AT_FDCWD, path, &about);
-    if (got == -ENOENT || (!got && about.st_ino != head->cgroup_ino))
+    if (got == -ENOENT || (!got && about.st_ino != job->cgroup_ino))
         return true;
     if (got)
         return false;
@@ -108,16 +109,16 @@ bool hf_sqlite_cgroup_is_empty(struct hf_sqlite *sq, const char *path,
 }
 
 static bool may_be_killed(struct hf_sqlite *sq, const char *path,
-                          const struct hf_sqlite_session_head *head, uid_t uid)
+                          const struct hf_sqlite_job *job, uid_t uid)
 {
     const char *slash = strrchr(path, '/');
     struct stat about;
 
-    return head->cgroup_size && slash &&
+    return job->cgroup_size && slash &&
            !strncmp(slash, PREFIX, sizeof(PREFIX) - 1) &&
-           is_same_parent(sq, path, head->cgroup_parent_ino) &&
+           is_same_parent(sq, path, job->cgroup_parent_ino) &&
            !sq->sys->lstat(sq->sys, AT_FDCWD, path, &about) &&
-           about.st_ino == head->cgroup_ino && about.st_uid == uid;
+           about.st_ino == job->cgroup_ino && about.st_uid == uid;
 }
 
 static bool wait_until_empty(struct hf_sqlite *sq, int events)
@@ -137,7 +138,7 @@ static bool wait_until_empty(struct hf_sqlite *sq, int events)
 }
 
 bool hf_sqlite_cgroup_kill(struct hf_sqlite *sq, const char *path,
-                           const struct hf_sqlite_session_head *head,
+                           const struct hf_sqlite_job *job,
                            const struct stat *file)
 {
     struct hf_sys *sys = sq->sys;
@@ -146,7 +147,7 @@ bool hf_sqlite_cgroup_kill(struct hf_sqlite *sq, const char *path,
     int events;
     int fd = -1;
 
-    if (!may_be_killed(sq, path, head, file->st_uid))
+    if (!may_be_killed(sq, path, job, file->st_uid))
         return true;
     events = open_file(sq, path, "cgroup.events", O_RDONLY);
     /* Whoever can write the file could have named any job of its owner. */

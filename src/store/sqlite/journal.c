@@ -3,8 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/sqlite/place.h"
-#include "store/sqlite/recover.h"
+#include "store/sqlite/shared.h"
 
 /*
  * SQLite's rollback journal, as described in its file format documentation: a
@@ -14,7 +13,7 @@
 enum {
     HEADER_BYTES = 28,
     PAGE_MAX = 65536,
-    JOURNAL_ROOM = 65536, /* for a dozen pages */
+    JOURNAL_ROOM = 98304, /* for two dozen pages */
     COUNTER_AT = 24       /* in the first page; each commit increments it */
 };
 
@@ -94,7 +93,7 @@ static bool belongs(struct hf_sqlite *sq, int fd, const struct header *header)
     if (header->pages == 0)
         return true;
     if (!find_counter(sq, fd, header, &before) ||
-        sq->sys->pread(sq->sys, sq->gate_fd, bytes, sizeof(bytes),
+        sq->sys->pread(sq->sys, sq->db_file.fd, bytes, sizeof(bytes),
                        COUNTER_AT) != (ssize_t)sizeof(bytes))
         return false;
     present = number(bytes);
@@ -103,52 +102,44 @@ static bool belongs(struct hf_sqlite *sq, int fd, const struct header *header)
 
 /* Reserve space, so that a release works when the disk is full. If that fails
  * now, the journal grows when it must. */
-static void make_room(struct hf_sqlite *sq)
+static void open_journal(struct hf_sqlite *sq)
 {
     static const uint8_t zeros[JOURNAL_ROOM];
+    struct stat about;
 
-    (void)sq->sys->pwrite(sq->sys, sq->journal_fd, zeros, sizeof(zeros), 0);
+    sq->journal_fd = hf_sqlite_open_file(sq, sq->folder_fd,
+                                         hf_sqlite_name(&sq->paths, "-journal"),
+                                         HF_SQLITE_OR_CREATE, &about);
+    if (sq->journal_fd >= 0 && !about.st_size && !sq->db.read_only)
+        (void)sq->sys->pwrite(sq->sys, sq->journal_fd, zeros, sizeof(zeros), 0);
 }
 
-enum hf_err hf_sqlite_journal_judge(struct hf_sqlite *sq,
-                                    struct hf_error *error)
+int hf_sqlite_invalidate_journal(struct hf_sqlite *sq)
 {
     static const uint8_t zeros[HEADER_BYTES];
+    ssize_t put =
+        sq->sys->pwrite(sq->sys, sq->journal_fd, zeros, sizeof(zeros), 0);
+
+    if (put < 0)
+        return (int)put;
+    sq->journal_is_hot = false;
+    return 0;
+}
+
+bool hf_sqlite_check_journal(struct hf_sqlite *sq)
+{
     uint8_t bytes[HEADER_BYTES] = {0};
     struct header header;
-    ssize_t got;
-    enum hf_err err;
+    ssize_t got = 0;
 
-    if (sq->journal_fd < 0) {
-        struct stat about = {.st_size = JOURNAL_ROOM};
-        char name[256];
-
-        /* Created here, not by SQLite, to give it the store's mode
-         * and group. */
-        snprintf(name, sizeof(name), "%s-journal", sq->place.name);
-        err = hf_sqlite_place_open(sq, sq->folder_fd, sq->place.folder, name,
-                                   sq->read_only ? HF_SQLITE_OPEN_IF_THERE
-                                                 : HF_SQLITE_OPEN_OR_MAKE,
-                                   &sq->journal_fd, &about, error);
-        if (err || sq->journal_fd < 0)
-            return err;
-        if (about.st_size == 0 && !sq->read_only)
-            make_room(sq);
-    }
-    got = sq->sys->pread(sq->sys, sq->journal_fd, bytes, sizeof(bytes), 0);
-    sq->journal_is_there = got > 0 && bytes[0] != 0;
-    if (got >= 0 && !sq->journal_is_there)
-        return HF_ERR_OK;
-    if (got >= 0 && got == (ssize_t)sizeof(bytes) &&
-        parse_header(bytes, &header) && belongs(sq, sq->journal_fd, &header))
-        return HF_ERR_OK;
-    sq->journal_is_there = false;
-    if (sq->read_only)
-        return HF_ERR_OK;
-    if (got >= 0)
-        got = sq->sys->pwrite(sq->sys, sq->journal_fd, zeros, sizeof(zeros), 0);
-    if (got < 0)
-        return hf_sqlite_place_error(error, (int)-got, "use the journal of",
-                                     sq->place.path, "");
-    return HF_ERR_OK;
+    if (sq->journal_fd < 0)
+        open_journal(sq);
+    if (sq->journal_fd >= 0)
+        got = sq->sys->pread(sq->sys, sq->journal_fd, bytes, sizeof(bytes), 0);
+    sq->journal_is_hot =
+        parse_header(bytes, &header) && belongs(sq, sq->journal_fd, &header);
+    if (bytes[0] && !sq->journal_is_hot && !sq->db.read_only)
+        got = hf_sqlite_invalidate_journal(sq);
+    return hf_sqlite_check_call(&sq->db, got, "use the journal of",
+                                sq->db.path);
 }

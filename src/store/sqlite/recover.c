@@ -1,43 +1,44 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "store/sqlite/recover.h"
-
+/*
+ * Recovery in shared mode: find out whether the database has every commit, and
+ * where revisions continue. If it may not, apply hf_db_recover.
+ */
 #include <string.h>
 
-#include "store/sqlite/edit.h"
-#include "store/sqlite/gate.h"
-#include "store/sqlite/pin.h"
-#include "store/sqlite/rebuild.h"
-#include "store/sqlite/table.h"
+#include "store/sqlite/session.h"
 
 enum {
-    EPOCH_MAX = 32767, /* the token has 15 bits for it */
-    /* Assumed if the mark, which has the longest TTL, is lost. */
+    /* Assumed if the superblock, which has the longest TTL, is lost. */
     TTL_UNKNOWN_MS = 600000,
     TTL_FIRST_MS = 60000
 };
 
-/* What the mark, the head and the database say, and what follows from it. */
+/* What the superblock, the commit record and the database say, and what follows
+ * from it. */
 struct plan {
-    bool mark_ok;
-    bool head_ok; /* undamaged, of whatever boot */
-    bool
-        head_now; /* and of this boot and store: it knows all that was issued */
+    bool super_ok;
+    bool commit_ok;  /* undamaged, of whatever boot */
+    bool commit_now; /* and of this boot and store: it knows all that was issued
+                      */
     bool db_ok;
     bool is_current;   /* the database has everything that was committed */
     bool is_this_boot; /* something was issued since the machine was booted */
     bool is_first;     /* the store is new: nothing existed before */
-    bool jumps;        /* the head cannot say where revisions continue */
-    bool raises;       /* the epoch is raised */
-    bool is_before;    /* because the store is from before a raise */
+    bool jumps;     /* the commit record cannot say where revisions continue */
+    bool raises;    /* the epoch is raised */
+    bool is_before; /* because the store is from before a raise */
     uint8_t id[16];
-    uint8_t census[16];
+    uint8_t generation[16];
     uint64_t known; /* the highest revision that we know of */
     uint64_t floor; /* the next revisions are above it */
     uint64_t epoch_min;
-    uint64_t pinned; /* the highest revision that a running process relies on */
-    bool is_blind;   /* their pins may be on directories that we cannot reach */
-    bool is_twin;    /* the head was last used with another directory */
-    struct hf_sqlite_rebuilt rebuilt;
+    uint64_t live;  /* the highest revision that a running process relies on */
+    bool is_blind;  /* their liveness locks may be on directories that we cannot
+                       reach */
+    bool is_twin;   /* the commit record was last used with another directory */
+    uint64_t files; /* sum of the ids of the session files that list keys */
+    uint64_t living;      /* the same without those that are proved dead */
+    unsigned int claimed; /* how many of them have got their keys back */
 };
 
 #define HOUR (UINT64_C(3600) << 14)
@@ -47,44 +48,39 @@ static uint64_t max_u64(uint64_t a, uint64_t b)
     return a > b ? a : b;
 }
 
-static bool is_same(const uint8_t *a, const uint8_t *b)
-{
-    return memcmp(a, b, 16) == 0;
-}
-
 static uint64_t folder_of(const struct hf_sqlite *sq)
 {
-    return hf_sqlite_sum(&sq->folder_ino, sizeof(sq->folder_ino),
-                         sq->folder_dev);
+    return hf_db_checksum(&sq->folder.st_ino, sizeof(sq->folder.st_ino),
+                          sq->folder.st_dev);
 }
 
-/* ---- an interrupted commit ---- */
+/* Is it one store, of this boot and epoch, that knows all that we have seen? */
+static bool files_agree(const struct hf_sqlite *sq)
+{
+    const struct hf_db_meta *meta = &sq->db.meta;
+
+    return sq->db.has_tables && hf_sqlite_records_agree(sq) &&
+           hf_sqlite_is_same(meta->id, sq->super.id) &&
+           hf_sqlite_is_same(meta->boot, sq->boot) &&
+           meta->epoch_min == sq->super.epoch_min &&
+           sq->seen_epoch <= meta->epoch_min && sq->seen <= sq->commit.highest;
+}
+
+bool hf_sqlite_is_in_order(const struct hf_sqlite *sq)
+{
+    return files_agree(sq) && sq->db.meta.revision == sq->commit.revision &&
+           !sq->commit.committing && sq->commit.file_id == sq->file_id;
+}
 
 /* Everything agrees, except that a process was killed during a commit, or
  * somebody has touched the database. */
-static bool only_cut_short(const struct hf_sqlite *sq)
+static bool was_only_interrupted(const struct hf_sqlite *sq)
 {
-    const struct hf_sqlite_meta *meta = &sq->meta;
-    const struct hf_sqlite_head *head = &sq->head;
+    uint64_t revision = sq->db.meta.revision;
 
-    return sq->meta_is_there && hf_sqlite_witnesses_agree(sq) &&
-           sq->mark.folder_ino == sq->folder_ino &&
-           head->folder == folder_of(sq) && sq->seen_epoch <= meta->epoch_min &&
-           is_same(meta->id, sq->mark.id) && is_same(meta->boot, sq->boot) &&
-           meta->epoch_min == sq->mark.epoch_min &&
-           (meta->revision == head->revision ||
-            meta->revision == head->highest) &&
-           sq->seen <= head->highest;
-}
-
-static enum hf_err finish_cut_short(struct hf_sqlite *sq,
-                                    struct hf_error *error)
-{
-    sq->head.stamp = sq->stamp;
-    sq->head.revision = sq->meta.revision;
-    sq->head.leases = sq->meta.leases;
-    sq->head.committing = 0;
-    return hf_sqlite_head_write(sq, error);
+    return files_agree(sq) && sq->super.folder_ino == sq->folder.st_ino &&
+           sq->commit.folder == folder_of(sq) &&
+           (revision == sq->commit.revision || revision == sq->commit.highest);
 }
 
 /* ---- what we know ---- */
@@ -93,99 +89,114 @@ static enum hf_err finish_cut_short(struct hf_sqlite *sq,
  * was replaced. */
 static void find_id(struct hf_sqlite *sq, struct plan *plan)
 {
-    const uint8_t *mark = sq->mark.id;
-    const uint8_t *head = sq->head.id;
+    const uint8_t *super = sq->super.id;
+    const uint8_t *commit = sq->commit.id;
 
-    if (plan->mark_ok && plan->head_now && !is_same(mark, head)) {
-        if (plan->db_ok && is_same(head, sq->meta.id))
-            plan->mark_ok = false;
+    if (plan->super_ok && plan->commit_now &&
+        !hf_sqlite_is_same(super, commit)) {
+        if (plan->db_ok && hf_sqlite_is_same(commit, sq->db.meta.id))
+            plan->super_ok = false;
         else
-            plan->head_now = false;
+            plan->commit_now = false;
     }
-    if (plan->mark_ok)
-        memcpy(plan->id, mark, sizeof(plan->id));
-    else if (plan->head_now)
-        memcpy(plan->id, head, sizeof(plan->id));
+    if (plan->super_ok)
+        memcpy(plan->id, super, sizeof(plan->id));
+    else if (plan->commit_now)
+        memcpy(plan->id, commit, sizeof(plan->id));
     else if (plan->db_ok)
-        memcpy(plan->id, sq->meta.id, sizeof(plan->id));
-    else if (plan->head_ok)
-        memcpy(plan->id, head, sizeof(plan->id));
+        memcpy(plan->id, sq->db.meta.id, sizeof(plan->id));
+    else if (plan->commit_ok)
+        memcpy(plan->id, commit, sizeof(plan->id));
+    else
+        hf_db_random(&sq->db, plan->id, sizeof(plan->id));
+    if (plan->commit_now)
+        memcpy(plan->generation, sq->commit.generation,
+               sizeof(plan->generation));
+    else
+        hf_db_random(&sq->db, plan->generation, sizeof(plan->generation));
 }
 
 static void find_known(struct hf_sqlite *sq, struct plan *plan)
 {
     plan->known = sq->seen;
     plan->epoch_min = 1;
-    /* Strangers may be able to set pins, and must not use up the revisions. */
-    if (plan->pinned < hf_sqlite_clock(sq) + 24 * HOUR)
-        plan->known = max_u64(plan->known, plan->pinned);
+    /* Strangers may be able to set liveness locks, and must not use up the
+     * revisions. */
+    if (plan->live < hf_db_clock(&sq->db) + 24 * HOUR)
+        plan->known = max_u64(plan->known, plan->live);
     if (plan->db_ok) {
-        plan->known = max_u64(plan->known, sq->meta.revision);
-        plan->epoch_min = max_u64(plan->epoch_min, sq->meta.epoch_min);
+        plan->known = max_u64(plan->known, sq->db.meta.revision);
+        plan->epoch_min = max_u64(plan->epoch_min, sq->db.meta.epoch_min);
     }
-    if (plan->head_ok) {
-        plan->known = max_u64(plan->known, sq->head.highest);
-        plan->epoch_min = max_u64(plan->epoch_min, sq->head.epoch_min);
+    if (plan->commit_ok) {
+        plan->known = max_u64(plan->known, sq->commit.highest);
+        plan->epoch_min = max_u64(plan->epoch_min, sq->commit.epoch_min);
     }
-    if (plan->mark_ok)
-        plan->epoch_min = max_u64(plan->epoch_min, sq->mark.epoch_min);
+    if (plan->super_ok)
+        plan->epoch_min = max_u64(plan->epoch_min, sq->super.epoch_min);
     plan->is_before = sq->seen_epoch > plan->epoch_min;
     plan->epoch_min = max_u64(plan->epoch_min, sq->seen_epoch);
 }
 
-/* A pin keeps its directory open, so no new one gets that inode number. */
-static void find_pins(struct hf_sqlite *sq, struct plan *plan)
+/* A liveness lock keeps its directory open, so no new one gets that inode
+ * number. */
+static void find_live(struct hf_sqlite *sq, struct plan *plan)
 {
-    bool has_moved = !plan->mark_ok || sq->mark.folder_ino != sq->folder_ino;
+    bool has_moved =
+        !plan->super_ok || sq->super.folder_ino != sq->folder.st_ino;
 
-    plan->pinned = hf_sqlite_pinned(sq, has_moved, HF_SQLITE_REVISION_END);
+    plan->live = hf_sqlite_live_revision(sq, has_moved, HF_DB_REVISION_END);
     /* Ask whose they are only if they tell us something new. */
-    if (plan->pinned && !(plan->db_ok && is_same(sq->meta.boot, sq->boot) &&
-                          plan->pinned <= sq->meta.revision))
-        plan->pinned = hf_sqlite_pinned_by_us(sq, has_moved);
-    /* Our own pin of a commit that failed: we rely on `seen` alone. */
-    if (!sq->noted && plan->pinned == sq->pinned && sq->pinned > sq->seen)
-        plan->pinned = hf_sqlite_pinned(sq, has_moved, sq->pinned);
-    plan->is_blind = has_moved && plan->mark_ok &&
-                     is_same(sq->mark.boot, sq->boot) &&
-                     (!sq->mark.parent_ino ||
-                      sq->mark.parent_ino != hf_sqlite_pin_parent(sq));
-    plan->is_twin = plan->head_now && sq->head.folder != folder_of(sq) &&
-                    !(has_moved && plan->mark_ok);
+    if (plan->live &&
+        !(plan->db_ok && hf_sqlite_is_same(sq->db.meta.boot, sq->boot) &&
+          plan->live <= sq->db.meta.revision))
+        plan->live = hf_sqlite_trusted_revision(sq, has_moved);
+    /* Our own liveness lock of a commit that failed: we rely on `seen` alone.
+     */
+    if (!sq->cached && plan->live == sq->liveness && sq->liveness > sq->seen)
+        plan->live = hf_sqlite_live_revision(sq, has_moved, sq->liveness);
+    plan->is_blind = has_moved && plan->super_ok &&
+                     hf_sqlite_is_same(sq->super.boot, sq->boot) &&
+                     (!sq->super.parent_ino ||
+                      sq->super.parent_ino != hf_sqlite_parent_ino(sq));
+    plan->is_twin = plan->commit_now && sq->commit.folder != folder_of(sq) &&
+                    !(has_moved && plan->super_ok);
 }
 
 static void look(struct hf_sqlite *sq, struct plan *plan)
 {
     *plan = (struct plan){
-        .mark_ok = sq->mark_found == HF_SQLITE_FOUND,
-        .head_ok = sq->head_found == HF_SQLITE_FOUND,
-        .db_ok = sq->meta_is_there,
+        .super_ok = sq->super_state == HF_SQLITE_VALID,
+        .commit_ok = sq->has_commit_record,
+        .db_ok = sq->db.has_tables,
     };
-    plan->head_now = plan->head_ok && is_same(sq->head.boot, sq->boot) &&
-                     !(plan->mark_ok && is_same(sq->mark.id, sq->head.id) &&
-                       is_same(sq->mark.boot, sq->boot) &&
-                       !is_same(sq->mark.census, sq->head.census));
+    plan->commit_now =
+        plan->commit_ok && hf_sqlite_is_same(sq->commit.boot, sq->boot) &&
+        !(plan->super_ok && hf_sqlite_is_same(sq->super.id, sq->commit.id) &&
+          hf_sqlite_is_same(sq->super.boot, sq->boot) &&
+          !hf_sqlite_is_same(sq->super.generation, sq->commit.generation));
     find_id(sq, plan);
-    find_pins(sq, plan);
+    find_live(sq, plan);
     find_known(sq, plan);
-    plan->is_this_boot = plan->head_now || sq->seen || plan->pinned ||
-                         (plan->mark_ok && is_same(sq->mark.boot, sq->boot)) ||
-                         (plan->db_ok && is_same(sq->meta.boot, sq->boot));
+    plan->is_this_boot =
+        plan->commit_now || sq->seen || plan->live ||
+        (plan->super_ok && hf_sqlite_is_same(sq->super.boot, sq->boot)) ||
+        (plan->db_ok && hf_sqlite_is_same(sq->db.meta.boot, sq->boot));
     plan->is_current =
-        plan->db_ok && sq->meta.revision >= sq->seen &&
-        sq->meta.revision >= plan->pinned && !plan->is_blind &&
-        (!plan->head_now || sq->meta.revision >= sq->head.revision);
+        plan->db_ok && sq->db.meta.revision >= sq->seen &&
+        sq->db.meta.revision >= plan->live && !plan->is_blind &&
+        (!plan->commit_now || sq->db.meta.revision >= sq->commit.revision);
     /* There may be remains of a creation that was interrupted before its last
-     * step, which writes the mark. */
-    plan->is_first = sq->mark_found == HF_SQLITE_MISSING && !plan->known &&
-                     !plan->pinned && !sq->kept_why;
+     * step, which writes the superblock. */
+    plan->is_first = sq->super_state == HF_SQLITE_MISSING && !plan->known &&
+                     !plan->live && !sq->has_quarantined;
 }
 
 /*
- * Where do revisions continue? The head of this boot knows everything that was
- * issued, whatever happened to the database. Without it, the bound in the mark
- * says what cannot have been issued. Without both, the clock must certainly be
- * ahead, or the epoch is raised.
+ * Where do revisions continue? The commit record of this boot knows everything
+ * that was issued, whatever happened to the database. Without it, the bound in
+ * the superblock says what cannot have been issued. Without both, the clock
+ * must certainly be ahead, or the epoch is raised.
  *
  * A jump to the bound takes revisions ahead of the clock, where a copy from
  * before the jump would not follow. So it is made only if the clock is in
@@ -196,337 +207,303 @@ static void look(struct hf_sqlite *sq, struct plan *plan)
  * later. So does a store that was created again after everything was deleted,
  * as soon as a process that knows the last epoch uses it.
  */
-static enum hf_err find_floor(struct hf_sqlite *sq, struct plan *plan,
-                              struct hf_error *error)
+static void find_floor(struct hf_sqlite *sq, struct plan *plan)
 {
-    uint64_t clock = hf_sqlite_clock(sq);
+    uint64_t clock = hf_db_clock(&sq->db);
     bool is_clock_good =
         !plan->is_first && clock > plan->known &&
         (plan->is_this_boot || sq->sys->wall_is_trusted(sq->sys));
 
     plan->floor = plan->known;
-    plan->jumps =
-        !(plan->head_now && plan->mark_ok && is_same(sq->mark.boot, sq->boot));
+    plan->jumps = !(plan->commit_now && plan->super_ok &&
+                    hf_sqlite_is_same(sq->super.boot, sq->boot));
     if (plan->jumps || !plan->is_current)
         plan->floor = max_u64(plan->floor, clock);
     /* Above everything that was ever answered, so that all watches end. */
     if (!plan->is_current && !plan->is_first)
         plan->floor = max_u64(plan->floor, plan->known + 1);
-    if (plan->jumps && plan->mark_ok &&
-        !(is_clock_good && !sq->mark.jumped_to &&
-          clock + HOUR > sq->mark.bound))
-        plan->floor = max_u64(plan->floor, sq->mark.bound);
-    plan->raises =
-        !plan->mark_ok && !plan->is_first && !plan->head_now && !is_clock_good;
+    if (plan->jumps && plan->super_ok &&
+        !(is_clock_good && !sq->super.jumped_to &&
+          clock + HOUR > sq->super.bound))
+        plan->floor = max_u64(plan->floor, sq->super.bound);
+    plan->raises = !plan->super_ok && !plan->is_first && !plan->commit_now &&
+                   !is_clock_good;
     plan->is_before = plan->is_before ||
-                      (plan->db_ok && sq->meta.epoch_min < plan->epoch_min &&
-                       !(plan->head_now && plan->is_current));
+                      (plan->db_ok && sq->db.meta.epoch_min < plan->epoch_min &&
+                       !(plan->commit_now && plan->is_current));
     plan->raises = plan->raises || plan->is_before;
     if (plan->raises)
         plan->epoch_min++;
-    if (plan->epoch_min > EPOCH_MAX)
-        return hf_error_set(error, HF_ERR_UNAVAILABLE,
-                            "%s has used up its epochs", sq->place.path);
-    return HF_ERR_OK;
+    if (plan->epoch_min > HF_DB_EPOCH_MAX)
+        hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE, "%s has used up its epochs",
+                   sq->db.path);
 }
 
-static enum hf_err find_random(struct hf_sqlite *sq, struct plan *plan,
-                               struct hf_error *error)
+/* ---- making the files agree ---- */
+
+/* The superblock must be durable before anything is issued under it. */
+static void update_superblock(struct hf_sqlite *sq, const struct plan *plan)
 {
-    static const uint8_t none[16];
-    int got = 0;
+    struct hf_sqlite_superblock super = {.epoch_min = plan->epoch_min,
+                                         .ttl_max_ms = TTL_FIRST_MS};
+    const struct hf_sqlite_superblock *old = &sq->super;
 
-    if (is_same(plan->id, none))
-        got = sq->sys->random(sq->sys, plan->id, sizeof(plan->id));
-    if (plan->head_now)
-        memcpy(plan->census, sq->head.census, sizeof(plan->census));
-    else if (!got)
-        got = sq->sys->random(sq->sys, plan->census, sizeof(plan->census));
-    if (got)
-        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, -got,
-                                  "get random bytes from the kernel");
-    return HF_ERR_OK;
-}
-
-/* ---- mark ---- */
-
-/* The mark must be durable before anything is issued under it. */
-static enum hf_err renew_mark(struct hf_sqlite *sq, const struct plan *plan,
-                              struct hf_error *error)
-{
-    struct hf_sqlite_mark mark = {.epoch_min = plan->epoch_min,
-                                  .ttl_max_ms = TTL_FIRST_MS};
-    const struct hf_sqlite_mark *old = &sq->mark;
-
-    if (plan->mark_ok) {
-        mark.ttl_max_ms = old->ttl_max_ms;
-        mark.bound = old->bound;
-        mark.folder_ino = old->folder_ino;
-        mark.parent_ino = old->parent_ino;
+    if (plan->super_ok) {
+        super.ttl_max_ms = old->ttl_max_ms;
+        super.bound = old->bound;
+        super.folder_ino = old->folder_ino;
+        super.parent_ino = old->parent_ino;
     } else if (!plan->is_first) {
-        mark.ttl_max_ms = TTL_UNKNOWN_MS;
-        mark.parent_ino = hf_sqlite_pin_parent(sq);
+        super.ttl_max_ms = TTL_UNKNOWN_MS;
+        super.parent_ino = hf_sqlite_parent_ino(sq);
     } else {
-        mark.folder_ino = sq->folder_ino;
-        mark.parent_ino = hf_sqlite_pin_parent(sq);
+        super.folder_ino = sq->folder.st_ino;
+        super.parent_ino = hf_sqlite_parent_ino(sq);
     }
     if (!plan->jumps) {
-        mark.jumped_to = old->jumped_to;
-        mark.jumped_at = old->jumped_at;
-    } else if (plan->floor > hf_sqlite_clock(sq)) {
-        mark.jumped_to = plan->floor;
-        mark.jumped_at = sq->sys->steady(sq->sys).ns;
+        super.jumped_to = old->jumped_to;
+        super.jumped_at = old->jumped_at;
+    } else if (plan->floor > hf_db_clock(&sq->db)) {
+        super.jumped_to = plan->floor;
+        super.jumped_at = sq->sys->steady(sq->sys).ns;
     }
-    if (plan->floor >= mark.bound || plan->jumps)
-        mark.bound = max_u64(mark.bound, hf_sqlite_bound(sq, plan->floor + 1));
-    memcpy(mark.id, plan->id, sizeof(mark.id));
-    memcpy(mark.boot, sq->boot, sizeof(mark.boot));
-    memcpy(mark.census, plan->census, sizeof(mark.census));
-    if (sq->mark_found == HF_SQLITE_FOUND && mark.bound == old->bound &&
-        mark.epoch_min == old->epoch_min &&
-        mark.ttl_max_ms == old->ttl_max_ms && is_same(mark.id, old->id) &&
-        is_same(mark.boot, old->boot) && is_same(mark.census, old->census))
-        return HF_ERR_OK;
-    return hf_sqlite_mark_write(sq, &mark, error);
+    if (plan->floor >= super.bound || plan->jumps)
+        super.bound =
+            max_u64(super.bound, hf_sqlite_bound(sq, plan->floor + 1));
+    memcpy(super.id, plan->id, sizeof(super.id));
+    memcpy(super.boot, sq->boot, sizeof(super.boot));
+    memcpy(super.generation, plan->generation, sizeof(super.generation));
+    if (sq->super_state == HF_SQLITE_VALID && super.bound == old->bound &&
+        super.epoch_min == old->epoch_min &&
+        super.ttl_max_ms == old->ttl_max_ms &&
+        hf_sqlite_is_same(super.id, old->id) &&
+        hf_sqlite_is_same(super.boot, old->boot) &&
+        hf_sqlite_is_same(super.generation, old->generation))
+        return;
+    hf_sqlite_write_superblock(sq, super);
 }
 
-/* ---- database ---- */
-
-/*
- * Unless the session files are all there and up to date, grant nothing new
- * until every holder has claimed its keys or its lease has run out.
- */
-static void begin_grace(struct hf_sqlite *sq, const struct plan *plan)
+/* Delete the file of a session from another boot. Placeholders go, too, if
+ * their holders may have renewed in another session directory. */
+static void tidy(struct hf_sqlite *sq, hf_lease_id lease, void *argument)
 {
-    struct hf_sqlite_meta *meta = &sq->meta;
-    struct hf_time now = sq->sys->steady(sq->sys);
+    const struct plan *plan = argument;
+    struct hf_sqlite_evidence found;
+
+    hf_sqlite_session_prove(sq, lease, &found);
+    if (found.exists && found.proof != HF_PROOF_LIVES &&
+        (!hf_sqlite_is_same(found.session.job.boot, sq->boot) ||
+         (!plan->commit_now && found.session.term.is_placeholder)))
+        hf_sqlite_session_unlink(sq, lease);
+}
+
+/* Claim keys for a holder, as it would itself. A unit with PrivateTmp needs
+ * this: it shares the session files, but other holders cannot reach its
+ * database. */
+static void claim_for(struct hf_sqlite *sq, hf_lease_id id, void *argument)
+{
+    int fd = hf_sqlite_session_open(sq, id, HF_SQLITE_IF_THERE);
+    struct hf_sqlite_lease lease = {.id = id};
+    struct hf_sqlite_evidence found;
+    struct plan *plan = argument;
+
+    hf_sqlite_session_examine(sq, fd, &found);
+    if (found.is_valid && found.session.changed != HF_SQLITE_ENDED)
+        lease.cache = hf_sqlite_session_read_cache(sq, fd);
+    if (lease.cache.size) {
+        lease.ttl_ms = found.session.term.ttl_ms;
+        lease.expires = found.expires;
+        plan->files += id;
+        if (found.proof != HF_PROOF_DEAD) {
+            plan->living += id;
+            hf_sqlite_claim(sq, &lease);
+        }
+        if (hf_time_reached(lease.expires, sq->db.now))
+            hf_sqlite_session_stop(sq, &found);
+        if (hf_db_stored_ttl_ms(&sq->db, id))
+            plan->claimed++;
+        else /* the next recovery must not count it for a missing file */
+            hf_sqlite_session_end(sq, id);
+    } else if (found.proof == HF_PROOF_DEAD) {
+        hf_sqlite_session_unlink(sq, id);
+    }
+    hf_buf_clear(&lease.cache);
+    hf_sqlite_close_fd(sq->sys, &fd);
+}
+
+/* How long holders may need to claim their keys; 0: all of them have. */
+static int64_t find_grace_ms(struct hf_sqlite *sq, const struct plan *plan)
+{
+    struct hf_db_meta *meta = &sq->db.meta;
     bool is_blind = plan->is_blind || plan->is_twin;
     /* Not by their number: a killed process may have left one too many. */
-    bool has_all = plan->rebuilt.files == sq->head.leases ||
-                   plan->rebuilt.living == sq->head.leases;
+    bool has_all =
+        plan->files == sq->commit.leases || plan->living == sq->commit.leases;
     int64_t ttl_ms;
 
-    if (plan->is_first || (plan->head_now && !plan->is_blind &&
-                           plan->pinned <= sq->head.highest && has_all))
-        return;
-    ttl_ms = hf_sqlite_pinned_ttl_ms(sq);
-    if (is_blind && sq->mark.ttl_max_ms > ttl_ms)
-        ttl_ms = sq->mark.ttl_max_ms;
-    is_blind |= meta->grace_until > now.ns && !meta->grace_from;
+    if (plan->commit_now && !plan->is_blind &&
+        plan->live <= sq->commit.highest && has_all)
+        return 0;
+    ttl_ms = hf_sqlite_trusted_ttl_ms(sq);
+    if (is_blind && sq->super.ttl_max_ms > ttl_ms)
+        ttl_ms = sq->super.ttl_max_ms;
+    is_blind |= meta->grace_until > sq->db.now.ns && !meta->grace_from;
     meta->grace_from = is_blind ? 0 : plan->floor;
-    now = hf_time_add(now, hf_span_ms(ttl_ms));
-    if (now.ns > meta->grace_until)
-        meta->grace_until = now.ns;
+    return ttl_ms;
 }
 
-/* Restore leases from the session files and keep everything else. */
-static enum hf_err rebuild(struct hf_sqlite_edit *edit, struct plan *plan,
-                           struct hf_error *error)
+bool hf_sqlite_admits(struct hf_db *db, const struct hf_action *put)
 {
-    struct hf_sqlite *sq = edit->sq;
-    enum hf_err err = HF_ERR_OK;
+    struct hf_sqlite *sq = (struct hf_sqlite *)db;
 
-    if (plan->db_ok)
-        err = hf_sqlite_rebuild_clear(edit, error);
-    else
-        err = hf_sqlite_make_tables(sq, error);
-    if (!err)
-        err = hf_sqlite_rebuild_rows(edit, &plan->rebuilt, error);
-    begin_grace(sq, plan);
-    sq->meta.compacted = max_u64(plan->floor, plan->rebuilt.newest);
-    edit->last = max_u64(edit->last, plan->rebuilt.newest);
-    if (plan->is_first)
-        sq->meta.compacted = 0;
-    return err;
+    (void)put;
+    if (!db->meta.grace_from ||
+        hf_sqlite_live_revision(sq, true, db->meta.grace_from) ||
+        hf_sqlite_live_revision(sq, true, HF_DB_REVISION_END) >
+            sq->commit.highest)
+        return false;
+    db->meta.grace_until = 0;
+    return true;
 }
 
-static enum hf_err mend_rows(struct hf_sqlite_edit *edit, struct plan *plan,
-                             struct hf_error *error)
+/* `at_once`: all in the current revision. */
+static void remove_leases(struct hf_db *db, bool at_once)
 {
-    struct hf_sqlite *sq = edit->sq;
+    static const char sql[] =
+        "SELECT * FROM record WHERE lease > 0 ORDER BY lease";
+    hf_lease_id last = 0;
+    struct hf_db_row row;
 
-    if (!plan->is_current)
-        return rebuild(edit, plan, error);
-    if (is_same(sq->meta.boot, sq->boot))
-        return HF_ERR_OK;
-    /* The boot id differs, but a process from under the old one is still
-     * running: a container on the same kernel that has a boot id of its own. */
-    if (hf_sqlite_rebuild_any_lives(sq))
-        return HF_ERR_OK;
-    return hf_sqlite_rebuild_end_all(edit, error);
+    while (hf_db_next(db, hf_db_query(db, sql, NULL), &row)) {
+        if (!at_once && row.record.lease != last)
+            db->revision = 0;
+        last = row.record.lease;
+        hf_db_delete(db, &row, HF_DB_LEASE_ENDED);
+    }
 }
 
-static enum hf_err mend_database(struct hf_sqlite *sq, struct plan *plan,
-                                 struct hf_error *error)
+static void update_database(struct hf_sqlite *sq, struct plan *plan)
 {
-    struct hf_store_request arena = {.kind = HF_STORE_TXN};
-    struct hf_sqlite_edit edit;
-    enum hf_err err = hf_sqlite_begin(sq, true, error);
+    struct hf_db *db = &sq->db;
+    struct hf_db_meta *meta = &db->meta;
 
-    if (err)
-        return err;
-    if (!plan->db_ok)
-        sq->meta = (struct hf_sqlite_meta){.version = 0};
-    hf_sqlite_edit_begin(&edit, sq, &arena);
-    edit.last = max_u64(edit.last, plan->floor);
-    if (!is_same(sq->meta.boot, sq->boot) && !plan->pinned)
-        sq->meta.grace_until = 0;
+    if (!plan->db_ok) {
+        hf_db_create_tables(db);
+        hf_db_exec(db, "PRAGMA application_id = 0x48464c44"); /* HFLD */
+    }
+    if (!hf_sqlite_is_same(meta->boot, sq->boot) && !plan->live)
+        meta->grace_until = 0;
     /* A grace period outlasts a second loss. */
-    if (plan->head_now && sq->head.grace_until > sq->meta.grace_until) {
-        sq->meta.grace_until = sq->head.grace_until;
-        sq->meta.grace_from = sq->head.grace_from;
+    if (plan->commit_now && sq->commit.grace_until > meta->grace_until) {
+        meta->grace_until = sq->commit.grace_until;
+        meta->grace_from = sq->commit.grace_from;
     }
-    err = mend_rows(&edit, plan, error);
-    memcpy(sq->meta.id, plan->id, sizeof(plan->id));
-    memcpy(sq->meta.boot, sq->boot, sizeof(sq->boot));
-    sq->meta.epoch_min = (uint32_t)plan->epoch_min;
-    sq->meta.floor = max_u64(sq->meta.floor, plan->floor);
-    /* 0 in a new store: nothing was issued yet. */
+    /* Everybody registers again. */
+    hf_sqlite_close_fifo(sq);
+    db->issued = db->revision = plan->floor;
     if (!plan->is_first)
-        sq->meta.revision =
-            max_u64(max_u64(plan->floor, edit.written), sq->meta.revision);
-    if (!err)
-        err = hf_sqlite_meta_put(sq, error);
-    if (!err)
-        err = hf_sqlite_commit(sq, error);
-    if (err)
-        hf_sqlite_rollback(sq);
-    hf_store_request_clear(&arena);
-    return err;
-}
-
-/* ---- head ---- */
-
-static enum hf_err renew_head(struct hf_sqlite *sq, const struct plan *plan,
-                              struct hf_error *error)
-{
-    struct hf_sqlite_head *head = &sq->head;
-
-    /* A number that no earlier head had. */
-    head->generation =
-        max_u64(plan->head_ok ? head->generation : 0, plan->floor);
-    memcpy(head->id, plan->id, sizeof(head->id));
-    memcpy(head->boot, sq->boot, sizeof(head->boot));
-    memcpy(head->census, plan->census, sizeof(head->census));
-    head->mark_sequence = sq->mark.sequence;
-    head->epoch_min = plan->epoch_min;
-    head->generation++;
-    head->revision = sq->meta.revision;
-    head->highest = max_u64(sq->meta.revision, plan->known);
-    head->committing = 0;
-    head->leases = sq->meta.leases;
-    head->grace_until = sq->meta.grace_until;
-    head->grace_from = sq->meta.grace_from;
-    head->folder = folder_of(sq);
-    (void)hf_sqlite_is_in_place(sq);
-    head->stamp = sq->stamp;
-    sq->generation = head->generation;
-    return hf_sqlite_head_write(sq, error);
-}
-
-/* Write the mark of a new store, as the last step. A store that was only partly
- * created then has no mark, and is not mistaken for one that was lost. A new
- * directory is recorded last, too: until then pins on its parent count. */
-static enum hf_err make_mark(struct hf_sqlite *sq, const struct plan *plan,
-                             struct hf_error *error)
-{
-    struct hf_sqlite_mark mark = sq->mark;
-    enum hf_err err;
-
-    mark.folder_ino = sq->folder_ino;
-    mark.parent_ino = hf_sqlite_pin_parent(sq);
-    err = plan->is_first ? renew_mark(sq, plan, error)
-                         : hf_sqlite_mark_write(sq, &mark, error);
-    sq->head.mark_sequence = sq->mark.sequence;
-    return err ? err : hf_sqlite_head_write(sq, error);
-}
-
-/* ---- messages ---- */
-
-static void tell(struct hf_sqlite *sq, const struct plan *plan)
-{
-    unsigned long long sessions = plan->rebuilt.sessions;
-    const char *s = sessions == 1 ? "" : "s";
-    const char *path = sq->place.path;
-    const char *kept = sq->kept ? sq->kept : "another file";
-
-    if (sq->kept_why && !strcmp(sq->kept_why, "damaged"))
-        hf_sqlite_note(sq,
-                       "%s was damaged and has been replaced; the old file is "
-                       "kept as %s; recovered %llu running "
-                       "session%s",
-                       path, kept, sessions, s);
-    else if (sq->kept_why)
-        hf_sqlite_note(sq,
-                       "%s belonged to another store and has been replaced; "
-                       "the old file is kept as %s; recovered %llu running "
-                       "session%s",
-                       path, kept, sessions, s);
-    else if (plan->db_ok && !plan->is_current && !plan->is_twin)
-        hf_sqlite_note(sq,
-                       "%s was replaced by an older copy; recovered %llu "
-                       "running session%s",
-                       path, sessions, s);
-    else if (!plan->db_ok && plan->is_this_boot && !plan->is_first &&
-             !plan->is_twin)
-        hf_sqlite_note(sq,
-                       "%s had been deleted and was created again; recovered "
-                       "%llu running session%s",
-                       path, sessions, s);
-    if (plan->is_before)
-        hf_sqlite_note(sq, "%s had an outdated epoch; raised the epoch to %llu",
-                       path, (unsigned long long)plan->epoch_min);
-    else if (plan->raises)
-        hf_sqlite_note(sq,
-                       "%s.mark was lost and the clock cannot be trusted; "
-                       "raised the epoch to %llu",
-                       path, (unsigned long long)plan->epoch_min);
-    sq->kept_why = NULL;
-}
-
-/* ---- the whole repair ---- */
-
-static enum hf_err mend(struct hf_sqlite *sq, struct plan *plan,
-                        struct hf_error *error)
-{
-    enum hf_err err = find_floor(sq, plan, error);
-
-    /* From here on no renewal succeeds without the gate, so none outlasts the
-     * grace period. Nobody has stamp 0: if we die, the next one repairs. */
-    if (!err && plan->head_ok) {
-        sq->head.generation++;
-        sq->head.stamp = 0;
-        err = hf_sqlite_head_write(sq, error);
+        meta->revision = plan->floor;
+    if (!plan->is_current && !plan->is_first) {
+        /* Nobody knows what became of the leases that it has. */
+        db->skips_history = true;
+        remove_leases(db, true);
+        hf_sqlite_sessions(sq, claim_for, plan);
+        hf_db_recover(db, plan->floor, find_grace_ms(sq, plan));
+    } else if (hf_sqlite_was_rebooted(sq)) {
+        remove_leases(db, false);
     }
-    if (!err)
-        err = find_random(sq, plan, error);
-    if (!err && !plan->is_first)
-        err = renew_mark(sq, plan, error);
-    if (!err)
-        err = mend_database(sq, plan, error);
-    if (!err)
-        err = renew_head(sq, plan, error);
-    if (!err && (plan->is_first || sq->mark.folder_ino != sq->folder_ino))
-        err = make_mark(sq, plan, error);
-    if (err)
-        return err;
-    /* Their owners may have renewed in another session directory. */
-    hf_sqlite_rebuild_tidy(sq, !plan->head_now);
-    tell(sq, plan);
-    return HF_ERR_OK;
+    memcpy(meta->id, plan->id, sizeof(plan->id));
+    memcpy(meta->boot, sq->boot, sizeof(sq->boot));
+    meta->epoch_min = plan->epoch_min;
 }
 
-enum hf_err hf_sqlite_recover(struct hf_sqlite *sq, struct hf_error *error)
+static void update_commit_record(struct hf_sqlite *sq, const struct plan *plan)
+{
+    struct hf_sqlite_commit_record *commit = &sq->commit;
+
+    /* A number that no earlier commit record had. */
+    commit->recovery =
+        max_u64(plan->commit_ok ? commit->recovery : 0, plan->floor) + 1;
+    memcpy(commit->id, plan->id, sizeof(commit->id));
+    memcpy(commit->boot, sq->boot, sizeof(commit->boot));
+    memcpy(commit->generation, plan->generation, sizeof(commit->generation));
+    commit->sequence = sq->super.sequence;
+    commit->epoch_min = plan->epoch_min;
+    commit->highest = max_u64(sq->db.meta.revision, plan->known);
+    commit->folder = folder_of(sq);
+    sq->recovery = commit->recovery;
+    (void)hf_sqlite_is_in_place(sq);
+    hf_sqlite_record_commit(sq);
+}
+
+static void notify(struct hf_sqlite *sq, const struct plan *plan)
+{
+    struct hf_db *db = &sq->db;
+    bool is_loss = !plan->is_current && !plan->is_first && !plan->is_twin &&
+                   (plan->db_ok || plan->is_this_boot);
+
+    if (is_loss && !sq->has_quarantined)
+        hf_db_notify(db, "%s %s", db->path,
+                     plan->db_ok ? "was replaced by an older copy"
+                                 : "had been deleted and was created again");
+    if (is_loss || sq->has_quarantined)
+        hf_db_notify(db, "recovered %u running session%s", plan->claimed,
+                     plan->claimed == 1 ? "" : "s");
+    if (plan->raises)
+        hf_db_notify(db, "%s%s; raised the epoch to %u", db->path,
+                     plan->is_before
+                         ? " had an outdated epoch"
+                         : ".mark was lost and the clock cannot be trusted",
+                     (unsigned int)plan->epoch_min);
+    sq->has_quarantined = false;
+}
+
+static void repair(struct hf_sqlite *sq, struct plan *plan)
+{
+    struct hf_sqlite_superblock super;
+
+    find_floor(sq, plan);
+    /* From here on no renewal succeeds without the store lock, so none outlasts
+     * the grace period. No file has identity 0: if we die, the next one
+     * repairs. */
+    if (plan->commit_ok) {
+        sq->commit.recovery++;
+        sq->commit.file_id = 0;
+        hf_sqlite_write_commit_record(sq);
+    }
+    hf_sqlite_sessions(sq, tidy, plan);
+    if (!plan->is_first)
+        update_superblock(sq, plan);
+    update_database(sq, plan);
+    if (!hf_db_commit(&sq->db))
+        return;
+    update_commit_record(sq, plan);
+    /* A store that was only partly created has no superblock, and is not
+     * mistaken for one that was lost. A new directory is recorded last, too:
+     * until then liveness locks on its parent count. */
+    super = sq->super;
+    if (plan->is_first) {
+        update_superblock(sq, plan);
+    } else if (super.folder_ino != sq->folder.st_ino) {
+        super.folder_ino = sq->folder.st_ino;
+        super.parent_ino = hf_sqlite_parent_ino(sq);
+        hf_sqlite_write_superblock(sq, super);
+    }
+    if (hf_sqlite_write_commit_record(sq))
+        notify(sq, plan);
+}
+
+void hf_sqlite_recover(struct hf_sqlite *sq)
 {
     struct plan plan;
-    enum hf_err err = hf_sqlite_mark_read(sq, error);
 
-    if (err)
-        return err;
+    if (!hf_sqlite_read_superblock(sq))
+        return;
     look(sq, &plan);
-    if (plan.is_current && only_cut_short(sq))
-        return finish_cut_short(sq, error);
-    if (plan.db_ok && !is_same(plan.id, sq->meta.id))
-        return hf_sqlite_set_aside(sq, "foreign", error);
-    return mend(sq, &plan, error);
+    if (plan.is_current && was_only_interrupted(sq))
+        hf_sqlite_record_commit(sq);
+    else if (plan.db_ok && !hf_sqlite_is_same(plan.id, sq->db.meta.id))
+        hf_sqlite_quarantine(sq, "foreign", "belonged to another store");
+    else
+        repair(sq, &plan);
 }

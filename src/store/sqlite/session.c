@@ -1,466 +1,407 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "store/sqlite/session.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
-#include "store/sqlite/cgroup.h"
-#include "store/sqlite/note.h"
-#include "store/sqlite/place.h"
+#include "store/sqlite/sqlite.h"
 
-#define HEAD_MAGIC UINT64_C(0x4846534553530001)
+#define MAGIC UINT64_C(0x4846534553530001)
+/* The offset of a part in the file. */
+#define AT(part)                                                               \
+    (HF_STORE_STATE_BYTES + (off_t)offsetof(struct hf_sqlite_session, part))
 
-/* Offsets in the file. The first bytes belong to the client. */
-enum {
-    HEAD_AT = HF_STORE_STATE_BYTES,
-    CHANGED_AT = HEAD_AT + 184,
-    TERM_AT = HEAD_AT + 192,
-    CGROUP_AT = HEAD_AT + 256,
-    NOTE_AT = HF_SQLITE_NOTE_AT
-};
-
-_Static_assert(sizeof(struct hf_sqlite_session_head) <= CHANGED_AT - HEAD_AT,
-               "the head is too long");
-_Static_assert(sizeof(struct hf_sqlite_session_term) <= CGROUP_AT - TERM_AT,
-               "the term reaches into the path");
-
-void hf_sqlite_session_name(hf_lease_id lease,
-                            char name[HF_SQLITE_SESSION_NAME])
+struct hf_sqlite_run_name hf_sqlite_run_name(char letter, uint64_t number)
 {
-    snprintf(name, HF_SQLITE_SESSION_NAME, "s-%016llx",
-             (unsigned long long)lease);
+    struct hf_sqlite_run_name name;
+
+    snprintf(name.text, sizeof(name.text), "%c-%016llx", letter,
+             (unsigned long long)number);
+    return name;
 }
 
-/* ---- format ---- */
-
-static uint64_t head_sum(const struct hf_sqlite_session_head *head,
-                         const char *cgroup)
+int hf_sqlite_session_open(struct hf_sqlite *sq, hf_lease_id lease,
+                           enum hf_sqlite_how how)
 {
-    uint64_t sum = hf_sqlite_sum(
-        head, offsetof(struct hf_sqlite_session_head, sum), HEAD_MAGIC);
-
-    return hf_sqlite_sum(cgroup, head->cgroup_size, sum);
+    return hf_sqlite_open_file(sq, sq->run_fd,
+                               hf_sqlite_run_name('s', lease).text, how, NULL);
 }
 
-static uint64_t term_sum(const struct hf_sqlite_session_term *term)
+void hf_sqlite_session_unlink(struct hf_sqlite *sq, hf_lease_id lease)
 {
-    return hf_sqlite_sum(term, offsetof(struct hf_sqlite_session_term, sum),
-                         HEAD_MAGIC);
+    (void)sq->sys->unlink(sq->sys, sq->run_fd,
+                          hf_sqlite_run_name('s', lease).text);
 }
 
-/* Everything between the client's bytes and the note. */
-struct page {
-    uint8_t bytes[NOTE_AT - HEAD_AT];
-};
-
-static bool read_page(struct hf_sys *sys, int fd, struct page *page)
+static uint64_t job_sum(const struct hf_sqlite_session *session)
 {
-    ssize_t got;
+    uint64_t sum = hf_db_checksum(&session->job,
+                                  offsetof(struct hf_sqlite_job, sum), MAGIC);
 
-    memset(page, 0, sizeof(*page));
-    got = sys->pread(sys, fd, page->bytes, sizeof(page->bytes), HEAD_AT);
-    return got >=
-           TERM_AT - HEAD_AT + (ssize_t)sizeof(struct hf_sqlite_session_term);
+    return hf_db_checksum(session->cgroup, session->job.cgroup_size, sum);
 }
 
-static const char *page_cgroup(const struct page *page)
+static uint64_t term_sum(const struct hf_sqlite_term *term)
 {
-    return (const char *)page->bytes + CGROUP_AT - HEAD_AT;
+    return hf_db_checksum(term, offsetof(struct hf_sqlite_term, sum), MAGIC);
 }
 
-static void parse_page(const struct page *page,
-                       struct hf_sqlite_session *session)
-{
-    struct hf_sqlite_session_head *head = &session->head;
-    struct hf_sqlite_session_term *term = &session->term;
+/* ---- reading ---- */
 
-    memcpy(head, page->bytes, sizeof(*head));
-    memcpy(term, page->bytes + TERM_AT - HEAD_AT, sizeof(*term));
-    memcpy(&session->changed, page->bytes + CHANGED_AT - HEAD_AT,
-           sizeof(session->changed));
-    session->is_whole = head->magic == HEAD_MAGIC &&
-                        head->cgroup_size < HF_SQLITE_CGROUP_MAX &&
-                        head->sum == head_sum(head, page_cgroup(page)) &&
-                        term->sum == term_sum(term) && head->lease != 0 &&
-                        head->phase <= HF_PHASE_GONE;
-}
-
-/* The same, and it must belong to this store. */
-static void parse_ours(const struct hf_sqlite *sq, const struct page *page,
-                       struct hf_sqlite_session *session)
-{
-    parse_page(page, session);
-    session->is_whole =
-        session->is_whole &&
-        !memcmp(session->head.id, sq->mark.id, sizeof(session->head.id));
-}
-
-void hf_sqlite_session_read(struct hf_sqlite *sq, int fd,
+bool hf_sqlite_session_read(struct hf_sys *sys, int fd,
                             struct hf_sqlite_session *session)
 {
-    struct page page;
+    const struct hf_sqlite_job *job = &session->job;
+    const struct hf_sqlite_term *term = &session->term;
 
-    *session = (struct hf_sqlite_session){.is_there = true};
-    if (read_page(sq->sys, fd, &page))
-        parse_ours(sq, &page, session);
+    memset(session, 0, sizeof(*session));
+    if (sys->pread(sys, fd, session, sizeof(*session), AT(job)) < 0 ||
+        job->cgroup_size >= HF_SQLITE_CGROUP_MAX)
+        return false;
+    session->cgroup[job->cgroup_size] = '\0';
+    return job->magic == MAGIC && job->sum == job_sum(session) &&
+           term->sum == term_sum(term) && job->lease &&
+           job->phase <= HF_PHASE_GONE && term->ttl_ms > 0 &&
+           term->ttl_ms <= HF_DB_TTL_MAX_MS;
 }
 
-enum hf_err hf_sqlite_session_tell(struct hf_sqlite *sq, hf_lease_id lease,
-                                   uint64_t revision, struct hf_error *error)
+static bool read_ours(struct hf_sqlite *sq, int fd,
+                      struct hf_sqlite_session *session)
 {
-    ssize_t put;
-    int fd;
-    enum hf_err err = hf_sqlite_session_open(sq, lease, &fd, error);
-
-    /* The owner notices by itself that its file is gone. */
-    if (err || fd < 0)
-        return err;
-    put = sq->sys->pwrite(sq->sys, fd, &revision, sizeof(revision), CHANGED_AT);
-    sq->sys->close(sq->sys, fd);
-    if (put < 0)
-        return hf_sqlite_place_error(
-            error, (int)-put, "write a session file in", sq->place.run, "");
-    return HF_ERR_OK;
+    return hf_sqlite_session_read(sq->sys, fd, session) &&
+           hf_sqlite_is_same(session->job.id, sq->super.id);
 }
 
-/* ---- proof ---- */
-
-static enum hf_lease_proof prove(struct hf_sqlite *sq, int fd,
+bool hf_sqlite_session_is_intact(struct hf_sqlite *sq,
+                                 const struct hf_sqlite_lease *own,
                                  struct hf_sqlite_session *session)
 {
-    int locked = sq->sys->try_lock(sq->sys, fd, HF_LOCK_SHARED);
-    const struct hf_sqlite_session_head *head = &session->head;
-    struct flock term = {.l_type = F_WRLCK};
     struct stat about;
-    struct page page;
 
-    /* Read after locking: whoever held the lock no longer writes. */
-    if (read_page(sq->sys, fd, &page))
-        parse_ours(sq, &page, session);
-    if (sq->sys->fstat(sq->sys, fd, &about) ||
-        about.st_ino != session->term.ino)
-        session->is_whole = false;
-    if (session->is_whole)
-        session->expires = session->term.expires;
-    if (locked == -EWOULDBLOCK) {
-        if (!fcntl(fd, F_OFD_GETLK, &term) && term.l_len > session->expires)
-            session->expires = term.l_len;
-        return HF_PROOF_LIVES;
-    }
-    if (locked || !session->is_whole)
-        return HF_PROOF_NONE;
-    if (memcmp(head->boot, sq->boot, sizeof(head->boot)) != 0)
-        return HF_PROOF_DEAD;
-    switch ((enum hf_lease_phase)head->phase) {
-    case HF_PHASE_NOTHING_STARTED:
-    case HF_PHASE_GONE:
-        return HF_PROOF_DEAD;
-    case HF_PHASE_STARTED:
-    case HF_PHASE_LEFT:
-        break;
-    }
-    return hf_sqlite_cgroup_is_empty(sq, page_cgroup(&page), head)
-               ? HF_PROOF_DEAD
-               : HF_PROOF_NONE;
+    return read_ours(sq, own->fd, session) &&
+           session->job.phase >= own->phase &&
+           !sq->sys->lstat(sq->sys, sq->run_fd,
+                           hf_sqlite_run_name('s', own->id).text, &about) &&
+           about.st_ino == own->ino;
 }
 
-enum hf_err hf_sqlite_session_open(struct hf_sqlite *sq, hf_lease_id lease,
-                                   int *fd, struct hf_error *error)
+static bool may_have_job(struct hf_sqlite *sq, const struct hf_sqlite_job *job)
 {
-    char name[HF_SQLITE_SESSION_NAME];
+    return hf_sqlite_is_same(job->boot, sq->boot) &&
+           (job->phase == HF_PHASE_STARTED || job->phase == HF_PHASE_LEFT);
+}
 
-    hf_sqlite_session_name(lease, name);
-    *fd = -1;
-    if (sq->run_fd < 0)
-        return HF_ERR_OK;
-    return hf_sqlite_place_open(sq, sq->run_fd, sq->place.run, name,
-                                HF_SQLITE_OPEN_IF_THERE, fd, NULL, error);
+/* A free lock alone proves nothing: programs close descriptors that they
+ * inherit. */
+void hf_sqlite_session_examine(struct hf_sqlite *sq, int fd,
+                               struct hf_sqlite_evidence *found)
+{
+    struct hf_sqlite_session *session = &found->session;
+    struct flock term = {.l_type = F_WRLCK};
+    int locked;
+
+    *found = (struct hf_sqlite_evidence){.exists = fd >= 0};
+    if (fd < 0)
+        return;
+    /* Read after locking: whoever held the lock no longer writes. */
+    locked = sq->sys->try_lock(sq->sys, fd, HF_LOCK_SHARED);
+    found->is_valid = read_ours(sq, fd, session) &&
+                      !sq->sys->fstat(sq->sys, fd, &found->about) &&
+                      found->about.st_ino == session->term.ino;
+    if (found->is_valid)
+        found->expires.ns = session->term.expires;
+    if (locked == -EWOULDBLOCK) {
+        found->proof = HF_PROOF_LIVES;
+        if (!fcntl(fd, F_OFD_GETLK, &term))
+            found->expires.ns = MAX(found->expires.ns, term.l_len);
+    } else if (!locked && found->is_valid &&
+               (!may_have_job(sq, &session->job) ||
+                hf_sqlite_cgroup_is_empty(sq, session->cgroup,
+                                          &session->job))) {
+        found->proof = HF_PROOF_DEAD;
+    }
 }
 
 void hf_sqlite_session_prove(struct hf_sqlite *sq, hf_lease_id lease,
-                             struct hf_sqlite_session *session)
+                             struct hf_sqlite_evidence *found)
 {
-    struct hf_error ignored;
-    int fd;
+    int fd = hf_sqlite_session_open(sq, lease, HF_SQLITE_IF_USABLE);
 
-    *session = (struct hf_sqlite_session){.proof = HF_PROOF_NONE};
-    /* A file that fails the ownership checks proves nothing. */
-    if (hf_sqlite_session_open(sq, lease, &fd, &ignored) || fd < 0)
-        return;
-    hf_sqlite_session_prove_open(sq, fd, session);
-    sq->sys->close(sq->sys, fd);
+    hf_sqlite_session_examine(sq, fd, found);
+    hf_sqlite_close_fd(sq->sys, &fd);
 }
 
-void hf_sqlite_session_prove_open(struct hf_sqlite *sq, int fd,
-                                  struct hf_sqlite_session *session)
+bool hf_sqlite_sessions(struct hf_sqlite *sq,
+                        void (*visit)(struct hf_sqlite *, hf_lease_id, void *),
+                        void *argument)
 {
-    *session = (struct hf_sqlite_session){.is_there = true};
-    session->proof = prove(sq, fd, session);
+    int fd = sq->sys->open(sq->sys, sq->run_fd, ".", O_RDONLY | O_DIRECTORY, 0);
+    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
+    const struct dirent *entry;
+
+    if (!folder) {
+        hf_sqlite_check_call(&sq->db, fd < 0 ? fd : -errno, "list", sq->run);
+        hf_sqlite_close_fd(sq->sys, &fd);
+        return false;
+    }
+    while (hf_db_ok(&sq->db) && (entry = readdir(folder))) {
+        const char *name = entry->d_name;
+        hf_lease_id lease = name[1] == '-' ? strtoull(name + 2, NULL, 16) : 0;
+
+        if (lease && !strcmp(name, hf_sqlite_run_name('s', lease).text))
+            visit(sq, lease, argument);
+    }
+    closedir(folder);
+    return hf_db_ok(&sq->db);
 }
 
-/* ---- creating and writing ---- */
-
-/* Fill in the head and the path of `page`; returns the size to write. */
-static size_t fill_head(struct hf_sqlite *sq,
-                        const struct hf_sqlite_lease *lease, struct page *page)
+static void find_living(struct hf_sqlite *sq, hf_lease_id lease, void *lives)
 {
-    struct hf_sqlite_session_head head = {
-        .magic = HEAD_MAGIC,
-        .lease = lease->id,
-        .pid = sq->pid,
-        .phase = lease->phase,
-        .left_wall_ms = lease->left.wall_ms,
-        .left_status = lease->left.status,
-    };
+    struct hf_sqlite_evidence found;
+
+    hf_sqlite_session_prove(sq, lease, &found);
+    *(bool *)lives |= found.is_valid && found.proof == HF_PROOF_LIVES;
+}
+
+/* Containers may have boot ids of their own. But a reboot frees all locks. */
+bool hf_sqlite_was_rebooted(struct hf_sqlite *sq)
+{
+    bool lives = false;
+
+    return !hf_sqlite_is_same(sq->db.meta.boot, sq->boot) &&
+           (sq->run_fd < 0 || hf_sqlite_sessions(sq, find_living, &lives)) &&
+           !lives;
+}
+
+/* ---- writing ---- */
+
+static bool check(struct hf_sqlite *sq, ssize_t got)
+{
+    return hf_sqlite_check_call(&sq->db, got, "write a session file in",
+                                sq->run);
+}
+
+static bool write_at(struct hf_sqlite *sq, int fd, const void *bytes,
+                     size_t size, off_t at)
+{
+    return hf_db_ok(&sq->db) &&
+           check(sq, sq->sys->pwrite(sq->sys, fd, bytes, size, at));
+}
+
+static void describe_job(struct hf_sqlite *sq,
+                         const struct hf_sqlite_lease *lease,
+                         struct hf_sqlite_session *session)
+{
     size_t size = lease->cgroup ? strlen(lease->cgroup) : 0;
+    struct hf_sqlite_job *job = &session->job;
 
-    memcpy(head.id, sq->mark.id, sizeof(head.id));
-    memcpy(head.boot, sq->boot, sizeof(head.boot));
+    *job = (struct hf_sqlite_job){.magic = MAGIC,
+                                  .lease = lease->id,
+                                  .pid = sq->pid,
+                                  .phase = lease->phase,
+                                  .left_wall_ms = lease->left.wall_ms,
+                                  .left_status = lease->left.status};
+    memcpy(job->id, sq->super.id, sizeof(job->id));
+    memcpy(job->boot, sq->boot, sizeof(job->boot));
     /* A path that is too long is left out, and then proves nothing. */
     if (size && size < HF_SQLITE_CGROUP_MAX) {
-        head.cgroup_size = (uint32_t)size;
-        hf_sqlite_cgroup_identify(sq, lease->cgroup, &head);
-        memcpy(page->bytes + CGROUP_AT - HEAD_AT, lease->cgroup, size);
+        job->cgroup_size = (uint32_t)size;
+        hf_sqlite_cgroup_identify(sq, lease->cgroup, job);
+        memcpy(session->cgroup, lease->cgroup, size);
     }
-    head.sum = head_sum(&head, page_cgroup(page));
-    memcpy(page->bytes, &head, sizeof(head));
-    return CGROUP_AT - HEAD_AT + (size_t)head.cgroup_size;
+    job->sum = job_sum(session);
 }
 
-enum hf_err hf_sqlite_session_phase(struct hf_sqlite *sq,
-                                    const struct hf_sqlite_lease *lease,
-                                    struct hf_error *error)
+bool hf_sqlite_session_phase(struct hf_sqlite *sq,
+                             const struct hf_sqlite_lease *own)
 {
-    struct page page = {{0}};
-    size_t size = fill_head(sq, lease, &page);
-    ssize_t put = 0;
+    struct hf_sqlite_session session = {.changed = 0};
 
-    /* Write the path first: it means nothing without the head. Leave the term
-     * alone, because other processes may be writing it. */
-    if (size > CGROUP_AT - HEAD_AT)
-        put = sq->sys->pwrite(sq->sys, lease->fd,
-                              page.bytes + CGROUP_AT - HEAD_AT,
-                              size - (CGROUP_AT - HEAD_AT), CGROUP_AT);
-    if (put >= 0)
-        put = sq->sys->pwrite(sq->sys, lease->fd, page.bytes,
-                              sizeof(struct hf_sqlite_session_head), HEAD_AT);
-    if (put < 0)
-        return hf_sqlite_place_error(error, (int)-put, "write", lease->path,
-                                     "");
-    return HF_ERR_OK;
+    describe_job(sq, own, &session);
+    /* The path first: it means nothing without the rest. */
+    if (session.job.cgroup_size)
+        write_at(sq, own->fd, session.cgroup, session.job.cgroup_size,
+                 AT(cgroup));
+    return write_at(sq, own->fd, &session.job, sizeof(session.job), AT(job));
 }
 
 /* The expiry is also the length of a lock on the file. That cannot be read half
  * written, and stays if an older copy is written over the file. */
-int hf_sqlite_session_renew(struct hf_sqlite *sq, int fd, int64_t ttl_ms,
-                            struct hf_time expires)
+bool hf_sqlite_session_renew(struct hf_sqlite *sq, int fd, int64_t ttl_ms,
+                             struct hf_time expires)
 {
-    struct hf_sqlite_session_term term = {.ttl_ms = ttl_ms,
-                                          .expires = expires.ns};
+    struct hf_sqlite_term term = {.ttl_ms = ttl_ms, .expires = expires.ns};
     struct flock lock = {.l_type = F_RDLCK, .l_len = expires.ns};
     struct stat about;
-    ssize_t put = sq->sys->fstat(sq->sys, fd, &about);
 
-    if (put)
-        return (int)put;
+    if (!check(sq, sq->sys->fstat(sq->sys, fd, &about)))
+        return false;
     (void)fcntl(fd, F_OFD_SETLK, &lock);
     term.ino = about.st_ino;
     term.sum = term_sum(&term);
-    put = sq->sys->pwrite(sq->sys, fd, &term, sizeof(term), TERM_AT);
-    return put < 0 ? (int)put : 0;
+    return write_at(sq, fd, &term, sizeof(term), AT(term));
 }
 
-/* Write a new file in one call. */
-static int write_new(struct hf_sqlite *sq, int fd,
-                     const struct hf_sqlite_lease *lease, ino_t ino)
+void hf_sqlite_session_announce(struct hf_sqlite *sq, hf_lease_id lease,
+                                uint64_t revision)
+{
+    int fd = hf_sqlite_session_open(sq, lease, HF_SQLITE_IF_THERE);
+
+    /* The holder notices by itself that its file is gone. */
+    if (fd >= 0)
+        write_at(sq, fd, &revision, sizeof(revision), AT(changed));
+    hf_sqlite_close_fd(sq->sys, &fd);
+}
+
+bool hf_sqlite_session_create(struct hf_sqlite *sq,
+                              struct hf_sqlite_lease *lease)
 {
     struct {
         uint8_t client[HF_STORE_STATE_BYTES];
-        struct page page;
-    } all = {{0}, {{0}}};
-    struct hf_sqlite_session_term term = {
-        .ttl_ms = lease->ttl_ms,
-        .expires = lease->expires.ns,
-        .ino = ino,
-        .is_stand_in = !lease->path,
-    };
-    size_t size = fill_head(sq, lease, &all.page);
-    ssize_t put;
-
-    if (lease->fd >= 0)
-        (void)sq->sys->pread(sq->sys, lease->fd, all.client, sizeof(all.client),
-                             0);
-    term.sum = term_sum(&term);
-    memcpy(all.page.bytes + TERM_AT - HEAD_AT, &term, sizeof(term));
-    put = sq->sys->pwrite(sq->sys, fd, &all, sizeof(all.client) + size, 0);
-    return put < 0 ? (int)put : 0;
-}
-
-/* Keep the number of the descriptor, because the client uses it. */
-static int take_place_of(struct hf_sqlite *sq, int fd, int old_fd)
-{
-    int got = TEMP_FAILURE_RETRY(dup3(fd, old_fd, O_CLOEXEC));
-    int errnum = errno;
-
-    sq->sys->close(sq->sys, fd);
-    return got < 0 ? -errnum : 0;
-}
-
-enum hf_err hf_sqlite_session_make(struct hf_sqlite *sq,
-                                   struct hf_sqlite_lease *lease,
-                                   struct hf_error *error)
-{
+        struct hf_sqlite_session session;
+    } file = {.client = {0}};
+    struct hf_sqlite_term *term = &file.session.term;
     struct hf_sys *sys = sq->sys;
-    char name[HF_SQLITE_SESSION_NAME];
     struct stat about;
-    enum hf_err err;
-    int got;
     int fd;
 
-    hf_sqlite_session_name(lease->id, name);
-    if (lease->has_row || lease->fd >= 0)
-        (void)sys->unlink(sys, sq->run_fd, name);
-    err = hf_sqlite_place_open(sq, sq->run_fd, sq->place.run, name,
-                               HF_SQLITE_OPEN_NEW, &fd, &about, error);
-    if (err)
-        return err;
+    if (hf_db_ok(&sq->db) && (lease->has_keys || lease->fd >= 0))
+        hf_sqlite_session_unlink(sq, lease->id);
+    fd = hf_sqlite_open_file(sq, sq->run_fd,
+                             hf_sqlite_run_name('s', lease->id).text,
+                             HF_SQLITE_NEW, &about);
     if (fd < 0)
-        return hf_sqlite_place_error(error, EEXIST, "make", sq->place.run,
-                                     name);
-    got = sys->try_lock(sys, fd, HF_LOCK_EXCLUSIVE);
-    if (!got)
-        got = write_new(sq, fd, lease, about.st_ino);
-    if (!got && lease->note.size)
-        got = hf_sqlite_note_write(sq, fd, &lease->note);
-    if (!got && lease->fd >= 0) {
-        got = take_place_of(sq, fd, lease->fd);
-        fd = lease->fd;
-    }
-    if (!got) {
-        lease->fd = fd;
+        return check(sq, -ENOENT);
+    if (lease->fd >= 0)
+        (void)sys->pread(sys, lease->fd, file.client, sizeof(file.client), 0);
+    describe_job(sq, lease, &file.session);
+    *term =
+        (struct hf_sqlite_term){lease->ttl_ms, lease->expires.ns, about.st_ino,
+                                .is_placeholder = !lease->path};
+    term->sum = term_sum(term);
+    check(sq, sys->try_lock(sys, fd, HF_LOCK_EXCLUSIVE));
+    write_at(sq, fd, &file, sizeof(file), 0);
+    if (lease->cache.size)
+        hf_sqlite_session_write_cache(sq, fd, &lease->cache);
+    /* Keep the number of the descriptor, because the client uses it. */
+    if (hf_db_ok(&sq->db) && lease->fd >= 0 &&
+        TEMP_FAILURE_RETRY(dup3(fd, lease->fd, O_CLOEXEC)) < 0)
+        check(sq, -errno);
+    if (hf_db_ok(&sq->db)) {
+        lease->fd = lease->fd < 0 ? fd : lease->fd;
         lease->ino = about.st_ino;
-        return HF_ERR_OK;
+    } else {
+        hf_sqlite_session_unlink(sq, lease->id);
     }
-    (void)sys->unlink(sys, sq->run_fd, name);
     if (fd != lease->fd)
         sys->close(sys, fd);
-    return hf_sqlite_place_error(error, -got, "make", sq->place.run, name);
+    return hf_db_ok(&sq->db);
 }
 
-enum hf_err hf_sqlite_session_stand_in(struct hf_sqlite *sq, hf_lease_id id,
-                                       int64_t ttl_ms, struct hf_error *error)
-{
-    struct hf_sqlite_lease lease = {
-        .id = id,
-        .ttl_ms = ttl_ms,
-        .expires = hf_time_add(sq->sys->steady(sq->sys), hf_span_ms(ttl_ms)),
-        .fd = -1,
-        .has_row = true,
-        .phase = HF_PHASE_STARTED};
-    enum hf_err err = hf_sqlite_session_make(sq, &lease, error);
+/* ---- the copy of the key cache ---- */
 
-    if (!err)
-        sq->sys->close(sq->sys, lease.fd);
-    return err;
+struct cache_header {
+    uint64_t size;
+    uint64_t sum;
+};
+
+/* In one call, because the process may be killed. */
+bool hf_sqlite_session_write_cache(struct hf_sqlite *sq, int fd,
+                                   const struct hf_buf *cache)
+{
+    struct cache_header *header =
+        hf_db_alloc(&sq->db, &sq->db.arena, sizeof(*header) + cache->size);
+
+    if (!header)
+        return false;
+    header->size = cache->size;
+    header->sum = hf_db_checksum(cache->data, cache->size, 3);
+    if (cache->size)
+        memcpy(header + 1, cache->data, cache->size);
+    return write_at(sq, fd, header, sizeof(*header) + cache->size,
+                    HF_SQLITE_CACHE_AT);
 }
 
-bool hf_sqlite_session_is_lost(struct hf_sqlite *sq,
-                               const struct hf_sqlite_lease *lease)
+struct hf_buf hf_sqlite_session_read_cache(struct hf_sqlite *sq, int fd)
 {
-    char name[HF_SQLITE_SESSION_NAME];
-    struct hf_sqlite_session session;
-    struct stat named;
+    struct cache_header header = {.size = 0};
+    struct hf_buf cache = {.size = 0};
+    struct hf_sys *sys = sq->sys;
 
-    hf_sqlite_session_name(lease->id, name);
-    hf_sqlite_session_read(sq, lease->fd, &session);
-    return !session.is_whole || session.head.phase < lease->phase ||
-           sq->sys->lstat(sq->sys, sq->run_fd, name, &named) ||
-           named.st_ino != lease->ino;
+    (void)sys->pread(sys, fd, &header, sizeof(header), HF_SQLITE_CACHE_AT);
+    if (header.size && header.size <= HF_SQLITE_CACHE_MAX)
+        cache.data = malloc(header.size);
+    if (cache.data &&
+        sys->pread(sys, fd, cache.data, header.size,
+                   HF_SQLITE_CACHE_AT + sizeof(header)) ==
+            (ssize_t)header.size &&
+        header.sum == hf_db_checksum(cache.data, header.size, 3))
+        cache.size = header.size;
+    return cache;
 }
 
-void hf_sqlite_session_stop(struct hf_sqlite *sq, hf_lease_id lease)
-{
-    struct hf_sqlite_session session = {.is_whole = false};
-    struct hf_error ignored;
-    struct stat about;
-    struct page page;
-    int fd;
+/* ---- the end of a lease ---- */
 
-    if (hf_sqlite_session_open(sq, lease, &fd, &ignored) || fd < 0)
-        return;
-    if (read_page(sq->sys, fd, &page))
-        parse_ours(sq, &page, &session);
-    if (session.is_whole &&
-        (session.head.phase == HF_PHASE_STARTED ||
-         session.head.phase == HF_PHASE_LEFT) &&
-        !memcmp(session.head.boot, sq->boot, sizeof(session.head.boot)) &&
-        !sq->sys->fstat(sq->sys, fd, &about) &&
-        !hf_sqlite_cgroup_kill(sq, page_cgroup(&page), &session.head, &about))
-        hf_sqlite_note(sq,
-                       "the lease of the previous holder has expired, but its "
-                       "job could not be killed: processes are still running, "
-                       "see %s/cgroup.procs",
-                       page_cgroup(&page));
-    sq->sys->close(sq->sys, fd);
+/* Normally the job is dead by now. It may still be running if the processes
+ * that should have killed it were killed or stopped. */
+void hf_sqlite_session_stop(struct hf_sqlite *sq,
+                            const struct hf_sqlite_evidence *found)
+{
+    const struct hf_sqlite_session *session = &found->session;
+
+    if (found->is_valid && may_have_job(sq, &session->job) &&
+        !hf_sqlite_cgroup_kill(sq, session->cgroup, &session->job,
+                               &found->about))
+        hf_db_notify(
+            &sq->db,
+            "the lease of the previous holder has expired, but its job could "
+            "not be killed: processes are still running, see %s/cgroup.procs",
+            session->cgroup);
 }
 
 void hf_sqlite_session_end(struct hf_sqlite *sq, hf_lease_id lease)
 {
-    char name[HF_SQLITE_SESSION_NAME];
-    struct hf_error ignored;
-
-    hf_sqlite_session_name(lease, name);
-    (void)hf_sqlite_session_tell(sq, lease, HF_SQLITE_ENDED, &ignored);
-    (void)sq->sys->unlink(sq->sys, sq->run_fd, name);
+    if (!hf_db_ok(&sq->db))
+        return;
+    hf_sqlite_session_announce(sq, lease, HF_SQLITE_ENDED);
+    hf_db_clear_error(&sq->db);
+    hf_sqlite_session_unlink(sq, lease);
 }
 
 /* ---- functions that need no handle ---- */
-
-/* Read a session file of any store. */
-static bool read_any(struct hf_sys *sys, int fd, struct page *page,
-                     struct hf_sqlite_session *session)
-{
-    *session = (struct hf_sqlite_session){.is_there = true};
-    if (read_page(sys, fd, page))
-        parse_page(page, session);
-    return session->is_whole;
-}
 
 int hf_sqlite_lease_has_ended(struct hf_sys *sys, int state_fd, bool *has_ended)
 {
     struct hf_sqlite_session session;
     struct stat about;
-    struct page page;
     int got;
 
-    if (!read_any(sys, state_fd, &page, &session))
+    if (!hf_sqlite_session_read(sys, state_fd, &session))
         return -EBADMSG;
     *has_ended = session.changed == HF_SQLITE_ENDED;
     if (*has_ended)
         return 0;
     got = sys->fstat(sys, state_fd, &about);
-    if (got)
-        return got;
-    return about.st_nlink == 0 ? -ESTALE : 0;
+    return !got && about.st_nlink == 0 ? -ESTALE : got;
 }
 
 int hf_sqlite_job_phase(struct hf_sys *sys, int state_fd,
                         enum hf_lease_phase phase)
 {
     struct hf_sqlite_session session;
-    struct hf_sqlite_session_head *head = &session.head;
-    struct page page;
     ssize_t put;
 
-    if (!read_any(sys, state_fd, &page, &session))
+    if (!hf_sqlite_session_read(sys, state_fd, &session))
         return -EBADMSG;
-    head->phase = phase;
-    head->left_wall_ms = head->left_status = 0;
-    head->sum = head_sum(head, page_cgroup(&page));
-    put = sys->pwrite(sys, state_fd, head, sizeof(*head), HEAD_AT);
+    session.job.phase = phase;
+    session.job.left_wall_ms = session.job.left_status = 0;
+    session.job.sum = job_sum(&session);
+    put =
+        sys->pwrite(sys, state_fd, &session.job, sizeof(session.job), AT(job));
     return put < 0 ? (int)put : 0;
 }

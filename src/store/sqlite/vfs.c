@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "store/sqlite/vfs.h"
-
+/*
+ * The VFS of shared mode. The database and the journal are descriptors that we
+ * have opened and checked, so nobody can slip SQLite another file. Deleting the
+ * journal, which ends a transaction, only invalidates it: the file stays.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
+
+#include "store/sqlite/shared.h"
 
 enum file_kind { DATABASE, JOURNAL };
 
@@ -19,13 +25,17 @@ struct file {
 
 /*
  * SQLite locks bytes beyond the end of its data. These locks keep out other
- * programs that use SQLite on the file. Between us the gate is enough, so all
- * of them are taken as one.
+ * programs that use SQLite on the file. Between us the store lock is enough, so
+ * all of them are taken as one.
  */
 enum { LOCK_BYTE = 0x40000000, LOCK_BYTES = 512 };
 
-/* A journal whose header is zero is invalid. */
-enum { JOURNAL_HEADER = 28 };
+/* Adjacent pieces that are to be written to the journal. */
+struct hf_sqlite_buffer {
+    int64_t at;
+    size_t size;
+    uint8_t bytes[24 * 1024];
+};
 
 static struct file *file_of(sqlite3_file *file)
 {
@@ -34,13 +44,13 @@ static struct file *file_of(sqlite3_file *file)
 
 static int fd_of(const struct file *file)
 {
-    return file->kind == DATABASE ? file->sq->gate_fd : file->sq->journal_fd;
+    return file->kind == DATABASE ? file->sq->db_file.fd : file->sq->journal_fd;
 }
 
 /* Keep errno for the message. A full disk has a result code of its own. */
 static int failed(struct file *file, ssize_t got, int code)
 {
-    file->sq->io_errno = (int)-got;
+    file->sq->db.io_errno = (int)-got;
     if (code == SQLITE_IOERR_WRITE && (got == -ENOSPC || got == -EDQUOT))
         return SQLITE_FULL;
     return code;
@@ -63,7 +73,7 @@ static int flush(struct file *file)
         return SQLITE_OK;
     buffer->size = 0;
     if (buffer->at == 0)
-        sq->journal_is_there = true;
+        sq->journal_is_hot = true;
     put = sq->sys->pwrite(sq->sys, sq->journal_fd, buffer->bytes, size,
                           buffer->at);
     return put < 0 ? failed(file, put, SQLITE_IOERR_WRITE) : SQLITE_OK;
@@ -146,14 +156,14 @@ static int file_truncate(sqlite3_file *base, sqlite3_int64 size)
     if (rc)
         return rc;
     if (file->kind == JOURNAL && size == 0)
-        file->sq->journal_is_there = false;
+        file->sq->journal_is_hot = false;
     got = file->sq->sys->truncate(file->sq->sys, fd_of(file), size);
     return got ? failed(file, got, SQLITE_IOERR_TRUNCATE) : SQLITE_OK;
 }
 
 /*
  * Never sync. A power cut may lose or tear the file, and that does no harm: no
- * lease survives a reboot, and the mark keeps revisions rising.
+ * lease survives a reboot, and the superblock keeps revisions rising.
  */
 static int file_sync(sqlite3_file *base, int flags)
 {
@@ -201,7 +211,7 @@ static int file_lock(sqlite3_file *base, int level)
     if (file->kind == JOURNAL || level == SQLITE_LOCK_NONE)
         return SQLITE_OK;
     if (file->sq->lock_level == SQLITE_LOCK_NONE)
-        rc = set_lock(file, file->sq->read_only ? F_RDLCK : F_WRLCK);
+        rc = set_lock(file, file->sq->db.read_only ? F_RDLCK : F_WRLCK);
     if (!rc && level > file->sq->lock_level)
         file->sq->lock_level = level;
     return rc;
@@ -217,7 +227,7 @@ static int file_unlock(sqlite3_file *base, int level)
     return level == SQLITE_LOCK_NONE ? set_lock(file, F_UNLCK) : SQLITE_OK;
 }
 
-/* Nobody else can have this lock, because we hold the gate. */
+/* Nobody else can have this lock, because we hold the store lock. */
 static int file_check_reserved(sqlite3_file *base, int *is_reserved)
 {
     (void)base;
@@ -311,30 +321,24 @@ static int vfs_open(sqlite3_vfs *vfs, const char *name, sqlite3_file *base,
  * changes stand. */
 static int vfs_delete(sqlite3_vfs *vfs, const char *name, int sync)
 {
-    static const char zeros[JOURNAL_HEADER];
     struct hf_sqlite *sq = sqlite_of(vfs);
-    ssize_t put;
+    int got;
 
     (void)sync;
     if (!ends_with(name, "-journal"))
         return SQLITE_IOERR_DELETE;
     sq->journal_buffer->size = 0;
-    if (!sq->journal_is_there)
-        return SQLITE_OK;
-    put = sq->sys->pwrite(sq->sys, sq->journal_fd, zeros, sizeof(zeros), 0);
-    if (put < 0) {
-        sq->io_errno = (int)-put;
-        return SQLITE_IOERR_DELETE;
-    }
-    sq->journal_is_there = false;
-    return SQLITE_OK;
+    got = sq->journal_is_hot ? hf_sqlite_invalidate_journal(sq) : 0;
+    if (got)
+        sq->db.io_errno = -got;
+    return got ? SQLITE_IOERR_DELETE : SQLITE_OK;
 }
 
 /* Only the journal ever exists: a write-ahead log at this path is ignored. */
 static int vfs_access(sqlite3_vfs *vfs, const char *name, int flags, int *out)
 {
     (void)flags;
-    *out = ends_with(name, "-journal") && sqlite_of(vfs)->journal_is_there;
+    *out = ends_with(name, "-journal") && sqlite_of(vfs)->journal_is_hot;
     return SQLITE_OK;
 }
 
@@ -355,71 +359,41 @@ static int vfs_randomness(sqlite3_vfs *vfs, int size, char *out)
     return sq->sys->random(sq->sys, out, (size_t)size) ? 0 : size;
 }
 
-static int vfs_sleep(sqlite3_vfs *vfs, int microseconds)
+bool hf_sqlite_connect(struct hf_sqlite *sq)
 {
-    (void)vfs;
-    return usual()->xSleep(usual(), microseconds);
-}
-
-static int vfs_current_time(sqlite3_vfs *vfs, double *out)
-{
-    (void)vfs;
-    return usual()->xCurrentTime(usual(), out);
-}
-
-static int vfs_last_error(sqlite3_vfs *vfs, int size, char *out)
-{
-    (void)size;
-    (void)out;
-    return sqlite_of(vfs)->io_errno;
-}
-
-int hf_sqlite_vfs_open(struct hf_sqlite *sq, int flags, sqlite3 **db)
-{
+    sqlite3_vfs *vfs = &sq->vfs;
     unsigned char ignored;
-    int rc;
 
-    /* We do not need SQLite's memory statistics, which are slow, and only five
-     * of the twenty pages that it would preallocate. This has an effect only
-     * before SQLite is first used in a process. */
+    if (sq->db.sqlite)
+        return true;
+    /* We need neither SQLite's memory statistics, which are slow, nor the pages
+     * that it would preallocate. This works only before its first use. */
     (void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
     (void)sqlite3_config(SQLITE_CONFIG_PAGECACHE, NULL, 0, 0);
-    rc = sqlite3_initialize();
-    if (rc)
-        return rc;
     if (!sq->journal_buffer)
         sq->journal_buffer = malloc(sizeof(*sq->journal_buffer));
-    if (!sq->journal_buffer)
-        return SQLITE_NOMEM;
+    if (!sq->journal_buffer || sqlite3_initialize())
+        return hf_db_check(&sq->db, SQLITE_NOMEM);
     snprintf(sq->vfs_name, sizeof(sq->vfs_name), "holdfast-%p", (void *)sq);
-    sq->vfs = (sqlite3_vfs){
-        .iVersion = 1,
-        .szOsFile = sizeof(struct file) > (size_t)usual()->szOsFile
-                        ? (int)sizeof(struct file)
-                        : usual()->szOsFile,
-        .mxPathname = HF_SQLITE_PATH_MAX + 16,
-        .zName = sq->vfs_name,
-        .pAppData = sq,
-        .xOpen = vfs_open,
-        .xDelete = vfs_delete,
-        .xAccess = vfs_access,
-        .xFullPathname = vfs_full_pathname,
-        .xRandomness = vfs_randomness,
-        .xSleep = vfs_sleep,
-        .xCurrentTime = vfs_current_time,
-        .xGetLastError = vfs_last_error,
-    };
-    sq->io_errno = 0;
+    *vfs = *usual();
+    vfs->szOsFile = MAX(vfs->szOsFile, (int)sizeof(struct file));
+    vfs->mxPathname = HF_SQLITE_PATH_MAX + 16;
+    vfs->zName = sq->vfs_name;
+    vfs->pAppData = sq;
+    vfs->xOpen = vfs_open;
+    vfs->xDelete = vfs_delete;
+    vfs->xAccess = vfs_access;
+    vfs->xFullPathname = vfs_full_pathname;
+    vfs->xRandomness = vfs_randomness;
+    sq->db.io_errno = 0;
     sq->lock_level = SQLITE_LOCK_NONE;
     sq->journal_buffer->size = 0;
     /* Make it the default VFS while SQLite gets its first random number, for
      * which it would otherwise open /dev/urandom. The connection keeps a
      * pointer to the VFS, so the name is not needed afterwards. */
-    rc = sqlite3_vfs_register(&sq->vfs, 1);
-    if (rc)
-        return rc;
-    rc = sqlite3_open_v2(sq->place.path, db, flags, sq->vfs_name);
+    sqlite3_vfs_register(vfs, 1);
+    hf_db_connect(&sq->db, sq->vfs_name);
     sqlite3_randomness(1, &ignored);
-    sqlite3_vfs_unregister(&sq->vfs);
-    return rc;
+    sqlite3_vfs_unregister(vfs);
+    return hf_db_ok(&sq->db);
 }

@@ -57,14 +57,16 @@ static void the_place_follows_from_the_user_id_alone(void **state)
     char place[64];
 
     (void)state;
-    assert_int_equal(hf_sqlite_place(0, place, sizeof(place)), HF_ERR_OK);
+    assert_int_equal(hf_sqlite_default_path(0, place, sizeof(place)),
+                     HF_ERR_OK);
     assert_string_equal(place, "/var/lib/holdfast/lock.db");
-    assert_int_equal(hf_sqlite_place(1000, place, sizeof(place)), HF_ERR_OK);
+    assert_int_equal(hf_sqlite_default_path(1000, place, sizeof(place)),
+                     HF_ERR_OK);
     assert_string_equal(place, "/var/tmp/holdfast-1000/lock.db");
-    assert_int_equal(hf_sqlite_place(4294967294U, place, sizeof(place)),
+    assert_int_equal(hf_sqlite_default_path(4294967294U, place, sizeof(place)),
                      HF_ERR_OK);
     assert_string_equal(place, "/var/tmp/holdfast-4294967294/lock.db");
-    assert_int_equal(hf_sqlite_place(1000, place, 10), HF_ERR_USAGE);
+    assert_int_equal(hf_sqlite_default_path(1000, place, 10), HF_ERR_USAGE);
 }
 
 static void a_path_must_be_whole_and_name_a_file(void **state)
@@ -338,7 +340,7 @@ static void a_file_of_a_newer_version_is_left_alone(void **state)
     assert_true(lab_take(lab, store, "a", 0));
     lab_close(store);
     assert_int_equal(sqlite3_open(lab->path, &db), SQLITE_OK);
-    assert_int_equal(sqlite3_exec(db, "drop table cell; pragma user_version=7",
+    assert_int_equal(sqlite3_exec(db, "drop table store; pragma user_version=7",
                                   NULL, NULL, NULL),
                      SQLITE_OK);
     sqlite3_close(db);

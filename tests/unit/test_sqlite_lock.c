@@ -119,7 +119,7 @@ static void remote_file_systems_are_refused_by_name(void **state)
 static struct hf_store *open_for(struct lab *lab, int64_t limit_ms)
 {
     struct hf_sqlite_options options = {.path = lab->path,
-                                        .gate_limit = hf_span_ms(limit_ms)};
+                                        .lock_limit = hf_span_ms(limit_ms)};
     struct hf_store *store = NULL;
 
     if (hf_sqlite_open(&lab->fake.sys, &options, &store, &lab->error))
@@ -127,7 +127,7 @@ static struct hf_store *open_for(struct lab *lab, int64_t limit_ms)
     return store;
 }
 
-static void hold_gate(struct lab *lab, void *argument)
+static void hold_store_lock(struct lab *lab, void *argument)
 {
     const char *path = argument ? argument : lab->path;
     int fd = open(path, O_RDWR | O_CLOEXEC);
@@ -145,7 +145,7 @@ static void expect_shut_out(struct lab *lab, struct hf_store *store,
     assert_non_null(strstr(lab->error.text, why));
 }
 
-static void a_gate_held_too_long_names_the_process(void **state)
+static void a_store_lock_held_too_long_names_the_process(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *store = open_for(lab, 50);
@@ -155,10 +155,10 @@ static void a_gate_held_too_long_names_the_process(void **state)
 
     assert_non_null(store);
     assert_true(lab_take(lab, store, "held", 0));
-    pid = lab_start(lab, hold_gate, NULL);
+    pid = lab_start(lab, hold_store_lock, NULL);
     snprintf(who, sizeof(who), "process %d holds the lock", (int)pid);
     expect_shut_out(lab, store, who);
-    /* Opening an intact store does not need the gate. */
+    /* Opening an intact store does not need the store lock. */
     late = open_for(lab, 50);
     assert_non_null(late);
     expect_shut_out(lab, late, who);
@@ -171,18 +171,19 @@ static void a_gate_held_too_long_names_the_process(void **state)
     lab_close(store);
 }
 
-static void a_head_held_too_long_is_named_itself(void **state)
+static void a_commit_record_held_too_long_is_named_itself(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *store = open_for(lab, 50);
-    char head[PATH_MAX];
+    char commit_record[PATH_MAX];
     pid_t pid;
 
     assert_non_null(store);
     assert_true(lab_take(lab, store, "held", 0));
-    snprintf(head, sizeof(head), "%s/head", lab_file(lab, ".run"));
-    pid = lab_start(lab, hold_gate, head);
-    expect_shut_out(lab, store, head);
+    snprintf(commit_record, sizeof(commit_record), "%s/head",
+             lab_file(lab, ".run"));
+    pid = lab_start(lab, hold_store_lock, commit_record);
+    expect_shut_out(lab, store, commit_record);
     lab_end(pid);
     lab_close(store);
 }
@@ -219,7 +220,7 @@ static void the_holder_of_a_file_with_the_same_number_is_not_named(void **state)
     store = open_for(lab, 50);
     assert_non_null(store);
     assert_true(lab_take(lab, store, "held", 0));
-    pid = lab_start(lab, hold_gate, NULL);
+    pid = lab_start(lab, hold_store_lock, NULL);
     expect_shut_out(lab, store, "another process holds the lock");
     lab_end(pid);
     lab_close(store);
@@ -302,7 +303,8 @@ static int64_t real_ms(void)
 
 /* It does not wait for longer at SQLite's own lock either, and later requests
  * have their full time again. */
-static void another_program_is_waited_for_as_long_as_the_gate(void **state)
+static void
+another_program_is_waited_for_as_long_as_the_store_lock(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *store = open_for(lab, 10000);
@@ -327,15 +329,15 @@ static void another_program_is_waited_for_as_long_as_the_gate(void **state)
     lab_close(store);
 }
 
-/* ---- the gate is kept for the next request ---- */
+/* ---- the store lock is kept for the next request ---- */
 
-static unsigned int gate_takings;
+static unsigned int store_lock_takings;
 
 static int count_lock(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
                       struct hf_span limit)
 {
     (void)limit;
-    gate_takings++;
+    store_lock_takings++;
     return sys->try_lock(sys, fd, mode);
 }
 
@@ -360,7 +362,8 @@ static bool blocks(int number)
     return sigismember(&mask, number);
 }
 
-static void nobody_is_stopped_by_the_terminal_inside_the_gate(void **state)
+static void
+nobody_is_stopped_by_the_terminal_inside_the_store_lock(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *store = lab_open(lab);
@@ -375,61 +378,64 @@ static void nobody_is_stopped_by_the_terminal_inside_the_gate(void **state)
     assert_false(blocks(SIGTSTP));
 }
 
-static void the_gate_is_kept_between_a_read_and_its_write(void **state)
+static void the_store_lock_is_kept_between_a_read_and_its_write(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *store = lab_open(lab);
     struct hf_store *other = open_for(lab, 50);
 
     lab->fake.sys.lock = count_lock;
-    gate_takings = 0;
+    store_lock_takings = 0;
     read_more_will_follow(lab, store);
-    /* The lock of the database, and that of the head. */
-    assert_int_equal(gate_takings, 2);
+    /* The lock of the database, and that of the commit record. */
+    assert_int_equal(store_lock_takings, 2);
     assert_true(lab_take(lab, store, "key", 0));
-    assert_int_equal(gate_takings, 2);
-    /* After a write the gate is not kept. */
+    assert_int_equal(store_lock_takings, 2);
+    /* After a write the store lock is not kept. */
     assert_false(lab_take(lab, other, "key", 0));
-    assert_int_equal(gate_takings, 4);
+    assert_int_equal(store_lock_takings, 4);
     lab_close(other);
     lab_close(store);
 }
 
-/* Another file system was mounted over RUN, and its head has the same number.
+/* Another file system was mounted over RUN, and its commit record has the same
+ * number.
  */
-static char head_elsewhere[PATH_MAX];
+static char commit_record_elsewhere[PATH_MAX];
 
-static int lstat_head_elsewhere(struct hf_sys *sys, int folder,
-                                const char *name, struct stat *about)
+static int lstat_commit_record_elsewhere(struct hf_sys *sys, int folder,
+                                         const char *name, struct stat *about)
 {
     int got = elsewhere.sys.lstat(sys, folder, name, about);
 
-    if (!strcmp(name, head_elsewhere)) {
+    if (!strcmp(name, commit_record_elsewhere)) {
         about->st_dev++;
-        head_elsewhere[0] = '\0';
+        commit_record_elsewhere[0] = '\0';
     }
     return got;
 }
 
-static void a_head_of_another_file_system_is_another_head(void **state)
+static void
+a_commit_record_of_another_file_system_is_another_commit_record(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *store = lab_open(lab);
 
     assert_true(lab_take(lab, store, "before", 0));
     elsewhere = lab->fake;
-    lab->fake.sys.lstat = lstat_head_elsewhere;
+    lab->fake.sys.lstat = lstat_commit_record_elsewhere;
     lab->fake.sys.lock = count_lock;
-    gate_takings = 0;
-    snprintf(head_elsewhere, sizeof(head_elsewhere), "%s/head",
-             lab_file(lab, ".run"));
+    store_lock_takings = 0;
+    snprintf(commit_record_elsewhere, sizeof(commit_record_elsewhere),
+             "%s/head", lab_file(lab, ".run"));
     assert_true(lab_take(lab, store, "key", 0));
-    /* Both halves of the gate, of the old head and then of the new one. */
-    assert_int_equal(gate_takings, 4);
+    /* Both halves of the store lock, of the old commit record and then of the
+     * new one. */
+    assert_int_equal(store_lock_takings, 4);
     lab_close(store);
 }
 
-static void a_kept_gate_is_released_if_no_request_follows(void **state)
+static void a_kept_store_lock_is_released_if_no_request_follows(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *store = lab_open(lab);
@@ -445,7 +451,7 @@ static void a_kept_gate_is_released_if_no_request_follows(void **state)
     lab_close(store);
 }
 
-/* ---- opening without the gate ---- */
+/* ---- opening without the store lock ---- */
 
 static struct {
     int (*mkdir)(struct hf_sys *sys, int folder, const char *name, mode_t mode);
@@ -457,13 +463,13 @@ static int note_mkdir(struct hf_sys *sys, int folder, const char *name,
                       mode_t mode)
 {
     folders.made++;
-    if (gate_takings == 0)
+    if (store_lock_takings == 0)
         folders.made_outside++;
     return folders.mkdir(sys, folder, name, mode);
 }
 
 /* Another process would refuse an incomplete directory. */
-static void a_session_folder_is_made_inside_the_gate_alone(void **state)
+static void a_session_folder_is_made_inside_the_store_lock_alone(void **state)
 {
     struct lab *lab = *state;
 
@@ -471,22 +477,22 @@ static void a_session_folder_is_made_inside_the_gate_alone(void **state)
     lab_remove_tree(lab_file(lab, ".run"));
     lab->fake.sys.lock = count_lock;
     folders.mkdir = lab->fake.sys.mkdir;
-    folders.made = folders.made_outside = gate_takings = 0;
+    folders.made = folders.made_outside = store_lock_takings = 0;
     lab->fake.sys.mkdir = note_mkdir;
     lab_close(lab_open(lab));
     assert_int_equal(folders.made, 1);
     assert_int_equal(folders.made_outside, 0);
 }
 
-static void what_is_in_order_is_opened_without_the_gate(void **state)
+static void what_is_in_order_is_opened_without_the_store_lock(void **state)
 {
     struct lab *lab = *state;
 
     lab_close(lab_open(lab));
     lab->fake.sys.lock = count_lock;
-    gate_takings = 0;
+    store_lock_takings = 0;
     lab_close(lab_open(lab));
-    assert_int_equal(gate_takings, 0);
+    assert_int_equal(store_lock_takings, 0);
 }
 
 /* ---- the file is replaced while somebody uses it ---- */
@@ -685,7 +691,8 @@ static void a_reader_reports_an_interrupted_commit(void **state)
 }
 
 /* G06 */
-static void a_renewal_and_its_read_need_no_gate_but_miss_nothing(void **state)
+static void
+a_renewal_and_its_read_need_no_store_lock_but_miss_nothing(void **state)
 {
     static const char *const keys[] = {"plain", "held"};
     struct lab *lab = *state;
@@ -718,17 +725,18 @@ int main(void)
         LAB_TEST(locks_that_fail_are_found),
         LAB_TEST(locks_that_fail_when_tried_are_found),
         LAB_TEST(remote_file_systems_are_refused_by_name),
-        LAB_TEST(a_gate_held_too_long_names_the_process),
-        LAB_TEST(a_head_held_too_long_is_named_itself),
+        LAB_TEST(a_store_lock_held_too_long_names_the_process),
+        LAB_TEST(a_commit_record_held_too_long_is_named_itself),
         LAB_TEST(the_holder_of_a_file_with_the_same_number_is_not_named),
         LAB_TEST(a_request_waits_no_longer_than_it_may),
-        LAB_TEST(another_program_is_waited_for_as_long_as_the_gate),
-        LAB_TEST(nobody_is_stopped_by_the_terminal_inside_the_gate),
-        LAB_TEST(the_gate_is_kept_between_a_read_and_its_write),
-        LAB_TEST(a_kept_gate_is_released_if_no_request_follows),
-        LAB_TEST(a_head_of_another_file_system_is_another_head),
-        LAB_TEST(a_session_folder_is_made_inside_the_gate_alone),
-        LAB_TEST(what_is_in_order_is_opened_without_the_gate),
+        LAB_TEST(another_program_is_waited_for_as_long_as_the_store_lock),
+        LAB_TEST(nobody_is_stopped_by_the_terminal_inside_the_store_lock),
+        LAB_TEST(the_store_lock_is_kept_between_a_read_and_its_write),
+        LAB_TEST(a_kept_store_lock_is_released_if_no_request_follows),
+        LAB_TEST(
+            a_commit_record_of_another_file_system_is_another_commit_record),
+        LAB_TEST(a_session_folder_is_made_inside_the_store_lock_alone),
+        LAB_TEST(what_is_in_order_is_opened_without_the_store_lock),
         LAB_TEST(a_replaced_file_is_used_after_the_writer_has_finished),
         LAB_TEST(another_program_that_uses_sqlite_is_kept_out),
         LAB_TEST(a_handle_is_of_no_use_to_a_child),
@@ -736,9 +744,9 @@ int main(void)
         LAB_TEST(a_reader_changes_nothing),
         LAB_TEST(a_reader_reports_a_damaged_store_and_keeps_it),
         LAB_TEST(a_reader_reports_an_interrupted_commit),
-        LAB_TEST(a_renewal_and_its_read_need_no_gate_but_miss_nothing),
+        LAB_TEST(a_renewal_and_its_read_need_no_store_lock_but_miss_nothing),
     };
 
-    return cmocka_run_group_tests_name("embedded store, gate", tests, NULL,
-                                       NULL);
+    return cmocka_run_group_tests_name("embedded store, store lock", tests,
+                                       NULL, NULL);
 }

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "store/sqlite/mark.h"
+#include "store/sqlite/shared.h"
 #include "tests/unit/sqlite_lab.h"
 
 enum { TTL_MS = 60000, SLOT_BYTES = 4096 };
@@ -55,10 +55,10 @@ static uint32_t epoch(struct lab *lab)
     return epoch_min;
 }
 
-/* The valid copy of the mark. */
-static struct hf_sqlite_mark read_mark(struct lab *lab)
+/* The valid copy of the superblock. */
+static struct hf_sqlite_superblock read_superblock(struct lab *lab)
 {
-    struct hf_sqlite_mark slots[2];
+    struct hf_sqlite_superblock slots[2];
     int fd = open(lab_file(lab, ".mark"), O_RDONLY | O_CLOEXEC);
 
     assert_true(fd >= 0);
@@ -96,7 +96,7 @@ static void the_bound_is_raised_once_an_hour(void **state)
 
         sys_fake_pass(&lab->fake, hf_span_ms(60000));
         revision = job_alone(lab);
-        assert_true(revision <= read_mark(lab).bound);
+        assert_true(revision <= read_superblock(lab).bound);
     }
     assert_in_range(lab->fake.count[FAKE_FSYNC], 8, 10);
 }
@@ -158,19 +158,20 @@ static void a_clock_centuries_ahead_is_refused(void **state)
 
     (void)job_alone(lab);
     /* 64 bits of nanoseconds end in the year 2262, long before revisions do.
-     * The mark makes them end earlier here. */
+     * The superblock makes them end earlier here. */
     store = lab_open(lab);
     (void)job(lab, store);
     {
-        struct hf_sqlite_mark mark = read_mark(lab);
+        struct hf_sqlite_superblock superblock = read_superblock(lab);
 
-        mark.bound = HF_SQLITE_REVISION_END;
-        mark.sequence += 2;
-        mark.sum = hf_sqlite_sum(&mark, offsetof(struct hf_sqlite_mark, sum),
-                                 mark.magic);
+        superblock.bound = HF_DB_REVISION_END;
+        superblock.sequence += 2;
+        superblock.sum = hf_db_checksum(
+            &superblock, offsetof(struct hf_sqlite_superblock, sum),
+            superblock.magic);
         lab_scribble(lab_file(lab, ".mark"),
-                     (off_t)(mark.sequence % 2) * SLOT_BYTES, &mark,
-                     sizeof(mark));
+                     (off_t)(superblock.sequence % 2) * SLOT_BYTES, &superblock,
+                     sizeof(superblock));
     }
     lab_close(store);
     assert_int_equal(unlink(lab->path), 0);
@@ -230,14 +231,14 @@ static void many_reboots_do_not_use_revisions_up(void **state)
     assert_true(last - first < (UINT64_C(3600) + 200 * 70) << 14);
 }
 
-/* ---- the mark itself ---- */
+/* ---- the superblock itself ---- */
 
-static void lose_mark(struct lab *lab)
+static void lose_superblock(struct lab *lab)
 {
     assert_int_equal(unlink(lab_file(lab, ".mark")), 0);
 }
 
-static void a_lost_mark_and_a_doubtful_clock_raise_the_epoch(void **state)
+static void a_lost_superblock_and_a_doubtful_clock_raise_the_epoch(void **state)
 {
     struct lab *lab = *state;
 
@@ -245,14 +246,14 @@ static void a_lost_mark_and_a_doubtful_clock_raise_the_epoch(void **state)
     for (uint32_t i = 2; i < 5; i++) {
         struct hf_store *store;
 
-        lose_mark(lab);
+        lose_superblock(lab);
         reboot(lab);
         lab->fake.wall_is_trusted = false;
         store = lab_open(lab);
         assert_int_equal(lab_identity(lab, store).epoch_min, i);
         assert_non_null(strstr(hf_sqlite_notice(store), "raised the epoch to"));
-        /* The mark was written before the answer. */
-        assert_int_equal(read_mark(lab).epoch_min, i);
+        /* The superblock was written before the answer. */
+        assert_int_equal(read_superblock(lab).epoch_min, i);
         (void)job(lab, store);
         lab_close(store);
         assert_int_equal(epoch(lab), i);
@@ -264,7 +265,7 @@ static void a_clock_behind_raises_the_epoch_though_trusted(void **state)
     struct lab *lab = *state;
 
     (void)job_alone(lab);
-    lose_mark(lab);
+    lose_superblock(lab);
     reboot(lab);
     set_clock(lab, -HOUR);
     assert_int_equal(epoch(lab), 2);
@@ -278,26 +279,26 @@ static void a_trusted_clock_ahead_spares_the_epoch(void **state)
     (void)job_alone(lab);
     sys_fake_pass(&lab->fake, hf_span_ms(3 * 3600 * 1000));
     before = job_alone(lab);
-    lose_mark(lab);
+    lose_superblock(lab);
     reboot(lab);
     sys_fake_pass(&lab->fake, hf_span_ms(60000));
     assert_int_equal(epoch(lab), 1);
     assert_true(job_alone(lab) > before);
 }
 
-static void the_head_of_this_boot_spares_the_epoch(void **state)
+static void the_commit_record_of_this_boot_spares_the_epoch(void **state)
 {
     struct lab *lab = *state;
     uint64_t before = job_alone(lab);
 
-    lose_mark(lab);
+    lose_superblock(lab);
     lab->fake.wall_is_trusted = false;
     set_clock(lab, -10 * YEAR);
     assert_true(job_alone(lab) > before);
     assert_int_equal(epoch(lab), 1);
 }
 
-static void a_damaged_mark_is_like_a_lost_one(void **state)
+static void a_damaged_superblock_is_like_a_lost_one(void **state)
 {
     struct lab *lab = *state;
     char rubbish[3 * SLOT_BYTES];
@@ -311,7 +312,7 @@ static void a_damaged_mark_is_like_a_lost_one(void **state)
     assert_int_equal(epoch(lab), 2);
 }
 
-static void if_one_copy_of_the_mark_is_torn_the_other_counts(void **state)
+static void if_one_copy_of_the_superblock_is_torn_the_other_counts(void **state)
 {
     struct lab *lab = *state;
     uint64_t before;
@@ -331,7 +332,7 @@ static void if_one_copy_of_the_mark_is_torn_the_other_counts(void **state)
     }
 }
 
-static void a_mark_that_cannot_be_raised_stops_no_job(void **state)
+static void a_superblock_that_cannot_be_raised_stops_no_job(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *store = lab_open(lab);
@@ -341,7 +342,7 @@ static void a_mark_that_cannot_be_raised_stops_no_job(void **state)
     (void)job(lab, store);
     sys_fake_pass(&lab->fake, hf_span_ms(3 * 3600 * 1000));
     before = job(lab, store);
-    bound = read_mark(lab).bound;
+    bound = read_superblock(lab).bound;
     for (int i = 0; i < 5; i++) {
         uint64_t next;
 
@@ -388,14 +389,14 @@ static void an_epoch_in_use_is_remembered_when_all_else_is_lost(void **state)
 
     (void)job(lab, other);
     assert_int_equal(lab_bring_epoch(lab, store, 7), HF_OUTCOME_COMMITTED);
-    assert_int_equal(read_mark(lab).epoch_min, 7);
+    assert_int_equal(read_superblock(lab).epoch_min, 7);
     assert_int_equal(lab_identity(lab, other).epoch_min, 7);
     lab_close(other);
     lab_close(store);
     assert_int_equal(unlink(lab->path), 0);
     assert_int_equal(epoch(lab), 7);
     /* The next epoch is above it. */
-    lose_mark(lab);
+    lose_superblock(lab);
     reboot(lab);
     lab->fake.wall_is_trusted = false;
     assert_int_equal(epoch(lab), 8);
@@ -417,7 +418,7 @@ static void an_epoch_is_durable_before_the_transaction(void **state)
         lab_close(store);
         store = lab_open(lab);
         if (outcome == HF_OUTCOME_COMMITTED || lab_exists(lab, store, "epoch"))
-            assert_int_equal(read_mark(lab).epoch_min, 10 + n);
+            assert_int_equal(read_superblock(lab).epoch_min, 10 + n);
         (void)lab_release(lab, store, "epoch");
         lab_close(store);
         if (!was_cut)
@@ -434,7 +435,7 @@ static void a_state_from_before_a_raise_raises_it_again(void **state)
     assert_true(lab_take(lab, store, "plain", 0));
     lab_close(store);
     lab_copy(lab->path, lab_file(lab, "-copy"));
-    lose_mark(lab);
+    lose_superblock(lab);
     reboot(lab);
     lab->fake.wall_is_trusted = false;
     assert_int_equal(epoch(lab), 2);
@@ -491,13 +492,13 @@ int main(void)
         LAB_TEST(after_a_power_cut_no_revision_is_issued_again),
         LAB_TEST(with_the_database_gone_too),
         LAB_TEST(many_reboots_do_not_use_revisions_up),
-        LAB_TEST(a_lost_mark_and_a_doubtful_clock_raise_the_epoch),
+        LAB_TEST(a_lost_superblock_and_a_doubtful_clock_raise_the_epoch),
         LAB_TEST(a_clock_behind_raises_the_epoch_though_trusted),
         LAB_TEST(a_trusted_clock_ahead_spares_the_epoch),
-        LAB_TEST(the_head_of_this_boot_spares_the_epoch),
-        LAB_TEST(a_damaged_mark_is_like_a_lost_one),
-        LAB_TEST(if_one_copy_of_the_mark_is_torn_the_other_counts),
-        LAB_TEST(a_mark_that_cannot_be_raised_stops_no_job),
+        LAB_TEST(the_commit_record_of_this_boot_spares_the_epoch),
+        LAB_TEST(a_damaged_superblock_is_like_a_lost_one),
+        LAB_TEST(if_one_copy_of_the_superblock_is_torn_the_other_counts),
+        LAB_TEST(a_superblock_that_cannot_be_raised_stops_no_job),
         LAB_TEST(after_the_loss_of_everything_tokens_still_rise),
         LAB_TEST(an_epoch_in_use_is_remembered_when_all_else_is_lost),
         LAB_TEST(an_epoch_is_durable_before_the_transaction),
@@ -505,6 +506,6 @@ int main(void)
         LAB_TEST(revisions_never_stand_still),
     };
 
-    return cmocka_run_group_tests_name("embedded store, mark and clocks", tests,
-                                       NULL, NULL);
+    return cmocka_run_group_tests_name("embedded store, superblock and clocks",
+                                       tests, NULL, NULL);
 }

@@ -1,6 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "store/sqlite/pin.h"
-
+/*
+ * A handle whose leases have keys locks two bytes of the store's directory, and
+ * of the directory above. Their offsets are the revision that the handle relies
+ * on and its longest TTL. All users and containers see them, whatever happens
+ * to the files.
+ */
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -10,11 +14,12 @@
 #include <unistd.h>
 
 #include "base/proc.h"
+#include "store/sqlite/shared.h"
 
 enum level { FOLDER, PARENT };
 
 /* TTLs have the offsets that revisions never reach. */
-#define TTL_AT HF_SQLITE_REVISION_END
+#define TTL_AT HF_DB_REVISION_END
 /* Usually everybody can lock the parent, so less is believed there. */
 static const uint64_t ttl_max_ms[] = {[FOLDER] = 86400000, [PARENT] = 3600000};
 
@@ -27,12 +32,12 @@ static int open_level(struct hf_sqlite *sq, enum level level)
 /* Stores may share a directory: the name selects one of 32768 ranges. */
 static uint64_t base_of(const struct hf_sqlite *sq, enum level level)
 {
-    const char *name = sq->place.name;
+    const char *name = sq->paths.name;
 
     if (level == PARENT)
-        name = sq->place.path +
-               (strrchr(sq->place.folder, '/') - sq->place.folder);
-    return hf_sqlite_sum(name, strlen(name), 4) >> 49 << 48;
+        name =
+            sq->db.path + (strrchr(sq->paths.folder, '/') - sq->paths.folder);
+    return hf_db_checksum(name, strlen(name), 4) >> 49 << 48;
 }
 
 static int lock_byte(int fd, uint64_t at)
@@ -43,8 +48,8 @@ static int lock_byte(int fd, uint64_t at)
 }
 
 /* Returns the descriptor that has the locks, or -errno. */
-static int pin_level(struct hf_sqlite *sq, enum level level, uint64_t revision,
-                     uint64_t ttl_ms)
+static int lock_level(struct hf_sqlite *sq, enum level level, uint64_t revision,
+                      uint64_t ttl_ms)
 {
     uint64_t base = base_of(sq, level);
     int fd = open_level(sq, level);
@@ -62,31 +67,30 @@ static int pin_level(struct hf_sqlite *sq, enum level level, uint64_t revision,
     return got ? got : fd;
 }
 
-enum hf_err hf_sqlite_pin(struct hf_sqlite *sq, uint64_t revision,
-                          int64_t ttl_ms, struct hf_error *error)
+bool hf_sqlite_liveness_lock(struct hf_sqlite *sq, uint64_t revision,
+                             int64_t ttl_ms)
 {
-    int folder = pin_level(sq, FOLDER, revision, (uint64_t)ttl_ms);
+    int folder = lock_level(sq, FOLDER, revision, (uint64_t)ttl_ms);
     int parent;
 
     if (folder < 0)
-        return hf_sqlite_place_error(error, -folder, "lock", sq->place.folder,
-                                     "");
+        return hf_sqlite_check_call(&sq->db, folder, "lock", sq->paths.folder);
     /* We may not be allowed to read it. */
-    parent = pin_level(sq, PARENT, revision, (uint64_t)ttl_ms);
-    hf_sqlite_unpin(sq);
-    sq->pin_fds[FOLDER] = folder;
-    sq->pin_fds[PARENT] = parent;
-    sq->pinned = revision;
-    return HF_ERR_OK;
+    parent = lock_level(sq, PARENT, revision, (uint64_t)ttl_ms);
+    hf_sqlite_liveness_unlock(sq);
+    sq->liveness_fds[FOLDER] = folder;
+    sq->liveness_fds[PARENT] = parent;
+    sq->liveness = revision;
+    return true;
 }
 
-void hf_sqlite_unpin(struct hf_sqlite *sq)
+void hf_sqlite_liveness_unlock(struct hf_sqlite *sq)
 {
-    for (int level = FOLDER; sq->pinned && level <= PARENT; level++) {
-        if (sq->pin_fds[level] >= 0)
-            sq->sys->close(sq->sys, sq->pin_fds[level]);
+    for (int level = FOLDER; sq->liveness && level <= PARENT; level++) {
+        if (sq->liveness_fds[level] >= 0)
+            sq->sys->close(sq->sys, sq->liveness_fds[level]);
     }
-    sq->pinned = 0;
+    sq->liveness = 0;
 }
 
 /* The highest n, 0 < n < end, for which byte at + n is locked; 0: none. The
@@ -115,7 +119,7 @@ static uint64_t highest(struct hf_sqlite *sq, enum level level, uint64_t at,
     return low;
 }
 
-uint64_t hf_sqlite_pinned(struct hf_sqlite *sq, bool above, uint64_t end)
+uint64_t hf_sqlite_live_revision(struct hf_sqlite *sq, bool above, uint64_t end)
 {
     uint64_t folder = highest(sq, FOLDER, 0, end);
     uint64_t parent = above ? highest(sq, PARENT, 0, end) : 0;
@@ -123,7 +127,7 @@ uint64_t hf_sqlite_pinned(struct hf_sqlite *sq, bool above, uint64_t end)
     return folder > parent ? folder : parent;
 }
 
-/* ---- pins of strangers ---- */
+/* ---- liveness locks of strangers ---- */
 
 /* The inode number of the PID namespace in which all processes are visible. */
 #define INITIAL_PID_NAMESPACE 0xeffffffcU
@@ -139,9 +143,9 @@ struct search {
 };
 
 /*
- * What we cannot examine may have the pin, unless it is gone. But most machines
- * have processes that are closed even to their user (ssh-agent, or init), so
- * those are judged by their name.
+ * What we cannot examine may have the liveness lock, unless it is gone. But
+ * most machines have processes that are closed even to their user (ssh-agent,
+ * or init), so those are judged by their name.
  */
 static void not_examined(struct search *search, int errnum)
 {
@@ -234,8 +238,8 @@ static void search_process(struct search *search, long pid)
 
 /*
  * Whoever can read a directory can lock it, and a lock does not tell whose it
- * is. But a private store has one user. So a pin is a stranger's if we can see
- * all processes of that user, and none has it.
+ * is. But a private store has one user. So a liveness lock is a stranger's if
+ * we can see all processes of that user, and none has it.
  */
 static uint64_t highest_of_ours(struct hf_sqlite *sq, enum level level,
                                 uint64_t at, uint64_t end)
@@ -256,7 +260,8 @@ static uint64_t highest_of_ours(struct hf_sqlite *sq, enum level level,
     folder = opendir("/proc");
     if (!folder)
         return search.most;
-    /* Twice, because a pin may move to another descriptor meanwhile. */
+    /* Twice, because a liveness lock may move to another descriptor meanwhile.
+     */
     for (int round = 0; round < 2; round++) {
         long pid;
 
@@ -268,16 +273,16 @@ static uint64_t highest_of_ours(struct hf_sqlite *sq, enum level level,
     return search.found;
 }
 
-uint64_t hf_sqlite_pinned_by_us(struct hf_sqlite *sq, bool above)
+uint64_t hf_sqlite_trusted_revision(struct hf_sqlite *sq, bool above)
 {
-    uint64_t folder = highest_of_ours(sq, FOLDER, 0, HF_SQLITE_REVISION_END);
+    uint64_t folder = highest_of_ours(sq, FOLDER, 0, HF_DB_REVISION_END);
     uint64_t parent =
-        above ? highest_of_ours(sq, PARENT, 0, HF_SQLITE_REVISION_END) : 0;
+        above ? highest_of_ours(sq, PARENT, 0, HF_DB_REVISION_END) : 0;
 
     return folder > parent ? folder : parent;
 }
 
-int64_t hf_sqlite_pinned_ttl_ms(struct hf_sqlite *sq)
+int64_t hf_sqlite_trusted_ttl_ms(struct hf_sqlite *sq)
 {
     uint64_t folder =
         highest_of_ours(sq, FOLDER, TTL_AT, ttl_max_ms[FOLDER] + 1);
@@ -287,7 +292,7 @@ int64_t hf_sqlite_pinned_ttl_ms(struct hf_sqlite *sq)
     return (int64_t)(folder > parent ? folder : parent);
 }
 
-uint64_t hf_sqlite_pin_parent(struct hf_sqlite *sq)
+uint64_t hf_sqlite_parent_ino(struct hf_sqlite *sq)
 {
     int fd = open_level(sq, PARENT);
     struct stat about;

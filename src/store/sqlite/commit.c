@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* A commit in shared mode. A process may be killed between any two steps. */
+#include "store/sqlite/session.h"
+
+/* Before the commit, because holders renew without the store lock. */
+static void announce(struct hf_sqlite *sq)
+{
+    uint64_t revision = sq->db.meta.revision;
+    const struct hf_db_change *change;
+
+    sq->commit.highest = revision;
+    sq->commit.committing = 1;
+    for (change = sq->db.changes; change; change = change->next) {
+        if (change->existed && !change->old_lease)
+            sq->commit.plain = revision;
+    }
+    hf_sqlite_write_commit_record(sq);
+    for (change = sq->db.changes; change; change = change->next) {
+        hf_lease_id leases[] = {change->old_lease, change->new_lease};
+
+        for (size_t i = 0; i < 2; i++) {
+            if (leases[i] && !hf_sqlite_own_lease(sq, leases[i]))
+                hf_sqlite_session_announce(sq, leases[i], revision);
+        }
+    }
+    /* A claim must be committed before the liveness lock moves. */
+    if (sq->reclaimed == sq->recovery)
+        hf_sqlite_cache_update(sq);
+    hf_sqlite_wake(sq);
+}
+
+/* The commit has failed. See what the file says and, if it is unchanged,
+ * restore the key caches and the commit record. The revision is never used
+ * again. */
+static void undo(struct hf_sqlite *sq, bool was_begun)
+{
+    struct hf_db *db = &sq->db;
+    struct hf_error error = db->error;
+    bool is_damaged = db->is_damaged;
+    bool is_unchanged;
+
+    sq->cached = 0;
+    hf_db_clear_error(db);
+    is_unchanged = hf_db_begin(db) && hf_db_read_meta(db) && db->has_tables &&
+                   db->meta.revision == sq->commit.revision;
+    if (is_unchanged) {
+        /* After a claim that failed, the key caches are all that we have. */
+        if (sq->reclaimed == sq->recovery)
+            hf_sqlite_cache_update(sq);
+        hf_sqlite_record_commit(sq);
+    } else {
+        hf_db_disconnect(db);
+    }
+    db->error = error;
+    db->is_damaged = is_damaged;
+    db->is_unknown = was_begun && !is_unchanged;
+    if (db->is_unknown)
+        hf_error_wrap(&db->error, "the result of the commit is unknown");
+}
+
+bool hf_sqlite_commit(struct hf_sqlite *sq)
+{
+    struct hf_db *db = &sq->db;
+    bool was_begun;
+
+    if (!hf_db_ok(db))
+        return false;
+    if (db->changes)
+        announce(sq);
+    was_begun = hf_db_ok(db);
+    if (!hf_db_commit(db))
+        undo(sq, was_begun);
+    if (!hf_db_ok(db) || !hf_sqlite_check_in_place(sq, true))
+        return false;
+    /* If this fails, the next process sees that the commit is complete. */
+    hf_sqlite_record_commit(sq);
+    hf_db_clear_error(db);
+    for (const struct hf_db_change *change = db->changes; change;
+         change = change->next) {
+        for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next) {
+            if (own->id == change->old_lease || own->id == change->new_lease)
+                own->has_keys = own->cache.size != 0;
+        }
+        /* Once for each lease: its keys follow each other. */
+        if (change->kind == HF_DB_LEASE_ENDED &&
+            (!change->next || change->next->old_lease != change->old_lease))
+            hf_sqlite_session_end(sq, change->old_lease);
+    }
+    return true;
+}

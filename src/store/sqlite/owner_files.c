@@ -1,0 +1,351 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Owner mode: its files, and the proof that the database has every commit.
+ *
+ * The commit record is an empty file, .NAME.commit-REVISION-EPOCH, which is
+ * renamed after each commit. The database knows its inode number and time of
+ * birth. chown, chmod and backups change none of this. But a copy has another
+ * identity, and a copy that is written over the files leaves the newer name.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "store/sqlite/owner.h"
+
+enum {
+    FIRST_EPOCH = 100, /* above those of stores without an arbiter */
+    /* A copy cannot know how often the epoch was advanced after it was made. */
+    EPOCH_MARGIN = 20,
+    PAGE_BYTES = 4096,
+    SPACE_MIN = 128 * PAGE_BYTES, /* free pages of the database file */
+    SPACE_STEP = 1 << 20,         /* files grow by this */
+    LOG_PAGES_MAX = 1000          /* in the log before a checkpoint */
+};
+
+/* What the commit records in the directory say. */
+struct last_commit {
+    uint64_t revision;
+    uint64_t epoch;
+    uint64_t file_id;
+};
+
+static bool check(struct hf_owner *owner, ssize_t got)
+{
+    return hf_sqlite_check_call(&owner->db, got, "open the files of",
+                                owner->db.path);
+}
+
+/* Open or create a file. Returns a negative number after an error. */
+static int open_file(struct hf_owner *owner, const char *name)
+{
+    struct hf_sys *sys = owner->db.sys;
+    int fd = sys->open(sys, owner->folder_fd, name,
+                       O_RDWR | O_CREAT | O_NOFOLLOW, 0600);
+
+    check(owner, fd);
+    return fd;
+}
+
+/* ---- the commit record ---- */
+
+/* Where a file system has no time of birth, the change time of the lock file
+ * takes its place. There chown and chmod look like a copy. */
+static uint64_t identify_record(struct hf_owner *owner)
+{
+    struct statx about = {.stx_mask = 0};
+    struct statx lock = {.stx_mask = 0};
+    int fd = open_file(owner, owner->commit_record);
+
+    if (fd >= 0 &&
+        (statx(fd, "", AT_EMPTY_PATH, STATX_INO | STATX_BTIME, &about) ||
+         statx(owner->lock_fd, "", AT_EMPTY_PATH, STATX_CTIME, &lock)))
+        check(owner, -errno);
+    hf_sqlite_close_fd(owner->db.sys, &fd);
+    if (!(about.stx_mask & STATX_BTIME) || !about.stx_btime.tv_sec)
+        about.stx_btime = lock.stx_ctime;
+    return hf_db_checksum(&about.stx_btime, sizeof(about.stx_btime),
+                          about.stx_ino);
+}
+
+/* Find the newest commit record and delete the others, or create one. */
+static bool read_record(struct hf_owner *owner, struct last_commit *last)
+{
+    struct hf_sys *sys = owner->db.sys;
+    char *newest = owner->commit_record;
+    size_t prefix =
+        (size_t)snprintf(newest, NAME_MAX, ".%s.commit-", owner->paths.name);
+    DIR *folder = opendir(owner->paths.folder);
+    const struct dirent *entry;
+
+    if (!folder)
+        return check(owner, -errno);
+    for (errno = 0; (entry = readdir(folder)); errno = 0) {
+        const char *name = entry->d_name;
+        uint64_t revision;
+        char *end;
+
+        if (strncmp(name, newest, prefix) != 0 || !strcmp(name, newest))
+            continue;
+        revision = strtoull(name + prefix, &end, 10);
+        (void)sys->unlink(sys, owner->folder_fd,
+                          revision < last->revision ? name : newest);
+        if (revision >= last->revision) {
+            last->revision = revision;
+            last->epoch = *end ? strtoull(end + 1, NULL, 10) : 0;
+            snprintf(newest, sizeof(owner->commit_record), "%s", name);
+        }
+    }
+    if (check(owner, -errno))
+        last->file_id = identify_record(owner);
+    closedir(folder);
+    return hf_db_ok(&owner->db);
+}
+
+/* Not synced. After a power cut or an error the record is older than the
+ * database, which does no harm. */
+static void write_record(struct hf_owner *owner)
+{
+    struct hf_db *db = &owner->db;
+    char name[sizeof(owner->commit_record)];
+
+    snprintf(name, sizeof(name), ".%s.commit-%llu-%u", owner->paths.name,
+             (unsigned long long)db->meta.revision,
+             (unsigned int)db->meta.epoch_min);
+    if (!db->sys->rename(db->sys, owner->folder_fd, owner->commit_record,
+                         owner->folder_fd, name))
+        memcpy(owner->commit_record, name, sizeof(name));
+}
+
+/* ---- commits ---- */
+
+/* On a full disk locks can still be released: the log keeps its first megabyte,
+ * and the database file has free pages, so that the log can be emptied. */
+void hf_owner_reserve(struct hf_owner *owner, bool checkpoint)
+{
+    struct hf_db *db = &owner->db;
+    sqlite3_int64 size;
+
+    hf_db_clear_error(db);
+    size =
+        (int64_t)hf_db_number(db, hf_db_query(db, "PRAGMA page_count", NULL));
+    size = size * PAGE_BYTES + SPACE_MIN;
+    hf_db_clear_error(db);
+    if (!checkpoint && size <= owner->space)
+        return;
+    if (checkpoint && !sqlite3_wal_checkpoint(db->sqlite, NULL))
+        owner->log_pages = 0;
+    db->is_full =
+        sqlite3_file_control(db->sqlite, "main", SQLITE_FCNTL_SIZE_HINT, &size);
+    owner->space = db->is_full ? 0 : size;
+}
+
+bool hf_owner_commit(struct hf_owner *owner)
+{
+    struct hf_db *db = &owner->db;
+    bool has_changes = db->meta.revision != db->committed.revision;
+    int64_t left_ms = (db->meta.grace_until - db->now.ns) / 1000000;
+
+    if (!hf_db_commit(db))
+        return false;
+    owner->status.no_grants[0] = '\0';
+    if (db->meta.grace_until && left_ms > 0)
+        snprintf(owner->status.no_grants, sizeof(owner->status.no_grants),
+                 "grace period: the store was lost or replaced, so new locks "
+                 "are granted in %lld s; see arbiter(8)",
+                 (long long)((left_ms + 999) / 1000));
+    if (has_changes) {
+        owner->commits++;
+        write_record(owner);
+        hf_owner_reserve(owner, owner->log_pages >= LOG_PAGES_MAX);
+    }
+    return true;
+}
+
+bool hf_owner_is_resumed(struct hf_owner *owner)
+{
+    struct hf_sys *sys = owner->db.sys;
+
+    return !sys->unlink(sys, owner->folder_fd,
+                        hf_sqlite_name(&owner->paths, ".resume"));
+}
+
+/* ---- opening ---- */
+
+static bool lock(struct hf_owner *owner)
+{
+    struct hf_db *db = &owner->db;
+    struct hf_sys *sys = db->sys;
+    const char *name = hf_sqlite_name(&owner->paths, ".lock");
+    char who[HF_SQLITE_HOLDER_SIZE];
+    int got;
+
+    owner->folder_fd = sys->open(sys, AT_FDCWD, owner->paths.folder,
+                                 O_RDONLY | O_DIRECTORY, 0);
+    if (!check(owner, owner->folder_fd) ||
+        !hf_sqlite_check_fs(db, owner->folder_fd, db->path))
+        return false;
+    owner->lock_fd = open_file(owner, name);
+    if (owner->lock_fd < 0)
+        return false;
+    got = sys->try_lock(sys, owner->lock_fd, HF_LOCK_EXCLUSIVE);
+    if (got != -EWOULDBLOCK)
+        return check(owner, got);
+    return hf_db_fail(db, HF_ERR_BUSY, "%s is in use by another arbiter, %s",
+                      db->path,
+                      hf_sqlite_lock_holder(sys, owner->lock_fd, who));
+}
+
+/* Whose database is it? Read the header before SQLite changes anything. */
+static bool check_header(struct hf_owner *owner)
+{
+    struct hf_db *db = &owner->db;
+    struct hf_sys *sys = db->sys;
+    const char *log = hf_sqlite_name(&owner->paths, "-wal");
+    char header[HF_DB_APPLICATION_AT + 4] = {0};
+    int fd = open_file(owner, owner->paths.name);
+    ssize_t got = fd < 0 ? fd : sys->pread(sys, fd, header, sizeof(header), 0);
+    const char *why = NULL;
+    struct stat about;
+
+    hf_sqlite_close_fd(sys, &fd);
+    if (!got && !sys->lstat(sys, owner->folder_fd, log, &about) &&
+        about.st_size)
+        why = "is missing or empty, but its log (-wal) exists: put both back, "
+              "or move the log away to start with an empty store";
+    else if (!memcmp(header + HF_DB_APPLICATION_AT, "HFLD", 4))
+        why = "is the store of lockrun, which works without an arbiter: give "
+              "the arbiter another path";
+    else if (got > 0 && memcmp(header + HF_DB_APPLICATION_AT, "HFAR", 4) != 0)
+        why = "is not the database of an arbiter, or its beginning is damaged; "
+              "it was not changed";
+    if (why)
+        hf_db_fail(db, HF_ERR_UNAVAILABLE, "%s %s", db->path, why);
+    return check(owner, got);
+}
+
+static int count_log(void *owner, sqlite3 *sqlite, const char *name, int pages)
+{
+    (void)sqlite;
+    (void)name;
+    ((struct hf_owner *)owner)->log_pages = pages;
+    return SQLITE_OK;
+}
+
+static bool connect(struct hf_owner *owner)
+{
+    struct hf_db *db = &owner->db;
+    sqlite3_int64 size = SPACE_STEP;
+    sqlite3_file *log = NULL;
+    int step = SPACE_STEP;
+
+    if (!hf_db_connect(db, NULL))
+        return false;
+    /* A database that is refused stays as it is. */
+    sqlite3_db_config(db->sqlite, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 1, NULL);
+    sqlite3_wal_hook(db->sqlite, count_log, owner);
+    hf_db_exec(db, "PRAGMA locking_mode = EXCLUSIVE; PRAGMA synchronous = FULL;"
+                   "PRAGMA temp_store = MEMORY; PRAGMA cache_size = -32768");
+    if (!hf_db_number(db, hf_db_query(db, "PRAGMA application_id", NULL)))
+        hf_db_exec(db, "PRAGMA application_id = 0x48464152"); /* HFAR */
+    if (!hf_db_exec(db, "PRAGMA journal_mode = WAL") || !hf_db_begin(db) ||
+        !hf_db_read_meta(db))
+        return false;
+    sqlite3_file_control(db->sqlite, "main", SQLITE_FCNTL_CHUNK_SIZE, &step);
+    sqlite3_file_control(db->sqlite, "main", SQLITE_FCNTL_JOURNAL_POINTER,
+                         &log);
+    if (log && log->pMethods) {
+        (void)log->pMethods->xFileControl(log, SQLITE_FCNTL_CHUNK_SIZE, &step);
+        (void)log->pMethods->xFileControl(log, SQLITE_FCNTL_SIZE_HINT, &size);
+    }
+    return true;
+}
+
+/* Check all pages and records, and load the leases. Returns false if the
+ * records are not those of the last commit, as with a log beside an older
+ * database. */
+static bool load(struct hf_owner *owner, int64_t *longest_ms)
+{
+    static const char sql[] =
+        "SELECT integrity_check = 'ok' FROM pragma_integrity_check";
+    struct hf_db *db = &owner->db;
+    struct hf_db_row row;
+    sqlite3_stmt *rows;
+
+    if (!hf_db_number(db, hf_db_query(db, sql, NULL)))
+        hf_db_check(db, SQLITE_CORRUPT);
+    db->meta.digest = 0;
+    rows = hf_db_query(db, "SELECT * FROM record", NULL);
+    while (hf_db_next(db, rows, &row)) {
+        if (row.record.lease &&
+            !hf_table_find(&owner->leases, row.record.lease))
+            hf_owner_add_lease(owner, row.record.lease, row.ttl_ms);
+        db->meta.digest += row.checksum;
+        *longest_ms = MAX(*longest_ms, row.ttl_ms);
+    }
+    return db->meta.digest == db->committed.digest;
+}
+
+/* `is_new` false: it was interrupted by a restart, and takes its time again. */
+static void begin_grace(struct hf_owner *owner, const struct last_commit *last,
+                        bool is_new)
+{
+    struct hf_db *db = &owner->db;
+    struct hf_db_meta *meta = &db->meta;
+    uint64_t known = MAX(meta->revision, last->revision);
+    uint64_t clock = hf_db_clock(db);
+
+    if (is_new) {
+        meta->epoch_min = MAX(meta->epoch_min, last->epoch) +
+                          (meta->file_id == last->file_id ? 1 : EPOCH_MARGIN);
+        (void)hf_owner_is_resumed(owner); /* it was not meant for this loss */
+    }
+    meta->grace_until = 0; /* it may be a time of another boot */
+    hf_db_recover(db, MAX(known + 1, clock), meta->ttl_max_ms);
+    hf_db_notify(db,
+                 "%s is a copy or has lost data. Jobs that it does not know "
+                 "may still be running, so no new locks are granted for %lld "
+                 "s, the longest TTL; see arbiter(8)",
+                 db->path, (long long)(meta->ttl_max_ms / 1000));
+}
+
+bool hf_owner_attach(struct hf_owner *owner, int64_t ttl_max_ms)
+{
+    struct hf_db *db = &owner->db;
+    struct hf_db_meta *meta = &db->meta;
+    struct last_commit last = {.revision = 0};
+    int64_t longest_ms = 0;
+    bool is_complete;
+
+    if (!lock(owner) || !check_header(owner) || !connect(owner) ||
+        !read_record(owner, &last) ||
+        !check(owner, db->sys->fsync(db->sys, owner->folder_fd)))
+        return false;
+    if (db->has_tables) {
+        is_complete = load(owner, &longest_ms) &&
+                      meta->file_id == last.file_id &&
+                      meta->revision >= last.revision;
+    } else {
+        is_complete = !last.revision;
+        hf_db_create_tables(db);
+        hf_db_random(db, meta->id, sizeof(meta->id));
+        meta->epoch_min = FIRST_EPOCH;
+    }
+    db->issued = meta->revision;
+    /* An earlier, longer limit counts as long as a lease may have made use of
+     * it. */
+    if (is_complete && !meta->grace_until)
+        meta->ttl_max_ms = MIN(meta->ttl_max_ms, longest_ms);
+    meta->ttl_max_ms = MAX(meta->ttl_max_ms, ttl_max_ms);
+    if (!is_complete || meta->grace_until)
+        begin_grace(owner, &last, !is_complete);
+    meta->file_id = last.file_id;
+    if (!hf_owner_commit(owner))
+        return false;
+    hf_owner_reserve(owner, false);
+    sqlite3_db_config(db->sqlite, SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, 0, NULL);
+    return true;
+}

@@ -1,0 +1,381 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The store lock: a flock on the database, and then one on the commit record.
+ * One would not do. Somebody may replace the database while a process still
+ * writes the old one; two processes would then write the commit record, and the
+ * slower one would win. Whoever takes the lock checks the store.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/param.h>
+
+#include "base/duration.h"
+#include "store/sqlite/shared.h"
+
+enum {
+    TRIES_MAX = 12, /* how often the store may change before we give up */
+    BUSY_MS = 2000, /* for which other programs may hold SQLite's own locks */
+    NEW_BYTES_MAX = 65536
+};
+
+/* How long to wait for other processes from now on, at most. */
+static int64_t wait_limit_ms(const struct hf_sqlite *sq)
+{
+    struct hf_span left = sq->lock_limit;
+
+    if (sq->stand_until.ns)
+        left = hf_time_since(sq->stand_until, sq->sys->steady(sq->sys));
+    left.ns = MAX(0, MIN(left.ns, sq->lock_limit.ns));
+    return hf_span_to_ms_up(left);
+}
+
+/* `errnum` 0: the lock was granted twice. */
+static bool fail_locks(struct hf_sqlite *sq, const char *path, int errnum)
+{
+    static const char remedy[] =
+        "set HOLDFAST_STORE to a path on a local disk for every job";
+
+    if (errnum)
+        return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
+                          "cannot lock %s: %s: file locks do not work here; %s",
+                          path, strerror(errnum), remedy);
+    return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
+                      "%s: file locks do not work here (two opens of the file "
+                      "both got the lock); %s",
+                      path, remedy);
+}
+
+static bool lock_file(struct hf_sqlite *sq, struct hf_sqlite_file *file,
+                      const char *path)
+{
+    struct hf_span limit = hf_span_ms(wait_limit_ms(sq));
+    char who[HF_SQLITE_HOLDER_SIZE];
+    int got = sq->sys->lock(
+        sq->sys, file->fd,
+        sq->db.read_only ? HF_LOCK_SHARED : HF_LOCK_EXCLUSIVE, limit);
+
+    file->is_locked = !got;
+    if (got != -ETIMEDOUT)
+        return !got || fail_locks(sq, path, -got);
+    /* After a short wait, looking for the holder would slow everybody down. */
+    return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
+                      "%s could not be locked within %s: %s holds the lock; if "
+                      "it is stopped, resume or kill it",
+                      path, hf_duration_print(limit).text,
+                      sq->stand_until.ns
+                          ? "another process"
+                          : hf_sqlite_lock_holder(sq->sys, file->fd, who));
+}
+
+/* A process that is stopped with the lock keeps everybody out. So ^Z takes
+ * effect afterwards. SIGSTOP cannot be blocked. */
+static void block_stops(struct hf_sqlite *sq, bool blocks)
+{
+    sigset_t stops;
+
+    sigemptyset(&stops);
+    sigaddset(&stops, SIGTSTP);
+    sigaddset(&stops, SIGTTIN);
+    sigaddset(&stops, SIGTTOU);
+    if (blocks && !sq->blocks_stops)
+        sigprocmask(SIG_BLOCK, &stops, &sq->signals);
+    else if (!blocks && sq->blocks_stops)
+        sigprocmask(SIG_SETMASK, &sq->signals, NULL);
+    sq->blocks_stops = blocks;
+}
+
+/* A second open of the file must not get the lock. Test that before SQLite uses
+ * the file, because closing any descriptor of it drops SQLite's locks. */
+static bool test_locks(struct hf_sqlite *sq)
+{
+    int flags =
+        (sq->db.read_only ? O_RDONLY : O_RDWR) | O_NOFOLLOW | O_NONBLOCK;
+    struct hf_sys *sys = sq->sys;
+    int fd = sys->open(sys, sq->folder_fd, sq->paths.name, flags, 0);
+    int got;
+
+    if (fd < 0)
+        return hf_sqlite_check_call(&sq->db, fd, "open", sq->db.path);
+    got = sys->try_lock(sys, fd, HF_LOCK_EXCLUSIVE);
+    sys->close(sys, fd);
+    sq->locks_work = got == -EWOULDBLOCK;
+    /* If the file was replaced just now, the caller begins again. */
+    if (!sq->locks_work && hf_sqlite_is_in_place(sq))
+        fail_locks(sq, sq->db.path, -got);
+    return sq->locks_work;
+}
+
+/* ---- are these still our files? ---- */
+
+static bool is_at(struct hf_sqlite *sq, const struct hf_sqlite_file *file,
+                  const char *path, struct stat *about)
+{
+    return !sq->sys->lstat(sq->sys, AT_FDCWD, path, about) &&
+           about->st_ino == file->about.st_ino &&
+           about->st_dev == file->about.st_dev;
+}
+
+bool hf_sqlite_is_in_place(struct hf_sqlite *sq)
+{
+    struct stat about;
+
+    if (!is_at(sq, &sq->db_file, sq->db.path, &about))
+        return false;
+    sq->file_id =
+        hf_db_checksum(&about.st_ctim, sizeof(about.st_ctim), about.st_ino);
+    sq->written_s = about.st_mtime;
+    return true;
+}
+
+bool hf_sqlite_check_in_place(struct hf_sqlite *sq, bool has_written)
+{
+    if (hf_sqlite_is_in_place(sq))
+        return true;
+    sq->db.is_unknown = has_written;
+    return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
+                      "%s was replaced by another file during a %s",
+                      sq->db.path, has_written ? "write" : "read");
+}
+
+bool hf_sqlite_is_same_recovery(struct hf_sqlite *sq)
+{
+    struct stat about;
+
+    if (!sq->is_attached || sq->commit_file.fd < 0 ||
+        !is_at(sq, &sq->commit_file, sq->commit_path, &about))
+        return false;
+    /* Somebody may be writing it just now. */
+    for (int i = 0; i < TRIES_MAX && !hf_sqlite_read_commit_record(sq); i++)
+        hf_db_clear_error(&sq->db);
+    return sq->has_commit_record && sq->commit.recovery == sq->recovery;
+}
+
+bool hf_sqlite_is_undisturbed(struct hf_sqlite *sq)
+{
+    if (sq->reclaimed != sq->recovery || !hf_sqlite_is_in_place(sq) ||
+        !hf_sqlite_is_same_recovery(sq) || sq->commit.highest < sq->seen)
+        return false;
+    hf_sqlite_read_superblock(sq);
+    hf_db_clear_error(&sq->db);
+    return sq->super_state == HF_SQLITE_VALID &&
+           hf_sqlite_is_same(sq->super.generation, sq->commit.generation);
+}
+
+/* ---- opening ---- */
+
+static bool open_database(struct hf_sqlite *sq, enum hf_sqlite_how how)
+{
+    struct hf_sqlite_file *file = &sq->db_file;
+
+    if (hf_sqlite_open_folder(sq))
+        file->fd = hf_sqlite_open_file(sq, sq->folder_fd, sq->paths.name, how,
+                                       &file->about);
+    return file->fd >= 0 && hf_sqlite_check_fs(&sq->db, file->fd, sq->db.path);
+}
+
+static bool open_commit_record(struct hf_sqlite *sq, enum hf_sqlite_how how)
+{
+    struct hf_sqlite_file *file = &sq->commit_file;
+
+    if (hf_sqlite_open_run(sq, how))
+        file->fd =
+            hf_sqlite_open_file(sq, sq->run_fd, "head", how, &file->about);
+    return file->fd >= 0 && (file->about.st_dev == sq->db_file.about.st_dev ||
+                             hf_sqlite_check_fs(&sq->db, sq->run_fd, sq->run));
+}
+
+static bool read_records(struct hf_sqlite *sq)
+{
+    hf_sqlite_check_call(&sq->db, sq->sys->boot_id(sq->sys, sq->boot), "read",
+                         "the kernel's boot id");
+    hf_sqlite_read_superblock(sq);
+    sq->recovery = hf_sqlite_read_commit_record(sq) ? sq->commit.recovery : 0;
+    sq->is_attached = hf_db_ok(&sq->db);
+    return sq->is_attached;
+}
+
+/*
+ * If --store names the wrong file by mistake, that file must not be
+ * quarantined. So refuse it if it does not begin like our database and has no
+ * superblock or session files beside it. And write no superblock over an
+ * unrelated file.
+ */
+static bool check_header(struct hf_sqlite *sq)
+{
+    static const char zeros[HF_DB_APPLICATION_AT + 4];
+    char header[sizeof(zeros)] = {0};
+    const char *id = header + HF_DB_APPLICATION_AT;
+    ssize_t got =
+        sq->sys->pread(sq->sys, sq->db_file.fd, header, sizeof(header), 0);
+    size_t size = got > 0 ? (size_t)got : 0;
+    /* A power cut while it was created may have left a part of it, or zeros. */
+    bool is_ours = !memcmp(header, "SQLite format 3", MIN(size, 16)) &&
+                   (size < sizeof(header) || !memcmp(id, "HFLD", 4));
+    bool is_blank = !memcmp(header, zeros, size) &&
+                    sq->db_file.about.st_size <= NEW_BYTES_MAX;
+    struct stat about;
+
+    if (!memcmp(id, "HFAR", 4))
+        return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
+                          "%s is an arbiter's database; use "
+                          "--store=unix:/run/holdfast-arbiter/socket",
+                          sq->db.path);
+    if ((size && (is_ours || is_blank)) ||
+        !sq->sys->lstat(sq->sys, AT_FDCWD, sq->run, &about) ||
+        !hf_sqlite_read_superblock(sq) || sq->super_state == HF_SQLITE_VALID ||
+        (!got && sq->super_state != HF_SQLITE_FOREIGN))
+        return hf_db_ok(&sq->db);
+    return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
+                      got ? "%s is not a Holdfast store, and was not changed"
+                          : "%s.mark does not belong to a Holdfast store, and "
+                            "was not changed: move it away",
+                      sq->db.path);
+}
+
+void hf_sqlite_detach(struct hf_sqlite *sq)
+{
+    /* SQLite first: it uses these descriptors. */
+    hf_db_disconnect(&sq->db);
+    hf_sqlite_close_fifo(sq);
+    hf_sqlite_close_fd(sq->sys, &sq->db_file.fd);
+    hf_sqlite_close_fd(sq->sys, &sq->journal_fd);
+    hf_sqlite_close_fd(sq->sys, &sq->commit_file.fd);
+    hf_sqlite_close_fd(sq->sys, &sq->run_fd);
+    hf_sqlite_close_fd(sq->sys, &sq->folder_fd);
+    sq->is_attached = sq->locks_work = sq->keeps_lock = false;
+    sq->db_file.is_locked = sq->commit_file.is_locked = false;
+    /* Whatever store we find next, we must check that our leases are in it. */
+    sq->recovery = sq->reclaimed = 0;
+    block_stops(sq, false);
+}
+
+/* ---- locking; here false without an error means that files were replaced ----
+ */
+
+static bool open_and_lock(struct hf_sqlite *sq)
+{
+    struct stat about;
+
+    if (!open_database(sq, HF_SQLITE_OR_CREATE) ||
+        !lock_file(sq, &sq->db_file, sq->db.path) ||
+        !hf_sqlite_is_in_place(sq) || !test_locks(sq) || !check_header(sq))
+        return false;
+    /* A reader does without a commit record. */
+    if (open_commit_record(sq, HF_SQLITE_OR_CREATE) &&
+        (!lock_file(sq, &sq->commit_file, sq->commit_path) ||
+         !is_at(sq, &sq->commit_file, sq->commit_path, &about)))
+        return false;
+    return hf_sqlite_is_in_place(sq) && read_records(sq);
+}
+
+/* Connecting does not read the file, so nobody has to wait for it. */
+static bool lock_again(struct hf_sqlite *sq)
+{
+    return sq->commit_file.fd >= 0 && hf_sqlite_connect(sq) &&
+           lock_file(sq, &sq->db_file, sq->db.path) &&
+           lock_file(sq, &sq->commit_file, sq->commit_path) &&
+           hf_sqlite_is_in_place(sq) && hf_sqlite_is_same_recovery(sq) &&
+           (sq->locks_work || test_locks(sq)) &&
+           (sq->commit.sequence == sq->super.sequence ||
+            hf_sqlite_read_superblock(sq));
+}
+
+/* False without an error: the handle is read-only, and there is no store. */
+static bool take_lock(struct hf_sqlite *sq)
+{
+    for (int tries = 0; tries < TRIES_MAX; tries++) {
+        bool is_missing;
+
+        block_stops(sq, true);
+        if (sq->db_file.is_locked ||
+            (sq->is_attached ? lock_again(sq) : open_and_lock(sq)))
+            return true;
+        /* If we were only kept out, renewals still need the files. */
+        if (!hf_db_ok(&sq->db) && sq->is_attached && !sq->commit_file.is_locked)
+            return false;
+        is_missing = sq->db_file.fd < 0;
+        hf_sqlite_detach(sq);
+        if (is_missing || !hf_db_ok(&sq->db))
+            return false;
+    }
+    return hf_db_fail(&sq->db, HF_ERR_UNAVAILABLE,
+                      "%s keeps being replaced by other files", sq->db.path);
+}
+
+static bool begin(struct hf_sqlite *sq)
+{
+    struct hf_db *db = &sq->db;
+    int64_t limit_ms = wait_limit_ms(sq);
+
+    hf_db_rollback(db);
+    if (!hf_sqlite_check_journal(sq) || !hf_sqlite_connect(sq))
+        return false;
+    sqlite3_busy_timeout(db->sqlite, (int)MIN(limit_ms, BUSY_MS));
+    if (!hf_db_begin(db) || !hf_db_read_meta(db))
+        return false;
+    db->issued = MAX(db->meta.revision, MAX(sq->commit.highest, sq->seen));
+    return true;
+}
+
+bool hf_sqlite_lock(struct hf_sqlite *sq)
+{
+    struct hf_db *db = &sq->db;
+
+    if (sq->keeps_lock) {
+        sq->keeps_lock = false;
+        return true;
+    }
+    /* A reader takes the store as it is, and a missing one as empty. */
+    if (db->read_only) {
+        if (take_lock(sq) && begin(sq) && !db->has_tables)
+            hf_db_disconnect(db);
+        return hf_db_ok(db);
+    }
+    for (int tries = 0; tries < TRIES_MAX && hf_db_ok(db) && take_lock(sq);
+         tries++) {
+        if (db->is_damaged)
+            hf_sqlite_quarantine(sq, "damaged", "was damaged");
+        else if (begin(sq) && !hf_sqlite_is_in_order(sq))
+            hf_sqlite_recover(sq);
+        else if (hf_db_ok(db) &&
+                 (sq->reclaimed == sq->recovery || hf_sqlite_reclaim(sq)))
+            return true;
+        if (db->is_damaged)
+            hf_db_clear_error(db);
+    }
+    db->is_unknown = false; /* the request itself was not begun */
+    return hf_db_fail(db, HF_ERR_UNAVAILABLE, "%s could not be repaired",
+                      db->path);
+}
+
+static bool unlock_file(struct hf_sqlite *sq, struct hf_sqlite_file *file)
+{
+    file->is_locked = file->is_locked && sq->sys->unlock(sq->sys, file->fd);
+    return !file->is_locked;
+}
+
+void hf_sqlite_unlock(struct hf_sqlite *sq)
+{
+    hf_db_rollback(&sq->db);
+    sq->keeps_lock = false;
+    /* Otherwise we would lock out everybody for as long as we run. */
+    if (!unlock_file(sq, &sq->commit_file) || !unlock_file(sq, &sq->db_file))
+        hf_sqlite_detach(sq);
+    block_stops(sq, false);
+}
+
+/* Reading without the lock is safe: whoever takes it checks everything again.
+ */
+bool hf_sqlite_attach(struct hf_sqlite *sq)
+{
+    if (open_database(sq, HF_SQLITE_IF_THERE) &&
+        open_commit_record(sq, HF_SQLITE_IF_THERE) && read_records(sq) &&
+        hf_sqlite_records_agree(sq))
+        return true;
+    hf_sqlite_detach(sq);
+    hf_db_clear_error(&sq->db);
+    if (take_lock(sq) && !sq->db.read_only)
+        hf_sqlite_lock(sq);
+    hf_sqlite_unlock(sq);
+    return hf_db_ok(&sq->db);
+}

@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The superblock and the commit record. recover.c draws the conclusions. */
+#include <sys/param.h>
+
+#include "store/sqlite/shared.h"
+
+/* Six letters, followed by the version of the format. */
+#define SUPERBLOCK_MAGIC UINT64_C(0x48464d41524b0001)
+#define COMMIT_MAGIC UINT64_C(0x4846484541440001)
+/* Of all members of either struct before `sum`, which is the last. */
+#define CHECKSUM(it)                                                           \
+    hf_db_checksum(&(it), sizeof(it) - sizeof((it).sum), (it).magic)
+
+/* Each copy is in a page of its own, so that a torn write spares the other. */
+enum { COPIES = 2, COPY_BYTES = 4096 };
+
+static int open_superblock(struct hf_sqlite *sq, enum hf_sqlite_how how)
+{
+    return hf_sqlite_open_file(sq, sq->folder_fd,
+                               hf_sqlite_name(&sq->paths, ".mark"), how, NULL);
+}
+
+bool hf_sqlite_read_superblock(struct hf_sqlite *sq)
+{
+    struct hf_sqlite_superblock copy;
+    uint8_t bytes[COPY_BYTES + sizeof(copy)] = {0};
+    int fd = open_superblock(sq, HF_SQLITE_IF_THERE);
+    ssize_t got =
+        fd < 0 ? 0 : sq->sys->pread(sq->sys, fd, bytes, sizeof(bytes), 0);
+
+    hf_sqlite_close_fd(sq->sys, &fd);
+    /* An empty file was created but never written. */
+    sq->super_state = HF_SQLITE_MISSING;
+    for (size_t i = 0; got > 0 && i < COPIES; i++) {
+        memcpy(&copy, bytes + i * COPY_BYTES, sizeof(copy));
+        /* After a power cut a new one may be all zeros, or cut short. */
+        if (i == 0)
+            sq->super_state = copy.magic && copy.magic != SUPERBLOCK_MAGIC
+                                  ? HF_SQLITE_FOREIGN
+                                  : HF_SQLITE_DAMAGED;
+        if (copy.magic == SUPERBLOCK_MAGIC && copy.sum == CHECKSUM(copy) &&
+            (sq->super_state != HF_SQLITE_VALID ||
+             copy.sequence > sq->super.sequence)) {
+            sq->super = copy;
+            sq->super_state = HF_SQLITE_VALID;
+        }
+    }
+    return hf_sqlite_check_call(&sq->db, got, "read the superblock of",
+                                sq->db.path);
+}
+
+/*
+ * Overwrite the copy that is not current. Unlike a rename this needs no space,
+ * and it works in a sticky directory, where a member of the group may not
+ * replace another member's file. If a power cut tears the write, the old copy
+ * is still valid, and nothing has been issued under the new one.
+ */
+static int write_copy(struct hf_sys *sys, int fd,
+                      struct hf_sqlite_superblock *super)
+{
+    off_t at = (off_t)(++super->sequence % COPIES) * COPY_BYTES;
+    ssize_t put;
+
+    super->magic = SUPERBLOCK_MAGIC;
+    super->sum = CHECKSUM(*super);
+    put = sys->pwrite(sys, fd, super, sizeof(*super), at);
+    return put < 0 ? (int)put : sys->fsync(sys, fd);
+}
+
+bool hf_sqlite_write_superblock(struct hf_sqlite *sq,
+                                struct hf_sqlite_superblock super)
+{
+    bool is_new = sq->super_state != HF_SQLITE_VALID;
+    int fd = open_superblock(sq, HF_SQLITE_OR_CREATE);
+    struct hf_sys *sys = sq->sys;
+    int got;
+
+    if (fd < 0)
+        return false;
+    super.sequence = is_new ? 1 : sq->super.sequence;
+    got = write_copy(sys, fd, &super);
+    if (!got && is_new)
+        got = write_copy(sys, fd, &super);
+    if (!got && is_new)
+        got = sys->fsync(sys, sq->folder_fd);
+    /* A partly written new one would look as if an old one had been lost. */
+    if (got && sq->super_state == HF_SQLITE_MISSING)
+        (void)sys->truncate(sys, fd, 0);
+    sys->close(sys, fd);
+    if (!got) {
+        sq->super = super;
+        sq->super_state = HF_SQLITE_VALID;
+        sq->commit.sequence = super.sequence;
+        sq->commit.epoch_min = super.epoch_min;
+    }
+    return hf_sqlite_check_call(&sq->db, got, "write the superblock of",
+                                sq->db.path);
+}
+
+/* An hour ahead of the clock, so that it is written once an hour. If revisions
+ * are ahead of that, only a minute, so that many losses do not use them up. */
+uint64_t hf_sqlite_bound(struct hf_sqlite *sq, uint64_t next)
+{
+    uint64_t hour = hf_db_clock(&sq->db) + (UINT64_C(3600) << 14);
+
+    return MAX(hour, next + (UINT64_C(60) << 14));
+}
+
+/* The bound keeps revisions rising even if the clock is wrong. An epoch is
+ * written before its transaction, so that it is known whatever is lost later.
+ */
+uint64_t hf_sqlite_reserve(struct hf_db *db, uint64_t revision)
+{
+    struct hf_sqlite *sq = (struct hf_sqlite *)db;
+    struct hf_sqlite_superblock super = sq->super;
+    uint64_t since_ns = (uint64_t)db->now.ns - (uint64_t)super.jumped_at;
+    bool raises = db->epoch > super.epoch_min;
+
+    /* After a jump ahead of the clock, revisions must not stand still until it
+     * catches up. They go on at half its speed: 2^17 ns are about two ticks. */
+    if (super.jumped_to && db->now.ns >= super.jumped_at)
+        revision = MAX(revision, super.jumped_to + (since_ns >> 17));
+    if (revision <= super.bound && !raises)
+        return revision;
+    super.epoch_min = MAX(super.epoch_min, db->epoch);
+    if (revision > super.bound)
+        super.bound = hf_sqlite_bound(sq, revision);
+    if (revision <= hf_db_clock(db))
+        super.jumped_to = 0;
+    if (hf_sqlite_write_superblock(sq, super) || raises ||
+        db->issued >= sq->super.bound)
+        return revision;
+    /* The disk is full, but there are numbers left below the old bound. */
+    hf_db_clear_error(db);
+    return db->issued + 1;
+}
+
+/* ---- the commit record ---- */
+
+bool hf_sqlite_read_commit_record(struct hf_sqlite *sq)
+{
+    struct hf_sqlite_commit_record record = {.magic = 0};
+    int fd = sq->commit_file.fd;
+    ssize_t got =
+        fd < 0 ? 0 : sq->sys->pread(sq->sys, fd, &record, sizeof(record), 0);
+
+    sq->has_commit_record =
+        hf_sqlite_check_call(&sq->db, got, "read", sq->commit_path) &&
+        record.magic == COMMIT_MAGIC && record.sum == CHECKSUM(record);
+    if (sq->has_commit_record)
+        sq->commit = record;
+    return sq->has_commit_record;
+}
+
+bool hf_sqlite_write_commit_record(struct hf_sqlite *sq)
+{
+    ssize_t put;
+
+    if (!hf_db_ok(&sq->db))
+        return false;
+    sq->commit.magic = COMMIT_MAGIC;
+    sq->commit.sum = CHECKSUM(sq->commit);
+    put = sq->sys->pwrite(sq->sys, sq->commit_file.fd, &sq->commit,
+                          sizeof(sq->commit), 0);
+    sq->has_commit_record |= put >= 0;
+    return hf_sqlite_check_call(&sq->db, put, "write", sq->commit_path);
+}
+
+bool hf_sqlite_record_commit(struct hf_sqlite *sq)
+{
+    const struct hf_db_meta *meta = &sq->db.committed;
+
+    sq->commit.committing = 0;
+    sq->commit.file_id = sq->file_id;
+    sq->commit.revision = meta->revision;
+    sq->commit.leases = meta->leases;
+    sq->commit.grace_until = meta->grace_until;
+    sq->commit.grace_from = meta->grace_from;
+    return hf_sqlite_write_commit_record(sq);
+}
+
+bool hf_sqlite_records_agree(const struct hf_sqlite *sq)
+{
+    const struct hf_sqlite_superblock *super = &sq->super;
+    const struct hf_sqlite_commit_record *commit = &sq->commit;
+
+    return sq->super_state == HF_SQLITE_VALID && sq->has_commit_record &&
+           super->sequence == commit->sequence &&
+           super->epoch_min == commit->epoch_min &&
+           hf_sqlite_is_same(super->id, commit->id) &&
+           hf_sqlite_is_same(super->generation, commit->generation) &&
+           hf_sqlite_is_same(super->boot, sq->boot) &&
+           hf_sqlite_is_same(commit->boot, sq->boot);
+}
