@@ -251,9 +251,37 @@ static void any_allocation_may_fail(void **state)
     }
 }
 
+/* SQLite restores its page cache from the journal, which is written in the
+ * middle of a large transaction. */
+static void a_failed_write_to_the_journal_is_rolled_back(void **state)
+{
+    struct lab *lab = *state;
+    struct hf_store *store = lab_open(lab);
+    struct hf_store *other = lab_open(lab);
+    hf_lease_id lease = lab_grant(lab, store, TTL_MS);
+    char key[601];
+
+    for (int i = 0; i < 60; i++) {
+        snprintf(key, sizeof(key), "%0600d", i);
+        (void)lab_put(lab, store, key, lease);
+    }
+    sys_fake_fail(&lab->fake, FAKE_PWRITE, 1, EIO);
+    assert_int_equal(lab_revoke(lab, store, lease), HF_OUTCOME_FAILED);
+    assert_true(sys_fake_end(&lab->fake));
+    for (int i = 0; i < 60; i++) {
+        snprintf(key, sizeof(key), "%0600d", i);
+        assert_true(lab_exists(lab, store, key));
+        assert_true(lab_exists(lab, other, key));
+    }
+    assert_int_equal(lab_count_files(lab, "damaged"), 0);
+    lab_close(other);
+    lab_close(store);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        LAB_TEST(a_failed_write_to_the_journal_is_rolled_back),
         LAB_TEST(any_call_may_fail),
         LAB_TEST(any_call_may_find_no_space),
         LAB_TEST(any_call_may_be_denied),

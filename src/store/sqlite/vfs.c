@@ -71,12 +71,15 @@ static int flush(struct file *file)
 
     if (!size)
         return SQLITE_OK;
-    buffer->size = 0;
     if (buffer->at == 0)
         sq->journal_is_hot = true;
     put = sq->sys->pwrite(sq->sys, sq->journal_fd, buffer->bytes, size,
                           buffer->at);
-    return put < 0 ? failed(file, put, SQLITE_IOERR_WRITE) : SQLITE_OK;
+    /* Keep the pieces: SQLite reads them back to undo changes in its cache. */
+    if (put < 0)
+        return failed(file, put, SQLITE_IOERR_WRITE);
+    buffer->size = 0;
+    return SQLITE_OK;
 }
 
 static int write_journal(struct file *file, const void *bytes, int size,
@@ -109,7 +112,10 @@ static int file_close(sqlite3_file *base)
 {
     struct file *file = file_of(base);
 
-    return file->kind == JOURNAL ? flush(file) : SQLITE_OK;
+    /* What is left is about pages that never reached the database. */
+    if (file->kind == JOURNAL)
+        file->sq->journal_buffer->size = 0;
+    return SQLITE_OK;
 }
 
 static int file_read(sqlite3_file *base, void *to, int size, sqlite3_int64 at)
