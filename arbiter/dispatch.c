@@ -477,8 +477,9 @@ void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange,
     struct hf_error error;
     int status = 503;
 
-    (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
-    if (work) {
+    if (!work) {
+        (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
+    } else {
         work->exchange = exchange;
         work->ticket = ticket;
         ticket->request = &work->request;

@@ -14,8 +14,8 @@
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/acquire.h"
 
-/* Enough for 3,072 records with long texts, in JSON. */
-enum { OUT_LIMIT = 16 << 20 };
+/* Enough for a million usual records, in JSON. */
+enum { OUT_LIMIT = 1 << 30 };
 
 static int (*const functions[])(struct lockctl *ctl) = {
 #define LOCKCTL_COMMAND(id, function, ...) [LOCKCTL_##id] = function,

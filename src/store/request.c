@@ -57,7 +57,11 @@ void *hf_store_alloc(struct hf_store_request *request, size_t size)
         return NULL;
     size = (size + align - 1) / align * align;
     if (!first || first->size - first->used < size) {
-        struct block *block = block_new(size);
+        /* Large answers get ever larger blocks. */
+        size_t more = !first                ? 0
+                      : first->size < 16384 ? 2 * first->size
+                                            : 32768;
+        struct block *block = block_new(size > more ? size : more);
 
         if (!block)
             return NULL;

@@ -33,7 +33,7 @@ import json, re, sys
 paths = json.load(open(sys.argv[1]))["paths"]
 told = {(m.upper(), re.sub(r"\{(\w+)\}", lambda w: w[1].upper(), p[4:]))
         for p, methods in paths.items() for m in methods}
-rows = set(re.findall(r'^HF_REQUEST\(\w+, "(\w+)", "([^"]+)"', open(sys.argv[2]).read(), re.M))
+rows = set(re.findall(r'^HF_REQUEST\(\w+, \w+, "(\w+)", "([^"]+)"', open(sys.argv[2]).read(), re.M))
 assert rows and told == rows, told ^ rows
 END
 }

@@ -24,7 +24,7 @@ has() { metrics && grep -qxF -- "$1" "$D/metrics"; }
     grep -xF 'holdfast_waiters 0' "$D/metrics"
     grep -xF 'holdfast_ready 1' "$D/metrics"
     grep -E '^holdfast_store_commits_total [1-9]' "$D/metrics"
-    answers 202 POST /v1/locks/a/b/c '{"wait_ms":60000}'
+    waits_for a/b/c 1
     within 10 has 'holdfast_waiters 1'
 }
 

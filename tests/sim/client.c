@@ -121,6 +121,9 @@ static void fill_options(struct sim_run *run, const struct sim_process *process,
 {
     *options =
         (struct hf_session_options){.ttl_ms = run->plan.ttl_ms, .grace = {-1}};
+    /* A client refuses a TTL that is too short for the delays of its store. */
+    if (run->is_probing && options->ttl_ms < 15000)
+        options->ttl_ms = 15000;
     memcpy(options->class_name, run->class.name, sizeof(run->class.name));
     snprintf(options->holder.host, sizeof(options->holder.host), "h%d",
              process->client + 1);
@@ -566,6 +569,7 @@ struct hf_time sim_client_wake_at(const struct sim_run *run,
 
 void sim_client_probe(struct sim_run *run, struct sim_client *client, int key)
 {
+    run->is_probing = true;
     process_start(run, client);
     client->process->is_probe = true;
     client->process->key = key;

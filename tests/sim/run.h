@@ -74,6 +74,7 @@ struct sim_run {
     FILE *history; /* NULL: do not write one */
     bool verbose;  /* also write store requests */
     bool broken;
+    bool is_probing;
     char what[SIM_BROKEN_SIZE]; /* the first violated invariant */
 
     struct hf_time now; /* world time */

@@ -15,6 +15,7 @@
 
 enum {
     COMMITS_MAX = 2, /* in flight; more add latency, but no throughput */
+    HALF = HF_STORE_BRANCHES_MAX / 2, /* enough to be worth a commit */
     READS_MAX = 100, /* in one group; etcd would commit a longer one */
     SKIPPED_MAX = 64 /* bounds the search for members that fit */
 };
@@ -172,12 +173,25 @@ static bool yields(struct member *member, struct group *group)
     return true;
 }
 
+static bool has_at_least(const struct members *queue, size_t count)
+{
+    for (const struct member *member = TAILQ_FIRST(queue); member && count;
+         member = TAILQ_NEXT(member, entry))
+        count--;
+    return !count;
+}
+
 static void fill(struct group *group, struct members *queue)
 {
+    size_t most = group->purpose == WRITE &&
+                          has_at_least(queue, 3 * HALF / 2) &&
+                          !has_at_least(queue, 3 * HALF)
+                      ? HALF
+                      : SIZE_MAX;
     struct member *next = TAILQ_FIRST(queue);
     size_t skipped = 0;
 
-    while (next && skipped < SKIPPED_MAX) {
+    while (next && group->count < most && skipped < SKIPPED_MAX) {
         struct member *member = next;
 
         next = TAILQ_NEXT(member, entry);
@@ -307,6 +321,9 @@ static struct hf_time turn_at(const struct batch *batch)
     struct hf_time at = has_reads(batch) ? at_once : commit_at(batch);
     struct hf_time over = newest ? hf_time_add(newest->sent_at, TURN_MAX) : at;
 
+    /* While the store works on one half of many clients, we serve the other. */
+    if (!has_reads(batch) && has_at_least(&batch->writes, HALF * 3 / 4))
+        return at;
     return over.ns > at.ns ? over : at;
 }
 

@@ -23,7 +23,9 @@ static bool touches(const struct hf_action *write, struct hf_bytes key,
     if ((key.size > size && !hf_action_has_prefix(write)) ||
         (write->key.size > size && !is_prefix))
         return false;
-    return !size || memcmp(write->key.data, key.data, size) == 0;
+    /* Most keys begin alike. */
+    return !size || (write->key.data[size - 1] == key.data[size - 1] &&
+                     memcmp(write->key.data, key.data, size) == 0);
 }
 
 static bool is_named(const struct hf_action *write,

@@ -32,29 +32,24 @@ void hf_etcd_free(void **memory)
 
 /* ---- bytes --------------------------------------------------------------- */
 
-struct sink {
-    ProtobufCBuffer base;
-    struct hf_buf *to;
-};
-
-static void append(ProtobufCBuffer *buffer, size_t size, const uint8_t *data)
-{
-    (void)hf_buf_add(((struct sink *)buffer)->to, data, size);
-}
-
 bool hf_etcd_pack(struct hf_rpc *call, const ProtobufCMessage *message)
 {
-    struct sink sink = {.base.append = append, .to = &call->out};
     size_t size = protobuf_c_message_get_packed_size(message);
     const char prefix[] = {0, (char)(size >> 24), (char)(size >> 16),
                            (char)(size >> 8), (char)size};
+    uint8_t *bytes;
 
-    if (size > HF_ETCD_REQUEST_MAX) {
-        call->out.failed = HF_ERR_USAGE;
+    /* To pack it into a buffer would measure it again at each level. */
+    bytes = size > HF_ETCD_REQUEST_MAX ? NULL : malloc(size + 1);
+    if (!bytes) {
+        call->out.failed =
+            size > HF_ETCD_REQUEST_MAX ? HF_ERR_USAGE : HF_ERR_NOMEM;
         return false;
     }
     (void)hf_buf_add(&call->out, prefix, sizeof(prefix));
-    (void)protobuf_c_message_pack_to_buffer(message, &sink.base);
+    (void)hf_buf_add(&call->out, bytes,
+                     protobuf_c_message_pack(message, bytes));
+    free(bytes);
     return !call->out.failed;
 }
 
@@ -273,7 +268,7 @@ Hf__TxnRequest *hf_build_guarded(struct hf_etcd *etcd, struct hf_build *build,
     if (!hf_build_begin(etcd, build,
                         (count + 2) * 6 * (HF_BUILD_OP + strlen(etcd->prefix))))
         return NULL;
-    txn = hf_build_txn(build, 1, count, 0);
+    txn = hf_build_txn(build, count + 1, count, 0);
     hf_build_if(build, txn, join(build, "store", "", 0),
                 HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_EQUAL, etcd->identity_revision);
@@ -305,7 +300,8 @@ const Hf__TxnResponse *hf_task_guarded_answer(struct hf_etcd *etcd,
     hf_etcd_see(etcd, task, answer->header);
     if (answer->succeeded)
         return answer;
-    (void)hf_etcd_identify(etcd, NULL);
+    if (!task->is_compared)
+        (void)hf_etcd_identify(etcd, NULL);
     task->call.end = HF_RPC_UNSENT;
     return NULL;
 }

@@ -12,7 +12,7 @@ enum { READS, WRITES };
 /* A call costs etcd as much as 50 renewals in it. So one that is not full
  * follows the last one after this time, or after the longer one if that has no
  * answer yet. */
-#define GATHER hf_span_ms(4)
+#define GATHER hf_span_ms(8)
 #define GATHER_BEHIND hf_span_ms(50)
 /* If a read takes longer, etcd is left alone for SPARE times as long. */
 #define SLOW hf_span_ms(250)
@@ -120,7 +120,9 @@ static Hf__Op *write_record(struct hf_build *build,
     return hf_build_txn_op(build, txn);
 }
 
-/* Requests for one lease share an operation: etcd takes a put only once. */
+/* A condition costs etcd half as much as a read, but does not say which one has
+ * failed. Requests for one lease share an operation: etcd takes a put only
+ * once. */
 static void add_member(struct hf_build *build, Hf__TxnRequest *txn,
                        struct hf_task *task, struct hf_task *member,
                        const struct hf_etcd_lease *lease)
@@ -129,11 +131,20 @@ static void add_member(struct hf_build *build, Hf__TxnRequest *txn,
 
     member->index = txn->n_success;
     for (; *end; end = &(*end)->next) {
-        if ((*end)->lease == member->lease)
+        if ((*end)->lease == member->lease && !(*end)->is_compared)
             member->index = (*end)->index;
     }
     *end = member;
-    if (member->index == txn->n_success)
+    member->is_compared =
+        member->kept &&
+        hf_time_reached(build->etcd->compare_at, build->etcd->now);
+    task->is_compared |= member->is_compared;
+    if (member->is_compared)
+        hf_build_if(build, txn,
+                    hf_build_lease_key(build, "lease/", member->lease),
+                    HF__COMPARE_TARGET__COMPARE_MOD,
+                    HF__COMPARE_RESULT__COMPARE_EQUAL, member->kept);
+    else if (member->index == txn->n_success)
         txn->success[txn->n_success++] =
             task->is_reading
                 ? hf_build_range(
@@ -175,7 +186,9 @@ static bool send_page(struct hf_etcd *etcd, int which)
         hf_task_free(task);
         return true;
     }
-    if (guard.size)
+    /* Even without a guard: etcd answers a transaction that has nothing but
+     * conditions from its own copy, without asking a quorum. */
+    if (which == READS)
         txn->success[txn->n_success++] =
             hf_build_range(&build, hf_build_key(&build, "kv/", guard));
     /* A lone client does not wait: nobody would join it. */
@@ -238,6 +251,17 @@ static bool guard_holds(const struct hf_etcd *etcd,
                                 hf_bytes_compare(record.key, guard->key) == 0);
 }
 
+static void confirmed(struct hf_etcd *etcd, struct hf_task *member,
+                      const Hf__TxnResponse *answer)
+{
+    const struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, member->lease);
+
+    if (member->request && lease && lease->kept == member->kept &&
+        !lease->disturbed && guard_holds(etcd, &member->request->guard, answer))
+        member->request->lease_version = lease->version;
+    hf_task_refuse(etcd, member, HF_REFUSED_NOT);
+}
+
 static void was_read(struct hf_etcd *etcd, struct hf_task *member,
                      const Hf__KeyValue *kv, const Hf__TxnResponse *answer)
 {
@@ -252,10 +276,7 @@ static void was_read(struct hf_etcd *etcd, struct hf_task *member,
     } else if (request->kind == HF_STORE_LEASE_SHOW) {
         show(etcd, member, lease);
     } else if ((uint64_t)kv->mod_revision == member->kept) {
-        if (lease->kept == member->kept && !lease->disturbed &&
-            guard_holds(etcd, &request->guard, answer))
-            request->lease_version = lease->version;
-        hf_task_refuse(etcd, member, HF_REFUSED_NOT);
+        confirmed(etcd, member, answer);
     } else if (!hf_etcd_lease_renew(etcd, member)) {
         hf_task_again(etcd, member);
     }
@@ -282,6 +303,9 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
     struct hf_task *next;
 
     etcd->renewals[task->is_reading ? READS : WRITES].flights--;
+    /* Read for a while, or one client could make all others ask twice. */
+    if (task->is_compared && task->call.end == HF_RPC_UNSENT)
+        etcd->compare_at = hf_time_add(etcd->now, hf_span_ms(5000));
     if (answer && task->is_reading && took.ns > SLOW.ns)
         etcd->slow_until =
             hf_time_add(etcd->now, (struct hf_span){SPARE * took.ns});
@@ -292,7 +316,9 @@ void hf_etcd_renew_answer(struct hf_etcd *etcd, struct hf_task *task)
 
         next = member->next;
         member->revision = task->revision;
-        if (range && range->n_kvs)
+        if (answer && member->is_compared)
+            confirmed(etcd, member, answer);
+        else if (range && range->n_kvs)
             was_read(etcd, member, range->kvs[0], answer);
         else if (child && child->succeeded)
             was_written(etcd, member);

@@ -60,12 +60,13 @@ struct hf_task {
     void *memory;      /* what was read; goes to the request with the answer */
     uint64_t revision; /* of the answer; 0: it does not come from etcd */
     hf_lease_id lease;
-    uint64_t kept;   /* a renewal: `kept` of its lease when it arrived */
-    size_t index;    /* and its operation in the common transaction */
-    bool is_reading; /* it changes nothing, so it may be asked again */
-    bool is_flat;    /* see txn.c */
-    bool is_split;   /* the reads of all branches come first, see txn.c */
-    bool is_wide;    /* ask for longer lists, see txn.c */
+    uint64_t kept;    /* a renewal: `kept` of its lease when it arrived */
+    size_t index;     /* and its operation in the common transaction */
+    bool is_reading;  /* it changes nothing, so it may be asked again */
+    bool is_flat;     /* see txn.c */
+    bool is_split;    /* the reads of all branches come first, see txn.c */
+    bool is_compared; /* a renewal: by a condition, not by a read */
+    bool is_wide;     /* ask for longer lists, see txn.c */
     enum hf_task_probe {
         HF_PROBE_NOT,
         HF_PROBE_AGAIN,  /* read who the store is, then start again */
@@ -276,6 +277,7 @@ struct hf_etcd {
         bool is_busy;
         struct hf_time sent_at;
     } renewals[2];
+    struct hf_time compare_at; /* a condition has failed: use none before */
     struct hf_time slow_until; /* a renewal was slow: spare etcd until then */
 
     /* timekeeper.c */
