@@ -2,6 +2,7 @@
 """Measures arbiters beside raw etcd transactions, etcdctl lock and flock, in interleaved
 rounds, and prints Markdown. tests/bench/cluster starts the servers and calls this."""
 import argparse
+import contextlib
 import math
 import os
 import signal
@@ -20,6 +21,7 @@ for name in "folder", "etcdctl", "urls":
 parser.add_argument("pids", type=int, nargs=4, help="of the members and the arbiter")
 args = parser.parse_args()
 urls, arbiter = args.urls.split(","), f"{args.folder}/etcd"
+failed = set()
 programs = os.environ["HF_BUILD"] + "/tests/bench"
 rounds, few = range(args.rounds), max(args.size // 10, 1)
 
@@ -32,8 +34,8 @@ def spread(values):
     def show(value):
         return f"{value:,.0f}" if value >= 100 else f"{value:.3g}"
 
-    if failures := sum(map(math.isnan, values)):
-        return f"**failed** in {failures} of {len(values)} rounds"
+    if any(map(math.isnan, values)):
+        return "**failed**"
     text = show(statistics.median(values))
     return text if len(values) == 1 else f"{text} [{show(min(values))}, {show(max(values))}]"
 
@@ -112,12 +114,29 @@ def spawn(tool, n):
         environment["HOLDFAST_CONFIG"] = f"{args.folder}/{tool.split(',')[0]}.yaml"
     else:
         environment["HOLDFAST_STORE"] = f"unix:{args.folder}/{tool.split(',')[0]}"
-    return os.posix_spawnp(words[0], words + ["/bin/true"], environment)
+    return os.posix_spawnp(words[0], words + ["/bin/true"], environment,
+                           file_actions=[(os.POSIX_SPAWN_OPEN, 2, os.devnull, os.O_WRONLY, 0)])
 
 
 def run_jobs(tool, count):
-    statuses = [os.waitpid(pid, 0)[1] for pid in [spawn(tool, n) for n in range(count)]]
-    if any(statuses):
+    """A tool that fails, or needs more than a minute, is not tried with so many again."""
+    def give_up(*_):
+        failed.add((tool, count))
+        for pid in pids:
+            with contextlib.suppress(ProcessLookupError):
+                os.kill(pid, signal.SIGKILL)
+
+    pids = []
+    signal.signal(signal.SIGALRM, give_up)
+    signal.setitimer(signal.ITIMER_REAL, 60, 1)
+    while len(pids) < count and (tool, count) not in failed:
+        pids.append(spawn(tool, len(pids)))
+    while pids:
+        if os.waitpid(pids[-1], 0)[1]:
+            failed.add((tool, count))
+        pids.pop()
+    signal.setitimer(signal.ITIMER_REAL, 0)
+    if (tool, count) in failed:
         raise subprocess.SubprocessError(tool)
 
 
