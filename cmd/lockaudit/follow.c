@@ -50,7 +50,7 @@ enum hf_err follow_bookmark(struct follow *follow, bool remove,
         return HF_ERR_OK;
     memcpy(request.cluster, follow->cluster, sizeof(request.cluster));
     snprintf(request.key, sizeof(request.key), "%s", ends->name);
-    if (hf_ask(ends->sys, ends->transport, &request, error))
+    if (hf_call(ends->sys, ends->transport, &request, error))
         return error->code;
     follow->cursor.bookmark = request.in.bookmark.after;
     follow->cursor.bookmark_at = hf_time_add(now_of(follow), BOOKMARK_EVERY);
@@ -67,12 +67,12 @@ static enum hf_err look(const struct follow *follow,
     enum hf_err err;
 
     memcpy(request.cluster, follow->cluster, sizeof(request.cluster));
-    err = hf_ask(ends->sys, ends->transport, &request, error);
+    err = hf_call(ends->sys, ends->transport, &request, error);
     *store = request.out.epoch;
     if (!err && !store->exists)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the store %s has not been used yet",
-                            ends->transport->place);
+                            ends->transport->name);
     if (!err && store->sealed)
         return hf_error_set(error, HF_ERR_SEALED,
                             "the store is sealed until its epoch is advanced");

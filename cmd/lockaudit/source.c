@@ -341,7 +341,7 @@ static bool is_hidden(struct reading *reading, struct hf_error *error)
         !reading->source->is_whole)
         return false;
     memcpy(show.key, reading->source->key, HF_KEY_SIZE);
-    err = hf_ask(reading->sys, reading->transport, &show, error);
+    err = hf_call(reading->sys, reading->transport, &show, error);
     hf_request_clear(&show);
     return err == HF_ERR_DENIED;
 }
@@ -363,11 +363,11 @@ static enum hf_err read_from_store(struct reading *reading,
     memcpy(list->key, reading->source->key, HF_KEY_SIZE);
     memcpy(list->cluster, reading->epoch.cluster, sizeof(list->cluster));
     if (is_hidden(reading, error) ||
-        hf_ask(reading->sys, reading->transport, &reading->epoch, error))
+        hf_call(reading->sys, reading->transport, &reading->epoch, error))
         return error->code;
     if (!reading->source->asked_ms || reading->epoch.out.epoch.sealed)
         return HF_ERR_OK;
-    return hf_ask(reading->sys, reading->transport, list, error);
+    return hf_call(reading->sys, reading->transport, list, error);
 }
 
 static enum hf_err read_both(struct lockaudit *audit, struct reading *reading,
@@ -393,7 +393,7 @@ static enum hf_err read_both(struct lockaudit *audit, struct reading *reading,
         reading->is_restore_due = epoch->restored_epoch != 0;
         if (!err && !epoch->exists)
             fprintf(stderr, "lockaudit: nothing has been locked at %s\n",
-                    reading->transport->place);
+                    reading->transport->name);
         return err ? hf_error_set(error, err, "%s", away.text)
                    : read_store(reading, error);
     }

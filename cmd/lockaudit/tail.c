@@ -66,7 +66,7 @@ static enum hf_err find_clusters(struct tail *tail, struct hf_error *error)
 
     if (tail->audit->cluster || !hf_time_reached(tail->map_at, now_of(tail)))
         return HF_ERR_OK;
-    err = hf_ask(tail->ends.sys, tail->ends.transport, &request, error);
+    err = hf_call(tail->ends.sys, tail->ends.transport, &request, error);
     if (!err && request.out.maps.count &&
         strcmp(tail->clusters, request.out.maps.items->config.clusters) != 0)
         set_clusters(tail, request.out.maps.items->config.clusters);
@@ -252,7 +252,7 @@ enum hf_err lockaudit_tail(struct lockaudit *audit, struct hf_error *error)
         err = hf_error_set(
             error, HF_ERR_USAGE,
             "--cluster and --forget need an arbiter, but the store is %s",
-            ends->transport->place);
+            ends->transport->name);
     else if (audit->tail.is_once || audit->tail.forgets)
         err = run_once(&tail, error);
     else

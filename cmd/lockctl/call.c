@@ -43,12 +43,12 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
         !hf_supports(ctl->transport, HF_FEATURE_CLUSTERS))
         return hf_error_set(error, HF_ERR_USAGE,
                             "--cluster needs an arbiter, but the store is %s",
-                            ctl->transport->place);
+                            ctl->transport->name);
     /* A misspelled path would otherwise look like a store without locks. */
     if (read_only && !ctl->is_quiet && ctl->transport->path &&
-        access(ctl->transport->place, F_OK) && errno == ENOENT)
+        access(ctl->transport->name, F_OK) && errno == ENOENT)
         lockctl_note("no store at %s: nothing has been locked there",
-                     ctl->transport->place);
+                     ctl->transport->name);
     return HF_ERR_OK;
 }
 
@@ -87,7 +87,7 @@ enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
     enum hf_err err;
 
     lockctl_address(ctl, request);
-    err = hf_ask(&ctl->sys, ctl->transport, request, error);
+    err = hf_call(&ctl->sys, ctl->transport, request, error);
     if (!err && hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS) &&
         (request->kind == HF_REQUEST_LIST || request->kind == HF_REQUEST_SHOW ||
          request->kind == HF_REQUEST_RELEASE))

@@ -101,7 +101,7 @@ int lockctl_config(struct lockctl *ctl)
             hf_config_clear(&config);
             return lockctl_fail(&error);
         }
-        store = (struct hf_store_name){ctl->transport->place, "default"};
+        store = (struct hf_store_name){ctl->transport->name, "default"};
     }
     if (ctl->options.is_json) {
         settings.json = &json;

@@ -90,7 +90,7 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
                          struct hf_error *error);
 /* Close the store, if it is open. */
 void lockctl_close(struct lockctl *ctl);
-/* hf_ask (client/call.h). Notes about repairs go to standard error. */
+/* hf_call (client/call.h). Notes about repairs go to standard error. */
 enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
                          struct hf_error *error);
 /* Address the request to the cluster of --cluster. lockctl_call does that

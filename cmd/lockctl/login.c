@@ -10,11 +10,11 @@ static enum hf_err open_https(struct lockctl *ctl, struct hf_error *error)
 {
     if (lockctl_open(ctl, true, error))
         return error->code;
-    if (strncmp(ctl->transport->place, "https:", strlen("https:")) != 0)
+    if (strncmp(ctl->transport->name, "https:", strlen("https:")) != 0)
         return hf_error_set(error, HF_ERR_USAGE,
                             "a login is for an arbiter at https://; %s knows "
                             "you as a user of this machine",
-                            ctl->transport->place);
+                            ctl->transport->name);
     return HF_ERR_OK;
 }
 
@@ -33,7 +33,7 @@ static void print_json(struct lockctl *ctl, const struct hf_login_who *who)
 
     hf_json_begin(&json, &ctl->out);
     hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_text(&json, "store", ctl->transport->name);
     hf_json_text(&json, "identity", who->identity);
     hf_json_text(&json, "person", who->person);
     hf_json_object_end(&json);
@@ -47,7 +47,7 @@ int lockctl_login(struct lockctl *ctl)
     struct hf_error error;
 
     if (open_https(ctl, &error) ||
-        hf_login(&ctl->sys, ctl->transport->place, invite, &who, &error))
+        hf_login(&ctl->sys, ctl->transport->name, invite, &who, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json) {
         print_json(ctl, &who);
@@ -66,7 +66,7 @@ int lockctl_logout(struct lockctl *ctl)
     const struct hf_login_who nobody = {.identity = ""};
     struct hf_error error;
 
-    if (open_https(ctl, &error) || hf_logout(ctl->transport->place, &error))
+    if (open_https(ctl, &error) || hf_logout(ctl->transport->name, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json)
         print_json(ctl, &nobody);

@@ -33,11 +33,11 @@ static enum hf_err read_holder_and_epoch(struct hf_sys *sys,
     enum hf_err err;
 
     memcpy(show.key, key, strlen(key) + 1);
-    err = hf_ask(sys, transport, &show, error);
+    err = hf_call(sys, transport, &show, error);
     if (!err)
         note_holder(&show, answer);
     if (!err)
-        err = hf_ask(sys, transport, &epoch, error);
+        err = hf_call(sys, transport, &epoch, error);
     /* Without an epoch record, no token was ever issued. */
     if (!err && epoch.out.epoch.exists)
         answer->issued = (uint64_t)epoch.out.epoch.epoch << 48 |

@@ -119,7 +119,7 @@ void busy_show(const struct hf_open_options *store, const char *key,
     if (hf_open(sys, &looking, &transport, NULL))
         return;
     (void)snprintf(request->key, sizeof(request->key), "%s", key);
-    (void)!hf_ask(sys, transport, request, NULL);
+    (void)!hf_call(sys, transport, request, NULL);
     transport->ops->close(transport);
 }
 

@@ -177,7 +177,7 @@ static enum hf_err add_holder(struct hf_transport *transport, const char *key,
     enum hf_err err;
 
     memcpy(show.key, key, sizeof(show.key));
-    err = hf_ask(sys, transport, &show, error);
+    err = hf_call(sys, transport, &show, error);
     if (!err) {
         hf_buf_init(&text, BUSY_BYTES_MAX);
         if (show.out.records.info_count > 0 &&
@@ -203,7 +203,7 @@ static enum hf_err add_freezes(struct hf_transport *transport, const char *key,
     enum hf_err err;
 
     memcpy(list.key, key, sizeof(list.key));
-    err = hf_ask(sys, transport, &list, error);
+    err = hf_call(sys, transport, &list, error);
     for (size_t i = 0; i < list.out.freezes.count; i++) {
         struct hf_wall until = {
             hf_span_ms(list.out.freezes.items[i].until_wall_ms).ns};
@@ -231,7 +231,7 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
 
     memcpy(describe.class_name, options->class_name,
            strlen(options->class_name) + 1);
-    err = hf_ask(sys, transport, &describe, error);
+    err = hf_call(sys, transport, &describe, error);
     if (!err)
         err = limits_judge(options, &describe.out.rules, error);
     if (!err)
@@ -245,7 +245,7 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
         add_mode(options, out);
         add_times(options, &describe.out.rules, out);
         (void)hf_buf_printf(out, "key      %s\nstore    ", key);
-        add_escaped(out, transport->place);
+        add_escaped(out, transport->name);
         if (name.from)
             (void)hf_buf_printf(out, ", named by %s", name.from);
         (void)hf_buf_add_str(out, "\n");
@@ -284,7 +284,7 @@ static enum hf_err look_ahead(const struct lockrun_options *options,
                               struct hf_transport *transport,
                               struct hf_error *error)
 {
-    const char *store_path = transport->place;
+    const char *store_path = transport->name;
     const char *slash = strrchr(store_path, '/');
     char folder[PATH_MAX];
     struct stat about;

@@ -15,7 +15,7 @@ static enum hf_err find_key(struct run *run, struct hf_error *error)
 
     snprintf(request.class_name, sizeof(request.class_name), "%s",
              run->options->class_name);
-    err = hf_ask(run->sys, run->transport, &request, error);
+    err = hf_call(run->sys, run->transport, &request, error);
     if (!err)
         err = naming_key(run->options, &run->program, &request.out.rules,
                          run->key, error);
@@ -54,7 +54,7 @@ void run_record_not_started(struct run *run, int status)
     if (!err)
         err = find_key(run, &error);
     memcpy(request.key, run->key, sizeof(request.key));
-    if (err || hf_ask(run->sys, run->transport, &request, &error))
+    if (err || hf_call(run->sys, run->transport, &request, &error))
         say_step(&run->say, "this run is not recorded: %s", error.text);
     hf_request_clear(&request);
 }

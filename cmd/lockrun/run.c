@@ -148,7 +148,7 @@ void run_see_session_out(struct run *run)
 
 const char *run_named_store(const struct run *run)
 {
-    return hf_store_name(run->options->store).text ? run->transport->place
+    return hf_store_name(run->options->store).text ? run->transport->name
                                                    : NULL;
 }
 
@@ -160,7 +160,7 @@ static int open_store(struct run *run)
     if (hf_open(run->sys, &run->store, &run->transport, &error))
         return run_fail(run, &error);
     tell_notice(run);
-    say_step(&run->say, "the store is %s%s%s", run->transport->place,
+    say_step(&run->say, "the store is %s%s%s", run->transport->name,
              name.from ? ", named by " : "", name.from ? name.from : "");
     tell_trace(run); /* keeps a trace from here on */
     return 0;

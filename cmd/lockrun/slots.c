@@ -47,7 +47,7 @@ enum hf_err slots_list(const struct slots *slots, struct hf_sys *sys,
                                 .in.list.limit = HF_STORE_LIST_MAX,
                                 .in.list.all = true};
     snprintf(list->key, sizeof(list->key), "%s" HF_KEY_SLOT, slots->key);
-    err = hf_ask(sys, transport, list, error);
+    err = hf_call(sys, transport, list, error);
     if (!err && list->out.records.more)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "cannot read all slots of %.200s; see lockctl ls",
@@ -232,7 +232,7 @@ static bool must_queue(struct run *run)
         return true;
     snprintf(show.key, sizeof(show.key), "%s" HF_KEY_SLOT_QUEUE,
              run->slots.key);
-    is_taken = hf_ask(run->sys, run->transport, &show, NULL) ||
+    is_taken = hf_call(run->sys, run->transport, &show, NULL) ||
                show.out.records.info_count > 0;
     hf_request_clear(&show);
     run_turn(run);

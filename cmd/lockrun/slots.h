@@ -51,7 +51,7 @@ enum hf_err slots_init(struct slots *slots,
                        const struct hf_class *rules, const char *key,
                        struct hf_error *error);
 /* Read the records of all slots. The caller clears `list`, also after an error.
- * Errors: those of hf_ask. */
+ * Errors: those of hf_call. */
 enum hf_err slots_list(const struct slots *slots, struct hf_sys *sys,
                        struct hf_transport *transport, struct hf_request *list,
                        struct hf_error *error);

@@ -6,7 +6,7 @@
 
 void unlocked_learn(struct run *run)
 {
-    const char *store_name = run->transport->place;
+    const char *store_name = run->transport->name;
     struct hf_error error;
 
     if (!hf_supports(run->transport, HF_FEATURE_FAIL_OPEN))
@@ -23,7 +23,7 @@ bool unlocked_may_start(struct run *run)
 {
     enum hf_err err = hf_session_error(run->session)->code;
     const char *class_name = run->options->class_name;
-    const char *store_name = run->transport->place;
+    const char *store_name = run->transport->name;
 
     if (!hf_supports(run->transport, HF_FEATURE_FAIL_OPEN))
         return false;
@@ -61,7 +61,7 @@ void unlocked_begin(struct run *run)
         "(%s)",
         run->key, run->rules.name, reason);
     run_event_reason(run, EVENT_UNLOCKED, reason);
-    if (hf_rules_record(run->sys, run->transport->place, run->key, reason,
+    if (hf_rules_record(run->sys, run->transport->name, run->key, reason,
                         &error))
         say(&run->say, "this run is not recorded: %s", error.text);
 }

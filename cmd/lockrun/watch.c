@@ -57,7 +57,7 @@ void watch_tick(struct watch *watch, const char *key, struct hf_sys *sys,
     watch->next_at = hf_time_add(now, LOOK_AFTER);
     snprintf(request.key, sizeof(request.key), "%s", key);
     /* After an error, try again the next time. */
-    if (!hf_ask(sys, watch->transport, &request, NULL)) {
+    if (!hf_call(sys, watch->transport, &request, NULL)) {
         holder = holder_of(&request);
         if (holder && (hf_time_reached(watch->tell_at, now) ||
                        memcmp(holder->who.grant, watch->grant,

@@ -125,7 +125,7 @@ static enum hf_err show_by_pages(struct hf_sys *sys,
     show->kind = HF_REQUEST_LIST;
     show->in.list =
         (struct hf_list_in){.limit = HF_STORE_LIST_MAX, .all = true};
-    err = hf_ask(sys, transport, show, error);
+    err = hf_call(sys, transport, show, error);
     show->kind = HF_REQUEST_SHOW;
     show->in.list.limit = 0;
     for (size_t i = 0; i < all->info_count; i++) {
@@ -137,8 +137,8 @@ static enum hf_err show_by_pages(struct hf_sys *sys,
     return err;
 }
 
-enum hf_err hf_ask(struct hf_sys *sys, struct hf_transport *transport,
-                   struct hf_request *request, struct hf_error *error)
+enum hf_err hf_call(struct hf_sys *sys, struct hf_transport *transport,
+                    struct hf_request *request, struct hf_error *error)
 {
     enum hf_err err = call_once(sys, transport, request, error);
 

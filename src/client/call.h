@@ -19,10 +19,10 @@
  * 30 s. `error` may be NULL. A LIST with `all`, and a SHOW without a limit, get
  * all their pages.
  */
-enum hf_err hf_ask(struct hf_sys *sys, struct hf_transport *transport,
-                   struct hf_request *request, struct hf_error *error);
+enum hf_err hf_call(struct hf_sys *sys, struct hf_transport *transport,
+                    struct hf_request *request, struct hf_error *error);
 
-/* The parts of hf_ask, for requests that may take longer. */
+/* The parts of hf_call, for requests that may take longer. */
 void hf_call_begin(struct hf_sys *sys, struct hf_transport *transport,
                    struct hf_request *request);
 /* False: there is no answer by `until`. */

@@ -21,7 +21,7 @@ enum hf_err hf_command_key(struct hf_sys *sys, struct hf_transport *transport,
     enum hf_err err = HF_ERR_OK;
 
     if (transport && hf_supports(transport, HF_FEATURE_CLASSES))
-        err = hf_ask(sys, transport, &batch, error);
+        err = hf_call(sys, transport, &batch, error);
     (void)uname(&here);
     snprintf(user, sizeof(user), "%u", (unsigned int)geteuid());
     return err ? err : hf_key_expand(batch.out.rules.key, &words, key, error);

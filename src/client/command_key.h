@@ -9,7 +9,7 @@
 /*
  * The key that lockrun gives to the command at `path`. An arbiter is asked for
  * its template; `transport` may be NULL if there is none. Errors: USAGE, and
- * those of hf_ask.
+ * those of hf_call.
  */
 enum hf_err hf_command_key(struct hf_sys *sys, struct hf_transport *transport,
                            const char *path, char key[HF_KEY_SIZE],

@@ -14,8 +14,8 @@ enum { PATH_SIZE = 4096 };
 #define LOCK_LIMIT hf_span_ms(10000)
 
 /* Get the absolute path of the database from "sqlite:PATH" or a plain path. */
-static enum hf_err place_of(const char *store, char to[PATH_SIZE],
-                            struct hf_error *error)
+static enum hf_err path_of(const char *store, char to[PATH_SIZE],
+                           struct hf_error *error)
 {
     static const char scheme[] = "sqlite:";
     const char *path = store;
@@ -57,7 +57,7 @@ enum hf_err hf_local_open(struct hf_sys *sys,
         .is_strict = options->is_strict,
     };
     uint8_t boot[HF_BOOT_ID_SIZE];
-    char place[PATH_SIZE];
+    char path[PATH_SIZE];
     struct hf_store *store;
     struct hf_transport *made;
     enum hf_err err;
@@ -70,22 +70,22 @@ enum hf_err hf_local_open(struct hf_sys *sys,
             "cannot read " HF_BOOT_ID_PATH " (a service with ProcSubset=pid, "
             "or a /proc mounted with subset=pid, hides it)");
     if (options->store) {
-        err = place_of(options->store, place, error);
+        err = path_of(options->store, path, error);
         if (err)
             return err;
-    } else if (hf_sqlite_default_path(geteuid(), place, sizeof(place))) {
+    } else if (hf_sqlite_default_path(geteuid(), path, sizeof(path))) {
         return hf_error_set(error, HF_ERR_INTERNAL,
                             "the path of the store of user %u is too long",
                             (unsigned)geteuid());
     }
-    /* NULL makes the store use the user's default place, which is checked less
+    /* NULL makes the store use the user's default path, which is checked less
      * strictly than a path that was given. */
-    with.path = options->store ? place : NULL;
+    with.path = options->store ? path : NULL;
     err = hf_sqlite_open(sys, &with, &store, error);
     if (err)
         return err;
     made =
-        hf_local_over(sys, store, options->classes, place, options->read_only);
+        hf_local_over(sys, store, options->classes, path, options->read_only);
     if (!made) {
         store->ops->close(store);
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for a service");

@@ -126,7 +126,7 @@ static void local_free(struct hf_local *local)
 {
     hf_classes_clear(&local->classes);
     free(local->folder);
-    free(local->place);
+    free(local->path);
     free(local->names);
     free(local);
 }
@@ -164,7 +164,7 @@ static bool copy_text(char **to, const char *text)
 }
 
 struct hf_transport *hf_local_over(struct hf_sys *sys, struct hf_store *store,
-                                   const char *classes, const char *place,
+                                   const char *classes, const char *path,
                                    bool read_only)
 {
     struct hf_core_options options = {
@@ -180,13 +180,13 @@ struct hf_transport *hf_local_over(struct hf_sys *sys, struct hf_store *store,
     local->transport.ops = &local_ops;
     local->sys = sys;
     local->end = &local->first;
-    if (copy_text(&local->folder, classes) && copy_text(&local->place, place)) {
+    if (copy_text(&local->folder, classes) && copy_text(&local->path, path)) {
         hf_classes_init(&local->classes, sys, local->folder);
         local->service = hf_service_new(store, &local->classes.known, &options);
     }
-    local->transport.place = local->place;
-    local->transport.path = local->place;
-    local->transport.missing_features = place ? ~0U : 0;
+    local->transport.name = local->path;
+    local->transport.path = local->path;
+    local->transport.missing_features = path ? ~0U : 0;
     if (local->service)
         return &local->transport;
     local_free(local);

@@ -23,17 +23,17 @@ struct hf_local {
     struct hf_request **end;
     char *folder; /* directory of class files; NULL: the compiled-in one */
     char *names;  /* of this user, for rules; read when a class has any */
-    char *place;  /* the transport's */
+    char *path;   /* the transport's */
 };
 
 /*
- * The transport takes over `store` and closes it. `place` is the path of the
+ * The transport takes over `store` and closes it. `path` is the path of the
  * store's file, or NULL if it has none. The texts are copied. With
  * read_only nothing is created, not even an epoch record. Returns NULL if out
  * of memory; the caller then still owns the store.
  */
 struct hf_transport *hf_local_over(struct hf_sys *sys, struct hf_store *store,
-                                   const char *classes, const char *place,
+                                   const char *classes, const char *path,
                                    bool read_only);
 
 #endif

@@ -71,9 +71,8 @@ static enum hf_err list_file(struct hf_transport *transport,
         int failed = read_set(sys, fd, i, &set);
 
         if (failed)
-            err =
-                hf_error_set_errno(error, HF_ERR_UNAVAILABLE, -failed,
-                                   "cannot read %s.refused", transport->place);
+            err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, -failed,
+                                     "cannot read %s.refused", transport->name);
         else if (hf_refusals_list(&set, sys->wall(sys), list))
             err =
                 hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
@@ -92,5 +91,5 @@ enum hf_err hf_list_refusals(struct hf_sys *sys, struct hf_transport *transport,
                              struct hf_request *list, struct hf_error *error)
 {
     return transport->path ? list_file(transport, list, error)
-                           : hf_ask(sys, transport, list, error);
+                           : hf_call(sys, transport, list, error);
 }

@@ -33,7 +33,7 @@ struct trip {
 
 struct remote {
     struct hf_transport transport; /* first */
-    char *place;
+    char *store_name;
     struct hf_sys *sys;
     struct hf_lease_file file; /* for LOCK_STATE; made for the first session */
     struct hf_http_client *http;
@@ -400,7 +400,7 @@ static void remote_close(struct hf_transport *transport)
         trip_free(remote, remote->trips);
     remote->http->ops->close(remote->http);
     hf_lease_file_end(&remote->file, remote->sys);
-    free(remote->place);
+    free(remote->store_name);
     free(remote);
 }
 
@@ -445,7 +445,7 @@ static enum hf_err connect_https(struct hf_sys *sys, const char *store,
     return err;
 }
 
-enum hf_err hf_remote_new(struct hf_sys *sys, const char *place,
+enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
                           struct hf_http_client *http,
                           struct hf_transport **transport,
                           struct hf_error *error)
@@ -454,14 +454,14 @@ enum hf_err hf_remote_new(struct hf_sys *sys, const char *place,
     uint64_t *seed = &http->endpoints.random;
 
     if (remote)
-        remote->place = strdup(place);
-    if (!remote || !remote->place) {
+        remote->store_name = strdup(store_name);
+    if (!remote || !remote->store_name) {
         free(remote);
         http->ops->close(http);
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     }
     remote->transport =
-        (struct hf_transport){.ops = &remote_ops, .place = remote->place};
+        (struct hf_transport){.ops = &remote_ops, .name = remote->store_name};
     remote->http = http;
     remote->sys = sys;
     remote->file.fd = -1;

@@ -22,7 +22,7 @@ enum hf_err hf_remote_open(struct hf_sys *sys,
                            struct hf_transport **transport,
                            struct hf_error *error);
 /* The same over any HTTP client, which it takes over, also if it fails. */
-enum hf_err hf_remote_new(struct hf_sys *sys, const char *place,
+enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
                           struct hf_http_client *http,
                           struct hf_transport **transport,
                           struct hf_error *error);

@@ -51,13 +51,13 @@ static int open_folder(struct hf_sys *sys, bool creates)
 }
 
 /* False: no class has such a name. */
-static bool name_file(const char *place, const char *class_name,
+static bool name_file(const char *store_name, const char *class_name,
                       char to[NAME_SIZE])
 {
     struct hf_error error;
     char hash[17];
 
-    hf_key_hash(place, strlen(place), hash);
+    hf_key_hash(store_name, strlen(store_name), hash);
     snprintf(to, NAME_SIZE, "%s.%s.json", class_name, hash);
     return !hf_class_check_name(class_name, &error);
 }
@@ -98,7 +98,7 @@ static enum hf_err outcome(int err, struct hf_error *error)
                               path);
 }
 
-enum hf_err hf_rules_remember(struct hf_sys *sys, const char *place,
+enum hf_err hf_rules_remember(struct hf_sys *sys, const char *store_name,
                               const struct hf_class *rules,
                               struct hf_error *error)
 {
@@ -110,14 +110,14 @@ enum hf_err hf_rules_remember(struct hf_sys *sys, const char *place,
     int status;
 
     hf_buf_init(&text, BYTES_MAX);
-    if (name_file(place, rules->name, name) &&
+    if (name_file(store_name, rules->name, name) &&
         !hf_wire_add_answer(&describe, &status, &text))
         err = put(sys, name, false, &text);
     hf_buf_clear(&text);
     return outcome(err, error);
 }
 
-void hf_rules_forget(struct hf_sys *sys, const char *place,
+void hf_rules_forget(struct hf_sys *sys, const char *store_name,
                      const char *class_name)
 {
     int folder = open_folder(sys, false);
@@ -125,19 +125,19 @@ void hf_rules_forget(struct hf_sys *sys, const char *place,
 
     if (folder < 0)
         return;
-    if (name_file(place, class_name, name))
+    if (name_file(store_name, class_name, name))
         (void)sys->unlink(sys, folder, name);
     (void)sys->close(sys, folder);
 }
 
-bool hf_rules_recall(struct hf_sys *sys, const char *place,
+bool hf_rules_recall(struct hf_sys *sys, const char *store_name,
                      const char *class_name, struct hf_class *rules)
 {
     struct hf_request request = {.kind = HF_REQUEST_DESCRIBE};
     char name[NAME_SIZE];
     char text[BYTES_MAX];
     int folder =
-        name_file(place, class_name, name) ? open_folder(sys, false) : -1;
+        name_file(store_name, class_name, name) ? open_folder(sys, false) : -1;
     ssize_t size;
     int fd;
 
@@ -158,7 +158,7 @@ bool hf_rules_recall(struct hf_sys *sys, const char *place,
     return true;
 }
 
-enum hf_err hf_rules_record(struct hf_sys *sys, const char *place,
+enum hf_err hf_rules_record(struct hf_sys *sys, const char *store_name,
                             const char *key, const char *reason,
                             struct hf_error *error)
 {
@@ -170,7 +170,7 @@ enum hf_err hf_rules_record(struct hf_sys *sys, const char *place,
     hf_json_begin(&json, &text);
     hf_json_object(&json, NULL);
     hf_json_text(&json, "time", hf_utc_print(sys->wall(sys), 0).text);
-    hf_json_text(&json, "store", place);
+    hf_json_text(&json, "store", store_name);
     hf_json_text(&json, "key", key);
     hf_json_i64(&json, "pid", getpid());
     hf_json_text(&json, "reason", reason);

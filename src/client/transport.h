@@ -52,7 +52,7 @@ enum hf_feature {
 struct hf_transport {
     const struct hf_transport_ops *ops;
     /* Where the locks are kept, for people; valid until `close`. */
-    const char *place;
+    const char *name;
     /* Its database on this machine, which may not exist yet; or NULL. */
     const char *path;
     unsigned int missing_features; /* bits of enum hf_feature */

@@ -39,10 +39,10 @@ static void opens(const char *store, const char *folder)
     hf_sys_init_real(&sys);
     assert_int_equal(hf_open(&sys, &options, &transport, &error), HF_ERR_OK);
     snprintf(place, sizeof(place), "%s/db", folder);
-    assert_string_equal(transport->place, place);
+    assert_string_equal(transport->name, place);
     assert_non_null(transport->path);
     assert_null(hf_open_notice(transport));
-    assert_int_equal(hf_ask(&sys, transport, &epoch, &error), HF_ERR_OK);
+    assert_int_equal(hf_call(&sys, transport, &epoch, &error), HF_ERR_OK);
     assert_true(epoch.out.epoch.exists);
     hf_request_clear(&epoch);
     transport->ops->close(transport);
@@ -148,7 +148,7 @@ static void a_service_that_does_not_answer_is_given_up(void **state)
     sys_fake_init(&fake);
     fake.tick = hf_span_ms(1000);
     start = fake.sys.steady(&fake.sys);
-    assert_int_equal(hf_ask(&fake.sys, &mute.transport, &request, &error),
+    assert_int_equal(hf_call(&fake.sys, &mute.transport, &request, &error),
                      HF_ERR_UNAVAILABLE);
     assert_string_equal(error.text,
                         "the lock store did not answer within 30 s");
@@ -156,7 +156,7 @@ static void a_service_that_does_not_answer_is_given_up(void **state)
     assert_true(hf_time_reached(hf_time_add(start, hf_span_ms(30000)),
                                 fake.sys.steady(&fake.sys)));
     /* Nobody has to want the sentence. */
-    assert_int_equal(hf_ask(&fake.sys, &mute.transport, &request, NULL),
+    assert_int_equal(hf_call(&fake.sys, &mute.transport, &request, NULL),
                      HF_ERR_UNAVAILABLE);
 }
 

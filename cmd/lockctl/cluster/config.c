@@ -330,6 +330,6 @@ enum hf_err cluster_config_epoch(const struct cluster_config *config,
         return hf_error_set(error, HF_ERR_CONFIG,
                             "%s does not serve an etcd cluster named %s; see "
                             "lockctl cluster status",
-                            ctl->transport->place, config->name);
+                            ctl->transport->name, config->name);
     return err;
 }

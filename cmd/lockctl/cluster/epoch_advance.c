@@ -61,7 +61,7 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
     size_t named = 0;
     size_t i;
 
-    epoch_text(to, advancing->ctl->transport->place, info);
+    epoch_text(to, advancing->ctl->transport->name, info);
     witnesses_text(&advancing->witnesses, to);
     (void)hf_buf_printf(to,
                         "\nAn advance ends %zu hold%s and removes %zu "
@@ -115,7 +115,7 @@ static void print_json(const struct advancing *advancing, const char *outcome,
 
     hf_json_begin(&json, to);
     hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", advancing->ctl->transport->place);
+    hf_json_text(&json, "store", advancing->ctl->transport->name);
     hf_json_text(&json, "outcome", outcome);
     epoch_json(&json, info);
     witnesses_json(&advancing->witnesses, &json);
@@ -317,14 +317,14 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
         return hf_error_set(error, HF_ERR_SEALED,
                             "%s: the cluster is empty; restore it, or start it "
                             "with lockctl cluster init NAME",
-                            ctl->transport->place);
+                            ctl->transport->name);
     if (advancing->name &&
         (advancing->show.out.epoch.epoch || !advancing->show.out.epoch.sealed))
         return hf_error_set(
             error, HF_ERR_NOT_HELD,
             "%s is not an empty cluster: nothing was changed; "
             "%s",
-            ctl->transport->place,
+            ctl->transport->name,
             !hf_supports(ctl->transport, HF_FEATURE_CLUSTERS)
                 ? "give the arbiter's socket with --store=unix:PATH"
                 : "see lockctl epoch show");
@@ -332,7 +332,7 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
         return hf_error_set(error, HF_ERR_NOT_HELD,
                             "%s: nothing has been locked here, so there is no "
                             "epoch to advance",
-                            ctl->transport->place);
+                            ctl->transport->name);
     return advancing->show.out.epoch.checks.members
                ? ask_witnesses(advancing, error)
                : HF_ERR_OK;

@@ -121,20 +121,20 @@ static int run(struct lockctl *ctl, bool is_status)
         (void)hf_error_set(
             &error, HF_ERR_USAGE,
             "%s is not an arbiter of an etcd cluster; see lockctl epoch show",
-            ctl->transport->place);
+            ctl->transport->name);
         return lockctl_fail(&error);
     }
     is_sealed = show.out.epoch.sealed;
     if (ctl->options.is_json) {
         hf_json_begin(&json, &ctl->out);
         hf_json_object(&json, NULL);
-        hf_json_text(&json, "store", ctl->transport->place);
+        hf_json_text(&json, "store", ctl->transport->name);
         epoch_json(&json, &show.out.epoch);
         hf_json_object_end(&json);
         (void)hf_json_end(&json);
         (void)hf_buf_add(&ctl->out, "\n", 1);
     } else {
-        epoch_text(&ctl->out, ctl->transport->place, &show.out.epoch);
+        epoch_text(&ctl->out, ctl->transport->name, &show.out.epoch);
     }
     hf_request_clear(&show);
     if (!is_status || !is_sealed)

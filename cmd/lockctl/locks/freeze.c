@@ -59,7 +59,7 @@ static void print_json(struct lockctl *ctl, const struct hf_request *request)
 
     hf_json_begin(&json, &ctl->out);
     hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_text(&json, "store", ctl->transport->name);
     if (request->kind != HF_REQUEST_FREEZE_LIST)
         hf_json_bool(&json, "dry_run", ctl->options.is_dry_run);
     hf_json_array(&json, "freezes");
@@ -197,7 +197,7 @@ static int change(struct lockctl *ctl, struct hf_request *request)
         (void)hf_buf_printf(
             &ctl->out, "%s %s in %s until %s; running jobs go on\n",
             is_dry ? "would freeze" : "froze", name_of(request->key),
-            ctl->transport->place,
+            ctl->transport->name,
             time_print(request->out.freezes.items->until_wall_ms).text);
     }
     hf_request_clear(request);

@@ -154,7 +154,7 @@ void list_json(struct lockctl *ctl, const struct list *list)
 
     hf_json_begin(&json, &ctl->out);
     hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_text(&json, "store", ctl->transport->name);
     hf_json_array(&json, "holds");
     for (i = 0; i < list->count; i++) {
         const struct list_line *line = &list->lines[i];

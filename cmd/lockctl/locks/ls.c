@@ -15,16 +15,15 @@ static void say_empty(const struct lockctl *ctl, const char *prefix)
                              : "that is an arbiter";
 
     if (!isatty(STDOUT_FILENO) || ctl->options.is_json ||
-        access(ctl->transport->place, F_OK))
+        access(ctl->transport->name, F_OK))
         return;
     if (others_are_seen(ctl))
         others = "the default stores of other users were read, too";
     if (prefix[0])
         lockctl_note("no key that starts with %s is held in %s; %s", prefix,
-                     ctl->transport->place, others);
+                     ctl->transport->name, others);
     else
-        lockctl_note("nothing is held in %s; %s", ctl->transport->place,
-                     others);
+        lockctl_note("nothing is held in %s; %s", ctl->transport->name, others);
 }
 
 int lockctl_ls(struct lockctl *ctl)

@@ -250,7 +250,7 @@ bool others_are_seen(const struct lockctl *ctl)
 
     hf_store_of_user(0, path);
     return geteuid() == 0 && !hf_store_name(ctl->options.store).text &&
-           strcmp(ctl->transport->place, path) == 0;
+           strcmp(ctl->transport->name, path) == 0;
 }
 
 void others_read(struct lockctl *ctl, others_read_fn *reader,

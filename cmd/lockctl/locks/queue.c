@@ -56,7 +56,7 @@ static void print_json(struct lockctl *ctl, const struct hf_request *answer,
 
     hf_json_begin(&json, &ctl->out);
     hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_text(&json, "store", ctl->transport->name);
     hf_json_array(&json, "waiters");
     for (i = 0; i < count; i++) {
         position = position_of(answer, i, position);

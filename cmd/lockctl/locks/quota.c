@@ -25,7 +25,7 @@ static void print_json(struct lockctl *ctl, const struct hf_request *list)
 
     hf_json_begin(&json, &ctl->out);
     hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_text(&json, "store", ctl->transport->name);
     hf_json_array(&json, "quotas");
     for (size_t i = 0; i < list->out.quotas.count; i++) {
         const struct hf_quota_info *row = &list->out.quotas.items[i];

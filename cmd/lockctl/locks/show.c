@@ -494,7 +494,7 @@ static void print_json(const struct shown *shown)
 
     hf_json_begin(&json, to);
     hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", shown->ctl->transport->place);
+    hf_json_text(&json, "store", shown->ctl->transport->name);
     hf_json_bool(&json, "sealed", shown->epoch.out.epoch.sealed);
     hf_json_text(&json, "key", shown->show.key);
     hf_json_text(&json, "why", shown->why.data);

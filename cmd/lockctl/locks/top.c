@@ -54,7 +54,7 @@ static void add_head(const struct top *top, const struct list *list,
                      struct hf_buf *to)
 {
     struct lockctl *ctl = top->ctl;
-    const char *store_name = ctl->transport->place;
+    const char *store_name = ctl->transport->name;
 
     (void)hf_buf_printf(to, "%s  %s%zu held, %" PRIu64 " waiting%s  ",
                         time_print(ctl->sys.wall(&ctl->sys).ns / 1000000).text,

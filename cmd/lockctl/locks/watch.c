@@ -120,7 +120,7 @@ static void add_state_json(const struct watching *watching, const char *state)
     hf_json_object(&json, NULL);
     hf_json_text(&json, "time", time_text(watching, 0).text);
     hf_json_text(&json, "change", state);
-    hf_json_text(&json, "store", watching->ctl->transport->place);
+    hf_json_text(&json, "store", watching->ctl->transport->name);
     hf_json_decimal(&json, "at_revision", watching->request.in.watch.after);
     hf_json_object_end(&json);
     (void)hf_json_end(&json);
@@ -252,7 +252,7 @@ int lockctl_watch(struct lockctl *ctl)
     if (ctl->options.is_json)
         add_state_json(&watching, "watching");
     else
-        lockctl_note("watching %s; press ^C to stop", ctl->transport->place);
+        lockctl_note("watching %s; press ^C to stop", ctl->transport->name);
     status = watch(&watching);
     hf_request_clear(request);
     return status;

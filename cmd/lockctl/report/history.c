@@ -71,7 +71,7 @@ static void print_json(struct lockctl *ctl, const struct history *history)
 
     hf_json_begin(&json, &ctl->out);
     hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_text(&json, "store", ctl->transport->name);
     history_time_json(&json, "from", history->first_ms);
     hf_json_array(&json, "runs");
     for (size_t i = 0; i < history->runs.count; i++)
@@ -132,7 +132,7 @@ int lockctl_history(struct lockctl *ctl)
         lockctl_note("nothing found since %s, when the history of %s starts; "
                      "runs that were refused immediately are only counted: see "
                      "lockctl jobs",
-                     time_print(history.first_ms).text, ctl->transport->place);
+                     time_print(history.first_ms).text, ctl->transport->name);
     history_clear(&history);
     return 0;
 }

@@ -365,7 +365,7 @@ static enum hf_err read_last_runs(struct lockctl *ctl, struct history *history,
 
     memcpy(list.key, history->key, strlen(history->key) + 1);
     lockctl_address(ctl, &list);
-    err = hf_ask(&ctl->sys, ctl->transport, &list, error);
+    err = hf_call(&ctl->sys, ctl->transport, &list, error);
     for (size_t i = 0; i < list.out.records.info_count; i++)
         add_current(history, &list.out.records.infos[i]);
     history->more = list.out.records.more;

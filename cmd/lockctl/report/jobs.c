@@ -158,7 +158,7 @@ static void print_json(struct lockctl *ctl, const struct job *jobs,
 
     hf_json_begin(&json, &ctl->out);
     hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->place);
+    hf_json_text(&json, "store", ctl->transport->name);
     hf_json_array(&json, "jobs");
     for (size_t i = 0; i < count; i++) {
         hf_json_object(&json, NULL);

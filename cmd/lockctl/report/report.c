@@ -47,7 +47,7 @@ static enum hf_err read_parts(struct lockctl *ctl, struct report *report,
         (!options->classes && hf_store_is_remote(&ctl->sys, options->store))) {
         if (lockctl_open(ctl, true, error))
             return error->code;
-        report->store_name = ctl->transport->place;
+        report->store_name = ctl->transport->name;
     }
     report->now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
     if (report->has[REPORT_RISK] && report_read_risks(ctl, report, error))
