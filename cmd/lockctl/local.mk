@@ -73,7 +73,7 @@ lockctl_SOURCES = \
 	cmd/lockctl/shell/shell.c \
 	cmd/lockctl/shell/words.c \
 	cmd/lockctl/shell/words.h \
-	cmd/lockctl/tool.c
+	cmd/lockctl/options.c
 # Snapshots, restores and witnesses.
 lockctl_SOURCES += \
 	cmd/lockctl/cluster/child.c \

@@ -9,7 +9,7 @@
 
 /*
  * The embedded store answers within the call, or fails if it cannot get its
- * gate in time. This limit is only a safety net.
+ * store lock in time. This limit is only a safety net.
  */
 #define ANSWER_LIMIT hf_span_ms(60000)
 /* A tool sends one request at a time, but cancelled ones may still clean up. */
@@ -101,7 +101,7 @@ static struct hf_request *local_next(struct hf_transport *transport,
         (void)withdraw(local, request);
     else
         request = hf_service_next(local->service, now, wall);
-    /* That call may have waited at the gate of the embedded store for longer
+    /* That call may have waited for the lock of the embedded store for longer
      * than a lease lasts, so the caller's `now` may be too old. */
     if (request)
         request->answered_at = local->sys->steady(local->sys);

@@ -3,7 +3,7 @@
  * An operation handles one request; it is a small state machine. Each kind has
  * a table of functions in a file op_*.c. Private to the core.
  *
- * Every handler may call hf_op_send, hf_op_cancel, hf_op_reply and hf_op_end.
+ * Every handler may call hf_op_send, hf_send_cancel, hf_op_reply and hf_op_end.
  * If the client has gone (request is NULL), the operation continues until it
  * has released everything that it may have acquired.
  */

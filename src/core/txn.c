@@ -101,17 +101,17 @@ size_t hf_txn_list(struct hf_txn *txn, enum hf_side side, const char *prefix,
 }
 
 const struct hf_action_result *hf_txn_list_of(const struct hf_txn *txn,
-                                              size_t place)
+                                              size_t index)
 {
     hf_assert(txn->send.store.outcome == HF_OUTCOME_COMMITTED);
-    hf_assert(place < (txn->branch.held ? txn->branch.then_count
+    hf_assert(index < (txn->branch.held ? txn->branch.then_count
                                         : txn->branch.otherwise_count));
-    return &txn->branch.results[place];
+    return &txn->branch.results[index];
 }
 
-const struct hf_record *hf_txn_record(const struct hf_txn *txn, size_t place)
+const struct hf_record *hf_txn_record(const struct hf_txn *txn, size_t index)
 {
-    const struct hf_action_result *result = hf_txn_list_of(txn, place);
+    const struct hf_action_result *result = hf_txn_list_of(txn, index);
 
     return result->record_count > 0 ? &result->records[0] : NULL;
 }

@@ -14,9 +14,8 @@ struct hf_op;
 /* A request to the store. */
 struct hf_send {
     struct hf_store_request store; /* first, so that it can be cast back */
-    struct hf_op
-        *op;  /* NULL: it is the watch of a line, see core/wait_queues.h */
-    bool out; /* the store has it */
+    struct hf_op *op; /* NULL: the watch of a queue, see core/wait_queues.h */
+    bool out;         /* the store has it */
     struct hf_time sent_at;
 };
 
@@ -58,8 +57,8 @@ bool hf_range_goes_on(const struct hf_action_result *range, char *after,
                       size_t size);
 
 /* After COMMITTED: results of the side that was executed. NULL: no record. */
-const struct hf_record *hf_txn_record(const struct hf_txn *txn, size_t place);
+const struct hf_record *hf_txn_record(const struct hf_txn *txn, size_t index);
 const struct hf_action_result *hf_txn_list_of(const struct hf_txn *txn,
-                                              size_t place);
+                                              size_t index);
 
 #endif

@@ -248,7 +248,7 @@ static void rest(struct holdfast_session *session)
                            wall_of(session));
 }
 
-static void *attend(void *argument)
+static void *run_session(void *argument)
 {
     struct holdfast_session *session = argument;
     struct hf_session *dialogue = session->dialogue;
@@ -391,7 +391,7 @@ static enum hf_err start_thread(struct holdfast_session *session)
     session->is_lost = false;
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    failed = pthread_create(&session->thread, NULL, attend, session);
+    failed = pthread_create(&session->thread, NULL, run_session, session);
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (failed) {
         hf_session_free(session->dialogue, now_of(session), wall_of(session));

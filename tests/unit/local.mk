@@ -95,7 +95,7 @@ tests_unit_test_local_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 # Parts of lockctl that do not use a store.
 tests_unit_test_cardinality_LDADD = obj/arbiter/cardinality.o $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_shell_SOURCES = tests/unit/test_lockctl_shell.c \
-	cmd/lockctl/shell/completion.c cmd/lockctl/shell/words.c cmd/lockctl/tool.c
+	cmd/lockctl/shell/completion.c cmd/lockctl/shell/words.c cmd/lockctl/options.c
 tests_unit_test_lockctl_shell_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_table_SOURCES = tests/unit/test_lockctl_table.c \
 	src/cli/table.c
@@ -105,7 +105,7 @@ tests_unit_test_lockfence_tool_SOURCES = tests/unit/test_lockfence_tool.c \
 	cmd/lockfence/options.c
 tests_unit_test_lockfence_tool_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_tool_SOURCES = tests/unit/test_lockctl_tool.c \
-	cmd/lockctl/tool.c
+	cmd/lockctl/options.c
 tests_unit_test_lockctl_tool_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_why_SOURCES = tests/unit/test_lockctl_why.c \
 	cmd/lockctl/locks/hold.c cmd/lockctl/locks/why.c

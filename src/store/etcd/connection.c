@@ -14,9 +14,10 @@
 /* How long the kernel tries to deliver something. */
 enum { USER_TIMEOUT_MS = 10000 };
 
-/* ---- places -------------------------------------------------------------- */
+/* ---- endpoints ----------------------------------------------------------- */
 
-static enum hf_err bad_place(const char *text, int size, struct hf_error *error)
+static enum hf_err bad_endpoint(const char *text, int size,
+                                struct hf_error *error)
 {
     return hf_error_set(error, HF_ERR_USAGE,
                         "\"%.*s\" is no member of an etcd cluster: use "
@@ -124,9 +125,9 @@ enum hf_err hf_endpoints_read(const char *text,
         if (size && end[-1] == '/')
             size--;
         if ((!is_https && strncmp(text, "http://", 7) != 0) || size < skip)
-            return bad_place(text, (int)size, error);
+            return bad_endpoint(text, (int)size, error);
         if (!split(text + skip, size - skip, &endpoint))
-            return bad_place(text, (int)size, error);
+            return bad_endpoint(text, (int)size, error);
         if (endpoints->count && endpoints->is_https != is_https)
             return hf_error_set(error, HF_ERR_USAGE,
                                 "the members of an etcd cluster must be all "
@@ -140,7 +141,7 @@ enum hf_err hf_endpoints_read(const char *text,
         endpoints->at[endpoints->count++] =
             found.at[0].address_size ? found.at[0] : endpoint;
     }
-    return endpoints->count ? HF_ERR_OK : bad_place("", 0, error);
+    return endpoints->count ? HF_ERR_OK : bad_endpoint("", 0, error);
 }
 
 /* ---- connections --------------------------------------------------------- */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The tables of lockctl's commands and their options. */
 #include "cmd/lockctl/lockctl.h"
 
 #include <stddef.h>
