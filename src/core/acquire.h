@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Shared by the two files that implement ACQUIRE: op_acquire.c (getting the
- * key, settling unknown outcomes) and op_wait.c (the queue). Private to the
- * core.
+ * Shared by the files that implement ACQUIRE: op_acquire.c (getting the
+ * key, settling unknown outcomes), acquire_busy.c and op_wait.c (the queue).
+ * Private to the core.
  */
 #ifndef HF_CORE_ACQUIRE_H
 #define HF_CORE_ACQUIRE_H
@@ -69,6 +69,8 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision);
 /* Put the holder that blocks us and our place into the request. Its owner may
  * read them even while it waits. */
 void hf_acquire_tell_who(struct hf_op *op, const struct hf_acquire_seen *seen);
+/* What keeps us from getting the key? */
+const char *hf_acquire_why_busy(const struct hf_acquire_seen *seen);
 void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen);
 void hf_acquire_lost(struct hf_op *op);
 void hf_acquire_settle(struct hf_op *op);

@@ -77,6 +77,7 @@ src_store_libhf_etcd_a_SOURCES = \
 	src/store/etcd/resolver.h \
 	src/store/etcd/rpc.c \
 	src/store/etcd/rpc.h \
+	src/store/etcd/sample.c \
 	src/store/etcd/seal.c \
 	src/store/etcd/space.c \
 	src/store/etcd/state.h \

@@ -93,14 +93,14 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
 
 @test "J04, J05: with 1,100 sessions ls shows all, the sweep spares them, and an advance waits one TTL" {
     serve first
-    generate all hold -sessions 1100 -holds 2 -ttl 10s "$socket"
+    generate all hold -sessions 1100 -holds 4 -ttl 10s "$socket"
     is_ready all
     # A key whose lease has lost its record, on the last page.
     hold
     ctl del "/holdfast/lease/${session:0:16}"
     serve second
     lockrun --key=t/n/k --ttl=10s --wait=1m -- true
-    [ "$(lockctl ls load/ | cut -d' ' -f1 | sort -u | grep -c ^load/)" = 2200 ]
+    [ "$(lockctl ls load/ | cut -d' ' -f1 | sort -u | grep -c ^load/)" = 4400 ]
     none_lost all
     local began=$(now_ms)
     timeout 120 lockctl epoch advance --why=test --yes

@@ -64,6 +64,7 @@ static void take_event(struct hf_etcd *etcd, const Hf__Event *event)
 
     if (!kv)
         return;
+    hf_etcd_sample(etcd, kv);
     if (hf_etcd_record(etcd, kv, &record))
         hf_etcd_cache_set(etcd, record.key, record.lease);
     else if (!event->is_delete && !hf_etcd_lease_seen(etcd, kv))

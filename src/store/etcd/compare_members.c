@@ -28,6 +28,9 @@ struct hf_etcd_agree {
     size_t from_size;
     char next[KEY_SIZE]; /* and of the next page */
     size_t next_size;
+    uint8_t end[KEY_SIZE + 200]; /* of the range, with the prefix */
+    size_t end_size;             /* 0: not chosen yet */
+    bool is_narrowed;
     char first[48];  /* the address that answered first */
     uint64_t digest; /* of its answer */
     uint32_t agreeing;
@@ -50,7 +53,7 @@ static void finish(struct hf_etcd_agree *agree, struct member *member)
 /* Ask the next question. False: no memory. */
 static bool send_read(struct hf_etcd *etcd, struct member *member)
 {
-    const struct hf_etcd_agree *agree = etcd->agree;
+    struct hf_etcd_agree *agree = etcd->agree;
     struct hf_build build = {.etcd = etcd, .left = 8 * HF_BUILD_OP + KEY_SIZE};
     void *memory = NULL;
     Hf__TxnRequest *txn;
@@ -74,6 +77,13 @@ static bool send_read(struct hf_etcd *etcd, struct member *member)
             &build, hf_build_key(&build, "", (struct hf_bytes){0}));
         op->range->revision = (int64_t)agree->revision;
         op->range->limit = PAGE;
+        if (!agree->end_size) { /* all members must get the same one */
+            agree->is_narrowed = hf_etcd_narrow(etcd, op->range);
+            agree->end_size = op->range->range_end.len;
+            memcpy(agree->end, op->range->range_end.data, agree->end_size);
+        }
+        op->range->range_end =
+            (ProtobufCBinaryData){agree->end_size, agree->end};
         txn->success[txn->n_success++] = op;
     }
     hf_rpc_clear(&member->call);
@@ -102,13 +112,16 @@ static uint64_t digest_of(uint64_t digest, const Hf__RangeResponse *range)
 static void turn_page(struct hf_etcd *etcd, const Hf__RangeResponse *page)
 {
     struct hf_etcd_agree *agree = etcd->agree;
-    const Hf__KeyValue *last = page->n_kvs == PAGE ? page->kvs[PAGE - 1] : NULL;
+    ProtobufCBinaryData last = {agree->is_narrowed ? agree->end_size : 0,
+                                agree->end};
     size_t skip = strlen(etcd->prefix);
 
     agree->next_size = 0;
-    if (last && last->key.len > skip && last->key.len - skip <= KEY_SIZE) {
-        agree->next_size = last->key.len - skip;
-        memcpy(agree->next, last->key.data + skip, agree->next_size);
+    if (page->n_kvs == PAGE)
+        last = page->kvs[PAGE - 1]->key;
+    if (last.len > skip && last.len - skip <= KEY_SIZE) {
+        agree->next_size = last.len - skip;
+        memcpy(agree->next, last.data + skip, agree->next_size);
     }
 }
 
@@ -238,6 +251,7 @@ void hf_etcd_agree_start(struct hf_etcd *etcd)
         return;
     agree->revision = etcd->revision;
     agree->agreeing = 0;
+    agree->end_size = 0;
     agree->from_size = agree->next_size;
     memcpy(agree->from, agree->next, agree->next_size);
     for (size_t i = 0; i < count; i++) {

@@ -557,6 +557,7 @@ static void close_handle(struct hf_store *store)
     hf_table_clear(&etcd->seen);
     hf_table_clear(&etcd->sweep.backings);
     free(etcd->backings);
+    hf_etcd_samples_free(etcd);
     free(etcd->scratch);
     free(etcd->prefix);
     free(etcd->user);

@@ -60,13 +60,14 @@ struct hf_task {
     void *memory;      /* what was read; goes to the request with the answer */
     uint64_t revision; /* of the answer; 0: it does not come from etcd */
     hf_lease_id lease;
-    uint64_t kept;    /* a renewal: `kept` of its lease when it arrived */
-    size_t index;     /* and its operation in the common transaction */
-    bool is_reading;  /* it changes nothing, so it may be asked again */
-    bool is_flat;     /* see txn.c */
-    bool is_split;    /* the reads of all branches come first, see txn.c */
-    bool is_compared; /* a renewal: by a condition, not by a read */
-    bool is_wide;     /* ask for longer lists, see txn.c */
+    uint64_t kept;     /* a renewal: `kept` of its lease when it arrived */
+    size_t index;      /* and its operation in the common transaction */
+    bool is_reading;   /* it changes nothing, so it may be asked again */
+    bool is_flat;      /* see txn.c */
+    bool is_split;     /* the reads of all branches come first, see txn.c */
+    bool is_compared;  /* a renewal: by a condition, not by a read */
+    uint32_t narrowed; /* a bit for each read; see hf_etcd_narrow */
+    bool is_wide;      /* ask for longer lists, see txn.c */
     enum hf_task_probe {
         HF_PROBE_NOT,
         HF_PROBE_AGAIN,  /* read who the store is, then start again */
@@ -167,6 +168,7 @@ struct hf_etcd_sweep {
     struct hf_time page_at;
     struct hf_time leases_at; /* when the next one begins */
     struct hf_time keys_at;   /* the same for one that reads the keys */
+    bool is_wide;             /* the next page must not be narrowed */
     bool reads_keys;
     bool keeps_alive; /* the backing leases are due for that */
     bool fills_cache;
@@ -293,6 +295,10 @@ struct hf_etcd {
     struct hf_time ask_until;   /* others keep leases, so we want their beats */
     struct hf_time asked_until; /* others want ours */
     bool is_beating;
+
+    /* sample.c */
+    ProtobufCBinaryData *samples;
+    size_t sample_count;
 
     /* cache.c */
     struct hf_table seen; /* the lease of a key, by its hash */
@@ -541,6 +547,20 @@ void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
 void hf_etcd_cache_reset(struct hf_etcd *etcd);
 struct hf_time hf_etcd_cache_tend(struct hf_etcd *etcd);
 void hf_etcd_cache_answer(struct hf_etcd *etcd, struct hf_task *task);
+
+/* ---- sample.c: where pages end ------------------------------------------- */
+
+static inline struct hf_bytes hf_etcd_bytes(ProtobufCBinaryData data)
+{
+    return (struct hf_bytes){(const char *)data.data, data.len};
+}
+
+/* The watch or the sweep shows this key, or that it was deleted. */
+void hf_etcd_sample(struct hf_etcd *etcd, const Hf__KeyValue *kv);
+/* Move the end of a range with a limit closer, if many keys follow. True: then
+ * an answer whose count is not above the limit may be incomplete. */
+bool hf_etcd_narrow(const struct hf_etcd *etcd, Hf__RangeRequest *range);
+void hf_etcd_samples_free(struct hf_etcd *etcd);
 
 /* ---- space.c: the quota -------------------------------------------------- */
 

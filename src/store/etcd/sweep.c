@@ -12,9 +12,9 @@
 #include "store/etcd/state.h"
 
 enum {
-    PAGE = 1000,
-    PAUSE = 3,       /* after a page, as a multiple of the time that it took */
-    KEYS_PAUSE = 100 /* the same after all keys */
+    PAGE = 500,
+    PAUSE = 9,      /* after a page, as a multiple of the time that it took */
+    KEYS_PAUSE = 20 /* the same after all keys */
 };
 
 #define SWEEP_EVERY hf_span_ms(60000)
@@ -88,6 +88,7 @@ static void read_page(struct hf_etcd *etcd)
     range->key.len++; /* with its NUL, it is the next key */
     range->revision = (int64_t)sweep->revision;
     range->limit = PAGE;
+    sweep->task->narrowed = !sweep->is_wide && hf_etcd_narrow(etcd, range);
     hf_task_send_txn(etcd, sweep->task, txn);
 }
 
@@ -118,6 +119,7 @@ static bool take_record(struct hf_etcd *etcd, const Hf__KeyValue *kv)
     uint64_t backing = (uint64_t)kv->lease;
     struct hf_record record;
 
+    hf_etcd_sample(etcd, kv);
     if (!backing)
         return true;
     if (sweep->step == HF_SWEEP_LEASES) {
@@ -215,7 +217,8 @@ void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_task *task)
                                      hf_time_add(etcd->now, SWEEP_SOON));
         if (!sweep->revision)
             sweep->revision = task->revision;
-        if (!page || !take_page(etcd, page))
+        sweep->is_wide = page && task->narrowed && page->n_kvs < PAGE;
+        if (!page || (!sweep->is_wide && !take_page(etcd, page)))
             hf_etcd_sweep_abort(etcd);
     }
     hf_task_free(task);

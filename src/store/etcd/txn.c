@@ -429,6 +429,14 @@ static Hf__TxnRequest *build_flat(struct plan *plan)
             add_reads(plan, txn->failure, &txn->n_failure, branch->otherwise,
                       branch->otherwise_count);
     }
+    plan->task->narrowed = 0;
+    for (size_t i = 0; count == 1 && !txn->n_compare && !plan->task->is_wide &&
+                       i < txn->n_success;
+         i++) {
+        if (request->branches->then[i].kind == HF_DO_RANGE &&
+            hf_etcd_narrow(plan->etcd, txn->success[i]->range))
+            plan->task->narrowed |= 1u << i;
+    }
     txn->success[txn->n_success++] = read_identity(build);
     txn->failure[txn->n_failure++] = read_identity(build);
     return txn;

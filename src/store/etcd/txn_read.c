@@ -184,6 +184,8 @@ static enum reading read_branch(struct hf_etcd *etcd, struct hf_task *task,
                               hf_etcd_range_at(reads, (*at)++), &results[i]);
         if (one == READ_NO_MEMORY)
             return one;
+        if ((task->narrowed & 1u << i) && results[i].count <= actions[i].limit)
+            one = READ_MORE;
         if (one)
             worst = one;
     }

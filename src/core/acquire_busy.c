@@ -1,0 +1,92 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What an ACQUIRE tells a client that does not get the key, or not yet. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/acquire.h"
+
+/* Our position in the queue, or the one that we would get; 1 is next. */
+static uint64_t position_of(const struct hf_op *op,
+                            const struct hf_acquire_seen *seen)
+{
+    size_t size = strlen(op->paths.wait);
+    size_t i;
+
+    if (!seen->wait)
+        return seen->waits->count + 1;
+    for (i = 0; i < seen->waits->record_count; i++) {
+        const struct hf_bytes *key = &seen->waits->records[i].key;
+
+        if (key->size == size && memcmp(key->data, op->paths.wait, size) == 0)
+            return i + 1;
+    }
+    return seen->waits->count;
+}
+
+void hf_acquire_tell_who(struct hf_op *op, const struct hf_acquire_seen *seen)
+{
+    struct hf_request *request = op->request;
+    const struct hf_record *who = seen->hold;
+    struct hf_error ignored;
+
+    if (!request)
+        return;
+    if (!who)
+        who = seen->min_hold;
+    if (!who && seen->shares->record_count > 0)
+        who = &seen->shares->records[0];
+    if (!who && seen->waits->record_count > 0)
+        who = &seen->waits->records[0];
+    /* Who leaves a crowd does not read it, and keeps the earlier figures. */
+    if (op->state != HF_ACQUIRE_LEAVE || seen->waits->record_count ||
+        !seen->waits->count) {
+        request->out.acquire.blockers.waiting = seen->waits->count;
+        request->out.acquire.position = position_of(op, seen);
+    }
+    free(request->out.acquire.blockers.infos);
+    request->out.acquire.blockers.info_count = 0;
+    request->out.acquire.blockers.infos =
+        who ? calloc(1, sizeof(*request->out.acquire.blockers.infos)) : NULL;
+    if (request->out.acquire.blockers.infos &&
+        !hf_record_info(who, request->out.acquire.blockers.infos, &ignored)) {
+        hf_since_age(op->core, request->out.acquire.blockers.infos);
+        request->out.acquire.blockers.info_count = 1;
+    }
+}
+
+const char *hf_acquire_why_busy(const struct hf_acquire_seen *seen)
+{
+    if (seen->hold)
+        return "somebody holds it";
+    if (seen->min_hold)
+        return "it is kept for a while";
+    if (seen->shares->count > 0)
+        return "others share it";
+    if (seen->waits->count > 0)
+        return "others wait for it";
+    return "it was taken until just now";
+}
+
+void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen)
+{
+    struct hf_error error;
+
+    if (op->request && hf_freeze_check(op, &error)) {
+        op->request->session = op->u.acquire.session;
+        hf_op_fail_with(op, &error);
+        return;
+    }
+    hf_trace(op, "busy: %s", hf_acquire_why_busy(seen));
+    if (op->request) {
+        op->request->session = op->u.acquire.session;
+        hf_acquire_tell_who(op, seen);
+        if (!op->request->out.acquire.blockers.info_count && seen->hold &&
+            hf_record_check_version(seen->hold, &error)) {
+            hf_op_fail_with(op, &error);
+            return;
+        }
+        hf_list_count_refusal(op);
+        hf_op_reply(op, HF_ANSWER_BUSY);
+    }
+    hf_op_end(op);
+}
