@@ -143,9 +143,12 @@ static enum hf_err start(struct arbiter *arbiter,
     set_limits(&arbiter->admission, options, limits.connections_max);
     admission_init(arbiter);
     err = hf_server_new(&limits, &arbiter->server, error);
-    return err ? err
-               : arbiter_listen(arbiter->server, hf_server_handed(), options,
-                                &arbiter->tls, error);
+    if (!err)
+        err = arbiter_listen(arbiter->server, hf_server_handed(), options,
+                             &arbiter->tls, error);
+    if (!err && !arbiter->has_cluster)
+        arbiter_store_mark_used(options);
+    return err;
 }
 
 /* ---- signals ------------------------------------------------------------- */

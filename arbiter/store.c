@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "arbiter/store.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "arbiter/log.h"
 #include "arbiter/paths.h"
@@ -102,6 +105,56 @@ static enum hf_err open_cluster(struct hf_sys *sys,
 }
 #endif
 
+/* Empty files, NAME.used, show that the database NAME has existed. One is with
+ * the CA, which people save even if they give up the locks. */
+static const char *const marker_folders[] = {"", "tls/", NULL};
+
+enum { MARKER_SIZE = PATH_MAX + sizeof("tls/.used") };
+
+static void marker_path(const char *database, const char *folder,
+                        char to[MARKER_SIZE])
+{
+    const char *name = strrchr(database, '/') + 1;
+
+    snprintf(to, MARKER_SIZE, "%.*s%s%s.used", (int)(name - database), database,
+             folder, name);
+}
+
+static bool was_used(const char *database)
+{
+    char path[MARKER_SIZE];
+
+    for (size_t i = 0; marker_folders[i]; i++) {
+        marker_path(database, marker_folders[i], path);
+        if (access(path, F_OK) == 0)
+            return true;
+    }
+    return false;
+}
+
+void arbiter_store_mark_used(const struct arbiter_options *options)
+{
+    char database[PATH_MAX];
+    char path[MARKER_SIZE];
+    struct hf_error error;
+
+    if (arbiter_database(options, database, &error))
+        return;
+    for (size_t i = 0; marker_folders[i]; i++) {
+        int fd;
+
+        marker_path(database, marker_folders[i], path);
+        fd = open(path, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+        if (fd >= 0)
+            (void)close(fd);
+        else if (errno != ENOENT)
+            arbiter_log(
+                ARBITER_WARNING,
+                "cannot create %s: %s; a loss of the database may go unnoticed",
+                path, strerror(errno));
+    }
+}
+
 enum hf_err arbiter_store_open(struct hf_sys *sys,
                                const struct arbiter_options *options,
                                const struct hf_core_classes *classes,
@@ -118,8 +171,10 @@ enum hf_err arbiter_store_open(struct hf_sys *sys,
             owner.ttl_max_ms = classes->list[i]->ttl_max_ms;
     }
     err = arbiter_database(options, path, error);
-    if (!err)
-        err = hf_owner_open(sys, &owner, store, error);
+    if (err)
+        return err;
+    owner.was_used = was_used(path);
+    err = hf_owner_open(sys, &owner, store, error);
     if (!err)
         arbiter_store_notice(false, "", *store);
     return err;

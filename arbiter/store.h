@@ -13,6 +13,9 @@ enum hf_err arbiter_store_open(struct hf_sys *sys,
                                const struct arbiter_options *options,
                                const struct hf_core_classes *classes,
                                struct hf_store **store, struct hf_error *error);
+/* Leave signs of the arbiter's own database, so that its loss is noticed. Call
+ * this once the database and the CA exist. A failure is only logged. */
+void arbiter_store_mark_used(const struct arbiter_options *options);
 /* Log what the store has to say, after `label`. `is_cluster`: it is on etcd. */
 void arbiter_store_notice(bool is_cluster, const char *label,
                           struct hf_store *store);

@@ -209,3 +209,18 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     echo "$output"
     [ "$output" = 403 ]
 }
+
+@test "J32: a CA that has served shows that the database was lost; a new one does not" {
+    enroll early
+    https_start
+    enroll web1 "$port"
+    from web1.yaml /v1/locks/a/b/c -d '' | grep -F '"token"'
+    arbiter_stop
+    mv state old
+    mkdir state
+    cp -r old/tls state
+    https_start
+    enroll web2 "$port"
+    from web2.yaml /v1/locks/a/b/c -d '' | grep -F 'was lost or replaced'
+    logged 'the epoch is now 120: if jobs have had a higher one, run lockctl epoch advance --above=EPOCH'
+}

@@ -106,3 +106,12 @@ try_all() {
     touch "$D/stop"
     wait "$holder"
 }
+
+@test "J32: a grace period follows if the database and the hidden file are both lost" {
+    arbiter_start
+    answers 201 POST /v1/locks/t/n/k
+    arbiter_stop
+    rm "$D/lock.db" "$D"/.lock.db.commit-*
+    arbiter_start
+    run -69 lockrun -n --key=t/n/k -- true
+}

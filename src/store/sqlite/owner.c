@@ -6,7 +6,6 @@
 #include <sys/param.h>
 
 #include "store/check.h"
-#include "store/sqlite/sqlite.h"
 
 enum {
     TICK_MS = 250, /* how often to look whether the process was stopped */
@@ -349,8 +348,7 @@ enum hf_err hf_owner_open(struct hf_sys *sys,
         .cheap_conflict = true, .keeps_epoch = true, .status = &owner->status};
     owner->folder_fd = owner->lock_fd = -1;
     if (hf_sqlite_paths_find(db, &owner->paths, options->path) &&
-        hf_owner_attach(owner, options->ttl_max_ms ? options->ttl_max_ms
-                                                   : HF_DB_TTL_MAX_MS)) {
+        hf_owner_attach(owner, options)) {
         *store = &db->store;
         return HF_ERR_OK;
     }

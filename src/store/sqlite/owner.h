@@ -9,6 +9,7 @@
 #include "base/timers.h"
 #include "store/sqlite/db.h"
 #include "store/sqlite/path.h"
+#include "store/sqlite/sqlite.h"
 
 struct hf_owner_lease {
     struct hf_timer expiry; /* first */
@@ -41,7 +42,8 @@ struct hf_owner {
 };
 
 /* Lock, open or create, check and recover the database. */
-bool hf_owner_attach(struct hf_owner *owner, int64_t ttl_max_ms);
+bool hf_owner_attach(struct hf_owner *owner,
+                     const struct hf_owner_options *options);
 /* Commit, and update the commit record and the status. */
 bool hf_owner_commit(struct hf_owner *owner);
 /* Reserve space for deletes. `checkpoint`: first empty the log. Clears errors.

@@ -297,10 +297,11 @@ static void begin_grace(struct hf_owner *owner, const struct last_commit *last,
     struct hf_db_meta *meta = &db->meta;
     uint64_t known = MAX(meta->revision, last->revision);
     uint64_t clock = hf_db_clock(db);
+    bool knows_epoch = meta->file_id == last->file_id;
 
     if (is_new) {
         meta->epoch_min = MAX(meta->epoch_min, last->epoch) +
-                          (meta->file_id == last->file_id ? 1 : EPOCH_MARGIN);
+                          (knows_epoch ? 1 : EPOCH_MARGIN);
         (void)hf_owner_is_resumed(owner); /* it was not meant for this loss */
     }
     meta->grace_until = 0; /* it may be a time of another boot */
@@ -310,10 +311,18 @@ static void begin_grace(struct hf_owner *owner, const struct last_commit *last,
                  "may still be running, so no new locks are granted for %lld "
                  "s, the longest TTL; see arbiter(8)",
                  db->path, (long long)(meta->ttl_max_ms / 1000));
+    if (!knows_epoch)
+        hf_db_notify(db,
+                     "the epoch is now %u: if jobs have had a higher one, run "
+                     "lockctl epoch advance --above=EPOCH",
+                     (unsigned int)meta->epoch_min);
 }
 
-bool hf_owner_attach(struct hf_owner *owner, int64_t ttl_max_ms)
+bool hf_owner_attach(struct hf_owner *owner,
+                     const struct hf_owner_options *options)
 {
+    int64_t ttl_max_ms =
+        options->ttl_max_ms ? options->ttl_max_ms : HF_DB_TTL_MAX_MS;
     struct hf_db *db = &owner->db;
     struct hf_db_meta *meta = &db->meta;
     struct last_commit last = {.revision = 0};
@@ -329,7 +338,7 @@ bool hf_owner_attach(struct hf_owner *owner, int64_t ttl_max_ms)
                       meta->file_id == last.file_id &&
                       meta->revision >= last.revision;
     } else {
-        is_complete = !last.revision;
+        is_complete = !last.revision && !options->was_used;
         hf_db_create_tables(db);
         hf_db_random(db, meta->id, sizeof(meta->id));
         meta->epoch_min = FIRST_EPOCH;

@@ -39,6 +39,8 @@ struct hf_owner_options {
     /* The longest TTL that a job may have; 0: 24 hours. After a loss of data no
      * lease gets a new key for this long. */
     int64_t ttl_max_ms;
+    /* The caller knows that there was a store. A missing one is then a loss. */
+    bool was_used;
 };
 
 /*
