@@ -108,6 +108,15 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
     lockrun -n --key=load/s0/h0 -- true
 }
 
+@test "sessions that are over leave no more leases in etcd than the stock" {
+    serve first
+    each() { curl -sSf --unix-socket "$socket" -K - "$@"; }
+    seq 4500 | sed 's|.*|url=http://localhost/v1/sessions|' | each -d '{"ttl_ms":600000}' |
+        grep -oE '[0-9a-f]{32}' | sed 's|^|url=http://localhost/v1/sessions/|' >"$D/sessions"
+    each -X DELETE <"$D/sessions"
+    within 30 eval '[[ $(ctl lease list) == "found 4096 leases"* ]]'
+}
+
 @test "a store in the former format is refused in one line" {
     serve first
     arbiter_stop

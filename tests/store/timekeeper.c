@@ -217,6 +217,57 @@ static void the_timer_starts_with_the_answer(void **state)
     assert_true(has_key_after(b));
 }
 
+static void revocations_by_clients_hold_up_no_expiry(void **state)
+{
+    struct hf_etcd *etcd = (struct hf_etcd *)a;
+
+    (void)state;
+    for (hf_lease_id other = 1; other <= 100; other++)
+        hf_etcd_revoke_send(etcd, other << 16,
+                            hf_task_new(etcd, HF_TASK_END, "", false));
+    pass(2 * HALF_MS);
+    send_only(a);
+    assert_true(etcd->has_timers_out);
+    assert_false(has_key_after(a));
+}
+
+/* Anybody may ask for that, as often as they like. */
+static void showing_all_leases_does_not_restart_the_first_sweep(void **state)
+{
+    struct hf_etcd_sweep *sweep = &((struct hf_etcd *)b)->sweep;
+    unsigned int before = sweep->number;
+
+    (void)state;
+    sweep->fills_cache = true;
+    sweep->keys_at = now;
+    for (int i = 0; i < 3; i++)
+        assert_true(
+            ask(b, &(struct hf_store_request){.kind = HF_STORE_LEASE_SHOW,
+                                              .lease = HF_LEASE_ALL,
+                                              .may_lag = true}));
+    assert_int_equal(sweep->number, before + 1);
+}
+
+/* It may be committed before a seal, and answered after it. */
+static void an_advance_waits_for_a_grant_without_an_answer(void **state)
+{
+    struct hf_store_request grant = {.kind = HF_STORE_LEASE_GRANT,
+                                     .ttl_ms = 5 * TTL_MS};
+    struct hf_action put = {.kind = HF_DO_PUT, .key = {"l", 1}};
+    struct hf_branch branch = {.then = &put, .then_count = 1};
+    struct hf_store_request txn = {.branches = &branch, .branch_count = 1};
+    struct hf_etcd *etcd = (struct hf_etcd *)a;
+
+    (void)state;
+    assert_true(ask(a, &grant));
+    put.lease = grant.lease;
+    hf_store_submit(a, &txn, now);
+    assert_true(hf_etcd_txn_send(etcd, hf_task_take(&etcd->waiting)));
+    assert_int_equal(hf_etcd_longest_ttl_ms(etcd), 5 * TTL_MS);
+    run(a, &txn);
+    hf_store_request_clear(&txn);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -230,6 +281,9 @@ int main(void)
         TEST(no_read_renews_a_lease_whose_end_was_sent),
         TEST(a_write_brings_no_record_back),
         TEST(the_timer_starts_with_the_answer),
+        TEST(revocations_by_clients_hold_up_no_expiry),
+        TEST(showing_all_leases_does_not_restart_the_first_sweep),
+        TEST(an_advance_waits_for_a_grant_without_an_answer),
     };
 
     hf_sys_init_real(&sys);

@@ -13,7 +13,7 @@
 enum {
     BACKING_TTL_S = 24 * 60 * 60,
     BACKINGS_MOST = 256, /* that are granted ahead */
-    BACKINGS_KEPT = 4096 /* more than these are left to lapse */
+    BACKINGS_KEPT = 4096 /* more than these are revoked */
 };
 
 #define KEEP_EVERY hf_span_ms(60 * 60 * 1000)
@@ -43,8 +43,10 @@ static void add_backing(struct hf_etcd *etcd, hf_lease_id id)
                 ? realloc(etcd->backings, room * sizeof(*backings))
                 : NULL;
 
-        if (!backings)
+        if (!backings) {
+            hf_etcd_revoke_send(etcd, id, NULL);
             return;
+        }
         etcd->backings = backings;
         etcd->backing_room = room;
     }
@@ -315,6 +317,7 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
 {
     const char *path = "/etcdserverpb.Lease/LeaseRevoke";
     Hf__LeaseRevokeRequest revoke;
+    bool is_chore = !task;
 
     if (task)
         hf_task_reset(task, HF_TASK_REVOKE, path, false);
@@ -322,7 +325,8 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
         task = hf_task_new(etcd, HF_TASK_REVOKE, path, false);
     if (!task)
         return; /* the next sweep will find the keys */
-    etcd->revokes++;
+    task->is_chore = is_chore;
+    etcd->revokes += is_chore;
     hf__lease_revoke_request__init(&revoke);
     revoke.id = (int64_t)(lease >> 16);
     (void)hf_task_once(etcd, task, &revoke.base);
@@ -333,7 +337,7 @@ void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
     const struct hf_rpc *call = &task->call;
     const Hf__LeaseRevokeResponse *answer;
 
-    etcd->revokes--;
+    etcd->revokes -= task->is_chore;
     if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_OK) {
         answer = hf_etcd_unpack(
             &task->call, &hf__lease_revoke_response__descriptor, &task->memory);

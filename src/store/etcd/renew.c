@@ -87,6 +87,21 @@ void hf_etcd_show_all(struct hf_etcd *etcd, struct hf_task *task)
     hf_task_refuse(etcd, task, HF_REFUSED_NOT);
 }
 
+/* One that may lag never restarts a sweep, or that might never reach the keys.
+ */
+static void await_sweep(struct hf_etcd *etcd, struct hf_task *task)
+{
+    struct hf_etcd_sweep *sweep = &etcd->sweep;
+    bool may_lag = task->request->may_lag;
+
+    if (may_lag && (!sweep->fills_cache || sweep->step == HF_SWEEP_KEYS))
+        hf_etcd_show_all(etcd, task);
+    else if (may_lag && sweep->step == HF_SWEEP_LEASES)
+        hf_task_append(&sweep->served, task);
+    else
+        hf_task_append(&sweep->waiting, task);
+}
+
 void hf_etcd_lease_show(struct hf_etcd *etcd, struct hf_task *task)
 {
     const struct hf_store_request *request = task->request;
@@ -94,11 +109,8 @@ void hf_etcd_lease_show(struct hf_etcd *etcd, struct hf_task *task)
         hf_etcd_lease_find(etcd, request->lease);
 
     task->is_reading = true;
-    if (request->lease == HF_LEASE_ALL && request->may_lag &&
-        !etcd->sweep.fills_cache)
-        hf_etcd_show_all(etcd, task);
-    else if (request->lease == HF_LEASE_ALL)
-        hf_task_append(&etcd->sweep.waiting, task);
+    if (request->lease == HF_LEASE_ALL)
+        await_sweep(etcd, task);
     else if (lease && request->may_lag)
         show(etcd, task, lease);
     else

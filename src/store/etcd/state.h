@@ -68,6 +68,7 @@ struct hf_task {
     bool is_compared;  /* a renewal: by a condition, not by a read */
     uint32_t narrowed; /* a bit for each read; see hf_etcd_narrow */
     bool is_wide;      /* ask for longer lists, see txn.c */
+    bool is_chore;     /* a revocation that counts in `revokes` */
     enum hf_task_probe {
         HF_PROBE_NOT,
         HF_PROBE_AGAIN,  /* read who the store is, then start again */
@@ -287,7 +288,7 @@ struct hf_etcd {
     struct hf_timers timers; /* of leases */
     uint64_t versions;       /* the last lease_version */
     bool has_timers_out;
-    unsigned int revokes; /* on the way */
+    unsigned int revokes; /* on the way, and not for a request */
 
     /* heartbeat.c */
     struct hf_etcd_peer *peers;

@@ -149,7 +149,9 @@ int64_t hf_etcd_longest_ttl_ms(const struct hf_etcd *etcd)
     size_t at = 0;
 
     while ((lease = hf_table_next(&etcd->leases, &at))) {
-        if (!lease->is_fixed && !hf_etcd_is_private(lease) &&
+        /* A first grant may be committed, but not answered yet. */
+        if (!lease->is_fixed &&
+            (lease->is_moving || !hf_etcd_is_private(lease)) &&
             lease->ttl_ms > longest)
             longest = lease->ttl_ms;
     }
