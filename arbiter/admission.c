@@ -111,7 +111,7 @@ static void unseat(struct arbiter_level *level,
 {
     TAILQ_REMOVE(&level->seated, ticket, entry);
     level->seats -= ticket->seats;
-    flow_of(ticket)->seats -= ticket->seats;
+    flow_of(ticket)->seats -= ticket->seats - ticket->overdue_seats;
     ticket->seats = 0;
 }
 
@@ -127,6 +127,7 @@ void admission_end(struct arbiter *arbiter, struct hf_exchange_ticket *ticket)
     else if (ticket->seats)
         unseat(level, ticket);
     arbiter->admission.has_news |= level->flow_count > 0;
+    flow_of(ticket)->seats -= ticket->overdue_seats;
     flow_of(ticket)->requests -= ticket->weight;
     free(ticket);
 }
@@ -356,12 +357,18 @@ static void unseat_waiting(struct arbiter_level *level, struct hf_time now)
         struct hf_exchange_ticket *ticket = next;
 
         next = TAILQ_NEXT(ticket, entry);
-        if (hf_time_reached(hf_time_add(ticket->served_at, SEAT_LIMIT), now) ||
-            ticket->request->waiter ||
-            ticket->request->kind == HF_REQUEST_WATCH)
+        if (ticket->request->waiter ||
+            ticket->request->kind == HF_REQUEST_WATCH) {
             unseat(level, ticket);
-        else if (ticket->priority == HF_PRIORITY_URGENT)
+        } else if (hf_time_reached(hf_time_add(ticket->served_at, SEAT_LIMIT),
+                                   now)) {
+            /* Or the slower its lists are, the more of them it could run. */
+            if (ticket->priority == HF_PRIORITY_LOOK)
+                ticket->overdue_seats = ticket->seats;
+            unseat(level, ticket);
+        } else if (ticket->priority == HF_PRIORITY_URGENT) {
             return; /* the rest is younger, and never waits */
+        }
     }
 }
 

@@ -31,6 +31,7 @@ struct hf_exchange_ticket {
     unsigned int weight;  /* as how many requests it counts */
     struct hf_time since; /* when it was the next one of its identity */
     struct hf_time served_at;
+    unsigned int overdue_seats; /* that only its identity still counts */
 };
 TAILQ_HEAD(arbiter_tickets, hf_exchange_ticket);
 

@@ -34,12 +34,15 @@ static void read_send(struct hf_op *op)
 static void add_page(struct hf_op *op, const char *prefix)
 {
     char *after = op->u.looking.after[op->txn.branch.then_count];
+    const struct hf_list_in *in = &op->request->in.list;
+    /* Hidden keys are skipped in full pages, whatever the client's limit. */
+    bool skips = strcmp(op->u.looking.cursor, in->after) != 0;
 
     snprintf(after, HF_PATH_SIZE, "%.*s%s",
              (int)(strlen(prefix) - strlen(op->request->key)), prefix,
              op->u.looking.cursor);
     (void)hf_txn_range(&op->txn, HF_THEN, prefix, after,
-                       op->request->in.list.limit);
+                       skips ? HF_STORE_LIST_MAX : in->limit);
 }
 
 static void read_page(struct hf_op *op)

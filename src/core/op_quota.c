@@ -2,7 +2,7 @@
 /*
  * QUOTA_LIST: the namespaces that have a quota, and how much of it they use.
  * They are those that this core remembers, and those that it finds among the
- * oldest holds and waiters in the store.
+ * first holds and waiters by name. For the oldest, etcd would sort them all.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -20,9 +20,12 @@ static void quota_start(struct hf_op *op)
     }
     hf_op_prefixes(op, op->request->key);
     hf_txn_begin(&op->txn);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.hold, HF_STORE_LIST_MAX);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.shares, HF_STORE_LIST_MAX);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.waits, HF_STORE_LIST_MAX);
+    (void)hf_txn_range(&op->txn, HF_THEN, op->paths.hold, "",
+                       HF_STORE_LIST_MAX);
+    (void)hf_txn_range(&op->txn, HF_THEN, op->paths.shares, "",
+                       HF_STORE_LIST_MAX);
+    (void)hf_txn_range(&op->txn, HF_THEN, op->paths.waits, "",
+                       HF_STORE_LIST_MAX);
     op->state = FIND;
     hf_op_send(op, &op->txn.send);
 }

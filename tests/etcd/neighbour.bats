@@ -81,6 +81,34 @@ others_are_served() {
     lacks "$D/body" t/n/4
 }
 
+@test "slow lists of one identity do not pile up in etcd" {
+    serve
+    bad 200 GET locks
+    etcd_kill one 0 STOP
+    for n in {1..8}; do
+        bad 503 GET locks >>"$D/answers" 3>&- &
+        pids+=($!)
+    done
+    within 60 logged 'requests queue for too long'
+    etcd_kill one 0 CONT
+    within 60 bad 200 GET locks
+}
+
+@test "a list skips hidden keys in full pages, whatever its limit" {
+    echo '{reserves: [pay/*], allow: ["unix:'"$(id -u)"'"]}' >"$D/classes/pay.yaml"
+    serve
+    curl -sSf --unix-socket "$socket" -d '{"class":"pay","ttl_ms":600000}' \
+        'http://localhost/v1/locks/pay/n/[1-200]' >/dev/null
+    for key in 1 2; do bad 201 POST locks/t/n/$key '{"ttl_ms":600000}'; done
+    local before=$(etcd_metric "$etcd_urls" etcd_mvcc_range_total)
+    bad 200 GET 'locks?limit=1'
+    # One by one they would take nine ranges each.
+    (($(etcd_metric "$etcd_urls" etcd_mvcc_range_total) - before < 1800))
+    grep t/n/1 "$D/body"
+    lacks "$D/body" t/n/2
+    lacks "$D/body" pay/
+}
+
 # watch_is_in_the_way LIMIT
 watch_is_in_the_way() {
     serve "--identity-$1=1"
