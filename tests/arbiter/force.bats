@@ -92,3 +92,13 @@ teardown() {
 @test "a revoked holder that goes on renewing loses the key with its lease" {
     stubborn_holder
 }
+
+@test "a request can be approved although later ones have pushed it off the list" {
+    stuck fenced
+    alice_asks
+    local other=$(answers 201 POST /v1/locks/t/n/k '{"class":"fenced","ttl_ms":600000}' | member token)
+    as daemon curl -sSf --unix-socket "$socket" -d "{\"token\":\"$other\",\"reason\":\"x\"}" \
+        $(printf 'http://localhost/v1/force/t/n/k %.0s' {1..256}) >/dev/null
+    exits 1 'name its key with --key' as games lockctl approve "$id" --dry-run
+    approves games
+}

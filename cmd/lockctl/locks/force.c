@@ -174,15 +174,21 @@ int lockctl_force_release(struct lockctl *ctl)
 
 /* ---- approve ------------------------------------------------------------- */
 
-/* Set the key and the id of the approval. */
-static enum hf_err find_request(struct lockctl *ctl, struct hf_request *request,
+/* Set the key and the id of the approval, from the requests for the keys with
+ * this prefix. */
+static enum hf_err find_request(struct lockctl *ctl, const char *prefix,
+                                struct hf_request *request,
                                 struct hf_error *error)
 {
     struct hf_request list = {.kind = HF_REQUEST_FORCE_LIST,
                               .in.force.all = true};
     const char *id = ctl->opts.operands[0];
-    enum hf_err err = lockctl_call(ctl, &list, error);
+    const char *key = ctl->options.key;
+    bool is_cut_off;
+    enum hf_err err;
 
+    snprintf(list.key, sizeof(list.key), "%s", prefix);
+    err = lockctl_call(ctl, &list, error);
     for (size_t i = 0; i < list.out.forces.count && !err; i++) {
         const struct hf_force *force = &list.out.forces.items[i];
 
@@ -192,7 +198,16 @@ static enum hf_err find_request(struct lockctl *ctl, struct hf_request *request,
         memcpy(request->in.force.id, force->words.id,
                sizeof(request->in.force.id));
     }
+    is_cut_off = !err && !request->key[0] && list.out.forces.more;
     hf_request_clear(&list);
+    if (is_cut_off && key && strcmp(key, prefix) != 0)
+        return find_request(ctl, key, request, error);
+    if (is_cut_off && !key)
+        return hf_error_set(
+            error, HF_ERR_NOT_HELD,
+            "request \"%.64s\" was not found, but there are too many to list "
+            "them all: nothing was changed; name its key with --key",
+            id);
     if (!err && !request->key[0])
         return hf_error_set(
             error, HF_ERR_NOT_HELD,
@@ -279,7 +294,8 @@ static enum hf_err approve(struct lockctl *ctl, struct hf_request *request,
 
     /* A dry run comes first, so that nobody types in vain. */
     request->in.force.dry_run = true;
-    if (lockctl_open(ctl, true, error) || find_request(ctl, request, error) ||
+    if (lockctl_open(ctl, true, error) ||
+        find_request(ctl, "", request, error) ||
         send_request(ctl, request, error))
         return error->code;
     request->in.force.dry_run = options->is_dry_run;
