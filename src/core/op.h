@@ -96,6 +96,7 @@ struct hf_release {
     struct hf_session_ref session;
     bool last;
     bool is_blind; /* nothing was read, and the try reads nothing if it fails */
+    bool is_verified; /* a read has shown that the hold is the client's */
     bool has_no_session_record;
     bool sweeps;
     hf_lease_id lease;               /* of the hold */

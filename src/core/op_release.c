@@ -18,7 +18,7 @@
 
 enum { START, LOOK, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP };
 enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_MIN_HOLD };
-enum { RETRIES_MAX = 6 };
+enum { RETRIES_MAX = 6, LONG_QUEUE = 64 };
 /* One release in eight removes up to 16 old results: more than they add. */
 enum { SWEEP_EVERY = 8, SWEEP_MAX = HF_STORE_ACTIONS_MAX };
 
@@ -132,8 +132,16 @@ static bool sweep(struct hf_op *op)
  */
 static void look(struct hf_op *op)
 {
+    const struct hf_wait_queue *queue =
+        hf_queues_find(&op->core->queues, op->u.release.hold.key);
+
     hf_txn_begin(&op->txn);
     reads(op, HF_THEN);
+    /* etcd reads a whole queue to find its head. Only the holder may cause
+     * that. */
+    if (queue && queue->count > LONG_QUEUE && !op->u.release.is_verified &&
+        !op->core->options.traits.cheap_conflict)
+        op->txn.then[READ_WAITS].kind = HF_DO_COUNT;
     op->u.release.is_blind = false;
     op->state = LOOK;
     hf_op_send(op, &op->txn.send);
@@ -388,6 +396,11 @@ static void looked(struct hf_op *op)
         release->lease = hold->lease;
         if (op->request && !release->session.id[0])
             op->request->session.lease = hold->lease; /* say whose it was */
+        if (op->txn.then[READ_WAITS].kind == HF_DO_COUNT) {
+            release->is_verified = true;
+            look(op);
+            return;
+        }
         note_result(op, &who);
         /* A plain release would fail, and that may cost a commit. */
         if (hf_txn_list_of(&op->txn, READ_WAITS)->count > 0)

@@ -117,6 +117,22 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
     within 30 eval '[[ $(ctl lease list) == "found 4096 leases"* ]]'
 }
 
+@test "only the holder's release reads a long queue" {
+    serve first
+    hold
+    for n in {1..70}; do
+        lockrun --key=t/n/k --ttl=10m --wait=10m -- touch "$D/ran" 3>&- &
+        pids+=($!)
+    done
+    within 60 eval 'ask GET /v1/locks?limit=1 | grep "\"waiting\":70"'
+    sent() { etcd_metric "$etcd_urls" etcd_network_client_grpc_sent_bytes_total; }
+    local before=$(sent)
+    curl -sS --unix-socket "$socket" -X DELETE 'http://localhost/v1/locks/t/n/k?token=[1-200]' >/dev/null
+    (($(sent) - before < 200 * 70 * 200)) # a row has more than 200 bytes
+    answers 204 DELETE "/v1/locks/t/n/k?token=$token"
+    within 60 test -e "$D/ran"
+}
+
 @test "a store in the former format is refused in one line" {
     serve first
     arbiter_stop
