@@ -77,17 +77,19 @@ static enum outcome judge(const struct hf_http_client *http,
                             address);
         return call->is_sent ? PERHAPS_DONE : NOT_DONE;
     }
-    if (call->status < 500)
+    /* 409 and 412 are no errors. A proxy need not know the probe's path. */
+    if (call->status < 300 || call->status == 409 || call->status == 412 ||
+        (call->status < 500 && (http->is_local || call->request == &probe)))
         return ANSWERED;
     is_unsettled = hf_wire_read_problem(call->status, call->answer.data,
                                         call->answer.size, &call->error);
-    /* Only a person opens a seal, or mends a bug. */
+    /* An arbiter said no. Only a person opens a seal, or mends a bug. */
     if (call->error.code == HF_ERR_SEALED ||
-        (call->status == 500 && call->error.code != HF_ERR_UNAVAILABLE))
+        (call->status <= 500 && call->error.code != HF_ERR_UNAVAILABLE))
         return ANSWERED;
     if (!http->is_local)
         (void)hf_error_wrap(&call->error, "%s", address);
-    return is_unsettled ? PERHAPS_DONE : NOT_DONE;
+    return is_unsettled && call->status >= 500 ? PERHAPS_DONE : NOT_DONE;
 }
 
 static bool is_refusal(const struct hf_error *error)
@@ -103,6 +105,11 @@ static bool take_call(struct hf_failover *failover, size_t slot,
     struct hf_error *cause = &failover->causes[call->address];
     enum outcome outcome = judge(failover->http, call);
 
+    /* A name or a load balancer may lead to another arbiter next time. One
+     * that is overloaded is spared the handshakes. */
+    if (call->status)
+        failover->http->reconnects[call->address] =
+            outcome != ANSWERED && call->error.code != HF_ERR_OVERLOADED;
     if (outcome == ANSWERED) {
         hf_retry_answered(&failover->retry, slot, now);
         if (failover->is_probing) {

@@ -2,7 +2,7 @@
 /*
  * One HTTP request to whichever arbiter answers it: the policy of base/retry.h,
  * carried out with a client of client/http.h. No answer, the status 503, and a
- * proxy's 5xx are failures. See docs/internals/failover.md.
+ * proxy's own errors are failures. See docs/internals/failover.md.
  */
 #ifndef HF_CLIENT_FAILOVER_H
 #define HF_CLIENT_FAILOVER_H

@@ -18,7 +18,6 @@ enum { TELL_MS = 1000, READ_MS = 1000 };
 struct host {
     char last_ip[64];  /* as for CURLOPT_CONNECT_TO; "": none */
     bool uses_last_ip; /* for the next call */
-    bool reconnects;   /* a proxy has failed; the name may lead elsewhere now */
 };
 
 struct https_client {
@@ -192,7 +191,8 @@ static bool set_route(const struct hf_config *config, struct transfer *transfer)
         transfer->connect_to = curl_slist_append(NULL, host->last_ip);
     host->uses_last_ip = false;
     curl_easy_setopt(easy, CURLOPT_CONNECT_TO, transfer->connect_to);
-    curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, (long)host->reconnects);
+    /* Or all attempts would wait for the same silent address of the name. */
+    curl_easy_setopt(easy, CURLOPT_DNS_SHUFFLE_ADDRESSES, 1L);
     set_pem(easy, CURLOPT_CAINFO, CURLOPT_CAINFO_BLOB, config->ca);
     set_pem(easy, CURLOPT_SSLCERT, CURLOPT_SSLCERT_BLOB, config->certificate);
     set_pem(easy, CURLOPT_SSLKEY, CURLOPT_SSLKEY_BLOB, config->key);
@@ -238,6 +238,8 @@ static bool set_up(const struct https_client *client, struct transfer *transfer)
         curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, request->method))
         return false;
     follow_stages(transfer);
+    curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT,
+                     (long)client->client.reconnects[call->address]);
     curl_easy_setopt(easy, CURLOPT_PRIVATE, transfer);
     if (!request->body)
         return true;
@@ -336,7 +338,6 @@ static void take_answer(struct transfer *transfer)
     transfer->call->status = (int)status;
     if (after > 0 && after <= UINT16_MAX)
         transfer->call->retry_after = hf_span_ms(1000 * after);
-    host->reconnects = status == 502 || status == 504;
     /* Keep a connection that works. */
     host->uses_last_ip = transfer->connect_to && status < 500;
     if (ip && *ip && !transfer->has_proxy)

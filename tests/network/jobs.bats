@@ -120,6 +120,12 @@ END
     ends "$started" 0
 }
 
+@test "J16: the first IP address of a name is silent" {
+    serve
+    touch several cut
+    "${IN[@]}" lockrun --key=t/n/k -- true
+}
+
 @test "J17: no refusal by an arbiter opens a class" {
     echo 'quorum_loss: open' >classes/open.yaml
     serve --operations=3

@@ -14,7 +14,15 @@
 
 enum { START = 1000000, CALLS_MAX = 32, NEVER = 2000000000 };
 
-enum fault { WORKS, REFUSES, SILENT, BAD_GATEWAY, OVERLOADED, LOSES_ANSWERS };
+enum fault {
+    WORKS,
+    REFUSES,
+    SILENT,
+    BAD_GATEWAY,
+    OVERLOADED,
+    LOSES_ANSWERS,
+    CUT_OFF /* from etcd; a new connection leads to another arbiter */
+};
 
 static struct world {
     struct hf_http_client http; /* first */
@@ -28,6 +36,7 @@ static struct world {
     int64_t dark_from, dark_until;
     int64_t free_at; /* until then somebody else has the key */
     enum fault faults[3];
+    int proxy_status;     /* for BAD_GATEWAY */
     unsigned requests[3]; /* without probes */
     int64_t renewed_at;   /* when the last answered renewal was sent */
     struct flight {
@@ -55,8 +64,10 @@ static void net_submit(struct hf_http_client *http, struct hf_http_call *call,
 {
     struct flight *flight = world.flights;
 
-    (void)http;
     (void)at;
+    if (world.faults[call->address] == CUT_OFF &&
+        http->reconnects[call->address])
+        world.faults[call->address] = WORKS;
     while (flight->call)
         assert_true(++flight < world.flights + CALLS_MAX);
     *flight = (struct flight){call, world.now, world.now + world.delay};
@@ -106,6 +117,7 @@ static void serve(const struct flight *flight)
 static void arrive(struct flight *flight)
 {
     static const struct hf_error full = {HF_ERR_OVERLOADED, "full"};
+    static const struct hf_error away = {HF_ERR_UNAVAILABLE, "no quorum"};
     struct hf_http_call *call = flight->call;
     enum fault fault = world.faults[call->address];
 
@@ -118,12 +130,15 @@ static void arrive(struct flight *flight)
     if (fault == REFUSES) {
         (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE, "refused");
     } else if (fault == BAD_GATEWAY) {
-        call->status = 502;
+        call->status = world.proxy_status;
         assert_int_equal(hf_buf_add_str(&call->answer, "<html>"), 0);
     } else if (fault == OVERLOADED) {
         assert_int_equal(
             hf_wire_add_problem(&full, &call->status, &call->answer), 0);
         call->retry_after = hf_span_ms(3000);
+    } else if (fault == CUT_OFF) {
+        assert_int_equal(
+            hf_wire_add_problem(&away, &call->status, &call->answer), 0);
     } else {
         serve(flight);
     }
@@ -179,6 +194,7 @@ static void begin(size_t addresses, int64_t ttl)
         .now = START,
         .ttl = ttl,
         .delay = 1,
+        .proxy_status = 502,
         .renewed_at = START,
     };
     hf_sys_init_real(&world.sys);
@@ -321,6 +337,31 @@ static void a_client_stays_with_the_address_that_answered(void **state)
     }
 }
 
+static void J15_no_error_of_a_proxy_hides_the_next_address(void **state)
+{
+    static const int statuses[] = {302, 400, 403, 404, 408, 410, 429, 500, 0};
+
+    (void)state;
+    for (const int *status = statuses; *status; status++) {
+        hold(2, 60000);
+        world.faults[0] = BAD_GATEWAY;
+        world.proxy_status = *status;
+        assert_int_equal(run(120000), HF_NEWS_NONE);
+    }
+}
+
+static void a_job_leaves_a_cut_off_arbiter_behind_a_balancer(void **state)
+{
+    (void)state;
+    hold(1, 60000);
+    world.faults[0] = CUT_OFF;
+    assert_int_equal(run(120000), HF_NEWS_NONE);
+    assert_false(world.http.reconnects[0]);
+    world.faults[0] = OVERLOADED;
+    assert_int_equal(run(25000), HF_NEWS_NONE);
+    assert_false(world.http.reconnects[0]);
+}
+
 static void J16_every_request_gets_past_a_dead_address(void **state)
 {
     (void)state;
@@ -440,6 +481,8 @@ int main(void)
         cmocka_unit_test(a_job_survives_a_blackout_at_any_moment),
         cmocka_unit_test(without_answers_the_job_ends_on_time),
         cmocka_unit_test(a_client_stays_with_the_address_that_answered),
+        cmocka_unit_test(J15_no_error_of_a_proxy_hides_the_next_address),
+        cmocka_unit_test(a_job_leaves_a_cut_off_arbiter_behind_a_balancer),
         cmocka_unit_test(J16_every_request_gets_past_a_dead_address),
         cmocka_unit_test(J16_a_waiter_leaves_a_silent_arbiter),
         cmocka_unit_test(an_approval_is_never_sent_twice),
