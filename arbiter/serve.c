@@ -22,6 +22,8 @@
 /* OPS_MAX: beyond --operations, room for renewals and releases. */
 enum { OPS_MAX = 1000000, FILES_RESERVE = 64 };
 #define ANSWER_LIMIT hf_span_ms(10000)
+/* As long as a call to etcd may take: a late answer still saves a job. */
+#define RENEW_LIMIT hf_span_ms(30000)
 /* Clients have this time to read their last answers. */
 #define DRAIN_LIMIT hf_span_ms(5000)
 
@@ -34,6 +36,7 @@ static enum hf_err start_service(struct arbiter *arbiter,
     struct hf_core_options options = {
         .traits = store->traits,
         .answer_limit = ANSWER_LIMIT,
+        .renew_limit = RENEW_LIMIT,
         .ops_max = OPS_MAX,
         .is_shared = true,
         .map = arbiter->has_cluster ? &shard->config : NULL,

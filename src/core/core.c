@@ -221,12 +221,14 @@ static void dispatch(struct hf_core *core, struct hf_op *op,
 void hf_op_send(struct hf_op *op, struct hf_send *send)
 {
     struct hf_core *core = op->core;
+    struct hf_span limit = core->options.answer_limit;
 
+    if (op->request && op->request->kind == HF_REQUEST_RENEW)
+        limit = hf_span_max(limit, core->options.renew_limit);
     send->store.by_operator =
         op->request && hf_request_row(op->request)->sender >= HF_SENDER_PERSON;
     dispatch(core, op, send);
-    hf_timers_set(&core->timers, &op->timer,
-                  hf_time_add(core->now, core->options.answer_limit));
+    hf_timers_set(&core->timers, &op->timer, hf_time_add(core->now, limit));
 }
 
 bool hf_op_may_exist(const struct hf_op *op, const char *path)

@@ -29,6 +29,9 @@ struct hf_core_options {
     bool read_only;
     /* After this time without an answer, a store request counts as unknown. */
     struct hf_span answer_limit;
+    /* The same for a renewal, if it is longer. Its client has a deadline of its
+     * own, and asks elsewhere meanwhile. */
+    struct hf_span renew_limit;
     /* Most operations that may run at the same time; more are refused. */
     size_t ops_max;
     /*

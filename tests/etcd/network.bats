@@ -46,12 +46,13 @@ own_names() {
     arbiter() { exec unshare -Urm sh -c 'mount --bind "$0" /etc && exec arbiter "$@"' "$D/etc" "$@"; }
 }
 
-@test "J11: renewals work while every answer of etcd takes 4.5 s" {
+@test "J11: renewals work while every answer of etcd takes 16 s" {
     cluster
     "$HF_SRC/tests/etcd/meddle" "$etcd_urls" slow >"$D/faults" 3>&- &
     pids+=($!)
     within 30 test -s "$D/faults"
     begin "$(head -n 1 "$D/faults")"
+    renews # the first one reads twice
     ask GET /v1/locks/t/n/slow '' --max-time 1 || :
     within 30 grep -q slow "$D/faults"
     renews

@@ -266,7 +266,10 @@ struct hf_rpc *hf_grpc_oldest(const struct hf_grpc *grpc)
 
 static struct hf_time ping_at(const struct hf_grpc *grpc)
 {
-    return grpc->has_pinged ? hf_time_add(grpc->pinged, PONG_LIMIT)
+    /* While calls are open, grpc_failover.c tells slow from dead. */
+    struct hf_span limit = hf_grpc_oldest(grpc) ? CALL_LIMIT : PONG_LIMIT;
+
+    return grpc->has_pinged ? hf_time_add(grpc->pinged, limit)
                             : hf_time_add(grpc->heard, PING_AFTER);
 }
 
