@@ -27,16 +27,6 @@ static bool insert(char list[HF_MAP_LIST_SIZE], const char *item)
     return true;
 }
 
-static const struct hf_yaml_node *member(const struct hf_yaml_node *map,
-                                         const char *name)
-{
-    const struct hf_yaml_node *node = map->first;
-
-    while (node && strcmp(node->name, name) != 0)
-        node = node->next;
-    return node;
-}
-
 static enum hf_err read_clusters(const struct hf_yaml *yaml,
                                  const struct hf_yaml_node *map,
                                  struct arbiter_options *options,
@@ -67,7 +57,7 @@ static enum hf_err read_clusters(const struct hf_yaml *yaml,
         (void)insert(options->shards.clusters, node->name);
     }
     for (size_t i = 0; hf_map_next(&names, name, sizeof(name)); i++) {
-        const struct hf_yaml_node *node = member(map, name);
+        const struct hf_yaml_node *node = hf_yaml_find(map, name);
 
         hf_assert(node);
         options->stores[i] = node->text;
@@ -148,8 +138,8 @@ enum hf_err arbiter_config_map(const struct hf_yaml *yaml,
                                struct arbiter_options *options,
                                struct hf_error *error)
 {
-    const struct hf_yaml_node *clusters = member(yaml->root, "clusters");
-    const struct hf_yaml_node *tiers = member(yaml->root, "tiers");
+    const struct hf_yaml_node *clusters = hf_yaml_find(yaml->root, "clusters");
+    const struct hf_yaml_node *tiers = hf_yaml_find(yaml->root, "tiers");
     enum hf_err err;
 
     if (!clusters && !tiers)

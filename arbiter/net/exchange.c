@@ -33,8 +33,7 @@ static void add_head(struct hf_conn *conn, int status,
         conn->is_last = true;
     /* A header with a line end is a bug of the caller. */
     hf_assert(hf_http_add_response(&conn->server->scratch, status, headers,
-                                   HF_HTTP_SIZED, body_size,
-                                   !conn->is_last) != HF_ERR_USAGE);
+                                   body_size, !conn->is_last) != HF_ERR_USAGE);
 }
 
 /* The caller has done its part. */

@@ -11,6 +11,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "base/json.h"
 #include "base/sys.h"
 #include "cli/opts.h"
 #include "client/transport.h"
@@ -78,7 +79,7 @@ enum lockctl_id {
 #include "cmd/lockctl/commands.def"
 #undef LOCKCTL_COMMAND
 
-/* Table of options, commands and exit statuses (tool.c). */
+/* Table of options, commands and exit statuses (options.c). */
 extern const struct hf_tool lockctl_tool;
 
 /* ---- call.c ----------------------------------------------------------------
@@ -96,6 +97,8 @@ enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
 /* Address the request to the cluster of --cluster. lockctl_call does that
  * itself. */
 void lockctl_address(const struct lockctl *ctl, struct hf_request *request);
+/* Begin the output as a JSON object, with the member "store". */
+void lockctl_begin_json(struct lockctl *ctl, struct hf_json *json);
 /* Read the shard map of a cluster; "" is the first one (move.c). */
 enum hf_err lockctl_map(struct lockctl *ctl, const char *cluster,
                         struct hf_map_info *info, struct hf_error *error);

@@ -31,9 +31,7 @@ static void print_json(struct lockctl *ctl, const struct hf_login_who *who)
 {
     struct hf_json json;
 
-    hf_json_begin(&json, &ctl->out);
-    hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->name);
+    lockctl_begin_json(ctl, &json);
     hf_json_text(&json, "identity", who->identity);
     hf_json_text(&json, "person", who->person);
     hf_json_object_end(&json);

@@ -154,3 +154,28 @@ const char *hf_request_name(enum hf_request_kind kind)
     hf_assert(kind < HF_REQUEST_COUNT);
     return hf_request_rows[kind].name;
 }
+
+void hf_request_push(struct hf_request_queue *queue, struct hf_request *request)
+{
+    if (!queue->first)
+        queue->end = &queue->first;
+    request->link = NULL;
+    *queue->end = request;
+    queue->end = &request->link;
+}
+
+struct hf_request *hf_request_remove(struct hf_request_queue *queue,
+                                     struct hf_request *request)
+{
+    struct hf_request **at = &queue->first;
+
+    while (*at && *at != request)
+        at = &(*at)->link;
+    if (!*at)
+        return NULL;
+    *at = request->link;
+    if (!*at)
+        queue->end = at;
+    request->link = NULL;
+    return request;
+}

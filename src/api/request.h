@@ -569,4 +569,16 @@ void hf_request_clear(struct hf_request *request);
 bool hf_request_merge(struct hf_request *sum, const struct hf_request *part);
 const char *hf_request_name(enum hf_request_kind kind);
 
+/* Requests in the order of their arrival, chained by `link`. Zero is empty. */
+struct hf_request_queue {
+    struct hf_request *first;
+    struct hf_request **end;
+};
+
+void hf_request_push(struct hf_request_queue *queue,
+                     struct hf_request *request);
+/* Returns the request, or NULL if that is NULL or not in the queue. */
+struct hf_request *hf_request_remove(struct hf_request_queue *queue,
+                                     struct hf_request *request);
+
 #endif

@@ -20,6 +20,11 @@ int hf_hex_digit(char c)
     return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
+int hf_hex_any_case(char c)
+{
+    return c >= 'A' && c <= 'F' ? c - 'A' + 10 : hf_hex_digit(c);
+}
+
 bool hf_unhex(const char *text, size_t size, uint8_t *to)
 {
     for (size_t i = 0; i < size; i++) {

@@ -11,6 +11,8 @@
 void hf_hex(const uint8_t *bytes, size_t size, char *to);
 /* The value of a digit, 0 to 15; -1 for anything else. */
 int hf_hex_digit(char c);
+/* The same, but A to F count too. */
+int hf_hex_any_case(char c);
 /* The number in the 16 digits at `text`. False: they are not all digits. */
 bool hf_hex_u64(const char *text, uint64_t *number);
 /* Read 2 * size digits. False if one of them is not a lower-case digit. */

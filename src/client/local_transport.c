@@ -56,29 +56,11 @@ static void local_submit(struct hf_transport *transport,
         hf_classes_need(&local->classes, request->class_name, &error)) {
         request->error = error;
         request->answer = HF_ANSWER_FAILED;
-        request->link = NULL;
-        *local->end = request;
-        local->end = &request->link;
+        hf_request_push(&local->answered, request);
         return;
     }
     request->caller.names = own_names(local);
     hf_service_submit(local->service, request, now, wall);
-}
-
-/* Remove the request from our own list; false if it is not there. */
-static bool withdraw(struct hf_local *local, struct hf_request *request)
-{
-    struct hf_request **at = &local->first;
-
-    while (*at && *at != request)
-        at = &(*at)->link;
-    if (!*at)
-        return false;
-    *at = request->link;
-    if (!*at)
-        local->end = at;
-    request->link = NULL;
-    return true;
 }
 
 static void local_cancel(struct hf_transport *transport,
@@ -87,7 +69,7 @@ static void local_cancel(struct hf_transport *transport,
 {
     struct hf_local *local = local_of(transport);
 
-    if (!withdraw(local, request))
+    if (!hf_request_remove(&local->answered, request))
         hf_service_cancel(local->service, request, now, wall);
 }
 
@@ -95,11 +77,10 @@ static struct hf_request *local_next(struct hf_transport *transport,
                                      struct hf_time now, struct hf_wall wall)
 {
     struct hf_local *local = local_of(transport);
-    struct hf_request *request = local->first;
+    struct hf_request *request =
+        hf_request_remove(&local->answered, local->answered.first);
 
-    if (request)
-        (void)withdraw(local, request);
-    else
+    if (!request)
         request = hf_service_next(local->service, now, wall);
     /* That call may have waited for the lock of the embedded store for longer
      * than a lease lasts, so the caller's `now` may be too old. */
@@ -117,7 +98,7 @@ static struct hf_time local_wake_at(struct hf_transport *transport)
 {
     struct hf_local *local = local_of(transport);
 
-    if (local->first)
+    if (local->answered.first)
         return (struct hf_time){INT64_MIN};
     return hf_service_wake_at(local->service);
 }
@@ -179,7 +160,6 @@ struct hf_transport *hf_local_over(struct hf_sys *sys, struct hf_store *store,
         return NULL;
     local->transport.ops = &local_ops;
     local->sys = sys;
-    local->end = &local->first;
     if (copy_text(&local->folder, classes) && copy_text(&local->path, path)) {
         hf_classes_init(&local->classes, sys, local->folder);
         local->service = hf_service_new(store, &local->classes.known, &options);

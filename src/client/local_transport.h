@@ -19,8 +19,7 @@ struct hf_local {
     struct hf_classes classes;
     /* Requests that failed here because their class could not be read, oldest
      * first. */
-    struct hf_request *first;
-    struct hf_request **end;
+    struct hf_request_queue answered;
     char *folder; /* directory of class files; NULL: the compiled-in one */
     char *names;  /* of this user, for rules; read when a class has any */
     char *path;   /* the transport's */

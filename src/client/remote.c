@@ -43,20 +43,12 @@ struct remote {
     int64_t ttl_ms; /* of the session that is opened with the hold */
     /* The session that ended with the last release. */
     char ended[HF_SESSION_ID_SIZE];
-    struct hf_request *first; /* answered */
-    struct hf_request **end;
+    struct hf_request_queue answered;
 };
 
 static struct remote *own(struct hf_transport *transport)
 {
     return (struct remote *)transport;
-}
-
-static void deliver(struct remote *remote, struct hf_request *request)
-{
-    request->link = NULL;
-    *remote->end = request;
-    remote->end = &request->link;
 }
 
 /* ---- trips --------------------------------------------------------------- */
@@ -191,7 +183,7 @@ static void open_later(struct remote *remote, struct hf_request *request,
     request->out.open.state_path =
         remote->file.path ? strdup(remote->file.path) : NULL;
     request->answer = HF_ANSWER_DONE;
-    deliver(remote, request);
+    hf_request_push(&remote->answered, request);
 }
 
 /* Is there nothing to tell the arbiter? */
@@ -219,7 +211,7 @@ static void remote_submit(struct hf_transport *transport,
     }
     if (is_done_here(remote, request)) {
         request->answer = HF_ANSWER_DONE;
-        deliver(remote, request);
+        hf_request_push(&remote->answered, request);
         return;
     }
     /* The arbiter renews a session without a hold while we wait. */
@@ -229,7 +221,7 @@ static void remote_submit(struct hf_transport *transport,
     if (!trip) {
         request->answer = HF_ANSWER_FAILED;
         (void)hf_error_set(&request->error, HF_ERR_NOMEM, "out of memory");
-        deliver(remote, request);
+        hf_request_push(&remote->answered, request);
         return;
     }
     if (request->kind == HF_REQUEST_ACQUIRE)
@@ -262,7 +254,6 @@ static void remote_cancel(struct hf_transport *transport,
 {
     struct remote *remote = own(transport);
     struct trip *trip = remote->trips;
-    struct hf_request **at = &remote->first;
 
     (void)wall;
     while (trip && trip->request != request)
@@ -273,13 +264,7 @@ static void remote_cancel(struct hf_transport *transport,
         trip_free(remote, trip);
         return;
     }
-    while (*at && *at != request)
-        at = &(*at)->link;
-    if (!*at)
-        return;
-    *at = request->link;
-    if (!*at)
-        remote->end = at;
+    (void)hf_request_remove(&remote->answered, request);
 }
 
 /* ---- answers ------------------------------------------------------------- */
@@ -348,14 +333,13 @@ static void advance(struct remote *remote, struct trip *trip,
     } while (!take_result(trip, now));
     learn(remote, request);
     trip_free(remote, trip);
-    deliver(remote, request);
+    hf_request_push(&remote->answered, request);
 }
 
 static struct hf_request *remote_next(struct hf_transport *transport,
                                       struct hf_time now, struct hf_wall wall)
 {
     struct remote *remote = own(transport);
-    struct hf_request *request;
     struct trip *next;
 
     (void)wall;
@@ -364,14 +348,7 @@ static struct hf_request *remote_next(struct hf_transport *transport,
         next = trip->next;
         advance(remote, trip, now);
     }
-    request = remote->first;
-    if (!request)
-        return NULL;
-    remote->first = request->link;
-    if (!remote->first)
-        remote->end = &remote->first;
-    request->link = NULL;
-    return request;
+    return hf_request_remove(&remote->answered, remote->answered.first);
 }
 
 static int remote_fd(struct hf_transport *transport)
@@ -384,7 +361,7 @@ static struct hf_time remote_wake_at(struct hf_transport *transport)
     struct remote *remote = own(transport);
     struct hf_time at = remote->http->wake_at;
 
-    if (remote->first)
+    if (remote->answered.first)
         return (struct hf_time){INT64_MIN};
     for (const struct trip *trip = remote->trips; trip; trip = trip->next)
         at = hf_time_min(hf_time_min(at, trip->overdue_at),
@@ -465,7 +442,6 @@ enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
     remote->http = http;
     remote->sys = sys;
     remote->file.fd = -1;
-    remote->end = &remote->first;
     if (sys->random(sys, remote->secret, sizeof(remote->secret)) ||
         sys->random(sys, seed, sizeof(*seed))) {
         remote_close(&remote->transport);

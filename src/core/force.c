@@ -37,17 +37,9 @@ static const struct hf_field fields[] = {
 
 enum hf_err hf_force_encode(const struct hf_force *force, struct hf_value *to)
 {
-    struct hf_buf buf;
-
-    hf_value_clear(to);
-    hf_buf_init(&buf, HF_STORE_VALUE_BYTES_MAX);
-    if (hf_field_encode(fields, force, &buf)) {
-        hf_buf_clear(&buf);
-        return HF_ERR_NOMEM;
-    }
-    to->size = buf.size;
-    to->text = hf_buf_take(&buf);
-    return HF_ERR_OK;
+    return hf_value_encode(fields, force, HF_STORE_VALUE_BYTES_MAX, to)
+               ? HF_ERR_NOMEM
+               : HF_ERR_OK;
 }
 
 enum hf_err hf_force_decode(const struct hf_record *record,

@@ -64,19 +64,8 @@ enum hf_err hf_freezes_decode(const struct hf_record *found,
 enum hf_err hf_freezes_encode(const struct hf_freezes *freezes,
                               struct hf_value *to)
 {
-    struct hf_buf buf;
-    enum hf_err err;
-
-    hf_value_clear(to);
-    hf_buf_init(&buf, HF_STORE_VALUE_BYTES_MAX);
-    err = hf_field_encode(record_fields, freezes, &buf);
-    if (err) {
-        hf_buf_clear(&buf);
-        return err;
-    }
-    to->size = buf.size;
-    to->text = hf_buf_take(&buf);
-    return HF_ERR_OK;
+    return hf_value_encode(record_fields, freezes, HF_STORE_VALUE_BYTES_MAX,
+                           to);
 }
 
 /* The freeze of this key that ends last, or NULL. */

@@ -49,17 +49,8 @@ void hf_last_run_path(char to[HF_PATH_SIZE], struct hf_wall now,
 enum hf_err hf_last_run_encode(const struct hf_hold_info *info,
                                struct hf_value *to)
 {
-    struct hf_buf buf;
-
-    hf_value_clear(to);
-    hf_buf_init(&buf, HF_RECORD_SIZE - 1);
-    if (hf_field_encode(fields, info, &buf)) {
-        hf_buf_clear(&buf);
-        return HF_ERR_NOMEM;
-    }
-    to->size = buf.size;
-    to->text = hf_buf_take(&buf);
-    return HF_ERR_OK;
+    return hf_value_encode(fields, info, HF_RECORD_SIZE - 1, to) ? HF_ERR_NOMEM
+                                                                 : HF_ERR_OK;
 }
 
 enum hf_err hf_last_run_info(const struct hf_record *record,

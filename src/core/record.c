@@ -132,14 +132,14 @@ void hf_value_clear(struct hf_value *value)
     *value = (struct hf_value){.text = NULL};
 }
 
-static enum hf_err encode(const struct hf_field *fields, const void *record,
-                          struct hf_value *to)
+enum hf_err hf_value_encode(const struct hf_field *fields, const void *record,
+                            size_t size_max, struct hf_value *to)
 {
     struct hf_buf buf;
     enum hf_err err;
 
     hf_value_clear(to);
-    hf_buf_init(&buf, HF_RECORD_SIZE - 1);
+    hf_buf_init(&buf, size_max);
     err = hf_field_encode(fields, record, &buf);
     if (err) {
         hf_buf_clear(&buf);
@@ -153,25 +153,25 @@ static enum hf_err encode(const struct hf_field *fields, const void *record,
 enum hf_err hf_record_encode_holder(const struct hf_holder *holder,
                                     struct hf_value *to)
 {
-    return encode(holder_fields, holder, to);
+    return hf_value_encode(holder_fields, holder, HF_RECORD_SIZE - 1, to);
 }
 
 enum hf_err hf_record_encode_session(const struct hf_session_record *session,
                                      struct hf_value *to)
 {
-    return encode(session_fields, session, to);
+    return hf_value_encode(session_fields, session, HF_RECORD_SIZE - 1, to);
 }
 
 enum hf_err hf_record_encode_epoch(const struct hf_epoch_record *epoch,
                                    struct hf_value *to)
 {
-    return encode(epoch_fields, epoch, to);
+    return hf_value_encode(epoch_fields, epoch, HF_RECORD_SIZE - 1, to);
 }
 
 enum hf_err hf_record_encode_map(const struct hf_map_record *map,
                                  struct hf_value *to)
 {
-    return encode(map_fields, map, to);
+    return hf_value_encode(map_fields, map, HF_RECORD_SIZE - 1, to);
 }
 
 static enum hf_err decode(const struct hf_field *fields, struct hf_bytes value,

@@ -20,6 +20,7 @@
 
 #include "api/request.h"
 #include "base/buf.h"
+#include "base/field.h"
 
 #define HF_PATH_ROOT "holdfast/"
 #define HF_PATH_MAP HF_PATH_ROOT "map"
@@ -88,6 +89,9 @@ struct hf_value {
 };
 
 void hf_value_clear(struct hf_value *value);
+/* Errors: NOMEM, and USAGE if it has more than size_max bytes. */
+enum hf_err hf_value_encode(const struct hf_field *fields, const void *record,
+                            size_t size_max, struct hf_value *to);
 /* Errors of all four: NOMEM, and USAGE if it is too long, which cannot happen
  * with valid fields. */
 enum hf_err hf_record_encode_holder(const struct hf_holder *holder,

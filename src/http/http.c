@@ -284,7 +284,6 @@ static void set_message(struct hf_http_reader *reader)
         .body = data + reader->head_size,
         .body_size = reader->body_size,
         .is_kept = head->is_kept,
-        .is_1_0 = head->is_1_0,
     };
 }
 

@@ -31,7 +31,6 @@ struct hf_http_message {
     const char *body;   /* not terminated */
     size_t body_size;
     bool is_kept; /* may the connection be used again? */
-    bool is_1_0;  /* the sender speaks HTTP/1.0: it cannot read chunks */
     /* For the functions below: NAME NUL VALUE NUL ... NUL */
     const char *headers;
     const char *query;
@@ -137,21 +136,12 @@ enum hf_err hf_http_add_request(struct hf_buf *to, const char *method,
 /* Append text with %XX for all but letters, digits and "-._~/". */
 enum hf_err hf_http_add_encoded(struct hf_buf *to, const char *text);
 
-enum hf_http_body {
-    HF_HTTP_SIZED,   /* Content-Length */
-    HF_HTTP_CHUNKED, /* Transfer-Encoding: chunked */
-    HF_HTTP_TO_END   /* up to the end of the connection, for HTTP/1.0 */
-};
-
 /*
  * Append the head of a response, including the empty line. Errors: those of the
  * buffer; USAGE also if a header has a byte that is not allowed there.
  */
 enum hf_err hf_http_add_response(struct hf_buf *to, int status,
                                  const struct hf_http_header *headers,
-                                 enum hf_http_body kind, size_t body_size,
-                                 bool is_kept);
-/* Append one chunk; size 0 ends the body. */
-enum hf_err hf_http_add_chunk(struct hf_buf *to, const void *data, size_t size);
+                                 size_t body_size, bool is_kept);
 
 #endif

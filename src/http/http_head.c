@@ -4,6 +4,8 @@
 #include <string.h>
 #include <strings.h>
 
+#include "base/hex.h"
+
 /*
  * Each pair is compared with all before it, so there must not be many. Browsers
  * and proxies together send about 30 headers.
@@ -41,17 +43,6 @@ static int fail(const char **why, int status, const char *text)
 
 /* ---- the target of a request -------------------------------------------- */
 
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'a' && c <= 'f')
-        return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return -1;
-}
-
 /*
  * Copy [from, end) to `to`, which may be the same place, without %XX. Returns
  * the end of the copy, or NULL if a %XX is invalid or stands for a control
@@ -63,8 +54,9 @@ static char *decode(char *to, const char *from, const char *end, char refused)
         char c = *from++;
 
         if (c == '%') {
-            int high = from < end ? hex_digit(from[0]) : -1;
-            int low = high >= 0 && from + 1 < end ? hex_digit(from[1]) : -1;
+            int high = from < end ? hf_hex_any_case(from[0]) : -1;
+            int low =
+                high >= 0 && from + 1 < end ? hf_hex_any_case(from[1]) : -1;
 
             if (low < 0)
                 return NULL;

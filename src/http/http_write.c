@@ -120,24 +120,14 @@ enum hf_err hf_http_add_request(struct hf_buf *to, const char *method,
 
 enum hf_err hf_http_add_response(struct hf_buf *to, int status,
                                  const struct hf_http_header *headers,
-                                 enum hf_http_body kind, size_t body_size,
-                                 bool is_kept)
+                                 size_t body_size, bool is_kept)
 {
     (void)hf_buf_printf(to, "HTTP/1.1 %d %s\r\n", status, phrase(status));
     if (add_headers(to, headers) == HF_ERR_USAGE)
         return HF_ERR_USAGE;
-    if (kind == HF_HTTP_CHUNKED)
-        (void)hf_buf_add_str(to, "Transfer-Encoding: chunked\r\n");
-    else if (kind == HF_HTTP_SIZED && status != 204)
+    if (status != 204)
         (void)hf_buf_printf(to, "Content-Length: %zu\r\n", body_size);
-    if (!is_kept || kind == HF_HTTP_TO_END)
+    if (!is_kept)
         (void)hf_buf_add_str(to, "Connection: close\r\n");
-    return hf_buf_add(to, "\r\n", 2);
-}
-
-enum hf_err hf_http_add_chunk(struct hf_buf *to, const void *data, size_t size)
-{
-    (void)hf_buf_printf(to, "%zx\r\n", size);
-    (void)hf_buf_add(to, data, size);
     return hf_buf_add(to, "\r\n", 2);
 }

@@ -8,9 +8,7 @@ struct hf_service {
     struct hf_store *store;
     const struct hf_store_request *aside; /* outstanding, or NULL */
     struct hf_time wake_at;               /* the core's */
-    /* Answered requests, oldest first. */
-    struct hf_request *first;
-    struct hf_request **end;
+    struct hf_request_queue answered;
 };
 
 struct hf_service *hf_service_new(struct hf_store *store,
@@ -28,15 +26,7 @@ struct hf_service *hf_service_new(struct hf_store *store,
     }
     service->store = store;
     service->wake_at = HF_TIME_NEVER;
-    service->end = &service->first;
     return service;
-}
-
-static void deliver(struct hf_service *service, struct hf_request *request)
-{
-    request->link = NULL;
-    *service->end = request;
-    service->end = &request->link;
 }
 
 static void step(struct hf_service *service, const struct hf_input *input)
@@ -50,7 +40,7 @@ static void step(struct hf_service *service, const struct hf_input *input)
         (void)hf_error_set(&request->error, HF_ERR_NOMEM,
                            "out of memory for another request");
         request->answer = HF_ANSWER_FAILED;
-        deliver(service, request);
+        hf_request_push(&service->answered, request);
     }
     service->wake_at = output.wake_at;
     for (i = 0; i < output.cancel_count; i++)
@@ -58,7 +48,7 @@ static void step(struct hf_service *service, const struct hf_input *input)
     for (i = 0; i < output.send_count; i++)
         ops->submit(service->store, output.sends[i], input->now);
     for (i = 0; i < output.reply_count; i++)
-        deliver(service, output.replies[i]);
+        hf_request_push(&service->answered, output.replies[i]);
 }
 
 /* Handle store answers and timers until there are none left. */
@@ -92,48 +82,24 @@ void hf_service_submit(struct hf_service *service, struct hf_request *request,
     step(service, &input);
 }
 
-/* Remove the request from the list of answers; false if it is not there. */
-static bool withdraw(struct hf_service *service, struct hf_request *request)
-{
-    struct hf_request **at = &service->first;
-
-    while (*at && *at != request)
-        at = &(*at)->link;
-    if (!*at)
-        return false;
-    *at = request->link;
-    if (!*at)
-        service->end = at;
-    return true;
-}
-
 void hf_service_cancel(struct hf_service *service, struct hf_request *request,
                        struct hf_time now, struct hf_wall wall)
 {
     struct hf_input input = {
         .kind = HF_INPUT_GONE, .now = now, .wall = wall, .request = request};
 
-    if (!withdraw(service, request))
+    if (!hf_request_remove(&service->answered, request))
         step(service, &input);
 }
 
 struct hf_request *hf_service_next(struct hf_service *service,
                                    struct hf_time now, struct hf_wall wall)
 {
-    struct hf_request *request;
-
     /* All answers first: the requests that they lead to then reach the store
      * together. */
-    if (!service->first)
+    if (!service->answered.first)
         pump(service, now, wall);
-    request = service->first;
-    if (!request)
-        return NULL;
-    service->first = request->link;
-    if (!service->first)
-        service->end = &service->first;
-    request->link = NULL;
-    return request;
+    return hf_request_remove(&service->answered, service->answered.first);
 }
 
 const char *hf_service_trace(struct hf_service *service)
@@ -167,15 +133,10 @@ int hf_service_fd(const struct hf_service *service)
 
 struct hf_time hf_service_wake_at(const struct hf_service *service)
 {
-    if (service->first)
+    if (service->answered.first)
         return (struct hf_time){INT64_MIN};
     return hf_time_min(service->wake_at,
                        service->store->ops->wake_at(service->store));
-}
-
-bool hf_service_is_busy(const struct hf_service *service)
-{
-    return hf_core_is_busy(service->core);
 }
 
 struct hf_store *hf_service_store(struct hf_service *service)

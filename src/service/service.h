@@ -41,8 +41,6 @@ void hf_service_aside(struct hf_service *service,
 bool hf_service_has_aside(const struct hf_service *service);
 int hf_service_fd(const struct hf_service *service);
 struct hf_time hf_service_wake_at(const struct hf_service *service);
-/* Are operations in progress? Includes cancelled ones that still clean up. */
-bool hf_service_is_busy(const struct hf_service *service);
 struct hf_store *hf_service_store(struct hf_service *service);
 void hf_service_close(struct hf_service *service);
 /* Like close, for a process that is about to exit; see the store's `end`. */

@@ -407,7 +407,7 @@ static void a_stream_comes_in_parts(void **state)
     /* Much more than fits into the reader at once. */
     for (int i = 0; i < 1000; i++) {
         hf_buf_init(&chunk, 100);
-        assert_int_equal(hf_http_add_chunk(&chunk, "{\"a\":1}\n", 8), 0);
+        assert_int_equal(hf_buf_add_str(&chunk, "8\r\n{\"a\":1}\n\r\n"), 0);
         assert_int_equal(hf_http_reader_add(&reader, chunk.data, chunk.size),
                          0);
         assert_int_equal(hf_http_read(&reader, &message), HF_HTTP_PART);
@@ -447,18 +447,10 @@ static void what_is_written_can_be_read(void **state)
         hf_http_add_request(&to, "GET", "/?a=b", "a", NULL, NULL, 0), 0);
     expect(HF_HTTP_REQUEST, to.data, "GET / a=b Host:a []\n");
     hf_buf_reset(&to);
-    assert_int_equal(
-        hf_http_add_response(&to, 409, headers, HF_HTTP_SIZED, 2, false), 0);
+    assert_int_equal(hf_http_add_response(&to, 409, headers, 2, false), 0);
     assert_int_equal(hf_buf_add_str(&to, "hi"), 0);
     expect(HF_HTTP_RESPONSE, to.data,
            "409 A:b c Content-Length:2 Connection:close close [hi]\n");
-    hf_buf_reset(&to);
-    assert_int_equal(
-        hf_http_add_response(&to, 200, NULL, HF_HTTP_CHUNKED, 0, true), 0);
-    assert_int_equal(hf_http_add_chunk(&to, "0123456789abcdefg", 17), 0);
-    assert_int_equal(hf_http_add_chunk(&to, NULL, 0), 0);
-    expect(HF_HTTP_RESPONSE, to.data,
-           "200 Transfer-Encoding:chunked [0123456789abcdefg]\n");
     hf_buf_clear(&to);
     hf_buf_clear(&target);
 }
@@ -475,9 +467,8 @@ static void a_header_cannot_add_another(void **state)
     (void)state;
     hf_buf_init(&to, 1000);
     for (size_t i = 0; i < 4; i++) {
-        assert_int_equal(
-            hf_http_add_response(&to, 200, bad[i], HF_HTTP_SIZED, 0, true),
-            HF_ERR_USAGE);
+        assert_int_equal(hf_http_add_response(&to, 200, bad[i], 0, true),
+                         HF_ERR_USAGE);
         assert_int_equal(
             hf_http_add_request(&to, "GET", "/", "a", bad[i], NULL, 0),
             HF_ERR_USAGE);

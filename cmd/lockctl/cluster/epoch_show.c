@@ -126,9 +126,7 @@ static int run(struct lockctl *ctl, bool is_status)
     }
     is_sealed = show.out.epoch.sealed;
     if (ctl->options.is_json) {
-        hf_json_begin(&json, &ctl->out);
-        hf_json_object(&json, NULL);
-        hf_json_text(&json, "store", ctl->transport->name);
+        lockctl_begin_json(ctl, &json);
         epoch_json(&json, &show.out.epoch);
         hf_json_object_end(&json);
         (void)hf_json_end(&json);

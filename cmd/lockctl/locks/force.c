@@ -38,9 +38,7 @@ static void print_json(struct lockctl *ctl, const char *outcome,
 {
     struct hf_json json;
 
-    hf_json_begin(&json, &ctl->out);
-    hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->name);
+    lockctl_begin_json(ctl, &json);
     hf_json_text(&json, "outcome", outcome);
     add_json(&json, "request", force);
     hf_json_object_end(&json);
@@ -362,9 +360,7 @@ static void print_list(struct lockctl *ctl, const struct hf_request *list)
 {
     struct hf_json json;
 
-    hf_json_begin(&json, &ctl->out);
-    hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->name);
+    lockctl_begin_json(ctl, &json);
     hf_json_array(&json, "requests");
     for (size_t i = 0; i < list->out.forces.count; i++)
         add_json(&json, NULL, &list->out.forces.items[i]);

@@ -57,9 +57,7 @@ static void print_json(struct lockctl *ctl, const struct hf_request *request)
 {
     struct hf_json json;
 
-    hf_json_begin(&json, &ctl->out);
-    hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->name);
+    lockctl_begin_json(ctl, &json);
     if (request->kind != HF_REQUEST_FREEZE_LIST)
         hf_json_bool(&json, "dry_run", ctl->options.is_dry_run);
     hf_json_array(&json, "freezes");

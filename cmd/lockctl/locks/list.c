@@ -152,9 +152,7 @@ void list_json(struct lockctl *ctl, const struct list *list)
     struct hf_json json;
     size_t i;
 
-    hf_json_begin(&json, &ctl->out);
-    hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->name);
+    lockctl_begin_json(ctl, &json);
     hf_json_array(&json, "holds");
     for (i = 0; i < list->count; i++) {
         const struct list_line *line = &list->lines[i];

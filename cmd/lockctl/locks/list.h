@@ -27,7 +27,7 @@ enum list_order {
     LIST_BY_WAITING, /* longest queue first */
     LIST_BY_LEASE    /* next to expire first */
 };
-/* The values of --sort, ended by NULL (tool.c). */
+/* The values of --sort, ended by NULL (options.c). */
 extern const char *const list_order_names[];
 
 /* Read the list from the open store, sorted by key. Call list_clear afterwards,

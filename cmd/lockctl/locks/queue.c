@@ -54,9 +54,7 @@ static void print_json(struct lockctl *ctl, const struct hf_request *answer,
     struct hf_json json;
     size_t i;
 
-    hf_json_begin(&json, &ctl->out);
-    hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->name);
+    lockctl_begin_json(ctl, &json);
     hf_json_array(&json, "waiters");
     for (i = 0; i < count; i++) {
         position = position_of(answer, i, position);

@@ -23,9 +23,7 @@ static void print_json(struct lockctl *ctl, const struct hf_request *list)
 {
     struct hf_json json;
 
-    hf_json_begin(&json, &ctl->out);
-    hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->name);
+    lockctl_begin_json(ctl, &json);
     hf_json_array(&json, "quotas");
     for (size_t i = 0; i < list->out.quotas.count; i++) {
         const struct hf_quota_info *row = &list->out.quotas.items[i];

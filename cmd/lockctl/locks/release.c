@@ -170,9 +170,7 @@ static int tell(struct releasing *releasing, enum outcome outcome)
 
     sentence(releasing, outcome, &error);
     if (ctl->options.is_json) {
-        hf_json_begin(&json, &ctl->out);
-        hf_json_object(&json, NULL);
-        hf_json_text(&json, "store", ctl->transport->name);
+        lockctl_begin_json(ctl, &json);
         hf_json_text(&json, "key", releasing->show.key);
         hf_json_decimal(&json, "token", releasing->token);
         hf_json_text(&json, "outcome", names[outcome]);

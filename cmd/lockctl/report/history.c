@@ -69,9 +69,7 @@ static void print_json(struct lockctl *ctl, const struct history *history)
 {
     struct hf_json json;
 
-    hf_json_begin(&json, &ctl->out);
-    hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->name);
+    lockctl_begin_json(ctl, &json);
     history_time_json(&json, "from", history->first_ms);
     hf_json_array(&json, "runs");
     for (size_t i = 0; i < history->runs.count; i++)

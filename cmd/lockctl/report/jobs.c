@@ -156,9 +156,7 @@ static void print_json(struct lockctl *ctl, const struct job *jobs,
 {
     struct hf_json json;
 
-    hf_json_begin(&json, &ctl->out);
-    hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", ctl->transport->name);
+    lockctl_begin_json(ctl, &json);
     hf_json_array(&json, "jobs");
     for (size_t i = 0; i < count; i++) {
         hf_json_object(&json, NULL);

@@ -5,6 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/hex.h"
+
 enum { PREFIX_SIZE = 5, STATUS_NONE = -1 };
 
 void hf_rpc_init(struct hf_rpc *call, const char *path, bool is_stream)
@@ -99,15 +101,6 @@ bool hf_rpc_add_data(struct hf_rpc *call, const uint8_t *data, size_t size)
 
 /* ---- status -------------------------------------------------------------- */
 
-static int hex(char c)
-{
-    if (c >= '0' && c <= '9')
-        return c - '0';
-    if (c >= 'A' && c <= 'F')
-        return c - 'A' + 10;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
 /* "%20" is a space. What is too long is cut off; hf_error_set replaces what
  * must not be printed. */
 static void decode(const char *from, size_t size, char *to, size_t room)
@@ -117,9 +110,10 @@ static void decode(const char *from, size_t size, char *to, size_t room)
     for (size_t i = 0; i < size && used + 1 < room; i++) {
         char c = from[i];
 
-        if (c == '%' && i + 2 < size && hex(from[i + 1]) >= 0 &&
-            hex(from[i + 2]) >= 0) {
-            c = (char)(hex(from[i + 1]) * 16 + hex(from[i + 2]));
+        if (c == '%' && i + 2 < size && hf_hex_any_case(from[i + 1]) >= 0 &&
+            hf_hex_any_case(from[i + 2]) >= 0) {
+            c = (char)(hf_hex_any_case(from[i + 1]) * 16 +
+                       hf_hex_any_case(from[i + 2]));
             i += 2;
         }
         if (c)
