@@ -98,16 +98,16 @@ void hf_request_clear(struct hf_request *request)
 static bool append_list(const struct hf_field *field, char *sum,
                         const char *part)
 {
-    char *all, *added;
+    char *old, *all, *added;
     size_t count, more;
 
-    memcpy(&all, sum + field->offset, sizeof(all));
+    memcpy(&old, sum + field->offset, sizeof(old));
     memcpy(&count, sum + field->count_offset, sizeof(count));
     memcpy(&added, part + field->offset, sizeof(added));
     memcpy(&more, part + field->count_offset, sizeof(more));
     if (!more)
         return true;
-    all = realloc(all, (count + more) * field->item_size);
+    all = realloc(old, (count + more) * field->item_size);
     if (!all)
         return false;
     memcpy(all + count * field->item_size, added, more * field->item_size);
