@@ -233,6 +233,9 @@ results() { ctl get --prefix '' --keys-only | grep -a /ran/; }
     path=${path%/t/n/k}
     stale=${path%?}$(((${path: -1} + 1) % 3))/t/n/old
     ctl put "$stale" x
+    # If a release above has looked and found none, this arbiter pauses for an hour.
+    arbiter_stop
+    serve
     for i in {1..200}; do
         lockrun --key=t/n/other -- true
         results | grep -q /old || break
