@@ -114,6 +114,7 @@ static bool append_list(const struct hf_field *field, char *sum,
     count += more;
     memcpy(sum + field->offset, &all, sizeof(all));
     memcpy(sum + field->count_offset, &count, sizeof(count));
+    /* cppcheck-suppress memleak ; the memcpy has stored it in `sum` */
     return true;
 }
 
