@@ -50,6 +50,14 @@ static void add_pem(struct settings *to, const char *name, const char *value)
     add_of_file(to, name, value, "");
 }
 
+/* Leaves out the user name and the password. */
+static void add_url(struct settings *to, const char *name, const char *value)
+{
+    const char *at = value ? strrchr(value, '@') : NULL;
+
+    add_of_file(to, name, at ? at + 1 : value, "");
+}
+
 static const char *origin(const char *variable)
 {
     const char *value = getenv(variable);
@@ -74,6 +82,7 @@ static void add_all(struct lockctl *ctl, struct settings *to,
     add_pem(to, "ca", config->ca);
     add_pem(to, "certificate", config->certificate);
     add_pem(to, "key", config->key);
+    add_url(to, "proxy", config->proxy);
     add_of_file(to, "on_failure", config->on_failure, "");
     add_of_file(to, "output_on_failure", config->output_on_failure, "false");
     add_of_file(to, "log", config->log, "none");

@@ -48,6 +48,7 @@ teardown() { lockctl_teardown; }
 @test "config says where each value comes from, and prints no key" {
     export HOLDFAST_CONFIG=$D/host.yaml
     printf 'store: https://localhost:1\nca: /etc/ca.pem\nkey: "-----BEGIN secret"\n' >"$D/host.yaml"
+    echo 'proxy: http://me:secret@proxy:3128' >>"$D/host.yaml"
     lockctl config --store=unix:/s | grep -Ex 'store +unix:/s +--store'
     lockctl config | grep -Ex "store +$PLACE +HOLDFAST_STORE"
     unset HOLDFAST_STORE
