@@ -87,6 +87,10 @@ static enum outcome judge(const struct hf_http_client *http,
     if (call->error.code == HF_ERR_SEALED ||
         (call->status <= 500 && call->error.code != HF_ERR_UNAVAILABLE))
         return ANSWERED;
+    /* A proxy refuses this host, and others may get locks. That is no outage,
+     * so it opens no class; but it is worth another try. */
+    if (call->status == 401 || call->status == 403 || call->status == 429)
+        call->error.code = HF_ERR_OVERLOADED;
     if (!http->is_local)
         (void)hf_error_wrap(&call->error, "%s", address);
     return is_unsettled && call->status >= 500 ? PERHAPS_DONE : NOT_DONE;
@@ -109,7 +113,8 @@ static bool take_call(struct hf_failover *failover, size_t slot,
      * that is overloaded is spared the handshakes. */
     if (call->status)
         failover->http->reconnects[call->address] =
-            outcome != ANSWERED && call->error.code != HF_ERR_OVERLOADED;
+            outcome != ANSWERED &&
+            (call->status != 503 || call->error.code != HF_ERR_OVERLOADED);
     if (outcome == ANSWERED) {
         hf_retry_answered(&failover->retry, slot, now);
         if (failover->is_probing) {

@@ -422,6 +422,21 @@ static void J17_a_refusal_outweighs_a_dead_address(void **state)
     }
 }
 
+static void J17_a_proxy_that_refuses_is_no_outage(void **state)
+{
+    static const int statuses[] = {401, 403, 429, 0};
+
+    (void)state;
+    for (const int *status = statuses; *status; status++) {
+        begin(1, 60000);
+        world.faults[0] = BAD_GATEWAY;
+        world.proxy_status = *status;
+        assert_int_equal(run(60000), HF_NEWS_FAILED);
+        assert_int_not_equal(hf_session_error(world.session)->code,
+                             HF_ERR_UNAVAILABLE);
+    }
+}
+
 static void a_job_that_can_never_start_gives_up_its_key(void **state)
 {
     (void)state;
@@ -487,6 +502,7 @@ int main(void)
         cmocka_unit_test(J16_a_waiter_leaves_a_silent_arbiter),
         cmocka_unit_test(an_approval_is_never_sent_twice),
         cmocka_unit_test(J17_a_refusal_outweighs_a_dead_address),
+        cmocka_unit_test(J17_a_proxy_that_refuses_is_no_outage),
         cmocka_unit_test(a_job_that_can_never_start_gives_up_its_key),
         cmocka_unit_test(the_backoff_doubles_and_has_jitter),
         cmocka_unit_test(J20_a_refusal_by_another_version_names_both),
