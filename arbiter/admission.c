@@ -22,6 +22,7 @@ static const struct {
 
 enum {
     SCAN_SEATS = 4,
+    SCAN_RECORDS = 64,    /* an answer with more is as costly as a list */
     BYTES_PER_SEAT = 512, /* of the body: a renewal may list 500 holds */
     WATCH_WEIGHT = 50,    /* each keeps up to a megabyte of changes */
     SLOW_PARTS = 60 /* a renewal is slow if it takes this part of its TTL */
@@ -227,6 +228,9 @@ void admission_answered(struct arbiter *arbiter,
     if (request->kind == HF_REQUEST_RENEW &&
         request->answer == HF_ANSWER_DONE && request->in.renew.hold_count <= 8)
         measure(arbiter, ticket->since, request->out.renew.ttl_ms);
+    if (request->kind == HF_REQUEST_SHOW &&
+        request->out.records.info_count > SCAN_RECORDS)
+        ticket->account->scans_until = hf_time_add(arbiter->now, FORGET_EVERY);
     if (!ticket->account->is_exempt)
         usage_note(&arbiter->admission, ticket->account, request, arbiter->now);
 }
@@ -330,6 +334,9 @@ static void serve(struct arbiter *arbiter, struct arbiter_level *level,
 
     dequeue(level, ticket);
     exchange->ticket = NULL;
+    if (!hf_time_reached(ticket->account->scans_until, arbiter->now) &&
+        hf_wire_kind(exchange->request) == HF_REQUEST_SHOW)
+        ticket->seats += SCAN_SEATS;
     TAILQ_INSERT_TAIL(&level->seated, ticket, entry);
     level->seats += ticket->seats;
     flow->seats += ticket->seats;

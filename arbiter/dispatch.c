@@ -246,8 +246,12 @@ static void send_answer(struct arbiter *arbiter, struct hf_exchange_work *work,
 static void still_waiting(struct arbiter *arbiter,
                           struct hf_exchange_work *work)
 {
+    /* The core may have an answer that it has not handed over yet. */
+    enum hf_answer answer = work->request.answer;
+
     work->request.answer = HF_ANSWER_BUSY;
     send_answer(arbiter, work, 202);
+    work->request.answer = answer;
 }
 
 /* ---- requests ------------------------------------------------------------ */
