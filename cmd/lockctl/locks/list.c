@@ -203,7 +203,8 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
     list->request.kind = HF_REQUEST_LIST;
     list->request.in.list.limit = HF_STORE_LIST_MAX;
     /* The others only offer names, or must be quick. */
-    list->request.in.list.all = ctl->opts.command->id == LOCKCTL_LS;
+    list->request.in.list.all =
+        ctl->opts.command && ctl->opts.command->id == LOCKCTL_LS;
     memcpy(list->request.key, prefix, strlen(prefix) + 1);
     err = lockctl_call(ctl, &list->request, error);
     if (list->request.out.records.info_count)
