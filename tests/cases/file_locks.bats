@@ -50,7 +50,7 @@ int main(int count, char **words)
     return 98;
 }
 END
-    "${CC:-cc}" -o locks locks.c || skip 'no C compiler here'
+    ${CC:-cc} -o locks locks.c || skip 'no C compiler here'
     ./locks flock 0 true || skip 'no filters of system calls here'
     # Check that it works.
     ./locks flock 0 flock -n locks.c flock -n locks.c true

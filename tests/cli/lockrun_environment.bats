@@ -57,7 +57,7 @@ int main(int count, char **words)
     return 9;
 }
 END
-    "${CC:-cc}" -o odd odd.c || skip 'no C compiler here'
+    ${CC:-cc} -o odd odd.c || skip 'no C compiler here'
     ./odd "$(command -v lockrun)" "--store=sqlite:$D/store/db" --key=t/n/k -- \
         /usr/bin/env >env
     grep -qx NOEQUALS env

@@ -324,7 +324,7 @@ int main(void)
     return 0;
 }
 END
-    "${CC:-cc}" -o raise raise.c || skip 'no C compiler here'
+    ${CC:-cc} -o raise raise.c || skip 'no C compiler here'
     chmod 4755 raise
     chown 65534:65534 . store
     touch stop

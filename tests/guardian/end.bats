@@ -237,7 +237,7 @@ int main(void)
     return 0;
 }
 END
-    "${CC:-cc}" -o "$D/raise" "$D/raise.c" || skip 'no C compiler here'
+    ${CC:-cc} -o "$D/raise" "$D/raise.c" || skip 'no C compiler here'
     chmod 4755 "$D/raise"
     chown 65534:65534 "$D" "$D/store"
     AS='setpriv --reuid 65534 --regid 65534 --clear-groups'
