@@ -12,7 +12,7 @@
 #include "base/err.h"
 #include "base/retry.h"
 
-enum { HF_ADDRESSES_MAX = 16 };
+enum { HF_ADDRESSES_MAX = 16, HF_HTTP_TELL_MS = 1000 };
 
 struct hf_http_request {
     const char *method;
@@ -50,8 +50,9 @@ struct hf_http_client_ops {
     void (*cancel)(struct hf_http_client *client, struct hf_http_call *call);
     /* Do the I/O of all calls: when `fd` is readable, and at `wake_at`. */
     void (*run)(struct hf_http_client *client, struct hf_time now);
-    /* Send a request to the current address, and ignore the answer. It may get
-     * lost. Blocks for a second at most. */
+    /* Send a request to the current address, and wait up to HF_HTTP_TELL_MS for
+     * the answer, which is ignored. An arbiter drops a request whose client has
+     * gone before its turn. */
     void (*tell)(struct hf_http_client *client,
                  const struct hf_http_request *request);
     void (*close)(struct hf_http_client *client);

@@ -10,7 +10,7 @@
 #include "client/login.h"
 #include "http/curl.h"
 
-enum { TELL_MS = 1000, READ_MS = 1000 };
+enum { READ_MS = 1000 };
 
 /* What is known about one address. While its name cannot be looked up, the IP
  * address that answered last is used, so that a job outlives its name servers.
@@ -317,7 +317,7 @@ static void https_tell(struct hf_http_client *self,
     if (!transfer)
         return;
     hf_buf_init(&call.answer, 1 << 16);
-    curl_easy_setopt(transfer->easy, CURLOPT_TIMEOUT_MS, (long)TELL_MS);
+    curl_easy_setopt(transfer->easy, CURLOPT_TIMEOUT_MS, (long)HF_HTTP_TELL_MS);
     (void)curl_easy_perform(transfer->easy);
     hf_buf_clear(&call.answer);
     transfer_free(transfer);

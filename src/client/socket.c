@@ -2,6 +2,7 @@
 /* HTTP over the Unix socket of an arbiter. lockrun is linked statically, so it
  * has no other library for this than src/http/http.c. */
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
@@ -194,8 +195,9 @@ static void socket_tell(struct hf_http_client *client,
 
     if (!conn)
         return;
-    if (!write_request(request, &conn->out))
-        (void)send_more(own(client), conn);
+    if (!write_request(request, &conn->out) && !send_more(own(client), conn))
+        (void)poll(&(struct pollfd){.fd = conn->fd, .events = POLLIN}, 1,
+                   HF_HTTP_TELL_MS);
     conn_free(own(client), conn);
 }
 
