@@ -21,7 +21,7 @@
  */
 enum { RACERS = 8, RACE_ROUNDS = 3 };
 /* The size of the write that is overtaken. It must fit into an answer. */
-enum { SLOW_BYTES = 48 * 1024, HALF_LIMIT_MS = 15000 };
+enum { SLOW_BYTES = 48 * 1024, HALF_LIMIT_MS = 15000, HEAD_START_MS = 500 };
 
 static const struct {
     const char *word;
@@ -365,8 +365,12 @@ static enum hf_err overtake(struct prober *prober, const char *slow,
     if (child < 0)
         failed = no_child(errno, error);
     close(ends[1]);
-    if (!failed && is_half_way(ends[0]))
+    if (!failed && is_half_way(ends[0])) {
+        /* Sent is not yet seen: a store that checks too early must get there.
+         */
+        (void)poll(NULL, 0, HEAD_START_MS);
         failed = try_write(prober, prober->s3, &attempt, &fate, NULL, error);
+    }
     send(ends[0], "", 1, MSG_NOSIGNAL);
     close(ends[0]);
     slow_status = child > 0 ? wait_for(child) : CHILD_FAILED;
