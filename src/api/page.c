@@ -95,6 +95,7 @@ void hf_page_cut(struct hf_records *page, const struct hf_list_in *in)
     if (!count) {
         free(page->infos);
         page->infos = NULL;
+        return;
     }
     hf_page_sort(page);
 }
