@@ -22,7 +22,7 @@ struct handle {
     struct hf_store store;
     struct bench *bench;
     struct hf_store *real;
-    const struct hf_etcd *etcd;            /* the same, or what it wraps */
+    struct hf_etcd *etcd;                  /* the same, or what it wraps */
     struct hf_store_request *answered[64]; /* the oldest first */
     size_t count;
 };
@@ -135,7 +135,10 @@ static struct hf_store *open_handle(struct bench *bench)
     assert_non_null(handle);
     if (hf_etcd_open(&bench->sys, &options, &handle->real, &error))
         fail_msg("%s", error.text);
-    handle->etcd = (const struct hf_etcd *)handle->real;
+    handle->etcd = (struct hf_etcd *)handle->real;
+    /* A heartbeat raises the revision. None comes until a test lets time pass.
+     */
+    handle->etcd->beat_at = hf_time_add(bench->now, hf_span_ms(STEP_MS));
     if (getenv("HF_ETCD_GROUPED"))
         handle->real = hf_batch_wrap(handle->real);
     assert_non_null(handle->real);

@@ -5,6 +5,7 @@
  */
 #include <arpa/inet.h>
 #include <errno.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,7 +15,7 @@
 
 #include <nghttp2/nghttp2.h>
 
-#include "store/etcd/grpc.h"
+#include "store/etcd/grpc_state.h"
 #include "tests/lib/cmocka_all.h"
 
 /* How the peer answers. */
@@ -235,6 +236,10 @@ static void peer_accept(struct peer *peer)
     peer->fd = accept4(peer->listener, NULL, NULL, SOCK_NONBLOCK);
     if (peer->fd < 0)
         return;
+    /* Or an answer waits 40 ms for an ACK, while the test's clock runs on. */
+    assert_int_equal(
+        setsockopt(peer->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int)),
+        0);
     assert_int_equal(nghttp2_session_callbacks_new(&callbacks), 0);
     nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
     nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks,
@@ -507,6 +512,10 @@ static void silence_ends_a_call_and_another_member_is_asked(void **state)
     start(bench, &call, false);
     pass(bench, 1900);
     assert_int_equal(bench->peers[0].calls, 1);
+    /* The other member's answer arrives in real time, and counts 200 ms later.
+     */
+    for (int i = 0; i < ROUNDS_MAX && !bench->grpc->search.winner; i++)
+        assert_null(turn(bench));
     bench->now = hf_time_add(bench->now, hf_span_ms(200));
     wait_for(bench, &call);
     assert_int_equal(call.end, HF_RPC_LOST);

@@ -15,7 +15,8 @@ static struct hf_wall at(int64_t minutes)
 static uint64_t count(const struct hf_refusals_set *set, const char *prefix,
                       int64_t now, uint64_t back)
 {
-    struct hf_request list = {.in.list.refused_ms = back * 60000};
+    struct hf_request list = {.kind = HF_REQUEST_LIST,
+                              .in.list.refused_ms = back * 60000};
     uint64_t sum = 0;
 
     snprintf(list.key, sizeof(list.key), "%s", prefix);

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
@@ -151,6 +152,47 @@ static void kill_worker(pid_t pid)
 
 typedef void trouble(struct lab *lab);
 
+static void put_back(struct lab *lab, trouble *take_copy)
+{
+    if (access(lab_file(lab, "-older"), F_OK) != 0 || rand() % 4 == 0) {
+        take_copy(lab);
+        return;
+    }
+    lab_copy(lab_file(lab, "-older"), lab_file(lab, "-moving"));
+    assert_int_equal(rename(lab_file(lab, "-moving"), lab->path), 0);
+}
+
+static void copy_at_once(struct lab *lab)
+{
+    lab_copy(lab->path, lab_file(lab, "-older"));
+}
+
+/* Under the store lock, and not if a killed worker has left half a commit. */
+static void copy_between_commits(struct lab *lab)
+{
+    int database = open(lab->path, O_RDONLY | O_CLOEXEC);
+    int journal = open(lab_file(lab, "-journal"), O_RDONLY | O_CLOEXEC);
+    char is_hot = 0;
+
+    assert_int_equal(flock(database, LOCK_EX), 0);
+    assert_int_equal(read(journal, &is_hot, 1), 1);
+    if (!is_hot)
+        copy_at_once(lab);
+    close(journal);
+    close(database);
+}
+
+static void put_back_older(struct lab *lab)
+{
+    put_back(lab, copy_between_commits);
+}
+
+/* A copy that was made during a commit may be damaged, and is quarantined. */
+static void put_back_torn(struct lab *lab)
+{
+    put_back(lab, copy_at_once);
+}
+
 static void run(struct lab *lab, trouble *make_trouble, uint64_t jobs_min)
 {
     struct board *board = board_new();
@@ -195,7 +237,8 @@ static void run(struct lab *lab, trouble *make_trouble, uint64_t jobs_min)
     }
     assert_true(token > board->token);
     lab_close(store);
-    assert_int_equal(lab_count_files(lab, "damaged"), 0);
+    if (make_trouble != put_back_torn)
+        assert_int_equal(lab_count_files(lab, "damaged"), 0);
     munmap(board, sizeof(*board));
 }
 
@@ -214,24 +257,14 @@ static void deleted_again_and_again_it_stays_right(void **state)
     run(*state, delete_database, KILLS);
 }
 
-static void put_back_older(struct lab *lab)
-{
-    if (access(lab_file(lab, "-older"), F_OK) != 0 || rand() % 4 == 0) {
-        if (access(lab->path, F_OK) == 0)
-            lab_copy(lab->path, lab_file(lab, "-older"));
-        return;
-    }
-    lab_copy(lab_file(lab, "-older"), lab_file(lab, "-moving"));
-    assert_int_equal(rename(lab_file(lab, "-moving"), lab->path), 0);
-}
-
-/* A copy that was made during a commit may be inconsistent, which is detected.
- */
 static void replaced_again_and_again_it_stays_right(void **state)
 {
-    struct lab *lab = *state;
+    run(*state, put_back_older, KILLS);
+}
 
-    run(lab, put_back_older, KILLS);
+static void replaced_by_torn_copies_it_stays_right(void **state)
+{
+    run(*state, put_back_torn, KILLS);
 }
 
 static void delete_superblock(struct lab *lab)
@@ -264,6 +297,7 @@ int main(void)
         LAB_TEST(kill_at_any_moment_leaves_it_right),
         LAB_TEST(deleted_again_and_again_it_stays_right),
         LAB_TEST(replaced_again_and_again_it_stays_right),
+        LAB_TEST(replaced_by_torn_copies_it_stays_right),
         LAB_TEST(without_a_superblock_it_stays_right),
         LAB_TEST(without_its_session_folder_it_stays_right),
     };
