@@ -41,7 +41,7 @@ static void print_detail(const struct hf_request *request, char *to,
              request->out.acquire.blockers.info_count)
         (void)snprintf(
             to, room, " key=%s holder=%s token=%llu", key,
-            request->out.acquire.blockers.infos[0].who.host,
+            request->out.acquire.blockers.infos[0].who.identity,
             (unsigned long long)request->out.acquire.blockers.infos[0].token);
     else if (*key)
         (void)snprintf(to, room, " key=%s", key);
@@ -80,7 +80,7 @@ void arbiter_log_request(struct arbiter *arbiter,
     enum hf_request_kind kind = hf_wire_kind(exchange->request);
     struct hf_span took =
         hf_time_since(arbiter->sys->steady(arbiter->sys), exchange->asked_at);
-    char detail[HF_KEY_SIZE + 128] = "";
+    char detail[HF_KEY_SIZE + HF_IDENTITY_SIZE + 64] = "";
     struct hf_error ignored;
     char name[32];
     char who[HF_IDENTITY_SIZE];

@@ -71,6 +71,8 @@ static void span_json(const struct hf_audit_span *span, struct hf_json *json)
         return;
     hf_json_text(json, "mode", hf_mode_names[span->who.mode]);
     hf_json_text(json, "class", span->who.class_name);
+    if (span->who.identity[0])
+        hf_json_text(json, "identity", span->who.identity);
     hf_json_text(json, "host", span->who.host);
     hf_json_u64(json, "pid", span->who.pid);
     hf_json_u64(json, "uid", span->who.uid);
@@ -130,7 +132,7 @@ struct words words_of_holder(const struct hf_audit_span *span)
         return words_of("somebody whose grant is not in the history");
     return words_of("%s's %s (pid %" PRIu32 " on %s)",
                     hf_user_name(who->uid).text, who->program, who->pid,
-                    who->host);
+                    hf_holder_where(who));
 }
 
 struct words words_of_end(const struct hf_audit_span *span)

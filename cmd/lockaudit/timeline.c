@@ -57,11 +57,12 @@ struct words timeline_label(const struct timeline *timeline, size_t lane)
 {
     const struct hf_holder *who = &timeline->lanes[lane]->who;
     const char *slash = strrchr(who->program, '/');
-    char whole[HF_HOST_SIZE + HF_PROGRAM_SIZE];
+    char whole[HF_IDENTITY_SIZE + HF_PROGRAM_SIZE];
     struct words label = {""};
 
-    snprintf(whole, sizeof(whole), "%.*s %s", (int)strcspn(who->host, "."),
-             who->host, slash ? slash + 1 : who->program);
+    snprintf(whole, sizeof(whole), "%.*s %s",
+             (int)strcspn(hf_holder_where(who), "."), hf_holder_where(who),
+             slash ? slash + 1 : who->program);
     hf_escape_cut(label.text, LABEL_BYTES + 1, whole, strlen(whole));
     return whole[1] ? label : words_of("unknown");
 }
@@ -78,7 +79,8 @@ static bool fits_behind(const struct hf_audit_span *last,
 {
     return last->until_ms <= span->since_ms &&
            strcmp(last->key, span->key) == 0 &&
-           strcmp(last->who.host, span->who.host) == 0 &&
+           strcmp(hf_holder_where(&last->who), hf_holder_where(&span->who)) ==
+               0 &&
            strcmp(last->who.program, span->who.program) == 0;
 }
 

@@ -68,7 +68,7 @@ static void look_at_processes(struct hf_request *request)
 
         if (info->kind == HF_MIN_HOLD)
             continue;
-        process_tree_read(&info->who, info->age_ms, &tree);
+        process_tree_read(info, &tree);
         if (tree.count > 0 && !tree.has_lost_holder)
             info->proof = HF_PROOF_LIVES;
     }

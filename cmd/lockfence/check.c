@@ -24,6 +24,8 @@ static enum hf_err show_json(const struct key_status *answer, const char *key,
     hf_json_bool(&json, "is_held", answer->is_held);
     if (answer->is_held) {
         hf_json_decimal(&json, "holder_token", answer->token);
+        if (answer->who.identity[0])
+            hf_json_text(&json, "holder_identity", answer->who.identity);
         hf_json_text(&json, "holder_host", answer->who.host);
         hf_json_u64(&json, "holder_pid", answer->who.pid);
     }
@@ -43,11 +45,12 @@ static enum hf_err judge(const struct key_status *answer, const char *key,
                             "token %" PRIu64 " is not current: nobody holds %s",
                             token, key);
     if (answer->token != token)
-        return hf_error_set(
-            error, HF_ERR_STALE,
-            "token %" PRIu64 " is not current: %s is held with token %" PRIu64
-            " (%s, pid %u)",
-            token, key, answer->token, answer->who.host, answer->who.pid);
+        return hf_error_set(error, HF_ERR_STALE,
+                            "token %" PRIu64
+                            " is not current: %s is held with token %" PRIu64
+                            " (%s, pid %u)",
+                            token, key, answer->token,
+                            hf_holder_where(&answer->who), answer->who.pid);
     return HF_ERR_OK;
 }
 

@@ -66,7 +66,8 @@ void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
     if (who->pid_namespace && own && who->pid_namespace != own)
         (void)hf_buf_add_str(to, " in another pid namespace");
     (void)hf_buf_printf(to, ", user %s, host %s)", hf_user_name(who->uid).text,
-                        who->host[0] ? who->host : "unknown");
+                        *hf_holder_where(who) ? hf_holder_where(who)
+                                              : "unknown");
     add_since(info, sys, to);
     if (who->note[0])
         (void)hf_buf_printf(to, ", note \"%s\"", who->note);
@@ -85,7 +86,8 @@ bool busy_is_here(const struct hf_hold_info *info)
     struct utsname here;
 
     /* The first pid namespace has the same number on all machines. */
-    return !uname(&here) && strcmp(info->who.host, here.nodename) == 0 &&
+    return !info->is_foreign && !uname(&here) &&
+           strcmp(info->who.host, here.nodename) == 0 &&
            info->who.pid_namespace == busy_pid_namespace();
 }
 

@@ -82,7 +82,7 @@ static void add_holder(struct hf_buf *text, const struct hf_holder *who,
 {
     add_number(text, "LOCK_HOLDER_PID", who->pid);
     add_number(text, "LOCK_HOLDER_UID", who->uid);
-    add_text(text, "LOCK_HOLDER_HOST", who->host);
+    add_text(text, "LOCK_HOLDER_HOST", hf_holder_where(who));
     add_text(text, "LOCK_HOLDER_PROGRAM", who->program);
     add_text(text, "LOCK_HOLDER_NOTE", who->note);
     add_text(text, "LOCK_HOLDER_SINCE", since);

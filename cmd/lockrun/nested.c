@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -47,12 +48,32 @@ static bool is_running(const struct hf_hold_info *info)
     return !about.is_over && !hf_proc_is_younger(&about, info->age_ms);
 }
 
+/* Another user of the arbiter's socket can claim any pid, such as that of cron.
+ * It counts only if that user runs the process. */
+static bool is_pid_true(const struct hf_hold_info *info)
+{
+    char path[32];
+    char status[1024];
+    const char *line;
+    char *effective;
+
+    if (!info->is_of_other || info->who.uid == 0)
+        return true;
+    snprintf(path, sizeof(path), "/proc/%u/status",
+             (unsigned int)info->who.pid);
+    if (!hf_proc_is_ours() || hf_proc_read(path, status, sizeof(status)) <= 0)
+        return false;
+    line = strstr(status, "\nUid:\t");
+    effective = line ? strchr(line + strlen("\nUid:\t"), '\t') : NULL;
+    return effective && strtoul(effective, NULL, 10) == info->who.uid;
+}
+
 /* Only the kernel can prove that we run inside the job of this hold: the
  * environment is easily copied. */
 static bool is_inside(const struct hf_hold_info *info)
 {
     /* Nobody renews the lease of a dead lockrun, or ends its job in time. */
-    return busy_is_here(info) && is_running(info) &&
+    return busy_is_here(info) && is_running(info) && is_pid_true(info) &&
            is_ancestor((pid_t)info->who.pid);
 }
 

@@ -250,7 +250,8 @@ static const struct hf_hold_info *of_this_host(const struct slots *slots,
          slots->is_one_per_host && i < list->out.records.info_count; i++) {
         const struct hf_hold_info *info = &list->out.records.infos[i];
 
-        if (info->kind == HF_WAITER || strcmp(info->who.host, slots->host) != 0)
+        if (info->kind == HF_WAITER || info->is_foreign ||
+            strcmp(info->who.host, slots->host) != 0)
             continue;
         if (!busy_is_over(info))
             return info;

@@ -26,6 +26,9 @@ static const char *const error_names[] = {
         HF_FIELD_AS("token", type, at token, DECIMAL, OPTIONAL),               \
         HF_FIELD_NAMES_AS("mode", type, at who.mode, ALWAYS, hf_mode_names),   \
         HF_FIELD_AS("class", type, at who.class_name, TEXT, OPTIONAL),         \
+        HF_FIELD_AS("identity", type, at who.identity, TEXT, OPTIONAL),        \
+        HF_FIELD_AS("other", type, at is_of_other, BOOL, OPTIONAL),            \
+        HF_FIELD_AS("foreign", type, at is_foreign, BOOL, OPTIONAL),           \
         WHO(type, at who.),                                                    \
         HF_FIELD_AS("since_ms", type, at who.since_wall_ms, I64, OPTIONAL),    \
         HF_FIELD_AS("age_ms", type, at age_ms, I64, OPTIONAL),                 \

@@ -16,8 +16,9 @@ size_t hf_info_bytes(const struct hf_hold_info *info)
     const struct hf_holder *who = &info->who;
 
     /* A byte of free text can take six. */
-    return 900 + strlen(info->key) +
-           6 * (strlen(who->host) + strlen(who->program) + strlen(who->note));
+    return 950 + strlen(info->key) +
+           6 * (strlen(who->identity) + strlen(who->host) +
+                strlen(who->program) + strlen(who->note));
 }
 
 static void cursor_of(const struct hf_hold_info *info, char to[HF_CURSOR_SIZE])

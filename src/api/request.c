@@ -180,3 +180,12 @@ struct hf_request *hf_request_remove(struct hf_request_queue *queue,
     request->link = NULL;
     return request;
 }
+
+const char *hf_holder_where(const struct hf_holder *who)
+{
+    /* Each identity has a colon, so a host with one poses as somebody else. */
+    bool is_on_socket = strncmp(who->identity, "unix:", strlen("unix:")) == 0 &&
+                        !strchr(who->host, ':');
+
+    return !who->identity[0] || is_on_socket ? who->host : who->identity;
+}

@@ -115,6 +115,9 @@ struct hf_holder {
     char session[HF_SESSION_ID_SIZE];
     int mode; /* enum hf_mode */
     char class_name[HF_CLASS_NAME_SIZE];
+    /* As an arbiter has authenticated it (struct hf_caller); "" on one machine.
+     * The members from `host` to `note` are only what that client claims. */
+    char identity[HF_IDENTITY_SIZE];
     char host[HF_HOST_SIZE];
     uint32_t pid;
     uint64_t pid_namespace; /* inode of /proc/self/ns/pid; 0: unknown */
@@ -126,6 +129,10 @@ struct hf_holder {
     int64_t since_wall_ms;
     int64_t since_steady_ms; /* private to core/age.c */
 };
+
+/* Where it runs, for people: the identity of a client on the network, such as
+ * "cert:web1"; otherwise the name of its host. Points into `who`. */
+const char *hf_holder_where(const struct hf_holder *who);
 
 /* HF_MIN_HOLD: nobody else may get the key until this record's lease expires
  * (--hold-min). */
@@ -161,6 +168,11 @@ struct hf_hold_info {
     uint64_t created; /* revision; gives the order of waiters */
     int64_t age_ms;   /* how long it has held or waited, as of the answer */
     hf_lease_id lease;
+    /* An arbiter knows it by another identity than the client that asks. */
+    bool is_of_other;
+    /* And not both are on its socket: whatever host the record claims, its pid
+     * means nothing here. */
+    bool is_foreign;
     bool revoked;     /* LIST, SHOW: its session is not renewed any more */
     bool lease_known; /* the six members below are valid */
     int64_t lease_ttl_ms;

@@ -26,6 +26,7 @@ const struct hf_field hf_audit_row_fields[] = {
     HF_FIELD_NAMES_AS("mode", struct hf_audit_row, who.mode, ALWAYS,
                       hf_mode_names),
     ROW("class", who.class_name, TEXT, OPTIONAL),
+    ROW("identity", who.identity, TEXT, OPTIONAL),
     ROW("host", who.host, TEXT, OPTIONAL),
     ROW("pid", who.pid, U32, OPTIONAL),
     ROW("uid", who.uid, U32, ALWAYS),

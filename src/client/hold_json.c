@@ -32,6 +32,8 @@ void hf_hold_json_who(struct hf_json *json, const struct hf_hold_info *info)
     const struct hf_holder *who = &info->who;
 
     hf_json_text(json, "class", who->class_name);
+    if (who->identity[0])
+        hf_json_text(json, "identity", who->identity);
     hf_json_text(json, "host", who->host);
     hf_json_u64(json, "pid", who->pid);
     hf_json_u64(json, "uid", who->uid);

@@ -51,6 +51,7 @@ void hf_acquire_tell_who(struct hf_op *op, const struct hf_acquire_seen *seen)
         !hf_record_info(who, request->out.acquire.blockers.infos, &ignored)) {
         hf_since_age(op->core, request->out.acquire.blockers.infos);
         request->out.acquire.blockers.info_count = 1;
+        hf_policy_mark_foreign(op, &request->out.acquire.blockers);
     }
 }
 

@@ -291,6 +291,8 @@ void hf_op_reply(struct hf_op *op, enum hf_answer answer)
     if (!request)
         return;
     request->answer = answer;
+    if (request->kind == HF_REQUEST_LIST || request->kind == HF_REQUEST_SHOW)
+        hf_policy_mark_foreign(op, &request->out.records);
     request->op = NULL;
     op->request = NULL;
     hf_assert(op->core->reply_count < op->core->capacity);

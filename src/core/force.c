@@ -26,6 +26,7 @@ static const struct hf_field fields[] = {
     HF_FIELD_NAMES_AS("mode", struct hf_force, hold.who.mode, ALWAYS,
                       hf_mode_names),
     MEMBER("class_name", hold.who.class_name, TEXT, OPTIONAL),
+    MEMBER("identity", hold.who.identity, TEXT, OPTIONAL),
     MEMBER("host", hold.who.host, TEXT, OPTIONAL),
     MEMBER("pid", hold.who.pid, U32, OPTIONAL),
     MEMBER("uid", hold.who.uid, U32, OPTIONAL),

@@ -19,6 +19,7 @@ static const struct hf_field fields[] = {
     HF_FIELD_NAMES_AS("mode", struct hf_hold_info, who.mode, OPTIONAL,
                       hf_mode_names),
     FIELD("class_name", who.class_name, TEXT),
+    FIELD("identity", who.identity, TEXT),
     FIELD("host", who.host, TEXT),
     FIELD("pid", who.pid, U32),
     FIELD("uid", who.uid, U32),

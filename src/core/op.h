@@ -346,6 +346,10 @@ void hf_policy_name_session(const struct hf_op *op, hf_lease_id lease,
  */
 void hf_policy_name_grant(const struct hf_op *op,
                           uint8_t grant[HF_GRANT_ID_SIZE]);
+/* Put into a record what the transport knows about the client. */
+void hf_policy_name_holder(const struct hf_op *op, struct hf_holder *who);
+/* Set `is_of_other` and `is_foreign` in the records of an answer. */
+void hf_policy_mark_foreign(const struct hf_op *op, struct hf_records *records);
 /* Was this session opened with the identity and secret of the request? Always
  * true in a service that is not shared. */
 bool hf_policy_owns(const struct hf_op *op, const char *session);

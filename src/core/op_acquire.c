@@ -150,6 +150,8 @@ static enum hf_err encode_session(struct hf_op *op)
 
     if (acquire->session_value.text)
         return HF_ERR_OK;
+    memcpy(session.identity, request->in.acquire.holder.identity,
+           sizeof(session.identity));
     memcpy(session.host, request->in.acquire.holder.host, sizeof(session.host));
     return hf_record_encode_session(&session, &acquire->session_value);
 }
@@ -185,7 +187,7 @@ static bool prepare(struct hf_op *op)
     hf_policy_name_grant(op, acquire->grant);
     holder->version = HF_RECORD_VERSION;
     holder->mode = (int)request->in.acquire.mode;
-    holder->uid = request->caller.uid;
+    hf_policy_name_holder(op, holder);
     memcpy(holder->grant, acquire->grant, sizeof(acquire->grant));
     memcpy(holder->session, request->session.id, sizeof(request->session.id));
     memcpy(holder->class_name, class->name, sizeof(class->name));

@@ -61,7 +61,7 @@ static void keep_start(struct hf_op *op)
     who->version = HF_RECORD_VERSION;
     who->epoch = hf_token_epoch(hold_of(op)->token);
     who->mode = (int)hold_of(op)->mode;
-    who->uid = request->caller.uid;
+    hf_policy_name_holder(op, who);
     hf_since_now(op->core, who);
     memcpy(who->grant, hold_of(op)->grant, sizeof(who->grant));
     memcpy(who->session, request->session.id, sizeof(who->session));

@@ -29,7 +29,7 @@ static void start(struct hf_op *op)
     info.who.version = HF_RECORD_VERSION;
     info.who.epoch = op->core->seal.epoch;
     info.who.mode = (int)request->in.acquire.mode;
-    info.who.uid = request->caller.uid;
+    hf_policy_name_holder(op, &info.who);
     memcpy(info.who.class_name, class->name, sizeof(info.who.class_name));
     hf_policy_name_grant(op, info.who.grant);
     hf_since_now(op->core, &info.who);

@@ -69,6 +69,36 @@ void hf_policy_name_grant(const struct hf_op *op,
     }
 }
 
+void hf_policy_name_holder(const struct hf_op *op, struct hf_holder *who)
+{
+    const struct hf_caller *caller = &op->request->caller;
+
+    who->uid = caller->uid;
+    snprintf(who->identity, sizeof(who->identity), "%s",
+             op->core->options.is_shared ? caller->identity : "");
+}
+
+static bool is_on_socket(const char *identity)
+{
+    return strncmp(identity, "unix:", strlen("unix:")) == 0;
+}
+
+void hf_policy_mark_foreign(const struct hf_op *op, struct hf_records *records)
+{
+    const char *ours = op->request->caller.identity;
+
+    if (!op->core->options.is_shared)
+        return;
+    for (size_t i = 0; i < records->info_count; i++) {
+        struct hf_hold_info *info = &records->infos[i];
+
+        info->is_of_other = strcmp(ours, info->who.identity) != 0;
+        info->is_foreign =
+            info->is_of_other &&
+            !(is_on_socket(ours) && is_on_socket(info->who.identity));
+    }
+}
+
 bool hf_policy_owns(const struct hf_op *op, const char *session)
 {
     char id[HF_SESSION_ID_SIZE];

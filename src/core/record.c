@@ -15,6 +15,7 @@ static const struct hf_field holder_fields[] = {
     HF_FIELD(struct hf_holder, session, TEXT, ALWAYS),
     HF_FIELD_NAMES(struct hf_holder, mode, ALWAYS, hf_mode_names),
     HF_FIELD(struct hf_holder, class_name, TEXT, OPTIONAL),
+    HF_FIELD(struct hf_holder, identity, TEXT, OPTIONAL),
     HF_FIELD(struct hf_holder, host, TEXT, OPTIONAL),
     HF_FIELD(struct hf_holder, pid, U32, OPTIONAL),
     HF_FIELD(struct hf_holder, pid_namespace, U64, OPTIONAL),
@@ -29,6 +30,7 @@ static const struct hf_field holder_fields[] = {
 static const struct hf_field session_fields[] = {
     HF_FIELD(struct hf_session_record, version, U32, ALWAYS),
     HF_FIELD(struct hf_session_record, uid, U32, OPTIONAL),
+    HF_FIELD(struct hf_session_record, identity, TEXT, OPTIONAL),
     HF_FIELD(struct hf_session_record, host, TEXT, OPTIONAL),
     HF_FIELD(struct hf_session_record, pid, U32, OPTIONAL),
     HF_FIELD(struct hf_session_record, since_wall_ms, I64, OPTIONAL),

@@ -8,7 +8,7 @@
  *   map                which keys this cluster serves, if there are several
  *   freezes            where nothing is granted, see core/freeze.h
  *   bookmark/NAME      how far an audit trail has got
- *   session/ID         user, host, start                      (session's lease)
+ *   session/ID         identity, user, host, start            (session's lease)
  *   hold/KEY           the exclusive holder                   (session's lease)
  *   share/KEY//GRANT   a shared holder                        (session's lease)
  *   wait/KEY//GRANT    a waiter; ordered by creation revision (waiter's lease)
@@ -77,6 +77,7 @@ struct hf_epoch_record {
 struct hf_session_record {
     uint32_t version;
     uint32_t uid;
+    char identity[HF_IDENTITY_SIZE];
     char host[HF_HOST_SIZE];
     uint32_t pid;
     int64_t since_wall_ms;

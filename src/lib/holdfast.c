@@ -202,7 +202,7 @@ static void finish(struct holdfast_session *session, enum hf_news news)
             &error, HF_ERR_BUSY, "%s is taken by %s (pid %u) on %s",
             session->want.key, busy->out.acquire.blockers.infos->who.program,
             busy->out.acquire.blockers.infos->who.pid,
-            busy->out.acquire.blockers.infos->who.host);
+            hf_holder_where(&busy->out.acquire.blockers.infos->who));
     else if (news == HF_NEWS_BUSY)
         (void)hf_error_set(&error, HF_ERR_BUSY, "%s is taken",
                            session->want.key);

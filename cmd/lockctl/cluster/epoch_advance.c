@@ -80,8 +80,8 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
             break;
         }
         (void)hf_buf_printf(to, "  %s, %s, pid %" PRIu32 ", %s, for %s\n",
-                            hold->key, hold->who.host, hold->who.pid,
-                            hold_state_name(hold_state_of(hold)),
+                            hold->key, hf_holder_where(&hold->who),
+                            hold->who.pid, hold_state_name(hold_state_of(hold)),
                             age_print(hold->age_ms).text);
     }
     if (info->checks.members || advancing->ctl->options.above.number)

@@ -118,7 +118,7 @@ pid_t keeper_find(const struct hf_hold_info *hold)
 {
     struct process_tree tree;
 
-    process_tree_read(&hold->who, hold->age_ms, &tree);
+    process_tree_read(hold, &tree);
     for (size_t i = 0; !tree.has_lost_holder && i < tree.count; i++) {
         /* An ordinary job may have the keeper of another hold below it. */
         if (strcmp(tree.list[i].name, KEEPER_NAME) == 0 &&

@@ -83,7 +83,7 @@ static void describe(struct lockctl *ctl, const struct hf_force *force,
     snprintf(text, sizeof(text), "%" PRIu64, force->hold.token);
     add_line(to, "token", text);
     snprintf(text, sizeof(text), "%s, pid %" PRIu32 " (%s), uid %" PRIu32,
-             who->host, who->pid, who->program, who->uid);
+             hf_holder_where(who), who->pid, who->program, who->uid);
     add_line(to, "holder", text);
     add_line(to, "note", who->note);
     add_line(to, "since", time_print(force->hold.who.since_wall_ms).text);
@@ -346,7 +346,7 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
             snprintf(text, sizeof(text), "open, %s left",
                      age_print(force->remaining_ms).text);
         table_add(&table, text);
-        table_add(&table, force->hold.who.host);
+        table_add(&table, hf_holder_where(&force->hold.who));
         snprintf(text, sizeof(text), "%" PRIu64, force->hold.token);
         table_add(&table, text);
         table_add(&table, force->words.reason);

@@ -16,10 +16,11 @@ static bool is_ours(const struct hf_hold_info *info)
     struct utsname here;
 
     if (!hold_is_hold(info) || !hold_is_valid(hold_state_of(info)) ||
-        uname(&here) || strcmp(info->who.host, here.nodename) != 0)
+        info->is_foreign || uname(&here) ||
+        strcmp(info->who.host, here.nodename) != 0)
         return false;
     /* A lease outlives a lockrun that was killed. */
-    process_tree_read(&info->who, info->age_ms, &tree);
+    process_tree_read(info, &tree);
     return !tree.has_lost_holder;
 }
 

@@ -126,7 +126,7 @@ static void add_line(struct table *table, const struct list_line *line)
         return;
     }
     table_add(table, hf_mode_names[who->mode]);
-    table_add(table, who->host);
+    table_add(table, hf_holder_where(who));
     add_number(table, who->pid);
     table_add(table, hf_user_name(who->uid).text);
     table_add(table, who->program);

@@ -111,20 +111,23 @@ static void add_those_of_session(struct process_tree *tree, const char *session)
         closedir(proc);
 }
 
-void process_tree_read(const struct hf_holder *who, int64_t age_ms,
+void process_tree_read(const struct hf_hold_info *info,
                        struct process_tree *tree)
 {
+    const struct hf_holder *who = &info->who;
     struct hf_proc_about about;
     size_t i;
 
     memset(tree, 0, sizeof(*tree));
-    if (who->pid == 0 || !hf_proc_is_ours() || !is_here(who))
+    if (who->pid == 0 || info->is_foreign || !hf_proc_is_ours() ||
+        !is_here(who))
         return;
     tree->is_hidden = is_hidden((pid_t)who->pid);
     if (tree->is_hidden)
         return;
     tree->has_lost_holder = !hf_proc_about((pid_t)who->pid, &about) ||
-                            about.is_over || hf_proc_is_younger(&about, age_ms);
+                            about.is_over ||
+                            hf_proc_is_younger(&about, info->age_ms);
     if (tree->has_lost_holder) {
         add_those_of_session(tree, who->session);
         return;

@@ -30,9 +30,9 @@ struct process_tree {
  * The list is empty if the processes cannot be known, see above. The holder is
  * gone if there is no process with its PID, or if that process is younger than
  * the hold. The processes that it started are then found by LOCK_SESSION in
- * their environment, if we may read that. `age_ms` is the age of the hold.
+ * their environment, if we may read that.
  */
-void process_tree_read(const struct hf_holder *who, int64_t age_ms,
+void process_tree_read(const struct hf_hold_info *info,
                        struct process_tree *tree);
 /* Was the process started with this LOCK_SESSION? False if we may not know. */
 bool process_is_of(uint32_t pid, const char *session);

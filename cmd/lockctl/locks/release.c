@@ -67,7 +67,7 @@ static void describe(const struct hf_hold_info *info, char *to, size_t size)
 {
     snprintf(to, size,
              "%s, pid %" PRIu32 " (%s), since %s, with token %" PRIu64,
-             info->who.host, info->who.pid, info->who.program,
+             hf_holder_where(&info->who), info->who.pid, info->who.program,
              time_print(info->who.since_wall_ms).text, info->token);
 }
 
@@ -79,7 +79,7 @@ static const char *how_to_stop(const struct hf_hold_info *info, char *to,
     struct process_tree tree;
     int at = snprintf(to, size, "kill");
 
-    process_tree_read(&info->who, info->age_ms, &tree);
+    process_tree_read(info, &tree);
     if (tree.count == 0)
         snprintf(to, size, "%s",
                  tree.has_lost_holder
@@ -147,7 +147,7 @@ static void sentence(const struct releasing *releasing, enum outcome outcome,
             error, HF_ERR_BUSY,
             "%s: the job is still running: nothing was changed; to free the "
             "key, end the job (on %s: %s); it is held by %s",
-            releasing->show.key, info->who.host,
+            releasing->show.key, hf_holder_where(&info->who),
             how_to_stop(info, how, sizeof(how)), who);
         return;
     }

@@ -85,7 +85,7 @@ static const struct process_tree *tree_of(const struct shown *shown,
     if (info->kind == HF_HOLD)
         return &shown->tree;
     *own = (struct process_tree){.count = 0};
-    process_tree_read(&info->who, info->age_ms, own);
+    process_tree_read(info, own);
     return own;
 }
 
@@ -120,13 +120,16 @@ static void add_holder(const struct shown *shown,
     struct hf_buf *to = &shown->ctl->out;
     const struct hf_holder *who = &info->who;
     struct process_tree own;
-    char text[256];
+    char text[HF_IDENTITY_SIZE + 128];
 
     (void)hf_buf_add(to, "\n", 1);
-    snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", user %s, %s", who->host,
-             who->pid, user_print(who->uid).text,
-             who->uid == geteuid() ? "which is you" : "not you");
+    snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", user %s, %s",
+             hf_holder_where(who), who->pid, user_print(who->uid).text,
+             who->uid == geteuid() && !info->is_foreign ? "which is you"
+                                                        : "not you");
     add_line(to, "holder", text);
+    if (hf_holder_where(who) != who->host)
+        add_line(to, "host", who->host);
     add_line(to, "program", who->program);
     if (who->note[0])
         add_line(to, "note", who->note);
@@ -154,15 +157,16 @@ static void add_min_hold(const struct shown *shown,
                          const struct hf_hold_info *info)
 {
     struct hf_buf *to = &shown->ctl->out;
-    char text[256];
+    char text[HF_IDENTITY_SIZE + 128];
 
     (void)hf_buf_add(to, "\n", 1);
     snprintf(text, sizeof(text), "until %s (%s more), for every job",
              hold_kept_until(info, shown->wall).text,
              age_print(info->lease_remaining_ms).text);
     add_line(to, "kept", text);
-    snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", user %s", info->who.host,
-             info->who.pid, user_print(info->who.uid).text);
+    snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", user %s",
+             hf_holder_where(&info->who), info->who.pid,
+             user_print(info->who.uid).text);
     add_line(to, "by", text);
 }
 
@@ -251,7 +255,7 @@ static void add_slots(const struct shown *shown)
             continue;
         snprintf(name, sizeof(name), "slot %u", hf_key_slot(info->key));
         snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", %s, for %s (%s)",
-                 info->who.host, info->who.pid, info->who.program,
+                 hf_holder_where(&info->who), info->who.pid, info->who.program,
                  age_print(info->age_ms).text,
                  hold_state_name(hold_state_of(info)));
         add_line(&shown->ctl->out, name, text);
@@ -550,7 +554,7 @@ static void judge(struct shown *shown)
 
         if (info->kind != HF_HOLD)
             continue;
-        process_tree_read(&info->who, info->age_ms, &shown->tree);
+        process_tree_read(info, &shown->tree);
         if (shown->tree.has_lost_holder)
             why.gone_pid = info->who.pid;
     }

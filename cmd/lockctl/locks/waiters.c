@@ -39,7 +39,7 @@ void waiters_add(struct table *table, const struct hf_hold_info *info,
     add_number(table, position);
     table_add(table, hold_state_name(hold_state_of(info)));
     table_add(table, hf_mode_names[who->mode]);
-    table_add(table, who->host);
+    table_add(table, hf_holder_where(who));
     add_number(table, who->pid);
     table_add(table, hf_user_name(who->uid).text);
     table_add(table, who->program);

@@ -81,7 +81,7 @@ static void add_text(const struct watching *watching,
         add_piece(&line, width, "pid ", number);
         snprintf(number, sizeof(number), "%" PRIu64, info->token);
         add_piece(&line, width, "token ", hold_is_hold(info) ? number : "");
-        add_piece(&line, width, "", info->who.host);
+        add_piece(&line, width, "", hf_holder_where(&info->who));
         add_piece(&line, width, "", info->who.program);
         add_piece(&line, width, "",
                   info->who.mode == HF_SHARED ? "shared" : "");

@@ -47,7 +47,7 @@ static void print_text(struct lockctl *ctl, const struct history *history)
         table_add(&table, history_waited(run).text);
         table_add(&table, history_outcome(run).text);
         table_add(&table, hf_mode_names[who->mode]);
-        table_add(&table, who->host);
+        table_add(&table, hf_holder_where(who));
         snprintf(number, sizeof(number), "%" PRIu32, who->pid);
         table_add(&table, number);
         /* Most runs have the user of the one before. */

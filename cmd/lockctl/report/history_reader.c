@@ -559,7 +559,7 @@ void history_describe(const struct history_run *run, struct hf_buf *to)
         (void)hf_buf_printf(to, " to %s", time_print(run->ended_ms).text);
     (void)hf_buf_printf(to, " by %s's %s (pid %" PRIu32 " on %s); %s",
                         hf_user_name(info->who.uid).text, info->who.program,
-                        info->who.pid, info->who.host,
+                        info->who.pid, hf_holder_where(&info->who),
                         history_outcome(run).text);
     if (info->result.ending)
         (void)hf_buf_printf(to, ", ran %s, waited %s",

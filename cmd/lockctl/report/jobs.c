@@ -142,7 +142,7 @@ static void print_text(struct lockctl *ctl, const struct job *jobs,
         table_add(&table, jobs[i].is_running ? "running" : "");
         table_add(&table, time_print(since_ms).text);
         table_add(&table, hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS)
-                              ? last->info.who.host
+                              ? hf_holder_where(&last->info.who)
                               : "");
         table_add(&table, hf_user_name(last->info.who.uid).text);
     }

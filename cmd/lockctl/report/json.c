@@ -45,6 +45,8 @@ static void add_job(struct hf_json *json, const char *name,
     }
     hf_json_object(json, name);
     hf_json_text(json, "program", who->program);
+    if (who->identity[0])
+        hf_json_text(json, "identity", who->identity);
     hf_json_text(json, "host", who->host);
     hf_json_object_end(json);
 }

@@ -181,11 +181,12 @@ static void add_number(struct table *table, int64_t number, const char *unit)
 
 static void add_job(struct table *table, const struct hf_holder *who)
 {
-    char text[HF_PROGRAM_SIZE + HF_HOST_SIZE + 4] = "-";
+    char text[HF_PROGRAM_SIZE + HF_IDENTITY_SIZE + 4] = "-";
 
-    if (who && (who->program[0] || who->host[0]))
+    if (who && (who->program[0] || *hf_holder_where(who)))
         snprintf(text, sizeof(text), "%s%s%s", basename(who->program),
-                 who->program[0] && who->host[0] ? " on " : "", who->host);
+                 who->program[0] && *hf_holder_where(who) ? " on " : "",
+                 hf_holder_where(who));
     table_add(table, text);
 }
 
