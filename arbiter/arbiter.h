@@ -84,6 +84,11 @@ void arbiter_forget_all(struct arbiter *arbiter);
 struct arbiter_shard *arbiter_route(const struct arbiter *arbiter,
                                     const struct hf_request *request,
                                     struct hf_error *error);
+/* Until a move has finished, the holder of a key is in the cluster that had it
+ * before. Returns that one if `asked` has answered that it has no holder. */
+struct arbiter_shard *arbiter_former_owner(const struct arbiter *arbiter,
+                                           const struct arbiter_shard *asked,
+                                           const struct hf_request *request);
 /* Does it go to one cluster after the other, as a LIST does? */
 bool arbiter_is_joined(const struct hf_request *request);
 /* `shard` has answered one. Returns the next shard to ask, or NULL if the

@@ -594,11 +594,19 @@ void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
     struct hf_exchange_work *work = (struct hf_exchange_work *)request;
     bool is_granted = request->kind == HF_REQUEST_ACQUIRE &&
                       request->answer == HF_ANSWER_GRANTED;
+    struct arbiter_shard *former =
+        arbiter_former_owner(arbiter, work->shard, request);
 
     if (work->ticket)
         admission_answered(arbiter, work->ticket, request);
     if (work->stage == OPENING) {
         opened(arbiter, work);
+        return;
+    }
+    if (former && work->exchange) {
+        hf_request_clear(request);
+        work->shard = former;
+        submit(arbiter, work);
         return;
     }
     if (arbiter_is_joined(request)) {

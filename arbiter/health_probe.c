@@ -70,6 +70,7 @@ static void note_map(struct arbiter_shard *shard,
     else if (!mismatch.code && probe->mismatch.code)
         arbiter_log(ARBITER_NOTICE, "%sthe shard maps agree", shard->label);
     probe->mismatch = mismatch;
+    probe->map = record->map;
     probe->has_map = record->version != 0;
     probe->is_settled = !mismatch.code && hf_map_is_empty(&record->next);
 }

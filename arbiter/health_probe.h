@@ -22,6 +22,7 @@ struct arbiter_probe {
     struct hf_error mismatch; /* of the shard maps; code OK: none */
     bool has_map;             /* the cluster has a map record */
     bool is_settled;          /* it has our map, and no move is going on */
+    struct hf_map map;        /* in its record: that before a move */
     bool has_answer;
     struct hf_store_checks checks;
     bool is_sealed;

@@ -156,6 +156,44 @@ struct arbiter_shard *arbiter_route(const struct arbiter *arbiter,
     return NULL;
 }
 
+/* Did a request about the holder of one key find none? */
+static bool has_missed(const struct hf_request *request)
+{
+    enum hf_err code = request->error.code;
+
+    switch (request->kind) {
+    case HF_REQUEST_SHOW:
+        return request->answer == HF_ANSWER_DONE &&
+               !request->out.records.info_count;
+    case HF_REQUEST_RELEASE:
+        return request->answer == HF_ANSWER_NOT_HELD;
+    case HF_REQUEST_FORCE:
+    case HF_REQUEST_APPROVE:
+        return request->answer == HF_ANSWER_FAILED &&
+               (code == HF_ERR_NOT_HELD || code == HF_ERR_SEALED);
+    default:
+        return false;
+    }
+}
+
+struct arbiter_shard *arbiter_former_owner(const struct arbiter *arbiter,
+                                           const struct arbiter_shard *asked,
+                                           const struct hf_request *request)
+{
+    if (request->cluster[0] || request->session.id[0] || !has_missed(request) ||
+        !hf_map_owns(&asked->config.map, asked->config.name, request->key))
+        return NULL;
+    for (size_t i = 0; i < arbiter->shard_count; i++) {
+        struct arbiter_shard *shard = &arbiter->shards[i];
+        const struct hf_map *map = &shard->probe.map;
+
+        if (shard != asked && !hf_map_is_empty(map) &&
+            hf_map_owns(map, shard->config.name, request->key))
+            return shard;
+    }
+    return NULL;
+}
+
 /* The same freeze in several clusters is listed once. */
 static bool add_freezes(struct hf_request *sum, const struct hf_request *part,
                         size_t clusters)

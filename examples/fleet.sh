@@ -83,7 +83,7 @@ wait "$job"
 say 'A service that must run exactly once waits on both hosts.'
 printf '#!/bin/sh\necho "the service runs on $(hostname)"\nexec sleep 60\n' >service.sh
 chmod +x service.sh
-line='lockrun -w forever --ttl=5s --key=services/mail -- ./service.sh'
+line='lockrun --require-arbiter -w forever --ttl=5s --key=services/mail -- ./service.sh'
 echo "  alpha \$ $line"
 (on alpha $line) >service.alpha 2>&1 &
 alpha=$!

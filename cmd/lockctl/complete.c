@@ -57,7 +57,6 @@ static void offer_classes(struct lockctl *ctl, const char *prefix,
 {
     struct class_files *files = calloc(1, sizeof(*files));
     struct hf_error error;
-    bool has_batch = false;
     size_t i;
 
     if (!files)
@@ -69,12 +68,13 @@ static void offer_classes(struct lockctl *ctl, const char *prefix,
 
         if (!class_of_file(files->names[i], name, &error))
             continue;
-        has_batch = has_batch || strcmp(name, hf_class_batch.name) == 0;
-        if (begins_with(name, prefix))
+        if (begins_with(name, prefix) && !hf_class_built_in(name))
             (void)hf_buf_printf(to, "%s\n", name);
     }
-    if (!has_batch && begins_with(hf_class_batch.name, prefix))
-        (void)hf_buf_printf(to, "%s\n", hf_class_batch.name);
+    for (i = 0; hf_classes_built_in[i]; i++) {
+        if (begins_with(hf_classes_built_in[i]->name, prefix))
+            (void)hf_buf_printf(to, "%s\n", hf_classes_built_in[i]->name);
+    }
     free(files);
 }
 

@@ -29,7 +29,7 @@ static const struct hf_opt acquire_options[] = {
         .help = "The process that the hold is for: $$ in a script. Required.")
     OPT(wait, TEXT, .names = "wait", .letters = "w", .argument = "TIME",
         .help = "Wait for the key for up to TIME, or forever. By default the "
-                "class decides; batch does not wait.")
+                "class decides; the built-in ones do not wait.")
     OPT(is_shared, FLAG, .names = "shared", .letters = "s",
         .help = "Share the key with others that use -s.")
     OPT(slots, TEXT, .names = "slots", .argument = "N",
@@ -37,7 +37,7 @@ static const struct hf_opt acquire_options[] = {
     OPT(is_one_per_host, FLAG, .names = "one-per-host",
         .help = "Take no slot while another job on this host has one.")
     OPT(class_name, TEXT, .names = "class", .argument = "NAME",
-        .offer = HF_OFFER_CLASS, .help = "The class. The default is batch.")
+        .offer = HF_OFFER_CLASS, .help = "The class. Without it, the class default applies.")
     OPT(ttl, TEXT, .names = "ttl", .argument = "TIME",
         .help = "How long the lease is valid without renewal.")
     OPT(note, TEXT, .names = "note", .argument = "TEXT",

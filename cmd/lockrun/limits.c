@@ -101,18 +101,19 @@ enum hf_err limits_judge_cron(const struct lockrun_options *options,
 {
     struct hf_span kept = limits_hold_min(options, rules);
 
-    if (!options->is_cluster_cron)
-        return HF_ERR_OK;
-    if (is_one_host)
+    if (is_one_host && (options->is_cluster_cron || options->requires_arbiter))
         return hf_error_set(
             error, HF_ERR_CONFIG,
-            "--cluster-cron needs an arbiter, but the store is a file, which "
-            "other hosts do not see; check lockctl config");
+            "%s needs an arbiter, but the store is a file, which other hosts "
+            "do not see; check lockctl config",
+            options->is_cluster_cron ? "--cluster-cron" : "--require-arbiter");
+    if (!options->is_cluster_cron)
+        return HF_ERR_OK;
     if (!options->key && strstr(rules->key, "{host}"))
-        return hf_error_set(
-            error, HF_ERR_USAGE,
-            "--cluster-cron needs --key, or a class with scope: fleet; "
-            "otherwise each host has a lock of its own");
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "--cluster-cron needs --key, or a class with "
+                            "scope: fleet, such as batch; "
+                            "otherwise each host has a lock of its own");
     if (limits_slots(options, rules) > 1)
         return hf_error_set(error, HF_ERR_USAGE,
                             "--cluster-cron would run the job once for each "
@@ -148,7 +149,7 @@ enum hf_err limits_judge(const struct lockrun_options *options,
         err = judge_slots(options, rules, error);
     if (!err)
         err = judge_span(&options->hold_min, "--hold-min", rules->hold_min_ms,
-                         HF_TTL_MOST_MS, rules, error);
+                         hf_class_keep_max_ms(rules), rules, error);
     if (!err && rules->hold_max_ms > 0)
         err = judge_span(&options->max_run, "--max-run", 0, rules->hold_max_ms,
                          rules, error);

@@ -22,8 +22,8 @@ struct hf_span limits_hold_min(const struct lockrun_options *options,
                                const struct hf_class *rules);
 unsigned limits_slots(const struct lockrun_options *options,
                       const struct hf_class *rules);
-/* With --cluster-cron: would other hosts really be kept out? `is_one_host`: the
- * store is not an arbiter. Errors: USAGE, CONFIG. */
+/* With --cluster-cron or --require-arbiter: would other hosts really be kept
+ * out? `is_one_host`: the store is not an arbiter. Errors: USAGE, CONFIG. */
 enum hf_err limits_judge_cron(const struct lockrun_options *options,
                               const struct hf_class *rules, bool is_one_host,
                               struct hf_error *error);

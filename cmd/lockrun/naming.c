@@ -9,6 +9,8 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/proc.h"
+#include "base/siphash.h"
 #include "base/utf8.h"
 #include "cmd/lockrun/busy.h"
 
@@ -41,16 +43,56 @@ static bool depends_on_folder(char *const *command)
 }
 
 /*
+ * Arguments hold passwords, and other hosts see the name of a lock. So a name
+ * that only this host needs is hashed with a key that only this host knows. It
+ * must not change while a job runs, as a certificate or a cluster can. `key` is
+ * left alone if the machine has no id.
+ */
+static enum hf_err read_host_key(uint8_t key[HF_SIPHASH_KEY_SIZE],
+                                 struct hf_error *error)
+{
+    static const char *const paths[] = {"/etc/machine-id",
+                                        "/proc/sys/kernel/random/boot_id"};
+    /* As machine-id(5) asks, the id is not used directly. */
+    static const uint8_t uses[2][HF_SIPHASH_KEY_SIZE] = {"holdfast name 0",
+                                                         "holdfast name 1"};
+    enum { ID_SIZE = 32 };
+
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        char id[64];
+        ssize_t size = hf_proc_read(paths[i], id, sizeof(id));
+
+        /* After a passing error, the same line would get a second name. */
+        if (size < 0 && size != -ENOENT && size != -EACCES)
+            return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, (int)-size,
+                                      "cannot read %s for the lock's name",
+                                      paths[i]);
+        if (size < ID_SIZE)
+            continue;
+        for (size_t half = 0; half < 2; half++) {
+            uint64_t made = hf_siphash(uses[half], id, ID_SIZE);
+
+            memcpy(key + half * sizeof(made), &made, sizeof(made));
+        }
+        break;
+    }
+    return HF_ERR_OK;
+}
+
+/*
  * A hash of what the path of the command does not say: the arguments, and the
  * working directory if it counts. Where each of them ends counts too.
  */
-static enum hf_err hash_line(char *const *command, char to[17],
+static enum hf_err hash_line(char *const *command, bool is_of_host, char to[17],
                              struct hf_error *error)
 {
+    uint8_t key[HF_SIPHASH_KEY_SIZE] = {0};
     char folder[PATH_MAX];
     struct hf_buf all;
     enum hf_err err = HF_ERR_OK;
 
+    if (is_of_host && read_host_key(key, error))
+        return error->code;
     hf_buf_init(&all, LINE_BYTES_MAX);
     if (depends_on_folder(command)) {
         if (!program_folder(folder))
@@ -67,7 +109,9 @@ static enum hf_err hash_line(char *const *command, char to[17],
             error, err,
             "cannot hash the command line: out of memory, or too long");
     else
-        hf_key_hash(all.size ? all.data : "", all.size, to);
+        snprintf(to, 17, "%016llx",
+                 (unsigned long long)hf_siphash(key, all.size ? all.data : "",
+                                                all.size));
     hf_buf_clear(&all);
     return err;
 }
@@ -101,7 +145,8 @@ enum hf_err naming_key(const struct lockrun_options *options,
     snprintf(user, sizeof(user), "%u", (unsigned int)geteuid());
     read_host(host);
     if (is_bare || command[1]) {
-        enum hf_err err = hash_line(command, hash, error);
+        enum hf_err err = hash_line(
+            command, strstr(class->key, "{host}") != NULL, hash, error);
 
         if (err)
             return err;

@@ -144,7 +144,7 @@ enum options_then options_read(int argc, char **argv,
 {
     *options = (struct lockrun_options){
         .mode = HF_EXCLUSIVE,
-        .class_name = hf_class_batch.name,
+        .class_name = hf_class_default.name,
     };
     if (hf_opts_parse(&lockrun_tool, argc, argv, options, opts, error))
         return OPTIONS_FAILED;

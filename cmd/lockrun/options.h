@@ -28,6 +28,7 @@ struct lockrun_options {
     struct hf_opt_number conflict;
     bool skips;
     bool is_cluster_cron;
+    bool requires_arbiter;
     struct hf_opt_number slots;
     bool is_one_per_host;
     struct hf_opt_span jitter;

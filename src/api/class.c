@@ -3,17 +3,32 @@
 
 #include <string.h>
 
-const struct hf_class hf_class_batch = {
-    .name = "batch",
-    .ttl_min_ms = 5000,
-    .ttl_default_ms = 60000,
-    .ttl_max_ms = 600000,
-    .wait_default_ms = 0,
-    .wait_max_ms = INT64_C(86400000),
-    .hold_max_ms = 0,
-    .shared = true,
-    .key = "local/batch/{command path}",
-};
+#define BUILT_IN(word)                                                         \
+    .name = word, .ttl_min_ms = 5000, .ttl_default_ms = 60000,                 \
+    .ttl_max_ms = 600000, .wait_max_ms = INT64_C(86400000), .shared = true,    \
+    .key = "local/" word "/{command path}"
+
+const struct hf_class hf_class_batch = {BUILT_IN("batch"), .fleet = true};
+const struct hf_class hf_class_default = {BUILT_IN("default")};
+const struct hf_class *const hf_classes_built_in[] = {&hf_class_batch,
+                                                      &hf_class_default, NULL};
+
+const struct hf_class *hf_class_built_in(const char *name)
+{
+    for (size_t i = 0; hf_classes_built_in[i]; i++) {
+        if (strcmp(hf_classes_built_in[i]->name, name) == 0)
+            return hf_classes_built_in[i];
+    }
+    return NULL;
+}
+
+int64_t hf_class_keep_max_ms(const struct hf_class *class)
+{
+    if (!class->hold_max_ms || class->hold_max_ms > HF_TTL_MOST_MS)
+        return HF_TTL_MOST_MS;
+    return class->hold_max_ms > class->hold_min_ms ? class->hold_max_ms
+                                                   : class->hold_min_ms;
+}
 
 /* -1 if they are not digits. */
 static int two_digits(const char *text)

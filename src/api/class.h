@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A lock class: the configuration for a kind of lock. service/classes reads it
- * from YAML; the built-in class `batch` is defined here. Pure. Clients may use
+ * from YAML; the built-in classes are defined here. Pure. Clients may use
  * this header.
  */
 #ifndef HF_API_CLASS_H
@@ -66,8 +66,17 @@ struct hf_class {
     char reserves[HF_CLASS_WHO_SIZE]; /* patterns of keys, in the same form */
 };
 
-/* The built-in class `batch`. */
+/* The built-in classes differ only in scope: `default`, which applies if no
+ * class is named, has host, and `batch` has fleet. */
+extern const struct hf_class hf_class_default;
 extern const struct hf_class hf_class_batch;
+extern const struct hf_class *const hf_classes_built_in[]; /* by name; NULL */
+/* NULL if no built-in class has this name. */
+const struct hf_class *hf_class_built_in(const char *name);
+
+/* The longest minimum hold: hold_max, but at least hold_min and at most 24 h.
+ */
+int64_t hf_class_keep_max_ms(const struct hf_class *class);
 
 bool hf_class_has_quota(const struct hf_class *class);
 

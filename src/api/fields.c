@@ -24,6 +24,7 @@ static const char *const error_names[] = {
     HF_FIELD_NAMES_AS("kind", type, at kind, ALWAYS, kind_names),              \
         HF_FIELD_AS("key", type, at key, TEXT, ALWAYS),                        \
         HF_FIELD_AS("token", type, at token, DECIMAL, OPTIONAL),               \
+        HF_FIELD_AS("kept_token", type, at who.kept_token, DECIMAL, OPTIONAL), \
         HF_FIELD_NAMES_AS("mode", type, at who.mode, ALWAYS, hf_mode_names),   \
         HF_FIELD_AS("class", type, at who.class_name, TEXT, OPTIONAL),         \
         HF_FIELD_AS("identity", type, at who.identity, TEXT, OPTIONAL),        \
@@ -202,6 +203,7 @@ static const struct hf_field ACQUIRE_out[] = {
 
 static const struct hf_field MIN_HOLD_in[] = {
     SECRET,
+    CLASS,
     SESSION,
     HOLD,
     MEMBER("keep_ms", in.hold.keep_ms, I64, ALWAYS),

@@ -311,6 +311,41 @@ enum hf_err hf_key_expand(const char *template,
     return HF_ERR_OK;
 }
 
+#define LOCAL "local/"
+
+bool hf_key_template_for(char *template, size_t room, const char *identity)
+{
+    char owner[HF_KEY_SIZE] = "";
+    char whole[2 * HF_KEY_SIZE];
+    struct filling f = {.key = owner};
+    int size;
+
+    if (strncmp(template, LOCAL, strlen(LOCAL)) != 0)
+        return true;
+    fill_segment(&f, identity, strlen(identity));
+    size = snprintf(whole, sizeof(whole), LOCAL "%s/{host}/{user}/%s", owner,
+                    template + strlen(LOCAL));
+    if ((size_t)size >= room || (size_t)size >= sizeof(whole))
+        return false;
+    memcpy(template, whole, (size_t)size + 1);
+    return true;
+}
+
+bool hf_key_is_of_other(const char *key, const char *identity)
+{
+    char ours[HF_KEY_SIZE] = LOCAL;
+    struct filling f = {.key = ours, .size = strlen(LOCAL)};
+    const char *owner;
+
+    if (strncmp(key, LOCAL, strlen(LOCAL)) != 0)
+        return false;
+    owner = key + strlen(LOCAL);
+    if (owner[strcspn(owner, ":/")] != ':')
+        return false;
+    fill_segment(&f, identity, strlen(identity));
+    return !hf_key_is_below(key, ours);
+}
+
 size_t hf_key_namespace_size(const char *key)
 {
     size_t first = strcspn(key, "/");

@@ -57,6 +57,15 @@ enum hf_err hf_key_expand(const char *template,
                           const struct hf_key_words *words,
                           char key[HF_KEY_SIZE], struct hf_error *error);
 
+/*
+ * A key below local/IDENTITY/ belongs to that identity of an arbiter. All
+ * identities have a colon. The first function changes a template that begins
+ * with "local/" so that its keys are those of one identity, host and user.
+ * False: that needs more than `room` bytes, and nothing was changed.
+ */
+bool hf_key_template_for(char *template, size_t room, const char *identity);
+bool hf_key_is_of_other(const char *key, const char *identity);
+
 /* The size of a key without the segment that stands for the rest of a command
  * line: what remains names its command. */
 size_t hf_key_command_size(const char *key);

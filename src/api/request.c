@@ -6,17 +6,26 @@
 
 #include "api/fields.h"
 
-enum { NO_CLASS, CLASS };
+#define HF_REQUEST(name, op, method, path, sender, effect, route, priority,    \
+                   rules, ...)                                                 \
+    _Static_assert(HF_EFFECT_##effect != HF_EFFECT_WRITES ||                   \
+                       HF_RULES_##rules >= HF_RULES_SESSION,                   \
+                   #name " writes, so its row must say which rules apply");
+#include "api/request.def"
+#undef HF_REQUEST
+
 const struct hf_request_row hf_request_rows[HF_REQUEST_COUNT] = {
 #define HF_REQUEST(name, op, method, path, sender, effect, route, priority,    \
-                   class, retry, meaning)                                      \
+                   rules, retry, meaning)                                      \
     {#name,                                                                    \
      meaning,                                                                  \
      HF_SENDER_##sender,                                                       \
      HF_EFFECT_##effect,                                                       \
      HF_ROUTE_##route,                                                         \
      HF_PRIORITY_##priority,                                                   \
-     class,                                                                    \
+     HF_RULES_##rules,                                                         \
+     HF_RULES_##rules >= HF_RULES_CLASS &&                                     \
+         HF_RULES_##rules <= HF_RULES_RECORD,                                  \
      HF_RETRIES_##retry},
 #include "api/request.def"
 #undef HF_REQUEST

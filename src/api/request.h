@@ -59,7 +59,20 @@ struct hf_request_row {
         HF_PRIORITY_LOOK,
         HF_PRIORITIES
     } priority;
-    bool names_class;
+    /* What hf_policy_admits checks. A request that writes has one of the last
+     * five; only the last two exempt it from the rules of a class. */
+    enum hf_rules {
+        HF_RULES_NO_CLASS,
+        HF_RULES_CLASS,   /* it only reads, and names a class */
+        HF_RULES_SESSION, /* who may use the class, and its TTL */
+        /* All rules of the class and the key. It can wait, so its own
+         * transactions look at seal, shard map, freeze and quota. */
+        HF_RULES_LOCK,
+        HF_RULES_RECORD,  /* all of them, before it starts */
+        HF_RULES_OWN,     /* it ends or describes what its sender has */
+        HF_RULES_OPERATOR /* only operators may send it */
+    } rules;
+    bool names_class; /* follows from `rules` */
     /* What a client does without an answer; the times are in client/remote.c.
      * The first four are for requests that do no harm if they arrive twice. */
     enum hf_retries {
@@ -128,6 +141,7 @@ struct hf_holder {
      * age in struct hf_hold_info. */
     int64_t since_wall_ms;
     int64_t since_steady_ms; /* private to core/age.c */
+    uint64_t kept_token;     /* of a minimum hold: that of the hold before it */
 };
 
 /* Where it runs, for people: the identity of a client on the network, such as
@@ -252,7 +266,7 @@ enum hf_event_kind {
     HF_EVENT_FORCED,      /* approved: the hold has ended */
     HF_EVENT_NOT_STARTED, /* a job failed before it asked for the key */
     HF_EVENT_KEPT,        /* nobody else gets the key for a while */
-    HF_EVENT_FREED        /* that time is over */
+    HF_EVENT_FREED        /* that time is over, or two operators ended it */
 };
 extern const char *const hf_event_names[]; /* "queued", ..., NULL */
 
@@ -261,7 +275,7 @@ struct hf_event {
     uint64_t revision;
     int64_t wall_ms;             /* when it was committed; 0: unknown */
     struct hf_hold_info info;    /* the last state, if deleted; no lease data */
-    struct hf_force_words force; /* FORCE_ASKED, REVOKED, FORCED */
+    struct hf_force_words force; /* FORCE_ASKED, REVOKED, FORCED, FREED */
     struct hf_result result; /* RELEASED, HANDED_OVER: of the job that ended */
 };
 

@@ -226,7 +226,7 @@ static bool has_grant(const struct hf_hold_in *hold)
 static enum hf_err complete(struct hf_request *request, struct hf_error *error)
 {
     if (!request->class_name[0])
-        memcpy(request->class_name, hf_class_batch.name,
+        memcpy(request->class_name, hf_class_default.name,
                sizeof(request->class_name));
     if (request->kind == HF_REQUEST_LIST && !request->in.list.limit)
         request->in.list.limit = LIST_LIMIT;

@@ -116,7 +116,7 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
                                  .force = event->force,
                                  .result = event->result};
     row->who.version = row->who.epoch = 0;
-    row->who.pid_namespace = 0;
+    row->who.pid_namespace = row->who.kept_token = 0;
     row->who.since_steady_ms = 0;
     snprintf(row->change, sizeof(row->change), "%s",
              hf_event_names[event->kind]);

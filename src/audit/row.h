@@ -49,7 +49,7 @@ struct hf_audit_row {
     /* If time_ms may be late: it did not happen before this. 0: not known. */
     int64_t earliest_ms;
     uint64_t token; /* of holds and shares */
-    /* Without version, epoch, pid_namespace and since_steady_ms. */
+    /* Without version, epoch, pid_namespace, since_steady_ms and kept_token. */
     struct hf_holder who;
     struct hf_force_words force;
     struct hf_result result; /* as in struct hf_event */

@@ -11,9 +11,9 @@ enum hf_err hf_command_key(struct hf_sys *sys, struct hf_transport *transport,
                            const char *path, char key[HF_KEY_SIZE],
                            struct hf_error *error)
 {
-    struct hf_request batch = {.kind = HF_REQUEST_DESCRIBE,
-                               .class_name = "batch",
-                               .out.rules = hf_class_batch};
+    struct hf_request describe = {.kind = HF_REQUEST_DESCRIBE,
+                                  .class_name = "default",
+                                  .out.rules = hf_class_default};
     struct utsname here = {.nodename = ""};
     char user[16];
     struct hf_key_words words = {
@@ -21,8 +21,9 @@ enum hf_err hf_command_key(struct hf_sys *sys, struct hf_transport *transport,
     enum hf_err err = HF_ERR_OK;
 
     if (transport && hf_supports(transport, HF_FEATURE_CLASSES))
-        err = hf_call(sys, transport, &batch, error);
+        err = hf_call(sys, transport, &describe, error);
     (void)uname(&here);
     snprintf(user, sizeof(user), "%u", (unsigned int)geteuid());
-    return err ? err : hf_key_expand(batch.out.rules.key, &words, key, error);
+    return err ? err
+               : hf_key_expand(describe.out.rules.key, &words, key, error);
 }

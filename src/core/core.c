@@ -342,6 +342,16 @@ void hf_op_end(struct hf_op *op)
     core->graveyard = op;
 }
 
+void hf_op_start(struct hf_op *op)
+{
+    if (op->is_unchecked && !op->request) {
+        hf_op_end(op);
+    } else if (!op->is_unchecked || hf_policy_admits(op)) {
+        op->is_unchecked = false;
+        op->kind->start(op);
+    }
+}
+
 static enum hf_err take_request(struct hf_core *core,
                                 struct hf_request *request)
 {
@@ -353,8 +363,8 @@ static enum hf_err take_request(struct hf_core *core,
     op = hf_op_new(core, kinds[request->kind], request);
     if (!op)
         return HF_ERR_NOMEM;
-    if (hf_policy_allows_session(op))
-        op->kind->start(op);
+    op->is_unchecked = true;
+    hf_op_start(op);
     return HF_ERR_OK;
 }
 
@@ -458,7 +468,7 @@ static void resume(struct hf_core *core)
         if (failed)
             hf_op_fail_with(op, &why);
         else
-            op->kind->start(op);
+            hf_op_start(op);
     }
     /* A seal is true only for those that have waited for this read. Whoever
      * comes later reads again, since the store may be unsealed by then. */

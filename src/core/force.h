@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The records of a force-release. All three have the same content, a struct
+ * The records of a force-release. All four have the same content, a struct
  * hf_force. Private to the core; docs/internals/force.md has the reasons.
  *
  *   request/KEY//ID      waits for its second person   (a lease of 10 minutes)
  *   event/force/KEY//ID  it was approved               (kept for ever)
  *   revoked/SESSION      the session is not renewed    (the session's lease)
+ *   forced/SESSION       a fenced hold of it was ended (the session's lease)
  */
 #ifndef HF_CORE_FORCE_H
 #define HF_CORE_FORCE_H

@@ -136,6 +136,8 @@ struct hf_forcing {
     char request[HF_PATH_SIZE];
     char event[HF_PATH_SIZE];
     char revoked[HF_PATH_SIZE];
+    char forced[HF_PATH_SIZE];
+    uint64_t min_hold_revision; /* if only that is left of the hold */
 };
 
 struct hf_looking {
@@ -154,7 +156,8 @@ struct hf_op {
     struct hf_op **from; /* the pointer that leads here */
     int state;           /* each file has its own enum */
     bool waits_for_epoch;
-    bool is_late; /* its request was not answered in time */
+    bool is_unchecked; /* hf_policy_admits has not agreed yet */
+    bool is_late;      /* its request was not answered in time */
     bool ended;
     struct hf_txn txn;
     struct hf_paths paths; /* hf_op_paths */
@@ -167,6 +170,7 @@ struct hf_op {
             struct hf_value value;
             hf_lease_id lease;
             unsigned retries;
+            char revoked[HF_PATH_SIZE];
         } keep;
         struct {
             char path[sizeof(HF_STORE_BOOKMARKS) + HF_BOOKMARK_NAME_MAX];
@@ -214,6 +218,7 @@ struct hf_op {
             uint64_t digest; /* see hf_memo_digest; 0: remember nothing */
             size_t first;    /* of the holds that are being read */
             char revoked[HF_PATH_SIZE];
+            char forced[HF_PATH_SIZE];
             char paths[HF_RENEW_PAGE][HF_PATH_SIZE];
         } renew;
     } u;
@@ -273,6 +278,8 @@ struct hf_core {
 /* Create an operation, at the head of the list. NULL if out of memory. */
 struct hf_op *hf_op_new(struct hf_core *core, const struct hf_op_kind *kind,
                         struct hf_request *request);
+/* Call kind->start, after hf_policy_admits if the operation is unchecked. */
+void hf_op_start(struct hf_op *op);
 /* Set op->paths; they are valid as long as the operation. */
 void hf_op_paths(struct hf_op *op, const char *key, const char *session,
                  const uint8_t grant[HF_GRANT_ID_SIZE]);
@@ -365,9 +372,6 @@ const struct hf_class *hf_policy_find_class(const struct hf_core *core,
                                             const char *name);
 /* False for a class that is unknown. */
 bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name);
-/* May the client use the session that its request names? If not, it gets the
- * answer for a session that is gone, and the operation has ended. */
-bool hf_policy_allows_session(struct hf_op *op);
 /* The class of the request. NULL: the operation has failed and ended. */
 const struct hf_class *hf_policy_class(struct hf_op *op);
 /* Does the shard map let the key have a new holder or waiter in this store? The
@@ -383,9 +387,10 @@ bool hf_policy_shows_class(const struct hf_op *op,
 bool hf_policy_allows_look(struct hf_op *op);
 /* May the client learn about all keys with this prefix? */
 bool hf_policy_shows_all(const struct hf_op *op, const char *prefix);
-/* Is this SESSION_OPEN, ACQUIRE or NOT_STARTED allowed? False: the operation
- * has failed and ended. */
-bool hf_policy_allows(struct hf_op *op, const struct hf_class *class);
+/* The check that each request passes before it starts: its session, and what
+ * the column RULES of request.def names. False: the operation has ended, or
+ * will be started again when the epoch is known. */
+bool hf_policy_admits(struct hf_op *op);
 
 /* ---- op_wait.c ---- */
 

@@ -176,7 +176,7 @@ static bool prepare(struct hf_op *op)
     struct hf_holder *holder = &request->in.acquire.holder;
     const struct hf_class *class = hf_policy_class(op);
 
-    if (!class || !hf_policy_allows(op, class) || !hf_quota_begin(op, class))
+    if (!class || !hf_quota_begin(op, class))
         return false;
     acquire->prepared = true;
     acquire->session = request->session;

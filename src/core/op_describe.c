@@ -1,24 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* DESCRIBE and RISK: what the classes say. Neither uses the store. */
-#include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "core/op.h"
-
-/* Jobs without --key share a lock with nobody on another host, or of another
- * user, though they share the store (field `scope`). */
-static void name_host(struct hf_class *rules)
-{
-    static const char local[] = "local/";
-    size_t size = sizeof(local) - 1;
-    char key[HF_CLASS_TEMPLATE_SIZE];
-
-    if (strncmp(rules->key, local, size) == 0 &&
-        snprintf(key, sizeof(key), "%s{host}/{user}/%s", local,
-                 rules->key + size) < (int)sizeof(key))
-        memcpy(rules->key, key, sizeof(key));
-}
 
 static void describe_start(struct hf_op *op)
 {
@@ -27,8 +11,15 @@ static void describe_start(struct hf_op *op)
     if (!class)
         return;
     op->request->out.rules = *class;
-    if (op->core->options.is_shared && !class->fleet)
-        name_host(&op->request->out.rules);
+    if (op->core->options.is_shared && !class->fleet &&
+        !hf_key_template_for(op->request->out.rules.key, sizeof(class->key),
+                             op->request->caller.identity)) {
+        hf_op_fail(op, HF_ERR_CONFIG,
+                   "the key of class %s is too long to add host and user; "
+                   "shorten it",
+                   class->name);
+        return;
+    }
     hf_op_reply(op, HF_ANSWER_DONE);
     hf_op_end(op);
 }

@@ -16,7 +16,14 @@
 #include "core/op.h"
 
 enum { START, LOOK, LEASE, WRITE };
-enum { READ_HOLD, READ_SHARES, READ_REVOKED, READ_REQUEST, READ_EVENT };
+enum {
+    READ_HOLD,
+    READ_SHARES,
+    READ_REVOKED,
+    READ_REQUEST,
+    READ_EVENT,
+    READ_MIN_HOLD
+};
 enum { RETRIES_MAX = 6 };
 /* So many records of the usual size fit into an answer. */
 enum { LISTED_MAX = 256 };
@@ -47,6 +54,7 @@ static void look(struct hf_op *op)
     (void)hf_txn_list(&op->txn, HF_THEN, HF_PATH_REVOKED, HF_STORE_LIST_MAX);
     (void)hf_txn_get(&op->txn, HF_THEN, forcing->request);
     (void)hf_txn_get(&op->txn, HF_THEN, forcing->event);
+    (void)hf_txn_get(&op->txn, HF_THEN, op->paths.min_hold);
     op->state = LOOK;
     hf_op_send(op, &op->txn.send);
 }
@@ -101,6 +109,20 @@ static bool read_record(struct hf_op *op, const struct hf_record *record)
     return false;
 }
 
+/* The job with this token has ended: does it still keep the key? */
+static bool find_min_hold(struct hf_op *op, uint64_t token,
+                          struct hf_hold_info *hold)
+{
+    const struct hf_record *record = hf_txn_record(&op->txn, READ_MIN_HOLD);
+
+    if (!record || hf_record_info(record, hold, NULL) || !token ||
+        hold->who.kept_token != token)
+        return false;
+    hold->token = token;
+    op->u.force.min_hold_revision = record->changed;
+    return true;
+}
+
 /* Find the one hold with this token, and with this session unless that is "".
  * Shared holds that were granted together have the same token. */
 static bool find_hold(struct hf_op *op, uint64_t token, const char *session,
@@ -131,6 +153,8 @@ static bool find_hold(struct hf_op *op, uint64_t token, const char *session,
     if (found == 0 && hf_range_goes_on(hf_txn_list_of(&op->txn, READ_SHARES),
                                        op->u.force.after, HF_PATH_SIZE))
         look(op);
+    else if (found == 0 && find_min_hold(op, token, hold))
+        return true;
     else if (found == 0)
         hf_op_fail(
             op, HF_ERR_NOT_HELD,
@@ -168,9 +192,14 @@ static bool begin_write(struct hf_op *op)
     hf_txn_begin(&op->txn);
     op->txn.send.store.expect = forcing->identity;
     hf_txn_if_unchanged(&op->txn, op->paths.epoch, forcing->epoch_revision);
-    hf_txn_if_unchanged(&op->txn, forcing->hold,
-                        hf_token_revision(hold->token));
-    hf_txn_if_absent(&op->txn, forcing->revoked);
+    if (hold->kind == HF_MIN_HOLD) {
+        hf_txn_if_unchanged(&op->txn, op->paths.min_hold,
+                            forcing->min_hold_revision);
+    } else {
+        hf_txn_if_unchanged(&op->txn, forcing->hold,
+                            hf_token_revision(hold->token));
+        hf_txn_if_absent(&op->txn, forcing->revoked);
+    }
     hf_txn_if_absent(&op->txn, forcing->event);
     op->state = WRITE;
     return true;
@@ -274,20 +303,24 @@ static void approved_before(struct hf_op *op)
 
 static void carry_out(struct hf_op *op, uint64_t request_revision)
 {
-    const struct hf_forcing *forcing = &op->u.force;
+    struct hf_forcing *forcing = &op->u.force;
+    const struct hf_hold_info *hold = &forcing->record.hold;
 
     if (!begin_write(op))
         return;
     hf_txn_if_unchanged(&op->txn, forcing->request, request_revision);
     hf_txn_delete(&op->txn, HF_THEN, forcing->request);
     put(op, forcing->event, 0);
-    op->txn.branch.disturbs = forcing->record.hold.lease;
-    if (forcing->record.fenced)
+    op->txn.branch.disturbs = hold->lease;
+    if (hold->kind != HF_MIN_HOLD && forcing->record.fenced) {
         hf_txn_delete(&op->txn, HF_THEN, forcing->hold);
-    else
-        put(op, forcing->revoked, forcing->record.hold.lease);
+        hf_path_of(forcing->forced, "forced", hold->who.session);
+        put(op, forcing->forced, hold->lease);
+    } else if (hold->kind != HF_MIN_HOLD) {
+        put(op, forcing->revoked, hold->lease);
+    }
     /* The minimum hold of a shared key may be that of another holder. */
-    if (forcing->record.hold.kind == HF_HOLD)
+    if (hold->kind != HF_SHARE)
         hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     hf_op_send(op, &op->txn.send);
 }

@@ -45,21 +45,11 @@ static void keep_start(struct hf_op *op)
 {
     struct hf_request *request = op->request;
     struct hf_holder *who = &request->in.hold.holder;
-    struct hf_error error;
 
-    if (request->in.hold.keep_ms < HF_TTL_LEAST_MS ||
-        request->in.hold.keep_ms > HF_TTL_MOST_MS) {
-        hf_op_fail(op, HF_ERR_USAGE,
-                   "a request to keep a key needs a time from 1 s "
-                   "to 24 h");
-        return;
-    }
-    if (hf_key_check(op->request->key, &error)) {
-        hf_op_fail_with(op, &error);
-        return;
-    }
     who->version = HF_RECORD_VERSION;
     who->epoch = hf_token_epoch(hold_of(op)->token);
+    who->kept_token = hold_of(op)->token;
+    memcpy(who->class_name, request->class_name, sizeof(who->class_name));
     who->mode = (int)hold_of(op)->mode;
     hf_policy_name_holder(op, who);
     hf_since_now(op->core, who);
@@ -93,6 +83,11 @@ static void put_min_hold(struct hf_op *op)
 
     hf_txn_begin(&op->txn);
     hf_txn_if_unchanged(&op->txn, path_of(op), hf_token_revision(hold->token));
+    /* Two operators want this key free. */
+    if (op->core->options.is_shared) {
+        hf_path_of(op->u.keep.revoked, "revoked", op->request->session.id);
+        hf_txn_if_absent(&op->txn, op->u.keep.revoked);
+    }
     hf_txn_put(&op->txn, HF_THEN, op->paths.min_hold, op->u.keep.value.text,
                op->u.keep.value.size, op->u.keep.lease);
     op->state = PUT;
@@ -126,11 +121,16 @@ static void looked(struct hf_op *op)
     const struct hf_record *hold = hf_txn_record(&op->txn, 0);
     struct hf_holder who;
 
-    if (hold && !hf_record_decode_holder(hold->value, &who, NULL) &&
-        strcmp(who.session, op->request->session.id) == 0)
-        get_lease(op);
-    else
+    if (!hold || hf_record_decode_holder(hold->value, &who, NULL) ||
+        strcmp(who.session, op->request->session.id) != 0 ||
+        who.epoch != hf_token_epoch(hold_of(op)->token))
         not_held(op);
+    else if (strcmp(who.class_name, op->request->class_name) != 0)
+        hf_op_fail(op, HF_ERR_USAGE,
+                   "the key is held in class %s; give that as \"class\"",
+                   who.class_name);
+    else
+        get_lease(op);
 }
 
 static void was_put(struct hf_op *op)

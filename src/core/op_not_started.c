@@ -17,11 +17,7 @@ static void start(struct hf_op *op)
         .who = request->in.acquire.holder,
         .result = {.ending = HF_ENDING_NOT_STARTED,
                    .status = request->in.acquire.status}};
-    const struct hf_class *class = hf_policy_class(op);
 
-    if (!class || !hf_policy_allows(op, class) || !hf_seal_need(op) ||
-        !hf_policy_allows_here(op))
-        return;
     if (!hf_result_is_valid(&info.result)) {
         hf_op_fail(op, HF_ERR_USAGE, "a status must be from 0 to 255");
         return;
@@ -30,7 +26,8 @@ static void start(struct hf_op *op)
     info.who.epoch = op->core->seal.epoch;
     info.who.mode = (int)request->in.acquire.mode;
     hf_policy_name_holder(op, &info.who);
-    memcpy(info.who.class_name, class->name, sizeof(info.who.class_name));
+    memcpy(info.who.class_name, request->class_name,
+           sizeof(info.who.class_name));
     hf_policy_name_grant(op, info.who.grant);
     hf_since_now(op->core, &info.who);
     if (hf_last_run_encode(&info, value)) {
@@ -55,8 +52,9 @@ static void answer(struct hf_op *op, struct hf_send *send)
         hf_op_fail_with(op, &send->store.error);
     } else if (!op->txn.branch.held) {
         hf_seal_forget(op->core);
+        op->is_unchecked = true;
         if (op->request && op->u.not_started.retries++ == 0)
-            start(op);
+            hf_op_start(op);
         else
             hf_op_fail(op, HF_ERR_UNAVAILABLE,
                        "the epoch has changed; try again");

@@ -85,6 +85,12 @@ static size_t page_end(const struct hf_op *op)
                : op->request->in.renew.hold_count;
 }
 
+/* A client that names no hold can learn of a forced one only by a refusal. */
+static bool is_blind(const struct hf_op *op)
+{
+    return op->core->options.is_shared && !op->request->in.renew.hold_count;
+}
+
 static void look(struct hf_op *op, int state)
 {
     const struct hf_request *request = op->request;
@@ -101,6 +107,10 @@ static void look(struct hf_op *op, int state)
 
         hf_path_of_hold(path, &request->in.renew.holds[i]);
         (void)hf_txn_get(&op->txn, HF_THEN, path);
+    }
+    if (is_blind(op)) {
+        hf_path_of(op->u.renew.forced, "forced", request->session.id);
+        (void)hf_txn_get(&op->txn, HF_THEN, op->u.renew.forced);
     }
     if (op->core->options.is_shared) {
         hf_path_of(op->u.renew.revoked, "revoked", request->session.id);
@@ -215,9 +225,13 @@ static void kept_alive(struct hf_op *op, const struct hf_store_request *store)
 
 static const struct hf_record *revocation(const struct hf_op *op)
 {
+    const struct hf_record *revoked;
+
     if (!op->core->options.is_shared)
         return NULL;
-    return hf_txn_record(&op->txn, op->txn.branch.then_count - 1);
+    revoked = hf_txn_record(&op->txn, op->txn.branch.then_count - 1);
+    return !revoked && is_blind(op) ? hf_txn_record(&op->txn, READ_HOLDS)
+                                    : revoked;
 }
 
 static void refuse_revoked(struct hf_op *op)

@@ -26,7 +26,7 @@ static void open_start(struct hf_op *op)
     const struct hf_class *class = hf_policy_class(op);
     const struct hf_request *request = op->request;
 
-    if (!class || !hf_policy_allows(op, class))
+    if (!class)
         return;
     lease_begin(op, HF_STORE_LEASE_GRANT);
     op->txn.send.store.ttl_ms = request->in.open.ttl_ms

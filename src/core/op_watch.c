@@ -115,12 +115,16 @@ static bool has_previous_holder(const struct step *step, const struct seen *of)
     return false;
 }
 
+/* Then the record of the force-release is reported instead of the delete. */
 static bool is_forced(const struct step *step, const struct seen *of)
 {
+    enum hf_event_kind kind =
+        is_hold(&of->info) ? HF_EVENT_FORCED : HF_EVENT_FREED;
+
     for (size_t i = 0; step->has_details && i < step->count; i++) {
         const struct seen *other = &step->seen[i];
 
-        if (other->is_force && other->force_kind == HF_EVENT_FORCED &&
+        if (other->is_force && other->force_kind == kind &&
             is_same_grant(&other->info, &of->info))
             return true;
     }
@@ -172,7 +176,7 @@ static bool judge_delete(const struct step *step, const struct seen *seen,
 {
     bool is_waiter = seen->info.kind == HF_WAITER;
 
-    if (is_hold(&seen->info) && is_forced(step, seen))
+    if (!is_waiter && is_forced(step, seen))
         return false;
     if (is_waiter && has_other_half(step, seen))
         return false;
@@ -269,9 +273,10 @@ static enum hf_err see_force(struct seen *seen)
     seen->is_force = true;
     seen->info = force.hold;
     seen->force = force.words;
-    seen->force_kind = !force.words.approved_by[0] ? HF_EVENT_FORCE_ASKED
-                       : force.fenced              ? HF_EVENT_FORCED
-                                                   : HF_EVENT_REVOKED;
+    seen->force_kind = !force.words.approved_by[0]      ? HF_EVENT_FORCE_ASKED
+                       : force.hold.kind == HF_MIN_HOLD ? HF_EVENT_FREED
+                       : force.fenced                   ? HF_EVENT_FORCED
+                                                        : HF_EVENT_REVOKED;
     return HF_ERR_OK;
 }
 

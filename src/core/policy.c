@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/duration.h"
 #include "base/hex.h"
 #include "core/op.h"
 
@@ -112,7 +113,8 @@ bool hf_policy_owns(const struct hf_op *op, const char *session)
     return strcmp(id, session) == 0;
 }
 
-bool hf_policy_allows_session(struct hf_op *op)
+/* If not, the client gets the answer for a session that is gone. */
+static bool owns_session(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
     const struct hf_session_ref *session = &request->session;
@@ -383,6 +385,12 @@ static bool allows_tier(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
+static enum hf_mode mode_of(const struct hf_request *request)
+{
+    return request->kind == HF_REQUEST_MIN_HOLD ? request->in.hold.mode
+                                                : request->in.acquire.mode;
+}
+
 /* Otherwise a client that knows nothing of slots would be one holder more. */
 static bool allows_slot(struct hf_op *op, const struct hf_class *class)
 {
@@ -390,7 +398,7 @@ static bool allows_slot(struct hf_op *op, const struct hf_class *class)
     unsigned slot = hf_key_slot(key);
 
     if (!class->slots ||
-        (op->request->in.acquire.mode == HF_EXCLUSIVE &&
+        (mode_of(op->request) == HF_EXCLUSIVE &&
          (slot ? slot <= class->slots : hf_key_is_slot_queue(key))))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
@@ -400,41 +408,104 @@ static bool allows_slot(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
-static bool allows_acquire(struct hf_op *op, const struct hf_class *class)
+static bool allows_mode(struct hf_op *op, const struct hf_class *class)
+{
+    if (mode_of(op->request) == HF_EXCLUSIVE || class->shared)
+        return true;
+    hf_op_fail(op, HF_ERR_DENIED,
+               "class %s does not allow shared holds (mode: exclusive)",
+               class->name);
+    return false;
+}
+
+static bool allows_wait(struct hf_op *op, const struct hf_class *class)
+{
+    int64_t wait_ms = op->request->in.acquire.wait_ms;
+
+    if (wait_ms >= 0 && wait_ms <= class->wait_max_ms)
+        return true;
+    hf_op_fail(op, HF_ERR_USAGE,
+               "a wait of %lld ms is out of range for class %s: 0 to %lld ms",
+               (long long)wait_ms, class->name, (long long)class->wait_max_ms);
+    return false;
+}
+
+static bool allows_keep(struct hf_op *op, const struct hf_class *class)
+{
+    int64_t keep_ms = op->request->in.hold.keep_ms;
+    int64_t most_ms = hf_class_keep_max_ms(class);
+
+    if (keep_ms >= HF_TTL_LEAST_MS && keep_ms <= most_ms)
+        return true;
+    hf_op_fail(
+        op, HF_ERR_USAGE,
+        "a request to keep a key needs a time from 1 s to %s in class %s",
+        hf_duration_print(hf_span_ms(most_ms)).text, class->name);
+    return false;
+}
+
+/* Otherwise any host could keep the jobs of another one from running. */
+static bool allows_owner(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
+
+    if (!op->core->options.is_shared ||
+        !hf_key_is_of_other(request->key, request->caller.identity))
+        return true;
+    hf_op_fail(op, HF_ERR_DENIED,
+               "this key belongs to the identity that it names, and you are "
+               "%s; use another key",
+               request->caller.identity);
+    return false;
+}
+
+static bool allows_lock(struct hf_op *op, const struct hf_class *class)
+{
     struct hf_error error;
 
-    if (hf_key_check(request->key, &error)) {
+    if (hf_key_check(op->request->key, &error)) {
         hf_op_fail_with(op, &error);
         return false;
     }
-    if (request->in.acquire.mode == HF_SHARED && !class->shared) {
-        hf_op_fail(op, HF_ERR_DENIED,
-                   "class %s does not allow shared holds (mode: exclusive)",
-                   class->name);
-        return false;
-    }
-    if (request->in.acquire.wait_ms < 0 ||
-        request->in.acquire.wait_ms > class->wait_max_ms) {
-        hf_op_fail(op, HF_ERR_USAGE,
-                   "a wait of %lld ms is out of range for class %s: 0 to %lld "
-                   "ms",
-                   (long long)request->in.acquire.wait_ms, class->name,
-                   (long long)class->wait_max_ms);
-        return false;
-    }
-    return allows_slot(op, class);
+    return allows_mode(op, class) &&
+           (op->request->kind == HF_REQUEST_MIN_HOLD
+                ? allows_keep(op, class)
+                : allows_wait(op, class)) &&
+           allows_slot(op, class) && allows_key(op, class) &&
+           allows_owner(op) && allows_tier(op, class);
 }
 
-bool hf_policy_allows(struct hf_op *op, const struct hf_class *class)
+/* The rules that depend on the store. A minimum hold is part of a grant that
+ * the quota has admitted; it counts against the next one. */
+static bool allows_now(struct hf_op *op, const struct hf_class *class)
 {
-    if (!allows_client(op, class))
+    struct hf_error error;
+
+    if (!hf_seal_need(op) || !hf_policy_allows_here(op))
         return false;
-    if (op->request->kind == HF_REQUEST_SESSION_OPEN)
+    if (hf_freeze_check(op, &error)) {
+        hf_op_fail_with(op, &error);
+        return false;
+    }
+    return op->request->kind == HF_REQUEST_MIN_HOLD || hf_quota_pay(op, class);
+}
+
+bool hf_policy_admits(struct hf_op *op)
+{
+    const struct hf_request_row *row = hf_request_row(op->request);
+    const struct hf_class *class;
+
+    if (!owns_session(op))
+        return false;
+    if (!row->names_class || row->rules == HF_RULES_CLASS)
+        return true;
+    class = hf_policy_class(op);
+    if (!class || !allows_client(op, class))
+        return false;
+    if (row->rules == HF_RULES_SESSION)
         return allows_session(op, class);
-    return allows_acquire(op, class) && allows_key(op, class) &&
-           allows_tier(op, class);
+    return allows_lock(op, class) &&
+           (row->rules == HF_RULES_LOCK || allows_now(op, class));
 }
 
 bool hf_policy_allows_here(struct hf_op *op)

@@ -60,7 +60,7 @@ void hf_spaces_clear(struct hf_core *core)
 size_t hf_space_count(struct hf_txn *txn, const char *name,
                       char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE])
 {
-    static const char *const nouns[] = {"hold", "share", "wait"};
+    static const char *const nouns[] = {"hold", "share", "wait", "floor"};
     size_t at = txn->branch.then_count;
 
     for (size_t i = 0; i < HF_COUNT_READS; i++) {
@@ -73,11 +73,60 @@ size_t hf_space_count(struct hf_txn *txn, const char *name,
     return at;
 }
 
+static uint64_t kept_keys(const struct hf_txn *txn, size_t at)
+{
+    return hf_txn_list_of(txn, at + 3)->count;
+}
+
 void hf_space_counted(const struct hf_txn *txn, size_t at, uint64_t used[2])
 {
-    used[HF_QUOTA_HOLDS] =
-        hf_txn_list_of(txn, at)->count + hf_txn_list_of(txn, at + 1)->count;
+    used[HF_QUOTA_HOLDS] = hf_txn_list_of(txn, at)->count +
+                           hf_txn_list_of(txn, at + 1)->count +
+                           kept_keys(txn, at);
     used[HF_QUOTA_WAITERS] = hf_txn_list_of(txn, at + 2)->count;
+}
+
+static bool refuse_in(struct hf_op *op, struct hf_space *space,
+                      enum hf_quota_kind kind, int64_t limit)
+{
+    space->refused++;
+    op->request->over = (uint8_t)kind;
+    hf_op_fail(op, HF_ERR_QUOTA,
+               "namespace %s has reached the quota of class %s (%s: %u%s); try "
+               "again later, or see lockctl quota",
+               space->name, op->request->class_name, hf_quota_names[kind],
+               (unsigned)limit, kind == HF_QUOTA_RATE ? " per second" : "");
+    return false;
+}
+
+/* A token bucket that holds one second's worth. */
+static bool take_turn(struct hf_space *space, int64_t rate, struct hf_time now)
+{
+    struct hf_time until = space->paid_until;
+
+    if (hf_time_reached(until, now))
+        until = now;
+    until.ns += SECOND.ns / rate;
+    if (hf_time_since(until, now).ns > SECOND.ns)
+        return false;
+    space->paid_until = until;
+    return true;
+}
+
+bool hf_quota_pay(struct hf_op *op, const struct hf_class *class)
+{
+    int64_t rate = class->quota[HF_QUOTA_RATE];
+    struct hf_space *space;
+
+    if (!rate)
+        return true;
+    space = hf_space_use(op->core, op->request->key, class);
+    if (!space) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the quota");
+        return false;
+    }
+    return take_turn(space, rate, op->core->now) ||
+           refuse_in(op, space, HF_QUOTA_RATE, rate);
 }
 
 /* ---- ACQUIRE ------------------------------------------------------------- */
@@ -160,16 +209,8 @@ static bool refuse(struct hf_op *op, enum hf_quota_kind kind)
 {
     const struct hf_admission *quota = &op->u.acquire.quota;
 
-    quota->space->refused++;
-    op->request->over = (uint8_t)kind;
     op->request->session = op->u.acquire.session;
-    hf_op_fail(op, HF_ERR_QUOTA,
-               "namespace %s has reached the quota of class %s (%s: %u%s); try "
-               "again later, or see lockctl quota",
-               quota->space->name, op->request->class_name,
-               hf_quota_names[kind], (unsigned)quota->limits[kind],
-               kind == HF_QUOTA_RATE ? " per second" : "");
-    return false;
+    return refuse_in(op, quota->space, kind, quota->limits[kind]);
 }
 
 static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
@@ -185,7 +226,8 @@ static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
     memcpy(quota->space->in_count, quota->answered, sizeof(used));
     quota->space->counted_at = op->core->now;
     /* Waiters become holders unchecked, so the queue must not be a way in. */
-    if (holds && used[HF_QUOTA_HOLDS] > holds)
+    if (holds &&
+        used[HF_QUOTA_HOLDS] - kept_keys(&op->txn, quota->counts_at) > holds)
         return refuse(op, HF_QUOTA_HOLDS);
     if (!limit || used[kind] + unseen < limit)
         return true;
@@ -199,22 +241,15 @@ static bool has_room(struct hf_op *op, enum hf_quota_kind kind)
     return false;
 }
 
-/* A token bucket that holds one second's worth. */
 static bool pay(struct hf_op *op)
 {
     struct hf_admission *quota = &op->u.acquire.quota;
-    struct hf_time until = quota->space->paid_until;
 
     if (!quota->limits[HF_QUOTA_RATE] || quota->has_paid)
         return true;
-    if (hf_time_reached(until, op->core->now))
-        until = op->core->now;
-    until.ns += SECOND.ns / quota->limits[HF_QUOTA_RATE];
-    if (hf_time_since(until, op->core->now).ns > SECOND.ns)
-        return refuse(op, HF_QUOTA_RATE);
-    quota->space->paid_until = until;
-    quota->has_paid = true;
-    return true;
+    quota->has_paid =
+        take_turn(quota->space, quota->limits[HF_QUOTA_RATE], op->core->now);
+    return quota->has_paid || refuse(op, HF_QUOTA_RATE);
 }
 
 bool hf_quota_admits(struct hf_op *op, enum hf_quota_kind kind)

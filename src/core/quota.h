@@ -14,8 +14,8 @@ struct hf_core;
 
 /* Namespaces that the core remembers, unless more are being asked for. */
 enum { HF_SPACES_MAX = 512 };
-/* The reads that count one namespace: holds, shares, waiters. */
-enum { HF_COUNT_READS = 3, HF_COUNT_PATH_SIZE = 16 + HF_NAMESPACE_SIZE };
+/* The reads that count one namespace: holds, shares, waiters, minimum holds. */
+enum { HF_COUNT_READS = 4, HF_COUNT_PATH_SIZE = 16 + HF_NAMESPACE_SIZE };
 
 /* A namespace in which a class with a quota was used. */
 struct hf_space {
@@ -56,6 +56,10 @@ void hf_spaces_clear(struct hf_core *core);
 size_t hf_space_count(struct hf_txn *txn, const char *name,
                       char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE]);
 void hf_space_counted(const struct hf_txn *txn, size_t at, uint64_t used[2]);
+
+/* For other requests than ACQUIRE: take a part of the rate of the namespace.
+ * False: the operation has failed and ended. */
+bool hf_quota_pay(struct hf_op *op, const struct hf_class *class);
 
 /* ---- for ACQUIRE; without a quota they do nothing ---- */
 

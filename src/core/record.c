@@ -24,6 +24,7 @@ static const struct hf_field holder_fields[] = {
     HF_FIELD(struct hf_holder, note, TEXT, OPTIONAL),
     HF_FIELD(struct hf_holder, since_wall_ms, I64, OPTIONAL),
     HF_FIELD(struct hf_holder, since_steady_ms, I64, OPTIONAL),
+    HF_FIELD(struct hf_holder, kept_token, DECIMAL, OPTIONAL),
     HF_FIELD_END,
 };
 

@@ -302,7 +302,7 @@ static enum hf_err set_up(struct holdfast_session *session,
                           const struct holdfast_options *options)
 {
     const char *class_name =
-        options->class_name ? options->class_name : "batch";
+        options->class_name ? options->class_name : hf_class_default.name;
     const struct hf_open_options open = {.store = options->store};
     struct hf_error *error = &session->error;
 

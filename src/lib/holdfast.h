@@ -54,7 +54,7 @@ struct holdfast_options {
     /* "unix:PATH" or "https://HOST:PORT,..."; by default HOLDFAST_STORE, or
      * else what holdfast.yaml says. */
     const char *store;
-    const char *class_name; /* by default "batch" */
+    const char *class_name; /* NULL means "default" */
     const char *note;       /* for lockctl(1); cut after 200 bytes */
     int64_t ttl_ms;         /* by default that of the class */
     holdfast_fence *fence;  /* required */

@@ -505,14 +505,15 @@ enum hf_err hf_class_parse(const char *name, const char *file,
                            const char *bytes, size_t size,
                            struct hf_class *class, struct hf_error *error)
 {
+    const struct hf_class *built_in = hf_class_built_in(name);
     struct reader reader = {.error = error};
     enum hf_err err = hf_class_check_name(name, error);
 
     if (err)
         return err;
-    /* Defaults come from the built-in class, except for the name and the key:
-     * two classes must not share a key by accident. */
-    reader.class = hf_class_batch;
+    /* Defaults come from a built-in class, except for the name and the key: two
+     * classes must not share a key by accident. */
+    reader.class = built_in ? *built_in : hf_class_default;
     memcpy(reader.class.name, name, strlen(name) + 1);
     snprintf(reader.class.key, sizeof(reader.class.key),
              "local/%s/{command path}", name);

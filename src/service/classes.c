@@ -121,8 +121,8 @@ enum hf_err hf_class_read(struct hf_sys *sys, const char *folder,
     /* O_NONBLOCK: do not hang if it is a FIFO. */
     fd = sys->open(sys, AT_FDCWD, path,
                    O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
-    if (fd == -ENOENT && strcmp(name, hf_class_batch.name) == 0) {
-        reading->class = hf_class_batch;
+    if (fd == -ENOENT && hf_class_built_in(name)) {
+        reading->class = *hf_class_built_in(name);
         reading->is_built_in = true;
         return HF_ERR_OK;
     }
@@ -150,7 +150,7 @@ void hf_classes_clear(struct hf_classes *classes)
     size_t i;
 
     for (i = 0; i < classes->known.count; i++) {
-        if (classes->list[i] != &hf_class_batch)
+        if (classes->list[i] != hf_class_built_in(classes->list[i]->name))
             free((void *)(uintptr_t)classes->list[i]);
     }
     classes->known.count = 0;
@@ -162,7 +162,7 @@ static const struct hf_class *keep(const struct hf_class_reading *reading)
     struct hf_class *copy;
 
     if (reading->is_built_in)
-        return &hf_class_batch;
+        return hf_class_built_in(reading->class.name);
     copy = malloc(sizeof(*copy));
     if (copy)
         *copy = reading->class;
@@ -281,8 +281,8 @@ enum hf_err hf_classes_read_all(struct hf_classes *classes,
         if (findings)
             (void)hf_buf_printf(findings, "%s\n", error->text);
     }
-    if (!err)
-        err = hf_classes_need(fresh, hf_class_batch.name, error);
+    for (size_t i = 0; !err && hf_classes_built_in[i]; i++)
+        err = hf_classes_need(fresh, hf_classes_built_in[i]->name, error);
     if (!err) {
         old = *classes;
         classes->known.count = fresh->known.count;

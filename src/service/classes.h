@@ -27,7 +27,7 @@ enum { HF_CLASSES_MAX = 256 };
 
 struct hf_class_reading {
     struct hf_class class;
-    bool is_built_in; /* only `batch`, if it has no file */
+    bool is_built_in; /* `default` or `batch`, without a file */
     /* Why the file is not trusted; code OK if it is. */
     struct hf_error distrust;
 };
@@ -60,7 +60,7 @@ const struct hf_class *hf_classes_find(const struct hf_classes *classes,
                                        const char *name);
 
 /*
- * Read the class unless it is known already. The built-in `batch` costs one
+ * Read the class unless it is known already. A built-in one costs one
  * failed open, and nothing on later calls. Errors as for hf_class_read; the
  * known classes are then unchanged.
  */

@@ -10,7 +10,7 @@ setup() {
 teardown() { lockrun_teardown; }
 
 @test "quorum_loss: only a class that is known to be open runs, without a token, loudly" {
-    for class in open former batch; do "${L[@]}" --class=$class -- printenv LOCK_TOKEN; done
+    for class in open former default; do "${L[@]}" --class=$class -- printenv LOCK_TOKEN; done
     echo 'quorum_loss: closed' >classes/former.yaml
     reload_classes
     "${L[@]}" --class=former -- true
@@ -22,7 +22,7 @@ teardown() { lockrun_teardown; }
     [ "$status" = 75 ]
     break_store
     refused=()
-    for way in --class={former,batch,unknown} --store=unix:other; do
+    for way in --class={former,default,unknown} --store=unix:other; do
         starts other --class=open "$way" -- touch ran
         refused+=("$started")
     done

@@ -143,3 +143,45 @@ stubborn_holder() {
     }
     within 3 renews_in_vain
 }
+
+kept_key_is_forced() {
+    token=$(lockrun --class=advisory --hold-min=24h --key=$key -- printenv LOCK_TOKEN)
+    exits 1 'not held with token' as daemon lockctl force-release $key --token $((token + 1)) --reason x
+    alice_asks
+    exits 75 '' lockrun -n --key=$key -- true
+    exits 0 'the hold has ended' approves games
+    lockrun -n --key=$key -- true
+    lockaudit tail --once --sink="$D/trail.db"
+    lockaudit export --sink="$D/trail.db" | grep '"change":"freed"' >"$D/freed"
+    [ "$(wc -l <"$D/freed")" = 1 ]
+    grep -F '"asked_by":"alice","approved_by":"bob"' "$D/freed"
+    lockaudit check --sink="$D/trail.db"
+}
+
+revoked_holder_keeps_nothing() {
+    local session
+    token=$(answers 201 POST /v1/locks/$key '{"class":"advisory","ttl_ms":600000}' | member token)
+    session=$(member session <"$D/body")
+    alice_asks
+    approves games
+    answers 410 PUT /v1/locks/$key \
+        "{\"class\":\"advisory\",\"session\":\"$session\",\"token\":\"$token\",\"keep_ms\":60000}"
+}
+
+plain_renewal_fails() {
+    local session other
+    answers 201 POST /v1/locks/t/n/other '{"ttl_ms":600000}'
+    session=$(member session <"$D/body")
+    other="\"key\":\"t/n/other\",\"token\":\"$(member token <"$D/body")\",\"grant\":\"$(member grant <"$D/body")\""
+    token=$(answers 201 POST /v1/locks/$key "{\"class\":\"fenced\",\"session\":\"$session\"}" | member token)
+    answers 200 PUT "/v1/sessions/$session"
+    alice_asks
+    answers 200 PUT "/v1/sessions/$session"
+    approves games
+    answers 410 PUT "/v1/sessions/$session"
+    grep -F 'by alice and bob' "$D/body"
+    # A client that names its holds is told about each, and keeps the others.
+    answers 200 PUT "/v1/sessions/$session" "{\"holds\":[{$other}]}"
+    grep -F '"stands":true' "$D/body"
+    answers 410 PUT "/v1/sessions/$session"
+}

@@ -102,3 +102,12 @@ teardown() {
     exits 1 'name its key with --key' as games lockctl approve "$id" --dry-run
     approves games
 }
+
+@test "J45: two persons free a key that --hold-min keeps, and a revoked holder keeps none" {
+    kept_key_is_forced
+    revoked_holder_keeps_nothing
+}
+
+@test "J51: after a fenced force-release, a renewal that names no hold fails" {
+    plain_renewal_fails
+}

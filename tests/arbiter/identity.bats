@@ -50,3 +50,97 @@ forged() {
     on web1 lockrun --key=t/true -- lockrun --nested=join --key=t/true -- touch ran
     [ -e ran ]
 }
+
+key_on() { on "$1" lockrun --dry-run "${@:2}" | awk '$1 == "key" { print $2 }'; }
+
+@test "J43: the key of a job without --key and --class belongs to its host" {
+    local key
+    hosts_start web1 mallory
+    key=$(key_on web1 -- touch ran)
+    [[ $key == "local/cert:web1/$(hostname)/$(id -u)/default/touch/line-"* ]]
+    api mallory "locks/$key" -d '{}' | grep -F '"status":403'
+    api mallory "not-started/$key" -d '{"status":127}' | grep -F '"status":403'
+    exits 77 'belongs to the identity' on mallory lockrun --class=batch --key="$key" -- true
+    on web1 lockrun -n --skip -- touch ran
+    [ -e ran ]
+}
+
+# on_machine ID COMMAND...: with this in /etc/machine-id.
+on_machine() {
+    mkdir -p etc.$1
+    printf '%032d\n' "$1" >etc.$1/machine-id
+    unshare -m sh -c 'mount --bind "$0" /etc && exec "$@"' "$D/etc.$1" "${@:2}"
+}
+
+@test "J40: another machine cannot even test a guess at the arguments in a name" {
+    unshare -m true || skip 'needs mount namespaces'
+    arbiter_start
+    key_of() {
+        on_machine "$1" lockrun --store="unix:$socket" --dry-run "${@:2}" | grep -o 'line-.*'
+    }
+    [ "$(key_of 1 -- /bin/true -psecret)" = "$(key_of 1 -- /bin/true -psecret)" ]
+    [ "$(key_of 1 -- /bin/true -psecret)" != "$(key_of 1 -- /bin/true -pother)" ]
+    [ "$(key_of 1 -- /bin/true -psecret)" != "$(key_of 2 -- /bin/true -psecret)" ]
+    # All hosts must agree on this one, for ever: SipHash-2-4 with a key of zeros.
+    [ "$(key_of 1 --class=batch -- /bin/true -psecret)" = line-ccc027f054155858 ]
+    [ "$(key_of 2 --class=batch -- /bin/true -psecret)" = line-ccc027f054155858 ]
+}
+
+@test "J49: a line with --class=batch runs on one host, also if a file tunes that class" {
+    local class
+    echo 'ttl: {default: 50s}' >classes/batch.yaml
+    hosts_start web1 web2
+    printf '#!/bin/sh\n[ -n "$INNER" ] || INNER=1 HOLDFAST_CONFIG=web2.yaml exec %s\n' \
+        'env -u LOCK_SESSION lockrun $1 -- ./job.sh $1' >job.sh
+    chmod +x job.sh
+    exits 75 cert:web1 on web1 lockrun --class=batch -- ./job.sh --class=batch
+    on web1 lockrun -- ./job.sh
+}
+
+@test "J50: with --require-arbiter a host that is not enrolled runs nothing" {
+    hosts_start web1
+    exits 78 'needs an arbiter' lockrun --store="$D/own.db" --require-arbiter --key=k -- touch ran
+    [ ! -e ran ]
+    on web1 lockrun --require-arbiter --key=k -- touch ran
+    [ -e ran ]
+}
+
+@test "J44: records of jobs that did not start obey freeze, quota and limit" {
+    local i
+    echo 'quota: {rate: 1}' >classes/slow.yaml
+    hosts_start mallory
+    lockctl freeze evil/ --until 1h --why abuse
+    api mallory not-started/evil/x/k -d '{"status":127}' | grep -F '"code":"frozen"'
+    # curl asks again and again on one connection, far more than once a second.
+    api mallory 'not-started/t/n/[1-40]' -d '{"class":"slow","status":127}' >answers
+    grep -F 'rate: 1 per second' answers
+    lockctl jobs --json >jobs
+    grep -F '"t/n/1"' jobs
+    lacks jobs evil/
+    arbiter_stop
+    arbiter_start --identity-records=3
+    for i in 1 2 3; do
+        setpriv --reuid nobody curl -fsS --unix-socket "$socket" http://a/v1/not-started/t/m/$i -d '{}'
+    done
+    exits 0 'limit of records' setpriv --reuid nobody curl -sS --unix-socket "$socket" \
+        http://a/v1/not-started/t/m/4 -d '{}'
+}
+
+@test "J45: a minimum hold is bounded, counted and shown, and an advance names it" {
+    local token session
+    printf '%s\n' 'hold_max: 1h' 'quota: {holds: 1}' >classes/small.yaml
+    hosts_start mallory
+    exits 64 'longer than class small allows' \
+        on mallory lockrun --class=small --hold-min=24h --key=t/n/a -- true
+    api mallory locks/t/n/a -d '{"class":"small","ttl_ms":600000}' >grant
+    token=$(member token <grant) session=$(member session <grant)
+    keep() { api mallory locks/t/n/a -X PUT -d "{\"session\":\"$session\",\"token\":\"$token\",$1}"; }
+    exits 0 'from 1 s to 1h' keep '"class":"small","keep_ms":86400000'
+    exits 0 'held in class small' keep '"keep_ms":86400000'
+    [ -z "$(keep '"class":"small","keep_ms":3600000')" ]
+    api mallory "sessions/$session" -X DELETE
+    exits 88 'holds: 1' on mallory lockrun --class=small --key=t/n/b -- true
+    exits 0 cert:mallory lockctl show t/n/a
+    [[ $output == *"its token $token"* ]]
+    exits 0 $'again too soon:\n  t/n/a' lockctl epoch advance --dry-run
+}

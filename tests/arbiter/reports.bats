@@ -80,7 +80,7 @@ example() { sed -n "/^$1/,/^\.Ed/p" "$HF_SRC/man/holdfast-reports.7" | sed '$d';
     echo 'tier: entity' >"$D/classes/rows.yaml"
     serve
     locks secret/n pay
-    locks t/n batch
+    locks t/n default
     locks t/rows rows
     exits 0 secret/n lockctl report all --keys=1
     exits 0 'do not name you' as nobody lockctl report all --keys=1
@@ -134,7 +134,7 @@ END
     waiver a 2099-01-01
     mkdir "$D/state"
     https_start lock.db "unix:$socket"
-    locks t/n batch
+    locks t/n default
     answers 410 PUT "/v1/sessions/$(printf %032d 1)"
     answers 200 GET /metrics
     lockaudit tail --once --store="unix:$socket" --sink="$D/trail.db" --metrics="$D/audit"

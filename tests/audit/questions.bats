@@ -22,7 +22,7 @@ on_a_store() {
     gives 1 'held by nobody' who nightly
     gives 1 'no hold at another time' who nihgtly
     gives 2 'reaches back only to' who nightly --at '2d ago'
-    gives 0 'batch/*bin/sh*#' timeline /bin/sh
+    gives 0 'default/*bin/sh*#' timeline /bin/sh
     gives 0 'no violation*holds 3, keys 2, gaps 0' check
 }
 

@@ -100,7 +100,7 @@ basename
     run lockctl complete keys --store "$D/classes/nightly.yaml"
     [ "$output" = "" ]
     run lockctl complete classes --classes "$D/none"
-    [ "$output" = batch ]
+    [ "$output" = $'batch\ndefault' ]
     run lockctl complete keys zzz
     [ "$status" = 0 ]
     [ "$output" = "" ]

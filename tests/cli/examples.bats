@@ -179,8 +179,11 @@ starts_unit() {
         setsid -w "${words[@]}" </dev/null
 }
 
-@test "systemd: of two copies of scheduler.service one runs, and then the other" {
+@test "J50: systemd: of two copies of scheduler.service one runs, and none without an arbiter" {
     units
+    HOLDFAST_STORE=$D/store/own run starts_unit units/scheduler.service
+    [ "$status" = 78 ]
+    [ -n "$arbiter_pid" ] || through_arbiter
     echo "echo >>'$D/copies'; while [ -e '$D/work.scheduler' ]; do sleep 0.05; done" >work.scheduler
     starts_unit units/scheduler.service 3>&- &
     appears copies

@@ -10,7 +10,7 @@ lockctl_setup() {
     export TZ=UTC
     pids=()
     # What the tools print: the store, its first epoch, the start of unnamed keys.
-    PLACE=$D/store/db EPOCH=1 OWN=local/batch
+    PLACE=$D/store/db EPOCH=1 OWN=local/default
     arbiter_pid=
     [ -z "${HF_THROUGH_ARBITER-}" ] || through_arbiter
 }
@@ -18,7 +18,7 @@ lockctl_setup() {
 # HF_THROUGH_ARBITER=yes gives each test an arbiter instead of an embedded store; see
 # tests/cli/through-arbiter.
 through_arbiter() {
-    PLACE=unix:$D/arbiter.socket EPOCH=100 OWN=local/$HOSTNAME/$UID/batch
+    PLACE=unix:$D/arbiter.socket EPOCH=100 OWN=local/unix:$UID/$HOSTNAME/$UID/default
     mkdir -p "$D/arbiter"
     : >"$D/arbiter/log"
     # Not a child of the test, which may wait for all of those.

@@ -6,12 +6,13 @@ load lockctl
 setup() { lockctl_setup; }
 teardown() { lockctl_teardown; }
 
-@test "without class files there is only the class batch" {
+@test "without class files there are only the built-in classes" {
     run lockctl class ls
     [ "$status" = 0 ]
-    [ "${lines[0]}" = 'CLASS  TTL  TTL MAX  MODE    WAIT  HOLD MAX  KEY                         FROM' ]
-    [ "${lines[1]}" = 'batch   1m      10m  shared    0s      none  local/batch/{command path}  built in' ]
-    [ "${#lines[@]}" = 2 ]
+    [ "${lines[0]}" = 'CLASS    TTL  TTL MAX  MODE    WAIT  HOLD MAX  KEY                           FROM' ]
+    [ "${lines[1]}" = 'batch     1m      10m  shared    0s      none  local/batch/{command path}    built in' ]
+    [ "${lines[2]}" = 'default   1m      10m  shared    0s      none  local/default/{command path}  built in' ]
+    [ "${#lines[@]}" = 3 ]
 }
 
 @test "classes are listed by name, whether from files or built in" {
@@ -21,11 +22,11 @@ teardown() { lockctl_teardown; }
     [ "$status" = 0 ]
     [[ ${lines[1]} =~ ^ant\ .*exclusive.*\ file$ ]]
     [[ ${lines[2]} =~ ^batch\ .*\ built\ in$ ]]
-    [[ ${lines[3]} =~ ^zebra\ +30s\ .*local/zebra/.*\ file$ ]]
+    [[ ${lines[4]} =~ ^zebra\ +30s\ .*local/zebra/.*\ file$ ]]
     echo 'ttl: {default: 7s}' >"$D/classes/batch.yaml"
     run lockctl class ls
     [[ ${lines[2]} =~ ^batch\ +7s\ .*\ file$ ]]
-    [ "${#lines[@]}" = 4 ]
+    [ "${#lines[@]}" = 5 ]
 }
 
 @test "lint prints file, line and column, and suggests a correction" {

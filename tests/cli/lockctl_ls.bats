@@ -49,7 +49,7 @@ teardown() { lockctl_teardown; }
     [ "$status" = 0 ]
     [ "${#lines[@]}" = 2 ]
     [[ ${lines[0]} =~ ^KEY\ +STATE\ +MODE\ +HOST\ +PID\ +USER\ +PROGRAM\ +CLASS\ +SINCE\ +AGE\ +LEASE\ +WAITING\ +TOKEN\ +NOTE$ ]]
-    [[ ${lines[1]} =~ ^t/n/k\ +live\ +exclusive\ +$(hostname)\ +$started\ +$(id -un)\ +[^\ ]*/[^\ ]*sh\ +batch\ +20[0-9-]+T[0-9:]+Z\ +[0-9]+s\ +[0-9ms]+\ +0\ +[0-9]+\ +nightly\ work$ ]]
+    [[ ${lines[1]} =~ ^t/n/k\ +live\ +exclusive\ +$(hostname)\ +$started\ +$(id -un)\ +[^\ ]*/[^\ ]*sh\ +default\ +20[0-9-]+T[0-9:]+Z\ +[0-9]+s\ +[0-9ms]+\ +0\ +[0-9]+\ +nightly\ work$ ]]
 }
 
 @test "a prefix selects keys" {

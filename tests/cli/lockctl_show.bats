@@ -67,7 +67,7 @@ why() { lockctl show "$1" | sed -n 's/^why  *//p'; }
     [[ $output == *"holder    $(hostname), pid $started, user $(id -u) ($(id -un)), which is you"* ]]
     [[ $output =~ program\ +/[^\ ]*sh ]]
     [[ $output == *'note      nightly work'* ]]
-    [[ $output == *'class     batch, exclusive'* ]]
+    [[ $output == *'class     default, exclusive'* ]]
     [[ $output =~ since\ +20[0-9-]+T[0-9:]+Z,\ [0-9]+s\ ago ]]
     [[ $output =~ lease\ +1m,\ renewed\ [0-9]+s\ ago,\ expires\ in\ [0-9ms]+\ \(live\) ]]
     [[ $output =~ deadline\ +in\ [0-9ms]+,\ unless\ the\ lease\ is\ renewed ]]

@@ -260,7 +260,7 @@ named() { lockrun --dry-run "$@" | sed -n 's/^key *//p'; }
 @test "--dry-run prints what lockrun would do, and changes nothing" {
     run lockrun --key t/n/k --ttl 30s --dry-run -- touch ran 'a b'
     [ "$status" = 0 ]
-    [[ ${lines[0]} == 'class    batch' ]]
+    [[ ${lines[0]} == 'class    default' ]]
     [[ ${lines[1]} == 'ttl      30s, renewed every 10s, grace 7.5s' ]]
     [[ ${lines[2]} == 'wait     no' ]]
     [[ ${lines[3]} == 'key      t/n/k' ]]
@@ -418,7 +418,7 @@ refused_alike() {
     run "${L[@]}" --verbose -- true
     [ "$status" = 0 ]
     [[ $output == *"the store is $HOLDFAST_STORE, named by HOLDFAST_STORE"* ]]
-    [[ $output == *'class batch, key t/n/k'* ]]
+    [[ $output == *'class default, key t/n/k'* ]]
     [[ $output == *'acquired the key, token '* ]]
     [[ $output == *'no process of the job is left'*'released the key'* ]]
 }

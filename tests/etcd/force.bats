@@ -40,3 +40,12 @@ teardown() {
 @test "a revoked holder that goes on renewing loses the key with its lease" {
     stubborn_holder
 }
+
+@test "J45: two persons free a key that --hold-min keeps, and a revoked holder keeps none" {
+    kept_key_is_forced
+    revoked_holder_keeps_nothing
+}
+
+@test "J51: after a fenced force-release, a renewal that names no hold fails" {
+    plain_renewal_fails
+}

@@ -248,7 +248,7 @@ at_most_one() {
 
 @test "a freeze is in every cluster, and a move waits until a new one has it too" {
     mkdir "$D/two.classes"
-    echo 'quota: {holds: 7}' >"$D/two.classes/batch.yaml"
+    echo 'quota: {holds: 7}' >"$D/two.classes/default.yaml"
     serve one a 'coord: [a]'
     move a
     lockctl freeze e/ --until=1h --why=first
@@ -264,4 +264,32 @@ at_most_one() {
     take 201 e/n/k
     take 201 t/n/k
     [ "$(lockctl quota | grep -cE '^(e/n/ .* 1/7 .* b|t/n/ .* 1/7 .* a)$')" = 2 ]
+}
+
+@test "J52: while a move waits for a key, its holder is found and can be forced" {
+    local token id mover
+    [ "$(id -u)" = 0 ] || skip 'needs other users'
+    chmod 755 "$D"
+    serve old a 'coord: [a]'
+    move a
+    answers 201 POST /v1/locks/e/n/k "{\"class\":\"default\",\"ttl_ms\":600000,\"host\":\"$(hostname)\"}"
+    token=$(member token)
+    mkdir "$D/new.classes"
+    printf '%s\n' 'operators: [unix:daemon, unix:games]' 'enforcement: fenced' >"$D/new.classes/default.yaml"
+    serve new 'a b' "$ENTITY_B"
+    kill "${pids[-1]}"
+    wait "${pids[-1]}"
+    echo 'persons: {alice: [unix:daemon], bob: [unix:games]}' >>"$D/new.yaml"
+    start new --config="$D/new.yaml"
+    first_epoch b
+    lockctl cluster move --yes >"$D/move" 2>&1 3>&- &
+    mover=$! pids+=($!)
+    within 30 grep 'waiting until' "$D/move"
+    lockctl held e/n/k
+    lockctl show e/n/k | grep -F "$token"
+    id=$(setpriv --reuid daemon lockctl force-release e/n/k --token="$token" --reason=stuck |
+        awk '$2 == "approve" { print $3 }')
+    setpriv --reuid games lockctl approve "$id" --key=e/n/k --digits="${token: -6}"
+    wait "$mover"
+    fails 1 'not held' lockctl held e/n/k
 }

@@ -75,7 +75,7 @@ commands() {
 
 prepare() {
     echo 'persons: {alice: [cert:web1], bob: [unix:root]}' >arbiter.yaml
-    printf '%s\n' 'operators: [cert:web1, unix:root]' 'reserves: [t/*]' >classes/batch.yaml
+    printf '%s\n' 'operators: [cert:web1, unix:root]' 'reserves: [t/*]' >classes/default.yaml
     serve --config=arbiter.yaml
     pg_fresh
     holds job

@@ -11,7 +11,7 @@ setup_file() {
 setup() { network_setup; }
 teardown() { arbiter_teardown; }
 
-short_class() { echo 'ttl: {min: 6s, default: 6s}' >classes/batch.yaml; }
+short_class() { echo 'ttl: {min: 6s, default: 6s}' >classes/default.yaml; }
 
 @test "J10: the fence is called while the name servers are silent, or a file blocks" {
     short_class

@@ -52,6 +52,7 @@ unit_programs = \
 	tests/unit/test_timers \
 	tests/unit/test_token \
 	tests/unit/test_utc \
+	tests/unit/test_write_rules \
 	tests/unit/test_utf8 \
 	tests/unit/test_wire \
 	tests/unit/test_yaml
@@ -205,6 +206,7 @@ tests_unit_test_session_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(HF_CORE_LIBS)
 tests_unit_test_sim_store_LDADD = $(HF_UNIT_LIBS) $(HF_SIM_LIBS)
 tests_unit_test_refusals_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
+tests_unit_test_write_rules_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS) $(JANSSON_LIBS)
 tests_unit_test_token_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 
 if HAVE_ETCD

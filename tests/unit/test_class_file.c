@@ -75,9 +75,9 @@ static void omitted_fields_have_the_values_of_batch(void **state)
     (void)state;
     assert_string_equal(class.name, "nightly");
     assert_string_equal(class.key, "local/nightly/{command path}");
-    memcpy(class.name, hf_class_batch.name, sizeof(class.name));
-    memcpy(class.key, hf_class_batch.key, sizeof(class.key));
-    assert_memory_equal(&class, &hf_class_batch, sizeof(class));
+    memcpy(class.name, hf_class_default.name, sizeof(class.name));
+    memcpy(class.key, hf_class_default.key, sizeof(class.key));
+    assert_memory_equal(&class, &hf_class_default, sizeof(class));
 }
 
 static void the_table_tells_the_defaults_that_are_used(void **state)

@@ -332,7 +332,7 @@ static void all_files_are_read_or_none(void **state)
     put(bed, "one.yaml", "ttl: {default: 30s}\n");
     assert_int_equal(hf_classes_read_all(classes, NULL, &bed->error),
                      HF_ERR_OK);
-    assert_int_equal(classes->known.count, 2);
+    assert_int_equal(classes->known.count, 3);
     put(bed, "one.yaml", "ttl: {default: 40s}\n");
     put(bed, "two.yaml", "ttl: soon\n");
     put(bed, "three.yml", "");

@@ -42,7 +42,7 @@ static void the_defaults_are_class_batch_and_exclusive(void **state)
 
     (void)state;
     assert_int_equal(read_words(WORDS("true"), &options, &error), OPTIONS_RUN);
-    assert_string_equal(options.class_name, "batch");
+    assert_string_equal(options.class_name, "default");
     assert_int_equal(options.mode, HF_EXCLUSIVE);
     assert_false(options.wait.is_given);
     assert_false(options.is_try);

@@ -124,9 +124,9 @@ static enum hf_err judge_folder(struct lint *lint, struct hf_error *error)
         hf_buf_clear(&path);
     }
     if (lint->files.count == 0)
-        lockctl_note(
-            "no class files in %s; the only class is batch, which is built in",
-            folder);
+        lockctl_note("no class files in %s; the only classes are the built-in "
+                     "ones, default and batch",
+                     folder);
     return HF_ERR_OK;
 }
 

@@ -78,7 +78,7 @@ static void add(struct listing *listing, const char *name)
 
 static void add_all(struct listing *listing)
 {
-    bool has_batch = false;
+    const struct hf_class *const *built_in = hf_classes_built_in;
     size_t i;
 
     for (i = 0; i < listing->files.count; i++) {
@@ -89,16 +89,14 @@ static void add_all(struct listing *listing)
             listing->status = lockctl_fail(&error);
             continue;
         }
-        if (!has_batch && strcmp(name, hf_class_batch.name) > 0) {
-            add(listing, hf_class_batch.name);
-            has_batch = true;
+        for (; *built_in && strcmp((*built_in)->name, name) <= 0; built_in++) {
+            if (strcmp((*built_in)->name, name) != 0)
+                add(listing, (*built_in)->name);
         }
-        if (strcmp(name, hf_class_batch.name) == 0)
-            has_batch = true;
         add(listing, name);
     }
-    if (!has_batch)
-        add(listing, hf_class_batch.name);
+    for (; *built_in; built_in++)
+        add(listing, (*built_in)->name);
 }
 
 int lockctl_class_ls(struct lockctl *ctl)

@@ -54,6 +54,23 @@ static bool lacks_witness(const struct advancing *advancing)
            !options->above.number && !options->is_unwitnessed;
 }
 
+static void print_kept(const struct hf_records *list, struct hf_buf *to)
+{
+    size_t named = 0;
+
+    for (size_t i = 0; i < list->info_count && named <= NAMED_MAX; i++) {
+        const struct hf_hold_info *info = &list->infos[i];
+
+        if (hold_state_of(info) != HOLD_KEPT)
+            continue;
+        if (named++ == 0)
+            (void)hf_buf_add_str(to, "It frees keys that --hold-min keeps, so "
+                                     "their jobs may run again too soon:\n");
+        (void)hf_buf_printf(to, "  %s\n",
+                            named > NAMED_MAX ? "..." : info->key);
+    }
+}
+
 /* Print what would end and how long the command would wait, for people. */
 static void print_plan(const struct advancing *advancing, struct hf_buf *to)
 {
@@ -84,6 +101,7 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
                             hold->who.pid, hold_state_name(hold_state_of(hold)),
                             age_print(hold->age_ms).text);
     }
+    print_kept(&advancing->list.out.records, to);
     if (info->checks.members || advancing->ctl->options.above.number)
         (void)hf_buf_printf(to, "It chooses epoch %" PRIu32 ".\n", info->next);
     if (lacks_witness(advancing))
@@ -127,7 +145,7 @@ static void print_json(const struct advancing *advancing, const char *outcome,
     for (i = 0; i < advancing->list.out.records.info_count; i++) {
         const struct hf_hold_info *hold = &advancing->list.out.records.infos[i];
 
-        if (!hold_is_hold(hold))
+        if (!hold_is_hold(hold) && hold_state_of(hold) != HOLD_KEPT)
             continue;
         hf_json_object(&json, NULL);
         hf_json_text(&json, "key", hold->key);

@@ -93,7 +93,9 @@ static void describe(struct lockctl *ctl, const struct hf_force *force,
     add_line(to, "class", text);
     add_line(
         to, "effect",
-        force->fenced
+        force->hold.kind == HF_MIN_HOLD
+            ? "the job has ended; its --hold-min ends at once"
+        : force->fenced
             ? "the hold ends at once; the fence must refuse the job's writes"
             : "the job is told to stop; the hold ends when it has, or with its "
               "lease");
@@ -267,7 +269,8 @@ static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
 
 static void tell_approved(struct lockctl *ctl, const struct hf_force *force)
 {
-    const char *outcome = force->fenced ? "forced" : "revoked";
+    bool has_ended = force->fenced || force->hold.kind == HF_MIN_HOLD;
+    const char *outcome = has_ended ? "forced" : "revoked";
 
     if (ctl->options.is_json) {
         print_json(ctl, ctl->options.is_dry_run ? "would-approve" : outcome,
@@ -279,9 +282,9 @@ static void tell_approved(struct lockctl *ctl, const struct hf_force *force)
         (void)hf_buf_printf(&ctl->out, "%s: %s by %s and %s; %s\n",
                             force->hold.key, outcome, force->words.asked_by,
                             force->words.approved_by,
-                            force->fenced ? "the hold has ended"
-                                          : "the hold ends when its job has "
-                                            "stopped or its lease has expired");
+                            has_ended ? "the hold has ended"
+                                      : "the hold ends when its job has "
+                                        "stopped or its lease has expired");
     }
 }
 

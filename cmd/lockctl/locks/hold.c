@@ -146,6 +146,8 @@ void hold_json(struct hf_json *json, const struct hf_hold_info *info,
         hf_json_u64(json, "place", position);
     else if (hold_is_hold(info))
         hf_hold_json_token(json, info->token);
+    else if (info->who.kept_token)
+        hf_hold_json_token(json, info->who.kept_token);
     hf_hold_json_who(json, info);
     hf_json_i64(json, "age_ms", info->age_ms);
     if (info->lease_known) {

@@ -168,6 +168,9 @@ static void add_min_hold(const struct shown *shown,
              hf_holder_where(&info->who), info->who.pid,
              user_print(info->who.uid).text);
     add_line(to, "by", text);
+    snprintf(text, sizeof(text), "%" PRIu64, info->who.kept_token);
+    if (info->who.kept_token)
+        add_line(to, "its token", text);
 }
 
 static void add_queue(const struct shown *shown)

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Walks request.def: no request that writes gets past a rule, unless its row
+ * exempts it. The rules that need a store are in arbiter/identity.bats. */
+#include <stdio.h>
+#include <string.h>
+
+#include "core/op.h"
+#include "tests/lib/cmocka_all.h"
+
+/* One way to break a rule. */
+struct attempt {
+    const char *class_name;
+    const char *key;
+    enum hf_mode mode;
+    const char *refusal; /* part of the message; NULL: it breaks none */
+};
+
+static const struct attempt attempts[] = {
+    {"default", "t/n/k", HF_EXCLUSIVE, NULL},
+    {"default", "local/cert:web1/k", HF_EXCLUSIVE, NULL},
+    {"unknown", "t/n/k", HF_EXCLUSIVE, "unknown class"},
+    {"closed", "t/n/k", HF_EXCLUSIVE, "(allow)"},
+    {"default", "pay/k", HF_EXCLUSIVE, "reserved"},
+    {"default", "local/cert:web10/k", HF_EXCLUSIVE, "belongs to"},
+    {"default", "t//k", HF_EXCLUSIVE, "empty segment"},
+    {"strict", "t/n/k/slot-1", HF_SHARED, "shared holds"},
+    {"strict", "t/n/k/slot-3", HF_EXCLUSIVE, "has slots"},
+};
+
+/* Returns how many requests the core has sent to the store. */
+static size_t submit(enum hf_request_kind kind, const struct attempt *attempt,
+                     struct hf_error *error)
+{
+    static const struct hf_class closed = {
+        .name = "closed", .allow = "cert:db1", .reserves = "pay/*"};
+    static const struct hf_class strict = {.name = "strict", .slots = 2};
+    static const struct hf_class *const list[] = {&hf_class_default, &closed,
+                                                  &strict};
+    static const struct hf_core_classes classes = {list, 3};
+    static const struct hf_core_options options = {
+        .answer_limit = {1000000000}, .ops_max = 8, .is_shared = true};
+    struct hf_core *core = hf_core_new(&options, &classes);
+    struct hf_request request = {
+        .kind = kind,
+        .caller = {.identity = "cert:web1", .names = "cert:web1"},
+        .session.lease = 7};
+    struct hf_op naming = {.core = core, .request = &request};
+    struct hf_input input = {
+        .kind = HF_INPUT_REQUEST, .request = &request, .now = {1}};
+    struct hf_output output;
+    size_t count;
+
+    assert_non_null(core);
+    hf_policy_name_session(&naming, request.session.lease, request.session.id);
+    snprintf(request.key, sizeof(request.key), "%s", attempt->key);
+    snprintf(request.class_name, sizeof(request.class_name), "%s",
+             attempt->class_name);
+    if (kind == HF_REQUEST_MIN_HOLD)
+        request.in.hold =
+            (struct hf_hold_in){.mode = attempt->mode, .keep_ms = 1000};
+    else if (kind == HF_REQUEST_FORCE)
+        request.in.force.reason[0] = 'x';
+    else if (kind == HF_REQUEST_FREEZE)
+        request.in.freeze =
+            (struct hf_freeze_in){.until_wall_ms = 1000, .why = "x"};
+    else if (hf_request_rows[kind].rules != HF_RULES_SESSION)
+        request.in.acquire.mode = attempt->mode;
+    assert_int_equal(hf_core_step(core, &input, &output), HF_ERR_OK);
+    count = output.send_count;
+    *error = request.error;
+    hf_core_free(core);
+    hf_request_clear(&request);
+    return count;
+}
+
+static void try_all(enum hf_request_kind kind, size_t count)
+{
+    for (size_t i = 0; i < count; i++) {
+        const char *refusal = attempts[i].refusal;
+        struct hf_error error;
+        size_t sent = submit(kind, &attempts[i], &error);
+
+        if (refusal ? sent || !strstr(error.text, refusal) : !sent)
+            fail_msg("%s, attempt %zu: sent %zu, said \"%s\"",
+                     hf_request_name(kind), i, sent, error.text);
+    }
+}
+
+static void each_request_that_writes_is_checked_or_exempt(void **state)
+{
+    (void)state;
+    for (int i = 0; i < HF_REQUEST_COUNT; i++) {
+        enum hf_request_kind kind = (enum hf_request_kind)i;
+        const struct hf_request_row *row = &hf_request_rows[kind];
+        struct hf_error error;
+
+        if (row->effect != HF_EFFECT_WRITES)
+            continue;
+        switch (row->rules) {
+        case HF_RULES_LOCK:
+        case HF_RULES_RECORD:
+            try_all(kind, sizeof(attempts) / sizeof(attempts[0]));
+            break;
+        case HF_RULES_SESSION:
+            try_all(kind, 4); /* it has no key */
+            break;
+        case HF_RULES_OPERATOR:
+            /* The arbiter lets only root send a request for ROOT. */
+            if (row->sender == HF_SENDER_ROOT)
+                break;
+            assert_int_equal(submit(kind, attempts, &error), 0);
+            assert_int_equal(error.code, HF_ERR_DENIED);
+            break;
+        case HF_RULES_OWN:
+            assert_true(kind == HF_REQUEST_RELEASE ||
+                        row->sender == HF_SENDER_OWNER);
+            break;
+        case HF_RULES_NO_CLASS:
+        case HF_RULES_CLASS:
+            fail_msg("%s writes, but has no rules", row->name);
+        }
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_request_that_writes_is_checked_or_exempt),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
