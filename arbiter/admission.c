@@ -46,10 +46,11 @@ static struct arbiter_account *account_of(struct arbiter *arbiter,
     struct arbiter_admission *all = &arbiter->admission;
     struct arbiter_account *account;
     struct hf_error error;
+    int status = arbiter_authenticate(arbiter, exchange, name, &error);
     uint64_t id;
 
-    if (arbiter_authenticate(arbiter, exchange, name, &error) &&
-        !arbiter_identify(exchange->peer, name))
+    /* A thief must not use up the limits of the host that was enrolled anew. */
+    if (status == 403 || (status && !arbiter_identify(exchange->peer, name)))
         snprintf(name, HF_IDENTITY_SIZE, "anonymous:%u",
                  exchange->peer->source);
     id = hf_siphash(all->key, name, strlen(name));
@@ -402,7 +403,9 @@ static void serve_level(struct arbiter *arbiter, enum hf_priority priority)
             return;
         TAILQ_REMOVE(&level->flows, flow, entry);
         TAILQ_INSERT_TAIL(&level->flows, flow, entry);
-        if (!needs_no_seat && is_held_back(ticket)) {
+        if (!needs_no_seat &&
+            (is_held_back(ticket) ||
+             arbiter_policy_await(arbiter, ticket->exchange))) {
             skipped++;
             continue;
         }

@@ -10,13 +10,13 @@
 #include "api/wire.h"
 #include "arbiter/admission.h"
 #include "arbiter/cert_expiry.h"
-#include "arbiter/class_drift.h"
 #include "arbiter/config.h"
 #include "arbiter/health_probe.h"
 #include "arbiter/log.h"
 #include "arbiter/metrics.h"
 #include "arbiter/net/server.h"
 #include "arbiter/oidc.h"
+#include "arbiter/policy.h"
 #include "base/sys.h"
 #include "base/timers.h"
 #include "service/classes.h"
@@ -41,8 +41,8 @@ struct arbiter {
     struct hf_tls *tls; /* NULL: nothing listens with TLS */
     struct arbiter_expiry expiry;
     const char *proxies; /* names, separated by commas; or NULL */
-    struct hf_classes classes;
-    const struct hf_yaml_node *persons; /* see persons.h */
+    struct arbiter_policy policy;
+    struct hf_classes classes; /* borrows those of policy.current */
     struct arbiter_oidc oidc;
     struct hf_time now; /* of this turn of the loop */
     struct hf_wall wall;
@@ -51,7 +51,6 @@ struct arbiter {
     struct hf_timers timers; /* of works */
     size_t work_count;
     struct arbiter_admission admission;
-    struct arbiter_drift drift;
     struct arbiter_metrics metrics;
     bool has_cluster; /* the store is on etcd */
     bool is_trial;    /* --allow-unsafe-etcd */
@@ -71,6 +70,11 @@ void arbiter_refuse(struct arbiter *arbiter, struct hf_exchange *exchange,
                     int status, const struct hf_error *error);
 /* The service has answered a request. */
 void arbiter_answered(struct arbiter *arbiter, struct hf_request *request);
+/* The policy is done with a request: answer it, or pass it to its service. */
+void arbiter_resume(struct arbiter *arbiter, struct hf_request *request,
+                    bool goes_on);
+/* End the waits and watches of clients whose certificates are revoked. */
+void arbiter_dismiss_revoked(struct arbiter *arbiter);
 /* Do what is due according to arbiter->timers. */
 void arbiter_tick(struct arbiter *arbiter);
 /* The arbiter is about to stop: tell everybody who waits to ask again. */
@@ -117,16 +121,26 @@ void arbiter_log_request(struct arbiter *arbiter,
 
 /* ---- identity.c ---- */
 
+/* The identity of all clients of an http: address. */
+#define ARBITER_ANONYMOUS "anonymous"
+
 /*
  * Who is this? "unix:1000", "spiffe://...", "cert:NAME". Behind a listed proxy
  * it is the proxy's client. Returns 0, or the HTTP status of the refusal in
- * `error`.
+ * `error`: 403 if its certificate is revoked.
  */
 int arbiter_authenticate(const struct arbiter *arbiter,
                          const struct hf_exchange *exchange,
                          char to[HF_IDENTITY_SIZE], struct hf_error *error);
 /* The name of the peer itself. False: it has none. */
 bool arbiter_identify(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE]);
+/* Errors: DENIED if this client may only look, and the request does more. */
+enum hf_err arbiter_check_reader(const struct arbiter *arbiter,
+                                 const char *identity,
+                                 const struct hf_request *request,
+                                 struct hf_error *error);
+/* Are these `size` bytes "cert:NAME" or "spiffe://ID", and no pattern? */
+bool arbiter_is_certificate_name(const char *name, size_t size);
 /* Check the setting "proxies", which may be NULL. Errors: CONFIG. */
 enum hf_err arbiter_check_proxies(const char *list, struct hf_error *error);
 /* Does a class say who may use it? */

@@ -12,7 +12,7 @@
 
 enum { LIST_BYTES_MAX = 4096 };
 
-enum kind { TEXT, LIST, NUMBER, PERSONS };
+enum kind { TEXT, LIST, NUMBER, PERSONS, READERS };
 
 /* One setting: "tls.key" is `key` within `tls`. */
 struct setting {
@@ -46,6 +46,7 @@ static const struct setting settings[] = {
     {.path = "address", .offset = AT(address)},
     {.path = "classes", .offset = AT(classes)},
     {.path = "persons", .kind = PERSONS},
+    {.path = "readers", .kind = READERS},
     {.path = "oidc.issuer", .offset = AT(oidc.issuer)},
     {.path = "oidc.client", .offset = AT(oidc.client)},
     {.path = "oidc.algorithm",
@@ -178,6 +179,10 @@ static enum hf_err take(struct arbiter_config *config,
     if (setting->kind == PERSONS) {
         options->persons = node;
         return arbiter_persons_check(&config->yaml, node, error);
+    }
+    if (setting->kind == READERS) {
+        options->readers = node;
+        return arbiter_readers_check(&config->yaml, node, error);
     }
     if (setting->kind != LIST && node->kind != HF_YAML_SCALAR)
         return hf_yaml_error(&config->yaml, node->mark, error,
@@ -335,7 +340,7 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
         char *at = (char *)options + setting->offset;
         struct hf_opt_number *number = (struct hf_opt_number *)(void *)at;
 
-        if (setting->kind == PERSONS)
+        if (setting->kind == PERSONS || setting->kind == READERS)
             continue;
         if (setting->kind != NUMBER) {
             if (!*(const char **)(void *)at)

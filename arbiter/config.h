@@ -41,6 +41,7 @@ struct arbiter_options {
     const char *etcd_user;
     const char *etcd_password_file;
     const struct hf_yaml_node *persons; /* only from the file; may be NULL */
+    const struct hf_yaml_node *readers; /* the same */
     struct arbiter_oidc_options oidc;
     struct hf_opt_number connections;
     struct hf_opt_number operations;

@@ -37,6 +37,7 @@ struct hf_exchange_work {
     struct hf_request *listed; /* LIST: the answers of earlier shards */
     enum stage stage;
     char identity[HF_IDENTITY_SIZE];
+    char *person;         /* a copy, since the policy may change */
     char *names;          /* if a class has rules about names */
     bool has_own_session; /* opened here, for this ACQUIRE: */
     struct hf_session_ref opened;
@@ -102,6 +103,7 @@ static void work_free(struct arbiter *arbiter, struct hf_exchange_work *work)
     if (work->listed)
         hf_request_clear(work->listed);
     free(work->listed);
+    free(work->person);
     free(work->names);
     free(work->asked);
     free(work);
@@ -423,31 +425,50 @@ static uint32_t claimed_uid(const struct hf_request *request)
                                                 : 0;
 }
 
+static enum hf_err check_class(const struct arbiter *arbiter, const char *name,
+                               struct hf_error *error)
+{
+    if (hf_classes_find(&arbiter->classes, name))
+        return HF_ERR_OK;
+    if (hf_class_check_name(name, error))
+        return error->code;
+    return hf_error_set(error, HF_ERR_CONFIG,
+                        "unknown class \"%s\": the arbiter's policy has none; "
+                        "a new %s.yaml there needs lockctl policy apply",
+                        name, name);
+}
+
 /* May this client make this request? If not, `error` says why. */
 static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
                   struct hf_error *error)
 {
+    const struct policy_document *policy = &arbiter->policy.current;
     const struct hf_peer *peer = work->exchange->peer;
     struct hf_request *request = &work->request;
+    bool names_class = hf_request_row(request)->names_class;
     bool is_personal = hf_request_row(request)->sender == HF_SENDER_PERSON;
     int status =
         arbiter_authenticate(arbiter, work->exchange, work->identity, error);
 
     if (status)
         return status;
+    if (arbiter_check_reader(arbiter, work->identity, request, error))
+        return peer->kind == HF_PEER_TCP ? 401 : 403;
     request->caller.sees_all = arbiter_is_operator(peer);
     request->caller.uid =
         peer->kind == HF_PEER_UNIX ? peer->uid : claimed_uid(request);
     if (hf_request_row(request)->sender == HF_SENDER_ROOT &&
         !arbiter_is_operator(peer)) {
-        (void)hf_error_set(
-            error, HF_ERR_DENIED, "only root on the arbiter's machine may %s",
-            request->kind == HF_REQUEST_MAP_MOVE ? "move keys"
-                                                 : "advance the epoch");
+        (void)hf_error_set(error, HF_ERR_DENIED,
+                           "only root on the arbiter's machine may %s",
+                           hf_request_row(request)->meaning);
         return 403;
     }
-    if (hf_request_row(request)->names_class &&
-        hf_classes_need(&arbiter->classes, request->class_name, error))
+    if ((names_class || is_personal ||
+         request->kind == HF_REQUEST_CLASS_LIST) &&
+        arbiter_policy_need(arbiter, error))
+        return 503;
+    if (names_class && check_class(arbiter, request->class_name, error))
         return 404;
     if (is_too_risky(arbiter, request, error))
         return 403;
@@ -460,8 +481,9 @@ static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
 
         if (refusal)
             return refusal;
-        request->caller.person =
-            arbiter_person(arbiter->persons, work->identity, work->names);
+        work->person = arbiter_person(policy->members, policy->member_count,
+                                      work->identity, work->names);
+        request->caller.person = work->person;
     }
     request->caller.identity = work->identity;
     work->shard = arbiter_route(arbiter, request, error);
@@ -523,8 +545,21 @@ void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange,
              !work->request.in.hold.token &&
              !hf_key_check(work->request.key, NULL))
         cancel_wait(arbiter, work);
-    else if (admit(arbiter, work))
+    else if (admit(arbiter, work) &&
+             !arbiter_policy_take(arbiter, &work->request,
+                                  work->shard->service))
         submit(arbiter, work);
+}
+
+void arbiter_resume(struct arbiter *arbiter, struct hf_request *request,
+                    bool goes_on)
+{
+    if (!goes_on) {
+        arbiter_answered(arbiter, request);
+        return;
+    }
+    hf_request_clear(request);
+    submit(arbiter, (struct hf_exchange_work *)request);
 }
 
 /* ---- when nobody waits --------------------------------------------------- */
@@ -677,6 +712,38 @@ void arbiter_tick(struct arbiter *arbiter)
     }
 }
 
+static void turn_away(struct arbiter *arbiter, struct hf_exchange_work *work,
+                      int status, const struct hf_error *error)
+{
+    struct hf_exchange *exchange = work->exchange;
+
+    exchange->work = NULL;
+    work->exchange = NULL;
+    arbiter_refuse(arbiter, exchange, status, error);
+    give_up(arbiter, work);
+}
+
+void arbiter_dismiss_revoked(struct arbiter *arbiter)
+{
+    struct hf_exchange_work *next;
+    char identity[HF_IDENTITY_SIZE];
+    struct hf_error error;
+
+    for (struct hf_exchange_work *work = arbiter->works; work; work = next) {
+        next = work->next;
+        if ((!is_acquire(work) && work->request.kind != HF_REQUEST_WATCH) ||
+            !policy_document_revocation(&arbiter->policy.current,
+                                        work->identity))
+            continue;
+        /* One that is between two requests cannot ask again. */
+        if (!work->exchange)
+            work->told_on = 0;
+        else if (arbiter_authenticate(arbiter, work->exchange, identity,
+                                      &error) == 403)
+            turn_away(arbiter, work, 403, &error);
+    }
+}
+
 void arbiter_dismiss(struct arbiter *arbiter)
 {
     struct hf_exchange_work *next;
@@ -685,16 +752,11 @@ void arbiter_dismiss(struct arbiter *arbiter)
     (void)hf_error_set(&error, HF_ERR_UNAVAILABLE,
                        "the arbiter is stopping; ask again");
     for (struct hf_exchange_work *work = arbiter->works; work; work = next) {
-        struct hf_exchange *exchange = work->exchange;
-
         next = work->next;
-        if (!exchange)
+        if (!work->exchange)
             continue;
         if (work->request.kind == HF_REQUEST_WATCH) {
-            exchange->work = NULL;
-            work->exchange = NULL;
-            arbiter_refuse(arbiter, exchange, 503, &error);
-            give_up(arbiter, work);
+            turn_away(arbiter, work, 503, &error);
         } else if (is_acquire(work) &&
                    (work->asked ? work->asked : &work->request.in.acquire)
                        ->wait_ms) {

@@ -171,7 +171,8 @@ bool arbiter_is_ready(const struct arbiter *arbiter, struct hf_error *why)
             (void)hf_error_wrap(why, "cluster %s", shard->config.name);
         return false;
     }
-    return !admission_check_load(arbiter, arbiter->work_count + 1, why);
+    return !arbiter_policy_need(arbiter, why) &&
+           !admission_check_load(arbiter, arbiter->work_count + 1, why);
 }
 
 /* A cluster that is away is so for all arbiters, most likely, and the jobs of

@@ -6,9 +6,13 @@
 
 #include "arbiter/arbiter.h"
 #include "arbiter/net/tls_name.h"
+#include "base/utc.h"
 #include "service/names.h"
 
 #define FORWARDED "X-Forwarded-Client-Cert"
+#define NOT_AUTHENTICATED                                                      \
+    "not authenticated: the arbiter needs a client certificate, "              \
+    "or a connection to its Unix socket"
 
 enum { GROUPS_MAX = 256 };
 
@@ -39,6 +43,7 @@ bool arbiter_identify(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE])
             size = name_certificate(peer->name, to);
         break;
     case HF_PEER_TCP:
+        size = snprintf(to, HF_IDENTITY_SIZE, ARBITER_ANONYMOUS);
         break;
     }
     /* A name that was cut off could be that of somebody else. */
@@ -57,14 +62,23 @@ static bool is_listed(const char *list, const char *name)
     return false;
 }
 
+bool arbiter_is_certificate_name(const char *name, size_t size)
+{
+    size_t kind = strncmp(name, "cert:", strlen("cert:")) == 0 ? strlen("cert:")
+                  : strncmp(name, "spiffe://", strlen("spiffe://")) == 0
+                      ? strlen("spiffe://")
+                      : size;
+
+    return kind < size && size < HF_IDENTITY_SIZE &&
+           strcspn(name, "* \t\n") >= size;
+}
+
 enum hf_err arbiter_check_proxies(const char *list, struct hf_error *error)
 {
     while (list && *list) {
         size_t size = strcspn(list, ",");
 
-        if ((strncmp(list, "cert:", strlen("cert:")) != 0 &&
-             strncmp(list, "spiffe://", strlen("spiffe://")) != 0) ||
-            memchr(list, '*', size))
+        if (!arbiter_is_certificate_name(list, size))
             return hf_error_set(error, HF_ERR_CONFIG,
                                 "proxies: \"%.*s\" is not the exact name in a "
                                 "certificate; use cert:NAME or spiffe://ID",
@@ -74,8 +88,25 @@ enum hf_err arbiter_check_proxies(const char *list, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-static int name_forwarded(const char *header, char to[HF_IDENTITY_SIZE],
-                          struct hf_error *error)
+/* Returns 0 or 403. `issued` is when its certificate became valid. */
+static int check_revoked(const struct arbiter *arbiter, const char *identity,
+                         time_t issued, struct hf_error *error)
+{
+    const struct hf_revocation *revocation =
+        policy_document_revocation(&arbiter->policy.current, identity);
+
+    if (!revocation || issued > revocation->at_ms / 1000)
+        return 0;
+    (void)hf_error_set(
+        error, HF_ERR_DENIED,
+        "this certificate of %s was revoked at %s; enroll the host again",
+        identity,
+        hf_utc_print((struct hf_wall){revocation->at_ms * 1000000}, 0).text);
+    return 403;
+}
+
+static int name_forwarded(const struct arbiter *arbiter, const char *header,
+                          char to[HF_IDENTITY_SIZE], struct hf_error *error)
 {
     struct hf_tls_names names = {NULL};
     enum hf_err err =
@@ -83,10 +114,11 @@ static int name_forwarded(const char *header, char to[HF_IDENTITY_SIZE],
     struct hf_peer client = {
         .kind = HF_PEER_TLS, .spiffe = names.spiffe, .name = names.name};
     bool is_named = !err && arbiter_identify(&client, to);
+    time_t issued = names.issued;
 
     hf_tls_names_clear(&names);
     if (is_named)
-        return 0;
+        return check_revoked(arbiter, to, issued, error);
     if (err == HF_ERR_NOMEM) {
         (void)hf_error_set(error, err, "out of memory");
         return 503;
@@ -111,9 +143,11 @@ int arbiter_authenticate(const struct arbiter *arbiter,
     const char *header = hf_http_header(exchange->request, FORWARDED);
     bool is_named = arbiter_identify(exchange->peer, to);
 
+    if (is_named && check_revoked(arbiter, to, exchange->peer->issued, error))
+        return 403;
     /* A proxy never acts in its own name: all its clients would share it. */
     if (is_named && is_listed(arbiter->proxies, to))
-        return name_forwarded(header, to, error);
+        return name_forwarded(arbiter, header, to, error);
     if (header) {
         (void)hf_error_set(
             error, HF_ERR_DENIED,
@@ -124,11 +158,33 @@ int arbiter_authenticate(const struct arbiter *arbiter,
     }
     if (is_named)
         return 0;
-    (void)hf_error_set(
-        error, HF_ERR_DENIED,
-        "not authenticated: the arbiter needs a client certificate, "
-        "or a connection to its Unix socket");
+    (void)hf_error_set(error, HF_ERR_DENIED, NOT_AUTHENTICATED);
     return 401;
+}
+
+enum hf_err arbiter_check_reader(const struct arbiter *arbiter,
+                                 const char *identity,
+                                 const struct hf_request *request,
+                                 struct hf_error *error)
+{
+    const struct policy_document *policy = &arbiter->policy.current;
+    enum hf_request_kind kind = request->kind;
+
+    if (strcmp(identity, ARBITER_ANONYMOUS) == 0)
+        return kind == HF_REQUEST_LIST
+                   ? HF_ERR_OK
+                   : hf_error_set(error, HF_ERR_DENIED, NOT_AUTHENTICATED);
+    /* It can own a session only from before it became a reader. That job keeps
+     * its lock. */
+    if (hf_request_row(request)->effect != HF_EFFECT_WRITES ||
+        kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_SESSION_CLOSE ||
+        !arbiter_is_reader(policy->members, policy->member_count, identity))
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_DENIED,
+        "%s is among the readers of the arbiter, and can change "
+        "nothing",
+        identity);
 }
 
 bool arbiter_is_operator(const struct hf_peer *peer)

@@ -12,8 +12,6 @@
 /* Everybody on the machine may connect: the kernel says who they are. */
 enum { SOCKET_MODE = 0666, FIRST_HANDED = 3 };
 
-#define DEFAULT_LISTEN "unix:/run/holdfast-arbiter/socket"
-
 /* ---- certificates -------------------------------------------------------- */
 
 static enum hf_err own_tls(const struct arbiter_options *options,
@@ -152,7 +150,8 @@ enum hf_err arbiter_listen(struct hf_server *server, int handed,
                            const struct arbiter_options *options,
                            struct hf_tls **tls, struct hf_error *error)
 {
-    const char *list = options->listen ? options->listen : DEFAULT_LISTEN;
+    const char *list =
+        options->listen ? options->listen : ARBITER_DEFAULT_LISTEN;
     enum hf_err err = HF_ERR_OK;
 
     if (arbiter_needs_tls(options))

@@ -6,6 +6,8 @@
 #include "arbiter/arbiter.h"
 #include "arbiter/net/tls.h"
 
+#define ARBITER_DEFAULT_LISTEN "unix:/run/holdfast-arbiter/socket"
+
 /*
  * Read the certificates of the options, or of the arbiter's own CA, which is
  * created if it does not exist. Errors: USAGE, and those of hf_tls_new and

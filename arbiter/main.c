@@ -8,6 +8,7 @@
 #include "arbiter/enroll.h"
 #include "arbiter/listen.h"
 #include "arbiter/paths.h"
+#include "arbiter/revoke.h"
 
 static int fail(const struct hf_error *error)
 {
@@ -73,10 +74,15 @@ static int run(struct arbiter_options *options, const struct hf_opts *opts)
 
     if (opts->operand_count == 0)
         return options->is_check ? check(options) : arbiter_serve(options);
+    if (strcmp(opts->operands[0], "revoke") == 0 && opts->operand_count == 2)
+        return arbiter_revoke(options, opts->operands[1], &error)
+                   ? fail(&error)
+                   : EXIT_SUCCESS;
     if (strcmp(opts->operands[0], "enroll") != 0 || opts->operand_count != 2) {
-        (void)hf_error_set(&error, HF_ERR_USAGE,
-                           "\"%.64s\": the only command is \"enroll HOST\"",
-                           opts->operands[0]);
+        (void)hf_error_set(
+            &error, HF_ERR_USAGE,
+            "\"%.64s\": the commands are \"enroll HOST\" and \"revoke HOST\"",
+            opts->operands[0]);
         return fail(&error);
     }
     return arbiter_enroll(options, opts->operands[1], &error) ? fail(&error)

@@ -288,6 +288,12 @@ enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
     print_reports(arbiter, to);
     print_quotas(metrics, to);
     print_connections(arbiter, to);
+    one(to, "policy_version", "gauge",
+        "The policy that is in force here; 0: there is none.",
+        arbiter->policy.current.version);
+    one(to, "revoked_identities", "gauge",
+        "Identities whose earlier certificates are refused.",
+        arbiter->policy.current.revocation_count);
     one(to, "reloads_total", "counter", "Reloads of classes and certificates.",
         metrics->reloads);
     one(to, "reload_failures_total", "counter",

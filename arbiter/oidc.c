@@ -184,7 +184,7 @@ int arbiter_oidc_welcome(struct arbiter *arbiter, struct hf_exchange *exchange,
     const struct arbiter_oidc_options *options = arbiter->oidc.options;
     char identity[HF_IDENTITY_SIZE] = "";
     char *names = NULL;
-    const char *person;
+    char *person;
     struct hf_json json;
     struct hf_buf body;
     int status;
@@ -199,7 +199,9 @@ int arbiter_oidc_welcome(struct arbiter *arbiter, struct hf_exchange *exchange,
     free(names);
     if (status)
         return status;
-    person = arbiter_person(arbiter->persons, identity, NULL);
+    person =
+        arbiter_person(arbiter->policy.current.members,
+                       arbiter->policy.current.member_count, identity, NULL);
     hf_buf_init(&body, TEXT_MAX);
     hf_json_begin(&json, &body);
     hf_json_object(&json, NULL);
@@ -213,5 +215,6 @@ int arbiter_oidc_welcome(struct arbiter *arbiter, struct hf_exchange *exchange,
     hf_exchange_answer(exchange, status, headers, body.data, body.size,
                        arbiter->now);
     hf_buf_clear(&body);
+    free(person);
     return 0;
 }

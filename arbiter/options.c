@@ -11,7 +11,8 @@ static const struct hf_opt rows[] = {
 };
 
 static const char *const usages[] = {"[OPTION]...", "--check [OPTION]...",
-                                     "enroll HOST [OPTION]...", NULL};
+                                     "enroll HOST [OPTION]...",
+                                     "revoke HOST [OPTION]...", NULL};
 
 static const enum hf_err errors[] = {HF_ERR_USAGE, HF_ERR_UNAVAILABLE,
                                      HF_ERR_DENIED, HF_ERR_CONFIG, HF_ERR_OK};
@@ -22,7 +23,7 @@ static const struct hf_exit exits[] = {
 const struct hf_tool arbiter_tool = {
     .name = "arbiter",
     .version = PACKAGE_VERSION,
-    .summary = "Serve locks to many machines, or enroll a host.",
+    .summary = "Serve locks to many machines, or enroll or revoke a host.",
     .usages = usages,
     .options = rows,
     .errors = errors,

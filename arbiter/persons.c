@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "arbiter/persons.h"
 
+#include <stdlib.h>
 #include <string.h>
 
-#include "api/request.h"
+#include "arbiter/arbiter.h"
 
 /* Two names must not look alike in a history, so there are few characters. */
 static bool is_name(const char *name)
@@ -28,12 +29,10 @@ static bool is_identity(const struct hf_yaml_node *node)
     return false;
 }
 
-static bool has(const struct hf_yaml_node *person, const char *identity,
-                const char *names)
+static bool has(const struct hf_yaml_node *person, const char *identity)
 {
     for (const struct hf_yaml_node *at = person->first; at; at = at->next) {
-        if (strcmp(at->text, identity) == 0 ||
-            (names && hf_class_names(at->text, names)))
+        if (strcmp(at->text, identity) == 0)
             return true;
     }
     return false;
@@ -61,7 +60,7 @@ static enum hf_err check_person(const struct hf_yaml *yaml,
                 "or spiffe://..., and no group or pattern");
         for (const struct hf_yaml_node *other = persons->first; other != person;
              other = other->next) {
-            if (has(other, at->text, NULL))
+            if (has(other, at->text))
                 return hf_yaml_error(yaml, at->mark, error,
                                      "persons: %s belongs to %s already; leave "
                                      "out an identity that people share",
@@ -87,19 +86,83 @@ enum hf_err arbiter_persons_check(const struct hf_yaml *yaml,
     return err;
 }
 
-const char *arbiter_person(const struct hf_yaml_node *persons,
-                           const char *identity, const char *names)
+enum hf_err arbiter_readers_check(const struct hf_yaml *yaml,
+                                  const struct hf_yaml_node *readers,
+                                  struct hf_error *error)
+{
+    const struct hf_yaml_node *at = readers;
+
+    if (readers->kind == HF_YAML_LIST) {
+        at = readers->first;
+        while (at && at->kind == HF_YAML_SCALAR &&
+               arbiter_is_certificate_name(at->text, at->size))
+            at = at->next;
+    }
+    return !at ? HF_ERR_OK
+               : hf_yaml_error(yaml, at->mark, error,
+                               "readers takes a list of exact names in "
+                               "certificates, such as [cert:prometheus]");
+}
+
+/* Find the member, or append it. */
+static struct arbiter_member *member_for(const struct hf_yaml_node *identity,
+                                         struct arbiter_member *list,
+                                         size_t *count)
+{
+    size_t i = 0;
+
+    while (i < *count && strcmp(list[i].identity, identity->text) != 0)
+        i++;
+    *count += i == *count;
+    memcpy(list[i].identity, identity->text, identity->size);
+    return &list[i];
+}
+
+bool arbiter_members(const struct hf_yaml_node *persons,
+                     const struct hf_yaml_node *readers,
+                     struct arbiter_member **list, size_t *count)
+{
+    const struct hf_yaml_node *first = persons ? persons->first : NULL;
+    const struct hf_yaml_node *person, *at;
+    size_t room = 1 + (readers ? readers->count : 0);
+
+    for (person = first; person; person = person->next)
+        room += person->count;
+    *list = calloc(room, sizeof(**list));
+    if (!*list)
+        return false;
+    for (person = first; person; person = person->next)
+        for (at = person->first; at; at = at->next)
+            memcpy(member_for(at, *list, count)->person, person->name,
+                   strlen(person->name));
+    for (at = readers ? readers->first : NULL; at; at = at->next)
+        member_for(at, *list, count)->is_reader = true;
+    return true;
+}
+
+char *arbiter_person(const struct arbiter_member *list, size_t count,
+                     const char *identity, const char *names)
 {
     const char *found = NULL;
 
-    for (const struct hf_yaml_node *at = persons ? persons->first : NULL; at;
-         at = at->next) {
-        if (!has(at, identity, names))
+    for (size_t i = 0; i < count; i++) {
+        if (!list[i].person[0] ||
+            (strcmp(list[i].identity, identity) != 0 &&
+             !(names && hf_class_names(list[i].identity, names))))
             continue;
         /* One has the name of the user, and another its number. */
-        if (found)
+        if (found && strcmp(found, list[i].person) != 0)
             return NULL;
-        found = at->name;
+        found = list[i].person;
     }
-    return found;
+    return found ? strdup(found) : NULL;
+}
+
+bool arbiter_is_reader(const struct arbiter_member *list, size_t count,
+                       const char *identity)
+{
+    for (size_t i = 0; i < count; i++)
+        if (list[i].is_reader && strcmp(list[i].identity, identity) == 0)
+            return true;
+    return false;
 }

@@ -57,7 +57,7 @@ static enum hf_err start_service(struct arbiter *arbiter,
 
 static enum hf_err start_shards(struct arbiter *arbiter,
                                 const struct arbiter_options *options,
-                                struct hf_error *error)
+                                int64_t ttl_max_ms, struct hf_error *error)
 {
     const char *names = options->shards.clusters;
 
@@ -77,8 +77,7 @@ static enum hf_err start_shards(struct arbiter *arbiter,
                            "cluster %s: ", name);
         }
         shard->config = own.shards;
-        if (arbiter_store_open(arbiter->sys, &own, &arbiter->classes.known,
-                               &store, error) ||
+        if (arbiter_store_open(arbiter->sys, &own, ttl_max_ms, &store, error) ||
             start_service(arbiter, shard, store, error))
             return *name ? hf_error_wrap(error, "cluster %s", name)
                          : error->code;
@@ -131,12 +130,11 @@ static enum hf_err start(struct arbiter *arbiter,
                          struct hf_error *error)
 {
     struct hf_server_options limits;
-    enum hf_err err;
+    int64_t ttl_max_ms;
+    enum hf_err err = arbiter_policy_open(arbiter, options, &ttl_max_ms, error);
 
-    hf_classes_init(&arbiter->classes, arbiter->sys, options->classes);
-    err = hf_classes_read_all(&arbiter->classes, NULL, error);
     if (!err)
-        err = start_shards(arbiter, options, error);
+        err = start_shards(arbiter, options, ttl_max_ms, error);
     if (err)
         return err;
     hf_server_options_init(&limits);
@@ -192,8 +190,12 @@ static void reload(struct arbiter *arbiter, const struct arbiter_notify *notify)
     (void)snprintf(state, sizeof(state), "RELOADING=1\nMONOTONIC_USEC=%" PRId64,
                    arbiter->now.ns / 1000);
     arbiter_notify(notify, state);
-    report_reload(arbiter, "classes",
-                  hf_classes_read_all(&arbiter->classes, NULL, &error), &error);
+    if (arbiter->has_cluster)
+        arbiter_log(ARBITER_NOTICE, "a reload leaves the classes as they are; "
+                                    "use lockctl policy apply");
+    else
+        report_reload(arbiter, "classes",
+                      arbiter_policy_reload(arbiter, &error), &error);
     if (arbiter->tls)
         report_reload(arbiter, "certificates",
                       hf_tls_reload(arbiter->tls, &error), &error);
@@ -280,7 +282,7 @@ static void turn(struct arbiter *arbiter, struct hf_time *wake_at)
     for (size_t i = 0; i < arbiter->shard_count; i++)
         *wake_at =
             hf_time_min(*wake_at, turn_shard(arbiter, &arbiter->shards[i]));
-    *wake_at = hf_time_min(*wake_at, arbiter_drift_tick(arbiter));
+    *wake_at = hf_time_min(*wake_at, arbiter_policy_tick(arbiter));
     *wake_at =
         hf_time_min(*wake_at, arbiter_oidc_tick(&arbiter->oidc, arbiter->now));
     if (arbiter->is_draining)
@@ -337,9 +339,8 @@ static void stop(struct arbiter *arbiter)
     }
     arbiter_forget_all(arbiter);
     admission_clear(arbiter);
-    arbiter_drift_clear(&arbiter->drift);
+    arbiter_policy_close(arbiter);
     free(arbiter->shards);
-    hf_classes_clear(&arbiter->classes);
     arbiter_oidc_clear(&arbiter->oidc);
     hf_tls_free(arbiter->tls);
 }
@@ -349,7 +350,6 @@ int arbiter_serve(const struct arbiter_options *options)
     struct arbiter arbiter = {.is_verbose = options->is_verbose,
                               .is_trial = options->is_unsafe_allowed,
                               .proxies = options->proxies,
-                              .drift.listen = options->listen,
                               .has_cluster = arbiter_cluster(options) != NULL};
     struct arbiter_notify notify;
     struct hf_error error;
@@ -365,7 +365,6 @@ int arbiter_serve(const struct arbiter_options *options)
 #endif
     hf_sys_init_real(&sys);
     arbiter.sys = &sys;
-    arbiter.persons = options->persons;
     arbiter.oidc.options = &options->oidc;
     arbiter_notify_open(&notify);
     if (start(&arbiter, options, &error)) {

@@ -149,7 +149,7 @@ static void refuse(struct arbiter *arbiter, struct hf_exchange *exchange,
 }
 
 /*
- * Somebody who forwards the socket to their own machine, to see the page, has a
+ * Somebody who forwards a port to their own machine, to see the page, has a
  * browser that other web sites can use too. A site that lets its own name lead
  * to this machine shows itself by that name, which has a dot; one that sends
  * requests from afar, by the header Origin.
@@ -173,6 +173,8 @@ static bool is_foreign(const struct hf_exchange *exchange)
 bool arbiter_serve_status(struct arbiter *arbiter, struct hf_exchange *exchange)
 {
     const struct hf_http_message *request = exchange->request;
+    char identity[HF_IDENTITY_SIZE];
+    struct hf_error error;
 
     if (is_foreign(exchange)) {
         refuse(arbiter, exchange, 421, HF_ERR_DENIED,
@@ -183,8 +185,17 @@ bool arbiter_serve_status(struct arbiter *arbiter, struct hf_exchange *exchange)
     for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
         if (strcmp(request->path, pages[i].path) != 0)
             continue;
-        if (strcmp(request->method, "GET") == 0 ||
-            strcmp(request->method, "HEAD") == 0)
+        if (arbiter_authenticate(arbiter, exchange, identity, &error) == 403)
+            arbiter_refuse(arbiter, exchange, 403, &error);
+        else if (pages[i].print == print_html &&
+                 exchange->peer->kind == HF_PEER_UNIX)
+            refuse(
+                arbiter, exchange, 403, HF_ERR_DENIED,
+                "do not forward this socket, since whoever reaches the port "
+                "acts in your name; for the page, add http:127.0.0.1:7421 to "
+                "\"listen\" and forward that");
+        else if (strcmp(request->method, "GET") == 0 ||
+                 strcmp(request->method, "HEAD") == 0)
             send_page(arbiter, exchange, &pages[i]);
         else
             refuse(arbiter, exchange, 405, HF_ERR_USAGE,
@@ -193,7 +204,6 @@ bool arbiter_serve_status(struct arbiter *arbiter, struct hf_exchange *exchange)
     }
     if (strcmp(request->path, "/login") == 0 &&
         strcmp(request->method, "GET") == 0) {
-        struct hf_error error;
         int status = arbiter_oidc_welcome(arbiter, exchange, &error);
 
         if (status)

@@ -157,19 +157,15 @@ void arbiter_store_mark_used(const struct arbiter_options *options)
 
 enum hf_err arbiter_store_open(struct hf_sys *sys,
                                const struct arbiter_options *options,
-                               const struct hf_core_classes *classes,
-                               struct hf_store **store, struct hf_error *error)
+                               int64_t ttl_max_ms, struct hf_store **store,
+                               struct hf_error *error)
 {
     char path[PATH_MAX];
-    struct hf_owner_options owner = {.path = path};
+    struct hf_owner_options owner = {.path = path, .ttl_max_ms = ttl_max_ms};
     enum hf_err err;
 
     if (arbiter_cluster(options))
         return open_cluster(sys, options, store, error);
-    for (size_t i = 0; i < classes->count; i++) {
-        if (classes->list[i]->ttl_max_ms > owner.ttl_max_ms)
-            owner.ttl_max_ms = classes->list[i]->ttl_max_ms;
-    }
     err = arbiter_database(options, path, error);
     if (err)
         return err;

@@ -8,11 +8,12 @@
 #include "core/core.h"
 #include "store/store.h"
 
-/* Errors: those of hf_owner_open and hf_etcd_open, and CONFIG. */
+/* `ttl_max_ms` is as in hf_owner_options. Errors: those of hf_owner_open and
+ * hf_etcd_open, and CONFIG. */
 enum hf_err arbiter_store_open(struct hf_sys *sys,
                                const struct arbiter_options *options,
-                               const struct hf_core_classes *classes,
-                               struct hf_store **store, struct hf_error *error);
+                               int64_t ttl_max_ms, struct hf_store **store,
+                               struct hf_error *error);
 /* Leave signs of the arbiter's own database, so that its loss is noticed. Call
  * this once the database and the CA exist. A failure is only logged. */
 void arbiter_store_mark_used(const struct arbiter_options *options);

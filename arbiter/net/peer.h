@@ -25,6 +25,7 @@ struct hf_peer {
     const char *spiffe; /* "spiffe://DOMAIN/PATH", or NULL */
     const char *name;   /* the first DNS name, else the common name, or NULL */
     const char *issuer; /* as in RFC 2253: "CN=ca,O=example" */
+    time_t issued;      /* when it became valid, in seconds since 1970 */
     time_t expires;     /* seconds since 1970; 0 without a certificate */
     /* "192.0.2.1:443" or "[2001:db8::1]:443"; "" for Unix sockets */
     const char *address;

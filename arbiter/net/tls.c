@@ -312,6 +312,7 @@ enum hf_err hf_tls_conn_peer(struct hf_tls_conn *conn, struct hf_peer *peer)
     peer->spiffe = conn->names.spiffe;
     peer->name = conn->names.name;
     peer->issuer = conn->names.issuer;
+    peer->issued = conn->names.issued;
     peer->expires = conn->names.expires;
     return HF_ERR_OK;
 }

@@ -95,6 +95,7 @@ struct purpose {
     const char *extended; /* or NULL */
     const char *names;    /* or NULL */
     int days;
+    bool is_exact; /* valid from now, since a revocation goes by that time */
 };
 
 static bool fill(X509 *certificate, const struct purpose *purpose, X509 *issuer)
@@ -102,7 +103,8 @@ static bool fill(X509 *certificate, const struct purpose *purpose, X509 *issuer)
     X509_NAME *name = X509_get_subject_name(certificate);
 
     return X509_set_version(certificate, 2) == 1 && set_serial(certificate) &&
-           X509_gmtime_adj(X509_getm_notBefore(certificate), -EARLY_SECONDS) &&
+           X509_gmtime_adj(X509_getm_notBefore(certificate),
+                           purpose->is_exact ? 0 : -EARLY_SECONDS) &&
            X509_time_adj_ex(X509_getm_notAfter(certificate), purpose->days, 0,
                             NULL) &&
            X509_NAME_add_entry_by_txt(
@@ -367,6 +369,7 @@ enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
         .usage = "critical,digitalSignature",
         .extended = "clientAuth",
         .days = HOST_DAYS,
+        .is_exact = true,
     };
     struct pair authority = {NULL, NULL};
     struct pair pair = {NULL, NULL};

@@ -144,12 +144,14 @@ static enum hf_err read_issuer(const X509 *certificate, char **to)
 enum hf_err hf_tls_names_read(X509 *certificate, struct hf_tls_names *names)
 {
     enum hf_err err;
-    struct tm end;
+    struct tm begin, end;
 
     /* The handshake has checked this, unless it resumed an older session. */
     if (X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0 ||
         X509_check_ca(certificate) != 0)
         return HF_ERR_DENIED;
+    if (ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &begin) == 1)
+        names->issued = timegm(&begin);
     if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1)
         names->expires = timegm(&end);
     err = read_alternatives(certificate, names);

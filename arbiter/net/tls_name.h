@@ -14,6 +14,7 @@ struct hf_tls_names {
     char *spiffe;
     char *name;
     char *issuer;
+    time_t issued;
     time_t expires;
 };
 

@@ -168,6 +168,47 @@ static const struct hf_field RISK_out[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
+static const struct hf_field class_fields[] = {HF_CLASS_FIELDS,
+                                               HF_FIELD_IGNORE_OTHERS};
+#define CLASS_LIST_in nothing
+static const struct hf_field CLASS_LIST_out[] = {
+    HF_FIELD_LIST_AS("classes", struct hf_request, out.risks.items,
+                     out.risks.count, ALWAYS, class_fields),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
+static const struct hf_field change_fields[] = {
+    HF_FIELD(struct hf_policy_change, kind, TEXT, ALWAYS),
+    HF_FIELD(struct hf_policy_change, name, TEXT, ALWAYS),
+    HF_FIELD(struct hf_policy_change, field, TEXT, ALWAYS),
+    HF_FIELD(struct hf_policy_change, before, TEXT, ALWAYS),
+    HF_FIELD(struct hf_policy_change, after, TEXT, ALWAYS),
+    HF_FIELD_IGNORE_OTHERS,
+};
+static const struct hf_field POLICY_APPLY_in[] = {
+    MEMBER("dry_run", in.policy.dry_run, BOOL, OPTIONAL), HF_FIELD_END};
+static const struct hf_field POLICY_APPLY_out[] = {
+    MEMBER("version", out.policy.version, U64, ALWAYS),
+    HF_FIELD_LIST_AS("changes", struct hf_request, out.policy.items,
+                     out.policy.count, ALWAYS, change_fields),
+    HF_FIELD_IGNORE_OTHERS,
+};
+static const struct hf_field REVOKE_in[] = {
+    MEMBER("identity", in.policy.identity, TEXT, ALWAYS), HF_FIELD_END};
+static const struct hf_field REVOKE_out[] = {
+    MEMBER("identity", out.revocation.identity, TEXT, ALWAYS),
+    MEMBER("by", out.revocation.by, TEXT, ALWAYS),
+    MEMBER("at_ms", out.revocation.at_ms, I64, ALWAYS),
+    HF_FIELD_IGNORE_OTHERS,
+};
+const struct hf_field hf_policy_head_fields[] = {
+    HF_FIELD(struct hf_policy_head, version, U64, ALWAYS),
+    HF_FIELD(struct hf_policy_head, by, TEXT, ALWAYS),
+    HF_FIELD(struct hf_policy_head, at_ms, I64, ALWAYS),
+    HF_FIELD(struct hf_policy_head, what, TEXT, ALWAYS),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
 static const struct hf_field SESSION_OPEN_in[] = {
     SECRET, CLASS, TTL(in.open), MEMBER("for_key", key, TEXT, OPTIONAL),
     HF_FIELD_END};

@@ -31,4 +31,37 @@ struct hf_wire_problem {
 
 extern const struct hf_field hf_wire_problem_fields[];
 
+/* All members of a struct hf_class, on the wire and in the stored policy. */
+#define HF_CLASS_MEMBER(name, member, kind)                                    \
+    HF_FIELD_AS(name, struct hf_class, member, kind, OPTIONAL)
+#define HF_CLASS_FIELDS                                                        \
+    HF_CLASS_MEMBER("class", name, TEXT),                                      \
+        HF_CLASS_MEMBER("ttl_min_ms", ttl_min_ms, I64),                        \
+        HF_CLASS_MEMBER("ttl_default_ms", ttl_default_ms, I64),                \
+        HF_CLASS_MEMBER("ttl_max_ms", ttl_max_ms, I64),                        \
+        HF_CLASS_MEMBER("wait_default_ms", wait_default_ms, I64),              \
+        HF_CLASS_MEMBER("wait_max_ms", wait_max_ms, I64),                      \
+        HF_CLASS_MEMBER("hold_max_ms", hold_max_ms, I64),                      \
+        HF_CLASS_MEMBER("hold_min_ms", hold_min_ms, I64),                      \
+        HF_CLASS_MEMBER("slots", slots, I64),                                  \
+        HF_CLASS_MEMBER("one_per_host", one_per_host, BOOL),                   \
+        HF_CLASS_MEMBER("entity", entity, BOOL),                               \
+        HF_CLASS_MEMBER("shared", shared, BOOL),                               \
+        HF_CLASS_MEMBER("fenced", fenced, BOOL),                               \
+        HF_CLASS_MEMBER("fleet", fleet, BOOL),                                 \
+        HF_CLASS_MEMBER("fails_open", fails_open, BOOL),                       \
+        HF_CLASS_MEMBER("correctness", correctness, BOOL),                     \
+        HF_CLASS_MEMBER("waiver_owner", waiver.owner, TEXT),                   \
+        HF_CLASS_MEMBER("waiver_expires", waiver.expires, TEXT),               \
+        HF_CLASS_MEMBER("waiver_why", waiver.why, TEXT),                       \
+        HF_CLASS_MEMBER("quota_holds", quota[HF_QUOTA_HOLDS], I64),            \
+        HF_CLASS_MEMBER("quota_waiters", quota[HF_QUOTA_WAITERS], I64),        \
+        HF_CLASS_MEMBER("quota_rate", quota[HF_QUOTA_RATE], I64),              \
+        HF_CLASS_MEMBER("key", key, TEXT),                                     \
+        HF_CLASS_MEMBER("allow", allow, TEXT),                                 \
+        HF_CLASS_MEMBER("operators", operators, TEXT),                         \
+        HF_CLASS_MEMBER("reserves", reserves, TEXT)
+
+extern const struct hf_field hf_policy_head_fields[];
+
 #endif

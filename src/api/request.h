@@ -478,6 +478,41 @@ struct hf_advance_in {
     bool now;                /* do not wait for leases */
 };
 
+/* POLICY_APPLY and REVOKE. */
+struct hf_policy_in {
+    bool dry_run;                    /* APPLY: compare, and change nothing */
+    char identity[HF_IDENTITY_SIZE]; /* REVOKE: "cert:NAME" or "spiffe://ID" */
+};
+struct hf_policy_change {
+    char kind[16]; /* "class" or "identity" */
+    char name[HF_IDENTITY_SIZE];
+    char field[32]; /* "": the class is new, or gone */
+    char before[HF_CLASS_TEMPLATE_SIZE];
+    char after[HF_CLASS_TEMPLATE_SIZE];
+};
+struct hf_policy_out {
+    struct hf_policy_change *items;
+    size_t count;
+    uint64_t version; /* with these changes */
+};
+/* Certificates of `identity` that are valid from `at_ms` or before are dead. */
+struct hf_revocation {
+    char identity[HF_IDENTITY_SIZE];
+    char by[HF_IDENTITY_SIZE];
+    int64_t at_ms; /* since 1970 */
+};
+
+/* Each write of the policy puts this record; see docs/internals/policy.md. */
+#define HF_POLICY_PATH "holdfast/policy/"
+#define HF_POLICY_HEAD_PATH HF_POLICY_PATH "head"
+struct hf_policy_head {
+    uint64_t version;          /* of the rules; a revocation leaves it */
+    char by[HF_IDENTITY_SIZE]; /* "arbiter": a reload, or a write-back */
+    int64_t at_ms;
+    char what[2048]; /* the changes, for people; ends with "..." if cut */
+};
+
+/* RISK and CLASS_LIST. */
 struct hf_risk_out {
     struct hf_class *items;
     size_t count;
@@ -538,6 +573,7 @@ struct hf_request {
         struct hf_freeze_in freeze;
         struct hf_epoch_show_in epoch_show;
         struct hf_advance_in advance;
+        struct hf_policy_in policy;
         struct hf_map_step step; /* MAP_MOVE; NOT_HELD if it is outdated */
     } in;
 
@@ -568,6 +604,8 @@ struct hf_request {
         struct hf_risk_out risks;
         struct hf_map_out maps;
         struct hf_quota_out quotas;
+        struct hf_policy_out policy;
+        struct hf_revocation revocation;
     } out;
 
     /* Used by the service; zero before submit. */

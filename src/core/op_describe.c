@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* DESCRIBE and RISK: what the classes say. Neither uses the store. */
+/* DESCRIBE, CLASS_LIST and RISK: what the classes say. None uses the store. */
 #include <stdlib.h>
+#include <string.h>
 
 #include "core/op.h"
 
@@ -24,7 +25,19 @@ static void describe_start(struct hf_op *op)
     hf_op_end(op);
 }
 
-static void risk_start(struct hf_op *op)
+/* What names people or keys is only for those whom the class names. */
+static void hide(struct hf_class *class)
+{
+    char *texts[] = {class->allow,      class->operators,
+                     class->reserves,   class->waiver.owner,
+                     class->waiver.why, class->waiver.expires};
+
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+        if (texts[i][0])
+            memcpy(texts[i], "(hidden)", sizeof("(hidden)"));
+}
+
+static void list_start(struct hf_op *op)
 {
     const struct hf_core_classes *classes = op->core->classes;
     struct hf_request *request = op->request;
@@ -36,14 +49,29 @@ static void risk_start(struct hf_op *op)
         return;
     }
     for (size_t i = 0; i < classes->count; i++) {
-        if (!hf_policy_shows_class(op, classes->list[i]))
-            request->out.risks.more = true;
-        else if (hf_class_is_risk(classes->list[i]))
-            request->out.risks.items[request->out.risks.count++] =
-                *classes->list[i];
+        const struct hf_class *class = classes->list[i];
+        struct hf_risk_out *out = &request->out.risks;
+        bool is_shown = hf_policy_shows_class(op, class);
+
+        out->more |= !is_shown;
+        if (request->kind == HF_REQUEST_RISK &&
+            (!is_shown || !hf_class_is_risk(class)))
+            continue;
+        out->items[out->count++] = *class;
+        if (!is_shown)
+            hide(&out->items[out->count - 1]);
     }
     hf_op_reply(op, HF_ANSWER_DONE);
     hf_op_end(op);
+}
+
+/* An arbiter carries these out itself (arbiter/policy.c). */
+static void arbiter_only_start(struct hf_op *op)
+{
+    hf_op_fail(
+        op, HF_ERR_USAGE,
+        "only an arbiter has a policy; give its socket with "
+        "--store=unix:PATH. On one machine the class files always apply");
 }
 
 static void describe_answer(struct hf_op *op, struct hf_send *send)
@@ -60,6 +88,18 @@ const struct hf_op_kind hf_op_describe = {
 
 const struct hf_op_kind hf_op_risk = {
     .name = "RISK",
-    .start = risk_start,
+    .start = list_start,
+    .answer = describe_answer,
+};
+
+const struct hf_op_kind hf_op_class_list = {
+    .name = "CLASS_LIST",
+    .start = list_start,
+    .answer = describe_answer,
+};
+
+const struct hf_op_kind hf_op_arbiter_only = {
+    .name = "POLICY",
+    .start = arbiter_only_start,
     .answer = describe_answer,
 };

@@ -7,6 +7,7 @@
  *   epoch              epoch, store id, who advanced it and why
  *   map                which keys this cluster serves, if there are several
  *   freezes            where nothing is granted, see core/freeze.h
+ *   policy/...         classes, persons and revocations; arbiter/policy.h
  *   bookmark/NAME      how far an audit trail has got
  *   session/ID         identity, user, host, start            (session's lease)
  *   hold/KEY           the exclusive holder                   (session's lease)
