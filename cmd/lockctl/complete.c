@@ -52,6 +52,20 @@ static void offer_keys(struct lockctl *ctl, const char *prefix,
     list_clear(&list);
 }
 
+static void offer_policy(struct lockctl *ctl, const char *prefix,
+                         struct hf_buf *to)
+{
+    struct hf_request request;
+    struct hf_error error;
+
+    if (!class_fetch(ctl, &request, &error))
+        for (size_t i = 0; i < request.out.risks.count; i++)
+            if (begins_with(request.out.risks.items[i].name, prefix))
+                (void)hf_buf_printf(to, "%s\n",
+                                    request.out.risks.items[i].name);
+    hf_request_clear(&request);
+}
+
 static void offer_classes(struct lockctl *ctl, const char *prefix,
                           struct hf_buf *to)
 {
@@ -87,7 +101,10 @@ void lockctl_offer(struct lockctl *ctl, enum hf_opt_offer offer,
         offer_keys(ctl, prefix, to);
         break;
     case HF_OFFER_CLASS:
-        offer_classes(ctl, prefix, to);
+        if (class_has_arbiter(ctl))
+            offer_policy(ctl, prefix, to);
+        else
+            offer_classes(ctl, prefix, to);
         break;
     case HF_OFFER_NOTHING:
     case HF_OFFER_FILE:

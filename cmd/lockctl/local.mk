@@ -3,6 +3,7 @@
 bin_PROGRAMS += lockctl
 lockctl_SOURCES = \
 	cmd/lockctl/call.c \
+	cmd/lockctl/class/apply.c \
 	cmd/lockctl/class/lint.c \
 	cmd/lockctl/class/ls.c \
 	cmd/lockctl/class/show.c \

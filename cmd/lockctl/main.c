@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "client/open.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/acquire.h"
 
@@ -80,12 +79,6 @@ static int run(struct lockctl *ctl)
         (void)hf_error_set(&error, err, "%s", hf_err_text(err));
         return lockctl_fail(&error);
     }
-    if ((ctl->opts.command->id == LOCKCTL_CLASS_LS ||
-         ctl->opts.command->id == LOCKCTL_CLASS_SHOW) &&
-        !ctl->options.classes && !getenv("HOLDFAST_CLASSES") &&
-        hf_store_is_remote(&ctl->sys, ctl->options.store))
-        lockctl_note("this reads the class files of this host; jobs follow "
-                     "those of the arbiter");
     return functions[ctl->opts.command->id](ctl);
 }
 

@@ -185,6 +185,12 @@ static const struct hf_opt drill_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt apply_options[] = {
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .help = "Print the difference, and change nothing.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt move_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
         .help = "Print the maps and what must be drained, and change nothing.")

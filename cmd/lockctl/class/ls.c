@@ -27,6 +27,7 @@ struct listing {
     struct table table;
     struct hf_json json;
     struct class_files files;
+    struct hf_request policy; /* instead of the files, from an arbiter */
     int status;
 };
 
@@ -52,7 +53,32 @@ static void add_row(struct listing *listing,
             table_add(&listing->table, value.data);
         hf_buf_clear(&value);
     }
-    table_add(&listing->table, review->is_built_in ? "built in" : "file");
+    table_add(&listing->table, listing->policy.out.risks.count ? "policy"
+                               : review->is_built_in           ? "built in"
+                                                               : "file");
+}
+
+static void add_review(struct listing *listing,
+                       const struct hf_class_review *review)
+{
+    if (!listing->ctl->options.is_json) {
+        add_row(listing, review);
+        return;
+    }
+    hf_json_object(&listing->json, NULL);
+    class_json(&listing->json, review);
+    hf_json_object_end(&listing->json);
+}
+
+static void add_policy(struct listing *listing)
+{
+    for (size_t i = 0; i < listing->policy.out.risks.count; i++) {
+        const struct hf_class *class = &listing->policy.out.risks.items[i];
+        const struct hf_class_review review = {.class = *class,
+                                               .cost = hf_class_cost_of(class)};
+
+        add_review(listing, &review);
+    }
 }
 
 static void add(struct listing *listing, const char *name)
@@ -67,13 +93,7 @@ static void add(struct listing *listing, const char *name)
     }
     if (review.distrust.code)
         listing->status = lockctl_fail(&review.distrust);
-    if (!listing->ctl->options.is_json) {
-        add_row(listing, &review);
-        return;
-    }
-    hf_json_object(&listing->json, NULL);
-    class_json(&listing->json, &review);
-    hf_json_object_end(&listing->json);
+    add_review(listing, &review);
 }
 
 static void add_all(struct listing *listing)
@@ -102,6 +122,7 @@ static void add_all(struct listing *listing)
 int lockctl_class_ls(struct lockctl *ctl)
 {
     struct listing *listing = calloc(1, sizeof(*listing));
+    bool has_arbiter = class_has_arbiter(ctl);
     struct hf_error error;
     int status;
 
@@ -111,18 +132,23 @@ int lockctl_class_ls(struct lockctl *ctl)
     }
     listing->ctl = ctl;
     listing->folder = class_folder(ctl);
-    if (class_files_read(listing->folder, &listing->files, &error)) {
+    if (has_arbiter
+            ? class_fetch(ctl, &listing->policy, &error)
+            : class_files_read(listing->folder, &listing->files, &error)) {
+        hf_request_clear(&listing->policy);
         free(listing);
         return lockctl_fail(&error);
     }
     table_init(&listing->table, columns);
     if (ctl->options.is_json) {
-        hf_json_begin(&listing->json, &ctl->out);
-        hf_json_object(&listing->json, NULL);
-        hf_json_text(&listing->json, "folder", listing->folder);
+        class_begin_json(ctl, &listing->json);
         hf_json_array(&listing->json, "classes");
     }
-    add_all(listing);
+    if (has_arbiter)
+        add_policy(listing);
+    else
+        add_all(listing);
+    hf_request_clear(&listing->policy);
     if (ctl->options.is_json) {
         hf_json_array_end(&listing->json);
         hf_json_object_end(&listing->json);

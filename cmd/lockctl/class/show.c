@@ -2,6 +2,7 @@
 /* lockctl class show CLASS: shows the rules of a class, with their meaning and
  * cost. */
 #include <stdio.h>
+#include <string.h>
 
 #include "cli/table.h"
 #include "cmd/lockctl/class/text.h"
@@ -20,7 +21,10 @@ static void print_text(struct lockctl *ctl,
     size_t n;
 
     (void)hf_buf_printf(&ctl->out, "class %s, ", review->class.name);
-    if (review->is_built_in)
+    if (class_has_arbiter(ctl))
+        (void)hf_buf_printf(&ctl->out, "from the policy of %s\n\n",
+                            ctl->transport->name);
+    else if (review->is_built_in)
         (void)hf_buf_add_str(&ctl->out, "built in\n\n");
     else
         (void)hf_buf_printf(&ctl->out, "from %s/%s.yaml\n\n", class_folder(ctl),
@@ -45,19 +49,43 @@ static void print_text(struct lockctl *ctl,
     class_cost_text(&ctl->out, &review->cost, "");
 }
 
+static enum hf_err fetch(struct lockctl *ctl, const char *name,
+                         struct hf_class_review *review, struct hf_error *error)
+{
+    struct hf_request request;
+    enum hf_err err = hf_class_check_name(name, error);
+
+    if (err)
+        return err;
+    memset(review, 0, sizeof(*review));
+    err = class_fetch(ctl, &request, error);
+    for (size_t i = 0; !err && i < request.out.risks.count; i++)
+        if (strcmp(request.out.risks.items[i].name, name) == 0)
+            review->class = request.out.risks.items[i];
+    hf_request_clear(&request);
+    review->cost = hf_class_cost_of(&review->class);
+    if (err || review->class.name[0])
+        return err;
+    return hf_error_set(error, HF_ERR_CONFIG,
+                        "unknown class \"%s\": the policy of %s has none; see "
+                        "lockctl class ls",
+                        name, ctl->transport->name);
+}
+
 int lockctl_class_show(struct lockctl *ctl)
 {
+    const char *name = ctl->opts.operands[0];
     struct hf_class_review review;
     struct hf_error error;
     struct hf_json json;
 
-    if (hf_class_review_read(&ctl->sys, class_folder(ctl),
-                             ctl->opts.operands[0], &review, &error))
+    if (class_has_arbiter(ctl)
+            ? fetch(ctl, name, &review, &error)
+            : hf_class_review_read(&ctl->sys, class_folder(ctl), name, &review,
+                                   &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json) {
-        hf_json_begin(&json, &ctl->out);
-        hf_json_object(&json, NULL);
-        hf_json_text(&json, "folder", class_folder(ctl));
+        class_begin_json(ctl, &json);
         class_json(&json, &review);
         hf_json_object_end(&json);
         (void)hf_json_end(&json);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/duration.h"
+#include "client/open.h"
 
 const char *class_folder(const struct lockctl *ctl)
 {
@@ -15,6 +16,31 @@ const char *class_folder(const struct lockctl *ctl)
     if (ctl->options.classes)
         return ctl->options.classes;
     return named && *named ? named : hf_class_folder;
+}
+
+bool class_has_arbiter(struct lockctl *ctl)
+{
+    return !ctl->options.classes &&
+           hf_store_is_remote(&ctl->sys, ctl->options.store);
+}
+
+enum hf_err class_fetch(struct lockctl *ctl, struct hf_request *request,
+                        struct hf_error *error)
+{
+    *request = (struct hf_request){.kind = HF_REQUEST_CLASS_LIST};
+    return lockctl_open(ctl, true, error) ? error->code
+                                          : lockctl_call(ctl, request, error);
+}
+
+void class_begin_json(struct lockctl *ctl, struct hf_json *json)
+{
+    if (class_has_arbiter(ctl)) {
+        lockctl_begin_json(ctl, json);
+        return;
+    }
+    hf_json_begin(json, &ctl->out);
+    hf_json_object(json, NULL);
+    hf_json_text(json, "folder", class_folder(ctl));
 }
 
 /* Renewals per second, as "0.05". */

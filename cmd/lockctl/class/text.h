@@ -14,6 +14,15 @@
  * default. */
 const char *class_folder(const struct lockctl *ctl);
 
+/* Do the rules come from the policy of an arbiter, and not from files? */
+bool class_has_arbiter(struct lockctl *ctl);
+/* Get them, sorted by name, into request->out.risks. The caller clears the
+ * request. Errors: those of lockctl_open and lockctl_call. */
+enum hf_err class_fetch(struct lockctl *ctl, struct hf_request *request,
+                        struct hf_error *error);
+/* Begin the output as a JSON object, with the member "store" or "folder". */
+void class_begin_json(struct lockctl *ctl, struct hf_json *json);
+
 /* The cost of a class. Each line starts with `indent`. */
 void class_cost_text(struct hf_buf *to, const struct hf_class_cost *cost,
                      const char *indent);

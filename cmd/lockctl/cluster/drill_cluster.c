@@ -169,16 +169,24 @@ static bool all_run(struct drill_cluster *cluster, struct hf_error *error)
     return true;
 }
 
-/* The copy is alone, so it must not have the shard map of its original. */
-static enum hf_err drop_map(const struct cluster_config *config,
-                            struct hf_error *error)
+/* The copy is alone, so it must not have the shard map of its original. Nor its
+ * policy, which may not allow the job of the drill. */
+static enum hf_err drop_settings(const struct cluster_config *config,
+                                 struct hf_error *error)
 {
-    char key[BLOB_URL_MAX + 32];
-    struct child child = {.in = 0};
+    static const char *const paths[] = {"holdfast/map", HF_POLICY_PATH};
+    enum hf_err err = HF_ERR_OK;
 
-    snprintf(key, sizeof(key), "%skv/holdfast/map", config->prefix);
-    return cluster_config_etcdctl(config, NULL, &child,
-                                  CHILD_ARGV("del", "--", key), error);
+    for (size_t i = 0; !err && i < sizeof(paths) / sizeof(paths[0]); i++) {
+        char key[BLOB_URL_MAX + 32];
+        struct child child = {.in = 0};
+
+        snprintf(key, sizeof(key), "%skv/%s", config->prefix, paths[i]);
+        err = cluster_config_etcdctl(config, NULL, &child,
+                                     CHILD_ARGV("del", "--prefix", "--", key),
+                                     error);
+    }
+    return err;
 }
 
 enum hf_err drill_cluster_start(struct drill_cluster *cluster,
@@ -196,7 +204,7 @@ enum hf_err drill_cluster_start(struct drill_cluster *cluster,
     do {
         err = restore_check_members(restore, error);
         if (!err)
-            err = drop_map(&cluster->config, error);
+            err = drop_settings(&cluster->config, error);
     } while (restore_retries(restore, began, err) && all_run(cluster, error));
     if (err || start_arbiter(cluster, error))
         return error->code;

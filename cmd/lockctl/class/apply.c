@@ -1,0 +1,102 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl policy apply: the arbiter reads its files, and stores what they say.
+ */
+#include <inttypes.h>
+#include <string.h>
+
+#include "cli/table.h"
+#include "cmd/lockctl/lockctl.h"
+
+static const struct table_column columns[] = {
+    {.title = "KIND"},   {.title = "NAME"},  {.title = "FIELD"},
+    {.title = "BEFORE"}, {.title = "AFTER"}, {.title = NULL}};
+
+static void print_json(struct lockctl *ctl, const struct hf_policy_out *out)
+{
+    struct hf_json json;
+
+    lockctl_begin_json(ctl, &json);
+    hf_json_text(&json, "outcome",
+                 !out->count               ? "unchanged"
+                 : ctl->options.is_dry_run ? "would-apply"
+                                           : "applied");
+    hf_json_u64(&json, "version", out->version);
+    hf_json_array(&json, "changes");
+    for (size_t i = 0; i < out->count; i++) {
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "kind", out->items[i].kind);
+        hf_json_text(&json, "name", out->items[i].name);
+        hf_json_text(&json, "field", out->items[i].field);
+        hf_json_text(&json, "before", out->items[i].before);
+        hf_json_text(&json, "after", out->items[i].after);
+        hf_json_object_end(&json);
+    }
+    hf_json_array_end(&json);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(&ctl->out, "\n", 1);
+}
+
+static void print_text(struct lockctl *ctl, const struct hf_policy_out *out)
+{
+    struct table table;
+
+    table_init(&table, columns);
+    for (size_t i = 0; i < out->count; i++) {
+        table_add(&table, out->items[i].kind);
+        table_add(&table, out->items[i].name);
+        table_add(&table, out->items[i].field[0] ? out->items[i].field : "-");
+        table_add(&table, out->items[i].before);
+        table_add(&table, out->items[i].after);
+    }
+    /* No width: a reviewer must see whole values. */
+    if (out->count && table_print(&table, 0, terminal_is_styled(), &ctl->out))
+        ctl->out.failed = HF_ERR_NOMEM;
+    table_clear(&table);
+    (void)hf_buf_printf(&ctl->out, "policy %" PRIu64 " %s\n", out->version,
+                        !out->count ? "is the same as the arbiter's files"
+                        : ctl->options.is_dry_run
+                            ? "would have these changes; nothing was changed"
+                            : "is in force; other arbiters follow within a "
+                              "second");
+}
+
+/* Jobs of a class whose keys are named anew do not see those that run. */
+static void warn(const struct hf_policy_out *out)
+{
+    const char *skip = "";
+
+    for (size_t i = 0; i < out->count; i++) {
+        const struct hf_policy_change *change = &out->items[i];
+        const char *field = change->field;
+
+        if (!field[0])
+            skip = change->name; /* it is new */
+        if (strcmp(change->name, skip) == 0 ||
+            (strcmp(field, "key") != 0 && strcmp(field, "scope") != 0 &&
+             strcmp(field, "slots") != 0))
+            continue;
+        lockctl_note("note: with another %s, a new job of class %s may start "
+                     "beside one that is still running",
+                     field, change->name);
+    }
+}
+
+int lockctl_policy_apply(struct lockctl *ctl)
+{
+    struct hf_request request = {.kind = HF_REQUEST_POLICY_APPLY,
+                                 .in.policy.dry_run = ctl->options.is_dry_run};
+    struct hf_error error;
+    int status = 0;
+
+    if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, &request, &error))
+        status = lockctl_fail(&error);
+    else if (ctl->options.is_json)
+        print_json(ctl, &request.out.policy);
+    else
+        print_text(ctl, &request.out.policy);
+    if (!status)
+        warn(&request.out.policy);
+    hf_request_clear(&request);
+    return status;
+}
