@@ -64,6 +64,17 @@ https_start() {
     return 1
 }
 
+# http_start [OPTION...]: arbiter_start, with a read-only address. Its port is in $port.
+http_start() {
+    local try
+    for try in 1 2 3 4 5; do
+        port=$((20000 + RANDOM % 10000))
+        ! arbiter_run --store="sqlite:$D/lock.db" --classes="$D/classes" \
+            --listen="unix:$socket,http:127.0.0.1:$port" "$@" || return 0
+    done
+    return 1
+}
+
 arbiter_has_started() { gone "$arbiter_pid" || logged ready; }
 
 # logged TEXT: does the log contain it?

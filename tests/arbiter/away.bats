@@ -6,6 +6,7 @@ load ../cli/lockrun
 setup() {
     HF_THROUGH_ARBITER=yes lockrun_setup
     echo 'quorum_loss: open' | tee classes/open.yaml >classes/former.yaml
+    reload_classes
 }
 teardown() { lockrun_teardown; }
 

@@ -32,6 +32,7 @@ teardown() { lockrun_teardown; }
     exits 64 'cannot be used with -w' "${L[@]}" --cluster-cron -w 1 true
     exits 64 'once for each slot' "${L[@]}" --cluster-cron --slots 2 true
     echo 'slots: 2' >classes/two.yaml
+    reload_classes
     exits 64 'once for each slot' "${L[@]}" --cluster-cron --class two true
     exits 64 '--jitter must be shorter' "${L[@]}" --cluster-cron --jitter 30s --dry-run true
     exits 0 'hold-min 30s' "${L[@]}" --cluster-cron --dry-run true

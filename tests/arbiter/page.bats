@@ -6,11 +6,8 @@ load arbiter
 setup() {
     arbiter_setup
     command -v chromium >/dev/null || skip 'no chromium'
-    arbiter_start
-    "$BATS_TEST_DIRNAME/forward" "$socket" >"$D/port" 3>&- &
-    pids+=("$!")
-    within 10 test -s "$D/port"
-    url=http://localhost:$(cat "$D/port")/
+    http_start
+    url=http://localhost:$port/
 }
 teardown() { arbiter_teardown; }
 

@@ -67,9 +67,9 @@ check() { run arbiter --config="$D/arbiter.yaml" --check "$@"; }
     answers 200 GET /v1/classes/one | grep -F '"ttl_default_ms":30000'
     echo 'ttl: {default: 40s}' >"$D/classes/one.yaml"
     echo 'ttl: {default: 50s}' >"$D/classes/two.yaml"
-    # Until then, a class stays as it was. A new one is read when it is needed.
+    # Until then, all classes stay as they were.
     answers 200 GET /v1/classes/one | grep -F '"ttl_default_ms":30000'
-    answers 200 GET /v1/classes/two
+    answers 404 GET /v1/classes/two
     echo 'ttl: soon' >"$D/classes/three.yaml"
     kill -HUP "$arbiter_pid"
     within 10 logged "kept the old classes: $D/classes/three.yaml:1:6: "

@@ -51,7 +51,7 @@ says_sealed() { ask GET /readyz | grep -qx 'not ready: the store is sealed.*'; }
 @test "pages can only be read, and not by other web sites" {
     arbiter_start
     answers 405 POST /metrics
-    answers 200 GET / '' -I
+    answers 200 GET /metrics '' -I
     answers 200 GET /v1/locks '' -H 'Host: localhost:8080' -H 'Origin: http://localhost:8080'
     answers 421 GET /v1/locks '' -H 'Origin: http://example.org'
     answers 421 POST /v1/locks/a/b/c '' -H 'Host: localhost:8080' -H 'Origin: null'

@@ -73,6 +73,7 @@ slots_in_a_crowd() {
 
 one_per_host() {
     echo '{slots: 3, one_per_host: true}' >classes/spread.yaml
+    reload_classes
     wants a one --class spread
     gets a 1
     exits 75 'this host has a slot' "${ON[@]}" one "${L[@]}" --class spread -n true
@@ -88,6 +89,7 @@ one_per_host() {
 one_run_for_each_tick() {
     local host jobs=()
     echo '{hold_min: 1h, scope: fleet}' >classes/cron.yaml
+    reload_classes
     tick() { "${ON[@]}" "$1" lockrun --cluster-cron --class cron -c 'uname -n >>ran' 2>>said; }
     for host in one two three; do
         tick $host 3>&- &

@@ -37,13 +37,8 @@ is_embedded() { [[ $PLACE != unix:* ]]; }
 break_store() { if is_embedded; then mv "$D/store" "$D/store.away"; else kill_arbiter; fi; }
 mend_store() { if is_embedded; then mv "$D/store.away" "$D/store"; else through_arbiter; fi; }
 
-# After a class file that was already used has changed.
-reload_classes() {
-    is_embedded && return
-    : >"$D/arbiter/log"
-    kill -HUP "$arbiter_pid"
-    within 30 grep -q classes "$D/arbiter/log"
-}
+# After a class file was added or changed.
+reload_classes() { [[ $HOLDFAST_STORE != unix:* ]] || lockctl policy apply >/dev/null; }
 
 # Creates a store that has been used, for commands that only read.
 a_store() { lockrun --key t/n/earlier -- true; }

@@ -6,6 +6,7 @@ load lockctl
 setup() { lockctl_setup; }
 teardown() { lockctl_teardown; }
 
+# bats test_tags=embedded:files
 @test "without class files there are only the built-in classes" {
     run lockctl class ls
     [ "$status" = 0 ]
@@ -15,6 +16,7 @@ teardown() { lockctl_teardown; }
     [ "${#lines[@]}" = 3 ]
 }
 
+# bats test_tags=embedded:files
 @test "classes are listed by name, whether from files or built in" {
     echo 'ttl: {default: 30s}' >"$D/classes/zebra.yaml"
     echo 'mode: exclusive' >"$D/classes/ant.yaml"
@@ -84,6 +86,7 @@ teardown() { lockctl_teardown; }
     [ "${lines[1]}" = 'a.yml: only files that end in .yaml are read' ]
 }
 
+# bats test_tags=embedded:files
 @test "a file that others can write is reported by lint and refused by lockrun" {
     echo 'ttl: {default: 30s}' >"$D/classes/a.yaml"
     chmod 664 "$D/classes/a.yaml"
@@ -98,6 +101,7 @@ teardown() { lockctl_teardown; }
     [ "$status" = 0 ]
 }
 
+# bats test_tags=embedded:files
 @test "show explains each field" {
     printf 'ttl: {default: 30s}\nhold_max: 6h\n' >"$D/classes/a.yaml"
     run lockctl class show a
@@ -114,6 +118,7 @@ teardown() { lockctl_teardown; }
     [ "$status" = 64 ]
 }
 
+# bats test_tags=embedded:files
 @test "show --json has the same fields" {
     echo 'ttl: {default: 30s}' >"$D/classes/a.yaml"
     echo 'x: y' >"$D/classes/b.yaml"
@@ -126,6 +131,7 @@ teardown() { lockctl_teardown; }
     [[ $output == *'"classes":[{"class":"batch","built_in":true,'* ]]
 }
 
+# bats test_tags=embedded:files
 @test "a job follows the rules of its class" {
     echo 'mode: exclusive' >"$D/classes/a.yaml"
     run lockrun --class=a -s --key t/n/k -- true

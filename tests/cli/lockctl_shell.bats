@@ -99,6 +99,7 @@ needs_editor() {
 @test "commands, options, keys and classes are completed" {
     needs_editor
     printf 'ttl: {default: 30s}\n' >"$D/classes/nightly.yaml"
+    reload_classes
     holds a t/n/some-key
     prompt
     types qu Tab

@@ -118,6 +118,7 @@ teardown() { lockrun_teardown; }
 
 @test "without -w the wait time comes from the class" {
     printf 'wait: {default: 60s, max: 1h}\n' >"$D/classes/patient.yaml"
+    reload_classes
     holds a t/n/k
     holder=$started
     lockrun --class patient --key t/n/k -- touch ran 3>&- &
@@ -132,6 +133,7 @@ teardown() { lockrun_teardown; }
 
 @test "-w forever waits for as long as the class allows" {
     printf 'wait: {default: 0s, max: 1s}\n' >"$D/classes/hasty.yaml"
+    reload_classes
     holds a t/n/k
     runs lockrun --class hasty --key t/n/k -w forever -- touch ran
     [ "$status" = 75 ]
@@ -243,6 +245,7 @@ teardown() { lockrun_teardown; }
 
 @test "shared holders keep an exclusive one out, and are reported as shared" {
     printf 'mode: shared\n' >"$D/classes/both.yaml"
+    reload_classes
     holds a t/n/k --class both -s
     runs lockrun --class both --key t/n/k -n -s -- true
     [ "$status" = 0 ]
@@ -251,6 +254,7 @@ teardown() { lockrun_teardown; }
     [[ $output == *'is held (shared) by'* ]]
     ends a "$started"
     printf 'mode: exclusive\n' >"$D/classes/alone.yaml"
+    reload_classes
     runs lockrun --class alone --key t/n/k -s -- touch ran
     [ "$status" = 77 ]
     [[ $output == *'exclusive'* ]]

@@ -11,6 +11,7 @@ mode: shared
 key: "local/both/{command path}"
 wait: {default: 0s, max: 24h}
 END
+    reload_classes
 }
 teardown() { lockrun_teardown; }
 

@@ -23,6 +23,7 @@ teardown() { lockrun_teardown; }
     exits 0 t/n/k/slot-2 "${L[@]}" --slots 5 printenv LOCK_KEY
     exits 75 'all slots' "${L[@]}" --slots 1 true
     echo 'slots: 2' >classes/two.yaml
+    reload_classes
     exits 0 $'slots    2\nnow      1 free' "${L[@]}" --class two --dry-run true
     exits 64 'more than class two allows' "${L[@]}" --class two --slots 3 true
     exits 64 'cannot be shared' "${L[@]}" --class two -s true
@@ -66,6 +67,7 @@ teardown() { lockrun_teardown; }
 
 @test "hold_min of a class keeps a slot, but no turn and no shared hold" {
     echo 'hold_min: 1h' >classes/rare.yaml
+    reload_classes
     exits 64 'shorter than class rare' "${L[@]}" --class rare --hold-min 1m true
     "${L[@]}" --class rare -s true
     "${L[@]}" --class rare --slots 1 --one-per-host true

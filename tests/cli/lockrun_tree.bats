@@ -186,6 +186,7 @@ ends_leftovers() {
 
 @test "hold_max of the class works like --max-run" {
     printf 'hold_max: 1s\nttl: {min: 5s, default: 6s, max: 10m}\n' >"$D/classes/short.yaml"
+    reload_classes
     runs lockrun --class short --key t/n/k --grace 200ms -- sleep 300
     [ "$status" = 124 ]
     runs lockrun --class short --key t/n/k --max-run 2s -- touch ran

@@ -155,6 +155,7 @@ sweeps() {
     lockrun --key=t/n/k -- true
     echo '{purpose: correctness, waiver: {owner: a, expires: 2099-01-01, why: b}}' \
         >"$D/classes/risky.yaml"
+    lockctl policy apply
     run lockrun --class=risky --key=t/n/k -- true
     [[ $status == 77 && $output == *'has no fence; upgrade etcd'* ]]
 }

@@ -110,17 +110,15 @@ ENTITY_B='coord: [a], entity: [b], entity_keys: [e/]'
     ask GET /metrics | grep -F 'holdfast_epoch{cluster="b"}'
 }
 
-@test "K19: arbiters with different classes both warn; one with another map does not serve" {
+@test "K19: arbiters with different files have one policy; one with another map does not serve" {
     mkdir "$D"/{one,two}.classes
-    echo 'hold_max: 1h' | tee "$D"/{one,two}.classes/same.yaml >"$D/one.classes/pay.yaml"
+    echo 'hold_max: 1h' >"$D/one.classes/pay.yaml"
     echo 'hold_max: 2h' | tee "$D/two.classes/extra.yaml" >"$D/two.classes/pay.yaml"
     serve one 'a b' 'coord: [a, b]'
     move a b
     serve two 'b a' 'coord: [b, a]'
-    within 30 grep 'class pay has other rules.*/two' "$D/one.log"
-    within 30 grep 'class pay has other rules.*/one' "$D/two.log"
-    within 30 grep 'class extra is unknown here' "$D/one.log"
-    lacks "$D/two.log" 'class same'
+    answers 200 GET /v1/classes/pay | grep -F '"hold_max_ms":3600000'
+    answers 404 GET /v1/classes/extra
     take 201 t/n/k
 
     serve other 'a b' "$ENTITY_B"
@@ -254,6 +252,7 @@ at_most_one() {
     lockctl freeze e/ --until=1h --why=first
     serve two 'a b' "$ENTITY_B"
     first_epoch b
+    lockctl policy apply
     fails 64 'not every cluster has the freeze of e/' lockctl cluster move --yes
     lockctl freeze e/ --until=1h --why=again
     move
@@ -282,6 +281,7 @@ at_most_one() {
     echo 'persons: {alice: [unix:daemon], bob: [unix:games]}' >>"$D/new.yaml"
     start new --config="$D/new.yaml"
     first_epoch b
+    lockctl policy apply
     lockctl cluster move --yes >"$D/move" 2>&1 3>&- &
     mover=$! pids+=($!)
     within 30 grep 'waiting until' "$D/move"
@@ -292,4 +292,20 @@ at_most_one() {
     setpriv --reuid games lockctl approve "$id" --key=e/n/k --digits="${token: -6}"
     wait "$mover"
     fails 1 'not held' lockctl held e/n/k
+}
+
+@test "the policy follows a move to another cluster" {
+    mkdir "$D/one.classes"
+    echo 'hold_max: 1h' >"$D/one.classes/pay.yaml"
+    serve one b 'coord: [b]'
+    move b
+    arbiter revoke web1 --listen="unix:$socket"
+    kill "${pids[0]}"
+    wait "${pids[0]}"
+    rm "$D/one.classes/pay.yaml"
+    serve one 'a b' 'coord: [a, b]'
+    move a
+    serve two 'a b' 'coord: [a, b]'
+    answers 200 GET /v1/classes/pay
+    ask GET /metrics | grep -x 'holdfast_revoked_identities 1'
 }

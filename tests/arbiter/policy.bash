@@ -1,0 +1,51 @@
+# SPDX-License-Identifier: Apache-2.0
+# Policy and revocation, on whichever store: tests/arbiter/policy.bats, tests/etcd/policy.bats.
+
+# exits STATUS TEXT COMMAND...
+exits() {
+    run "${@:3}"
+    echo "$status: $output"
+    [[ $status == "$1" && $output == *"$2"* ]]
+}
+
+# certificate FILE NAME [EXTENSION]: $D/FILE.pem with its key, signed by $D/ca.pem.
+certificate() {
+    local -a by=(-CA "$D/ca.pem" -CAkey "$D/ca.pem" -addext basicConstraints=CA:FALSE)
+    [ "$1" != ca ] || by=()
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$2" \
+        -keyout "$D/$1.key" -out "$D/$1.pem" "${by[@]}" ${3:+-addext "$3"} 2>/dev/null
+    cat "$D/$1.key" >>"$D/$1.pem"
+}
+
+# A CA that is not the arbiter's own. $tls has the options for it.
+foreign_ca() {
+    certificate ca 'Some CA'
+    certificate server localhost subjectAltName=DNS:localhost
+    tls=(--tls-certificate="$D/server.pem" --tls-key="$D/server.pem" --tls-client-ca="$D/ca.pem")
+}
+
+# https FILE PATH [CURL-OPTION...]: prints the body and the status of an answer from $port.
+https() {
+    curl -sS -m 60 -w ' %{http_code}' --cacert "$D/ca.pem" --cert "$D/$1.pem" "${@:3}" \
+        "https://localhost:$port$2"
+}
+# gets STATUS FILE PATH [CURL-OPTION...]
+gets() {
+    local answer
+    answer=$(https "${@:2}")
+    echo "$answer"
+    [[ $answer == *" $1" ]]
+}
+
+# tls_start OPTION...: an arbiter on $socket and on a free port, which is in $port.
+tls_start() {
+    local try
+    for try in 1 2 3 4 5; do
+        port=$((20000 + RANDOM % 10000))
+        ! arbiter_run --listen="unix:$socket,https:127.0.0.1:$port" "${tls[@]}" "$@" || return 0
+    done
+    return 1
+}
+
+revoke() { arbiter revoke "$1" --listen="unix:$socket"; }
+has_metric() { ask GET /metrics | grep -xF "$1"; }

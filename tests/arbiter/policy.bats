@@ -1,0 +1,181 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# The policy of an arbiter with its own database, revoked hosts, and read-only access.
+load arbiter
+load policy
+
+setup() {
+    arbiter_setup
+    cd "$D"
+    export HOLDFAST_STORE=unix:$socket HOLDFAST_RULES=$D/rules
+    echo '{}' >arbiter.yaml
+}
+teardown() { arbiter_teardown; }
+
+serve() { tls_start --store="sqlite:$D/lock.db" --classes="$D/classes" --config="$D/arbiter.yaml"; }
+
+@test "J47: apply shows the difference, and a bad file changes nothing" {
+    echo 'hold_max: 1h' | tee classes/old.yaml >classes/pay.yaml
+    arbiter_start --config=arbiter.yaml
+    exits 0 'policy 1 is the same' lockctl policy apply
+    rm classes/old.yaml
+    echo '{hold_max: 2h, key: t/n/pay}' >classes/pay.yaml
+    echo 'reserves: [tax/*]' >classes/tax.yaml
+    echo 'persons: {alice: [unix:daemon]}' >arbiter.yaml
+    exits 0 'policy 2 would have' lockctl policy apply --dry-run
+    [[ $(xargs <<<"$output") == *'class old - present absent class pay hold_max 1h 2h '* ]]
+    [[ $(xargs <<<"$output") == *'identity unix:daemon person (none) alice'* ]]
+    [[ $output == *'with another key, a new job of class pay may start beside'* ]]
+
+    printf 'mode: shared\nttl: soon\n' >classes/bad.yaml
+    exits 78 "$D/classes/bad.yaml:2:6: " lockctl policy apply
+    rm classes/bad.yaml
+    echo 'readers: [prometheus]' >>arbiter.yaml
+    exits 78 'arbiter.yaml:2:11: readers takes' lockctl policy apply
+    echo '{}' >arbiter.yaml
+    exits 78 'needs lockctl policy apply' lockrun --class=tax --key=tax/n/k -- true
+    lockrun --class=old --key=tax/n/k -- true
+
+    exits 0 '"outcome":"applied","version":2,' lockctl policy apply --json
+    exits 77 'reserved for class tax' lockrun --key=tax/n/k -- true
+    exits 78 'unknown class' lockrun --class=old --key=t/n/k -- true
+    arbiter_stop
+    arbiter_start
+    has_metric 'holdfast_policy_version 2'
+    exits 64 'only an arbiter has a policy' lockctl policy apply --store="$D/local/db"
+}
+
+@test "class ls and show tell every rule of the policy, not that of the files" {
+    fields() { lockctl class show --json "$@" | grep -o '"fields".*'; }
+    cat >classes/all.yaml <<'END'
+{ttl: {min: 6s, default: 7s, max: 8s}, mode: exclusive, wait: {default: 1s, max: 2s},
+ hold_max: 3h, hold_min: 4s, slots: 5, one_per_host: true, key: t/n/all, scope: fleet,
+ allow: [cert:a], reserves: [t/*], operators: [cert:b], purpose: correctness,
+ waiver: {owner: c, expires: 2099-01-01, why: d}, quorum_loss: open, tier: entity,
+ quota: {holds: 6, waiters: 7, rate: 8}}
+END
+    echo 'enforcement: fenced' >classes/fenced.yaml
+    foreign_ca
+    serve
+    mv classes applied
+    for class in all fenced batch; do
+        [ "$(fields $class)" = "$(fields $class --classes=applied)" ]
+    done
+    lockctl class ls | grep -E '^all +7s .* policy$'
+    exits 78 'unknown class' lockctl class show other
+    [ "$(lockctl complete classes fen)" = fenced ]
+    certificate a a
+    certificate stranger stranger
+    gets 200 a /v1/classes | grep -F '"reserves":"t/*"'
+    gets 200 stranger /v1/classes | grep -F '"operators":"(hidden)","reserves":"(hidden)"'
+    gets 403 a /v1/policy -X PUT
+    gets 403 a /v1/revocations -d '{"identity":"cert:stranger"}'
+}
+
+@test "a job keeps its lock when its class goes, and when its host becomes a reader" {
+    local session
+    foreign_ca
+    certificate web1 web1
+    echo '{}' >classes/short.yaml
+    serve
+    session=$(gets 201 web1 /v1/locks/t/n/k -d '{"class":"short","ttl_ms":600000}' |
+        sed 's/.*"session":"\([^"]*\)".*/\1/')
+    rm classes/short.yaml
+    echo 'reserves: [t/*]' >classes/other.yaml
+    echo 'readers: [cert:web1]' >arbiter.yaml
+    lockctl policy apply
+    gets 200 web1 "/v1/sessions/$session" -X PUT
+    gets 200 web1 /metrics >/dev/null
+    gets 200 web1 /v1/locks
+    gets 403 web1 /v1/locks/u/n/k -d '{}' | grep 'can change nothing'
+    gets 403 web1 /v1/not-started/u/n/k -d '{}'
+    gets 204 web1 "/v1/sessions/$session" -X DELETE
+}
+
+@test "after a loss of data, a TTL counts that only an earlier policy has allowed" {
+    arbiter_start
+    echo 'ttl: {max: 2h}' >classes/long.yaml
+    lockctl policy apply
+    rm classes/long.yaml
+    lockctl policy apply
+    arbiter_stop KILL || :
+    rm -f lock.db lock.db-*
+    arbiter_start
+    logged 'no new locks are granted for 7200 s'
+}
+
+@test "J46: the port for the page can change nothing, and the socket has no page" {
+    http() { curl -sS -m 60 -o body -w '%{http_code}' "${@:2}" "http://localhost:$port$1"; }
+    echo "{reserves: [pay/*], allow: [unix:$UID]}" >classes/pay.yaml
+    http_start
+    answers 403 GET / | grep 'do not forward this socket'
+    answers 201 POST /v1/locks/t/n/open '{"ttl_ms":600000}'
+    answers 201 POST /v1/locks/pay/n/k '{"class":"pay","ttl_ms":600000}'
+    for path in / /metrics /readyz /v1/locks; do [ "$(http $path)" = 200 ]; done
+    grep t/n/open body
+    lacks body pay/n/k
+    [ "$(http /v1/force/t/n/open -X PUT -d '{"id":"00000000"}')" = 401 ]
+    [ "$(http /v1/locks/t/n/k -d '{}')" = 401 ]
+    [ "$(http '/v1/locks/t/n/open?token=1' -X DELETE)" = 401 ]
+    [ "$(http /v1/policy -X PUT)" = 401 ]
+}
+
+@test "J48: a revoked host loses its lock and its wait, and can be enrolled again" {
+    as_host() { HOLDFAST_CONFIG=$D/$1.yaml HOLDFAST_STORE= "${@:2}"; }
+    enroll() { arbiter enroll web1 --store="sqlite:$D/state/lock.db" --address="localhost:$port"; }
+    local holder waiter ended=0
+    mkdir state
+    https_start lock.db "unix:$socket"
+    enroll
+    mv web1.yaml stolen.yaml
+    answers 201 POST /v1/locks/t/n/busy '{"ttl_ms":600000}'
+    as_host stolen lockrun --key=t/n/k --ttl=8s -- sh -c ': >began; exec sleep 600' 3>&- &
+    holder=$!
+    as_host stolen lockrun --key=t/n/busy -w 10m -- true 2>waiter 3>&- &
+    waiter=$!
+    within 60 test -e began
+    within 60 has_metric 'holdfast_waiters 1'
+
+    exits 64 'not the exact name' revoke 'web*'
+    exits 0 'cert:web1: all certificates issued until' revoke web1
+    enroll
+    as_host web1 lockrun --key=t/n/other -- true
+    exits 77 'was revoked' as_host stolen lockrun --key=t/n/other -- true
+    wait $waiter || ended=$?
+    [ $ended = 77 ]
+    wait $holder || ended=$?
+    [ $ended = 79 ]
+    as_host web1 lockrun --key=t/n/k -w 60 -- true
+}
+
+@test "a name of another CA is revoked on an open connection, behind a proxy, and for good" {
+    local watch pem
+    foreign_ca
+    certificate old x subjectAltName=URI:spiffe://example.org/web1
+    certificate proxy proxy
+    echo 'proxies: [cert:proxy]' >arbiter.yaml
+    serve
+    arbiter_stop
+    cp lock.db backup
+    serve
+    pem=$(openssl x509 -in old.pem | sed 's/ /%20/g; s/$/%0A/' | tr -d '\n')
+    gets 200 proxy /v1/locks -H "X-Forwarded-Client-Cert: Cert=\"$pem\""
+    https old '/v1/events?after=999999999999999' -v >watched 2>sent 3>&- &
+    watch=$!
+    within 60 grep -q '^> Accept' sent
+    revoke spiffe://example.org/web1
+    wait $watch
+    grep 'was revoked.* 403' watched
+    gets 403 proxy /v1/locks -H "X-Forwarded-Client-Cert: Cert=\"$pem\""
+    gets 403 old /metrics
+    certificate new x subjectAltName=URI:spiffe://example.org/web1
+
+    # Each of the two copies is enough.
+    for loss in 'cp backup lock.db' 'rm lock.db.policy'; do
+        arbiter_stop
+        $loss
+        serve
+        gets 403 old /v1/locks
+        gets 200 new /v1/locks
+    done
+}

@@ -1,0 +1,130 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# One policy for several arbiters, on real etcd clusters.
+load ../arbiter/arbiter
+load ../arbiter/policy
+load etcd
+
+setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    cd "$D"
+    mkdir {one,two,new}.{classes,state}
+    export HOLDFAST_RULES=$D/rules
+    declare -gA port_of pid_of
+    foreign_ca
+    etcd_cluster c 1 --unsafe-no-fsync
+    echo "store: etcd:$etcd_urls" >arbiter.yaml
+}
+teardown() {
+    arbiter_teardown
+    etcd_end
+}
+
+use() { export socket=$D/$1 HOLDFAST_STORE=unix:$D/$1 port=${port_of[$1]} arbiter_pid=${pid_of[$1]}; }
+# serve NAME: start an arbiter with files of its own, and use it.
+serve() {
+    use "$1"
+    tls_start --config="$D/arbiter.yaml" --classes="$D/$1.classes" --etcd-state="$D/$1.state"
+    port_of[$1]=$port pid_of[$1]=$arbiter_pid
+}
+ctl() { "$etcdctl" --command-timeout=30s --endpoints="$etcd_urls" "$@"; }
+stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"; }
+
+@test "J47: arbiters with different files obey the policy that was applied" {
+    local i
+    echo 'key: t/n/first' >one.classes/pay.yaml
+    echo 'key: t/n/second' >two.classes/pay.yaml
+    serve two
+    serve one
+    echo 'ttl: soon' >one.classes/bad.yaml
+    exits 78 'bad.yaml:1:6: ' first_epoch
+    rm one.classes/bad.yaml
+    first_epoch
+    answers 201 POST /v1/locks/t/n/first '{"class":"pay","ttl_ms":600000}'
+    use two
+    exits 75 t/n/first lockrun -n --class=pay -- true
+    kill -HUP "$arbiter_pid"
+    exits 0 t/n/first lockctl class show pay
+
+    # More than one record can hold, and then less again.
+    echo 'reserves: [tax/*]' >two.classes/tax.yaml
+    for i in {1..200}; do echo '{}' >two.classes/class-$i.yaml; done
+    lockctl policy apply >/dev/null
+    [ -n "$(stored part-01)" ]
+    use one
+    within 30 has_metric 'holdfast_policy_version 2'
+    exits 77 'reserved for class tax' lockrun --key=tax/n/k -- true
+    lockctl policy apply >/dev/null
+    [ -z "$(stored part-01)" ]
+    stored head | grep -F "\"version\":3,\"by\":\"unix:$UID\"" | grep -F 'class class-1: absent'
+
+    # A file that nobody has applied does not keep an arbiter from starting.
+    arbiter_stop
+    echo 'ttl: soon' >one.classes/pay.yaml
+    serve one
+    exits 75 t/n/first lockrun -n --class=pay -- true
+
+    ctl put /holdfast/kv/holdfast/policy/part-00 '{"newer":1}'
+    ctl put /holdfast/kv/holdfast/policy/head '{}'
+    [[ $(lockctl policy apply 2>&1) == *'damaged or too new'* ]]
+    exits 75 t/n/first lockrun -n --class=pay -- true
+    ctl del --prefix /holdfast/kv/holdfast/policy/
+    within 30 eval 'stored part | grep -q t/n/first'
+}
+
+@test "J48: a revoked host is refused by both arbiters, also after a restore from an older snapshot" {
+    local name
+    refuses() { use "$1"; gets 403 stolen /v1/locks/t/n/stolen -d '{}' | grep 'was revoked'; }
+    certificate stolen web1
+    serve two
+    serve one
+    first_epoch
+    gets 201 stolen /v1/locks/t/n/k -d '{"ttl_ms":5000}'
+    ctl snapshot save snapshot
+    echo 'hold_max: 1h' >one.classes/later.yaml
+    lockctl policy apply
+    revoke web1
+    certificate fresh web1
+    refuses one
+    stored head | grep -F "\"by\":\"unix:$UID\"" | grep -F 'cert:web1 certificates: revoked'
+    within 30 refuses two
+
+    for name in one two; do use $name; arbiter_stop; done
+    etcd_kill c 0
+    rm -r c/m0
+    "$etcdutl" snapshot restore snapshot $(grep -E '^--(name|data-dir|initial-)' c/m0.options)
+    etcd_member c 0
+    within 60 etcd_answers
+    [[ $(stored part) != *web1* ]]
+    serve two
+    refuses two
+    lockctl epoch advance --why=restored --yes --now
+    serve one
+    serve new # it has no state file
+    for name in new one two; do
+        refuses $name
+        within 30 gets 201 fresh /v1/locks/t/n/$name -d '{"class":"later"}'
+    done
+}
+
+@test "the other clusters keep serving while that of the policy is away" {
+    local first=$etcd_urls
+    etcd_cluster d 1 --unsafe-no-fsync
+    printf '%s\n' "clusters: {c: 'etcd:$first', d: 'etcd:$etcd_urls'}" \
+        'tiers: {coord: [c], entity: [d], entity_keys: [e/]}' >arbiter.yaml
+    echo 'hold_max: 1h' >one.classes/pay.yaml
+    certificate stolen web1
+    serve one
+    first_epoch d
+    first_epoch c
+    lockctl cluster move --yes
+    revoke web1
+    etcd_kill c 0
+    within 30 answers 201 POST /v1/locks/e/n/before '{"class":"pay"}'
+    arbiter_stop
+    rm one.classes/pay.yaml
+    serve one
+    within 30 answers 201 POST /v1/locks/e/n/after '{"class":"pay"}'
+    gets 403 stolen /v1/locks/e/n/stolen -d '{}'
+}
