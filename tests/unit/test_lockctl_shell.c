@@ -119,11 +119,12 @@ static void offers(const char *line, const char *text, const char *wanted,
 static void commands_come_first(void **state)
 {
     (void)state;
-    offers("", "",
-           "help exit quit ls show held queue watch top jobs history risk "
-           "report acquire release force-release approve requests freeze thaw "
-           "freezes quota class policy config login logout shell epoch cluster ",
-           HF_OFFER_NOTHING, "");
+    offers(
+        "", "",
+        "help exit quit ls show held queue watch top jobs history risk "
+        "report acquire release force-release approve requests freeze thaw "
+        "freezes quota class policy config login logout shell epoch cluster ",
+        HF_OFFER_NOTHING, "");
     offers("", "sh", "show shell ", HF_OFFER_NOTHING, "sh");
     offers("", "comp", "", HF_OFFER_NOTHING, NULL);
     offers("--store /x", "ep", "epoch ", HF_OFFER_NOTHING, NULL);
