@@ -39,6 +39,9 @@ lockctl freeze|t/cold/ --until 1h --why test|0|t/cold
 lockctl thaw|t/warm/|0|t/warm
 lockctl freezes||0|
 lockctl quota||0|
+lockctl class ls||0|policy
+lockctl class show|default|0|cert:web1
+lockctl policy apply|--dry-run|77|only root on the arbiter's machine
 lockctl config||0|locks.test
 lockctl login||78|oidc
 lockctl epoch show||0|epoch
@@ -59,7 +62,7 @@ END
 
 # These talk to no arbiter, or only as root on its socket.
 others() {
-    printf 'lockctl %s\n' logout 'class '{ls,lint,show} 'cluster '{snapshot,restore,drill}
+    printf 'lockctl %s\n' logout 'class lint' 'cluster '{snapshot,restore,drill}
     printf 'lockfence %s\n' held filter 'file '{write,status} 'pg '{plan,init,check,write,run} \
         's3 '{put,get,guard,status,probe}
     printf 'lockaudit %s\n' export archive verify import
