@@ -37,7 +37,7 @@ static const struct hf_opt acquire_options[] = {
     OPT(is_one_per_host, FLAG, .names = "one-per-host",
         .help = "Take no slot while another job on this host has one.")
     OPT(class_name, TEXT, .names = "class", .argument = "NAME",
-        .offer = HF_OFFER_CLASS, .help = "The class. Without it, the class default applies.")
+        .offer = HF_OFFER_CLASS, .help = "The class, if not default.")
     OPT(ttl, TEXT, .names = "ttl", .argument = "TIME",
         .help = "How long the lease is valid without renewal.")
     OPT(note, TEXT, .names = "note", .argument = "TEXT",

@@ -144,3 +144,12 @@ on_machine() {
     [[ $output == *"its token $token"* ]]
     exits 0 $'again too soon:\n  t/n/a' lockctl epoch advance --dry-run
 }
+
+@test "a job that changes its user still joins the hold that it runs under" {
+    [ "$(id -u)" = 0 ] || skip 'needs other users'
+    arbiter_start
+    export HOLDFAST_STORE=unix:$socket HOLDFAST_RULES=/nonexistent
+    local caps=+setuid,+setgid
+    exits 0 joined setpriv --reuid daemon --inh-caps $caps --ambient-caps $caps \
+        lockrun --key=t/k -- setpriv --reuid games lockrun --nested=join --key=t/k -- echo joined
+}
