@@ -34,6 +34,7 @@ struct hf_exchange_ticket {
     unsigned int overdue_seats; /* that only its identity still counts */
 };
 TAILQ_HEAD(arbiter_tickets, hf_exchange_ticket);
+TAILQ_HEAD(arbiter_flows, arbiter_flow);
 
 /* What an identity can leave in the store; see usage.c. */
 enum arbiter_usage { USAGE_SESSIONS, USAGE_RECORDS, USAGE_RESULTS, USAGES };
@@ -65,7 +66,7 @@ struct arbiter_admission {
     struct hf_table accounts;
     struct hf_time forget_at; /* those that have nothing */
     struct arbiter_level {
-        TAILQ_HEAD(, arbiter_flow) flows; /* whose turn is next, first */
+        struct arbiter_flows flows; /* whose turn is next, first */
         size_t flow_count;
         struct arbiter_tickets seated; /* oldest first */
         unsigned int seats;
