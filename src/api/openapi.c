@@ -8,15 +8,18 @@
 #include "api/fields.h"
 #include "base/json.h"
 
+/* 1 to 128 bytes, but neither "." nor "..". */
+#define NO_DOT "[A-Za-z0-9_@:+=%-]"
+#define ANY "[A-Za-z0-9._@:+=%-]"
+#define SEGMENT "(" ANY "{3,128}|" NO_DOT ANY "?|[.]" NO_DOT ")"
+
 /* What the tables do not say about a text: how it must look. */
 static const struct format {
     const char *name;
     const char *pattern; /* without ^ and $ */
 } formats[] = {
-    /* Three or more segments; the limit of 512 bytes holds for them together.
-     */
-    {"key", "[A-Za-z0-9_@:+=%-][A-Za-z0-9._@:+=%-]{0,99}"
-            "(/[A-Za-z0-9_@:+=%-][A-Za-z0-9._@:+=%-]{0,99}){2,4}"},
+    /* The rule of hf_key_check, except for its limit on the whole length. */
+    {"key", SEGMENT "(/" SEGMENT ")+"},
     {"session", "[0-9a-f]{32}"},
     {"class", "[a-z][a-z0-9-]{0,63}"},
 };
@@ -25,7 +28,7 @@ static const struct format {
  * be empty, as if it were missing. */
 static void add_pattern(struct hf_json *json, const char *name, bool is_member)
 {
-    char pattern[160];
+    char pattern[256];
 
     for (size_t i = 0; i < sizeof(formats) / sizeof(formats[0]); i++)
         if (strcmp(formats[i].name, name) == 0) {
