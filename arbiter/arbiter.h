@@ -35,6 +35,7 @@ struct arbiter_shard {
 
 struct arbiter {
     struct hf_sys *sys;
+    const struct arbiter_options *options;
     struct hf_server *server;
     struct arbiter_shard *shards; /* one, unless "clusters" names more */
     size_t shard_count;

@@ -8,6 +8,7 @@
 
 #include "arbiter/oidc.h"
 #include "arbiter/persons.h"
+#include "base/fnv.h"
 #include "base/spelling.h"
 
 enum { LIST_BYTES_MAX = 4096 };
@@ -31,7 +32,10 @@ struct setting {
 
 static const struct setting settings[] = {
     {.path = "store",
+     .kind = LIST,
      .offset = AT(store),
+     .item = "a URL",
+     .list = offsetof(struct arbiter_config, store),
      .standard = "sqlite:" ARBITER_DATABASE},
     {.path = "listen",
      .kind = LIST,
@@ -44,6 +48,11 @@ static const struct setting settings[] = {
      .item = "a name",
      .list = offsetof(struct arbiter_config, proxies)},
     {.path = "address", .offset = AT(address)},
+    {.path = "arbiters",
+     .kind = LIST,
+     .offset = AT(arbiters),
+     .item = "an address",
+     .list = offsetof(struct arbiter_config, arbiters)},
     {.path = "classes", .offset = AT(classes)},
     {.path = "persons", .kind = PERSONS},
     {.path = "readers", .kind = READERS},
@@ -136,7 +145,14 @@ static enum hf_err take_list(struct arbiter_config *config,
             return hf_yaml_error(&config->yaml, item->mark, error,
                                  "%s: each item is %s", node->name,
                                  setting->item);
-        (void)hf_buf_printf(list, "%s%s", list->size ? "," : "", item->text);
+        /* The members of etcd: "etcd:" is optional, and counts once. */
+        if (list == &config->store)
+            (void)hf_buf_printf(list, "%s%s", list->size ? "," : "etcd:",
+                                item->text +
+                                    (strncmp(item->text, "etcd:", 5) ? 0 : 5));
+        else
+            (void)hf_buf_printf(list, "%s%s", list->size ? "," : "",
+                                item->text);
     }
     if (list->failed || !list->size)
         return hf_yaml_error(&config->yaml, node->mark, error,
@@ -312,6 +328,7 @@ static enum hf_err read_file(struct arbiter_config *config, const char *path,
         return hf_error_set_errno(
             error, errno == EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, errno,
             "cannot read %s", path);
+    options->file_hash = hf_fnv(HF_FNV_START, config->bytes, (size_t)size);
     err =
         hf_yaml_parse(&config->yaml, path, config->bytes, (size_t)size, error);
     if (err)
@@ -332,6 +349,8 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
     enum hf_err err;
 
     memset(config, 0, sizeof(*config));
+    hf_buf_init(&config->store, LIST_BYTES_MAX);
+    hf_buf_init(&config->arbiters, LIST_BYTES_MAX);
     hf_buf_init(&config->listen, LIST_BYTES_MAX);
     hf_buf_init(&config->proxies, LIST_BYTES_MAX);
     err = read_file(config, path, options->config != NULL, options, error);
@@ -360,9 +379,21 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
     return err;
 }
 
+const char *arbiter_config_changed(const struct arbiter_options *options)
+{
+    const char *path = options->config ? options->config : ARBITER_CONFIG;
+    char bytes[HF_YAML_BYTES_MAX + 1];
+    ssize_t size = slurp(path, bytes, sizeof(bytes));
+    uint64_t hash = size < 0 ? 0 : hf_fnv(HF_FNV_START, bytes, (size_t)size);
+
+    return hash == options->file_hash ? NULL : path;
+}
+
 void arbiter_config_clear(struct arbiter_config *config)
 {
     hf_yaml_clear(&config->yaml);
+    hf_buf_clear(&config->store);
+    hf_buf_clear(&config->arbiters);
     hf_buf_clear(&config->listen);
     hf_buf_clear(&config->proxies);
     free(config->bytes);

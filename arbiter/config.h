@@ -28,6 +28,7 @@ struct arbiter_options {
     const char *store;
     const char *listen; /* separated by commas */
     const char *address;
+    const char *arbiters; /* only from the file; separated by commas */
     const char *classes;
     const char *certificate;
     const char *key;
@@ -55,7 +56,9 @@ struct arbiter_options {
     /* "clusters" and "tiers"; `store` is then the first of `stores`. */
     struct hf_map_config shards;
     const char *stores[HF_CLUSTERS_MAX]; /* in the order of shards.clusters */
+    uint64_t file_hash; /* of the configuration file as it was read */
     bool is_check;
+    bool is_dry_run;
     bool is_verbose;
     bool is_unsafe_allowed;
 };
@@ -64,6 +67,8 @@ struct arbiter_options {
 struct arbiter_config {
     char *bytes;
     struct hf_yaml yaml;
+    struct hf_buf store;
+    struct hf_buf arbiters;
     struct hf_buf listen;
     struct hf_buf proxies;
 };
@@ -78,6 +83,8 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
                                 struct arbiter_options *options,
                                 struct hf_error *error);
 void arbiter_config_clear(struct arbiter_config *config);
+/* The path of the configuration file if it has changed since, else NULL. */
+const char *arbiter_config_changed(const struct arbiter_options *options);
 /* The part of arbiter_config_read that is in config_map.c. */
 enum hf_err arbiter_config_map(const struct hf_yaml *yaml,
                                struct arbiter_options *options,

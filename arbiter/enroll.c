@@ -9,74 +9,60 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "arbiter/listen.h"
+#include "arbiter/log.h"
 #include "arbiter/net/tls_ca.h"
 #include "arbiter/paths.h"
+#include "base/file.h"
 #include "base/utc.h"
 
 enum { FILE_MAX = 65536 };
 
-/* ---- the file ------------------------------------------------------------ */
+/* ---- the files ----------------------------------------------------------- */
 
-static void add_block(struct hf_buf *to, const char *name,
-                      const struct hf_buf *text)
-{
-    (void)hf_buf_printf(to, "%s: |\n", name);
-    for (const char *line = text->data; *line;) {
-        size_t size = strcspn(line, "\n");
-
-        (void)hf_buf_printf(to, "  %.*s\n", (int)size, line);
-        line += size + (line[size] == '\n');
-    }
-}
-
-static enum hf_err compose(const char *host,
-                           const struct arbiter_address *address,
-                           const struct hf_tls_enrolled *enrolled,
-                           const char *until, struct hf_buf *to)
+static void add_settings(const struct arbiter_options *options,
+                         const struct arbiter_address *address,
+                         const char *host, struct hf_buf *to)
 {
     bool is_v6 = strchr(address->name, ':') != NULL;
+    const char *rest = options->arbiters;
 
     (void)hf_buf_printf(to,
-                        "# Lets the host %s use the locks of an arbiter. "
-                        "Install this file there "
-                        "as\n"
-                        "# /etc/holdfast/holdfast.yaml. Whoever can read it "
-                        "can take locks as %s:\n"
-                        "# it contains a private key. Valid until %s.\n"
-                        "store: https://%s%s%s:%u\n",
-                        host, host, until, is_v6 ? "[" : "", address->name,
-                        is_v6 ? "]" : "", address->port);
-    add_block(to, "ca", &enrolled->ca);
-    add_block(to, "certificate", &enrolled->certificate);
-    add_block(to, "key", &enrolled->key);
-    return to->failed;
+                        "# The settings of the host %s. Install this file "
+                        "there as\n# /etc/holdfast/holdfast.yaml, with %s.pem "
+                        "beside it.\nstore: ",
+                        host, host);
+    if (!rest)
+        (void)hf_buf_printf(to, "https://%s%s%s:%u", is_v6 ? "[" : "",
+                            address->name, is_v6 ? "]" : "", address->port);
+    while (rest && *rest) {
+        int size = (int)strcspn(rest, ",");
+
+        (void)hf_buf_printf(to, "https://%.*s%s", size, rest,
+                            rest[size] ? "," : "");
+        rest += size + (rest[size] == ',');
+    }
+    (void)hf_buf_printf(to, "\ncredentials: %s.pem\n", host);
+}
+
+static enum hf_err refuse_existing(const char *path, struct hf_error *error)
+{
+    return hf_error_set(error, HF_ERR_CONFIG,
+                        "%s already exists; move it away to make a new one",
+                        path);
 }
 
 static enum hf_err write_file(const char *path, const struct hf_buf *text,
-                              struct hf_error *error)
+                              mode_t mode, struct hf_error *error)
 {
-    int fd =
-        open(path, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600);
-    int errnum = errno;
+    int errnum = hf_file_write(AT_FDCWD, path, text, mode,
+                               HF_FILE_DURABLE | HF_FILE_EXCLUSIVE);
 
-    if (fd < 0 && errnum == EEXIST)
-        return hf_error_set(error, HF_ERR_CONFIG,
-                            "%s already exists; move it away to make a new one",
-                            path);
-    if (fd < 0)
-        return hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
-                                  "cannot create %s", path);
-    errno = ENOSPC; /* after a short write */
-    if (write(fd, text->data, text->size) == (ssize_t)text->size &&
-        fsync(fd) == 0) {
-        (void)close(fd);
-        return HF_ERR_OK;
-    }
-    errnum = errno;
-    (void)close(fd);
-    (void)unlink(path);
-    return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
-                              "cannot write %s", path);
+    if (errnum == EEXIST)
+        return refuse_existing(path, error);
+    return errnum ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+                                       "cannot write %s", path)
+                  : HF_ERR_OK;
 }
 
 /* ---- the authority ------------------------------------------------------- */
@@ -104,7 +90,7 @@ static enum hf_err become_owner(const char *folder, struct hf_error *error)
 
 static enum hf_err sign(const struct arbiter_options *options, const char *host,
                         const struct arbiter_address *address,
-                        struct hf_tls_enrolled *enrolled,
+                        struct hf_buf *pem, int64_t *expires,
                         struct hf_error *error)
 {
     uid_t uid = geteuid();
@@ -118,7 +104,7 @@ static enum hf_err sign(const struct arbiter_options *options, const char *host,
     if (!err)
         err = hf_tls_ca_prepare(folder, address->name, error);
     if (!err)
-        err = hf_tls_ca_enroll(folder, host, enrolled, error);
+        err = hf_tls_ca_enroll(folder, host, pem, expires, error);
     if (seteuid(uid) != 0 || setegid(gid) != 0)
         return hf_error_set_errno(error, HF_ERR_INTERNAL, errno,
                                   "cannot become user %u again", uid);
@@ -127,7 +113,7 @@ static enum hf_err sign(const struct arbiter_options *options, const char *host,
 
 static enum hf_err check(const struct arbiter_options *options,
                          const struct arbiter_address *address,
-                         const char *path, struct hf_error *error)
+                         struct hf_error *error)
 {
     if (!arbiter_has_own_tls(options))
         return hf_error_set(error, HF_ERR_CONFIG,
@@ -138,45 +124,45 @@ static enum hf_err check(const struct arbiter_options *options,
                             "other hosts cannot reach this arbiter: add an "
                             "address such as https:0.0.0.0:7420 to \"listen\" "
                             "in " ARBITER_CONFIG);
-    if (access(path, F_OK) == 0)
-        return hf_error_set(error, HF_ERR_CONFIG,
-                            "%s already exists; move it away to make a new one",
-                            path);
-    return HF_ERR_OK;
+    if (arbiter_cluster(options) && !options->arbiters)
+        arbiter_log(ARBITER_WARNING,
+                    "the host gets one address, and no failover: list all "
+                    "arbiters as \"arbiters\", and give them the same CA");
+    return arbiter_check_listen(options, error);
 }
 
 enum hf_err arbiter_enroll(const struct arbiter_options *options,
                            const char *host, struct hf_error *error)
 {
-    struct hf_tls_enrolled enrolled = {.expires = 0};
     struct arbiter_address address;
-    char path[128];
-    char until[32];
-    struct hf_buf text;
+    char yaml_path[128], pem_path[128];
+    struct hf_buf yaml, pem;
+    int64_t expires = 0;
     enum hf_err err = arbiter_public_address(options, &address, error);
 
-    (void)snprintf(path, sizeof(path), "%.64s.yaml", host);
+    if (err || check(options, &address, error))
+        return error->code;
+    (void)snprintf(yaml_path, sizeof(yaml_path), "%.64s.yaml", host);
+    (void)snprintf(pem_path, sizeof(pem_path), "%.64s.pem", host);
+    if (access(yaml_path, F_OK) == 0)
+        return refuse_existing(yaml_path, error);
+    hf_buf_init(&yaml, FILE_MAX);
+    hf_buf_init(&pem, FILE_MAX);
+    add_settings(options, &address, host, &yaml);
+    err = sign(options, host, &address, &pem, &expires, error);
     if (!err)
-        err = check(options, &address, path, error);
+        err = write_file(pem_path, &pem, 0600, error);
+    if (!err && (err = write_file(yaml_path, &yaml, 0644, error)))
+        (void)unlink(pem_path);
     if (!err)
-        err = sign(options, host, &address, &enrolled, error);
-    hf_buf_init(&text, FILE_MAX);
-    if (!err) {
-        struct hf_wall end = {enrolled.expires * INT64_C(1000000000)};
-
-        (void)snprintf(until, sizeof(until), "%.10s",
-                       hf_utc_print(end, 0).text);
-        err = compose(host, &address, &enrolled, until, &text)
-                  ? hf_error_set(error, HF_ERR_NOMEM, "out of memory")
-                  : write_file(path, &text, error);
-    }
-    if (!err)
-        printf("%s: copy it to %s as /etc/holdfast/holdfast.yaml; valid until "
-               "%s\n",
-               path, host, until);
-    if (text.data)
-        explicit_bzero(text.data, text.size);
-    hf_buf_clear(&text);
-    hf_tls_enrolled_clear(&enrolled);
+        printf("%s: copy it to %s as /etc/holdfast/holdfast.yaml, unless that "
+               "names %s already\n"
+               "%s: copy it to %s as /etc/holdfast/%s; secret, and valid until "
+               "%.10s\n",
+               yaml_path, host, pem_path, pem_path, host, pem_path,
+               hf_utc_print((struct hf_wall){expires * INT64_C(1000000000)}, 0)
+                   .text);
+    hf_buf_clear(&yaml);
+    hf_tls_pem_clear(&pem);
     return err;
 }

@@ -82,7 +82,8 @@ static enum hf_err listen_at(struct hf_server *server, const char *place,
             memcpy(address, rest, strlen(rest) + 1);
             if (arbiter_split(address, &port))
                 return !server
-                           ? HF_ERR_OK
+                           ? hf_server_check_address(address, port, is_https,
+                                                     error)
                            : hf_server_listen_tls(server, address, port,
                                                   is_https ? tls : NULL, error);
         }
@@ -115,6 +116,17 @@ enum hf_err arbiter_check_listen(const struct arbiter_options *options,
     struct arbiter_address address;
     enum hf_err err = arbiter_public_address(options, &address, error);
 
+    for (const char *rest = options->arbiters; !err && rest && *rest;) {
+        int size = (int)strcspn(rest, ",");
+
+        (void)snprintf(address.name, sizeof(address.name), "%.*s", size, rest);
+        if (strpbrk(address.name, "/ ") ||
+            !arbiter_split(address.name, &address.port) || !address.port)
+            err =
+                hf_error_set(error, HF_ERR_CONFIG,
+                             "arbiters: \"%.*s\" is not NAME:PORT", size, rest);
+        rest += size + (rest[size] == ',');
+    }
     return err || !options->listen
                ? err
                : listen_all(NULL, options->listen, NULL, error);

@@ -1,12 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* arbiter: reads the command line, and serves, checks or enrolls. */
+/* arbiter: reads the command line, and serves, checks or sets up. */
+#include <errno.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "arbiter/arbiter.h"
+#include "arbiter/bootstrap.h"
 #include "arbiter/enroll.h"
 #include "arbiter/listen.h"
+#include "arbiter/net/tls.h"
 #include "arbiter/paths.h"
 #include "arbiter/revoke.h"
 
@@ -35,6 +41,37 @@ static int answer(const struct hf_opts *opts)
     return EXIT_SUCCESS;
 }
 
+/* Root can read any file, but the arbiter runs as the owner of its folder. */
+static enum hf_err check_files(const struct arbiter_options *options,
+                               struct hf_error *error)
+{
+    const char *const files[] = {options->certificate,       options->key,
+                                 options->client_ca,         options->etcd_ca,
+                                 options->etcd_certificate,  options->etcd_key,
+                                 options->etcd_password_file};
+    struct stat folder = {.st_uid = 0}, file;
+    char path[PATH_MAX];
+
+    if (geteuid() == 0 && !arbiter_tls_folder(options, path, error))
+        (void)stat(dirname(path), &folder);
+    for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
+        if (!files[i])
+            continue;
+        if (access(files[i], R_OK) != 0 || stat(files[i], &file) != 0)
+            return hf_error_set_errno(
+                error, errno == EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, errno,
+                "cannot open %s", files[i]);
+        if (folder.st_uid != 0 && file.st_uid != folder.st_uid &&
+            !(file.st_mode & S_IROTH) &&
+            (!(file.st_mode & S_IRGRP) || file.st_gid == 0))
+            return hf_error_set(error, HF_ERR_DENIED,
+                                "the arbiter runs as user %u, who cannot read "
+                                "%s; use chown",
+                                folder.st_uid, files[i]);
+    }
+    return HF_ERR_OK;
+}
+
 /* --check: say everything that is wrong, one line each. */
 static int check(const struct arbiter_options *options)
 {
@@ -59,6 +96,16 @@ static int check(const struct arbiter_options *options)
     if (!err && arbiter_needs_tls(options) && !arbiter_has_own_tls(options))
         err = arbiter_tls(options, &tls, &error);
     hf_tls_free(tls);
+    tls = NULL;
+    if (!err)
+        err = check_files(options, &error);
+    if (!err && options->etcd_certificate && options->etcd_key)
+        err = hf_tls_new(
+            &(struct hf_tls_files){.chain = options->etcd_certificate,
+                                   .key = options->etcd_key,
+                                   .client_ca = options->etcd_ca},
+            &tls, &error);
+    hf_tls_free(tls);
     if (err)
         (void)hf_buf_printf(&findings, "%s\n", error.text);
     if (!first)
@@ -70,23 +117,36 @@ static int check(const struct arbiter_options *options)
 
 static int run(struct arbiter_options *options, const struct hf_opts *opts)
 {
+    const char *command = opts->operand_count ? opts->operands[0] : "";
+    bool sets_up = !strcmp(command, "bootstrap") || !strcmp(command, "join");
     struct hf_error error;
+    enum hf_err err;
 
-    if (opts->operand_count == 0)
-        return options->is_check ? check(options) : arbiter_serve(options);
-    if (strcmp(opts->operands[0], "revoke") == 0 && opts->operand_count == 2)
-        return arbiter_revoke(options, opts->operands[1], &error)
-                   ? fail(&error)
-                   : EXIT_SUCCESS;
-    if (strcmp(opts->operands[0], "enroll") != 0 || opts->operand_count != 2) {
-        (void)hf_error_set(
-            &error, HF_ERR_USAGE,
-            "\"%.64s\": the commands are \"enroll HOST\" and \"revoke HOST\"",
-            opts->operands[0]);
+    if (sets_up ? options->is_check : options->is_dry_run) {
+        (void)hf_error_set(&error, HF_ERR_USAGE,
+                           "--dry-run is for bootstrap and join, and --check "
+                           "for the settings");
         return fail(&error);
     }
-    return arbiter_enroll(options, opts->operands[1], &error) ? fail(&error)
-                                                              : EXIT_SUCCESS;
+    if (opts->operand_count == 0)
+        return options->is_check ? check(options) : arbiter_serve(options);
+    if (strcmp(command, "enroll") == 0 && opts->operand_count == 2)
+        err = arbiter_enroll(options, opts->operands[1], &error);
+    else if (strcmp(command, "revoke") == 0 && opts->operand_count == 2)
+        err = arbiter_revoke(options, opts->operands[1], &error);
+    else if (strcmp(command, "bootstrap") == 0 && opts->operand_count >= 2)
+        err = arbiter_bootstrap(options, opts->operands[1],
+                                (const char *const *)opts->operands + 2,
+                                (size_t)opts->operand_count - 2, &error);
+    else if (strcmp(command, "join") == 0 && opts->operand_count == 2)
+        err = arbiter_join(opts->operands[1], options->is_dry_run, &error);
+    else
+        err = hf_error_set(&error, HF_ERR_USAGE,
+                           "\"%.64s\": the commands are \"enroll HOST\", "
+                           "\"revoke HOST\", \"bootstrap NAME HOST...\" and "
+                           "\"join FILE\"",
+                           command);
+    return err ? fail(&error) : EXIT_SUCCESS;
 }
 
 int main(int argc, char **argv)

@@ -3,8 +3,11 @@
 
 #include <ctype.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "arbiter/arbiter.h"
 #include "arbiter/net/tls.h"
@@ -263,6 +266,51 @@ static void print_stores(const struct arbiter *arbiter, struct hf_buf *to)
          "Transactions that were written to the store.", values[COMMITS]);
 }
 
+/* When holdfast-snapshot.service last succeeded on this machine, or 0. */
+static uint64_t snapshot_time(const struct arbiter_options *options)
+{
+    const char *folder =
+        options->etcd_state ? options->etcd_state : getenv("STATE_DIRECTORY");
+    char path[PATH_MAX];
+    struct stat about;
+
+    (void)snprintf(path, sizeof(path), "%s/snapshot.stamp",
+                   folder ? folder : "");
+    return folder && stat(path, &about) == 0 ? (uint64_t)about.st_mtime : 0;
+}
+
+static void print_etcd(const struct arbiter *arbiter, struct hf_buf *to)
+{
+    uint64_t used[HF_CLUSTERS_MAX] = {0}, quota[HF_CLUSTERS_MAX] = {0};
+    const char *version = "";
+
+    for (size_t i = arbiter->shard_count; i-- > 0;) {
+        const struct hf_store_status *status =
+            hf_service_store(arbiter->shards[i].service)->traits.status;
+
+        used[i] = status->bytes_used;
+        quota[i] = status->bytes_quota;
+        version = status->version;
+    }
+    head(to, "etcd_info", "gauge", "The version of the first etcd in use.");
+    (void)hf_buf_printf(to, "holdfast_etcd_info{version=\"%.*s\"} 1\n",
+                        (int)strspn(version, "0123456789."), version);
+    each(arbiter, to, "store_used_bytes", "gauge",
+         "The data in etcd, without free pages.", used);
+    each(arbiter, to, "store_quota_bytes", "gauge",
+         "The quota of etcd; 0 until it has answered.", quota);
+    one(to, "snapshot_timestamp_seconds", "gauge",
+        "When holdfast-snapshot.service last succeeded here; 0: never.",
+        snapshot_time(arbiter->options));
+}
+
+void arbiter_metrics_print_caller(int64_t expires, struct hf_buf *to)
+{
+    one(to, "caller_certificate_expires_seconds", "gauge",
+        "When the certificate that asks for this page expires, since 1970.",
+        (uint64_t)expires);
+}
+
 enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
                                   struct hf_buf *to)
 {
@@ -275,7 +323,11 @@ enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
     one(to, "ready", "gauge",
         "1 if locks can be granted; /readyz says why not.",
         arbiter_is_ready(arbiter, &why));
+    one(to, "time_seconds", "gauge", "The clock of the arbiter, since 1970.",
+        (uint64_t)(arbiter->sys->wall(arbiter->sys).ns / 1000000000));
     print_stores(arbiter, to);
+    if (arbiter->has_cluster)
+        print_etcd(arbiter, to);
     one(to, "operations", "gauge", "Requests in progress.",
         arbiter->work_count);
     one(to, "overloaded", "gauge", "1 while renewals are slow.",

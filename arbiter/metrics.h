@@ -45,4 +45,7 @@ enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
 /* "acquire", "epoch-show"; "other" for HF_REQUEST_COUNT. */
 void arbiter_kind_name(enum hf_request_kind kind, char to[32]);
 
+/* One more, for lockctl doctor. `expires` is in seconds since 1970. */
+void arbiter_metrics_print_caller(int64_t expires, struct hf_buf *to);
+
 #endif

@@ -10,9 +10,14 @@ static const struct hf_opt rows[] = {
     HF_OPT_END,
 };
 
-static const char *const usages[] = {"[OPTION]...", "--check [OPTION]...",
-                                     "enroll HOST [OPTION]...",
-                                     "revoke HOST [OPTION]...", NULL};
+static const char *const usages[] = {
+    "[OPTION]...",
+    "--check [OPTION]...",
+    "enroll HOST [OPTION]...",
+    "revoke HOST [OPTION]...",
+    "bootstrap NAME HOST HOST HOST [HOST HOST] [--dry-run]",
+    "join FILE [--dry-run]",
+    NULL};
 
 static const enum hf_err errors[] = {HF_ERR_USAGE, HF_ERR_UNAVAILABLE,
                                      HF_ERR_DENIED, HF_ERR_CONFIG, HF_ERR_OK};
@@ -23,7 +28,8 @@ static const struct hf_exit exits[] = {
 const struct hf_tool arbiter_tool = {
     .name = "arbiter",
     .version = PACKAGE_VERSION,
-    .summary = "Serve locks to many machines, or enroll or revoke a host.",
+    .summary =
+        "Serve locks to many machines, or set up servers and hosts.",
     .usages = usages,
     .options = rows,
     .errors = errors,

@@ -184,6 +184,7 @@ static void report_reload(struct arbiter *arbiter, const char *what,
  * as they were. */
 static void reload(struct arbiter *arbiter, const struct arbiter_notify *notify)
 {
+    const char *changed = arbiter_config_changed(arbiter->options);
     struct hf_error error;
     char state[64];
 
@@ -205,6 +206,11 @@ static void reload(struct arbiter *arbiter, const struct arbiter_notify *notify)
         report_reload(arbiter, "credentials for etcd",
                       arbiter_cluster_reload(store, &error), &error);
     }
+    if (changed)
+        arbiter_log(ARBITER_WARNING,
+                    "%s has changed: settings other than persons and readers "
+                    "need a restart",
+                    changed);
     arbiter->expiry.warned = 0;
     arbiter_notify(notify, "READY=1");
 }
@@ -365,6 +371,7 @@ int arbiter_serve(const struct arbiter_options *options)
 #endif
     hf_sys_init_real(&sys);
     arbiter.sys = &sys;
+    arbiter.options = options;
     arbiter.oidc.options = &options->oidc;
     arbiter_notify_open(&notify);
     if (start(&arbiter, options, &error)) {

@@ -128,6 +128,8 @@ static void send_page(struct arbiter *arbiter, struct hf_exchange *exchange,
     (void)snprintf(policy, sizeof(policy), POLICY, nonce, nonce);
     hf_buf_init(&body, PAGE_MAX);
     status = page->print(arbiter, nonce, &body);
+    if (page->print == print_metrics && exchange->peer->expires)
+        arbiter_metrics_print_caller(exchange->peer->expires, &body);
     if (body.failed) {
         status = 503;
         hf_buf_reset(&body);

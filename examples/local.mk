@@ -8,6 +8,9 @@ nobase_dist_doc_DATA = \
 	examples/fenced.crontab \
 	examples/holdfast-arbiter.service \
 	examples/holdfast-audit.service \
+	examples/holdfast-etcd.service \
+	examples/holdfast-snapshot.service \
+	examples/holdfast-snapshot.timer \
 	examples/holdfast.tmpfiles.conf \
 	examples/pg-nightly.sql \
 	examples/plain.crontab \

@@ -201,21 +201,40 @@ static void set_tcp_options(int fd)
                          &options[i].value, sizeof(options[i].value));
 }
 
+static enum hf_err check_plain(const union address *address,
+                               struct hf_error *error)
+{
+    char text[64] = "";
+
+    if (is_loopback(address))
+        return HF_ERR_OK;
+    print_address(address, text, sizeof(text));
+    return hf_error_set(error, HF_ERR_CONFIG,
+                        "%s: TLS is needed, except on 127.0.0.1 and ::1", text);
+}
+
+enum hf_err hf_server_check_address(const char *text, uint16_t port,
+                                    bool has_tls, struct hf_error *error)
+{
+    union address address;
+
+    if (parse_address(text, port, &address) == 0)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "%s is not an IPv4 or IPv6 address", text);
+    return has_tls ? HF_ERR_OK : check_plain(&address, error);
+}
+
 static enum hf_err add_tcp(struct hf_server *server, int fd, struct hf_tls *tls,
                            struct hf_error *error)
 {
     union address address = {0};
     socklen_t size = sizeof(address);
-    char text[64] = "";
     enum hf_err err;
 
     if (getsockname(fd, &address.any, &size) != 0)
         return explain(errno, "a socket", error);
-    print_address(&address, text, sizeof(text));
-    if (!tls && !is_loopback(&address))
-        return hf_error_set(error, HF_ERR_CONFIG,
-                            "%s: TLS is needed, except on 127.0.0.1 and ::1",
-                            text);
+    if (!tls && check_plain(&address, error))
+        return error->code;
     set_tcp_options(fd);
     err = add_listener(server, fd, tls, NULL, error);
     if (!err)
@@ -237,8 +256,7 @@ enum hf_err hf_server_listen_tls(struct hf_server *server, const char *text,
     int fd;
 
     if (size == 0)
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "%s is not an IPv4 or IPv6 address", text);
+        return hf_server_check_address(text, port, tls != NULL, error);
     print_address(&address, what, sizeof(what));
     fd = socket(address.any.sa_family,
                 SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);

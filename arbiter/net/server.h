@@ -73,6 +73,9 @@ enum hf_err hf_server_listen_unix(struct hf_server *server, const char *path,
 enum hf_err hf_server_listen_tls(struct hf_server *server, const char *address,
                                  uint16_t port, struct hf_tls *tls,
                                  struct hf_error *error);
+/* Would that function accept the address? Nothing is opened. */
+enum hf_err hf_server_check_address(const char *address, uint16_t port,
+                                    bool has_tls, struct hf_error *error);
 /*
  * Take over a listening socket, also if this fails. `tls` as above, and NULL
  * for a Unix socket. The file of a Unix socket is not removed.

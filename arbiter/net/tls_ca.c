@@ -35,6 +35,8 @@ enum {
     PEM_MAX = 65536
 };
 
+#define BEGIN_CERTIFICATE "-----BEGIN CERTIFICATE-----"
+
 /* A certificate with its key. Starts zeroed. */
 struct pair {
     X509 *certificate;
@@ -172,6 +174,21 @@ static enum hf_err add_key(EVP_PKEY *key, struct hf_buf *to)
                     to);
 }
 
+static enum hf_err add_pair(const struct pair *pair, struct hf_buf *to,
+                            struct hf_error *error)
+{
+    return add_certificate(pair->certificate, to) || add_key(pair->key, to)
+               ? failed(error, "a file")
+               : HF_ERR_OK;
+}
+
+void hf_tls_pem_clear(struct hf_buf *pem)
+{
+    if (pem->data)
+        OPENSSL_cleanse(pem->data, pem->size);
+    hf_buf_clear(pem);
+}
+
 static enum hf_err save(int folder, const char *path, const char *name,
                         const struct pair *pair, struct hf_error *error)
 {
@@ -180,45 +197,68 @@ static enum hf_err save(int folder, const char *path, const char *name,
     int errnum;
 
     hf_buf_init(&bytes, PEM_MAX);
-    err = add_certificate(pair->certificate, &bytes);
-    if (!err)
-        err = add_key(pair->key, &bytes);
+    err = add_pair(pair, &bytes, error);
     errnum =
         err ? 0 : hf_file_write(folder, name, &bytes, 0600, HF_FILE_DURABLE);
-    if (bytes.data)
-        OPENSSL_cleanse(bytes.data, bytes.size);
-    hf_buf_clear(&bytes);
-    if (err)
-        return failed(error, "a file");
+    hf_tls_pem_clear(&bytes);
     return errnum ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
                                        "cannot write %s/%s", path, name)
-                  : HF_ERR_OK;
+                  : err;
 }
 
-/* A file that does not exist leaves `pair` empty. */
+/* Read the next certificate and its key. False: `pair` is empty. */
+static bool read_pair(BIO *from, struct pair *pair)
+{
+    pair->certificate = from ? PEM_read_bio_X509(from, NULL, NULL, NULL) : NULL;
+    if (pair->certificate)
+        pair->key = PEM_read_bio_PrivateKey(from, NULL, NULL, (void *)"");
+    if (!pair->key || X509_check_private_key(pair->certificate, pair->key) != 1)
+        pair_clear(pair);
+    ERR_clear_error();
+    return pair->key != NULL;
+}
+
+/* Read the first pair of a file. With `all`, read the last one instead, and
+ * append every certificate to `all`. A file that does not exist leaves `pair`
+ * empty. */
 static enum hf_err load(int folder, const char *path, const char *name,
-                        struct pair *pair, struct hf_error *error)
+                        struct pair *pair, struct hf_buf *all,
+                        struct hf_error *error)
 {
     int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
-    FILE *file = fd < 0 ? NULL : fdopen(fd, "r");
+    int errnum = fd < 0 ? errno : 0;
+    const char *at = NULL;
+    struct hf_buf text;
 
-    if (fd < 0 && errno == ENOENT)
+    if (errnum == ENOENT)
         return HF_ERR_OK;
-    if (!file)
+    hf_buf_init(&text, PEM_MAX);
+    if (fd >= 0) {
+        errnum = hf_read_all(fd, &text);
+        (void)close(fd);
+    }
+    if (!errnum && text.size)
+        at = strstr(text.data, BEGIN_CERTIFICATE);
+    while (at) {
+        BIO *bio = BIO_new_mem_buf(at, -1);
+
+        pair_clear(pair);
+        at = read_pair(bio, pair) && all ? strstr(at + 1, BEGIN_CERTIFICATE)
+                                         : NULL;
+        BIO_free(bio);
+        if (all && pair->key && add_certificate(pair->certificate, all))
+            errnum = ENOMEM;
+    }
+    hf_tls_pem_clear(&text);
+    if (errnum)
         return hf_error_set_errno(
-            error, errno == EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, errno,
+            error, errnum == EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, errnum,
             "cannot read %s/%s", path, name);
-    pair->certificate = PEM_read_X509(file, NULL, NULL, NULL);
-    pair->key = PEM_read_PrivateKey(file, NULL, NULL, (void *)"");
-    (void)fclose(file);
-    if (pair->certificate && pair->key &&
-        X509_check_private_key(pair->certificate, pair->key) == 1)
-        return HF_ERR_OK;
-    pair_clear(pair);
-    ERR_clear_error();
-    return hf_error_set(error, HF_ERR_CONFIG,
-                        "%s/%s does not contain a certificate and its key",
-                        path, name);
+    return pair->key ? HF_ERR_OK
+                     : hf_error_set(error, HF_ERR_CONFIG,
+                                    "%s/%s does not contain a certificate and "
+                                    "its key",
+                                    path, name);
 }
 
 /* Open the folder and keep others out until it is closed. */
@@ -244,21 +284,41 @@ static int open_folder(const char *path, struct hf_error *error)
 
 /* ---- the authority ------------------------------------------------------- */
 
-static enum hf_err need_authority(int folder, const char *path,
-                                  struct pair *authority,
+static enum hf_err make_authority(const char *name, struct pair *to,
                                   struct hf_error *error)
 {
-    static const struct purpose purpose = {
-        .common_name = "Holdfast arbiter CA",
+    const struct purpose purpose = {
+        .common_name = name,
         .constraints = "critical,CA:TRUE,pathlen:0",
         .usage = "critical,keyCertSign,cRLSign",
         .days = CA_DAYS,
     };
-    enum hf_err err = load(folder, path, HF_TLS_CA_FILE, authority, error);
+
+    return make(&purpose, NULL, to, error);
+}
+
+enum hf_err hf_tls_ca_new(const char *name, struct hf_buf *to,
+                          struct hf_error *error)
+{
+    struct pair authority = {NULL, NULL};
+    enum hf_err err = make_authority(name, &authority, error);
+
+    if (!err)
+        err = add_pair(&authority, to, error);
+    pair_clear(&authority);
+    return err;
+}
+
+static enum hf_err need_authority(int folder, const char *path,
+                                  struct pair *authority,
+                                  struct hf_error *error)
+{
+    enum hf_err err =
+        load(folder, path, HF_TLS_CA_FILE, authority, NULL, error);
 
     if (err || authority->certificate)
         return err;
-    err = make(&purpose, NULL, authority, error);
+    err = make_authority(HF_TLS_CA_NAME, authority, error);
     return err ? err : save(folder, path, HF_TLS_CA_FILE, authority, error);
 }
 
@@ -286,7 +346,7 @@ static bool suits(X509 *own, const struct pair *authority, const char *name)
 }
 
 /* A name that could be taken for something else in a certificate is refused. */
-static bool is_host(const char *name)
+bool hf_tls_is_host(const char *name)
 {
     size_t size = strlen(name);
 
@@ -312,12 +372,12 @@ static enum hf_err need_own(int folder, const char *path,
     struct pair own = {NULL, NULL};
     enum hf_err err;
 
-    if (!is_host(name) && !is_address(name))
+    if (!hf_tls_is_host(name) && !is_address(name))
         return hf_error_set(error, HF_ERR_CONFIG,
                             "address: \"%.80s\" is not the name or IP address "
                             "of a host",
                             name);
-    err = load(folder, path, HF_TLS_OWN_FILE, &own, error);
+    err = load(folder, path, HF_TLS_OWN_FILE, &own, NULL, error);
     if (!err &&
         (!own.certificate || !suits(own.certificate, authority, name))) {
         pair_clear(&own);
@@ -360,7 +420,7 @@ static int64_t expiry_of(const X509 *certificate)
 }
 
 enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
-                             struct hf_tls_enrolled *enrolled,
+                             struct hf_buf *to, int64_t *expires,
                              struct hf_error *error)
 {
     const struct purpose purpose = {
@@ -373,13 +433,11 @@ enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
     };
     struct pair authority = {NULL, NULL};
     struct pair pair = {NULL, NULL};
-    int folder = -1;
+    struct hf_buf trusted;
     enum hf_err err;
+    int folder;
 
-    hf_buf_init(&enrolled->ca, PEM_MAX);
-    hf_buf_init(&enrolled->certificate, PEM_MAX);
-    hf_buf_init(&enrolled->key, PEM_MAX);
-    if (!is_host(host))
+    if (!hf_tls_is_host(host))
         return hf_error_set(error, HF_ERR_USAGE,
                             "\"%.80s\" cannot be the name of a host: use 1 to "
                             "%d letters, digits, dots and dashes",
@@ -387,26 +445,58 @@ enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
     folder = open_folder(path, error);
     if (folder < 0)
         return error->code;
-    err = need_authority(folder, path, &authority, error);
+    hf_buf_init(&trusted, PEM_MAX);
+    err = load(folder, path, HF_TLS_CA_FILE, &authority, &trusted, error);
     (void)close(folder);
+    if (!err && !authority.key)
+        err = hf_error_set(error, HF_ERR_CONFIG, "%s has no CA", path);
     if (!err)
         err = make(&purpose, &authority, &pair, error);
-    if (!err && (add_certificate(authority.certificate, &enrolled->ca) ||
-                 add_certificate(pair.certificate, &enrolled->certificate) ||
-                 add_key(pair.key, &enrolled->key)))
+    if (!err &&
+        (add_certificate(pair.certificate, to) ||
+         hf_buf_add(to, trusted.data, trusted.size) || add_key(pair.key, to)))
         err = failed(error, "a certificate");
     if (!err)
-        enrolled->expires = expiry_of(pair.certificate);
+        *expires = expiry_of(pair.certificate);
+    hf_buf_clear(&trusted);
     pair_clear(&authority);
     pair_clear(&pair);
     return err;
 }
 
-void hf_tls_enrolled_clear(struct hf_tls_enrolled *enrolled)
+/* ---- etcd ---------------------------------------------------------------- */
+
+enum hf_err hf_tls_ca_sign(const char *authority_pem, const char *member,
+                           struct hf_buf *ca, struct hf_buf *to,
+                           struct hf_error *error)
 {
-    if (enrolled->key.data)
-        OPENSSL_cleanse(enrolled->key.data, enrolled->key.size);
-    hf_buf_clear(&enrolled->ca);
-    hf_buf_clear(&enrolled->certificate);
-    hf_buf_clear(&enrolled->key);
+    char names[HOST_NAME_MAX_BYTES + 8];
+    const struct purpose purpose = {
+        .common_name = member ? member : "Holdfast arbiter",
+        .constraints = "critical,CA:FALSE",
+        .usage = "critical,digitalSignature",
+        .extended = member ? "serverAuth,clientAuth" : "clientAuth",
+        .names = member ? names : NULL,
+        .days = OWN_DAYS,
+    };
+    BIO *bio = BIO_new_mem_buf(authority_pem, -1);
+    struct pair authority = {NULL, NULL};
+    struct pair pair = {NULL, NULL};
+    enum hf_err err;
+
+    if (member)
+        (void)snprintf(names, sizeof(names), "%s:%s",
+                       is_address(member) ? "IP" : "DNS", member);
+    err = read_pair(bio, &authority)
+              ? make(&purpose, &authority, &pair, error)
+              : hf_error_set(error, HF_ERR_CONFIG,
+                             "a CA lacks its certificate or its key");
+    if (!err)
+        err = add_pair(&pair, to, error);
+    if (!err && ca && add_certificate(authority.certificate, ca))
+        err = failed(error, "a file");
+    BIO_free(bio);
+    pair_clear(&authority);
+    pair_clear(&pair);
+    return err;
 }

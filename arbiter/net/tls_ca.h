@@ -1,19 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * A certificate authority for teams that have none: it signs the certificate of
- * one arbiter and those of the hosts that use it. It lives in a folder of the
- * arbiter, in two files that each contain a certificate with its private key:
+ * each arbiter and those of the hosts. It lives in a folder of the arbiter, in
+ * two files that each contain a certificate and then its private key:
  * authority.pem and arbiter.pem. Keys are ECDSA P-256.
+ *
+ * While the CA is being replaced, authority.pem has the old one and then the
+ * new one. Both are trusted. The first signs for arbiters, the last for hosts.
  */
 #ifndef ARBITER_NET_TLS_CA_H
 #define ARBITER_NET_TLS_CA_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "base/buf.h"
 #include "base/err.h"
 
 #define HF_TLS_CA_FILE "authority.pem"
+#define HF_TLS_CA_NAME "Holdfast arbiter CA"
 #define HF_TLS_OWN_FILE "arbiter.pem"
 
 /*
@@ -26,22 +31,32 @@
 enum hf_err hf_tls_ca_prepare(const char *folder, const char *name,
                               struct hf_error *error);
 
-struct hf_tls_enrolled {
-    struct hf_buf ca; /* PEM, like the two below */
-    struct hf_buf certificate;
-    struct hf_buf key;
-    int64_t expires; /* seconds since 1970 */
-};
+/* 1 to 64 letters, digits, dots and dashes, the first a letter or digit? */
+bool hf_tls_is_host(const char *name);
 
 /*
- * Make a key and a client certificate for a host, whose name becomes the common
- * name: 1 to 64 letters, digits, dots and dashes. Call hf_tls_ca_prepare
- * before, and hf_tls_enrolled_clear in any case. Errors: as above, and USAGE
- * (the name).
+ * Make the credentials of a host, whose name becomes the common name. Appends,
+ * as PEM: its certificate, those of the CAs, and its key. `expires` is in
+ * seconds since 1970. Call hf_tls_ca_prepare before. Errors: as above, and
+ * USAGE (the name).
  */
 enum hf_err hf_tls_ca_enroll(const char *folder, const char *host,
-                             struct hf_tls_enrolled *enrolled,
+                             struct hf_buf *to, int64_t *expires,
                              struct hf_error *error);
-void hf_tls_enrolled_clear(struct hf_tls_enrolled *enrolled);
+
+/* Append the certificate and the key of a new CA. Error: NOMEM. */
+enum hf_err hf_tls_ca_new(const char *name, struct hf_buf *to,
+                          struct hf_error *error);
+/*
+ * With such a CA, append a new certificate and its key to `to`: for the etcd
+ * member on the host `member`, or for a client of etcd if that is NULL. Unless
+ * `ca` is NULL, it gets the CA's certificate. Errors: CONFIG, NOMEM.
+ */
+enum hf_err hf_tls_ca_sign(const char *authority_pem, const char *member,
+                           struct hf_buf *ca, struct hf_buf *to,
+                           struct hf_error *error);
+
+/* hf_buf_clear for text with a private key. */
+void hf_tls_pem_clear(struct hf_buf *pem);
 
 #endif

@@ -79,6 +79,7 @@ static void add_all(struct lockctl *ctl, struct settings *to,
         hf_rules_folder(folder);
         add(to, "rules", folder, origin("HOLDFAST_RULES"));
     }
+    add_of_file(to, "credentials", config->credentials, "");
     add_pem(to, "ca", config->ca);
     add_pem(to, "certificate", config->certificate);
     add_pem(to, "key", config->key);

@@ -16,6 +16,7 @@ lockctl_SOURCES = \
 	cmd/lockctl/commands.def \
 	cmd/lockctl/complete.c \
 	cmd/lockctl/config.c \
+	cmd/lockctl/doctor.c \
 	cmd/lockctl/lockctl.h \
 	cmd/lockctl/locks/acquire.c \
 	cmd/lockctl/locks/acquire.h \

@@ -312,8 +312,8 @@ static const struct hf_exit exits[] = {
      "is no such freeze, "
      "somebody else advanced the epoch at the same time, or the cluster is "
      "not empty. Nothing was changed. held: this host does not hold the key. "
-     "risk: a waiver is overdue."},
-    {2, "held: cannot tell."},
+     "risk: a waiver is overdue. doctor: a warning."},
+    {2, "held: cannot tell. doctor: a failure."},
     {75, "acquire: the key is taken. release: the job is still running. "
          "cluster restore: the cluster is alive. Nothing was changed."},
     {0, NULL},

@@ -3,9 +3,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/file.h"
 #include "base/yaml.h"
 
 static const struct {
@@ -17,6 +19,7 @@ static const struct {
     {"ca", offsetof(struct hf_config, ca), NULL},
     {"certificate", offsetof(struct hf_config, certificate), NULL},
     {"key", offsetof(struct hf_config, key), NULL},
+    {"credentials", offsetof(struct hf_config, credentials), NULL},
     {"proxy", offsetof(struct hf_config, proxy), NULL},
     {"on_failure", offsetof(struct hf_config, on_failure), NULL},
     {"output_on_failure", offsetof(struct hf_config, output_on_failure),
@@ -57,6 +60,23 @@ static bool is_one_of(const char *text, const char *words)
     return false;
 }
 
+/* A list of strings, with commas in between. NULL: it is none, or too long. */
+static char *join_list(const struct hf_yaml_node *list)
+{
+    struct hf_buf text;
+
+    hf_buf_init(&text, HF_YAML_BYTES_MAX);
+    for (const struct hf_yaml_node *item = list->first; item;
+         item = item->next) {
+        if (item->kind != HF_YAML_SCALAR || !item->size) {
+            hf_buf_clear(&text);
+            return NULL;
+        }
+        (void)hf_buf_printf(&text, "%s%s", text.size ? "," : "", item->text);
+    }
+    return hf_buf_take(&text);
+}
+
 static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
                         struct hf_error *error)
 {
@@ -71,11 +91,15 @@ static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
         while (i < MEMBERS && strcmp(members[i].name, node->name) != 0)
             i++;
         if (i == MEMBERS)
-            return hf_yaml_error(yaml, node->name_mark, error,
-                                 "there is no setting \"%.64s\"; there are "
-                                 "store, ca, certificate, key, proxy, "
-                                 "on_failure, output_on_failure and log",
-                                 node->name);
+            return hf_yaml_error(
+                yaml, node->name_mark, error,
+                "there is no setting \"%.64s\"; there are "
+                "store, credentials, ca, certificate, key, proxy, "
+                "on_failure, output_on_failure and log",
+                node->name);
+        if (node->kind == HF_YAML_LIST && strcmp(node->name, "store") == 0 &&
+            (config->store = join_list(node)))
+            continue;
         if (node->kind != HF_YAML_SCALAR || !node->text[0])
             return hf_yaml_error(yaml, node->mark, error, "%s must be a string",
                                  node->name);
@@ -87,7 +111,66 @@ static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
         if (!*member_of(config, i))
             return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     }
+    if (config->credentials &&
+        (config->ca || config->certificate || config->key))
+        return hf_yaml_error(
+            yaml, hf_yaml_find(yaml->root, "credentials")->name_mark, error,
+            "credentials replaces ca, certificate and key; remove those");
     return HF_ERR_OK;
+}
+
+/* The key is last, so a file that is still being copied is refused. */
+static enum hf_err split_pem(const char *file, const char *text,
+                             struct hf_config *config, struct hf_error *error)
+{
+    static const char begin[] = "-----BEGIN CERTIFICATE-----";
+    const char *own = strstr(text, begin);
+    const char *ca = own ? strstr(own + 1, begin) : NULL;
+    const char *key = ca ? strstr(ca, "-----BEGIN PRIVATE KEY-----") : NULL;
+
+    if (!key || !strstr(key, "-----END PRIVATE KEY-----"))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s must have a certificate, its CA and its key; "
+                            "make a new one with arbiter enroll",
+                            file);
+    config->certificate = strndup(own, (size_t)(ca - own));
+    config->ca = strndup(ca, (size_t)(key - ca));
+    config->key = strdup(key);
+    return config->certificate && config->ca && config->key
+               ? HF_ERR_OK
+               : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+}
+
+enum hf_err hf_config_read_credentials(const char *path,
+                                       struct hf_config *config,
+                                       struct hf_error *error)
+{
+    const char *slash = strrchr(path, '/');
+    char file[2 * PATH_MAX];
+    struct hf_buf text;
+    enum hf_err err;
+    int errnum;
+
+    if (!config->credentials)
+        return HF_ERR_OK;
+    (void)snprintf(
+        file, sizeof(file), "%.*s%s",
+        slash && config->credentials[0] != '/' ? (int)(slash + 1 - path) : 0,
+        path, config->credentials);
+    hf_buf_init(&text, HF_YAML_BYTES_MAX);
+    errnum = hf_file_read(AT_FDCWD, file, &text);
+    if (errnum == EACCES)
+        err = hf_error_set(error, HF_ERR_CONFIG,
+                           "you may not read %s, which lets this host take "
+                           "locks: ask root, or use --store",
+                           file);
+    else if (errnum)
+        err = hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
+                                 "cannot read the credentials %s", file);
+    else
+        err = split_pem(file, text.size ? text.data : "", config, error);
+    hf_buf_clear(&text);
+    return err;
 }
 
 enum hf_err hf_config_read(struct hf_sys *sys, const char *path,

@@ -20,6 +20,9 @@ struct hf_config {
     char *ca;
     char *certificate;
     char *key;
+    /* Instead of those three: the path of one PEM file with the certificate,
+     * the CAs and the key, in this order. See hf_config_read_credentials. */
+    char *credentials;
     char *proxy; /* a URL: the forward proxy that leads to the arbiters */
     /* Defaults for the options of lockrun with these names. */
     char *on_failure;
@@ -37,6 +40,14 @@ const char *hf_config_file(void);
  */
 enum hf_err hf_config_read(struct hf_sys *sys, const char *path,
                            struct hf_config *config, struct hf_error *error);
+/*
+ * If `credentials` is set, fill in `ca`, `certificate` and `key` from that
+ * file. A relative path begins at the folder of `path`, the configuration file.
+ * Errors: CONFIG, NOMEM; the caller still clears *config.
+ */
+enum hf_err hf_config_read_credentials(const char *path,
+                                       struct hf_config *config,
+                                       struct hf_error *error);
 void hf_config_clear(struct hf_config *config);
 
 #endif

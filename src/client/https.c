@@ -163,7 +163,8 @@ static void read_certificates(struct https_client *client)
     hf_sys_init_real(&sys);
     if (hf_config_read(&sys, hf_config_file(), &config, &error))
         return;
-    if (config.certificate && config.key && config.store &&
+    if (!hf_config_read_credentials(hf_config_file(), &config, &error) &&
+        config.certificate && config.key && config.store &&
         client->config.store && !strcmp(config.store, client->config.store)) {
         hf_config_clear(&client->config);
         client->config = config;

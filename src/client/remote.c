@@ -417,9 +417,20 @@ static enum hf_err connect_https(struct hf_sys *sys, const char *store,
     enum hf_err err = hf_config_read(sys, hf_config_file(), &config, error);
 
     if (!err)
+        err = hf_config_read_credentials(hf_config_file(), &config, error);
+    if (!err)
         err = hf_https_client_new(store, &config, http, error);
     hf_config_clear(&config);
     return err;
+}
+
+enum hf_err hf_remote_connect(struct hf_sys *sys, const char *store,
+                              struct hf_http_client **http,
+                              struct hf_error *error)
+{
+    return strncmp(store, "https:", 6) == 0
+               ? connect_https(sys, store, http, error)
+               : connect_socket(store, http, error);
 }
 
 enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
@@ -460,9 +471,7 @@ enum hf_err hf_remote_open(struct hf_sys *sys,
 {
     const char *store = options->store;
     struct hf_http_client *http = NULL;
-    enum hf_err err = strncmp(store, "https:", 6) == 0
-                          ? connect_https(sys, store, &http, error)
-                          : connect_socket(store, &http, error);
+    enum hf_err err = hf_remote_connect(sys, store, &http, error);
 
     return http ? hf_remote_new(sys, store, http, transport, error) : err;
 }

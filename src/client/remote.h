@@ -27,4 +27,10 @@ enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
                           struct hf_transport **transport,
                           struct hf_error *error);
 
+/* Only the HTTP client for such a store, which the caller closes. The errors
+ * are those of hf_remote_open. */
+enum hf_err hf_remote_connect(struct hf_sys *sys, const char *store,
+                              struct hf_http_client **http,
+                              struct hf_error *error);
+
 #endif

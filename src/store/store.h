@@ -480,6 +480,10 @@ struct hf_store_checks {
 /* How a store is at the moment, for health checks. */
 struct hf_store_status {
     char no_grants[200]; /* why it takes no new key on a lease; "": it does */
+    /* Only of etcd, as its member has last reported them; else empty and 0. */
+    char version[32];
+    uint64_t bytes_used;
+    uint64_t bytes_quota;
 };
 
 /* What the core must know about the store. Constant while it is open. */

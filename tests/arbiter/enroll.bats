@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
-# arbiter enroll HOST: one file lets a host take part.
+# arbiter enroll HOST: two files let a host take part.
 load arbiter
 
 setup() {
@@ -14,27 +14,21 @@ enroll() {
     arbiter enroll "$1" --store="sqlite:$D/state/lock.db" --address=localhost:"${2:-7420}"
 }
 
-# block FILE NAME: print a PEM block of the file.
-block() { awk -v name="$2:" '/^[a-z]/ { on = $1 == name; next } on { print $1, $2, $3, $4 }' "$1" | sed 's/ *$//'; }
-
-# from FILE PATH [CURL-OPTION...]: a request as the host with this file.
+# from FILE PATH [CURL-OPTION...]: a request as the host with these settings.
 from() {
-    local file=$1 path=$2 name
-    shift 2
-    for name in ca certificate key; do block "$file" "$name" >"$D/$name.pem"; done
-    curl -sS --cacert "$D/ca.pem" --cert "$D/certificate.pem" --key "$D/key.pem" \
-        "$(sed -n 's/^store: //p' "$file")$path" "$@"
+    local pem=${1%.yaml}.pem
+    curl -sS --cacert "$pem" --cert "$pem" "$(sed -n 's/^store: //p' "$1")$2" "${@:3}"
 }
 
-@test "the file has all that a host needs, and says so" {
+@test "J71, J73: the credentials are a file of their own, which curl can use" {
     https_start
     run enroll web1 "$port"
     echo "$output"
     [ "$status" = 0 ]
-    [[ $output == "web1.yaml: copy it to web1 as /etc/holdfast/holdfast.yaml; valid until 20"* ]]
-    [ "$(stat -c %a web1.yaml)" = 600 ]
+    [[ $output == "web1.yaml: copy it to web1 as /etc/holdfast/holdfast.yaml"*"valid until 20"* ]]
+    [ "$(stat -c %a web1.pem)" = 600 ]
     grep -x "store: https://localhost:$port" web1.yaml
-    [ "$(grep -vc '^ ' web1.yaml)" = 7 ]
+    lacks web1.yaml BEGIN
     from web1.yaml /v1/locks/a/b/c -d '{"note":"from afar"}' | grep -F '"token"'
     enroll web2 "$port"
     from web2.yaml /v1/locks/a/b/c -d '' | grep -F 'from afar'
@@ -62,6 +56,19 @@ from() {
     [ "$output" = ran ]
 }
 
+@test "the single file of earlier versions is still read" {
+    https_start
+    enroll web1 "$port"
+    { grep ^store web1.yaml
+      echo 'ca: |'; openssl x509 -in state/tls/authority.pem | sed 's/^/  /'
+      echo 'certificate: |'; openssl x509 -in web1.pem | sed 's/^/  /'
+      echo 'key: |'; openssl pkey -in web1.pem | sed 's/^/  /'; } >single.yaml
+    HOLDFAST_CONFIG=$D/single.yaml lockrun -n --key=a/b/c -- true
+    echo 'credentials: web1.pem' >>single.yaml
+    HOLDFAST_CONFIG=$D/single.yaml run lockrun -n --key=a/b/c -- true
+    [[ $status = 78 && $output == *'credentials replaces ca'* ]]
+}
+
 @test "J18: lockfence check works on an enrolled host" {
     https_start
     enroll web1 "$port"
@@ -76,17 +83,15 @@ from() {
     [ "$status" != 0 ]
     mv state/tls other
     enroll stranger "$port"
-    block stranger.yaml key >key.pem
-    block stranger.yaml certificate >certificate.pem
-    run curl -sS --cacert other/authority.pem --cert certificate.pem --key key.pem \
+    run curl -sS --cacert other/authority.pem --cert stranger.pem \
         "https://localhost:$port/healthz"
     [ "$status" != 0 ]
 }
 
 @test "certificates say what they are for, and for how long" {
     enroll web1
-    block web1.yaml certificate >host.pem
-    block web1.yaml ca >ca.pem
+    openssl x509 -in web1.pem >host.pem
+    sed '1,/END CERT/d' web1.pem | openssl x509 >ca.pem
     openssl verify -purpose sslclient -CAfile ca.pem host.pem
     openssl verify -purpose sslserver -verify_hostname localhost -CAfile ca.pem \
         state/tls/arbiter.pem
@@ -97,16 +102,16 @@ from() {
     openssl x509 -in host.pem -noout -text | grep -F 'NIST CURVE: P-256'
     openssl x509 -in ca.pem -noout -text | grep -F 'CA:TRUE, pathlen:0'
     # The host gets neither the key of the CA nor that of the arbiter.
-    [ "$(grep -c 'PRIVATE KEY' web1.yaml)" = 2 ]
+    [ "$(grep -c 'PRIVATE KEY' web1.pem)" = 2 ]
 }
 
 @test "nothing is overwritten, and names are checked" {
     enroll web1
-    before=$(cat web1.yaml state/tls/*)
+    before=$(cat web1.* state/tls/*)
     run enroll web1
     [ "$status" = 78 ]
     [[ $output == *"web1.yaml already exists"* ]]
-    [ "$before" = "$(cat web1.yaml state/tls/*)" ]
+    [ "$before" = "$(cat web1.* state/tls/*)" ]
     for name in ../web a/b '' 'a b' "$(printf 'x%.0s' {1..65})"; do
         run enroll "$name"
         [ "$status" = 64 ]
@@ -162,18 +167,16 @@ metric() { from web2.yaml /metrics | grep -qx "holdfast_$1"; }
     { shorten long.pem <long.pem; openssl pkey -in long.pem; } >state/tls/arbiter.pem
     kill -HUP "$arbiter_pid"
     within 20 logged 'the certificate of this arbiter expires at 20'
-    block web1.yaml key >web1.key
-    block web1.yaml certificate | shorten web1.key >short.pem
-    awk '/^[a-z]/ { off = $1 == "certificate:" } !off' web1.yaml >host.yaml
-    echo "certificate: $D/short.pem" >>host.yaml
-    HOLDFAST_CONFIG=$D/host.yaml lockrun --ttl=12s --json -- \
+    mv web1.pem renewed.pem
+    { shorten renewed.pem <renewed.pem; sed '1,/END CERT/d' renewed.pem; } >web1.pem
+    HOLDFAST_CONFIG=$D/web1.yaml lockrun --ttl=12s --json -- \
         sh -c 'touch up; until [ -e end ]; do sleep 0.1; done' 2>events 3>&- &
     pids+=("$!")
     within 20 test -e up
     metric 'client_certificates_expiring 1'
     cp long.pem state/tls/arbiter.pem
     kill -HUP "$arbiter_pid"
-    mv web1.yaml host.yaml
+    mv renewed.pem web1.pem
     # Only a renewal of the running job can show the arbiter the new certificate.
     within 30 metric 'client_certificates_expiring 0'
     touch end

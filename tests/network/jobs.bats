@@ -16,8 +16,9 @@ short_class() { echo 'ttl: {min: 6s, default: 6s}' >classes/default.yaml; }
 @test "J10: the fence is called while the name servers are silent, or a file blocks" {
     short_class
     serve
-    pem web1.yaml key >key.pem
-    { sed '/^key:/,$d' web1.yaml; echo "key: $D/key.pem"; } >blocked.yaml
+    cp web1.pem key.pem
+    { grep ^store web1.yaml; printf '%s\n' {ca,certificate}": $D/web1.pem" "key: $D/key.pem"; } \
+        >blocked.yaml
     cc -o fenced "$BATS_TEST_DIRNAME/fenced.c" $(pkg-config --cflags --libs holdfast)
     # A look-up takes five minutes, far longer than this test waits.
     printf '%s\n' 'nameserver 127.0.0.54' 'options timeout:30 attempts:5' >>resolv.conf
@@ -76,7 +77,8 @@ ssl._create_unverified_context().wrap_socket(line)'
 
 @test "J15: 502 and 504 from nginx end no wait, and the release is repeated" {
     serve
-    for name in certificate key; do pem web1.yaml $name >$name.pem; done
+    openssl x509 -in web1.pem >certificate.pem
+    openssl pkey -in web1.pem >key.pem
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=locks.test \
         -addext subjectAltName=DNS:locks.test -keyout nginx.key -out nginx.pem 2>/dev/null
     printf '%s\n' 'store: https://locks.test:7443' "ca: $D/nginx.pem" >web1.yaml
@@ -132,7 +134,8 @@ END
     "${IN[@]}" lockrun --class=open --key=t/n/k -- true
     mkdir other
     enroll stranger other
-    { sed '/^certificate:/,$d' web1.yaml; sed -n '/^certificate:/,$p' stranger.yaml; } >refused.yaml
+    { grep ^store web1.yaml; printf '%s\n' "ca: $D/web1.pem" {certificate,key}": $D/stranger.pem"; } \
+        >refused.yaml
     cp -a rules stranger-rules
     HOLDFAST_CONFIG=$D/refused.yaml HOLDFAST_RULES=$D/stranger-rules \
         starts refused lockrun --class=open --key=t/n/k -- touch ran

@@ -47,9 +47,6 @@ serve() {
         --listen="unix:$socket,https:127.0.0.1:7420" --address=locks.test:7421 "$@"
 }
 
-# pem FILE NAME: print that member of a host's file.
-pem() { awk -v name="$2:" '/^[a-z]/ { on = $1 == name; next } on' "$1" | sed 's/^ *//'; }
-
 # starts NAME COMMAND...: in the background, as $started, with its output in NAME.out.
 starts() {
     "${IN[@]}" "${@:2}" >"$1.out" 2>&1 3>&- &

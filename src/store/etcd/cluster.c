@@ -201,6 +201,11 @@ static enum judgement judge_version(const char *version)
     return is[0] > 3 || (is[0] == 3 && is[1] > 7) ? GOOD : UNSAFE;
 }
 
+bool hf_etcd_is_safe_version(const char *version)
+{
+    return judge_version(version) != UNSAFE;
+}
+
 static void check_version(struct hf_etcd *etcd,
                           const Hf__StatusResponse *answer)
 {

@@ -79,4 +79,7 @@ bool hf_etcd_is_unusable(const struct hf_store *store);
 /* How many commits have written something since the store was opened. */
 uint64_t hf_etcd_commits(const struct hf_store *store);
 
+/* False if this version of etcd, such as "3.4.23", can grant a lock twice. */
+bool hf_etcd_is_safe_version(const char *version);
+
 #endif

@@ -40,6 +40,10 @@ static void judge(struct hf_etcd *etcd, const Hf__StatusResponse *status)
                                               : QUOTA_DEFAULT;
     char why[sizeof(etcd->status.no_grants)] = "";
 
+    snprintf(etcd->status.version, sizeof(etcd->status.version), "%s",
+             status->version);
+    etcd->status.bytes_used = (uint64_t)status->db_size_in_use;
+    etcd->status.bytes_quota = (uint64_t)quota;
     etcd->is_half_full = status->db_size_in_use >= quota / 2;
     etcd->is_history_full =
         etcd->is_half_full || status->db_size_in_use >= etcd->history_bytes;
