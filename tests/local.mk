@@ -65,6 +65,7 @@ include tests/guardian/local.mk
 include tests/attack/local.mk
 include tests/gate/local.mk
 include tests/package/local.mk
+include tests/hosts/local.mk
 
 # Slow: checks of the sources, and special builds (see QUALITY in Makefile.am).
 SUITES += lint quality

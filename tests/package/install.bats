@@ -3,9 +3,11 @@
 # Builds the files of a release, and installs them in a bare Debian. It needs root and a
 # Debian mirror. HF_PACKAGES names a directory with files that are already built.
 
+load release
+
 setup_file() {
-    export root=$BATS_FILE_TMPDIR/root packages=${HF_PACKAGES:-$HF_BUILD/package}
-    [ -n "${HF_PACKAGES-}" ] || "$HF_SRC/debian/build-release" "$HF_BUILD"
+    export root=$BATS_FILE_TMPDIR/root
+    need_packages
 }
 
 # inside LINE: run it in the root. Its processes and mounts end with it.
@@ -27,14 +29,10 @@ inside() {
 
 @test "the packages work in a bare Debian, and a purge leaves only the locks" {
     [ "$(id -u)" = 0 ] || skip 'not root'
-    mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | head -n 1)
-    apt-config dump Acquire::http Acquire::https >"$BATS_TEST_TMPDIR/proxy"
-    unshare --mount mmdebstrap --variant=apt --include=cron,man-db \
-        --include=systemd-standalone-sysusers --aptopt="$BATS_TEST_TMPDIR/proxy" \
+    debian "$root" --include=cron,man-db,systemd-standalone-sysusers \
         --hook-dir=/usr/share/mmdebstrap/hooks/file-mirror-automount \
         --include="$(echo "$packages"/holdfast_*.deb)" \
-        --include="$(echo "$packages"/holdfast-arbiter_*.deb)" \
-        "$(. /etc/os-release && echo "$VERSION_CODENAME")" "$root" ${mirror:+"$mirror"} </dev/null
+        --include="$(echo "$packages"/holdfast-arbiter_*.deb)"
     cp "$HF_SRC/debian/tests/installed" "$root/tmp/"
     inside 'AUTOPKGTEST_TMP=$(mktemp -d) /tmp/installed'
     inside 'apt-get -y purge holdfast holdfast-arbiter'

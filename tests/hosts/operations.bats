@@ -1,0 +1,190 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# The life of a cluster, by the commands of docs/operations.md: three servers and a host
+# with systemd, the packages and cron. The tests are the steps of one story.
+load hosts
+load ../package/release
+
+setup_file() {
+    [ "$(id -u)" = 0 ] || return 0
+    D=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-hosts.XXXXXX")
+    export D root=$D/root
+    need_packages
+    # With what the packages need, but without them. HF_ROOT names one that is ready.
+    needed=$(for package in "$packages"/holdfast{,-arbiter}_*.deb; do
+        dpkg-deb -f "$package" Depends; done | tr , '\n' | awk '$1 ~ /^lib/ { print $1 }' | paste -sd,)
+    if [ -n "${HF_ROOT-}" ]; then
+        cp -a "$HF_ROOT" "$root"
+    else
+        debian "$root" --include="$needed,cron,curl,dbus,iproute2,openssh-server,openssl" \
+            --include=procps,systemd-sysv
+    fi
+    mkdir -p "$root/root/packages" "$root/root/.ssh"
+    cp "$packages"/holdfast{,-arbiter,-etcd}_*.deb "$root/root/packages/"
+    rm -f "$root/etc/machine-id" "$root/usr/sbin/policy-rc.d"
+    touch "$root/etc/machine-id"
+    for name in "${!ip[@]}"; do echo "${ip[$name]} $name"; done >"$root/etc/hosts"
+    chroot "$root" sh -ec 'cd /root/.ssh
+        echo "StrictHostKeyChecking no" >config
+        echo "LogLevel error" >>config
+        echo "KexAlgorithms curve25519-sha256" >>config
+        echo "UsePAM no" >/etc/ssh/sshd_config.d/test.conf
+        ssh-keygen -q -t ed25519 -N "" -f id_ed25519; cp id_ed25519.pub authorized_keys
+        for user in alice bob; do useradd $user; done
+        ln -s /dev/null /etc/systemd/system/timers.target'
+    hub_start
+    for name in "${!ip[@]}"; do power_on "$name"; done
+    for name in "${!ip[@]}"; do within 300 is_up "$name" || { cat "$D"/*.log; false; }; done
+}
+
+teardown_file() {
+    [ ! -s "${D-}/hub.pid" ] || hub_stop
+    [ -z "${D-}" ] || rm -rf "$D"
+}
+
+setup() {
+    [ "$(id -u)" = 0 ] || skip 'not root'
+    [ ! -e "$D/failed" ] || { echo 'an earlier step has failed'; false; }
+}
+
+teardown() {
+    [ -z "${BATS_TEST_COMPLETED-}" ] && [ -n "${D-}" ] && [ ! -e "$D/failed" ] || return 0
+    touch "$D/failed"
+    for name in "${!ip[@]}"; do
+        echo "== $name"
+        on "$name" 'journalctl -n 25 -u holdfast-arbiter -u holdfast-snapshot -u long
+            journalctl -n 8 -u holdfast-etcd | cut -c -400' || :
+    done
+}
+
+# exits STATUS TEXT NAME LINE
+exits() {
+    run on "$3" "$4"
+    echo "$output"
+    [[ $status = "$1" && $output == *"$2"* ]]
+}
+
+is_healthy() { on web1 'lockctl doctor' >"$D/doctor"; }
+becomes_healthy() {
+    for name in s1 s2 s3; do
+        within 120 on $name 'systemctl start holdfast-snapshot || { sleep 2; false; }'
+    done
+    within 180 is_healthy || { cat "$D/doctor"; false; }
+}
+
+# The long job still runs, with its first token.
+job_lives() {
+    on web1 'systemctl is-active long; test "$(lockctl show jobs/long --json |
+        grep -c "$(cat token)")" = 1'
+}
+
+@test "J70: set up, by three commands" {
+    on s1 'dpkg -i packages/holdfast{,-arbiter}_*.deb; arbiter bootstrap main s1 s2 s3'
+    exits 78 'install the package holdfast-etcd' s1 'arbiter join s1.join'
+    on s1 'dpkg -i packages/holdfast-etcd_*.deb'
+    for name in s2 s3; do on $name 'dpkg -i packages/*.deb'; done
+    on web1 'dpkg -i packages/holdfast_*.deb'
+    exits 0 'would write /etc/holdfast/arbiter.yaml' s1 'arbiter join --dry-run s1.join
+        test ! -e /etc/holdfast/etcd'
+    on s1 'mkdir -p /etc/holdfast; echo "listen: unix:/x" >/etc/holdfast/arbiter.yaml'
+    exits 78 'arbiter.yaml belongs to another set-up' s1 'arbiter join s1.join'
+    on s1 'test ! -e /etc/holdfast/etcd; rm /etc/holdfast/arbiter.yaml'
+    guide 'Set up'
+    # The lease of each job here is a minute at most.
+    on s1 'sed -i "s/longest_ttl: 10m/longest_ttl: 1m/" /etc/holdfast/clusters.yaml'
+}
+
+@test "join can be repeated, replaces nothing, and makes what is missing" {
+    on s1 'sums() { sha256sum /etc/holdfast/*.yaml /etc/holdfast/etcd/{*.env,ca.pem,member.pem}; }
+        before=$(sums); rm /etc/holdfast/etcd/client.pem
+        arbiter bootstrap main s1 s2 s3; arbiter join s1.join; rm s?.join
+        test "$before" = "$(sums)"; arbiter --check'
+}
+
+@test "J73: a host is enrolled; its certificate opens the arbiters, but not etcd" {
+    guide 'Enroll a host'
+    guide 'Enroll a host' 2
+    becomes_healthy
+    cat "$D/doctor"
+    [ "$(grep -c '^ok  *\(arbiter\|space\|snapshot\) ' "$D/doctor")" = 9 ]
+    grep '3 of 3' "$D/doctor"
+    on s1 'cd /etc/holdfast/etcd; curl -fsS --cacert ca.pem --cert client.pem https://s1:2379/version'
+    for port in 2379 2380; do
+        run on web1 "curl -ksS --cert /etc/holdfast/web1.pem https://s1:$port/version"
+        echo "$output"
+        [[ $status != 0 && $output != *etcdserver* && $output != *'connect to'* ]]
+    done
+}
+
+@test "cron and a long job start" {
+    for name in "${!ip[@]}"; do
+        on "$name" 'printf "#!/bin/sh\necho \$LOCK_TOKEN >>ran\n" >job.sh; chmod +x job.sh
+            echo "* * * * * lockrun --class=batch -- ./job.sh" | crontab'
+    done
+    on s1 'systemd-run -u watch -p StandardOutput=file:/root/changes \
+        lockctl watch --json'
+    on web1 'systemd-run -u long lockrun --key=jobs/long --ttl=60s -- \
+        sh -c "printenv LOCK_TOKEN >/root/token; until [ -e /root/end ]; do sleep 1; done"'
+    within 60 on web1 'test -s token'
+}
+
+@test "J70: a server is lost, and replaced" {
+    power_off s3
+    on web1 'lockrun --store=https://s3:7420,https://s2:7420 --key=jobs/failover -- true'
+    power_on s3
+    within 300 is_up s3
+    on s3 'dpkg -i packages/*.deb'
+    exits 2 'failure  arbiter      https://s3:7420' web1 'lockctl doctor'
+    exits 78 'etcdctl member remove' s1 'arbiter bootstrap main s1 s2 s3
+        ssh s3 arbiter join /dev/stdin <s3.join'
+    guide 'Replace a dead server'
+    becomes_healthy
+    job_lives
+}
+
+@test "an upgrade restarts each arbiter and each etcd" {
+    pids() { on s2 'systemctl show -P MainPID holdfast-arbiter holdfast-etcd' | grep .; }
+    before=$(pids)
+    guide Upgrade
+    [ "$( (echo "$before"; pids) | sort -u | wc -l)" = 4 ]
+    job_lives
+}
+
+@test "J71: a new CA; the host keeps its settings and modes" {
+    on web1 'cd /etc/holdfast; cp web1.pem ~/old.pem; echo "log: journal" >>holdfast.yaml
+        chgrp alice web1.pem; chmod 640 web1.pem'
+    old='curl -fksS --cert old.pem https://s2:7420/healthz'
+    guide 'Rotate the CA'
+    on web1 "$old"
+    guide 'Renew the credentials of a host'
+    guide 'Rotate the CA' 2
+    run on web1 "$old"
+    [ "$status" != 0 ]
+    on web1 'grep -x "log: journal" /etc/holdfast/holdfast.yaml
+        runuser -u alice -- env -C / HOME=/ lockrun --key=jobs/alice -- true'
+    becomes_healthy
+    job_lives
+}
+
+@test "the drill passes" {
+    guide Drill
+}
+
+has_cron_run() { for name in "${!ip[@]}"; do on "$name" 'cat ran 2>/dev/null || :'; done | grep .; }
+
+@test "the long job ends well, and cron has run its job" {
+    job_lives
+    on web1 'touch end'
+    within 60 on web1 'lockctl jobs | grep "jobs/long  *ok"'
+    within 150 has_cron_run
+}
+
+@test "all data of etcd is destroyed, and restored" {
+    for name in s1 s2 s3; do
+        on $name 'systemctl stop holdfast-etcd; rm -r /var/lib/holdfast-etcd/member'
+    done
+    guide Restore
+    after=$(on web1 'lockrun -w 60 --key=jobs/long -- printenv LOCK_TOKEN')
+    [ "$after" -gt "$(on web1 'cat token')" ]
+    becomes_healthy
+}
