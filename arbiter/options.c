@@ -28,8 +28,7 @@ static const struct hf_exit exits[] = {
 const struct hf_tool arbiter_tool = {
     .name = "arbiter",
     .version = PACKAGE_VERSION,
-    .summary =
-        "Serve locks to many machines, or set up servers and hosts.",
+    .summary = "Serve locks to many machines, or set up servers and hosts.",
     .usages = usages,
     .options = rows,
     .errors = errors,

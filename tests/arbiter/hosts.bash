@@ -19,8 +19,6 @@ on() { env -u HOLDFAST_STORE HOLDFAST_CONFIG="$D/$1.yaml" "${@:2}"; }
 
 # api HOST PATH [CURL-OPTION...]: prints the answer.
 api() {
-    sed -n '/BEGIN/,/END/s/^ *//p' "$D/$1.yaml" |
-        awk '/BEGIN/ { part++ } part > 1' >"$D/$1.pem"
     curl -sSk -m 60 --cert "$D/$1.pem" "https://localhost:$port/v1/$2" "${@:3}"
 }
 

@@ -127,7 +127,9 @@ END
     mkdir state
     https_start lock.db "unix:$socket"
     enroll
-    mv web1.yaml stolen.yaml
+    mv web1.pem stolen.pem
+    sed s/web1.pem/stolen.pem/ web1.yaml >stolen.yaml
+    rm web1.yaml
     answers 201 POST /v1/locks/t/n/busy '{"ttl_ms":600000}'
     as_host stolen lockrun --key=t/n/k --ttl=8s -- sh -c ': >began; exec sleep 600' 3>&- &
     holder=$!

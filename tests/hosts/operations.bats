@@ -90,8 +90,6 @@ job_lives() {
     exits 78 'arbiter.yaml belongs to another set-up' s1 'arbiter join s1.join'
     on s1 'test ! -e /etc/holdfast/etcd; rm /etc/holdfast/arbiter.yaml'
     guide 'Set up'
-    # The lease of each job here is a minute at most.
-    on s1 'sed -i "s/longest_ttl: 10m/longest_ttl: 1m/" /etc/holdfast/clusters.yaml'
 }
 
 @test "join can be repeated, replaces nothing, and makes what is missing" {
@@ -121,8 +119,6 @@ job_lives() {
         on "$name" 'printf "#!/bin/sh\necho \$LOCK_TOKEN >>ran\n" >job.sh; chmod +x job.sh
             echo "* * * * * lockrun --class=batch -- ./job.sh" | crontab'
     done
-    on s1 'systemd-run -u watch -p StandardOutput=file:/root/changes \
-        lockctl watch --json'
     on web1 'systemd-run -u long lockrun --key=jobs/long --ttl=60s -- \
         sh -c "printenv LOCK_TOKEN >/root/token; until [ -e /root/end ]; do sleep 1; done"'
     within 60 on web1 'test -s token'
@@ -177,9 +173,30 @@ has_cron_run() { for name in "${!ip[@]}"; do on "$name" 'cat ran 2>/dev/null || 
     on web1 'touch end'
     within 60 on web1 'lockctl jobs | grep "jobs/long  *ok"'
     within 150 has_cron_run
+    for name in "${!ip[@]}"; do on "$name" 'crontab -r 2>/dev/null || :'; done
+}
+
+@test "two persons force a lock, and lockaudit check agrees" {
+    guide 'Change classes and persons'
+    on s1 'systemd-run -u watch -p StandardOutput=file:/root/changes lockctl watch --json'
+    within 60 on s1 'lockrun --key=jobs/probe -- true; grep -q jobs/probe changes'
+    on s1 'systemd-run lockrun --class=ops --key=jobs/stuck --ttl=30s -- \
+        sh -c "printenv LOCK_TOKEN >/root/stuck; exec sleep 1000"'
+    within 60 on s1 'test -s stuck'
+    token=$(on s1 'cat stuck')
+    as='setpriv --clear-groups --reuid'
+    on s1 "$as alice --regid alice lockctl force-release jobs/stuck --token $token --reason stuck"
+    id=$(on s1 'lockctl requests --json' | grep -o '"id":"[^"]*' | cut -d'"' -f4)
+    on s1 "$as bob --regid bob lockctl approve $id --key=jobs/stuck --digits=${token: -6}"
+    on web1 'lockrun -w 120 --key=jobs/stuck -- true; lockrun --key=jobs/last -- true'
+    within 60 on s1 'grep -q jobs/last changes'
+    on s1 'systemctl stop watch; lockaudit check changes'
 }
 
 @test "all data of etcd is destroyed, and restored" {
+    # No job runs any more.
+    on s1 'sed -i "s/longest_ttl: 10m/longest_ttl: 5s/" /etc/holdfast/clusters.yaml'
+    within 120 on s1 'systemctl start holdfast-snapshot || { sleep 2; false; }'
     for name in s1 s2 s3; do
         on $name 'systemctl stop holdfast-etcd; rm -r /var/lib/holdfast-etcd/member'
     done
@@ -187,4 +204,10 @@ has_cron_run() { for name in "${!ip[@]}"; do on "$name" 'cat ran 2>/dev/null || 
     after=$(on web1 'lockrun -w 60 --key=jobs/long -- printenv LOCK_TOKEN')
     [ "$after" -gt "$(on web1 'cat token')" ]
     becomes_healthy
+}
+
+@test "a revoked host is refused" {
+    guide 'Revoke a host'
+    within 60 on web1 '! lockctl --store=https://s3:7420 ls'
+    exits 77 revoked web1 'lockctl --store=https://s3:7420 ls'
 }
