@@ -119,8 +119,8 @@ job_lives() {
         on "$name" 'printf "#!/bin/sh\necho \$LOCK_TOKEN >>ran\n" >job.sh; chmod +x job.sh
             echo "* * * * * lockrun --class=batch -- ./job.sh" | crontab'
     done
-    on web1 'systemd-run -u long lockrun --key=jobs/long --ttl=60s -- \
-        sh -c "printenv LOCK_TOKEN >/root/token; until [ -e /root/end ]; do sleep 1; done"'
+    on web1 'systemd-run -d -u long lockrun --key=jobs/long --ttl=60s -- \
+        sh -c "printenv LOCK_TOKEN >token; until [ -e end ]; do sleep 1; done"'
     within 60 on web1 'test -s token'
 }
 
@@ -178,10 +178,10 @@ has_cron_run() { for name in "${!ip[@]}"; do on "$name" 'cat ran 2>/dev/null || 
 
 @test "two persons force a lock, and lockaudit check agrees" {
     guide 'Change classes and persons'
-    on s1 'systemd-run -u watch -p StandardOutput=file:/root/changes lockctl watch --json'
+    on s1 'systemd-run -u watch -p StandardOutput=file:$PWD/changes lockctl watch --json'
     within 60 on s1 'lockrun --key=jobs/probe -- true; grep -q jobs/probe changes'
-    on s1 'systemd-run lockrun --class=ops --key=jobs/stuck --ttl=30s -- \
-        sh -c "printenv LOCK_TOKEN >/root/stuck; exec sleep 1000"'
+    on s1 'systemd-run -d lockrun --class=ops --key=jobs/stuck --ttl=30s -- \
+        sh -c "printenv LOCK_TOKEN >stuck; exec sleep 1000"'
     within 60 on s1 'test -s stuck'
     token=$(on s1 'cat stuck')
     as='setpriv --clear-groups --reuid'
