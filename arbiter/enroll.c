@@ -152,8 +152,10 @@ enum hf_err arbiter_enroll(const struct arbiter_options *options,
     err = sign(options, host, &address, &pem, &expires, error);
     if (!err)
         err = write_file(pem_path, &pem, 0600, error);
-    if (!err && (err = write_file(yaml_path, &yaml, 0644, error)))
+    if (!err && write_file(yaml_path, &yaml, 0644, error)) {
+        err = error->code;
         (void)unlink(pem_path);
+    }
     if (!err)
         printf("%s: copy it to %s as /etc/holdfast/holdfast.yaml, unless that "
                "names %s already\n"

@@ -121,41 +121,29 @@ static enum hf_err run(struct join *join, const char *const *argv,
                   : HF_ERR_OK;
 }
 
-static bool is_safe(const char *version)
-{
-#ifdef ARBITER_HAS_ETCD
-    return hf_etcd_is_safe_version(version);
-#else
-    (void)version;
-    return false; /* this arbiter can use none */
-#endif
-}
-
 static enum hf_err find_etcd(struct join *join, struct hf_error *error)
 {
     static const char remedy[] =
         "install the package holdfast-etcd, which ./dev package builds, or "
         "etcd 3.6.14 or later from https://etcd.io";
+    static const char script[] =
+        "{ command -v etcdctl; command -v etcdutl; } >/dev/null\n"
+        "etcd=$(command -v etcd); cd \"${etcd%/*}\"; pwd";
     const char *version;
 
-    if (run(join,
-            ARGV("sh", "-c",
-                 "command -v etcdctl >/dev/null && command -v etcdutl "
-                 ">/dev/null && cd \"$(dirname \"$(command -v etcd)\")\" && "
-                 "test -x etcd && pwd"),
-            error))
-        join->etcd_folder[0] = '\0';
-    else
+    if (!run(join, ARGV("sh", "-ec", script), error))
         (void)snprintf(join->etcd_folder, PATH_MAX, "%s", join->output.data);
     version = run(join, ARGV("etcd", "--version"), error)
                   ? NULL
                   : strstr(join->output.data, "etcd Version: ");
     if (version)
         version += strlen("etcd Version: ");
-    if (version && !is_safe(version))
+#ifdef ARBITER_HAS_ETCD /* without it, the arbiter refuses the store itself */
+    if (version && !hf_etcd_is_safe_version(version))
         return hf_error_set(error, HF_ERR_CONFIG,
                             "etcd %.*s can grant a lock twice; %s",
                             (int)strcspn(version, "\n"), version, remedy);
+#endif
     if (!version || !join->etcd_folder[0])
         return hf_error_set(error, HF_ERR_CONFIG,
                             "etcd, etcdctl and etcdutl are not all in PATH; %s",
@@ -544,8 +532,8 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
         printf("%sstart holdfast-etcd, holdfast-arbiter and "
                "holdfast-snapshot.timer\n",
                would);
-    if (!err && !is_dry_run && (err = change(&join, error)))
-        (void)hf_error_wrap(error, "not finished; fix this, and join again");
+    if (!err && !is_dry_run && change(&join, error))
+        err = hf_error_wrap(error, "not finished; fix this, and join again");
     if (!err && !is_dry_run)
         printf(
             "%s has joined%s. When all servers of a new cluster have, run on "

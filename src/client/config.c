@@ -97,9 +97,11 @@ static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
                 "store, credentials, ca, certificate, key, proxy, "
                 "on_failure, output_on_failure and log",
                 node->name);
-        if (node->kind == HF_YAML_LIST && strcmp(node->name, "store") == 0 &&
-            (config->store = join_list(node)))
-            continue;
+        if (node->kind == HF_YAML_LIST && strcmp(node->name, "store") == 0) {
+            config->store = join_list(node);
+            if (config->store)
+                continue;
+        }
         if (node->kind != HF_YAML_SCALAR || !node->text[0])
             return hf_yaml_error(yaml, node->mark, error, "%s must be a string",
                                  node->name);
