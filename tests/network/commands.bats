@@ -60,9 +60,10 @@ lockaudit check||0|
 END
 }
 
-# These talk to no arbiter, or only as root on its socket.
+# These talk to no arbiter, or only as root on its socket. doctor reports a dead
+# address; see arbiter/setup.bats.
 others() {
-    printf 'lockctl %s\n' logout 'class lint' 'cluster '{snapshot,restore,drill}
+    printf 'lockctl %s\n' logout doctor 'class lint' 'cluster '{snapshot,restore,drill}
     printf 'lockfence %s\n' held filter 'file '{write,status} 'pg '{plan,init,check,write,run} \
         's3 '{put,get,guard,status,probe}
     printf 'lockaudit %s\n' export archive verify import
