@@ -259,7 +259,7 @@ static void check_members(struct doctor *doctor, const char *cluster)
 
 static void check_clusters(struct doctor *doctor)
 {
-    struct hf_map_info map;
+    struct hf_map_info map = {.revision = 0};
     const char *names = map.config.clusters;
     char name[HF_CLUSTER_NAME_SIZE];
     struct hf_error error;
