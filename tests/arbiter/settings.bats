@@ -34,9 +34,9 @@ check() { run arbiter --config="$D/arbiter.yaml" --check "$@"; }
     config "tls: {certificat: a}"
     check
     [[ $output == *":1:7: \"tls.certificat\" is not a setting"*"did you mean \"certificate\"?" ]]
-    config "store: [a]"
+    config "address: [a]"
     check
-    [[ $output == *":1:8: store takes one value" ]]
+    [[ $output == *":1:10: address takes one value" ]]
     run arbiter --config="$D/missing.yaml"
     [ "$status" = 78 ]
 }
