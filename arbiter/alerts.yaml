@@ -117,6 +117,14 @@ groups:
     annotations:
       summary: A quota ({{ $labels.quota }}) has refused jobs.
       description: lockctl quota names the namespace.
+  - alert: HoldfastTrailBehind
+    # etcd keeps its changes for five minutes.
+    expr: holdfast_trail_lag_seconds > 120 or holdfast_trail_ok == 0
+    for: 1m
+    labels: {severity: warning}
+    annotations:
+      summary: The arbiter does not record the history of the locks.
+      description: See the log and the disk of {{ $labels.instance }}. Locks are not affected.
 
 # From the file of "lockaudit tail --metrics", by the textfile collector of node_exporter.
 - name: holdfast-audit

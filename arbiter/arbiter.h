@@ -17,6 +17,7 @@
 #include "arbiter/net/server.h"
 #include "arbiter/oidc.h"
 #include "arbiter/policy.h"
+#include "arbiter/trail.h"
 #include "base/sys.h"
 #include "base/timers.h"
 #include "service/classes.h"
@@ -29,6 +30,7 @@ struct arbiter_shard {
     struct hf_service *service;
     struct hf_map_config config;
     struct arbiter_probe probe;
+    struct arbiter_trail *trail;
     char label[HF_CLUSTER_NAME_SIZE +
                16]; /* for messages: "cluster NAME: " or "" */
 };
@@ -76,6 +78,9 @@ void arbiter_resume(struct arbiter *arbiter, struct hf_request *request,
                     bool goes_on);
 /* End the waits and watches of clients whose certificates are revoked. */
 void arbiter_dismiss_revoked(struct arbiter *arbiter);
+/* The trail has read the answer of a TRAIL, or has failed. */
+void arbiter_trail_answered(struct arbiter *arbiter,
+                            struct hf_request *request);
 /* Do what is due according to arbiter->timers. */
 void arbiter_tick(struct arbiter *arbiter);
 /* The arbiter is about to stop: tell everybody who waits to ask again. */

@@ -50,8 +50,9 @@ struct arbiter_options {
     struct hf_opt_number identity_requests;
     struct hf_opt_number identity_sessions;
     struct hf_opt_number identity_records;
-    struct hf_opt_number etcd_quota;   /* MiB */
-    struct hf_opt_number etcd_history; /* MiB */
+    struct hf_opt_number etcd_quota; /* MiB */
+    struct hf_opt_number trail_days;
+    struct hf_opt_number trail_size; /* MiB */
     struct hf_opt_span etcd_compact_every;
     /* "clusters" and "tiers"; `store` is then the first of `stores`. */
     struct hf_map_config shards;

@@ -113,8 +113,23 @@ static void submit(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
     work->request.caller.identity = work->identity;
     work->request.caller.names = work->names ? work->names : work->identity;
-    hf_service_submit(work->shard->service, &work->request, arbiter->now,
-                      arbiter->wall);
+    if (work->request.kind == HF_REQUEST_TRAIL)
+        arbiter_trail_ask(arbiter, work->shard, &work->request);
+    else
+        hf_service_submit(work->shard->service, &work->request, arbiter->now,
+                          arbiter->wall);
+}
+
+/* The service removes what the client may not see. */
+void arbiter_trail_answered(struct arbiter *arbiter, struct hf_request *request)
+{
+    struct hf_exchange_work *work = (struct hf_exchange_work *)request;
+
+    if (request->answer == HF_ANSWER_FAILED)
+        arbiter_answered(arbiter, request);
+    else
+        hf_service_submit(work->shard->service, request, arbiter->now,
+                          arbiter->wall);
 }
 
 /* Ask the service for something about a session of `from`, without anybody

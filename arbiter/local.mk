@@ -7,7 +7,8 @@ obj_libhf_net_a_LIBADD = $(call objects,arbiter/net/*.c)
 obj_libhf_net_a_DEPENDENCIES = $(obj_libhf_net_a_LIBADD)
 
 ARBITER_OBJS = $(filter-out %/keys_main.o,$(call objects,arbiter/*.c))
-ARBITER_LIBS = obj/libhf_net.a src/client/libhf_client.a src/client/libhf_https_other.a \
+ARBITER_LIBS = obj/libhf_net.a src/audit/libhf_audit.a \
+	src/client/libhf_client.a src/client/libhf_https_other.a \
 	src/service/libhf_service.a src/core/libhf_core.a \
 	$(HF_API_LIBS) src/store/libhf_sqlite.a $(ARBITER_ETCD_LIBS) $(HF_STORE_LIBS)
 $(ARBITER_OBJS): private AM_CPPFLAGS += $(ARBITER_ETCD_FLAG)

@@ -239,12 +239,32 @@ static void each(const struct arbiter *arbiter, struct hf_buf *to,
 
 static void print_stores(const struct arbiter *arbiter, struct hf_buf *to)
 {
-    enum { SEALED, EPOCH, HOLDS, WAITERS, FREEZES, COMMITS, ROWS };
+    enum {
+        SEALED,
+        EPOCH,
+        HOLDS,
+        WAITERS,
+        FREEZES,
+        COMMITS,
+        TRAIL_OK,
+        TRAIL_LAG,
+        TRAIL_BYTES,
+        TRAIL_GAPS,
+        ROWS
+    };
     uint64_t values[ROWS][HF_CLUSTERS_MAX] = {{0}};
 
     for (size_t i = 0; i < arbiter->shard_count; i++) {
         const struct arbiter_shard *shard = &arbiter->shards[i];
+        const struct arbiter_trail_health *trail =
+            arbiter_trail_health(shard->trail);
 
+        values[TRAIL_OK][i] = !trail->trouble.code;
+        values[TRAIL_LAG][i] =
+            (uint64_t)(hf_time_since(arbiter->now, trail->whole_at).ns /
+                       1000000000);
+        values[TRAIL_BYTES][i] = trail->bytes;
+        values[TRAIL_GAPS][i] = trail->gaps;
         values[SEALED][i] = shard->probe.is_sealed;
         values[EPOCH][i] = shard->probe.epoch;
         values[HOLDS][i] = shard->probe.held;
@@ -264,6 +284,15 @@ static void print_stores(const struct arbiter *arbiter, struct hf_buf *to)
          values[FREEZES]);
     each(arbiter, to, "store_commits_total", "counter",
          "Transactions that were written to the store.", values[COMMITS]);
+    each(arbiter, to, "trail_ok", "gauge",
+         "1 if the trail can be written; the log says why not.",
+         values[TRAIL_OK]);
+    each(arbiter, to, "trail_lag_seconds", "gauge",
+         "How far the trail is behind the store.", values[TRAIL_LAG]);
+    each(arbiter, to, "trail_bytes", "gauge", "The size of the trail.",
+         values[TRAIL_BYTES]);
+    each(arbiter, to, "trail_gaps_total", "counter",
+         "Times that the trail has lost changes.", values[TRAIL_GAPS]);
 }
 
 /* When holdfast-snapshot.service last succeeded on this machine, or 0. */

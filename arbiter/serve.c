@@ -82,6 +82,8 @@ static enum hf_err start_shards(struct arbiter *arbiter,
             return *name ? hf_error_wrap(error, "cluster %s", name)
                          : error->code;
         arbiter->shard_count++;
+        if (arbiter_trail_open(shard, &own, error))
+            return error->code;
     } while (*names);
     return HF_ERR_OK;
 }
@@ -256,14 +258,18 @@ static struct hf_time turn_shard(struct arbiter *arbiter,
     struct hf_request *request;
 
     arbiter_probe_tick(arbiter, shard);
+    arbiter_trail_tick(arbiter, shard);
     while ((request =
                 hf_service_next(shard->service, arbiter->now, arbiter->wall)))
-        if (!arbiter_probe_answered(arbiter, shard, request))
+        if (!arbiter_probe_answered(arbiter, shard, request) &&
+            !arbiter_trail_take(shard->trail, request))
             arbiter_answered(arbiter, request);
     log_trace(arbiter, shard);
     arbiter_store_notice(arbiter->has_cluster, shard->label,
                          hf_service_store(shard->service));
-    return shard->probe.is_asked ? HF_TIME_NEVER : shard->probe.next_at;
+    return hf_time_min(arbiter_trail_wake_at(shard->trail),
+                       shard->probe.is_asked ? HF_TIME_NEVER
+                                             : shard->probe.next_at);
 }
 
 static void turn(struct arbiter *arbiter, struct hf_time *wake_at)
@@ -304,15 +310,18 @@ static void turn(struct arbiter *arbiter, struct hf_time *wake_at)
 static int run(struct arbiter *arbiter, int signals,
                struct arbiter_notify *notify)
 {
-    struct pollfd ready[2 + HF_CLUSTERS_MAX] = {
+    struct pollfd ready[2 + 2 * HF_CLUSTERS_MAX] = {
         {.fd = signals, .events = POLLIN},
         {.fd = hf_server_fd(arbiter->server), .events = POLLIN},
     };
     struct hf_time give_up = HF_TIME_NEVER;
 
-    for (size_t i = 0; i < arbiter->shard_count; i++)
-        ready[2 + i] = (struct pollfd){
+    for (size_t i = 0; i < arbiter->shard_count; i++) {
+        ready[2 + 2 * i] = (struct pollfd){
             .fd = hf_service_fd(arbiter->shards[i].service), .events = POLLIN};
+        ready[3 + 2 * i] = (struct pollfd){
+            .fd = arbiter_trail_fd(arbiter->shards[i].trail), .events = POLLIN};
+    }
     while (!hf_server_is_drained(arbiter->server)) {
         struct hf_time wake_at;
         struct timespec wait;
@@ -323,7 +332,7 @@ static int run(struct arbiter *arbiter, int signals,
         wake_at = hf_time_min(wake_at, give_up);
         wait = hf_span_to_timespec(
             hf_time_since(wake_at, arbiter->sys->steady(arbiter->sys)));
-        if (ppoll(ready, 2 + arbiter->shard_count, &wait, NULL) < 0 &&
+        if (ppoll(ready, 2 + 2 * arbiter->shard_count, &wait, NULL) < 0 &&
             errno != EINTR)
             return EXIT_FAILURE;
         obey(arbiter, signals, notify);
@@ -342,6 +351,7 @@ static void stop(struct arbiter *arbiter)
     for (size_t i = 0; i < arbiter->shard_count; i++) {
         hf_service_close(arbiter->shards[i].service);
         hf_request_clear(&arbiter->shards[i].probe.request);
+        arbiter_trail_close(arbiter->shards[i].trail);
     }
     arbiter_forget_all(arbiter);
     admission_clear(arbiter);

@@ -50,7 +50,6 @@ static enum hf_err open_cluster(struct hf_sys *sys,
         .password_file = options->etcd_password_file,
         .compact_every = options->etcd_compact_every.span,
         .quota_bytes = options->etcd_quota.number * 1024 * 1024,
-        .history_bytes = options->etcd_history.number * 1024 * 1024,
         .allow_unsafe = options->is_unsafe_allowed,
     };
     enum hf_err err = HF_ERR_OK;

@@ -12,7 +12,6 @@
 
 enum {
     UNKNOWN_TTL_MS = 60000, /* of a session that was not renewed here yet */
-    BOOKMARK_WEIGHT = 1000  /* each compaction reads them all */
 };
 #define RESULT_MS (INT64_C(64) * 86400000) /* see core/last_run.h */
 
@@ -86,8 +85,6 @@ static uint64_t record_id(const struct arbiter_admission *all,
 /* What a request adds to the records that have no lease. */
 static uint64_t result_weight(const struct hf_request *request)
 {
-    if (request->kind == HF_REQUEST_BOOKMARK)
-        return request->in.bookmark.remove ? 0 : BOOKMARK_WEIGHT;
     return request->kind == HF_REQUEST_NOT_STARTED ||
            (request->kind == HF_REQUEST_RELEASE &&
             request->in.hold.result.ending);

@@ -8,13 +8,13 @@
 #include "audit/check.h"
 #include "base/json.h"
 #include "cli/time_range.h"
-#include "cmd/lockaudit/source.h"
+#include "cmd/lockaudit/lockaudit.h"
 
 /* Four times the largest record of a store. */
 enum { LINE_BYTES_MAX = 16384 };
 
 struct walk {
-    struct source source;
+    struct hf_source source;
     int64_t first_ms; /* of the changes, unless they are from a file */
     int64_t last_ms;
     struct hf_audit_check check;
@@ -48,8 +48,8 @@ static enum hf_err walk_file(struct walk *walk, FILE *file,
     return HF_ERR_OK;
 }
 
-static enum hf_err take(struct source *source, const struct hf_audit_row *row,
-                        struct hf_error *error)
+static enum hf_err take(struct hf_source *source,
+                        const struct hf_audit_row *row, struct hf_error *error)
 {
     struct walk *walk = (struct walk *)source;
 
@@ -73,7 +73,7 @@ static enum hf_err walk_all(struct lockaudit *audit, struct walk *walk,
     const char *path = audit->opts.operands[0];
 
     if (!audit->opts.operand_count) {
-        if (source_read(audit, &walk->source, error))
+        if (lockaudit_read(audit, NULL, &walk->source, error))
             return error->code;
         if (!walk->first_ms)
             return hf_error_set(

@@ -5,15 +5,11 @@ lockaudit_SOURCES = \
 	cmd/lockaudit/archive.c \
 	cmd/lockaudit/check.c \
 	cmd/lockaudit/export.c \
-	cmd/lockaudit/follow.c \
-	cmd/lockaudit/follow.h \
 	cmd/lockaudit/lockaudit.h \
 	cmd/lockaudit/main.c \
 	cmd/lockaudit/options.def \
 	cmd/lockaudit/question.c \
 	cmd/lockaudit/question.h \
-	cmd/lockaudit/source.c \
-	cmd/lockaudit/source.h \
 	cmd/lockaudit/tail.c \
 	cmd/lockaudit/tail.def \
 	cmd/lockaudit/timeline.c \

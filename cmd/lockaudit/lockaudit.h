@@ -3,7 +3,7 @@
 #ifndef HF_LOCKAUDIT_H
 #define HF_LOCKAUDIT_H
 
-#include "audit/sink.h"
+#include "audit/source.h"
 #include "cli/opts.h"
 
 struct lockaudit {
@@ -21,7 +21,6 @@ struct lockaudit {
     const char *sink;  /* --sink, or else HOLDFAST_AUDIT, or NULL */
     struct {
         bool is_once;
-        bool forgets;
         const char *metrics;
         const char *name;
     } tail;
@@ -33,6 +32,10 @@ struct lockaudit {
 /* Errors: USAGE if no sink is named, and those of hf_sink_open. */
 enum hf_err lockaudit_open_sink(struct lockaudit *audit, bool read_only,
                                 struct hf_sink **sink, struct hf_error *error);
+/* Open the store and the sink, and read about `operand`: a key, the path of a
+ * command, a prefix with a final slash, or NULL. Errors: see hf_source_read. */
+enum hf_err lockaudit_read(struct lockaudit *audit, const char *operand,
+                           struct hf_source *source, struct hf_error *error);
 /* Print `out` now, and empty it. Errors: NOMEM, UNAVAILABLE. */
 enum hf_err lockaudit_flush(struct lockaudit *audit, struct hf_error *error);
 

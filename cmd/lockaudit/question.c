@@ -8,6 +8,8 @@
 #include "base/escape.h"
 #include "base/utc.h"
 #include "cli/user.h"
+#include "client/command_key.h"
+#include "client/open.h"
 
 enum hf_err question_time(const struct lockaudit *audit, const char *option,
                           const char *text, struct hf_time_range *range,
@@ -25,8 +27,54 @@ enum hf_err question_time(const struct lockaudit *audit, const char *option,
     return HF_ERR_OK;
 }
 
-static enum hf_err take(struct source *source, const struct hf_audit_row *row,
-                        struct hf_error *error)
+static enum hf_err find_key(const char *operand, struct hf_source *source,
+                            struct hf_error *error)
+{
+    size_t size = strlen(operand);
+
+    source->is_whole = size && operand[size - 1] != '/';
+    if (operand[0] == '/')
+        return hf_command_key(source->sys, source->transport, operand,
+                              source->key, error);
+    if (source->is_whole)
+        return hf_key_complete(operand, HF_KEY_DEFAULT_HOME, source->key,
+                               error);
+    if (size >= sizeof(source->key))
+        return hf_error_set(error, HF_ERR_USAGE, "the prefix is too long");
+    memcpy(source->key, operand, size + 1);
+    return HF_ERR_OK;
+}
+
+enum hf_err lockaudit_read(struct lockaudit *audit, const char *operand,
+                           struct hf_source *source, struct hf_error *error)
+{
+    const struct hf_open_options options = {.store = audit->store,
+                                            .read_only = true};
+    enum hf_err err;
+
+    source->sys = &audit->sys;
+    source->now_ms = audit->now_ms;
+    source->cluster = audit->cluster;
+    (void)hf_open(source->sys, &options, &source->transport, &source->away);
+    err = find_key(operand ? operand : "", source, error);
+    if (!err && audit->sink)
+        err = lockaudit_open_sink(audit, true, &source->sink, error);
+    if (!err)
+        err = hf_source_read(source, error);
+    if (!err && source->away.code)
+        fprintf(stderr, "lockaudit: reading only the sink: %s\n",
+                source->away.text);
+    else if (!err && source->is_unused && !audit->sink)
+        fprintf(stderr, "lockaudit: nothing has been locked at %s\n",
+                source->transport->name);
+    hf_sink_close(source->sink);
+    if (source->transport)
+        source->transport->ops->close(source->transport);
+    return err;
+}
+
+static enum hf_err take(struct hf_source *source,
+                        const struct hf_audit_row *row, struct hf_error *error)
 {
     (void)error;
     hf_spans_add(&((struct question *)source)->spans, row);
@@ -37,10 +85,10 @@ enum hf_err question_run(struct lockaudit *audit, struct question *question,
                          struct hf_error *error)
 {
     question->source.take = take;
-    question->source.operand = audit->opts.operands[0];
-    question->source.asked_ms = question->spans.window.last_ms;
+    question->source.window = &question->spans.window;
     audit->out.limit = (size_t)HF_SPANS_MAX * 4096;
-    if (source_read(audit, &question->source, error))
+    if (lockaudit_read(audit, audit->opts.operands[0], &question->source,
+                       error))
         return error->code;
     return hf_spans_finish(&question->spans, error);
 }

@@ -5,10 +5,10 @@
 
 #include "audit/spans.h"
 #include "base/json.h"
-#include "cmd/lockaudit/source.h"
+#include "cmd/lockaudit/lockaudit.h"
 
 struct question {
-    struct source source;
+    struct hf_source source;
     struct hf_spans spans;
 };
 
@@ -17,7 +17,7 @@ enum hf_err question_time(const struct lockaudit *audit, const char *option,
                           const char *text, struct hf_time_range *range,
                           struct hf_error *error);
 /* Set spans.window before, and clear `spans` afterwards, also after an error.
- * Errors: those of source_read and hf_spans_finish. */
+ * Errors: those of lockaudit_read and hf_spans_finish. */
 enum hf_err question_run(struct lockaudit *audit, struct question *question,
                          struct hf_error *error);
 /* Add key, from, until, holds, waits and gaps to the open object. */

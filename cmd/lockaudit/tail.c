@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockaudit tail: gives each cluster its turn, tries again after errors, and
- * writes the metrics. It handles no signal, because it may die at any moment.
+ * lockaudit tail: copies the trail of an arbiter, or the changes of the
+ * embedded store, into a sink. It gives each cluster its turn, tries again
+ * after errors, and writes the metrics. It handles no signal, because it may
+ * die at any moment.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -13,10 +15,10 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "audit/follow.h"
 #include "base/file.h"
 #include "client/call.h"
 #include "client/open.h"
-#include "cmd/lockaudit/follow.h"
 #include "cmd/lockaudit/lockaudit.h"
 
 /* ClickHouse wants about one insert per second. */
@@ -24,14 +26,21 @@ enum { PAUSE_MS = 1000, PAUSE_MOST_MS = 30000 };
 #define MAP_EVERY hf_span_ms(60000)
 
 struct turn {
-    struct follow follow;
+    char cluster[HF_CLUSTER_NAME_SIZE];
+    struct hf_audit_position
+        last;                /* that was copied; no lineage: ask the sink */
+    struct hf_time whole_at; /* the sink has everything up to this time */
+    uint64_t rows;           /* written so far */
+    uint64_t gaps;
     struct hf_time at;
     enum hf_err trouble; /* what was last reported */
 };
 
 struct tail {
+    struct hf_follow follow; /* first; its sink and rows also serve a trail */
     struct lockaudit *audit;
-    struct follow_ends ends;
+    struct hf_transport *transport;
+    const char *name;
     struct turn turns[HF_CLUSTERS_MAX];
     size_t count;
     char clusters[HF_MAP_LIST_SIZE];
@@ -41,7 +50,7 @@ struct tail {
 
 static struct hf_time now_of(const struct tail *tail)
 {
-    return tail->ends.sys->steady(tail->ends.sys);
+    return tail->follow.sys->steady(tail->follow.sys);
 }
 
 /* An empty list is one store without a name. */
@@ -51,11 +60,10 @@ static void set_clusters(struct tail *tail, const char *list)
     memset(tail->turns, 0, sizeof(tail->turns));
     tail->count = 0;
     do {
-        struct follow *follow = &tail->turns[tail->count++].follow;
+        struct turn *turn = &tail->turns[tail->count++];
 
-        follow->ends = &tail->ends;
-        follow->whole_at = now_of(tail);
-        (void)hf_map_next(&list, follow->cluster, sizeof(follow->cluster));
+        turn->whole_at = now_of(tail);
+        (void)hf_map_next(&list, turn->cluster, sizeof(turn->cluster));
     } while (*list && tail->count < HF_CLUSTERS_MAX);
 }
 
@@ -66,7 +74,7 @@ static enum hf_err find_clusters(struct tail *tail, struct hf_error *error)
 
     if (tail->audit->cluster || !hf_time_reached(tail->map_at, now_of(tail)))
         return HF_ERR_OK;
-    err = hf_call(tail->ends.sys, tail->ends.transport, &request, error);
+    err = hf_call(tail->follow.sys, tail->transport, &request, error);
     if (!err && request.out.maps.count &&
         strcmp(tail->clusters, request.out.maps.items->config.clusters) != 0)
         set_clusters(tail, request.out.maps.items->config.clusters);
@@ -78,24 +86,162 @@ static enum hf_err find_clusters(struct tail *tail, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-static enum hf_err step(struct tail *tail, struct follow *follow, bool *is_done,
+/* The embedded store answers at once if it has changes. */
+static enum hf_err ask_store(struct hf_follow *follow,
+                             struct hf_request *request, struct hf_error *error)
+{
+    struct tail *tail = (struct tail *)follow;
+
+    if (request->kind != HF_REQUEST_WATCH)
+        return hf_call(follow->sys, tail->transport, request, error);
+    hf_call_begin(follow->sys, tail->transport, request);
+    if (!hf_call_wait(follow->sys, tail->transport, request, now_of(tail))) {
+        hf_call_cancel(follow->sys, tail->transport, request);
+        hf_request_clear(request);
+        request->out.watch.revision = request->in.watch.until;
+    }
+    if (request->answer != HF_ANSWER_FAILED)
+        return HF_ERR_OK;
+    *error = request->error;
+    return error->code;
+}
+
+/* Take the rows of the store's lineage, as many as there is room for. False:
+ * that was not all of the trail. */
+static bool take_page(struct hf_follow *batch, struct turn *turn,
+                      const struct hf_trail_out *page)
+{
+    for (size_t i = 0; i < page->row_count; i++) {
+        struct hf_audit_row *row = &batch->rows[batch->count];
+
+        if (batch->count == HF_SINK_APPEND_MAX)
+            return false;
+        if (strcmp(page->rows[i].at.lineage, turn->last.lineage) != 0)
+            continue;
+        *row = page->rows[i];
+        /* The trail begins behind the end of the sink. */
+        if (turn->last.epoch && strcmp(row->change, "watching") == 0) {
+            snprintf(row->change, sizeof(row->change), "missed");
+            snprintf(row->cause, sizeof(row->cause), "deleted");
+        }
+        turn->last = row->at;
+        batch->count++;
+    }
+    return !page->more;
+}
+
+/* Fill the batch with the rows behind turn->last, up to this state. */
+static enum hf_err read_trail(struct tail *tail, struct turn *turn,
+                              const struct hf_epoch_info *store, bool *is_done,
+                              struct hf_error *error)
+{
+    struct hf_follow *batch = &tail->follow;
+    struct hf_request page = {.kind = HF_REQUEST_TRAIL,
+                              .in.trail = {.after = turn->last,
+                                           .epoch = store->epoch,
+                                           .revision = store->store_revision}};
+    struct hf_transport *other;
+    enum hf_err err;
+
+    memcpy(page.cluster, turn->cluster, sizeof(page.cluster));
+    err =
+        hf_trail_first_page(batch->sys, tail->transport, &page, &other, error);
+    if (!err && page.out.trail.hides)
+        err = hf_error_set(error, HF_ERR_DENIED,
+                           "the sink would lack reserved keys; each class that "
+                           "reserves some must name you (allow, operators)");
+    while (!err && !(*is_done = take_page(batch, turn, &page.out.trail)) &&
+           batch->count < HF_SINK_APPEND_MAX) {
+        page.in.trail.after = page.out.trail.next;
+        hf_request_clear(&page);
+        err =
+            hf_call(batch->sys, other ? other : tail->transport, &page, error);
+    }
+    if (!err && *is_done && !page.out.trail.is_current) {
+        *is_done = false;
+        if (!batch->count)
+            err = hf_error_set(error, HF_ERR_UNAVAILABLE,
+                               "the arbiter's trail is behind; see its log");
+    }
+    hf_request_clear(&page);
+    if (other)
+        other->ops->close(other);
+    return err;
+}
+
+static enum hf_err copy_trail(struct tail *tail, struct turn *turn,
+                              bool *is_done, struct hf_error *error)
+{
+    struct hf_request look = {.kind = HF_REQUEST_EPOCH_SHOW,
+                              .in.epoch_show.skip_leases = true};
+    const struct hf_epoch_info *store = &look.out.epoch;
+    struct hf_follow *batch = &tail->follow;
+    struct hf_sink *sink = batch->sink;
+
+    batch->count = 0;
+    memcpy(look.cluster, turn->cluster, sizeof(look.cluster));
+    if (hf_call(batch->sys, tail->transport, &look, error))
+        return error->code;
+    if (store->sealed)
+        return hf_error_set(error, HF_ERR_SEALED,
+                            "the store is sealed until its epoch is advanced");
+    if (!store->exists)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "the store has not been used yet");
+    if (strcmp(turn->last.lineage, store->store_id) != 0)
+        batch->has_sink_failed =
+            sink->ops->last(sink, store->store_id, &turn->last, error);
+    memcpy(turn->last.lineage, store->store_id, sizeof(store->store_id));
+    if (batch->has_sink_failed || read_trail(tail, turn, store, is_done, error))
+        return error->code;
+    batch->has_sink_failed =
+        batch->count &&
+        sink->ops->append(sink, batch->rows, batch->count, error);
+    return batch->has_sink_failed ? error->code : HF_ERR_OK;
+}
+
+static void count_rows(struct turn *turn, const struct hf_follow *batch)
+{
+    turn->rows += batch->count;
+    for (const struct hf_audit_row *row = batch->rows;
+         row < batch->rows + batch->count; row++) {
+        if (strcmp(row->change, "missed") != 0)
+            continue;
+        turn->gaps++;
+        fprintf(stderr,
+                "lockaudit: the trail has a gap up to revision %" PRIu64
+                " of epoch %" PRIu32 "%s%s (%s)\n",
+                row->at.revision, row->at.epoch,
+                turn->cluster[0] ? " in cluster " : "", turn->cluster,
+                row->cause);
+    }
+}
+
+/* Copy one batch. *is_done: there is no more for now. */
+static enum hf_err step(struct tail *tail, struct turn *turn, bool *is_done,
                         struct hf_error *error)
 {
-    struct follow_ends *ends = &tail->ends;
+    struct hf_follow *follow = &tail->follow;
+    struct hf_time began = now_of(tail);
 
-    if (!ends->sink &&
-        lockaudit_open_sink(tail->audit, false, &ends->sink, error))
+    if (!follow->sink &&
+        lockaudit_open_sink(tail->audit, false, &follow->sink, error))
         return error->code;
-    if (!follow_step(follow, is_done, error))
+    if (hf_supports(tail->transport, HF_FEATURE_TRAIL)
+            ? !copy_trail(tail, turn, is_done, error)
+            : !hf_follow_step(follow, is_done, error)) {
+        count_rows(turn, follow);
+        if (*is_done)
+            turn->whole_at = began;
         return HF_ERR_OK;
-    if (ends->has_sink_failed) {
-        hf_sink_close(ends->sink);
-        ends->sink = NULL;
-        ends->has_sink_failed = false;
+    }
+    turn->last.lineage[0] = '\0';
+    if (follow->has_sink_failed) {
+        hf_follow_close_sink(follow);
         for (size_t i = 0; i < tail->count; i++)
-            memset(&tail->turns[i].follow.cursor, 0, sizeof(follow->cursor));
-    } else if (follow->cluster[0]) {
-        (void)hf_error_wrap(error, "cluster %s", follow->cluster);
+            tail->turns[i].last.lineage[0] = '\0';
+    } else if (turn->cluster[0]) {
+        (void)hf_error_wrap(error, "cluster %s", turn->cluster);
     }
     return error->code;
 }
@@ -118,16 +264,16 @@ static void print_metrics(const struct tail *tail, struct hf_buf *to)
             to, "# HELP holdfast_audit_%s %s\n# TYPE holdfast_audit_%s %s\n",
             metrics[m].name, metrics[m].help, metrics[m].name, metrics[m].type);
         for (size_t i = 0; i < tail->count; i++) {
-            const struct follow *follow = &tail->turns[i].follow;
+            const struct turn *turn = &tail->turns[i];
             const int64_t values[] = {
-                hf_time_since(now_of(tail), follow->whole_at).ns / 1000000000,
-                tail->ends.sys->wall(tail->ends.sys).ns / 1000000000,
-                (int64_t)follow->rows, (int64_t)follow->gaps};
+                hf_time_since(now_of(tail), turn->whole_at).ns / 1000000000,
+                tail->follow.sys->wall(tail->follow.sys).ns / 1000000000,
+                (int64_t)turn->rows, (int64_t)turn->gaps};
 
             (void)hf_buf_printf(
                 to,
                 "holdfast_audit_%s{name=\"%s\",cluster=\"%s\"} %" PRId64 "\n",
-                metrics[m].name, tail->ends.name, follow->cluster, values[m]);
+                metrics[m].name, tail->name, turn->cluster, values[m]);
         }
     }
 }
@@ -191,7 +337,7 @@ static enum hf_err run_for_ever(struct tail *tail, struct hf_error *error)
         int64_t pause_ms;
 
         if (!err)
-            err = step(tail, &turn->follow, &is_done, error);
+            err = step(tail, turn, &is_done, error);
         if (err == HF_ERR_USAGE || err == HF_ERR_DENIED ||
             err == HF_ERR_DAMAGED || err == HF_ERR_CONFIG)
             return err;
@@ -211,18 +357,12 @@ static enum hf_err run_for_ever(struct tail *tail, struct hf_error *error)
 
 static enum hf_err run_once(struct tail *tail, struct hf_error *error)
 {
-    bool forgets = tail->audit->tail.forgets;
-
     if (find_clusters(tail, error))
         return error->code;
     for (size_t i = 0; i < tail->count; i++) {
-        struct follow *follow = &tail->turns[i].follow;
-
-        for (bool is_done = forgets; !is_done;)
-            if (step(tail, follow, &is_done, error))
+        for (bool is_done = false; !is_done;)
+            if (step(tail, &tail->turns[i], &is_done, error))
                 return error->code;
-        if (follow_bookmark(follow, forgets, error))
-            return error->code;
     }
     return write_metrics(tail, error);
 }
@@ -231,34 +371,36 @@ enum hf_err lockaudit_tail(struct lockaudit *audit, struct hf_error *error)
 {
     const struct hf_open_options options = {.store = audit->store,
                                             .read_only = true};
-    struct tail tail = {.audit = audit, .ends.sys = &audit->sys};
-    struct follow_ends *ends = &tail.ends;
+    struct tail tail = {.follow = {.sys = &audit->sys, .ask = ask_store},
+                        .audit = audit,
+                        .name =
+                            audit->tail.name ? audit->tail.name : "default"};
     enum hf_err err;
 
     if (audit->is_json)
         return hf_error_set(
             error, HF_ERR_USAGE,
             "tail prints no result; lockaudit export prints the rows as JSON");
-    ends->name = audit->tail.name ? audit->tail.name : "default";
-    if (hf_bookmark_check(ends->name, error) ||
-        hf_open(ends->sys, &options, &ends->transport, error))
+    if (tail.name[strspn(tail.name, "abcdefghijklmnopqrstuvwxyz0123456789-")])
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "--name: use only a-z, 0-9 and -");
+    if (hf_open(&audit->sys, &options, &tail.transport, error))
         return error->code;
     set_clusters(&tail, audit->cluster ? audit->cluster : "");
-    ends->rows = calloc(HF_SINK_APPEND_MAX, sizeof(*ends->rows));
-    if (!ends->rows)
+    tail.follow.rows = calloc(HF_SINK_APPEND_MAX, sizeof(*tail.follow.rows));
+    if (!tail.follow.rows)
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    else if (!hf_supports(ends->transport, HF_FEATURE_BOOKMARKS) &&
-             (audit->cluster || audit->tail.forgets))
-        err = hf_error_set(
-            error, HF_ERR_USAGE,
-            "--cluster and --forget need an arbiter, but the store is %s",
-            ends->transport->name);
-    else if (audit->tail.is_once || audit->tail.forgets)
+    else if (!hf_supports(tail.transport, HF_FEATURE_CLUSTERS) &&
+             audit->cluster)
+        err = hf_error_set(error, HF_ERR_USAGE,
+                           "--cluster needs an arbiter, but the store is %s",
+                           tail.transport->name);
+    else if (audit->tail.is_once)
         err = run_once(&tail, error);
     else
         err = run_for_ever(&tail, error);
-    free(ends->rows);
-    hf_sink_close(ends->sink);
-    ends->transport->ops->close(ends->transport);
+    free(tail.follow.rows);
+    hf_follow_close_sink(&tail.follow);
+    tail.transport->ops->close(tail.transport);
     return err;
 }

@@ -24,6 +24,18 @@ static bool may_be_over(const struct question *question,
     return span->sure_ms < question->spans.window.first_ms;
 }
 
+/* Why "nobody" would prove nothing, although there is no gap; or NULL. */
+static const char *doubt_of(const struct lockaudit *audit,
+                            const struct question *question)
+{
+    if (question->source.hides)
+        return "some keys with this prefix are reserved for others";
+    if (audit->opts.operands[0][0] == '/' && !question->spans.was_ever_held)
+        return "the key of a command may differ for other users and hosts; "
+               "lockctl jobs lists the keys";
+    return NULL;
+}
+
 static enum verdict judge(const struct question *question)
 {
     enum verdict verdict = FREE;
@@ -37,7 +49,9 @@ static enum verdict judge(const struct question *question)
         if (span->kind != HF_SPAN_WAIT && !span->token)
             has_gap = true;
         else if (span->token && verdict != HELD)
-            verdict = may_be_over(question, span) ? UNKNOWN : HELD;
+            verdict = may_be_over(question, span) || question->source.skew_ms
+                          ? UNKNOWN
+                          : HELD;
     }
     return has_gap ? UNKNOWN : verdict;
 }
@@ -101,6 +115,11 @@ static void add_text(const struct question *question, enum verdict verdict,
             (void)hf_buf_printf(out, "not known for certain: %s\n",
                                 words_of_gap(span).text);
     }
+    if (verdict == UNKNOWN && question->source.skew_ms)
+        (void)hf_buf_printf(out,
+                            "not known for certain: the clocks of this machine "
+                            "and the arbiter differ by %" PRId64 " s\n",
+                            question->source.skew_ms / 1000);
 }
 
 static void add_json(const struct question *question, enum verdict verdict,
@@ -121,7 +140,8 @@ static void add_json(const struct question *question, enum verdict verdict,
 
 enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
 {
-    struct question question = {.source.operand = NULL};
+    struct question question = {.source.is_now = !audit->at ||
+                                                 strcmp(audit->at, "now") == 0};
     enum hf_err err =
         question_time(audit, "--at", audit->at ? audit->at : "now",
                       &question.spans.window, error);
@@ -132,8 +152,14 @@ enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
         err = question_run(audit, &question, error);
     if (!err) {
         enum verdict verdict = judge(&question);
+        const char *doubt = verdict == FREE ? doubt_of(audit, &question) : NULL;
 
+        if (doubt)
+            verdict = UNKNOWN;
         (audit->is_json ? add_json : add_text)(&question, verdict, &audit->out);
+        if (doubt && !audit->is_json)
+            (void)hf_buf_printf(&audit->out, "not known for certain: %s\n",
+                                doubt);
         audit->status = (int)verdict;
     }
     hf_spans_clear(&question.spans);

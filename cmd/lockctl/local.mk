@@ -64,8 +64,6 @@ lockctl_SOURCES = \
 	cmd/lockctl/report/risk.c \
 	cmd/lockctl/report/sum.c \
 	cmd/lockctl/report/text.c \
-	cmd/lockctl/report/trail.c \
-	cmd/lockctl/report/trail.h \
 	cmd/lockctl/shell/completion.c \
 	cmd/lockctl/shell/completion.h \
 	cmd/lockctl/shell/history.c \

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/fields.h"
 
+#include "api/row.h"
+
 static const char *const kind_names[] = {"hold", "share", "waiter", "floor",
                                          NULL};
 static const char *const error_names[] = {
@@ -359,14 +361,47 @@ static const struct hf_field WATCH_out[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
-static const struct hf_field BOOKMARK_in[] = {
+#define POSITION(name, at)                                                     \
+    MEMBER(name "_epoch", at.epoch, U32, OPTIONAL),                            \
+        MEMBER(name "_lineage", at.lineage, TEXT, OPTIONAL),                   \
+        MEMBER(name "_revision", at.revision, DECIMAL, OPTIONAL),              \
+        MEMBER(name "_index", at.index, U32, OPTIONAL)
+static const struct hf_field TRAIL_in[] = {
     CLUSTER,
-    MEMBER("name", key, TEXT, ALWAYS),
-    MEMBER("after", in.bookmark.after, U64, OPTIONAL),
-    MEMBER("remove", in.bookmark.remove, BOOL, OPTIONAL),
+    MEMBER("prefix", key, TEXT, OPTIONAL),
+    MEMBER("whole", whole, BOOL, OPTIONAL),
+    POSITION("after", in.trail.after),
+    MEMBER("from_ms", in.trail.from_ms, I64, OPTIONAL),
+    MEMBER("until_ms", in.trail.until_ms, I64, OPTIONAL),
+    MEMBER("epoch", in.trail.epoch, U32, OPTIONAL),
+    MEMBER("revision", in.trail.revision, U64, OPTIONAL),
+    MEMBER("last", in.trail.last, U32, OPTIONAL),
     HF_FIELD_END,
 };
-#define BOOKMARK_out nothing
+static const struct hf_field job_fields[] = {
+    HF_FIELD(struct hf_job_sum, key, TEXT, ALWAYS),
+    HF_FIELD(struct hf_job_sum, runs, U64, ALWAYS),
+    HF_FIELD(struct hf_job_sum, failures, U64, ALWAYS),
+    HF_FIELD(struct hf_job_sum, gave_up, U64, ALWAYS),
+    HF_FIELD(struct hf_job_sum, last_ok_ms, I64, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+static const struct hf_field TRAIL_out[] = {
+    HF_FIELD_LIST_AS("rows", struct hf_request, out.trail.rows,
+                     out.trail.row_count, ALWAYS, hf_audit_row_fields),
+    HF_FIELD_LIST_AS("jobs", struct hf_request, out.trail.jobs,
+                     out.trail.job_count, OPTIONAL, job_fields),
+    MEMBER("more", out.trail.more, BOOL, OPTIONAL),
+    POSITION("next", out.trail.next),
+    MEMBER("current", out.trail.is_current, BOOL, OPTIONAL),
+    MEMBER("hides", out.trail.hides, BOOL, OPTIONAL),
+    MEMBER("now_ms", out.trail.now_ms, I64, OPTIONAL),
+    MEMBER("whole_ms", out.trail.whole_ms, I64, OPTIONAL),
+    MEMBER("missing_ms", out.trail.missing_ms, I64, OPTIONAL),
+    MEMBER("began_ms", out.trail.began_ms, I64, OPTIONAL),
+    MEMBER("clusters", out.trail.clusters, TEXT, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
 
 static const struct hf_field EPOCH_SHOW_in[] = {
     CLUSTER,

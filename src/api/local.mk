@@ -16,6 +16,8 @@ src_api_libhf_api_a_SOURCES = \
 	src/api/request.c \
 	src/api/request.def \
 	src/api/request.h \
+	src/api/row.c \
+	src/api/row.h \
 	src/api/shard_map.c \
 	src/api/shard_map.h \
 	src/api/token.c \

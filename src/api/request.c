@@ -52,6 +52,8 @@ const char *const hf_event_names[] = {
     [HF_EVENT_NOT_STARTED] = "not-started",
     [HF_EVENT_KEPT] = "kept",
     [HF_EVENT_FREED] = "freed",
+    [HF_EVENT_FROZEN] = "frozen",
+    [HF_EVENT_THAWED] = "thawed",
     NULL,
 };
 
@@ -72,18 +74,6 @@ bool hf_result_is_valid(const struct hf_result *result)
     return (unsigned)result->ending <= HF_ENDING_NOT_STARTED &&
            result->status <= 255 && (uint64_t)result->ran_ms <= most_ms &&
            (uint64_t)result->waited_ms <= most_ms;
-}
-
-enum hf_err hf_bookmark_check(const char *name, struct hf_error *error)
-{
-    size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-");
-
-    if (size && size <= HF_BOOKMARK_NAME_MAX && !name[size])
-        return HF_ERR_OK;
-    return hf_error_set(
-        error, HF_ERR_USAGE,
-        "the name of a bookmark has 1 to %d of the characters a-z, 0-9 and -",
-        HF_BOOKMARK_NAME_MAX);
 }
 
 void hf_request_clear(struct hf_request *request)

@@ -97,12 +97,13 @@ enum {
     HF_NOTE_SIZE = 201,
     HF_IDENTITY_SIZE = 256,
     HF_SECRET_SIZE = 16,
-    HF_BOOKMARK_NAME_MAX = 64,
     HF_PERSON_SIZE = 65,
     HF_FORCE_ID_SIZE = 9, /* 8 hex, NUL */
     HF_FORCE_DIGITS_SIZE = 7,
     HF_FORCE_OPEN_MS = 600000, /* how long a request waits for its approval */
     HF_CURSOR_SIZE = HF_KEY_SIZE + 2 + 2 * HF_GRANT_ID_SIZE, /* api/page.h */
+    HF_AUDIT_LINEAGE_SIZE = 33,
+    HF_TRAIL_LAST_MAX = 50,
     HF_RENEW_HOLDS_MAX = 500
 };
 
@@ -266,7 +267,11 @@ enum hf_event_kind {
     HF_EVENT_FORCED,      /* approved: the hold has ended */
     HF_EVENT_NOT_STARTED, /* a job failed before it asked for the key */
     HF_EVENT_KEPT,        /* nobody else gets the key for a while */
-    HF_EVENT_FREED        /* that time is over, or two operators ended it */
+    HF_EVENT_FREED,       /* that time is over, or two operators ended it */
+    /* From here on: what an operator did (core/action.h). The key is a prefix,
+     * and `force` has who did it and why. */
+    HF_EVENT_FROZEN,
+    HF_EVENT_THAWED
 };
 extern const char *const hf_event_names[]; /* "queued", ..., NULL */
 
@@ -408,7 +413,8 @@ struct hf_watch_in {
      * up to `most` (0: any number). */
     uint32_t skip;
     uint32_t most;
-    bool not_started; /* also report HF_EVENT_NOT_STARTED */
+    bool not_started;  /* also HF_EVENT_NOT_STARTED, and operators' actions */
+    bool is_for_trail; /* it need not wait for its turn; not on the wire */
 };
 struct hf_watch_out {
     /* The changes in (after, revision], in order. To continue, ask again with
@@ -426,10 +432,55 @@ struct hf_watch_out {
     uint64_t compacted;
 };
 
-/* BOOKMARK, with its name in `key`. */
-struct hf_bookmark_in {
-    uint64_t after; /* keep the changes after this revision */
-    bool remove;
+/*
+ * The identity of a row of a trail (api/row.h). Rows are ordered by these
+ * members, from the first to the last. The epoch comes first, because a key
+ * that moves to another cluster gets a higher epoch there.
+ */
+struct hf_audit_position {
+    uint32_t epoch;                      /* of the store; 0: before all rows */
+    char lineage[HF_AUDIT_LINEAGE_SIZE]; /* the id of the store, in hex */
+    uint64_t revision;
+    uint32_t index; /* within the revision; ends come before beginnings */
+};
+
+/* TRAIL, with a prefix in `key`; see docs/internals/trail.md. A `whole` key
+ * also finds its slots, and the lines of a command. */
+struct hf_trail_in {
+    struct hf_audit_position after; /* zero: the first page */
+    /* Only the rows that are needed to tell what was held in this time, in ms
+     * since 1970. 0: no limit. */
+    int64_t from_ms;
+    int64_t until_ms;
+    /* First wait, for up to 5 s, until the trail has come this far. 0: do not.
+     */
+    uint32_t epoch;
+    uint64_t revision;
+    /* Unless 0: `jobs`, and instead of changes one row for each of the last so
+     * many runs of each key. Up to HF_TRAIL_LAST_MAX. */
+    uint32_t last;
+};
+struct hf_job_sum {
+    char key[HF_KEY_SIZE];
+    uint64_t runs; /* these three: of those that lasted until `from_ms` */
+    uint64_t failures;
+    uint64_t gave_up;
+    int64_t last_ok_ms; /* when a run last ended with status 0; 0: unknown */
+};
+struct hf_trail_out {
+    struct hf_audit_row *rows;
+    size_t row_count;
+    struct hf_job_sum *jobs; /* ordered by key */
+    size_t job_count;
+    bool more;
+    struct hf_audit_position next; /* `after` of the next page */
+    bool is_current;               /* it has come as far as was asked */
+    bool hides;         /* the client may not see all keys with this prefix */
+    int64_t now_ms;     /* the arbiter's clock, which is that of the rows */
+    int64_t whole_ms;   /* the trail has got to this time; 0: not known */
+    int64_t missing_ms; /* how much of the time that was asked for is in gaps */
+    int64_t began_ms;   /* the time of the trail's first row */
+    char clusters[HF_MAP_LIST_SIZE]; /* of the arbiter; each has a trail */
 };
 
 /* FORCE and APPROVE; FORCE_LIST, with a prefix in `key`. */
@@ -568,7 +619,7 @@ struct hf_request {
         struct hf_renew_in renew;
         struct hf_list_in list;
         struct hf_watch_in watch;
-        struct hf_bookmark_in bookmark;
+        struct hf_trail_in trail;
         struct hf_force_in force;
         struct hf_freeze_in freeze;
         struct hf_epoch_show_in epoch_show;
@@ -598,6 +649,7 @@ struct hf_request {
         struct hf_renew_out renew;
         struct hf_records records;
         struct hf_watch_out watch;
+        struct hf_trail_out trail;
         struct hf_force_out forces;
         struct hf_freeze_out freezes;
         struct hf_epoch_info epoch; /* EPOCH_SHOW, EPOCH_ADVANCE */
@@ -624,8 +676,6 @@ hf_request_row(const struct hf_request *request)
 void hf_request_set_hold(struct hf_request *request,
                          const struct hf_hold_ref *hold);
 struct hf_hold_ref hf_request_hold(const struct hf_request *request);
-/* Is this a valid name of a bookmark? Error: USAGE. */
-enum hf_err hf_bookmark_check(const char *name, struct hf_error *error);
 /* Free the memory of the answer, and zero its fields. The input stays. */
 void hf_request_clear(struct hf_request *request);
 /* Add the answer of `part` to that of `sum`, which has the same kind: lists are

@@ -38,6 +38,10 @@ static const struct {
     {"forced", HF_AUDIT_END, true},
     {"force-asked", HF_AUDIT_NOTHING, false},
     {"revoked", HF_AUDIT_NOTHING, false},
+    {"not-started", HF_AUDIT_NOTHING, false},
+    {"frozen", HF_AUDIT_NOTHING, false},
+    {"thawed", HF_AUDIT_NOTHING, false},
+    {"clock", HF_AUDIT_NOTHING, false},
     {"epoch", HF_AUDIT_NOTHING, false},
     {"checkpoint", HF_AUDIT_NOTHING, false},
 };
@@ -53,7 +57,10 @@ static enum hf_err classify(struct hf_audit_change *change,
             return hf_error_set(error, HF_ERR_USAGE,
                                 "\"%s\" needs a key and a token",
                                 change->change);
-        return change->key[0] ? hf_key_check(change->key, error) : HF_ERR_OK;
+        /* A freeze has a prefix instead. */
+        return change->key[0] && change->effect
+                   ? hf_key_check(change->key, error)
+                   : HF_ERR_OK;
     }
     return hf_error_set(error, HF_ERR_USAGE,
                         "unknown change \"%s\"; a newer lockaudit may know it",

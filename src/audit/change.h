@@ -11,7 +11,7 @@
 
 #include "api/key.h"
 #include "api/request.h"
-#include "audit/row.h"
+#include "api/row.h"
 #include "base/err.h"
 
 /* What a change means for the holds of its key. */

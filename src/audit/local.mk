@@ -7,13 +7,17 @@ src_audit_libhf_audit_a_SOURCES = \
 	src/audit/change.h \
 	src/audit/check.c \
 	src/audit/check.h \
-	src/audit/row.c \
-	src/audit/row.h \
+	src/audit/follow.c \
+	src/audit/follow.h \
 	src/audit/sink.c \
 	src/audit/sink.h \
 	src/audit/sink_sqlite.c \
+	src/audit/source.c \
+	src/audit/source.h \
 	src/audit/spans.c \
-	src/audit/spans.h
+	src/audit/spans.h \
+	src/audit/trail.c \
+	src/audit/trail.h
 if HAVE_CURL
 src_audit_libhf_audit_a_SOURCES += \
 	src/audit/archive.c \

@@ -9,7 +9,7 @@
 #ifndef HF_AUDIT_SINK_H
 #define HF_AUDIT_SINK_H
 
-#include "audit/row.h"
+#include "api/row.h"
 #include "base/sys.h"
 
 enum { HF_SINK_APPEND_MAX = 4096 }; /* rows in one call */

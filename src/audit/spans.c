@@ -7,16 +7,13 @@
 
 #include "base/array.h"
 
-/* The clocks of two arbiters may differ by this much without a remark. */
-enum { SKEW_MS = 1000 };
-
 /* What the rows of one lineage cover. They prove nothing about another one. */
 struct hf_span_store {
     char lineage[HF_AUDIT_LINEAGE_SIZE];
     int64_t began_ms;
     int64_t reached_ms; /* INT64_MAX: the present */
     int64_t resumed_ms; /* the end of the last gap */
-    bool has_hold;      /* a row since then was about a hold */
+    bool has_hold;      /* no hold from before then can be left */
     /* The first and the last row about a hold, or 0. */
     int64_t first_ms;
     int64_t last_ms;
@@ -77,10 +74,12 @@ static struct hf_audit_span span_of(const struct hf_audit_row *row)
                                  .since_ms = row->who.since_wall_ms,
                                  .until_ms = INT64_MAX,
                                  .sure_ms = INT64_MAX,
+                                 .epoch = row->at.epoch,
+                                 .revision = row->at.revision,
                                  .token = row->token,
                                  .who = row->who};
 
-    if (span.since_ms <= 0)
+    if (span.since_ms <= 0 || (is(row, "held") && span.since_ms > row->time_ms))
         span.since_ms = row->time_ms;
     memcpy(span.lineage, row->at.lineage, sizeof(span.lineage));
     memcpy(span.key, row->key, sizeof(span.key));
@@ -103,7 +102,9 @@ static struct hf_audit_span *find(const struct hf_spans *spans,
     for (size_t i = 0; i < spans->open.count; i++) {
         struct hf_audit_span *open = &spans->open.list[i];
 
-        if (memcmp(open->who.grant, row->who.grant, HF_GRANT_ID_SIZE) == 0 &&
+        /* A client may use a grant id again. */
+        if ((!open->token || open->token == row->token) &&
+            memcmp(open->who.grant, row->who.grant, HF_GRANT_ID_SIZE) == 0 &&
             strcmp(open->key, row->key) == 0)
             return open;
     }
@@ -116,7 +117,7 @@ static void check_clock(struct hf_spans *spans,
 {
     int64_t ran_ms = later(span->result.ran_ms, 0);
 
-    if (span->token && hf_sum_ns(end_ms, SKEW_MS) < span->since_ms)
+    if (span->token && hf_sum_ns(end_ms, HF_AUDIT_SKEW_MS) < span->since_ms)
         keep_gap(spans, span->lineage, "clock", hf_sum_ns(end_ms, -ran_ms),
                  hf_sum_ns(span->since_ms, ran_ms));
 }
@@ -130,6 +131,10 @@ static void end(struct hf_spans *spans, const struct hf_audit_row *row)
 
     span.result = row->result;
     span.force = open && !row->force.approved_by[0] ? open->force : row->force;
+    if (open && open->kind == span.kind) {
+        span.since_ms = open->since_ms;
+        span.queued_ms = open->queued_ms;
+    }
     if (open)
         drop(spans, open);
     set_end(&span, row->cause,
@@ -195,6 +200,10 @@ static void begin(struct hf_spans *spans, const struct hf_audit_row *row,
     if (open && open->kind != span.kind) {
         set_end(open, "granted", span.since_ms, span.since_ms);
         keep(spans, open);
+        span.queued_ms = open->since_ms;
+    } else if (open) {
+        span.since_ms = open->since_ms;
+        span.queued_ms = open->queued_ms;
     }
     if (open) {
         span.force = open->force;
@@ -211,6 +220,11 @@ static void interrupt(struct hf_spans *spans, const struct hf_audit_row *row,
 {
     bool is_gap = !is(row, "epoch");
 
+    if (row->earliest_ms)
+        store->reached_ms = row->earliest_ms;
+    /* Before revision 1 nothing was held. */
+    if (is(row, "watching") && !row->at.revision && !store->reached_ms)
+        store->has_hold = true;
     for (size_t i = 0; i < spans->open.count; i++) {
         struct hf_audit_span *open = &spans->open.list[i];
 
@@ -265,15 +279,28 @@ void hf_spans_add(struct hf_spans *spans, const struct hf_audit_row *row)
         (row->token && hf_token_epoch(row->token) < store->restored_epoch))
         return;
     if (row->token) {
-        spans->was_ever_held = store->has_hold = true;
+        spans->was_ever_held = true;
+        /* Beside a share or a slot, an older one may have lasted. */
+        store->has_hold |=
+            row->who.mode == HF_EXCLUSIVE && !hf_key_slot(row->key);
         store->last_ms = later(store->last_ms, hf_audit_row_reach(row));
         if (!store->first_ms)
             store->first_ms = row->time_ms;
     }
     if (is(row, "watching") || is(row, "missed") || is(row, "epoch")) {
         interrupt(spans, row, store);
-    } else if (is(row, "granted") || is(row, "handed-over") ||
-               is(row, "queued") || is(row, "held")) {
+    } else if (is(row, "clock")) {
+        keep_gap(spans, store->lineage, "clock", row->earliest_ms,
+                 row->time_ms);
+        return;
+    } else if (is(row, "not-started") && spans->wants_not_started) {
+        struct hf_audit_span span = span_of(row);
+
+        span.kind = HF_SPAN_NOT_STARTED;
+        span.until_ms = row->time_ms;
+        span.result = row->result;
+        keep(spans, &span);
+    } else if (hf_audit_row_begins(row) || is(row, "held")) {
         begin(spans, row, store->resumed_ms);
     } else if (is(row, "revoked")) {
         struct hf_audit_span *open = find(spans, row);

@@ -6,13 +6,18 @@
 #ifndef HF_AUDIT_SPANS_H
 #define HF_AUDIT_SPANS_H
 
-#include "audit/row.h"
+#include "api/row.h"
 #include "cli/time_range.h"
 
 /* About 160 MB; twice as many as the embedded store can remember. */
 enum { HF_SPANS_MAX = 100000 };
 
-enum hf_span_kind { HF_SPAN_HOLD, HF_SPAN_WAIT, HF_SPAN_GAP };
+enum hf_span_kind {
+    HF_SPAN_HOLD,
+    HF_SPAN_WAIT,
+    HF_SPAN_GAP,
+    HF_SPAN_NOT_STARTED
+};
 
 struct hf_audit_span {
     enum hf_span_kind kind;
@@ -24,6 +29,9 @@ struct hf_audit_span {
      * gap: "", "clock" (it was set back) or "unseen" (an older hold would have
      * left no row). */
     char end[16];
+    int64_t queued_ms; /* when a holder began to wait; 0: not known to have */
+    uint32_t epoch;    /* and the revision, of a row about it */
+    uint64_t revision;
     char lineage[HF_AUDIT_LINEAGE_SIZE];
     char key[HF_KEY_SIZE];
     uint64_t token; /* 0 for a hold: its holder is not known */
@@ -41,6 +49,7 @@ struct hf_span_list {
 /* Start with `window` and zeros; end with hf_spans_clear. */
 struct hf_spans {
     struct hf_time_range window;
+    bool wants_not_started;
     struct hf_span_list found; /* by key and start, so gaps come first */
     bool was_ever_held;        /* inside or outside of the window */
     /* private */

@@ -74,16 +74,6 @@ static enum hf_err call_once(struct hf_sys *sys, struct hf_transport *transport,
     return request->error.code;
 }
 
-struct hf_span hf_call_watch_limit(const struct hf_transport *transport)
-{
-    /* Twice, since a probe may go first. */
-    int64_t on_the_way_ms = 2 * hf_span_to_ms_up(transport->latency);
-
-    return hf_span_ms(hf_supports(transport, HF_FEATURE_PAGED_WATCH)
-                          ? 5000 + on_the_way_ms
-                          : 0);
-}
-
 /* Add all further pages to the answer of a LIST. */
 static enum hf_err follow_pages(struct hf_sys *sys,
                                 struct hf_transport *transport,

@@ -31,10 +31,6 @@ bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
 void hf_call_cancel(struct hf_sys *sys, struct hf_transport *transport,
                     struct hf_request *request);
 
-/* How long to wait for a WATCH of changes that the store has already. The
- * embedded one answers at once. An arbiter stays silent if the last revisions
- * were made by another user of its etcd. */
-struct hf_span hf_call_watch_limit(const struct hf_transport *transport);
 /* `most` for a WATCH: an arbiter cannot send answers of any size. */
 uint32_t hf_call_page_size(const struct hf_transport *transport);
 /* Set `after` and `skip` of an answered WATCH to go on behind its answer. */

@@ -42,7 +42,7 @@ enum hf_feature {
     HF_FEATURE_PERSONS = 1 << 3, /* hides keys, and forces locks, by identity */
     HF_FEATURE_FAIL_OPEN = 1
                            << 4, /* a class may let jobs run during an outage */
-    HF_FEATURE_BOOKMARKS = 1 << 5, /* compaction waits for an audit trail */
+    HF_FEATURE_TRAIL = 1 << 5,   /* it keeps one: the request TRAIL */
     /* WATCH answers in pages, which take time and may lack the time of a
      * change. Otherwise silence means that there are no more changes. */
     HF_FEATURE_PAGED_WATCH = 1 << 6

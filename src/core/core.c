@@ -61,6 +61,7 @@ static void op_free(struct hf_op *op)
     } else if (op->kind == &hf_op_freeze) {
         hf_value_clear(&op->u.freeze.value);
         hf_value_clear(&op->u.freeze.epoch);
+        hf_value_clear(&op->u.freeze.action);
     } else if (op->kind == &hf_op_seal) {
         hf_value_clear(&op->u.seal.value);
     } else if (op->kind == &hf_op_epoch_advance ||

@@ -29,6 +29,7 @@ static const struct hf_field fields[] = {
     HF_FIELD_NAMES_AS("outcome", struct hf_hold_info, result.ending, ALWAYS,
                       hf_ending_names),
     FIELD("status", result.status, U32),
+    FIELD("held_ms", age_ms, I64), /* by the arbiter's clock */
     FIELD("ran_ms", result.ran_ms, I64),
     FIELD("waited_ms", result.waited_ms, I64),
     HF_FIELD_END,

@@ -20,7 +20,7 @@ const char *hf_last_run_prefix(struct hf_wall now, enum hf_period period);
 /* `key` may be the start of keys. */
 void hf_last_run_path(char to[HF_PATH_SIZE], struct hf_wall now,
                       enum hf_period period, const char *key);
-/* Uses `who`, `token` and `result`. Errors: NOMEM. */
+/* Uses `who`, `token`, `age_ms` and `result`. Errors: NOMEM. */
 enum hf_err hf_last_run_encode(const struct hf_hold_info *info,
                                struct hf_value *to);
 /* Errors: DAMAGED (it is no such record), NOMEM. */

@@ -173,10 +173,6 @@ struct hf_op {
             char revoked[HF_PATH_SIZE];
         } keep;
         struct {
-            char path[sizeof(HF_STORE_BOOKMARKS) + HF_BOOKMARK_NAME_MAX];
-            char value[24];
-        } bookmark;
-        struct {
             struct hf_value value;
             char path[HF_PATH_SIZE];
             unsigned retries;
@@ -188,6 +184,7 @@ struct hf_op {
         struct {
             struct hf_value value;
             struct hf_value epoch;
+            struct hf_value action;
             unsigned retries;
         } freeze;
         struct {

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "core/action.h"
 #include "core/op.h"
 
 enum { START, READ, WRITE };
@@ -173,6 +174,8 @@ static void write_records(struct hf_op *op, bool is_empty)
     else
         hf_txn_put(&op->txn, HF_THEN, HF_PATH_FREEZES, op->u.freeze.value.text,
                    op->u.freeze.value.size, 0);
+    hf_txn_put(&op->txn, HF_THEN, HF_PATH_ACTION, op->u.freeze.action.text,
+               op->u.freeze.action.size, 0);
     op->state = WRITE;
     hf_op_send(op, &op->txn.send);
 }
@@ -183,6 +186,14 @@ static bool leaves_room(const struct hf_op *op)
     return !op->core->options.is_shared || op->request->caller.sees_all ||
            op->request->kind == HF_REQUEST_THAW ||
            op->u.freeze.value.size <= HF_STORE_VALUE_BYTES_MAX / 4 * 3;
+}
+
+static enum hf_err note_action(struct hf_op *op)
+{
+    if (op->request->kind == HF_REQUEST_THAW)
+        return hf_action_encode(op, HF_EVENT_THAWED, "", &op->u.freeze.action);
+    return hf_action_encode(op, HF_EVENT_FROZEN, op->request->in.freeze.why,
+                            &op->u.freeze.action);
 }
 
 static void change(struct hf_op *op, struct hf_freezes *freezes)
@@ -202,7 +213,8 @@ static void change(struct hf_op *op, struct hf_freezes *freezes)
     else if (!err && !hf_seal_agrees(op->core, found))
         start_again(op);
     else if (err || hf_record_decode_epoch(found->value, &epoch, NULL) ||
-             hf_record_encode_epoch(&epoch, &op->u.freeze.epoch))
+             hf_record_encode_epoch(&epoch, &op->u.freeze.epoch) ||
+             note_action(op))
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the freezes");
     else
         write_records(op, freezes->count == 0);

@@ -48,11 +48,13 @@ static void reads(struct hf_op *op, enum hf_side side)
 static void note_result(struct hf_op *op, const struct hf_holder *who)
 {
     struct hf_release *release = &op->u.release;
-    const struct hf_hold_info info = {
+    struct hf_hold_info info = {
         .who = *who, .token = release->hold.token, .result = release->result};
 
     if (!info.result.ending || !hf_result_is_valid(&info.result))
         return;
+    if (op->core->options.is_shared)
+        info.age_ms = op->core->wall.ns / 1000000 - who->since_wall_ms;
     hf_last_run_path(release->ran_path, op->core->wall, HF_PERIOD_CURRENT,
                      release->hold.key);
     (void)hf_last_run_encode(&info, &release->ran);

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "api/page.h"
+#include "core/action.h"
 #include "core/force.h"
 #include "core/last_run.h"
 #include "core/op.h"
@@ -205,11 +206,15 @@ static void add_result(const struct step *step, struct hf_event *event)
     for (size_t i = 0; step->has_details && i < step->count; i++) {
         const struct hf_hold_info *ran = &step->seen[i].info;
 
-        if (step->seen[i].is_result &&
-            (event->kind == HF_EVENT_HANDED_OVER
-                 ? ran->token && strcmp(ran->key, event->info.key) == 0
-                 : is_same_grant(ran, &event->info)))
-            event->result = ran->result;
+        if (!step->seen[i].is_result ||
+            !(event->kind == HF_EVENT_HANDED_OVER
+                  ? ran->token && strcmp(ran->key, event->info.key) == 0
+                  : is_same_grant(ran, &event->info)))
+            continue;
+        event->result = ran->result;
+        /* etcd has no time for a release, but its arbiter has noted one. */
+        if (!event->wall_ms && ran->age_ms && event->kind == HF_EVENT_RELEASED)
+            event->wall_ms = hf_sum_ns(ran->who.since_wall_ms, ran->age_ms);
     }
 }
 
@@ -280,6 +285,21 @@ static enum hf_err see_force(struct seen *seen)
     return HF_ERR_OK;
 }
 
+/* It is reported in the same way as a force-release. */
+static enum hf_err see_action(struct seen *seen)
+{
+    struct hf_event event;
+    enum hf_err err = hf_action_decode(&seen->change->record, &event);
+
+    if (err)
+        return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
+    seen->is_force = true;
+    seen->info = event.info;
+    seen->force = event.force;
+    seen->force_kind = event.kind;
+    return HF_ERR_OK;
+}
+
 /* Errors: NOMEM. */
 static enum hf_err see(const struct hf_change *change, struct seen *seen)
 {
@@ -290,6 +310,8 @@ static enum hf_err see(const struct hf_change *change, struct seen *seen)
     seen->change = change;
     if (hf_force_is_news(change))
         return see_force(seen);
+    if (hf_action_is_news(change))
+        return see_action(seen);
     seen->is_epoch =
         key.size == sizeof(epoch) - 1 && memcmp(key.data, epoch, key.size) == 0;
     /* Leave out records that cannot be parsed: somebody else put them there. */
@@ -322,6 +344,8 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
             seen[i].is_record = seen[i].is_force = false;
         else if (request->in.watch.not_started)
             seen[i].is_not_started = seen[i].is_result && !seen[i].info.token;
+        else if (seen[i].force_kind >= HF_EVENT_FROZEN)
+            seen[i].is_force = false;
         step.count++;
         step.has_details |= seen[i].is_result || seen[i].is_force;
         if (i + 1 < store->change_count &&
@@ -386,7 +410,8 @@ static void take_turn(struct hf_op *op)
 {
     struct hf_time at = op->core->watch_at;
 
-    if (!op->core->options.is_shared || book(op, &op->core->watch_at))
+    if (!op->core->options.is_shared || op->request->in.watch.is_for_trail ||
+        book(op, &op->core->watch_at))
         changed(op);
     else
         hf_op_wake_at(op, at);

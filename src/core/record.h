@@ -8,7 +8,7 @@
  *   map                which keys this cluster serves, if there are several
  *   freezes            where nothing is granted, see core/freeze.h
  *   policy/...         classes, persons and revocations; arbiter/policy.h
- *   bookmark/NAME      how far an audit trail has got
+ *   action             the last action of an operator (action.h)
  *   session/ID         identity, user, host, start            (session's lease)
  *   hold/KEY           the exclusive holder                   (session's lease)
  *   share/KEY//GRANT   a shared holder                        (session's lease)

@@ -220,10 +220,6 @@ struct hf_branch {
 
 /* ---- watch ------------------------------------------------------------ */
 
-/* A key with this prefix has a decimal revision as its value. It asks the store
- * to keep the changes after it. A store may ignore that. */
-#define HF_STORE_BOOKMARKS "holdfast/bookmark/"
-
 /* One executed put, or one key that a delete removed. */
 struct hf_change {
     bool is_delete;

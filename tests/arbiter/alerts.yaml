@@ -96,6 +96,18 @@ tests:
     expr: count by (alertname) (ALERTS{alertstate="firing"})
     exp_samples:
     - {labels: '{alertname="HoldfastQuotaReached"}', value: 1}
+- name: one arbiter cannot write its trail, and one is behind
+  interval: 1m
+  input_series:
+  - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
+  - {series: 'holdfast_trail_ok{instance="full"}', values: 1x20 0x20}
+  - {series: 'holdfast_trail_lag_seconds{instance="hung"}', values: 1x20 60+60x20}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
+  - eval_time: 40m
+    expr: count by (alertname) (ALERTS{alertstate="firing"})
+    exp_samples:
+    - {labels: '{alertname="HoldfastTrailBehind"}', value: 2}
 - name: one audit trail is slow, and one is dead
   interval: 1m
   input_series:

@@ -7,6 +7,7 @@ arbiter_setup() {
     D=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-arbiter.XXXXXX") || return 1
     mkdir "$D/classes"
     socket=$D/socket
+    export XDG_STATE_HOME=$D/user-state
     unset HOLDFAST_STORE HOLDFAST_CLASSES LOCK_KEY LOCK_SESSION NOTIFY_SOCKET
     arbiter_pid=
     pids=()

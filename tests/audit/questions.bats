@@ -95,8 +95,18 @@ on_a_store() {
 }
 
 @test "a key stands for its slots" {
-    story '01:00 watching' '01:10 granted 1 key=t/n/k/slot-2' '03:00 checkpoint'
+    story '01:00 watching at_revision=0' '01:10 granted 1 key=t/n/k/slot-2' '03:00 checkpoint'
     at 02:13 0 'on db1*key    t/n/k/slot-2'
+}
+
+@test "J62: a share that came and went does not prove that there was no older one" {
+    story '01:00 watching' '01:10 '{granted,released}' 2 mode=shared' '03:00 checkpoint'
+    at 02:13 2 'not known'
+}
+
+@test "J62: a command that was never seen may have run under another key" {
+    lockrun --key k -- true
+    gives 2 'other users and hosts' who /bin/true
 }
 
 @test "lockctl history shows the slots of a key too" {
@@ -200,18 +210,10 @@ END
     grep -F '&#60;script&#62;&#38;\x1b' svg
 }
 
-@test "lockctl history has the runs of the trail, and says if it cannot read them" {
-    story '01:00 watching' '01:10 granted 1' '01:20 handed-over 2 outcome=exit' \
-        '01:30 ended 2' '01:40 granted 3'
-    lockrun --key t/n/k -- true
-    run lockctl history t/n/k
-    echo "$output"
-    [[ ${#lines[@]} == 5 && $output == *2020-06-01*ok*db1*db2*lapsed*db3*true* ]]
+@test "export begins at a time" {
+    story '01:00 watching' '01:10 granted 1' '01:30 ended 1' '01:40 granted 3'
     gives 0 '' export --since 2020-06-01T01:30
     [ "${#lines[@]}" = 2 ]
-    lockctl report contention --since 30000d --json | grep 2020-06-01T01:10
-    HOLDFAST_AUDIT=archive:none run lockctl history t/n/k
-    [[ $output == *'the history is incomplete'*true* ]]
 }
 
 @test "the incident of the documentation" {

@@ -1,11 +1,13 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # lockaudit tail: every change once, in order, with its cause; or a row that says otherwise.
-# HF_AUDIT_CHANGES=1000000 HF_AUDIT_KILLS=200 makes the tests "killed" long.
+# HF_AUDIT_CHANGES=1000000 HF_AUDIT_KILLS=200 makes the tests "killed" long, and
+# HF_AUDIT_CHANGES=500000 the test "a sink that is away".
 load ../arbiter/arbiter
 load ../arbiter/force
 load ../etcd/etcd
 load clickhouse
+load cluster
 
 setup() {
     arbiter_setup
@@ -19,23 +21,6 @@ teardown() {
     etcd_end
     arbiter_teardown
 }
-
-ctl() { "$etcdctl" --command-timeout=60s --endpoints="$etcd_urls" "$@"; }
-revision() { ctl get none -w fields | sed -n 's/^"Revision" : //p'; }
-is_compacted() { [[ $(ctl get none --rev="$1" 2>&1) == *compacted* ]]; }
-cluster() { etcd_cluster "$1" 1 --unsafe-no-fsync --heartbeat-interval=20 --election-timeout=200 "${@:2}"; }
-serve() {
-    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes" \
-        --etcd-state="$D/state" "$@"
-}
-begin() { cluster c; serve "$@"; first_epoch; }
-advance() { lockctl epoch advance --why test --yes --now; }
-
-take() { token=$(answers 201 POST "/v1/locks/$1" "{\"ttl_ms\":600000${2:+,$2}}" | member token); [ -n "$token" ]; }
-release() { answers 204 DELETE "/v1/locks/$1?token=$token"; }
-cycle() { take "$@"; release "$1"; }
-cycles() { "$HF_BUILD/tests/bench/cycles" "$socket" "$@"; }
-prints() { [[ $("${@:2}" 2>&1) == *"$1"* ]]; }
 
 follow() {
     lockaudit tail --metrics="$D/metrics" 2>>"$D/tail.log" 3>&- &
@@ -68,10 +53,10 @@ trail_is() {
     exits 0 '"outcome":"exit","status":3' lockaudit export
     exits 64 'not an audit trail' lockaudit tail --sink="$HOLDFAST_STORE"
     exits 64 HOLDFAST_AUDIT_NETRC lockaudit tail --sink=clickhouse:http://a:b@localhost
-    exits 64 'name of a bookmark' lockaudit tail --name='"'
+    exits 64 'use only a-z' lockaudit tail --name='"'
 }
 
-@test "an arbiter on SQLite, which restarts; other users may not keep a trail" {
+@test "an arbiter on SQLite, which restarts; a sink gets all keys or none" {
     force_setup
     arbiter_start
     cycle t/n/a
@@ -82,7 +67,11 @@ trail_is() {
     cycle t/n/b
     within 60 trail_is watching granted:a released:released:a granted:b released:released:b
     mkdir -m 777 "$D/open"
-    exits 77 'only root' as nobody lockaudit tail --sink="$D/open/trail"
+    as nobody lockaudit tail --once --sink="$D/open/trail"
+    arbiter_stop
+    echo '{allow: [unix:root], reserves: [pay/*]}' >"$D/classes/pay.yaml"
+    arbiter_start
+    exits 77 'would lack reserved keys' as nobody lockaudit tail --sink="$D/open/trail"
 }
 
 @test "who does not tell a stranger that a reserved key is free" {
@@ -92,6 +81,12 @@ trail_is() {
     arbiter_start
     take pay/n/k '"class":"pay"'
     exits 77 reserved as nobody lockaudit who pay/n/k
+    exits 2 'reserved for others' as nobody lockaudit who pay/
+    exits 0 '"key":"pay/n/k"' lockctl jobs --json
+    for query in '' '?last=1'; do
+        as nobody curl -fsS --unix-socket "$socket" "http://arbiter/v1/trail$query" >"$D/seen"
+        lacks "$D/seen" pay/
+    done
 }
 
 @test "five causes, and the same rows in SQLite, ClickHouse 18 and ClickHouse 26" {
@@ -150,8 +145,6 @@ killed() {
         unset 'pids[-1]'
         [ $status = 137 ]
         wait "$load"
-        # It must not fall further behind than etcd can bear; see audit-tail.md.
-        ((i % 5 < 4)) || lockaudit tail --once
     done
     # Two at once do no harm either.
     began=$SECONDS
@@ -164,31 +157,23 @@ killed() {
 @test "killed again and again: ClickHouse 18" { house_start 18; killed; }
 @test "killed again and again: ClickHouse 26" { house_start 26; killed; }
 
-@test "a sink that is away: the lag rises, and compaction waits" {
-    local old new
-    begin --etcd-compact-every=200ms
+@test "a sink that is away for several compactions misses nothing" {
+    local grants=$((${HF_AUDIT_CHANGES:-3000} / 6)) old
+    begin --etcd-compact-every=1s
     house_start 18
-    lockaudit tail --once
-    old=$(revision)
-    cycles 1 550
-    lockaudit tail --once
-    within 60 is_compacted "$old"
     follow
-    within 60 test -e "$D/metrics"
+    within 60 trail_is watching
     house_kill
-    new=$(revision)
-    cycles 1 550
+    for i in 1 2 3; do
+        old=$(revision)
+        cycles 32 $grants
+        within 60 is_compacted "$old"
+    done
     lags() { [ "$(metric lag_seconds)" -ge 2 ] && grep 'trying again' "$D/tail.log"; }
     within 60 lags
-    ctl get none --rev="$new"
     house_start 18
-    within 60 prints 2200 sql "SELECT count() FROM holdfast_audit FINAL WHERE key != ''"
-    is_complete 1100
-    kill "$tail_pid"
-    within 60 gone "$tail_pid"
-    new=$(revision)
-    forgets() { lockaudit tail --forget && is_compacted $((new - 1)); }
-    within 60 forgets
+    within 600 prints $((6 * grants)) sql "SELECT count() FROM holdfast_audit FINAL WHERE key != ''"
+    is_complete $((3 * grants))
 }
 
 @test "ClickHouse with a password, which loses rows that it has accepted" {
@@ -206,28 +191,17 @@ killed() {
     within 60 trail_is watching granted:a released:released:a granted:b released:released:b
 }
 
-gives_up_waiting() {
-    etcd_find 3.5
-    begin --etcd-compact-every=200ms "$@"
-    lockaudit tail --once
+@test "a gap in the arbiter's trail is one in the sink" {
+    begin
     take t/n/a
     lockaudit tail --once
-    release t/n/a
-    for i in {1..9}; do head -c 1000000 /dev/zero | ctl put "other$i"; done
-    within 60 is_compacted $(($(revision) - 1))
-    within 60 logged 'does not wait for /holdfast/kv/holdfast/bookmark/default'
-    arbiter_stop
-    serve
+    while_away release t/n/a
     take t/n/a
     exits 0 'has a gap' lockaudit tail --once --metrics="$D/metrics"
     trail_is watching granted:a missed:compacted granted:a
     [ "$(metric gaps_total)" = 1 ]
     has_gaps 1
 }
-@test "when etcd is half full compaction goes on, and the gap is recorded" {
-    gives_up_waiting --etcd-quota=16
-}
-@test "the same above --etcd-history" { gives_up_waiting --etcd-history=8; }
 
 @test "a release at the very revision of a compaction is a gap, too" {
     begin
@@ -257,8 +231,14 @@ gives_up_waiting() {
     take t/n/a
     during=$(date +@%s.%3N)
     lockrun --key=t/n/b -- true
+    # No arbiter that keeps this trail sees the release when it happens.
+    lockaudit tail --once
+    arbiter_stop
+    serve --etcd-state="$(mktemp -d -p "$D")"
     release t/n/a
     after=$(date +@%s.%3N)
+    arbiter_stop
+    serve
     lockaudit tail --once
     for HOLDFAST_AUDIT in "$HOLDFAST_AUDIT" ''; do
         exits 0 "token  $token" lockaudit who t/n/a --at "$during"
@@ -266,7 +246,7 @@ gives_up_waiting() {
     done
 }
 
-@test "a restore is recorded, also by a tail that was away until revisions had repeated" {
+@test "J63: a restore is recorded, also by a tail that was away until revisions had repeated" {
     local -a options expected
     begin
     take t/n/a
@@ -297,7 +277,11 @@ gives_up_waiting() {
     [ "$(lockctl history t/n/a --json | grep -o '"token"' | wc -l)" = 1 ]
     # The snapshot has a, which was free by then, and not b, which was held.
     exits 2 'gap between' lockaudit who t/n/a --at "$lost"
-    HOLDFAST_AUDIT= exits 2 'gap between' lockaudit who t/n/b --at "$lost"
+    HOLDFAST_AUDIT= exits 2 'gap between' lockaudit who t/n/a --at "$lost"
+    # J63: the hold that was running is shown, and nobody knows how it ended.
+    exits 0 '"state":"unknown"' lockctl history t/n/b --json
+    exits 0 '"state":"released"' lockctl history t/n/a --json
+    exits 0 '"runs":1,"failures":0' lockctl jobs t/n/a --json
 }
 
 @test "one revision with more changes than an answer holds" {
@@ -314,7 +298,7 @@ gives_up_waiting() {
     wait "$job"
     [ "$(grep -o '"key":"[^"]*' "$D/watched" | sort -u | wc -l)" = 1200 ]
     [ "$(HOLDFAST_AUDIT= lockctl history --json | grep -o '"outdated"' | wc -l)" = 1200 ]
-    HOLDFAST_AUDIT= exits 0 'changes 2400,' lockaudit check
+    HOLDFAST_AUDIT= exits 0 'changes 2401,' lockaudit check
     lockaudit tail --once
     lockaudit export | grep '"cause":"epoch"' | grep -o '"key":"[^"]*' | sort >"$D/keys"
     [ "$(wc -l <"$D/keys") $(uniq "$D/keys" | wc -l)" = '1200 1200' ]
@@ -356,7 +340,8 @@ gives_up_waiting() {
 @test "questions read the trail and then the store, and see each hold once" {
     holds_are() {
         [ "$(lockaudit timeline k --json | grep -o '"token"' | wc -l)" = "$1" ]
-        [ "$(lockctl history k --json | grep -o '"token"' | wc -l)" = "$1" ]
+        [ ! -e "${HOLDFAST_STORE#unix:}" ] ||
+            [ "$(lockctl history k --json | grep -o '"token"' | wc -l)" = "$1" ]
         exits 0 "holds $1, keys 1, gaps 0" lockaudit check
     }
     begin

@@ -93,7 +93,7 @@ own_names() {
     soon fails_with 'etcd at etcd.test:[0-9]+ \(127.0.0.1\): Connection refused'
     mkfifo "$D/fifo"
     mv "$D/fifo" "$D/etc/hosts"
-    within 30 grep -q 'Threads:.2' "/proc/$arbiter_pid/status"
+    within 30 grep -q 'Threads:.4' "/proc/$arbiter_pid/status"
     etcd_member one 0
     soon renews
     arbiter_stop

@@ -113,9 +113,9 @@ begin_with() {
     local last=$(ctl get x -w fields | sed -n 's/^"Revision" : //p')
     answers 200 GET "/v1/events?after=$((last - 1))&until=$last" '' --max-time 10
     run lockctl history t/n/k
-    [[ $status == 0 && $output != *incomplete* ]]
+    [[ $status == 0 && $output != *missing* ]]
     ctl put /other/user x
-    [[ $(lockctl history t/n/k 2>&1) == *'may be incomplete'* ]]
+    [[ $(lockctl history t/n/k 2>&1) == *'runs may be missing'* ]]
 }
 
 @test "a grant does not promise a TTL that its session does not have" {

@@ -53,7 +53,7 @@ lockfence check|t/n/job $(cat job.token)|0|
 lockfence pg status|t/n/job|0|t/n/job
 lockfence pg bump|t/n/job|0|t/n/job
 lockfence pausetest|--key t/n/pause --write 'echo $LOCK_TOKEN >plain' --verify 'cat plain'|1|NOT FENCED
-lockaudit tail|--once --sink trail.db|77|only root
+lockaudit tail|--once --sink trail.db|0|
 lockaudit who|t/n/job|0|t/n/job
 lockaudit timeline|t/n/job|0|t/n/job
 lockaudit check||0|

@@ -101,8 +101,9 @@ static void fill(struct hf_request *request, enum hf_request_kind kind,
     case HF_REQUEST_WATCH:
         request->in.watch.after = 99;
         break;
-    case HF_REQUEST_BOOKMARK:
-        request->in.bookmark = (struct hf_bookmark_in){99, true};
+    case HF_REQUEST_TRAIL:
+        request->in.trail = (struct hf_trail_in){
+            .after = {1, "ab", 99, 2}, .from_ms = 5, .last = 3};
         break;
     case HF_REQUEST_EPOCH_ADVANCE:
         request->in.advance = (struct hf_advance_in){

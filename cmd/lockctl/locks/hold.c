@@ -197,6 +197,9 @@ const char *hold_event_text(enum hf_event_kind kind)
         return "not started";
     case HF_EVENT_KEPT:
         return "kept";
+    case HF_EVENT_FROZEN:
+    case HF_EVENT_THAWED:
+        return hf_event_names[kind];
     case HF_EVENT_FREED:
         break;
     }

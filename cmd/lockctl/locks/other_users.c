@@ -133,6 +133,7 @@ static bool copy_run(const struct history_run *from, uid_t uid,
     *to = (struct history_run){
         .owner = uid,
         .has_ended = truth_of(&from->has_ended),
+        .is_end_unknown = truth_of(&from->is_end_unknown),
         .end = from->end,
         .ended_ms = bounded(from->ended_ms),
         .info.kind = info->kind,

@@ -536,7 +536,14 @@ static enum hf_err look_around(struct shown *shown, struct hf_error *error)
         return err;
     shown->history.key = shown->show.key;
     shown->history.is_whole = true;
-    return history_read_all(shown->ctl, &shown->history, error);
+    shown->history.wants_sums = true;
+    if (!history_read_all(shown->ctl, &shown->history, error))
+        return HF_ERR_OK;
+    if (!hf_supports(shown->ctl->transport, HF_FEATURE_TRAIL))
+        return error->code;
+    /* The present must not depend on the arbiter's trail. */
+    lockctl_note("the last run is not known: %s", error->text);
+    return HF_ERR_OK;
 }
 
 /* Look at the holder's processes, and write the "why" sentence. */

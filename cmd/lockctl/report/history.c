@@ -71,6 +71,8 @@ static void print_json(struct lockctl *ctl, const struct history *history)
 
     lockctl_begin_json(ctl, &json);
     history_time_json(&json, "from", history->first_ms);
+    if (history->has_gaps)
+        hf_json_bool(&json, "gaps", true);
     hf_json_array(&json, "runs");
     for (size_t i = 0; i < history->runs.count; i++)
         history_json(&json, NULL, &history->runs.list[i]);
@@ -107,8 +109,7 @@ int lockctl_history(struct lockctl *ctl)
 {
     const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
     char key[HF_KEY_SIZE];
-    struct history history = {
-        .key = key, .with_slots = true, .with_trail = true};
+    struct history history = {.key = key, .with_slots = true};
     struct hf_error error;
 
     if (ctl->options.since.is_given)
@@ -131,6 +132,7 @@ int lockctl_history(struct lockctl *ctl)
                      "runs that were refused immediately are only counted: see "
                      "lockctl jobs",
                      time_print(history.first_ms).text, ctl->transport->name);
+    history_note_gaps(&history);
     history_clear(&history);
     return 0;
 }

@@ -6,26 +6,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "audit/source.h"
+#include "audit/spans.h"
 #include "base/array.h"
 #include "cli/user.h"
 #include "client/call.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
-#include "cmd/lockctl/report/trail.h"
-
-static void append(struct history *history, struct history_runs *to,
-                   const struct history_run *run)
-{
-    if (!HF_ARRAY_RESERVE(to->list, to->count, to->capacity)) {
-        history->failed = true;
-        return;
-    }
-    to->list[to->count++] = *run;
-}
 
 void history_add(struct history *history, const struct history_run *run)
 {
-    append(history, &history->runs, run);
+    struct history_runs *to = &history->runs;
+
+    if (HF_ARRAY_RESERVE(to->list, to->count, to->capacity))
+        to->list[to->count++] = *run;
+    else
+        history->failed = true;
 }
 
 /* etcd does not know when a change was made. */
@@ -36,76 +32,6 @@ static void set_result(struct history_run *run, struct hf_result result)
     run->info.result = result;
     if (result.ending && !run->ended_ms)
         run->ended_ms = hf_sum_ns(run->info.who.since_wall_ms, result.ran_ms);
-}
-
-static void drop(struct history_runs *from, struct history_run *run)
-{
-    *run = from->list[--from->count];
-}
-
-/* The open hold or wait with this grant, or NULL. */
-static struct history_run *find(const struct history *history,
-                                const struct hf_hold_info *info)
-{
-    for (size_t i = 0; i < history->open.count; i++) {
-        struct history_run *run = &history->open.list[i];
-
-        if (memcmp(run->info.who.grant, info->who.grant,
-                   sizeof(info->who.grant)) == 0 &&
-            strcmp(run->info.key, info->key) == 0)
-            return run;
-    }
-    return NULL;
-}
-
-static void end(struct history *history, const struct hf_event *event)
-{
-    struct history_run run = {.info = event->info,
-                              .has_ended = true,
-                              .end = event->kind,
-                              .ended_ms = event->wall_ms};
-    struct history_run *open = find(history, &event->info);
-
-    if (open) {
-        run.queued_ms = open->queued_ms;
-        drop(&history->open, open);
-    }
-    set_result(&run, event->result);
-    append(history, &history->runs, &run);
-}
-
-/* The release that hands an exclusive key over has no event of its own. */
-static void end_previous_holder(struct history *history,
-                                const struct hf_event *next_holder)
-{
-    for (size_t i = 0; i < history->open.count; i++) {
-        struct history_run run = history->open.list[i];
-
-        if (run.info.kind != HF_HOLD ||
-            strcmp(run.info.key, next_holder->info.key) != 0)
-            continue;
-        drop(&history->open, &history->open.list[i]);
-        run.has_ended = true;
-        run.end = HF_EVENT_RELEASED;
-        run.ended_ms = next_holder->wall_ms;
-        set_result(&run, next_holder->result);
-        append(history, &history->runs, &run);
-        return;
-    }
-}
-
-static void begin(struct history *history, const struct hf_event *event)
-{
-    struct history_run run = {.info = event->info};
-    struct history_run *wait = find(history, &event->info);
-
-    if (wait && wait->info.kind == HF_WAITER)
-        run.queued_ms = wait->info.who.since_wall_ms;
-    if (wait)
-        drop(&history->open, wait);
-    if (event->kind == HF_EVENT_HANDED_OVER && event->info.kind == HF_HOLD)
-        end_previous_holder(history, event);
-    append(history, &history->open, &run);
 }
 
 /* The key of a command stands for all lines that run it. */
@@ -119,35 +45,6 @@ static bool is_asked_for(const struct history *history, const char *key)
             (history->with_slots && hf_key_slot_of(key, history->key)));
 }
 
-static void add(struct history *history, const struct hf_event *event)
-{
-    if (history->first_ms == 0)
-        history->first_ms = event->wall_ms;
-    if (!is_asked_for(history, event->info.key))
-        return;
-    switch (event->kind) {
-    case HF_EVENT_QUEUED:
-    case HF_EVENT_GRANTED:
-    case HF_EVENT_HANDED_OVER:
-        begin(history, event);
-        break;
-    case HF_EVENT_LEFT:
-    case HF_EVENT_WAIT_ENDED:
-    case HF_EVENT_RELEASED:
-    case HF_EVENT_ENDED:
-    case HF_EVENT_OUTDATED:
-    case HF_EVENT_FORCED:
-    case HF_EVENT_NOT_STARTED:
-        end(history, event);
-        break;
-    case HF_EVENT_FORCE_ASKED:
-    case HF_EVENT_REVOKED:
-    case HF_EVENT_KEPT:
-    case HF_EVENT_FREED:
-        break;
-    }
-}
-
 static int by_start(const void *a, const void *b)
 {
     const struct hf_holder *left = &((const struct history_run *)a)->info.who;
@@ -158,125 +55,99 @@ static int by_start(const void *a, const void *b)
     return memcmp(left->grant, right->grant, sizeof(left->grant));
 }
 
-/* Take the answer, and prepare the request for the next one. */
-static void take(struct history *history, struct hf_request *request)
+static enum hf_event_kind end_of(const struct hf_audit_span *span)
 {
-    for (size_t i = 0; i < request->out.watch.event_count; i++)
-        add(history, &request->out.watch.events[i]);
-    hf_call_next_page(request);
-    hf_request_clear(request);
+    if (span->kind == HF_SPAN_NOT_STARTED)
+        return HF_EVENT_NOT_STARTED;
+    if (strcmp(span->end, "epoch") == 0)
+        return HF_EVENT_OUTDATED;
+    if (strcmp(span->end, "forced") == 0)
+        return HF_EVENT_FORCED;
+    if (strcmp(span->end, "expired") == 0)
+        return span->token ? HF_EVENT_ENDED : HF_EVENT_WAIT_ENDED;
+    return span->token ? HF_EVENT_RELEASED : HF_EVENT_LEFT;
 }
 
-/* A restore brings back holds that have ended, and they end once more. */
-static bool is_repeat(const struct history *history,
-                      const struct hf_audit_row *row)
+static void add_span(struct history *history, const struct hf_audit_span *span,
+                     bool is_current)
 {
-    if (!row->token || hf_token_epoch(row->token) >= row->at.epoch)
-        return false;
-    for (size_t i = history->runs.count; i-- > 0;) {
-        const struct hf_hold_info *known = &history->runs.list[i].info;
+    struct history_run run = {.info = {.kind = HF_WAITER,
+                                       .who = span->who,
+                                       .token = span->token,
+                                       .created = span->revision},
+                              .queued_ms = span->queued_ms};
 
-        if (known->token == row->token && strcmp(known->key, row->key) == 0 &&
-            memcmp(known->who.grant, row->who.grant, HF_GRANT_ID_SIZE) == 0)
-            return true;
-    }
-    return false;
+    if (span->kind == HF_SPAN_GAP ||
+        (span->kind == HF_SPAN_HOLD && !span->token) ||
+        strcmp(span->end, "granted") == 0 || !is_asked_for(history, span->key))
+        return;
+    if (span->kind != HF_SPAN_WAIT)
+        run.info.kind = span->who.mode == HF_SHARED ? HF_SHARE : HF_HOLD;
+    memcpy(run.info.key, span->key, sizeof(run.info.key));
+    run.info.who.epoch =
+        span->token ? hf_token_epoch(span->token) : span->epoch;
+    run.is_end_unknown = span->until_ms == INT64_MAX
+                             ? !is_current
+                             : strcmp(span->end, "unknown") == 0;
+    run.has_ended = run.is_end_unknown || span->until_ms != INT64_MAX;
+    /* If it goes on and is not listed, it has just begun. */
+    run.info.lease_known = !run.has_ended;
+    if (run.has_ended)
+        run.end = end_of(span);
+    if (run.has_ended && !run.is_end_unknown)
+        run.ended_ms = span->until_ms;
+    set_result(&run, span->result);
+    history_add(history, &run);
 }
 
-/* Read the audit trail, and set *after to the revision from which the store has
- * to go on. */
-static enum hf_err read_trail(struct lockctl *ctl, struct history *history,
-                              uint64_t *after, struct hf_error *error)
-{
-    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW,
-                               .in.epoch_show.skip_leases = true,
-                               .whole = history->is_whole};
-    struct hf_event event;
-    struct trail trail;
-    uint64_t gaps = 0;
+struct reader {
+    struct hf_source source; /* first */
+    struct hf_spans spans;
+};
 
-    memcpy(epoch.key, history->key, strlen(history->key) + 1);
-    if (lockctl_call(ctl, &epoch, error))
-        return error->code;
-    /* A day more, for the start of the runs that reach into the time. */
-    trail_open(&trail, history->key, history->from_ms - 86400000);
-    while (trail_next(&trail)) {
-        /* After a restore, revisions mean something else. */
-        if (strcmp(trail.row.at.lineage, epoch.out.epoch.store_id) == 0)
-            *after = trail.row.at.epoch < epoch.out.epoch.restored_epoch
-                         ? epoch.out.epoch.restored_after
-                         : trail.row.at.revision;
-        if (trail_event(&trail.row, &event)) {
-            if (!gaps || !is_repeat(history, &trail.row))
-                add(history, &event);
-        } else if (strcmp(trail.row.change, "missed") == 0) {
-            /* Those that go on come back with their end, or with the list. */
-            history->open.count = 0;
-            gaps++;
-        }
-    }
-    trail_close(&trail);
-    if (gaps)
-        lockctl_note("gaps in the audit trail: %" PRIu64
-                     "; lockaudit timeline shows them",
-                     gaps);
-    for (size_t i = 0; i < history->open.count; i++)
-        history->open.list[i].is_from_trail = true;
+static enum hf_err take(struct hf_source *source,
+                        const struct hf_audit_row *row, struct hf_error *error)
+{
+    (void)error;
+    hf_spans_add(&((struct reader *)source)->spans, row);
     return HF_ERR_OK;
 }
 
-static enum hf_err read_changes(struct lockctl *ctl, struct history *history,
-                                struct hf_error *error)
+static enum hf_err read_past(struct lockctl *ctl, struct history *history,
+                             struct hf_error *error)
 {
-    struct hf_request request = {.kind = HF_REQUEST_WATCH,
-                                 .in.watch.not_started = true};
-    struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW,
-                               .in.epoch_show.skip_leases = true};
-    /* The embedded store answers immediately as long as it has changes. */
-    struct hf_span quiet = {0};
+    struct reader reader = {
+        .source = {.take = take,
+                   .sys = &ctl->sys,
+                   .transport = ctl->transport,
+                   .now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000,
+                   .cluster = ctl->options.cluster,
+                   .is_whole = history->is_whole,
+                   .from_ms = history->from_ms,
+                   .last = history->wants_sums},
+        .spans = {.window.last_ms = INT64_MAX, .wants_not_started = true}};
+    struct hf_source *source = &reader.source;
+    enum hf_err err;
 
-    if (hf_supports(ctl->transport, HF_FEATURE_PAGED_WATCH)) {
-        /* Of several clusters, the one that has these keys. */
-        memcpy(epoch.key, history->key, strlen(history->key) + 1);
-        epoch.whole = history->is_whole;
-        if (lockctl_call(ctl, &epoch, error))
-            return error->code;
-        memcpy(request.cluster, epoch.cluster, sizeof(request.cluster));
-        request.in.watch.until = epoch.out.epoch.store_revision;
-        request.in.watch.most = hf_call_page_size(ctl->transport);
-        quiet = hf_call_watch_limit(ctl->transport);
-        /* Only history says how far back the store remembers any key. */
-        if (ctl->opts.command->id != LOCKCTL_HISTORY)
-            memcpy(request.key, history->key, strlen(history->key) + 1);
-    }
-    if (history->with_trail && trail_is_named() &&
-        read_trail(ctl, history, &request.in.watch.after, error))
-        return error->code;
-    if (request.in.watch.until &&
-        request.in.watch.after >= request.in.watch.until)
-        return HF_ERR_OK;
-    hf_call_begin(&ctl->sys, ctl->transport, &request);
-    while (hf_call_wait(&ctl->sys, ctl->transport, &request,
-                        hf_time_add(ctl->sys.steady(&ctl->sys), quiet))) {
-        if (request.answer == HF_ANSWER_FAILED) {
-            *error = request.error;
-            hf_request_clear(&request);
-            return error->code;
-        }
-        take(history, &request);
-        if (request.in.watch.until &&
-            request.in.watch.after >= request.in.watch.until)
-            return HF_ERR_OK;
-        hf_call_begin(&ctl->sys, ctl->transport, &request);
-    }
-    if (request.in.watch.until)
-        lockctl_note(
-            "the history may be incomplete: the arbiter has not reported "
-            "revisions %" PRIu64 " to %" PRIu64,
-            request.in.watch.after + 1, request.in.watch.until);
-    hf_call_cancel(&ctl->sys, ctl->transport, &request);
-    hf_request_clear(&request);
-    return HF_ERR_OK;
+    memcpy(source->key, history->key, strlen(history->key) + 1);
+    err = hf_source_read(source, error);
+    if (!err)
+        err = hf_spans_finish(&reader.spans, error);
+    for (size_t i = 0; !err && i < reader.spans.found.count; i++)
+        add_span(history, &reader.spans.found.list[i], source->is_current);
+    history->sums = source->jobs;
+    history->sum_count = source->job_count;
+    history->first_ms = source->is_unused ? 0 : source->began_ms;
+    history->has_gaps = source->missing_ms || !source->is_current;
+    hf_spans_clear(&reader.spans);
+    return err;
+}
+
+void history_note_gaps(const struct history *history)
+{
+    if (history->has_gaps)
+        lockctl_note("runs may be missing: the arbiter's trail does not cover "
+                     "all of this time; lockaudit timeline shows the gaps");
 }
 
 /* Add what exists now. Its start may be older than the changes, and only this
@@ -299,15 +170,16 @@ static void add_current(struct history *history,
         struct history_run *known = &history->runs.list[i];
 
         if (known->info.kind != info->kind ||
+            known->info.token != info->token ||
             memcmp(known->info.who.grant, info->who.grant,
                    sizeof(info->who.grant)) != 0)
             continue;
         run.queued_ms = known->queued_ms;
-        if (!known->has_ended)
+        if (!known->has_ended || known->is_end_unknown)
             *known = run;
         return;
     }
-    append(history, &history->runs, &run);
+    history_add(history, &run);
 }
 
 /* The store keeps a force-release for longer than the changes of its hold. */
@@ -330,10 +202,11 @@ static void add_force(struct history *history, const struct hf_force *force)
             strcmp(known->info.who.session, run.info.who.session) == 0) {
             known->force = run.force;
             known->end = run.end;
+            known->is_end_unknown = false;
             return;
         }
     }
-    append(history, &history->runs, &run);
+    history_add(history, &run);
 }
 
 static enum hf_err read_forces(struct lockctl *ctl, struct history *history,
@@ -394,13 +267,7 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
     memcpy(list.key, history->key, strlen(history->key) + 1);
     err = lockctl_call(ctl, &list, error);
     if (!err)
-        err = read_changes(ctl, history, error);
-    for (size_t i = 0; i < history->open.count; i++) {
-        /* If it is not listed, it has just begun, or the list was full. */
-        history->open.list[i].info.lease_known =
-            !history->open.list[i].is_from_trail || list.out.records.more;
-        append(history, &history->runs, &history->open.list[i]);
-    }
+        err = read_past(ctl, history, error);
     for (size_t i = 0; i < list.out.records.info_count; i++)
         add_current(history, &list.out.records.infos[i]);
     hf_request_clear(&list);
@@ -425,7 +292,7 @@ enum hf_err history_read_all(struct lockctl *ctl, struct history *history,
 void history_clear(struct history *history)
 {
     free(history->runs.list);
-    free(history->open.list);
+    free(history->sums);
     memset(history, 0, sizeof(*history));
 }
 
@@ -433,7 +300,7 @@ bool history_has_failed(const struct history_run *run)
 {
     const struct hf_result *result = &run->info.result;
 
-    if (!hold_is_hold(&run->info))
+    if (!hold_is_hold(&run->info) || run->is_end_unknown)
         return false;
     if (!run->has_ended)
         return !hold_is_valid(hold_state_of(&run->info));
@@ -513,6 +380,8 @@ const char *history_state(const struct history_run *run, bool is_json)
 {
     enum hold_state state = hold_state_of(&run->info);
 
+    if (run->is_end_unknown)
+        return "unknown";
     if (run->has_ended)
         return is_json ? hf_event_names[run->end] : hold_event_text(run->end);
     if (run->info.kind == HF_WAITER && hold_is_valid(state))

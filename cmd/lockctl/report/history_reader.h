@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The holds that the store remembers, and the waits that did not lead to one.
- * They are rebuilt from the changes that `lockctl watch` prints, as far back as
- * the store still has them.
+ * They come from the same reader as the answers of lockaudit (audit/source.h).
  */
 #ifndef LOCKCTL_REPORT_HISTORY_READER_H
 #define LOCKCTL_REPORT_HISTORY_READER_H
@@ -17,8 +16,8 @@ enum { HISTORY_FORGOTTEN = -1 };
 struct history_run {
     struct hf_hold_info info;
     struct hf_force_words force; /* if it was forced or revoked */
-    bool is_from_trail;          /* so it may have ended long ago */
     bool has_ended;
+    bool is_end_unknown;    /* it has ended in a gap; `end` says nothing */
     enum hf_event_kind end; /* the event that ended it */
     int64_t ended_ms;       /* wall clock; 0: not yet, or unknown */
     /* When a holder began to wait. 0: it is not known to have waited. */
@@ -37,12 +36,15 @@ struct history {
     const char *key;
     bool is_whole;
     bool with_slots; /* a whole key stands for its slots too */
-    bool with_trail; /* the caller also wants the audit trail (trail.h) */
-    int64_t from_ms; /* but no runs of it that ended before this; or 0 */
-    struct history_runs
-        runs; /* those that have ended; after history_read, all */
-    struct history_runs open;
+    int64_t from_ms; /* runs that ended before this may be left out; or 0 */
+    /* An arbiter may leave out all but the last run of each key. It then counts
+     * the runs since from_ms in `sums`, which is ordered by key. */
+    bool wants_sums;
+    struct hf_job_sum *sums;
+    size_t sum_count;
+    struct history_runs runs;
     int64_t first_ms; /* time of the first change, or 0 */
+    bool has_gaps;    /* since from_ms; or it does not reach to the present */
     bool more;        /* there were too many keys to read all last runs */
     bool failed;      /* out of memory */
 };
@@ -54,6 +56,8 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
 /* The same, and for root the runs of all other users (other_users.h). */
 enum hf_err history_read_all(struct lockctl *ctl, struct history *history,
                              struct hf_error *error);
+/* Say on standard error if runs may be missing. */
+void history_note_gaps(const struct history *history);
 /* Add a copy to past->runs, or set past->failed. */
 void history_add(struct history *history, const struct history_run *run);
 void history_clear(struct history *history);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cli/table.h"
 #include "cli/user.h"
@@ -90,10 +91,30 @@ static void add_run(struct job *job, const struct history_run *run,
     job->failures += counts && history_has_failed(run);
 }
 
-/* `jobs` has room for one for each run. Returns how many there are. */
-static size_t gather(struct history_runs *runs, int64_t from_ms,
-                     struct job *jobs)
+static int by_key(const void *key, const void *sum)
 {
+    return strcmp(key, ((const struct hf_job_sum *)sum)->key);
+}
+
+/* An arbiter sends only the last runs, and counts the others. */
+static void add_sum(struct job *job, const struct history *history)
+{
+    const struct hf_job_sum *sum =
+        history->sum_count ? bsearch(job->last->info.key, history->sums,
+                                     history->sum_count, sizeof(*sum), by_key)
+                           : NULL;
+
+    if (!sum)
+        return;
+    job->runs = MAX(job->runs, sum->runs);
+    job->failures = MAX(job->failures, sum->failures);
+    job->gave_up = MAX(job->gave_up, sum->gave_up);
+}
+
+/* `jobs` has room for one for each run. Returns how many there are. */
+static size_t gather(struct history *history, struct job *jobs)
+{
+    struct history_runs *runs = &history->runs;
     size_t count = 0;
 
     if (runs->count == 0)
@@ -102,8 +123,10 @@ static size_t gather(struct history_runs *runs, int64_t from_ms,
     for (size_t i = 0; i < runs->count; i++) {
         if (count == 0 || by_job(&runs->list[i - 1], &runs->list[i]))
             jobs[count++].last = &runs->list[i];
-        add_run(&jobs[count - 1], &runs->list[i], from_ms);
+        add_run(&jobs[count - 1], &runs->list[i], history->from_ms);
     }
+    for (size_t i = 0; i < count; i++)
+        add_sum(&jobs[i], history);
     qsort(jobs, count, sizeof(*jobs), failures_first);
     return count;
 }
@@ -179,7 +202,6 @@ static void print_json(struct lockctl *ctl, const struct job *jobs,
 static void print(struct lockctl *ctl, struct history *history)
 {
     struct history refused = {.key = history->key};
-    int64_t span_ms = refused_span_ms(ctl);
     int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
     struct job *jobs = calloc(history->runs.count + 1, sizeof(*jobs));
     size_t count;
@@ -188,7 +210,7 @@ static void print(struct lockctl *ctl, struct history *history)
         ctl->out.failed = HF_ERR_NOMEM;
         return;
     }
-    count = gather(&history->runs, now_ms - span_ms, jobs);
+    count = gather(history, jobs);
     while (ctl->options.is_failed && count &&
            !history_has_failed(jobs[count - 1].last))
         count--;
@@ -202,6 +224,7 @@ static void print(struct lockctl *ctl, struct history *history)
         print_text(ctl, jobs, count, now_ms);
     if (history->more)
         lockctl_note("the list may be incomplete: use a longer PREFIX");
+    history_note_gaps(history);
     history_clear(&refused);
     free(jobs);
 }
@@ -210,7 +233,10 @@ int lockctl_jobs(struct lockctl *ctl)
 {
     const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
     char prefix[HF_KEY_SIZE];
-    struct history history = {.key = prefix};
+    struct history history = {.key = prefix,
+                              .wants_sums = true,
+                              .from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 -
+                                         refused_span_ms(ctl)};
     struct hf_error error;
     int status = 0;
 

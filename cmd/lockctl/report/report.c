@@ -20,10 +20,10 @@ static enum hf_err read_runs(struct lockctl *ctl, struct report *report,
     report->rows_most =
         options->count.is_given ? (size_t)options->count.number : 20;
     report->history.key = report->prefix;
-    report->history.with_trail = true;
     report->history.from_ms = report->from_ms;
     if (history_read_all(ctl, &report->history, error))
         return error->code;
+    history_note_gaps(&report->history);
     if (!report_add_up(report))
         return hf_error_set(
             error, HF_ERR_NOMEM,

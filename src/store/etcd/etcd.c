@@ -365,8 +365,8 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
     case HF_TASK_SWEEP:
         hf_etcd_sweep_answer(etcd, task);
         break;
-    case HF_TASK_READERS:
-        hf_etcd_readers_answer(etcd, task);
+    case HF_TASK_GUARD:
+        hf_etcd_guard_answer(etcd, task);
         break;
     case HF_TASK_COMPACT:
         hf_task_free(task); /* if it has failed, the next one does its work */
@@ -654,7 +654,6 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->sys = sys;
     etcd->allow_unsafe = options->allow_unsafe;
     etcd->quota_bytes = options->quota_bytes;
-    etcd->history_bytes = options->history_bytes;
     etcd->compact_every = options->compact_every;
     etcd->backing_goal = HF_ETCD_BACKINGS_FIRST;
     etcd->waiting.end = &etcd->waiting.first;

@@ -33,8 +33,6 @@ struct hf_etcd_options {
     const char *state;
     /* The quota of a cluster that does not report it; 0: etcd's default. */
     int64_t quota_bytes;
-    /* Compaction obeys bookmarks while less than this is in use. */
-    int64_t history_bytes;
     /* 0: five minutes. Less is for tests: it weakens the checks for lost data.
      */
     struct hf_span compact_every;

@@ -45,8 +45,6 @@ static void judge(struct hf_etcd *etcd, const Hf__StatusResponse *status)
     etcd->status.bytes_used = (uint64_t)status->db_size_in_use;
     etcd->status.bytes_quota = (uint64_t)quota;
     etcd->is_half_full = status->db_size_in_use >= quota / 2;
-    etcd->is_history_full =
-        etcd->is_half_full || status->db_size_in_use >= etcd->history_bytes;
     for (size_t i = 0; i < status->n_errors; i++) {
         if (strstr(status->errors[i], "NOSPACE")) {
             note(etcd, alarm_text);
@@ -76,38 +74,11 @@ void hf_etcd_space_answer(struct hf_etcd *etcd, struct hf_task *task)
     hf_task_free(task);
 }
 
-/* How far a bookmark lets us compact, at most `to`. Locks matter more than
- * their history, so it counts only while the database is small. */
-static uint64_t spare(struct hf_etcd *etcd, const Hf__KeyValue *kv, uint64_t to)
+void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
-    char text[24] = "";
-    uint64_t after;
-
-    if (kv->value.len && kv->value.len < sizeof(text))
-        memcpy(text, kv->value.data, kv->value.len);
-    after = strtoull(text, NULL, 10);
-    if (!etcd->is_history_full) {
-        after = after > HF_ETCD_LOOK_BACK ? after - HF_ETCD_LOOK_BACK : 0;
-        return after < to ? after : to;
-    }
-    if (after < to)
-        snprintf(etcd->notice, sizeof(etcd->notice),
-                 "etcd is half full or above --etcd-history, so compaction "
-                 "does not wait for %.*s; "
-                 "that audit trail may get a gap",
-                 (int)kv->key.len, (const char *)kv->key.data);
-    return to;
-}
-
-void hf_etcd_readers_answer(struct hf_etcd *etcd, struct hf_task *task)
-{
-    const Hf__TxnResponse *answer = hf_task_guarded_answer(etcd, task);
-    const Hf__RangeResponse *all = answer ? hf_etcd_range_at(answer, 0) : NULL;
-    uint64_t to = all ? etcd->compact_now : 0;
+    uint64_t to = hf_task_guarded_answer(etcd, task) ? etcd->compact_now : 0;
     Hf__CompactRequest message;
 
-    for (size_t i = 0; all && i < all->n_kvs; i++)
-        to = spare(etcd, all->kvs[i], to);
     hf_task_free(task);
     if (!to)
         return;
@@ -140,12 +111,9 @@ static struct hf_time compact(struct hf_etcd *etcd)
     etcd->compact_to = etcd->revision;
     txn = hf_build_guarded(etcd, &build, 1);
     if (txn && etcd->compact_now && !hf_etcd_watch_is_behind(etcd))
-        task = hf_task_new(etcd, HF_TASK_READERS, "", false);
-    if (task) {
-        txn->success[txn->n_success++] =
-            hf_build_area(&build, "kv/" HF_STORE_BOOKMARKS);
+        task = hf_task_new(etcd, HF_TASK_GUARD, "", false);
+    if (task)
         hf_task_send_txn(etcd, task, txn);
-    }
     return hf_time_add(etcd->now, every);
 }
 

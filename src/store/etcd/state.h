@@ -41,7 +41,7 @@ enum hf_task_kind {
     HF_TASK_CACHE,   /* the watch that feeds cache.c */
     HF_TASK_SPACE,   /* how full is the database? */
     HF_TASK_WATCH,   /* the stream of all watches */
-    HF_TASK_READERS, /* read the bookmarks */
+    HF_TASK_GUARD,   /* before a compaction: is it still our store? */
     HF_TASK_COMPACT, /* forget old changes */
     HF_TASK_CHECK,   /* a question of cluster.c */
     HF_TASK_BIND     /* one that writes */
@@ -323,10 +323,8 @@ struct hf_etcd {
     struct hf_time compacted_at;
     struct hf_span compact_every; /* 0: the default */
     uint64_t compact_to;          /* next time */
-    uint64_t compact_now;         /* if the bookmarks allow it */
+    uint64_t compact_now;         /* if it is still our store */
     int64_t quota_bytes;
-    int64_t history_bytes;
-    bool is_history_full;
     struct hf_time space_at; /* ask again */
     bool is_half_full;
     bool has_alarm; /* NOSPACE: etcd takes no put at all */
@@ -573,7 +571,7 @@ void hf_etcd_space_hear(struct hf_etcd *etcd, const struct hf_rpc *call);
 /* True: there is no room for the request, and it was answered as FAILED. */
 bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_task *task);
 
-void hf_etcd_readers_answer(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 /* ---- sweep.c: what the watch has missed, and what dead arbiters have left -
  */

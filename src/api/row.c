@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "audit/row.h"
+#include "api/row.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -83,6 +83,8 @@ static const char *cause_of(enum hf_event_kind kind)
     case HF_EVENT_NOT_STARTED:
     case HF_EVENT_KEPT:
     case HF_EVENT_FREED:
+    case HF_EVENT_FROZEN:
+    case HF_EVENT_THAWED:
         break;
     }
     return "";
@@ -96,10 +98,9 @@ static int64_t time_of(const struct hf_event *event)
     if (event->wall_ms)
         return event->wall_ms;
     if (event->kind == HF_EVENT_GRANTED || event->kind == HF_EVENT_QUEUED ||
-        event->kind == HF_EVENT_HANDED_OVER)
+        event->kind == HF_EVENT_HANDED_OVER ||
+        event->kind == HF_EVENT_NOT_STARTED)
         return since_ms;
-    if (event->kind == HF_EVENT_RELEASED && since_ms && event->result.ending)
-        return hf_sum_ns(since_ms, event->result.ran_ms);
     return 0;
 }
 
@@ -110,7 +111,8 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
 
     *row = (struct hf_audit_row){.at.revision = event->revision,
                                  .time_ms = time_ms ? time_ms : seen_ms,
-                                 .seen_ms = seen_ms,
+                                 /* Equal times would say that it is late. */
+                                 .seen_ms = seen_ms + (time_ms == seen_ms),
                                  .token = event->info.token,
                                  .who = event->info.who,
                                  .force = event->force,
@@ -124,20 +126,29 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
     memcpy(row->key, event->info.key, sizeof(row->key));
 }
 
-void hf_audit_row_narrow(const struct hf_event *event, int64_t *earliest_ms,
-                         struct hf_audit_row *row)
+void hf_audit_row_narrow(int64_t *earliest_ms, struct hf_audit_row *row)
 {
-    /* How long a job ran is only what its client says. */
-    if (!event->wall_ms && event->kind == HF_EVENT_RELEASED) {
-        if (row->time_ms < *earliest_ms)
-            row->time_ms = *earliest_ms;
-        if (row->time_ms > row->seen_ms)
-            row->time_ms = row->seen_ms;
-    } else if (time_of(event)) {
+    if (*earliest_ms > row->seen_ms)
+        *earliest_ms = 0;
+    /* The time is from another arbiter, whose clock is wrong. */
+    if (row->time_ms > row->seen_ms ||
+        row->time_ms < *earliest_ms - HF_AUDIT_SKEW_MS)
+        row->time_ms = row->seen_ms;
+    else if (row->time_ms < *earliest_ms)
+        row->time_ms = *earliest_ms;
+    if (row->time_ms != row->seen_ms)
         *earliest_ms = row->time_ms;
-    }
     if (hf_audit_row_is_late(row))
         row->earliest_ms = *earliest_ms;
+    if (hf_audit_row_begins(row))
+        row->who.since_wall_ms = row->time_ms;
+}
+
+bool hf_audit_row_begins(const struct hf_audit_row *row)
+{
+    return strcmp(row->change, "granted") == 0 ||
+           strcmp(row->change, "handed-over") == 0 ||
+           strcmp(row->change, "queued") == 0;
 }
 
 bool hf_audit_row_is_late(const struct hf_audit_row *row)

@@ -4,28 +4,16 @@
  * JSON line it uses the names of `lockctl watch --json`, so audit/change.h
  * reads it too. lockaudit(1), "Rows", describes the members. Pure.
  */
-#ifndef HF_AUDIT_ROW_H
-#define HF_AUDIT_ROW_H
+#ifndef HF_API_ROW_H
+#define HF_API_ROW_H
 
 #include "api/request.h"
 #include "base/field.h"
 
-enum {
-    HF_AUDIT_LINEAGE_SIZE = 33,
-    HF_AUDIT_LINE_MAX = 16384 /* bytes of a row as JSON, with its newline */
-};
+enum { HF_AUDIT_LINE_MAX = 16384 }; /* bytes of a row as JSON, with newline */
 
-/*
- * The identity of a row. Rows are ordered by these members, from the first to
- * the last. The epoch comes first, because a key that moves to another cluster
- * gets a higher epoch there.
- */
-struct hf_audit_position {
-    uint32_t epoch;                      /* of the store; 0: before all rows */
-    char lineage[HF_AUDIT_LINEAGE_SIZE]; /* the id of the store, in hex */
-    uint64_t revision;
-    uint32_t index; /* within the revision; ends come before beginnings */
-};
+/* The clocks of two machines may differ by this much without a remark. */
+enum { HF_AUDIT_SKEW_MS = 1000 };
 
 /* Members that do not apply are zero or empty. */
 struct hf_audit_row {
@@ -35,11 +23,13 @@ struct hf_audit_row {
      * One of hf_event_names, or, without a key: "watching" (the trail begins),
      * "missed" (changes before this row are lost), "epoch" (a new epoch: no
      * earlier hold of this lineage exists any more), "checkpoint" (nothing has
-     * happened since the row before).
+     * happened since the row before), "clock" (it was set back from time_ms to
+     * earliest_ms).
      */
     char change[32];
     /* Why a hold or wait ended: "released", "expired", "handed-on", "forced",
-     * "epoch". Of "missed": "compacted", "restored" or "deleted". */
+     * "epoch". Of "missed": "compacted", "skipped", "restored", "deleted" or
+     * "crowded-out". */
     char cause[16];
     char key[HF_KEY_SIZE];
     /* Wall clock, in ms since 1970: when it happened, and when it was read. If
@@ -65,12 +55,14 @@ int hf_audit_position_compare(const struct hf_audit_position *a,
 void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
                      struct hf_audit_row *row);
 /*
- * For each change of an arbiter, in order: narrow the time of its row by
- * *earliest_ms, a time before it or 0, and move that on. Not for the embedded
- * store, where the record of a dead holder outlasts later changes.
+ * For each change that an arbiter reads, in order: put the time of its row
+ * between *earliest_ms, a time before it or 0, and seen_ms; then move that on.
+ * So all times are of one clock. Not for the embedded store, where the record
+ * of a dead holder outlasts later changes.
  */
-void hf_audit_row_narrow(const struct hf_event *event, int64_t *earliest_ms,
-                         struct hf_audit_row *row);
+void hf_audit_row_narrow(int64_t *earliest_ms, struct hf_audit_row *row);
+/* Does it begin a hold or a wait? */
+bool hf_audit_row_begins(const struct hf_audit_row *row);
 /* Is time_ms only when somebody noticed the change? */
 bool hf_audit_row_is_late(const struct hf_audit_row *row);
 /* A time that had surely come when the store made the change, or 0. */

@@ -1,0 +1,585 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "audit/source.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/array.h"
+#include "client/call.h"
+#include "client/open.h"
+
+enum { PAGE_ROWS = 8192 };
+/* How many rows to search for one with a real time. */
+enum { NEXT_ROWS = 16 };
+
+struct reading {
+    struct hf_source *source;
+    struct hf_sink *sink; /* or NULL */
+    int64_t now_ms;
+    struct hf_request epoch; /* answered, if there is a transport */
+    struct hf_request list;  /* the holds just before, if there is a window */
+    uint64_t listed_after;   /* a revision before the list */
+    /* The store takes over from the sink behind this. Epoch 0: it does not. */
+    struct hf_audit_position seam;
+    uint32_t skipped;    /* changes of that revision, which may have more */
+    const char *gap;     /* the row that is due before the store's next one */
+    bool is_restore_due; /* its gap lies ahead in the store's changes */
+};
+
+static enum hf_err give_fact(struct hf_source *source, const char *change,
+                             const struct hf_audit_position *at,
+                             int64_t time_ms, struct hf_error *error)
+{
+    struct hf_audit_row row = {.at = *at, .time_ms = time_ms};
+
+    snprintf(row.change, sizeof(row.change), "%s", change);
+    return source->take(source, &row, error);
+}
+
+/* A key stands for its slots, and that of a command for all its lines. */
+static enum hf_err give(struct hf_source *source,
+                        const struct hf_audit_row *row, struct hf_error *error)
+{
+    size_t size = strlen(source->key);
+    bool is_asked_for = strncmp(row->key, source->key, size) == 0 &&
+                        (!source->is_whole || !row->key[size] ||
+                         hf_key_command_size(row->key) == size ||
+                         hf_key_slot_of(row->key, source->key));
+
+    if (is_asked_for || !row->key[0])
+        return source->take(source, row, error);
+    if (!source->window || !hf_audit_row_reach(row))
+        return HF_ERR_OK;
+    return give_fact(source, "checkpoint", &row->at, hf_audit_row_reach(row),
+                     error);
+}
+
+/* ---- the sink ---- */
+
+/* Rows of other keys may show that the trail is whole beyond the time of
+ * interest. Only those between `last` and `limit` count. */
+static enum hf_err reach(struct reading *reading,
+                         const struct hf_audit_row *last,
+                         const struct hf_audit_position *limit,
+                         struct hf_error *error)
+{
+    struct hf_source *source = reading->source;
+    struct hf_sink_query query = {.lineage = last->at.lineage,
+                                  .after = last->at};
+    struct hf_audit_row next[NEXT_ROWS];
+    size_t count;
+
+    if (!source->window || !last->at.epoch ||
+        hf_audit_row_reach(last) > source->window->last_ms)
+        return HF_ERR_OK;
+    query.from_ms = source->window->last_ms + 1;
+    if (reading->sink->ops->read(reading->sink, &query, next, NEXT_ROWS, &count,
+                                 error))
+        return error->code;
+    for (size_t i = 0; i < count; i++) {
+        int64_t ms = hf_audit_row_reach(&next[i]);
+
+        if (ms > source->window->last_ms &&
+            hf_audit_position_compare(&next[i].at, limit) < 0)
+            return give_fact(source, "checkpoint", &next[i].at, ms, error);
+    }
+    return HF_ERR_OK;
+}
+
+/* A gap may be noticed long after it has ended, with the next row of any key.
+ */
+static enum hf_err narrow_gap(struct reading *reading, struct hf_audit_row *gap,
+                              struct hf_error *error)
+{
+    struct hf_sink_query query = {.lineage = gap->at.lineage, .after = gap->at};
+    struct hf_audit_row next[NEXT_ROWS];
+    size_t count;
+
+    if (reading->sink->ops->read(reading->sink, &query, next, NEXT_ROWS, &count,
+                                 error))
+        return error->code;
+    for (size_t i = 0; i < count; i++) {
+        if (next[i].time_ms < gap->time_ms)
+            gap->time_ms = next[i].time_ms;
+    }
+    return HF_ERR_OK;
+}
+
+static enum hf_err give_kept(struct reading *reading, struct hf_audit_row *last,
+                             struct hf_audit_row *row, struct hf_error *error)
+{
+    if (reading->seam.epoch &&
+        strcmp(row->at.lineage, reading->seam.lineage) == 0 &&
+        hf_audit_position_compare(&row->at, &reading->seam) > 0)
+        return HF_ERR_OK;
+    if ((strcmp(row->at.lineage, last->at.lineage) != 0 ||
+         (!row->key[0] && strcmp(row->change, "checkpoint") != 0)) &&
+        reach(reading, last, &row->at, error))
+        return error->code;
+    if ((strcmp(row->change, "missed") == 0 ||
+         strcmp(row->change, "watching") == 0) &&
+        narrow_gap(reading, row, error))
+        return error->code;
+    *last = *row;
+    return give(reading->source, row, error);
+}
+
+static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
+{
+    struct hf_sink_query query = {.key = reading->source->key,
+                                  .is_prefix = true};
+    struct hf_audit_row *rows = calloc(PAGE_ROWS, sizeof(*rows));
+    struct hf_audit_position end = {.epoch = UINT32_MAX};
+    struct hf_audit_row last = {.token = 0};
+    size_t count = PAGE_ROWS;
+    enum hf_err err = HF_ERR_OK;
+
+    if (!rows)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    while (!err && count == PAGE_ROWS) {
+        err = reading->sink->ops->read(reading->sink, &query, rows, PAGE_ROWS,
+                                       &count, error);
+        for (size_t i = 0; !err && i < count; i++) {
+            query.after = rows[i].at;
+            err = give_kept(reading, &last, &rows[i], error);
+        }
+    }
+    free(rows);
+    return err ? err : reach(reading, &last, &end, error);
+}
+
+/* A hold that has ended since it was listed must not begin again. */
+static enum hf_err give_change(struct reading *reading,
+                               const struct hf_audit_row *row,
+                               struct hf_error *error)
+{
+    struct hf_records *listed = &reading->list.out.records;
+    bool may_end =
+        row->token && row->cause[0] && row->at.revision > reading->listed_after;
+
+    for (size_t i = 0; may_end && i < listed->info_count; i++) {
+        struct hf_hold_info *info = &listed->infos[i];
+
+        if (strcmp(info->key, row->key) == 0 &&
+            (hf_audit_row_begins(row)
+                 ? info->kind == HF_HOLD && info->token < row->token
+                 : memcmp(info->who.grant, row->who.grant, HF_GRANT_ID_SIZE) ==
+                           0 &&
+                       info->token == row->token))
+            info->token = 0;
+    }
+    return give(reading->source, row, error);
+}
+
+/* ---- the trail of an arbiter ---- */
+
+static int64_t wall_ms_of(struct hf_sys *sys)
+{
+    return sys->wall(sys).ns / 1000000;
+}
+
+/* How much a trail lacks of what was asked. */
+static int64_t lack_of(const struct hf_request *page)
+{
+    const struct hf_trail_out *out = &page->out.trail;
+
+    return out->is_current
+               ? out->missing_ms
+               : hf_sum_ns(out->missing_ms + 1, out->now_ms - out->whole_ms);
+}
+
+enum hf_err hf_trail_first_page(struct hf_sys *sys,
+                                struct hf_transport *transport,
+                                struct hf_request *page,
+                                struct hf_transport **other,
+                                struct hf_error *error)
+{
+    const char *next = transport->name;
+    enum hf_err err = hf_call(sys, transport, page, error);
+
+    *other = NULL;
+    while (!err && lack_of(page) > 0 && *next && strchr(transport->name, ',')) {
+        size_t size = strcspn(next, ",");
+        char address[512];
+        struct hf_open_options options = {.store = address, .read_only = true};
+        struct hf_request offer = *page;
+        struct hf_transport *one;
+        struct hf_error ignored;
+
+        snprintf(address, sizeof(address), "%.*s", (int)size, next);
+        next += size + strspn(next + size, ", ");
+        memset(&offer.out, 0, sizeof(offer.out));
+        if (hf_open(sys, &options, &one, &ignored))
+            continue;
+        if (!hf_call(sys, one, &offer, &ignored) &&
+            lack_of(&offer) < lack_of(page)) {
+            struct hf_transport *worse = *other;
+            struct hf_request was = *page;
+
+            *page = offer;
+            offer = was;
+            *other = one;
+            one = worse;
+        }
+        hf_request_clear(&offer);
+        if (one)
+            one->ops->close(one);
+    }
+    return err;
+}
+
+/* Times in the trail are by the arbiter's clock. True: ours differs so much
+ * that the window has changed. */
+static bool note_skew(struct reading *reading, int64_t arbiter_ms)
+{
+    struct hf_source *source = reading->source;
+    struct hf_time_range *window = source->window;
+    int64_t behind_ms = arbiter_ms - wall_ms_of(source->sys);
+    int64_t ahead_ms = reading->now_ms - arbiter_ms;
+    int64_t skew_ms = behind_ms > ahead_ms ? behind_ms : ahead_ms;
+
+    /* Later than all rows, which may be a millisecond ahead. */
+    reading->now_ms = arbiter_ms + 3;
+    if (window && source->is_now) {
+        window->first_ms = window->last_ms = reading->now_ms;
+    } else if (window && skew_ms > HF_AUDIT_SKEW_MS) {
+        source->skew_ms = skew_ms;
+        window->first_ms -= skew_ms + HF_AUDIT_SKEW_MS;
+        window->last_ms += skew_ms + HF_AUDIT_SKEW_MS;
+    }
+    return window && skew_ms > HF_AUDIT_SKEW_MS;
+}
+
+/* Set what a TRAIL asks for. */
+static void aim(const struct reading *reading, struct hf_request *page)
+{
+    const struct hf_source *source = reading->source;
+
+    page->whole = source->is_whole;
+    memcpy(page->key, source->key, sizeof(page->key));
+    page->in.trail.last = source->last;
+    page->in.trail.from_ms = source->from_ms;
+    /* What is open in a sink needs its end, whenever that was. */
+    if (source->window && !reading->sink) {
+        page->in.trail.from_ms = source->window->first_ms - HF_AUDIT_SKEW_MS;
+        page->in.trail.until_ms = source->is_now ? 0 : source->window->last_ms;
+    }
+}
+
+static enum hf_err give_page(struct reading *reading,
+                             const struct hf_trail_out *out,
+                             struct hf_error *error)
+{
+    struct hf_source *source = reading->source;
+
+    for (size_t i = 0; i < out->job_count; i++) {
+        if (!HF_ARRAY_RESERVE(source->jobs, source->job_count,
+                              source->job_room))
+            return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+        source->jobs[source->job_count++] = out->jobs[i];
+    }
+    source->hides |= out->hides;
+    for (size_t i = 0; i < out->row_count; i++)
+        if (give_change(reading, &out->rows[i], error))
+            return error->code;
+    return HF_ERR_OK;
+}
+
+/* Give the answer in `page` and all further pages, and clear it. */
+static enum hf_err give_pages(struct reading *reading,
+                              struct hf_transport *transport,
+                              struct hf_request *page, struct hf_error *error)
+{
+    struct hf_trail_out first = page->out.trail;
+    enum hf_err err = give_page(reading, &page->out.trail, error);
+
+    page->in.trail.revision = 0;
+    while (!err && page->out.trail.more) {
+        page->in.trail.after = page->out.trail.next;
+        hf_request_clear(page);
+        err = hf_call(reading->source->sys, transport, page, error);
+        if (!err)
+            err = give_page(reading, &page->out.trail, error);
+    }
+    if (!err && first.whole_ms && reading->source->window &&
+        page->out.trail.next.epoch)
+        err = give_fact(reading->source, "checkpoint", &page->out.trail.next,
+                        first.whole_ms, error);
+    hf_request_clear(page);
+    return err;
+}
+
+/* The keys may have been in another cluster at the time. */
+static enum hf_err read_other_trails(struct reading *reading,
+                                     struct hf_transport *transport,
+                                     const char *clusters,
+                                     struct hf_error *error)
+{
+    struct hf_request page = {.kind = HF_REQUEST_TRAIL};
+
+    while (hf_map_next(&clusters, page.cluster, sizeof(page.cluster))) {
+        if (strcmp(page.cluster, reading->epoch.cluster) == 0)
+            continue;
+        memset(&page.in, 0, sizeof(page.in));
+        aim(reading, &page);
+        if (hf_call(reading->source->sys, transport, &page, error) ||
+            give_pages(reading, transport, &page, error))
+            return error->code;
+    }
+    return HF_ERR_OK;
+}
+
+static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
+{
+    const struct hf_epoch_info *store = &reading->epoch.out.epoch;
+    struct hf_source *source = reading->source;
+    struct hf_request page = {
+        .kind = HF_REQUEST_TRAIL,
+        .in.trail = {.after = reading->seam, .epoch = store->epoch}};
+    const struct hf_trail_out *out = &page.out.trail;
+    struct hf_transport *other, *asked;
+    enum hf_err err;
+
+    memcpy(page.cluster, reading->epoch.cluster, sizeof(page.cluster));
+    if (store->exists && !store->sealed)
+        page.in.trail.revision = store->store_revision;
+    aim(reading, &page);
+    err = hf_trail_first_page(source->sys, source->transport, &page, &other,
+                              error);
+    asked = other ? other : source->transport;
+    if (!err && note_skew(reading, out->now_ms)) {
+        hf_request_clear(&page);
+        aim(reading, &page);
+        err = hf_call(source->sys, asked, &page, error);
+    }
+    source->is_current = out->is_current;
+    source->missing_ms = out->missing_ms;
+    source->began_ms = out->began_ms;
+    if (!err && !reading->sink && !source->last && !source->cluster)
+        err = read_other_trails(reading, asked, out->clusters, error);
+    if (!err)
+        err = give_pages(reading, asked, &page, error);
+    hf_request_clear(&page);
+    if (other)
+        other->ops->close(other);
+    return err;
+}
+
+/* ---- the embedded store ---- */
+
+/* Give the gaps before the change with this revision and time. */
+static enum hf_err give_gaps(struct reading *reading, uint64_t revision,
+                             int64_t time_ms, struct hf_error *error)
+{
+    const struct hf_epoch_info *store = &reading->epoch.out.epoch;
+    struct hf_audit_row row = {.at.epoch = store->restored_epoch,
+                               .change = "missed",
+                               .cause = "restored",
+                               .time_ms = time_ms - 1};
+    const char *gap = reading->gap;
+
+    reading->gap = NULL;
+    if (!reading->source->began_ms)
+        reading->source->began_ms = time_ms;
+    if (gap &&
+        give_fact(reading->source, gap, &reading->seam, time_ms - 1, error))
+        return error->code;
+    if (!reading->is_restore_due || revision <= store->restored_after)
+        return HF_ERR_OK;
+    reading->is_restore_due = false;
+    if (!gap && store->epoch == store->restored_epoch)
+        row.time_ms = store->at_wall_ms;
+    return give(reading->source, &row, error);
+}
+
+static struct hf_audit_row row_of(const struct reading *reading,
+                                  const struct hf_event *event, int64_t seen_ms)
+{
+    struct hf_audit_row row;
+
+    hf_audit_row_of(event, seen_ms, &row);
+    row.at.epoch = event->info.who.epoch;
+    memcpy(row.at.lineage, reading->seam.lineage, sizeof(row.at.lineage));
+    return row;
+}
+
+static enum hf_err give_events(struct reading *reading,
+                               const struct hf_request *watch,
+                               struct hf_error *error)
+{
+    for (size_t i = 0; i < watch->out.watch.event_count; i++) {
+        const struct hf_event *event = &watch->out.watch.events[i];
+        struct hf_audit_row row = row_of(reading, event, 0);
+
+        if (event->revision > watch->in.watch.until)
+            break;
+        if (event->revision == reading->seam.revision &&
+            reading->skipped++ <= reading->seam.index)
+            continue;
+        if (give_gaps(reading, event->revision, row.time_ms, error) ||
+            give_change(reading, &row, error))
+            return error->code;
+    }
+    return HF_ERR_OK;
+}
+
+/* It answers at once as long as it has changes. */
+static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
+{
+    struct hf_transport *transport = reading->source->transport;
+    struct hf_request watch = {.kind = HF_REQUEST_WATCH,
+                               .in.watch.after = reading->seam.revision,
+                               .in.watch.not_started = !reading->sink,
+                               .in.watch.until =
+                                   reading->epoch.out.epoch.store_revision};
+    struct hf_sys *sys = reading->source->sys;
+    enum hf_err err = HF_ERR_OK;
+
+    watch.in.watch.after -= reading->seam.epoch && watch.in.watch.after;
+    while (!err && watch.in.watch.after < watch.in.watch.until) {
+        hf_call_begin(sys, transport, &watch);
+        if (!hf_call_wait(sys, transport, &watch, sys->steady(sys))) {
+            hf_call_cancel(sys, transport, &watch);
+            hf_request_clear(&watch);
+            break;
+        }
+        if (watch.answer == HF_ANSWER_FAILED)
+            err = hf_error_set(error, watch.error.code, "%s", watch.error.text);
+        else
+            err = give_events(reading, &watch, error);
+        if (watch.out.watch.missed &&
+            watch.out.watch.compacted > reading->seam.revision) {
+            reading->gap = reading->gap ? reading->gap : "missed";
+            reading->seam.revision = watch.out.watch.compacted;
+        }
+        if (watch.out.watch.missed &&
+            watch.out.watch.compacted > reading->epoch.out.epoch.revision)
+            reading->is_restore_due = false;
+        hf_call_next_page(&watch);
+        hf_request_clear(&watch);
+    }
+    reading->source->is_current = true;
+    return err ? err : give_gaps(reading, UINT64_MAX, reading->now_ms, error);
+}
+
+/* ---- all together ---- */
+
+/* A hold may be older than all changes. And the embedded store keeps the record
+ * of a dead holder until somebody else wants the key. */
+static enum hf_err give_current(struct reading *reading,
+                                const struct hf_hold_info *info,
+                                struct hf_error *error)
+{
+    bool is_over = info->lease_known && (info->proof == HF_PROOF_DEAD ||
+                                         info->lease_remaining_ms < 0);
+    struct hf_event event = {.kind = HF_EVENT_ENDED, .info = *info};
+    struct hf_audit_row row = row_of(reading, &event, reading->now_ms - 1);
+
+    if (!info->token)
+        return HF_ERR_OK;
+    if (!is_over)
+        snprintf(row.change, sizeof(row.change), "held");
+    return give(reading->source, &row, error);
+}
+
+static enum hf_err read_store(struct reading *reading, struct hf_error *error)
+{
+    const struct hf_request *list = &reading->list;
+    struct hf_source *source = reading->source;
+    enum hf_err err = hf_supports(source->transport, HF_FEATURE_TRAIL)
+                          ? read_trail(reading, error)
+                          : read_changes(reading, error);
+
+    /* A sealed store may have lost its last changes. */
+    if (err || !source->is_current || !source->window ||
+        reading->epoch.out.epoch.sealed)
+        return err;
+    for (size_t i = 0; !err && i < list->out.records.info_count; i++)
+        err = give_current(reading, &list->out.records.infos[i], error);
+    if (err || list->out.records.more)
+        return err;
+    return give_fact(reading->source, "present", &reading->seam,
+                     reading->now_ms - 1, error);
+}
+
+static enum hf_err look(struct reading *reading, struct hf_error *error)
+{
+    struct hf_source *source = reading->source;
+
+    hf_request_clear(&reading->epoch);
+    return hf_call(source->sys, source->transport, &reading->epoch, error);
+}
+
+/* The changes are read up to a revision after the list. So each hold is in the
+ * list, or has a row. */
+static enum hf_err look_around(struct reading *reading, struct hf_error *error)
+{
+    struct hf_source *source = reading->source;
+    struct hf_request *list = &reading->list;
+
+    reading->epoch.in.epoch_show.skip_leases = true;
+    reading->epoch.whole = source->is_whole;
+    memcpy(reading->epoch.key, source->key, HF_KEY_SIZE);
+    /* A key has its cluster; any other one would say that nobody held it. */
+    if (source->cluster && !source->is_whole)
+        snprintf(reading->epoch.cluster, sizeof(reading->epoch.cluster), "%s",
+                 source->cluster);
+    if (look(reading, error))
+        return error->code;
+    if (!source->window || reading->epoch.out.epoch.sealed)
+        return HF_ERR_OK;
+    reading->listed_after = reading->epoch.out.epoch.store_revision;
+    list->in.list.limit = HF_STORE_LIST_MAX;
+    list->in.list.all = true;
+    memcpy(list->key, source->key, HF_KEY_SIZE);
+    memcpy(list->cluster, reading->epoch.cluster, sizeof(list->cluster));
+    if (hf_call(source->sys, source->transport, list, error))
+        return error->code;
+    return look(reading, error);
+}
+
+static enum hf_err read_all(struct reading *reading, struct hf_error *error)
+{
+    const struct hf_epoch_info *epoch = &reading->epoch.out.epoch;
+    struct hf_source *source = reading->source;
+    bool goes_on = source->transport && !look_around(reading, &source->away);
+
+    source->is_unused = goes_on && !epoch->exists;
+    memcpy(reading->seam.lineage, epoch->store_id, sizeof(epoch->store_id));
+    if (!reading->sink) {
+        reading->gap = "watching";
+        reading->is_restore_due = epoch->restored_epoch != 0;
+        if (goes_on)
+            return read_store(reading, error);
+        *error = source->away;
+        return error->code;
+    }
+    if (goes_on && epoch->exists &&
+        reading->sink->ops->last(reading->sink, epoch->store_id, &reading->seam,
+                                 error))
+        return error->code;
+    /* After a restore, revisions mean something else. A trail has seen to that.
+     */
+    if (!goes_on || (!hf_supports(source->transport, HF_FEATURE_TRAIL) &&
+                     (epoch->sealed || reading->seam.epoch != epoch->epoch ||
+                      reading->seam.revision > epoch->store_revision)))
+        reading->seam.epoch = 0;
+    if (read_sink(reading, error))
+        return error->code;
+    return reading->seam.epoch ? read_store(reading, error) : HF_ERR_OK;
+}
+
+enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error)
+{
+    struct reading reading = {.source = source,
+                              .sink = source->sink,
+                              .now_ms = source->now_ms,
+                              .epoch.kind = HF_REQUEST_EPOCH_SHOW,
+                              .list.kind = HF_REQUEST_LIST};
+    enum hf_err err = read_all(&reading, error);
+
+    hf_request_clear(&reading.epoch);
+    hf_request_clear(&reading.list);
+    return err;
+}

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/action.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/field.h"
+#include "core/op.h"
+
+static const struct hf_field fields[] = {
+    HF_FIELD_NAMES(struct hf_event, kind, ALWAYS, hf_event_names),
+    HF_FIELD_AS("prefix", struct hf_event, info.key, TEXT, OPTIONAL),
+    HF_FIELD_AS("identity", struct hf_event, info.who.identity, TEXT, OPTIONAL),
+    HF_FIELD_AS("person", struct hf_event, force.asked_by, TEXT, OPTIONAL),
+    HF_FIELD_AS("why", struct hf_event, force.reason, TEXT, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
+enum hf_err hf_action_encode(const struct hf_op *op, enum hf_event_kind kind,
+                             const char *why, struct hf_value *to)
+{
+    const struct hf_caller *caller = &op->request->caller;
+    struct hf_event event = {.kind = kind};
+
+    memcpy(event.info.key, op->request->key, sizeof(event.info.key));
+    snprintf(event.info.who.identity, sizeof(event.info.who.identity), "%s",
+             caller->identity ? caller->identity : "");
+    snprintf(event.force.asked_by, sizeof(event.force.asked_by), "%s",
+             caller->person ? caller->person : "");
+    snprintf(event.force.reason, sizeof(event.force.reason), "%s", why);
+    return hf_value_encode(fields, &event, HF_STORE_VALUE_BYTES_MAX, to);
+}
+
+bool hf_action_is_news(const struct hf_change *change)
+{
+    struct hf_bytes key = change->record.key;
+
+    return !change->is_delete && key.size == strlen(HF_PATH_ACTION) &&
+           memcmp(key.data, HF_PATH_ACTION, key.size) == 0;
+}
+
+enum hf_err hf_action_decode(const struct hf_record *record,
+                             struct hf_event *event)
+{
+    struct hf_error error;
+
+    memset(event, 0, sizeof(*event));
+    if (hf_field_decode(fields, record->value.data, record->value.size, event,
+                        &error))
+        return error.code;
+    return event->kind < HF_EVENT_FROZEN ? HF_ERR_USAGE : HF_ERR_OK;
+}

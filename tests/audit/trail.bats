@@ -1,0 +1,231 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# The trail beside each arbiter: nothing to set up, right or "not known", and it costs no lock.
+# HF_AUDIT_CHANGES=1000000 makes the test "many changes" long; it prints its times.
+load ../arbiter/arbiter
+load ../arbiter/force
+load ../etcd/etcd
+load cluster
+
+setup_file() {
+    export shim=$BATS_FILE_TMPDIR/shim.so
+    ${CC:-cc} -shared -fPIC -o "$shim" "$BATS_TEST_DIRNAME/shim.c" -ldl
+}
+setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    export HOLDFAST_STORE=unix:$socket
+    unset HOLDFAST_AUDIT STATE_DIRECTORY
+    mkdir "$D/state"
+    trail=$D/state/etcd.trail
+}
+teardown() {
+    tail -n 20 "$D/log" || :
+    etcd_end
+    arbiter_teardown
+}
+
+now() { date +@%s.%3N; }
+has_metric() { ask GET /metrics | grep -x "holdfast_trail_$1"; }
+# The trail has seen the store after this.
+settle() { lockctl jobs >/dev/null; }
+
+# on_https NAME: one more arbiter, with the CA of all others. It is added to $addresses.
+on_https() {
+    local port try
+    mkdir -p "$D/$1"
+    for try in 1 2 3 4 5; do
+        port=$((20000 + RANDOM % 10000))
+        arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" --etcd-state="$D/$1" \
+            --listen="unix:$socket,https:127.0.0.1:$port" --tls-certificate="$D/cert.pem" \
+            --tls-key="$D/key.pem" --tls-client-ca="$D/cert.pem" && break
+    done
+    addresses=https://localhost:$port${addresses:+,$addresses}
+}
+make_certificate() {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
+        -config /dev/null -addext subjectAltName=DNS:localhost \
+        -keyout "$D/key.pem" -out "$D/cert.pem" 2>/dev/null
+    for part in ca:cert certificate:cert key:key; do
+        echo "${part%:*}: |"
+        sed 's/^/  /' "$D/${part#*:}.pem"
+    done >"$D/host.yaml"
+    chmod 600 "$D/host.yaml"
+}
+from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
+
+@test "J60: a crashed job stays failed after a compaction, also with an arbiter started by hand" {
+    by_hand() { arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes"; }
+    cluster c
+    by_hand
+    first_epoch
+    lockrun --key=t/n/job -- true
+    take t/n/job
+    answers 204 DELETE "/v1/sessions/$(member session <"$D/body")"
+    within 60 prints '"failures":1' lockctl jobs --json
+    arbiter_stop
+    ctl compact --physical "$(revision)"
+    by_hand
+    exits 0 '"runs":2,"failures":1' lockctl jobs --json
+    exits 0 'expired or died' lockctl jobs --failed
+    exits 0 '"last_ok_ms":' answers 200 GET '/v1/trail?last=5'
+    [ "$(grep -o '"change"' "$D/body" | wc -l)" = 2 ]
+    [ "$(stat -c %a "$XDG_STATE_HOME"/holdfast-arbiter/*.trail)" = 600 ]
+}
+
+@test "J62: a grant id that is used twice, and a job that starts late" {
+    local grant='"grant":"11111111111111111111111111111111"' first during
+    begin
+    take t/n/a "$grant"
+    first=$token during=$(now)
+    lockrun --key=t/n/other -- true
+    release t/n/a
+    cycle t/n/a "$grant"
+    exits 0 "token  $first" lockaudit who t/n/a --at "$during"
+    # How long a job ran is only what its client says.
+    take t/n/b
+    during=$(now)
+    answers 204 DELETE "/v1/locks/t/n/b?token=$token&outcome=exit&ran_ms=0"
+    exits 0 "token  $token" lockaudit who t/n/b --at "$during"
+    exits 1 nobody lockaudit who t/n/b
+}
+
+@test "J62: an arbiter whose clock is wrong" {
+    local ahead during
+    cluster c
+    for ahead in 20 -20; do
+        LD_PRELOAD=$shim SHIM_AHEAD=$ahead serve --etcd-state="$(mktemp -d -p "$D")"
+        [ $ahead != 20 ] || first_epoch
+        take t/n/k$ahead
+        during=$(now)
+        exits 0 "token  $token" lockaudit who t/n/k$ahead
+        release t/n/k$ahead
+        exits 2 'clocks of this machine and the arbiter differ' lockaudit who t/n/k$ahead --at "$during"
+        arbiter_stop
+    done
+}
+
+@test "J64: any host gets the whole answer, with cron's PATH, from the arbiter without a gap" {
+    local during
+    make_certificate
+    cluster c
+    on_https a
+    first_epoch
+    settle
+    arbiter_stop
+    addresses=
+    on_https b
+    during=$(lockrun --key=t/n/k -- date +@%s.%3N)
+    settle
+    ctl compact --physical "$(revision)"
+    socket=$D/second on_https a
+    HOLDFAST_STORE=unix:$D/second exits 2 'gap between' lockaudit who t/n/k --at "$during"
+    exits 0 'held by' from_afar lockaudit who t/n/k --at "$during"
+    exits 0 ok from_afar env PATH=/usr/bin:/bin "$HF_BUILD/lockctl" history t/n/k
+    [[ $output != *missing* ]]
+    HOLDFAST_STORE=unix:$D/second exits 0 'runs may be missing' lockctl jobs
+    from_afar lockaudit tail --once --sink="$D/sink"
+    lockaudit export --sink="$D/sink" | lockaudit check - | grep 'holds 1, keys 1, gaps 0'
+}
+
+@test "freezes are in the trail" {
+    begin
+    lockctl freeze t/ --until=1h --why='the migration'
+    lockctl thaw t/
+    settle
+    exits 0 '"change":"frozen","key":"t/"' answers 200 GET /v1/trail
+    grep '"identity":"unix:[0-9]*".*"reason":"the migration".*"change":"thawed"' "$D/body"
+    lockaudit check
+}
+
+@test "a disk that is full or hangs costs no lock and no change, and is reported" {
+    cluster c
+    LD_PRELOAD=$shim SHIM_FULL=$trail serve
+    first_epoch
+    settle
+    touch "$trail.full"
+    lockrun --key=t/n/k -- true
+    within 60 logged 'disk is full; trying again; locks are not affected'
+    has_metric 'ok 0'
+    within 60 answers 200 GET /readyz
+    mv "$trail.full" "$trail.hung"
+    for i in 1 2; do lockrun --key=t/n/k -- true; done
+    rm "$trail.hung"
+    within 60 has_metric 'ok 1'
+    exits 0 'holds 3, keys 1, gaps 0' lockaudit check
+    touch "$trail.hung"
+    lockrun --key=t/n/k -- true
+    exits 2 'not known' lockaudit who t/n/k
+    arbiter_stop
+}
+
+@test "a damaged trail is set aside, and a new one begins" {
+    begin
+    settle
+    arbiter_stop
+    head -c 8192 /dev/urandom >"$trail"
+    serve
+    lockrun --key=t/n/k -- true
+    within 60 logged 'now called *.damaged'
+    within 60 has_metric 'ok 1'
+    has_metric 'gaps_total 1'
+    exits 0 ok lockctl history t/n/k
+}
+
+@test "old rows go, and the time before them is not known" {
+    local during
+    begin
+    during=$(lockrun --key=t/n/k -- date +@%s.%3N)
+    settle
+    arbiter_stop
+    LD_PRELOAD=$shim SHIM_AHEAD=200000 serve --trail-days=2
+    cycle t/n/other
+    settle
+    LD_PRELOAD=$shim SHIM_AHEAD=200000 exits 2 'reaches back only' lockaudit who t/n/k --at "$during"
+}
+
+@test "an identity that fills the trail pushes out only its own rows" {
+    local during inside
+    force_setup
+    begin --trail-size=1
+    during=$(as nobody lockrun --key=t/n/k -- date +@%s.%3N)
+    cycle t/n/first
+    inside=$(now)
+    cycles 32 1500
+    settle
+    exits 0 'held by' lockaudit who t/n/k --at "$during"
+    exits 0 '"cause":"crowded-out"' answers 200 GET /v1/trail?prefix=t/n/k
+    exits 2 'not known' lockaudit who t/n/free --at "$inside"
+    (($(ask GET /metrics | sed -n 's/^holdfast_trail_bytes //p') <= 1048576))
+}
+
+@test "many changes: questions from another host do not read etcd's history, and a job lives" {
+    local grants=$((${HF_AUDIT_CHANGES:-2000} / 2)) during key job old
+    timed() {
+        local began=${EPOCHREALTIME/./}
+        from_afar "$@" >"$D/answer" || grep "held by nobody" "$D/answer"
+        echo "# $1 $2 after $((2 * grants)) changes: $(((${EPOCHREALTIME/./} - began) / 1000)) ms" >&3
+    }
+    make_certificate
+    cluster c
+    on_https a
+    first_epoch
+    mkfifo "$D/end"
+    lockrun --key=t/n/long -- cat "$D/end" 3>&- &
+    job=$!
+    pids+=($job)
+    within 60 lockctl held t/n/long
+    during=$(now)
+    cycles 32 $grants
+    within 600 lockaudit who t/n/long
+    ctl compact --physical "$(revision)"
+    old=$(etcd_metric "$etcd_urls" etcd_debugging_mvcc_watcher_total)
+    timed lockctl jobs --json
+    [ $(($(grep -o '"runs":[0-9]*' "$D/answer" | cut -d: -f2 | paste -sd+))) = $((grants + 1)) ]
+    key=$(grep -o '"key":"[^"]*' "$D/answer" | cut -d'"' -f4 | grep -vm1 long)
+    timed lockaudit who t/n/long --at "$during"
+    timed lockaudit who "$key" --at "$during"
+    (($(etcd_metric "$etcd_urls" etcd_debugging_mvcc_watcher_total) <= old))
+    : >"$D/end"
+    wait $job
+}
