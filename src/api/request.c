@@ -54,6 +54,7 @@ const char *const hf_event_names[] = {
     [HF_EVENT_FREED] = "freed",
     [HF_EVENT_FROZEN] = "frozen",
     [HF_EVENT_THAWED] = "thawed",
+    [HF_EVENT_POLICY] = "policy",
     NULL,
 };
 

@@ -271,7 +271,8 @@ enum hf_event_kind {
     /* From here on: what an operator did (core/action.h). The key is a prefix,
      * and `force` has who did it and why. */
     HF_EVENT_FROZEN,
-    HF_EVENT_THAWED
+    HF_EVENT_THAWED,
+    HF_EVENT_POLICY /* it was changed, or a host was revoked; no key */
 };
 extern const char *const hf_event_names[]; /* "queued", ..., NULL */
 

@@ -85,6 +85,7 @@ static const char *cause_of(enum hf_event_kind kind)
     case HF_EVENT_FREED:
     case HF_EVENT_FROZEN:
     case HF_EVENT_THAWED:
+    case HF_EVENT_POLICY:
         break;
     }
     return "";
@@ -158,8 +159,9 @@ bool hf_audit_row_is_late(const struct hf_audit_row *row)
 
 int64_t hf_audit_row_reach(const struct hf_audit_row *row)
 {
-    return row->key[0] && row->time_ms == row->seen_ms ? row->earliest_ms
-                                                       : row->time_ms;
+    return (row->key[0] || row->who.identity[0]) && row->time_ms == row->seen_ms
+               ? row->earliest_ms
+               : row->time_ms;
 }
 
 enum hf_err hf_audit_row_write(const struct hf_audit_row *row,

@@ -41,6 +41,7 @@ static const struct {
     {"not-started", HF_AUDIT_NOTHING, false},
     {"frozen", HF_AUDIT_NOTHING, false},
     {"thawed", HF_AUDIT_NOTHING, false},
+    {"policy", HF_AUDIT_NOTHING, false},
     {"clock", HF_AUDIT_NOTHING, false},
     {"epoch", HF_AUDIT_NOTHING, false},
     {"checkpoint", HF_AUDIT_NOTHING, false},

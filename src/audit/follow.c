@@ -172,6 +172,16 @@ static void add_epoch(struct hf_follow *follow,
     add_fact(follow, "epoch", "", store->revision, store->at_wall_ms);
 }
 
+/* For a trail that begins with an action, whose record has no epoch. All
+ * arbiters must choose the same, whenever they read it. */
+static uint32_t first_epoch(const struct hf_follow *follow,
+                            const struct hf_epoch_info *store)
+{
+    uint32_t least = follow->is_on_etcd ? 1000 : 100;
+
+    return follow->cursor.after || store->epoch < least ? store->epoch : least;
+}
+
 static void add_change(struct hf_follow *follow,
                        const struct hf_epoch_info *store,
                        const struct hf_event *event)
@@ -189,7 +199,7 @@ static void add_change(struct hf_follow *follow,
         hf_audit_row_narrow(&cursor->earliest_ms, &row);
     if (event->revision == store->revision && event->kind == HF_EVENT_OUTDATED)
         row.time_ms = store->at_wall_ms;
-    add_start(follow, epoch, row.time_ms);
+    add_start(follow, epoch ? epoch : first_epoch(follow, store), row.time_ms);
     if (event->revision != cursor->after + 1)
         cursor->skip = 0;
     cursor->after = event->revision - 1;

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/field.h"
+#include "api/fields.h"
 #include "core/op.h"
 
 static const struct hf_field fields[] = {
@@ -31,12 +31,33 @@ enum hf_err hf_action_encode(const struct hf_op *op, enum hf_event_kind kind,
     return hf_value_encode(fields, &event, HF_STORE_VALUE_BYTES_MAX, to);
 }
 
+static bool is_at(const struct hf_record *record, const char *path)
+{
+    return record->key.size == strlen(path) &&
+           memcmp(record->key.data, path, record->key.size) == 0;
+}
+
 bool hf_action_is_news(const struct hf_change *change)
 {
-    struct hf_bytes key = change->record.key;
+    return !change->is_delete && (is_at(&change->record, HF_PATH_ACTION) ||
+                                  is_at(&change->record, HF_POLICY_HEAD_PATH));
+}
 
-    return !change->is_delete && key.size == strlen(HF_PATH_ACTION) &&
-           memcmp(key.data, HF_PATH_ACTION, key.size) == 0;
+/* The policy has such a record of its own. */
+static enum hf_err decode_policy(const struct hf_record *record,
+                                 struct hf_event *event)
+{
+    struct hf_policy_head head;
+    struct hf_error error;
+
+    if (hf_field_decode(hf_policy_head_fields, record->value.data,
+                        record->value.size, &head, &error))
+        return error.code;
+    event->kind = HF_EVENT_POLICY;
+    memcpy(event->info.who.identity, head.by, sizeof(head.by));
+    snprintf(event->force.reason, sizeof(event->force.reason), "%.197s%s",
+             head.what, strlen(head.what) > 197 ? "..." : "");
+    return HF_ERR_OK;
 }
 
 enum hf_err hf_action_decode(const struct hf_record *record,
@@ -45,6 +66,8 @@ enum hf_err hf_action_decode(const struct hf_record *record,
     struct hf_error error;
 
     memset(event, 0, sizeof(*event));
+    if (is_at(record, HF_POLICY_HEAD_PATH))
+        return decode_policy(record, event);
     if (hf_field_decode(fields, record->value.data, record->value.size, event,
                         &error))
         return error.code;

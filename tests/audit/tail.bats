@@ -34,7 +34,7 @@ is_complete() { lockaudit export | python3 "$BATS_TEST_DIRNAME/compare.py" "$1";
 # trail_is CHANGE[:CAUSE][:END OF KEY]...
 trail_is() {
     local is
-    is=$(lockaudit export "${prefix-}" | grep -v '"checkpoint"' | sed -E \
+    is=$(lockaudit export "${prefix-}" | grep -Ev '"(checkpoint|policy)"' | sed -E \
         's/.*"change":"//; s/","(token|at_epoch)".*//; s/","cause":"/:/; s|","key":".*/|:|' | xargs)
     echo "$is"
     [ "$is" = "$*" ]
@@ -298,7 +298,7 @@ killed() {
     wait "$job"
     [ "$(grep -o '"key":"[^"]*' "$D/watched" | sort -u | wc -l)" = 1200 ]
     [ "$(HOLDFAST_AUDIT= lockctl history --json | grep -o '"outdated"' | wc -l)" = 1200 ]
-    HOLDFAST_AUDIT= exits 0 'changes 2401,' lockaudit check
+    HOLDFAST_AUDIT= exits 0 'holds 1200, keys 1200, gaps 0' lockaudit check
     lockaudit tail --once
     lockaudit export | grep '"cause":"epoch"' | grep -o '"key":"[^"]*' | sort >"$D/keys"
     [ "$(wc -l <"$D/keys") $(uniq "$D/keys" | wc -l)" = '1200 1200' ]

@@ -128,13 +128,18 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     lockaudit export --sink="$D/sink" | lockaudit check - | grep 'holds 1, keys 1, gaps 0'
 }
 
-@test "freezes are in the trail" {
+@test "freezes, changes of the policy and revocations are in the trail" {
     begin
     lockctl freeze t/ --until=1h --why='the migration'
     lockctl thaw t/
+    echo 'hold_max: 1h' >"$D/classes/later.yaml"
+    lockctl policy apply
+    answers 200 POST /v1/revocations '{"identity":"cert:web1"}'
     settle
     exits 0 '"change":"frozen","key":"t/"' answers 200 GET /v1/trail
     grep '"identity":"unix:[0-9]*".*"reason":"the migration".*"change":"thawed"' "$D/body"
+    grep '"change":"policy".*class later.*"change":"policy".*cert:web1' "$D/body"
+    lockrun --key=t/n/k -- true
     lockaudit check
 }
 

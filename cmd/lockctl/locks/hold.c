@@ -199,6 +199,7 @@ const char *hold_event_text(enum hf_event_kind kind)
         return "kept";
     case HF_EVENT_FROZEN:
     case HF_EVENT_THAWED:
+    case HF_EVENT_POLICY:
         return hf_event_names[kind];
     case HF_EVENT_FREED:
         break;
