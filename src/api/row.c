@@ -100,7 +100,7 @@ static int64_t time_of(const struct hf_event *event)
         return event->wall_ms;
     if (event->kind == HF_EVENT_GRANTED || event->kind == HF_EVENT_QUEUED ||
         event->kind == HF_EVENT_HANDED_OVER ||
-        event->kind == HF_EVENT_NOT_STARTED)
+        event->kind == HF_EVENT_NOT_STARTED || event->kind >= HF_EVENT_FROZEN)
         return since_ms;
     return 0;
 }

@@ -13,6 +13,7 @@ static const struct hf_field fields[] = {
     HF_FIELD_AS("identity", struct hf_event, info.who.identity, TEXT, OPTIONAL),
     HF_FIELD_AS("person", struct hf_event, force.asked_by, TEXT, OPTIONAL),
     HF_FIELD_AS("why", struct hf_event, force.reason, TEXT, OPTIONAL),
+    HF_FIELD_AS("at_ms", struct hf_event, info.who.since_wall_ms, I64, ALWAYS),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -22,6 +23,7 @@ enum hf_err hf_action_encode(const struct hf_op *op, enum hf_event_kind kind,
     const struct hf_caller *caller = &op->request->caller;
     struct hf_event event = {.kind = kind};
 
+    event.info.who.since_wall_ms = op->core->wall.ns / 1000000;
     memcpy(event.info.key, op->request->key, sizeof(event.info.key));
     snprintf(event.info.who.identity, sizeof(event.info.who.identity), "%s",
              caller->identity ? caller->identity : "");
@@ -54,6 +56,7 @@ static enum hf_err decode_policy(const struct hf_record *record,
                         record->value.size, &head, &error))
         return error.code;
     event->kind = HF_EVENT_POLICY;
+    event->info.who.since_wall_ms = head.at_ms;
     memcpy(event->info.who.identity, head.by, sizeof(head.by));
     snprintf(event->force.reason, sizeof(event->force.reason), "%.197s%s",
              head.what, strlen(head.what) > 197 ? "..." : "");

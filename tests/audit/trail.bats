@@ -208,7 +208,8 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     local grants=$((${HF_AUDIT_CHANGES:-2000} / 2)) during key job old
     timed() {
         local began=${EPOCHREALTIME/./}
-        from_afar "$@" >"$D/answer" || grep "held by nobody" "$D/answer"
+        from_afar "$@" >"$D/answer" || grep "held by nobody" "$D/answer" ||
+            { cat "$D/answer"; return 1; }
         echo "# $1 $2 after $((2 * grants)) changes: $(((${EPOCHREALTIME/./} - began) / 1000)) ms" >&3
     }
     make_certificate
