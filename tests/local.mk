@@ -18,7 +18,7 @@ HF_SIM_LIBS = tests/sim/store/libhf_sim.a $(HF_STORE_LIBS)
 HF_SQLITE_LIBS = src/store/libhf_sqlite.a $(HF_STORE_LIBS) $(SQLITE_LIBS)
 HF_ETCD_LIBS = src/store/libhf_etcd.a $(HF_STORE_LIBS) $(ETCD_LIBS) \
 	$(OPENSSL_LIBS) $(JANSSON_LIBS)
-HF_CORE_LIBS = src/core/libhf_core.a $(HF_API_LIBS) $(HF_STORE_LIBS)
+HF_CORE_LIBS = src/core/libhf_core.a $(HF_API_LIBS) $(HF_STORE_LIBS) $(JANSSON_LIBS)
 HF_SERVICE_LIBS = src/service/libhf_service.a $(HF_CORE_LIBS)
 # The fences that need no third-party library. Keys and tokens are in core.
 HF_FENCE_LIBS = src/fence/libhf_fence.a src/client/libhf_client.a \
