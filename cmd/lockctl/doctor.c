@@ -18,6 +18,7 @@ enum {
     CLOCK_OFF_S = 2,
     SNAPSHOT_OLD_S = 2 * 3600, /* four runs of the timer */
     SPACE_PERCENT = 70,        /* from 80 % on, new locks are refused */
+    TRAIL_LATE_S = 120,        /* as for the alert */
     ANSWER_MAX = 1 << 20,
     VERSION_SIZE = 32
 };
@@ -72,17 +73,24 @@ say(struct doctor *doctor, enum level level, const char *check,
 /* Ask all addresses at once, without any failover. */
 static void ask_all(struct doctor *doctor,
                     const struct hf_http_request *request,
-                    struct hf_http_call *calls, struct hf_time until)
+                    struct hf_http_call *calls, struct hf_time now)
+{
+    struct hf_http_client *http = doctor->http;
+
+    for (size_t i = 0; i < http->endpoints.count; i++) {
+        calls[i] = (struct hf_http_call){.request = request, .address = i};
+        hf_buf_init(&calls[i].answer, ANSWER_MAX);
+        http->ops->submit(http, &calls[i], now);
+    }
+}
+
+static void await_all(struct doctor *doctor, struct hf_http_call *calls,
+                      struct hf_time until)
 {
     struct hf_sys *sys = &doctor->ctl->sys;
     struct hf_http_client *http = doctor->http;
     size_t count = http->endpoints.count;
 
-    for (size_t i = 0; i < count; i++) {
-        calls[i] = (struct hf_http_call){.request = request, .address = i};
-        hf_buf_init(&calls[i].answer, ANSWER_MAX);
-        http->ops->submit(http, &calls[i], sys->steady(sys));
-    }
     for (size_t i = 0; i < count; i++) {
         while (calls[i].conn && !hf_time_reached(until, sys->steady(sys))) {
             struct pollfd ready = {.fd = http->fd, .events = POLLIN};
@@ -194,6 +202,22 @@ static void check_etcd(struct doctor *doctor, const char *where,
             "the last one is %s old", age_print((now - saved) * 1000).text);
 }
 
+static void check_trail(struct doctor *doctor, const char *where,
+                        const char *metrics)
+{
+    int64_t lag = value(metrics, "trail_lag_seconds");
+    bool is_stuck = false;
+
+    for (const char *at = metrics; (at = find(at, "trail_ok"));)
+        is_stuck |= !strncmp(at + strcspn(at, " "), " 0", 2);
+    if (lag >= 0)
+        say(doctor, is_stuck || lag > TRAIL_LATE_S ? WARNING : OK, "trail",
+            where, "locks are safe; see the log and the disk of that arbiter",
+            "%s%lld MiB, %s behind", is_stuck ? "cannot be written; " : "",
+            (long long)value(metrics, "trail_bytes") >> 20,
+            age_print(lag * 1000).text);
+}
+
 static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
                           int64_t answered)
 {
@@ -232,6 +256,7 @@ static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
                      value(metrics, "caller_certificate_expires_seconds"),
                      answered, "enroll it again");
     doctor->has_seen_host = true;
+    check_trail(doctor, where, metrics);
     check_etcd(doctor, where, metrics, now);
 }
 
@@ -285,13 +310,14 @@ static void check_all(struct doctor *doctor)
     struct hf_sys *sys = &doctor->ctl->sys;
     size_t count = doctor->http->endpoints.count;
     int64_t asked = sys->wall(sys).ns / 1000000000;
+    struct hf_time now = sys->steady(sys);
     int64_t answered;
 
-    ask_all(doctor, &metrics, doctor->metrics,
-            hf_time_add(sys->steady(sys), HF_FAILOVER_TIMEOUT));
+    ask_all(doctor, &metrics, doctor->metrics, now);
+    ask_all(doctor, &readiness, doctor->readiness, now);
+    await_all(doctor, doctor->metrics, hf_time_add(now, HF_FAILOVER_TIMEOUT));
     answered = sys->wall(sys).ns / 1000000000;
-    ask_all(doctor, &readiness, doctor->readiness,
-            hf_time_add(sys->steady(sys), HF_FAILOVER_TIMEOUT));
+    await_all(doctor, doctor->readiness, hf_time_add(now, HF_FAILOVER_TIMEOUT));
     for (size_t i = 0; i < count; i++) {
         check_arbiter(doctor, i, asked, answered);
         hf_buf_clear(&doctor->metrics[i].answer);

@@ -87,6 +87,20 @@ assert json.load(sys.stdin)["level"] == "warning"'
     ends 1 'uses no arbiter' lockctl doctor --store="$D/local.db"
 }
 
+@test "doctor: the trail cannot be written" {
+    mkdir state/lock.db.trail
+    https_start lock.db "unix:$socket"
+    within 60 eval 'lockctl doctor --store="unix:$socket" | grep "^warning  trail .*cannot be written"'
+    rmdir state/lock.db.trail
+    within 60 eval 'lockctl doctor --store="unix:$socket" | grep "^ok  *trail "'
+}
+
+@test "the guide says what to do for each alert" {
+    for alert in $(sed -n 's/^  - alert: //p' "$HF_SRC/arbiter/alerts.yaml"); do
+        grep -w "^|.*$alert" "$HF_SRC/docs/operations.md" || { echo "not $alert"; false; }
+    done
+}
+
 @test "J72: --check refuses what a start refuses" {
     for listen in http:0.0.0.0:7421 https:localhost:7420; do
         run arbiter "${own[@]}" --listen=$listen
