@@ -104,7 +104,7 @@ job_lives() {
     guide 'Enroll a host' 2
     becomes_healthy
     cat "$D/doctor"
-    [ "$(grep -c '^ok  *\(arbiter\|space\|snapshot\) ' "$D/doctor")" = 9 ]
+    [ "$(grep -c '^ok  *\(arbiter\|space\|snapshot\|trail\) ' "$D/doctor")" = 12 ]
     grep '3 of 3' "$D/doctor"
     on s1 'cd /etc/holdfast/etcd; curl -fsS --cacert ca.pem --cert client.pem https://s1:2379/version'
     for port in 2379 2380; do
@@ -114,9 +114,20 @@ job_lives() {
     done
 }
 
+# All four start it in the same second, and have the same clock.
+write_job() {
+    on "$1" 'cat >job.sh' <<'END'
+#!/bin/sh
+began=$(date +%s%N)
+sleep 3
+echo "$began $(date +%s%N)" >>ran
+END
+}
+
 @test "cron and a long job start" {
     for name in "${!ip[@]}"; do
-        on "$name" 'printf "#!/bin/sh\necho \$LOCK_TOKEN >>ran\n" >job.sh; chmod +x job.sh
+        write_job "$name"
+        on "$name" 'chmod +x job.sh
             echo "* * * * * lockrun --class=batch -- ./job.sh" | crontab'
     done
     on web1 'systemd-run -d -u long lockrun --key=jobs/long --ttl=60s -- \
@@ -168,18 +179,18 @@ job_lives() {
 
 has_cron_run() { for name in "${!ip[@]}"; do on "$name" 'cat ran 2>/dev/null || :'; done | grep .; }
 
-@test "the long job ends well, and cron has run its job" {
+@test "the long job ends well, and the runs of cron's job have not overlapped" {
     job_lives
     on web1 'touch end'
     within 60 on web1 'lockctl jobs | grep "jobs/long  *ok"'
     within 150 has_cron_run
     for name in "${!ip[@]}"; do on "$name" 'crontab -r 2>/dev/null || :'; done
+    within 120 on web1 '! lockctl ls | grep job.sh'
+    has_cron_run | sort -n | awk '$1 < ended { exit 1 } { print; ended = $2 }'
 }
 
-@test "two persons force a lock, and lockaudit check agrees" {
+@test "two persons force a lock" {
     guide 'Change classes and persons'
-    on s1 'systemd-run -u watch -p StandardOutput=file:$PWD/changes lockctl watch --json'
-    within 60 on s1 'lockrun --key=jobs/probe -- true; grep -q jobs/probe changes'
     on s1 'systemd-run -d lockrun --class=ops --key=jobs/stuck --ttl=30s -- \
         sh -c "printenv LOCK_TOKEN >stuck; exec sleep 1000"'
     within 60 on s1 'test -s stuck'
@@ -188,9 +199,7 @@ has_cron_run() { for name in "${!ip[@]}"; do on "$name" 'cat ran 2>/dev/null || 
     on s1 "$as alice --regid alice lockctl force-release jobs/stuck --token $token --reason stuck"
     id=$(on s1 'lockctl requests --json' | grep -o '"id":"[^"]*' | cut -d'"' -f4)
     on s1 "$as bob --regid bob lockctl approve $id --key=jobs/stuck --digits=${token: -6}"
-    on web1 'lockrun -w 120 --key=jobs/stuck -- true; lockrun --key=jobs/last -- true'
-    within 60 on s1 'grep -q jobs/last changes'
-    on s1 'systemctl stop watch; lockaudit check changes'
+    on web1 'lockrun -w 120 --key=jobs/stuck -- true'
 }
 
 @test "all data of etcd is destroyed, and restored" {
@@ -204,6 +213,12 @@ has_cron_run() { for name in "${!ip[@]}"; do on "$name" 'cat ran 2>/dev/null || 
     after=$(on web1 'lockrun -w 60 --key=jobs/long -- printenv LOCK_TOKEN')
     [ "$after" -gt "$(on web1 'cat token')" ]
     becomes_healthy
+}
+
+@test "lockaudit check passes on the whole story, which any host can ask about" {
+    on web1 'lockaudit check'
+    on web1 'lockctl history jobs/stuck | grep forced'
+    on web1 'lockctl history jobs/long | grep cert:web1'
 }
 
 @test "a revoked host is refused" {
