@@ -85,7 +85,8 @@ try_all() {
 }
 
 @test "J30: a moved arbiter shows its grace period, and an operator ends it while a job runs" {
-    echo 'ttl: {min: 5s, default: 300s, max: 300s}' >"$D/classes/default.yaml"
+    echo 'ttl: {min: 5s, default: 300s, max: 300s}' |
+        tee "$D/classes/batch.yaml" >"$D/classes/default.yaml"
     in_grace() { ask GET /readyz | grep -q 'grace period'; }
     mkdir "$D/old"
     arbiter_run --store="sqlite:$D/old/lock.db" --listen="unix:$socket" --classes="$D/classes"

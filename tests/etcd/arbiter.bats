@@ -140,7 +140,7 @@ sweeps() {
     serve
     first_epoch
     counts_a_queue
-    reports 'total["untimed"] == 1 and not partial' report contention
+    reports 'total["untimed"] == 0 and not partial' report contention
 }
 
 @test "an etcd that can grant a lock twice is refused, or used with a warning" {
