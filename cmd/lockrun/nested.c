@@ -68,13 +68,30 @@ static bool is_pid_true(const struct hf_hold_info *info)
     return effective && strtoul(effective, NULL, 10) == info->who.uid;
 }
 
+/* So can whoever has a copy of this host's certificate. But that neither sets
+ * our environment, nor makes a lockrun of the process. */
+static bool is_lockrun(const struct hf_hold_info *info)
+{
+    const char *session = getenv("LOCK_SESSION");
+    char path[32], ours[32], theirs[32];
+
+    if (hf_holder_where(&info->who) != info->who.identity ||
+        (session && strcmp(session, info->who.session) == 0))
+        return true;
+    snprintf(path, sizeof(path), "/proc/%u/comm", (unsigned int)info->who.pid);
+    return hf_proc_is_ours() &&
+           hf_proc_read(path, theirs, sizeof(theirs)) > 0 &&
+           hf_proc_read("/proc/self/comm", ours, sizeof(ours)) > 0 &&
+           strcmp(ours, theirs) == 0;
+}
+
 /* Only the kernel can prove that we run inside the job of this hold: the
  * environment is easily copied. */
 static bool is_inside(const struct hf_hold_info *info)
 {
     /* Nobody renews the lease of a dead lockrun, or ends its job in time. */
     return busy_is_here(info) && is_running(info) && is_pid_true(info) &&
-           is_ancestor((pid_t)info->who.pid);
+           is_lockrun(info) && is_ancestor((pid_t)info->who.pid);
 }
 
 /* Does our environment come from this job? Then it may be waiting for us, over

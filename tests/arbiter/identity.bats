@@ -51,6 +51,15 @@ forged() {
     [ -e ran ]
 }
 
+@test "J41: nor one that was forged with a copy of this host's own file" {
+    hosts_start web1
+    api web1 locks/t/k -d "$(forged $$)" | grep token
+    exits 75 cert:web1 on web1 lockrun -n --nested=join --key=t/k -- touch ran
+    [ ! -e ran ]
+    on web1 lockrun --key=t/true -- env -u LOCK_SESSION lockrun --nested=join --key=t/true -- touch ran
+    [ -e ran ]
+}
+
 key_on() { on "$1" lockrun --dry-run "${@:2}" | awk '$1 == "key" { print $2 }'; }
 
 @test "J43: the key of a job without --key and --class belongs to its host" {
