@@ -172,6 +172,7 @@ struct hf_op {
             unsigned retries;
             char revoked[HF_PATH_SIZE];
         } keep;
+        int64_t open_ttl_ms; /* as asked for; a store may give more */
         struct {
             struct hf_value value;
             char path[HF_PATH_SIZE];
@@ -342,7 +343,7 @@ void hf_since_age(const struct hf_core *core, struct hf_hold_info *info);
 
 /* In a shared service: a session id that proves who opened the session. */
 void hf_policy_name_session(const struct hf_op *op, hf_lease_id lease,
-                            char id[HF_SESSION_ID_SIZE]);
+                            int64_t ttl_ms, char id[HF_SESSION_ID_SIZE]);
 /*
  * The grant id for the record of an ACQUIRE. In a shared service it depends on
  * the identity, too: records can be seen by everybody, and their paths contain
@@ -376,6 +377,8 @@ const struct hf_class *hf_policy_class(struct hf_op *op);
 bool hf_policy_allows_here(struct hf_op *op);
 /* May the client learn anything about this key? NULL: about every key. */
 bool hf_policy_shows(const struct hf_op *op, const char *key);
+/* May it learn all rules of all classes? A change of the policy tells them. */
+bool hf_policy_shows_rules(const struct hf_op *op);
 /* May it see the waiver of this class, and the keys that the class reserves? */
 bool hf_policy_shows_class(const struct hf_op *op,
                            const struct hf_class *class);

@@ -74,32 +74,22 @@ static void arbiter_only_start(struct hf_op *op)
         "--store=unix:PATH. On one machine the class files always apply");
 }
 
-static void describe_answer(struct hf_op *op, struct hf_send *send)
-{
-    (void)op;
-    (void)send;
-}
-
 const struct hf_op_kind hf_op_describe = {
     .name = "DESCRIBE",
     .start = describe_start,
-    .answer = describe_answer,
 };
 
 const struct hf_op_kind hf_op_risk = {
     .name = "RISK",
     .start = list_start,
-    .answer = describe_answer,
 };
 
 const struct hf_op_kind hf_op_class_list = {
     .name = "CLASS_LIST",
     .start = list_start,
-    .answer = describe_answer,
 };
 
 const struct hf_op_kind hf_op_arbiter_only = {
     .name = "POLICY",
     .start = arbiter_only_start,
-    .answer = describe_answer,
 };

@@ -31,8 +31,15 @@ static void look(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
-static void get_lease(struct hf_op *op)
+static void get_lease(struct hf_op *op, const uint8_t grant[HF_GRANT_ID_SIZE])
 {
+    struct hf_holder *who = &op->request->in.hold.holder;
+
+    memcpy(who->grant, grant, sizeof(who->grant));
+    if (hf_record_encode_holder(who, &op->u.keep.value)) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
+        return;
+    }
     hf_store_request_clear(&op->txn.send.store);
     op->txn.send.store.kind = HF_STORE_LEASE_GRANT;
     op->txn.send.store.ttl_ms = op->request->in.hold.keep_ms;
@@ -53,17 +60,12 @@ static void keep_start(struct hf_op *op)
     who->mode = (int)hold_of(op)->mode;
     hf_policy_name_holder(op, who);
     hf_since_now(op->core, who);
-    memcpy(who->grant, hold_of(op)->grant, sizeof(who->grant));
     memcpy(who->session, request->session.id, sizeof(who->session));
-    if (hf_record_encode_holder(who, &op->u.keep.value)) {
-        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
-        return;
-    }
     hf_op_paths(op, op->request->key, NULL, hold_of(op)->grant);
     if (op->core->options.is_shared)
         look(op);
     else
-        get_lease(op);
+        get_lease(op, hold_of(op)->grant);
 }
 
 static void lease_request(struct hf_op *op, enum hf_store_kind kind, int state)
@@ -130,7 +132,7 @@ static void looked(struct hf_op *op)
                    "the key is held in class %s; give that as \"class\"",
                    who.class_name);
     else
-        get_lease(op);
+        get_lease(op, who.grant); /* the client may name that of another */
 }
 
 static void was_put(struct hf_op *op)

@@ -298,17 +298,12 @@ static void renew_answer(struct hf_op *op, struct hf_send *send)
     }
 }
 
-/* The holds are in the client's memory, so do not continue. */
-static void renew_gone(struct hf_op *op)
-{
-    hf_op_end(op);
-}
-
 const struct hf_op_kind hf_op_renew = {
     .name = "RENEW",
     .size = sizeof(((struct hf_op *)0)->u.renew),
     .unset = sizeof(((struct hf_op *)0)->u.renew.paths),
     .start = renew_start,
     .answer = renew_answer,
-    .gone = renew_gone,
+    /* The holds are in the client's memory, so do not continue. */
+    .gone = hf_op_end,
 };

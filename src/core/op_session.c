@@ -24,14 +24,13 @@ static void lease_begin(struct hf_op *op, enum hf_store_kind kind)
 static void open_start(struct hf_op *op)
 {
     const struct hf_class *class = hf_policy_class(op);
-    const struct hf_request *request = op->request;
+    const struct hf_open_in *in = &op->request->in.open;
 
     if (!class)
         return;
+    op->u.open_ttl_ms = in->ttl_ms ? in->ttl_ms : class->ttl_default_ms;
     lease_begin(op, HF_STORE_LEASE_GRANT);
-    op->txn.send.store.ttl_ms = request->in.open.ttl_ms
-                                    ? request->in.open.ttl_ms
-                                    : class->ttl_default_ms;
+    op->txn.send.store.ttl_ms = op->u.open_ttl_ms;
     hf_op_send(op, &op->txn.send);
 }
 
@@ -66,7 +65,8 @@ static void open_answer(struct hf_op *op, struct hf_send *send)
         return;
     }
     if (op->core->options.is_shared) {
-        hf_policy_name_session(op, store->lease, request->session.id);
+        hf_policy_name_session(op, store->lease, op->u.open_ttl_ms,
+                               request->session.id);
     } else {
         hf_hex(request->in.open.random, sizeof(request->in.open.random),
                random);
@@ -94,6 +94,7 @@ static void open_answer(struct hf_op *op, struct hf_send *send)
 
 const struct hf_op_kind hf_op_session_open = {
     .name = "SESSION_OPEN",
+    .size = sizeof(((struct hf_op *)0)->u.open_ttl_ms),
     .start = open_start,
     .answer = open_answer,
 };
@@ -135,15 +136,10 @@ static void job_start(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
-/* The path of the cgroup is in the client's memory, so cancel the request. */
-static void job_gone(struct hf_op *op)
-{
-    hf_op_end(op);
-}
-
 const struct hf_op_kind hf_op_job = {
     .name = "JOB",
     .start = job_start,
     .answer = plain_answer,
-    .gone = job_gone,
+    /* The path of the cgroup is in the client's memory, so cancel. */
+    .gone = hf_op_end,
 };

@@ -8,16 +8,15 @@
 #include "api/row.h"
 #include "core/op.h"
 
-/* The policy names reserved keys, so it is for those who may see all. */
 static void hide(const struct hf_op *op, struct hf_trail_out *out)
 {
     size_t rows = 0;
     size_t jobs = 0;
 
     for (size_t i = 0; i < out->row_count; i++)
-        if (hf_policy_shows(op, strcmp(out->rows[i].change, "policy") == 0
-                                    ? NULL
-                                    : out->rows[i].key))
+        if (strcmp(out->rows[i].change, "policy") == 0
+                ? hf_policy_shows_rules(op)
+                : hf_policy_shows(op, out->rows[i].key))
             memmove(&out->rows[rows++], &out->rows[i], sizeof(*out->rows));
     for (size_t i = 0; i < out->job_count; i++)
         if (hf_policy_shows(op, out->jobs[i].key))
@@ -34,7 +33,8 @@ static void trail_start(struct hf_op *op)
         hf_op_fail(op, HF_ERR_USAGE, "only an arbiter keeps a trail");
         return;
     }
-    if (request->whole && !hf_policy_allows_look(op))
+    /* A prefix too: `more` would spell out a hidden key, letter by letter. */
+    if (!hf_policy_allows_look(op))
         return;
     hide(op, &request->out.trail);
     request->out.trail.hides =

@@ -340,10 +340,9 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
     for (i = 0; is_whole && !request->out.watch.more && i < store->change_count;
          i++) {
         is_whole = !see(&store->changes[i], &seen[i]);
-        /* The policy names reserved keys. */
-        if (!hf_policy_shows(op, seen[i].force_kind == HF_EVENT_POLICY
-                                     ? NULL
-                                     : seen[i].info.key))
+        if (seen[i].force_kind == HF_EVENT_POLICY
+                ? !hf_policy_shows_rules(op)
+                : !hf_policy_shows(op, seen[i].info.key))
             seen[i].is_record = seen[i].is_force = false;
         else if (request->in.watch.not_started)
             seen[i].is_not_started = seen[i].is_result && !seen[i].info.token;

@@ -10,31 +10,50 @@
 #include "base/hex.h"
 #include "core/op.h"
 
-/* The lease, then a proof that this identity, with this secret, got it from us.
- */
+/* A TTL in one byte: each level is a fifteenth longer than the one below. */
+static uint8_t ttl_level(int64_t ttl_ms)
+{
+    uint8_t level = 0;
+
+    for (; ttl_ms > HF_TTL_LEAST_MS; ttl_ms -= ttl_ms / 16)
+        level++;
+    return level;
+}
+
+static uint8_t ttl_level_of(const char id[HF_SESSION_ID_SIZE])
+{
+    uint8_t level;
+
+    return strlen(id) > 16 && hf_unhex(id + 16, 1, &level) ? level : 0;
+}
+
+/* The lease and the level of its TTL, then a proof of 56 bits that this
+ * identity, with this secret, got them from us. */
 static void name_session(const struct hf_core *core,
                          const struct hf_request *request, hf_lease_id lease,
-                         char id[HF_SESSION_ID_SIZE])
+                         uint8_t level, char id[HF_SESSION_ID_SIZE])
 {
     static const uint8_t none[HF_SECRET_SIZE];
-    char text[16 + HF_IDENTITY_SIZE + HF_SECRET_SIZE];
-    int size = snprintf(text, sizeof(text), "%016llx%s",
-                        (unsigned long long)lease, request->caller.identity);
+    char text[18 + HF_IDENTITY_SIZE + HF_SECRET_SIZE];
+    int size =
+        snprintf(text, sizeof(text), "%016llx%02x%s", (unsigned long long)lease,
+                 level, request->caller.identity);
+    uint64_t proof;
 
-    hf_assert(size < 16 + HF_IDENTITY_SIZE);
+    hf_assert(size < 18 + HF_IDENTITY_SIZE);
     if (memcmp(request->secret, none, sizeof(none)) != 0) {
         memcpy(text + size + 1, request->secret, HF_SECRET_SIZE);
         size += 1 + HF_SECRET_SIZE;
     }
-    snprintf(id, HF_SESSION_ID_SIZE, "%.16s%016llx", text,
-             (unsigned long long)hf_siphash(core->options.session_key_at, text,
-                                            (size_t)size));
+    proof = hf_siphash(core->options.session_key_at, text, (size_t)size);
+    snprintf(id, HF_SESSION_ID_SIZE, "%.18s%014llx", text,
+             (unsigned long long)(proof >> 8));
 }
 
 void hf_policy_name_session(const struct hf_op *op, hf_lease_id lease,
-                            char id[HF_SESSION_ID_SIZE])
+                            int64_t ttl_ms, char id[HF_SESSION_ID_SIZE])
 {
-    name_session(op->core, op->request, lease, id);
+    name_session(op->core, op->request, lease, ttl_level(ttl_ms), id);
 }
 
 bool hf_core_has_session(const struct hf_core *core,
@@ -42,7 +61,8 @@ bool hf_core_has_session(const struct hf_core *core,
 {
     char id[HF_SESSION_ID_SIZE];
 
-    name_session(core, request, request->session.lease, id);
+    name_session(core, request, request->session.lease,
+                 ttl_level_of(request->session.id), id);
     return strcmp(id, request->session.id) == 0;
 }
 
@@ -109,7 +129,7 @@ bool hf_policy_owns(const struct hf_op *op, const char *session)
         return true;
     if (!op->request || !hf_hex_u64(session, &lease))
         return false;
-    hf_policy_name_session(op, lease, id);
+    name_session(op->core, op->request, lease, ttl_level_of(session), id);
     return strcmp(id, session) == 0;
 }
 
@@ -118,13 +138,11 @@ static bool owns_session(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
     const struct hf_session_ref *session = &request->session;
-    hf_lease_id lease;
 
     if (!op->core->options.is_shared ||
         (hf_request_row(request)->sender != HF_SENDER_OWNER && !session->id[0]))
         return true;
-    if (hf_policy_owns(op, session->id) && hf_hex_u64(session->id, &lease) &&
-        lease == session->lease)
+    if (hf_core_has_session(op->core, request))
         return true;
     hf_op_reply(op, request->kind == HF_REQUEST_RELEASE ? HF_ANSWER_NOT_HELD
                                                         : HF_ANSWER_LOST);
@@ -224,6 +242,14 @@ bool hf_policy_shows(const struct hf_op *op, const char *key)
     return !is_hidden;
 }
 
+bool hf_policy_shows_rules(const struct hf_op *op)
+{
+    for (size_t i = 0; i < op->core->classes->count; i++)
+        if (!hf_policy_shows_class(op, op->core->classes->list[i]))
+            return false;
+    return true;
+}
+
 bool hf_policy_allows_look(struct hf_op *op)
 {
     if (hf_policy_shows(op, op->request->key))
@@ -236,15 +262,10 @@ bool hf_policy_allows_look(struct hf_op *op)
 
 static bool is_operator(const struct hf_op *op, const char *class_name)
 {
-    const struct hf_core_classes *classes = op->core->classes;
-    const char *operators = "unix:0";
+    const struct hf_class *class = hf_policy_find_class(op->core, class_name);
+    const char *operators =
+        class && class->operators[0] ? class->operators : "unix:0";
 
-    for (size_t i = 0; i < classes->count; i++) {
-        const struct hf_class *class = classes->list[i];
-
-        if (strcmp(class->name, class_name) == 0 && class->operators[0])
-            operators = class->operators;
-    }
     return op->request && op->request->caller.names &&
            hf_class_names(operators, op->request->caller.names);
 }
@@ -370,6 +391,21 @@ static bool allows_session(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
+/* The session may have been opened in another class. Its id tells the TTL, so
+ * the store need not be asked. */
+static bool allows_lease(struct hf_op *op, const struct hf_class *class)
+{
+    if (!op->core->options.is_shared ||
+        op->request->kind != HF_REQUEST_ACQUIRE ||
+        ttl_level_of(op->request->session.id) <= ttl_level(class->ttl_max_ms))
+        return true;
+    hf_op_fail(op, HF_ERR_USAGE,
+               "the session has a longer TTL than class %s allows; open one in "
+               "that class",
+               class->name);
+    return false;
+}
+
 /* Keep the load of an entity class away from the coord tier. */
 static bool allows_tier(struct hf_op *op, const struct hf_class *class)
 {
@@ -472,7 +508,8 @@ static bool allows_lock(struct hf_op *op, const struct hf_class *class)
                 ? allows_keep(op, class)
                 : allows_wait(op, class)) &&
            allows_slot(op, class) && allows_key(op, class) &&
-           allows_owner(op) && allows_tier(op, class);
+           allows_owner(op) && allows_lease(op, class) &&
+           allows_tier(op, class);
 }
 
 /* The rules that depend on the store. A minimum hold is part of a grant that

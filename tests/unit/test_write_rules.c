@@ -51,7 +51,8 @@ static size_t submit(enum hf_request_kind kind, const struct attempt *attempt,
     size_t count;
 
     assert_non_null(core);
-    hf_policy_name_session(&naming, request.session.lease, request.session.id);
+    hf_policy_name_session(&naming, request.session.lease, HF_TTL_LEAST_MS,
+                           request.session.id);
     snprintf(request.key, sizeof(request.key), "%s", attempt->key);
     snprintf(request.class_name, sizeof(request.class_name), "%s",
              attempt->class_name);
