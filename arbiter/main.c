@@ -122,10 +122,11 @@ static int run(struct arbiter_options *options, const struct hf_opts *opts)
     struct hf_error error;
     enum hf_err err;
 
-    if (sets_up ? options->is_check : options->is_dry_run) {
+    if (sets_up || !strcmp(command, "revoke") ? options->is_check
+                                              : options->is_dry_run) {
         (void)hf_error_set(&error, HF_ERR_USAGE,
-                           "--dry-run is for bootstrap and join, and --check "
-                           "for the settings");
+                           "--dry-run is for bootstrap, join and revoke, and "
+                           "--check for the settings");
         return fail(&error);
     }
     if (opts->operand_count == 0)

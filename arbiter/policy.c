@@ -13,6 +13,7 @@
 #include "arbiter/paths.h"
 #include "arbiter/store.h"
 #include "base/file.h"
+#include "core/record.h"
 
 #define EVERY hf_span_ms(1000)
 /* Less than a request may queue (admission.c). */
@@ -235,6 +236,11 @@ enum hf_err arbiter_policy_open(struct arbiter *arbiter,
     current->ttl_max_ms = 0;
     if (!err && !arbiter->has_cluster)
         err = arbiter_policy_reload(arbiter, error);
+    /* Or a bad file would cost all jobs their locks at the next restart. */
+    if (err == HF_ERR_CONFIG && current->version) {
+        arbiter_log(ARBITER_ERROR, "kept the old classes: %s", error->text);
+        err = HF_ERR_OK;
+    }
     /* Until there is a policy, the files say which keys are hidden. */
     if (!err && !current->classes)
         err = policy_document_read(arbiter->sys, options, current, error);
@@ -266,15 +272,10 @@ static void send(struct arbiter *arbiter, int stage, size_t action_count)
     hf_service_aside(home(arbiter), &policy->request, arbiter->now);
 }
 
-static struct hf_bytes bytes_of(const char *text)
-{
-    return (struct hf_bytes){text, strlen(text)};
-}
-
 static void read_head(struct arbiter *arbiter)
 {
     arbiter->policy.actions[0] = (struct hf_action){
-        .kind = HF_DO_GET, .key = bytes_of(HF_POLICY_HEAD_PATH)};
+        .kind = HF_DO_GET, .key = hf_bytes_of(HF_POLICY_HEAD_PATH)};
     send(arbiter, POLICY_HEAD, 1);
 }
 
@@ -356,16 +357,16 @@ static enum hf_err write_all(struct arbiter *arbiter,
                  HF_POLICY_PATH "part-%02zu", i);
         policy->actions[i] =
             (struct hf_action){.kind = size ? HF_DO_PUT : HF_DO_DELETE,
-                               .key = bytes_of(policy->paths[i]),
+                               .key = hf_bytes_of(policy->paths[i]),
                                .value = {text->data + at, size}};
     }
     policy->actions[POLICY_PARTS_MAX] =
         (struct hf_action){.kind = HF_DO_PUT,
-                           .key = bytes_of(HF_POLICY_HEAD_PATH),
+                           .key = hf_bytes_of(HF_POLICY_HEAD_PATH),
                            .value = {policy->head.data, policy->head.size}};
     policy->condition = (struct hf_condition){
         .kind = policy->head_revision ? HF_IF_UNCHANGED : HF_IF_ABSENT,
-        .key = bytes_of(HF_POLICY_HEAD_PATH),
+        .key = hf_bytes_of(HF_POLICY_HEAD_PATH),
         .revision = policy->head_revision};
     send(arbiter, POLICY_WRITE, POLICY_PARTS_MAX + 1);
     return HF_ERR_OK;
@@ -501,10 +502,11 @@ static enum hf_err take_answer(struct arbiter *arbiter, struct hf_error *error)
     policy->identity = answer->identity;
     policy->head_revision = found->record_count ? found->records->changed : 0;
     if (policy->stage == POLICY_HEAD && hash_of(found) != policy->head_hash) {
-        policy->actions[0] = (struct hf_action){.kind = HF_DO_RANGE,
-                                                .key = bytes_of(HF_POLICY_PATH),
-                                                .value = bytes_of(""),
-                                                .limit = POLICY_PARTS_MAX + 1};
+        policy->actions[0] =
+            (struct hf_action){.kind = HF_DO_RANGE,
+                               .key = hf_bytes_of(HF_POLICY_PATH),
+                               .value = hf_bytes_of(""),
+                               .limit = POLICY_PARTS_MAX + 1};
         send(arbiter, POLICY_PARTS, 1);
         return HF_ERR_OK;
     }
@@ -571,6 +573,8 @@ static enum hf_err take_revocation(struct arbiter *arbiter,
     snprintf(revocation->by, sizeof(revocation->by), "%s",
              request->caller.identity);
     revocation->at_ms = arbiter->wall.ns / 1000000;
+    if (request->in.policy.dry_run)
+        return HF_ERR_OK;
     if (revoke_all(arbiter, revocation, 1, &request->error))
         return request->error.code;
     arbiter_log(ARBITER_NOTICE, "%s has revoked %s", revocation->by, identity);
@@ -581,8 +585,9 @@ bool arbiter_policy_take(struct arbiter *arbiter, struct hf_request *request,
                          const struct hf_service *service)
 {
     if (request->kind == HF_REQUEST_REVOKE &&
-        take_revocation(arbiter, request)) {
-        request->answer = HF_ANSWER_FAILED;
+        (take_revocation(arbiter, request) || request->in.policy.dry_run)) {
+        request->answer =
+            request->error.code ? HF_ANSWER_FAILED : HF_ANSWER_DONE;
         arbiter_resume(arbiter, request, false);
         return true;
     }

@@ -5,7 +5,8 @@
 
 #include "arbiter/config.h"
 
-/* `host` may also be "cert:NAME" or "spiffe://ID". Prints what was done.
+/* `host` may also be "cert:NAME" or "spiffe://ID". Prints what was done, or
+ * would be, and what that identity holds.
  * Errors: USAGE, CONFIG, DENIED, UNAVAILABLE, NOMEM. */
 enum hf_err arbiter_revoke(const struct arbiter_options *options,
                            const char *host, struct hf_error *error);

@@ -196,7 +196,8 @@ static const struct hf_field POLICY_APPLY_out[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field REVOKE_in[] = {
-    MEMBER("identity", in.policy.identity, TEXT, ALWAYS), HF_FIELD_END};
+    MEMBER("identity", in.policy.identity, TEXT, ALWAYS),
+    MEMBER("dry_run", in.policy.dry_run, BOOL, OPTIONAL), HF_FIELD_END};
 static const struct hf_field REVOKE_out[] = {
     MEMBER("identity", out.revocation.identity, TEXT, ALWAYS),
     MEMBER("by", out.revocation.by, TEXT, ALWAYS),

@@ -91,7 +91,7 @@ extern const char *const hf_mode_names[]; /* "exclusive", "shared", NULL */
 
 enum {
     HF_GRANT_ID_SIZE = 16,
-    HF_SESSION_ID_SIZE = 33, /* 16 hex of the lease, 16 random hex, NUL */
+    HF_SESSION_ID_SIZE = 33, /* 16 hex of the lease, 16 more hex, NUL */
     HF_HOST_SIZE = 65,
     HF_PROGRAM_SIZE = 129,
     HF_NOTE_SIZE = 201,
@@ -532,7 +532,7 @@ struct hf_advance_in {
 
 /* POLICY_APPLY and REVOKE. */
 struct hf_policy_in {
-    bool dry_run;                    /* APPLY: compare, and change nothing */
+    bool dry_run;                    /* check, and change nothing */
     char identity[HF_IDENTITY_SIZE]; /* REVOKE: "cert:NAME" or "spiffe://ID" */
 };
 struct hf_policy_change {

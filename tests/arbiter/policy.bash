@@ -47,5 +47,5 @@ tls_start() {
     return 1
 }
 
-revoke() { arbiter revoke "$1" --listen="unix:$socket"; }
+revoke() { arbiter revoke "$@" --listen="unix:$socket"; }
 has_metric() { ask GET /metrics | grep -xF "$1"; }

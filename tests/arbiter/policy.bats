@@ -92,6 +92,26 @@ END
     gets 204 web1 "/v1/sessions/$session" -X DELETE
 }
 
+@test "a bad class file costs no job its lock, even if the arbiter has to start again" {
+    local session
+    echo 'reserves: [pay/*]' >classes/pay.yaml
+    arbiter_start
+    session=$(answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}' |
+        sed 's/.*"session":"\([^"]*\)".*/\1/')
+    mkfifo classes/pipe.yaml
+    exits 78 pipe.yaml lockctl policy apply
+    rm classes/pipe.yaml
+    truncate -s 10G classes/pay.yaml
+    exits 78 pay.yaml lockctl policy apply
+    echo 'ttl: soon' >classes/pay.yaml
+    arbiter_stop KILL || :
+    arbiter_start
+    logged 'pay.yaml:1:6: '
+    answers 200 PUT "/v1/sessions/$session"
+    exits 77 'reserved for class pay' lockrun --key=pay/n/k -- true
+    lacks "$HF_SRC/examples/holdfast-arbiter.service" '^ExecStartPre=[^-]'
+}
+
 @test "after a loss of data, a TTL counts that only an earlier policy has allowed" {
     arbiter_start
     echo 'ttl: {max: 2h}' >classes/long.yaml
