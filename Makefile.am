@@ -25,6 +25,7 @@ EXTRA_DIST = \
 	LICENSE \
 	NEWS \
 	README.md \
+	SECURITY.md \
 	debian \
 	dev \
 	docs \

@@ -1,0 +1,179 @@
+# SPDX-License-Identifier: Apache-2.0
+# What SECURITY.md says about a stolen host file, on whichever store: arbiter/stolen.bats and
+# etcd/stolen.bats define `serve`. The thief has the certificate of web3.
+
+stolen_setup() {
+    cd "$D"
+    export HOLDFAST_STORE=unix:$socket HOLDFAST_RULES=$D/rules
+    echo '{}' >arbiter.yaml
+    echo '{allow: [cert:web1], reserves: [pay/*]}' >classes/pay.yaml
+    echo '{ttl: {default: 20s, max: 20s}, reserves: [brief/*]}' >classes/brief.yaml
+    foreign_ca
+    certificate web1 web1
+    certificate web3 web3
+    serve
+}
+
+# member NAME FILE: the first text of that name in the JSON.
+member() { grep -o "\"$1\":\"[^\"]*" "$2" | sed -n '1s/.*"//p'; }
+# thief STATUS METHOD PATH [BODY]
+thief() { gets "$1" web3 "/v1/$3" -X "$2" ${4:+-d "$4"}; }
+# The records without the times, which change by themselves.
+records() { ask GET /v1/locks | sed -E 's/"(age|remaining)_ms":-?[0-9]+//g'; }
+
+others_holds() {
+    local key mode token grant session own before
+    gets 201 web1 /v1/locks/t/exclusive -d '{"ttl_ms":600000}'
+    gets 201 web1 /v1/locks/t/shared -d '{"ttl_ms":600000,"mode":"shared"}'
+    waits_for t/exclusive 7 '"ttl_ms":600000'
+    pids+=($!)
+    within 60 has_metric 'holdfast_waiters 1'
+    thief 200 POST sessions '{"ttl_ms":600000}' >own
+    own=$(member session own)
+    before=$(records)
+
+    for mode in exclusive shared; do
+        key=t/$mode
+        thief 200 GET locks/$key >seen
+        token=$(member token seen) grant=$(member grant seen) session=$(member session seen)
+        for as in '' "&session=$session" "&session=$own" "&session=${session:0:16}${own:16}"; do
+            thief 412 DELETE "locks/$key?token=$token&grant=$grant&mode=$mode&last=true$as"
+        done
+        for as in "$session" "${session:0:16}${own:16}"; do
+            thief 410 PUT "sessions/$as"
+            thief 410 DELETE "sessions/$as"
+            thief 410 POST locks/t/other "{\"session\":\"$as\"}"
+        done
+        hold="\"token\":\"$token\",\"grant\":\"$grant\",\"mode\":\"$mode\""
+        for as in "$session" "$own"; do
+            thief 410 PUT locks/$key "{$hold,\"session\":\"$as\",\"keep_ms\":60000}"
+        done
+        thief 200 PUT "sessions/$own" "{\"holds\":[{\"key\":\"$key\",$hold}]}" >renewed
+        lacks renewed '"stands":true'
+        thief 409 POST locks/$key "{\"grant\":\"$grant\"}"
+        thief 403 POST force/$key "{\"token\":\"$token\",\"reason\":\"mine\"}"
+    done
+    # The wait, by the id that is shown and by the one that its client has chosen.
+    thief 200 GET locks/t/exclusive | grep -o '"kind":"waiter".*' >seen
+    for grant in "$(member grant seen)" "$(printf %032d 7)"; do
+        https web3 "/v1/locks/t/exclusive?grant=$grant" -X DELETE
+    done
+    thief 410 DELETE "sessions/$(member session seen)"
+    diff <(echo "$before") <(echo "$(records)")
+}
+
+# Each request of request.def, well-formed: the status for the thief, and the request.
+requests() {
+    local session=$1 hold=$2
+    cat <<END
+200 GET classes/CLASS classes/batch
+200 GET classes classes
+200 POST sessions sessions {}
+200 PUT sessions/SESSION sessions/$session
+403 POST locks/KEY locks/pay/secret {}
+403 POST locks/KEY locks/pay/secret {"class":"pay"}
+403 POST locks/KEY locks/local/cert:web1/h/0/job {}
+403 PUT locks/KEY locks/pay/secret {$hold,"session":"$session","keep_ms":1000}
+412 DELETE locks/KEY locks/pay/secret?token=1
+403 POST not-started/KEY not-started/pay/secret {}
+403 POST force/KEY force/t/own {"token":"1","reason":"mine"}
+403 PUT force/KEY force/t/own {"id":"00000000"}
+200 GET force force?all=true
+200 GET risk risk
+200 GET locks locks?limit=1
+200 GET locks locks?ended=true
+403 GET locks/KEY locks/pay/secret
+200 GET events events?after=1&until=2&not_started=true
+200 GET trail trail
+200 GET trail trail?last=5
+403 GET trail trail?prefix=pay/secret&whole=true
+403 GET trail trail?prefix=pay/s
+200 GET epoch epoch
+403 POST epoch epoch {}
+$map_status GET map map
+403 PUT map map {"record_revision":1,"ids":"$(printf %016d 0)"}
+403 PUT freezes freezes {"prefix":"t/","until_ms":$(($(date +%s) + 3600))000,"why":"mine"}
+403 DELETE freezes freezes?prefix=t/
+200 GET freezes freezes
+200 GET quotas quotas
+403 PUT policy policy
+403 POST revocations revocations {"identity":"cert:web1"}
+204 DELETE sessions/SESSION sessions/$session
+END
+}
+
+# each_request STATUS: that of GET map, which only etcd has.
+each_request() {
+    local map_status=$1 status method row path body
+    gets 204 web1 /v1/not-started/pay/secret -d '{"class":"pay"}'
+    gets 201 web1 /v1/locks/pay/secret -d '{"class":"pay","ttl_ms":600000}'
+    thief 201 POST locks/t/own '{"ttl_ms":600000}' >own
+    lockctl history pay/secret | grep cert:web1
+    requests "$(member session own)" "\"token\":\"$(member token own)\"" >requests
+    diff <(cut -d' ' -f2,3 requests | sort -u) <(sed -n \
+        's/^HF_REQUEST([^"]*"\([A-Z]\+\)", "\([^"]*\)".*/\1 \2/p' "$HF_SRC/src/api/request.def" | sort)
+    while read -r status method row path body; do
+        thief "$status" "$method" "$path" "$body" >answer || { echo "$path"; cat answer; false; }
+        lacks answer 'secret|"cert:web1"'
+    done <requests
+    revoke web3
+    while read -r status method row path body; do
+        thief 403 "$method" "$path" "$body" | grep 'was revoked'
+    done <requests
+}
+
+longer_lease() {
+    thief 400 POST locks/brief/k '{"class":"brief","ttl_ms":600000}'
+    thief 200 POST sessions '{"ttl_ms":600000}' >long
+    thief 200 POST sessions '{"ttl_ms":20000}' >short
+    local long=$(member session long) short=$(member session short)
+    thief 400 POST locks/brief/k "{\"class\":\"brief\",\"session\":\"$long\"}" | grep 'longer TTL'
+    thief 410 POST locks/brief/k "{\"class\":\"brief\",\"session\":\"${long:0:16}${short:16:2}${long:18}\"}"
+    thief 201 POST locks/t/k "{\"session\":\"$long\"}"
+    thief 201 POST locks/brief/k '{"class":"brief"}'
+}
+
+borrowed_grant() {
+    local view
+    gets 201 web1 /v1/locks/t/k -d '{"ttl_ms":600000}' >theirs
+    gets 204 web1 "/v1/sessions/$(member session theirs)" -X DELETE
+    thief 201 POST locks/t/k '{"ttl_ms":600000,"wait_ms":0,"host":"web1\nroot \u001b[2J\u202e",
+        "program":"\u009b2J\r","note":"\u001b]0;x\u0007\ncert:web1"}' >own
+    thief 204 PUT locks/t/k "{\"session\":\"$(member session own)\",\"keep_ms\":600000,
+        \"token\":\"$(member token own)\",\"grant\":\"$(member grant theirs)\"}"
+    records | grep -o '"kind":"floor".*' >kept
+    [ "$(member grant kept)" = "$(member grant own)" ]
+    for view in ls 'show t/k' 'history t/k' jobs; do
+        lockctl $view | tee shown
+        lacks shown $'[\e\r\a]|\u009b|\u202e|^root|^cert:web1'
+    done
+}
+
+what_is_left() {
+    thief 201 POST locks/t/k '{"ttl_ms":600000}' >own
+    thief 204 PUT locks/t/k "{\"session\":\"$(member session own)\",\"keep_ms\":600000,
+        \"token\":\"$(member token own)\"}"
+    gets 204 web1 /v1/not-started/t/other -d '{}'
+    exits 0 'did you mean cert:web3?' revoke wbe3
+    exits 64 'not the exact name' revoke 'web*' --dry-run
+    exits 0 'holds and waits: 0' revoke web1 --dry-run
+    [[ $output != *spelling* ]]
+    exits 0 'would be revoked' revoke web3 --dry-run
+    thief 200 GET locks
+    exits 0 'holds and waits: 1' revoke web3
+    [[ $output == *'minimum holds: 1'* ]]
+    thief 403 GET locks
+}
+
+hidden_past() {
+    echo 'allow: [cert:web1]' >classes/pay.yaml
+    lockctl policy apply
+    echo 'allow: [cert:secret]' >classes/pay.yaml
+    lockctl policy apply
+    within 60 eval 'ask GET /v1/trail | grep cert:secret'
+    thief 200 GET trail >answer
+    ask GET '/v1/events?after=1&not_started=true' | grep cert:secret
+    thief 200 GET 'events?after=1&until=2&not_started=true' >>answer
+    thief 200 GET classes >>answer
+    lacks answer secret
+}
