@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "api/wire.h"
 #include "base/escape.h"
 #include "client/config.h"
 #include "client/failover.h"
@@ -228,6 +229,7 @@ static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
     const char *why = ready->answer.size ? ready->answer.data : "";
     int64_t now = value(metrics, "time_seconds");
     char text[VERSION_SIZE];
+    struct hf_error refusal;
 
     if (!ready->status || !call->status) {
         say(doctor, FAILURE, "arbiter", where,
@@ -235,6 +237,10 @@ static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
             "holdfast-arbiter there",
             "%s", (ready->status ? call : ready)->error.text);
         return;
+    }
+    if (*why == '{') {
+        (void)hf_wire_read_problem(ready->status, why, strlen(why), &refusal);
+        why = refusal.text;
     }
     say(doctor, ready->status == 200 ? OK : FAILURE, "arbiter", where,
         "see journalctl -u holdfast-arbiter there", "%.*s",

@@ -95,6 +95,14 @@ assert json.load(sys.stdin)["level"] == "warning"'
     within 60 eval 'lockctl doctor --store="unix:$socket" | grep "^ok  *trail "'
 }
 
+@test "doctor: the host was revoked" {
+    https_start lock.db "unix:$socket"
+    arbiter enroll web1 "${own[@]}" --address="localhost:$port"
+    arbiter revoke web1 --listen="unix:$socket"
+    HOLDFAST_CONFIG=$D/web1.yaml ends 2 revoked lockctl doctor
+    [[ $output != *'{'* ]]
+}
+
 @test "the guide says what to do for each alert" {
     for alert in $(sed -n 's/^  - alert: //p' "$HF_SRC/arbiter/alerts.yaml"); do
         grep -w "^|.*$alert" "$HF_SRC/docs/operations.md" || { echo "not $alert"; false; }
