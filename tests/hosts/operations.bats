@@ -217,7 +217,7 @@ has_cron_run() { for name in "${!ip[@]}"; do on "$name" 'cat ran 2>/dev/null || 
 
 @test "lockaudit check passes on the whole story, which any host can ask about" {
     on web1 'lockaudit check'
-    on web1 'lockctl history jobs/stuck | grep forced'
+    on web1 'lockctl history jobs/stuck | grep "alice and bob: stuck"'
     on web1 'lockctl history jobs/long | grep cert:web1'
 }
 
