@@ -28,7 +28,13 @@ costs() {
 }
 
 @test "a job of lockrun costs two commits, three puts, 11 ranges and two round trips" {
+    # Without a trail: this arbiter cannot create its file.
+    touch "$XDG_STATE_HOME"
     costs lockrun 2 3 11 2
+}
+
+@test "for the watch of a trail, etcd reads the two records that a job deletes" {
+    costs lockrun 2 3 13 2
 }
 
 @test "64 jobs at once cost a tenth of a commit each, at most" {
