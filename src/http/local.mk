@@ -1,12 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# List new files of this directory below, including headers and tables.
 noinst_LIBRARIES += src/http/libhf_http.a
-src_http_libhf_http_a_SOURCES = \
-	src/http/http.c \
-	src/http/http.h \
-	src/http/http_head.c \
-	src/http/http_head.h \
-	src/http/http_write.c
+src_http_libhf_http_a_SOURCES =
+src_http_libhf_http_a_LIBADD = $(call objects,src/http/*.c,curl.c)
 if HAVE_CURL
-src_http_libhf_http_a_SOURCES += src/http/curl.c src/http/curl.h
+src_http_libhf_http_a_SOURCES += src/http/curl.c
 endif
