@@ -98,7 +98,6 @@ enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
 
 void lockctl_begin_json(struct lockctl *ctl, struct hf_json *json)
 {
-    hf_json_begin(json, &ctl->out);
-    hf_json_object(json, NULL);
+    hf_json_begin_line(json, &ctl->out);
     hf_json_text(json, "store", ctl->transport->name);
 }

@@ -115,12 +115,9 @@ int lockctl_config(struct lockctl *ctl)
     }
     if (ctl->options.is_json) {
         settings.json = &json;
-        hf_json_begin(&json, &ctl->out);
-        hf_json_object(&json, NULL);
+        hf_json_begin_line(&json, &ctl->out);
         add_all(ctl, &settings, store, &config);
-        hf_json_object_end(&json);
-        (void)hf_json_end(&json);
-        (void)hf_buf_add(&ctl->out, "\n", 1);
+        hf_json_end_line(&json);
     } else {
         table_init(&settings.table, columns);
         add_all(ctl, &settings, store, &config);

@@ -341,8 +341,7 @@ int lockctl_doctor(struct lockctl *ctl)
     struct hf_error error;
 
     if (ctl->options.is_json) {
-        hf_json_begin(&doctor.json, &ctl->out);
-        hf_json_object(&doctor.json, NULL);
+        hf_json_begin_line(&doctor.json, &ctl->out);
         hf_json_array(&doctor.json, "checks");
     }
     if (!store && hf_config_read(&ctl->sys, hf_config_file(), &config, &error))
@@ -364,9 +363,7 @@ int lockctl_doctor(struct lockctl *ctl)
     if (ctl->options.is_json) {
         hf_json_array_end(&doctor.json);
         hf_json_text(&doctor.json, "level", level_names[doctor.worst]);
-        hf_json_object_end(&doctor.json);
-        (void)hf_json_end(&doctor.json);
-        (void)hf_buf_add(&ctl->out, "\n", 1);
+        hf_json_end_line(&doctor.json);
     }
     return (int)doctor.worst;
 }

@@ -34,9 +34,7 @@ static void print_json(struct lockctl *ctl, const struct hf_login_who *who)
     lockctl_begin_json(ctl, &json);
     hf_json_text(&json, "identity", who->identity);
     hf_json_text(&json, "person", who->person);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(&ctl->out, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 int lockctl_login(struct lockctl *ctl)

@@ -15,8 +15,7 @@ static enum hf_err show_json(const struct key_status *answer, const char *key,
     enum hf_err err;
 
     hf_buf_init(&text, 65536);
-    hf_json_begin(&json, &text);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, &text);
     hf_json_text(&json, "key", key);
     hf_json_decimal(&json, "token", token);
     hf_json_bool(&json, "is_current",
@@ -29,9 +28,7 @@ static enum hf_err show_json(const struct key_status *answer, const char *key,
         hf_json_text(&json, "holder_host", answer->who.host);
         hf_json_u64(&json, "holder_pid", answer->who.pid);
     }
-    hf_json_object_end(&json);
-    hf_json_end(&json);
-    hf_buf_add_str(&text, "\n");
+    hf_json_end_line(&json);
     err = frame_print(&text, error);
     hf_buf_clear(&text);
     return err;

@@ -83,8 +83,7 @@ static void show_json(const struct hf_fence_file_status *status,
     const struct hf_fence_mark *mark = &status->mark.mark;
     struct hf_json json;
 
-    hf_json_begin(&json, text);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, text);
     hf_json_text(&json, "file", status->path);
     hf_json_bool(&json, "exists", status->exists);
     hf_json_decimal(&json, "token", mark->token);
@@ -93,9 +92,7 @@ static void show_json(const struct hf_fence_file_status *status,
     hf_json_i64(&json, "wall_ms", status->mark.wall_ms);
     hf_json_bool(&json, "is_other", status->is_other);
     hf_json_bool(&json, "is_cut", status->is_cut);
-    hf_json_object_end(&json);
-    hf_json_end(&json);
-    hf_buf_add_str(text, "\n");
+    hf_json_end_line(&json);
 }
 
 enum hf_err command_file_status(const struct lockfence_run *run)

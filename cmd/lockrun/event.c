@@ -49,8 +49,7 @@ bool event_begin(struct event *event, struct events *events,
     now = events->sys->wall(events->sys);
     /* With the newline this is PIPE_BUF, which a pipe takes atomically. */
     hf_buf_init(&event->line, PIPE_BUF - 1);
-    hf_json_begin(&event->json, &event->line);
-    hf_json_object(&event->json, NULL);
+    hf_json_begin_line(&event->json, &event->line);
     hf_json_text(&event->json, "time", hf_utc_print(now, 3).text);
     hf_json_text(&event->json, "event", names[kind]);
     if (events->key[0])
@@ -65,8 +64,7 @@ void event_end(struct event *event)
     struct events *events = event->events;
     bool is_put = false;
 
-    hf_json_object_end(&event->json);
-    if (!hf_json_end(&event->json) && !hf_buf_add(&event->line, "\n", 1))
+    if (!hf_json_end_line(&event->json))
         is_put = put_line(events->fd, event->line.data, event->line.size);
     events->missed = is_put ? 0 : events->missed + 1;
     hf_buf_clear(&event->line);

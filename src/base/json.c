@@ -92,6 +92,19 @@ enum hf_err hf_json_end(struct hf_json *json)
     return json->to->failed;
 }
 
+void hf_json_begin_line(struct hf_json *json, struct hf_buf *to)
+{
+    hf_json_begin(json, to);
+    hf_json_object(json, NULL);
+}
+
+enum hf_err hf_json_end_line(struct hf_json *json)
+{
+    hf_json_object_end(json);
+    (void)hf_json_end(json);
+    return hf_buf_add(json->to, "\n", 1);
+}
+
 struct hf_buf *hf_json_value(struct hf_json *json, const char *name)
 {
     unsigned int depth = json->depth;

@@ -31,6 +31,9 @@ struct hf_json {
 void hf_json_begin(struct hf_json *json, struct hf_buf *to);
 /* End the document. Returns OK or the error of the buffer (NOMEM, USAGE). */
 enum hf_err hf_json_end(struct hf_json *json);
+/* The same for the usual document: one object, and a newline after it. */
+void hf_json_begin_line(struct hf_json *json, struct hf_buf *to);
+enum hf_err hf_json_end_line(struct hf_json *json);
 
 void hf_json_object(struct hf_json *json, const char *name);
 void hf_json_object_end(struct hf_json *json);

@@ -167,16 +167,13 @@ enum hf_err hf_rules_record(struct hf_sys *sys, const char *store_name,
     int err;
 
     hf_buf_init(&text, BYTES_MAX);
-    hf_json_begin(&json, &text);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, &text);
     hf_json_text(&json, "time", hf_utc_print(sys->wall(sys), 0).text);
     hf_json_text(&json, "store", store_name);
     hf_json_text(&json, "key", key);
     hf_json_i64(&json, "pid", getpid());
     hf_json_text(&json, "reason", reason);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(&text, "\n", 1);
+    hf_json_end_line(&json);
     err = put(sys, "unlocked.log", true, &text);
     hf_buf_clear(&text);
     return outcome(err, error);

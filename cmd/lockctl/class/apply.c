@@ -32,9 +32,7 @@ static void print_json(struct lockctl *ctl, const struct hf_policy_out *out)
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(&ctl->out, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 static void print_text(struct lockctl *ctl, const struct hf_policy_out *out)

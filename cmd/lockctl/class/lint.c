@@ -143,8 +143,7 @@ int lockctl_class_lint(struct lockctl *ctl)
     }
     lint->ctl = ctl;
     if (ctl->options.is_json) {
-        hf_json_begin(&lint->json, &ctl->out);
-        hf_json_object(&lint->json, NULL);
+        hf_json_begin_line(&lint->json, &ctl->out);
         hf_json_array(&lint->json, "files");
     }
     for (i = 0; i < ctl->opts.operand_count; i++)
@@ -154,9 +153,7 @@ int lockctl_class_lint(struct lockctl *ctl)
     if (ctl->options.is_json) {
         hf_json_array_end(&lint->json);
         hf_json_u64(&lint->json, "errors", lint->errors);
-        hf_json_object_end(&lint->json);
-        (void)hf_json_end(&lint->json);
-        (void)hf_buf_add(&ctl->out, "\n", 1);
+        hf_json_end_line(&lint->json);
     }
     errors = lint->errors;
     free(lint);

@@ -151,9 +151,7 @@ int lockctl_class_ls(struct lockctl *ctl)
     hf_request_clear(&listing->policy);
     if (ctl->options.is_json) {
         hf_json_array_end(&listing->json);
-        hf_json_object_end(&listing->json);
-        (void)hf_json_end(&listing->json);
-        (void)hf_buf_add(&ctl->out, "\n", 1);
+        hf_json_end_line(&listing->json);
     } else if (table_print(&listing->table, terminal_width(),
                            terminal_is_styled(), &ctl->out)) {
         ctl->out.failed = HF_ERR_NOMEM;

@@ -87,9 +87,7 @@ int lockctl_class_show(struct lockctl *ctl)
     if (ctl->options.is_json) {
         class_begin_json(ctl, &json);
         class_json(&json, &review);
-        hf_json_object_end(&json);
-        (void)hf_json_end(&json);
-        (void)hf_buf_add(&ctl->out, "\n", 1);
+        hf_json_end_line(&json);
     } else {
         print_text(ctl, &review);
     }

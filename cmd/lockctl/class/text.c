@@ -38,8 +38,7 @@ void class_begin_json(struct lockctl *ctl, struct hf_json *json)
         lockctl_begin_json(ctl, json);
         return;
     }
-    hf_json_begin(json, &ctl->out);
-    hf_json_object(json, NULL);
+    hf_json_begin_line(json, &ctl->out);
     hf_json_text(json, "folder", class_folder(ctl));
 }
 

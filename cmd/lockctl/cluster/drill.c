@@ -234,8 +234,7 @@ static void print_json(const struct drill *drill, const char *result,
 {
     struct hf_json json;
 
-    hf_json_begin(&json, to);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, to);
     hf_json_text(&json, "outcome", result);
     hf_json_text(&json, "at", hf_utc_print(drill->at, 0).text);
     if (drill->done > FETCH) {
@@ -255,9 +254,7 @@ static void print_json(const struct drill *drill, const char *result,
     }
     if (failure)
         hf_json_text(&json, "error", failure);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(to, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 static void print_text(const struct drill *drill, const char *result,

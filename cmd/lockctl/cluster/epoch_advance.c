@@ -127,13 +127,10 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
 static void print_json(const struct advancing *advancing, const char *outcome,
                        const struct hf_epoch_info *info)
 {
-    struct hf_buf *to = &advancing->ctl->out;
     struct hf_json json;
     size_t i;
 
-    hf_json_begin(&json, to);
-    hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", advancing->ctl->transport->name);
+    lockctl_begin_json(advancing->ctl, &json);
     hf_json_text(&json, "outcome", outcome);
     epoch_json(&json, info);
     witnesses_json(&advancing->witnesses, &json);
@@ -155,9 +152,7 @@ static void print_json(const struct advancing *advancing, const char *outcome,
     hf_json_array_end(&json);
     hf_json_u64(&json, "ends_waiters", advancing->waiters);
     hf_json_bool(&json, "more", advancing->list.out.records.more);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(to, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 /* Show the plan on standard error, and ask for the number of the epoch. */

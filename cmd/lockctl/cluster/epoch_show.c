@@ -128,9 +128,7 @@ static int run(struct lockctl *ctl, bool is_status)
     if (ctl->options.is_json) {
         lockctl_begin_json(ctl, &json);
         epoch_json(&json, &show.out.epoch);
-        hf_json_object_end(&json);
-        (void)hf_json_end(&json);
-        (void)hf_buf_add(&ctl->out, "\n", 1);
+        hf_json_end_line(&json);
     } else {
         epoch_text(&ctl->out, ctl->transport->name, &show.out.epoch);
     }

@@ -443,8 +443,7 @@ static void print_json(const struct move *move, struct hf_buf *to)
 {
     struct hf_json json;
 
-    hf_json_begin(&json, to);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, to);
     map_json(&json, &move->config.map);
     hf_json_array(&json, "clusters");
     for (size_t i = 0; i < move->count; i++) {
@@ -461,9 +460,7 @@ static void print_json(const struct move *move, struct hf_buf *to)
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add_str(to, "\n");
+    hf_json_end_line(&json);
 }
 
 static enum hf_err plan(struct move *move)

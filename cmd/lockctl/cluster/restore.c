@@ -418,8 +418,7 @@ static void print(const struct command *command, struct lockctl *ctl)
     struct hf_json json;
 
     if (ctl->options.is_json) {
-        hf_json_begin(&json, &ctl->out);
-        hf_json_object(&json, NULL);
+        hf_json_begin_line(&json, &ctl->out);
         hf_json_text(&json, "outcome",
                      is_dry_run ? "would-restore" : "restored");
         hf_json_text(&json, "cluster", command->config.name);
@@ -430,9 +429,7 @@ static void print(const struct command *command, struct lockctl *ctl)
             witnesses_json(&command->witnesses, &json);
         else
             hf_json_u64(&json, "epoch", command->epoch.epoch);
-        hf_json_object_end(&json);
-        (void)hf_json_end(&json);
-        (void)hf_buf_add(&ctl->out, "\n", 1);
+        hf_json_end_line(&json);
     } else if (is_dry_run) {
         print_plan(command, &ctl->out);
     } else {

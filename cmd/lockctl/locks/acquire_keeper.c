@@ -43,17 +43,14 @@ static void add_json(struct hf_buf *to)
 {
     struct hf_json json;
 
-    hf_json_begin(&json, to);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, to);
     for (size_t i = 0; names[i]; i++) {
         const char *value = getenv(names[i]);
 
         if (value)
             hf_json_text(&json, names[i], value);
     }
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(to, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 static void stand_in(int signals)

@@ -41,9 +41,7 @@ static void print_json(struct lockctl *ctl, const char *outcome,
     lockctl_begin_json(ctl, &json);
     hf_json_text(&json, "outcome", outcome);
     add_json(&json, "request", force);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(&ctl->out, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 static void add_line(struct hf_buf *to, const char *name, const char *text)
@@ -369,9 +367,7 @@ static void print_list(struct lockctl *ctl, const struct hf_request *list)
         add_json(&json, NULL, &list->out.forces.items[i]);
     hf_json_array_end(&json);
     hf_json_bool(&json, "more", list->out.forces.more);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(&ctl->out, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 int lockctl_requests(struct lockctl *ctl)

@@ -74,9 +74,7 @@ static void print_json(struct lockctl *ctl, const struct hf_request *request)
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add_str(&ctl->out, "\n");
+    hf_json_end_line(&json);
 }
 
 static void print_table(struct lockctl *ctl, const struct hf_request *list)

@@ -29,8 +29,7 @@ static void print_json(struct lockctl *ctl, const char *key, int status,
 {
     struct hf_json json;
 
-    hf_json_begin(&json, &ctl->out);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, &ctl->out);
     hf_json_text(&json, "key", key);
     if (status == STATUS_UNKNOWN)
         hf_json_null(&json, "held");
@@ -38,9 +37,7 @@ static void print_json(struct lockctl *ctl, const char *key, int status,
         hf_json_bool(&json, "held", ours != NULL);
     if (ours)
         hf_json_decimal(&json, "token", ours->token);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(&ctl->out, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 int lockctl_held(struct lockctl *ctl)

@@ -168,9 +168,7 @@ void list_json(struct lockctl *ctl, const struct list *list)
     }
     hf_json_array_end(&json);
     hf_json_bool(&json, "more", list->request.out.records.more);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(&ctl->out, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 void list_text(struct lockctl *ctl, const struct list *list, size_t width)

@@ -47,9 +47,7 @@ static void print_json(struct lockctl *ctl, const struct hf_request *list)
     }
     hf_json_array_end(&json);
     hf_json_bool(&json, "more", list->out.quotas.more);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add_str(&ctl->out, "\n");
+    hf_json_end_line(&json);
 }
 
 static void add_count(struct table *table, uint64_t used, int64_t limit)

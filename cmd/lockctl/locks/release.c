@@ -182,9 +182,7 @@ static int tell(struct releasing *releasing, enum outcome outcome)
         } else {
             hf_json_null(&json, "holder");
         }
-        hf_json_object_end(&json);
-        (void)hf_json_end(&json);
-        (void)hf_buf_add(&ctl->out, "\n", 1);
+        hf_json_end_line(&json);
         return hf_err_status(error.code);
     }
     if (error.code)

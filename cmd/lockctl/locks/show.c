@@ -496,12 +496,9 @@ static void infos_json(const struct shown *shown, struct hf_json *json,
 
 static void print_json(const struct shown *shown)
 {
-    struct hf_buf *to = &shown->ctl->out;
     struct hf_json json;
 
-    hf_json_begin(&json, to);
-    hf_json_object(&json, NULL);
-    hf_json_text(&json, "store", shown->ctl->transport->name);
+    lockctl_begin_json(shown->ctl, &json);
     hf_json_bool(&json, "sealed", shown->epoch.out.epoch.sealed);
     hf_json_text(&json, "key", shown->show.key);
     hf_json_text(&json, "why", shown->why.data);
@@ -519,9 +516,7 @@ static void print_json(const struct shown *shown)
     alike_json(shown, &json);
     if (others_are_seen(shown->ctl))
         others_json(shown, &json);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(to, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 /* What else to say about a key that has no records: keys with the same name,

@@ -102,13 +102,10 @@ static void add_json(const struct watching *watching,
 {
     struct hf_json json;
 
-    hf_json_begin(&json, &watching->ctl->out);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, &watching->ctl->out);
     hf_json_text(&json, "time", time_text(watching, event->wall_ms).text);
     hold_event_json(&json, event);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(&watching->ctl->out, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 /* A line about the watch itself. */
@@ -116,15 +113,12 @@ static void add_state_json(const struct watching *watching, const char *state)
 {
     struct hf_json json;
 
-    hf_json_begin(&json, &watching->ctl->out);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, &watching->ctl->out);
     hf_json_text(&json, "time", time_text(watching, 0).text);
     hf_json_text(&json, "change", state);
     hf_json_text(&json, "store", watching->ctl->transport->name);
     hf_json_decimal(&json, "at_revision", watching->request.in.watch.after);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(&watching->ctl->out, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 /* ---- watching -------------------------------------------------------------

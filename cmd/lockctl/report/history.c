@@ -77,9 +77,7 @@ static void print_json(struct lockctl *ctl, const struct history *history)
     for (size_t i = 0; i < history->runs.count; i++)
         history_json(&json, NULL, &history->runs.list[i]);
     hf_json_array_end(&json);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(&ctl->out, "\n", 1);
+    hf_json_end_line(&json);
 }
 
 /* Keep the runs that --failed, --since and --count ask for. */

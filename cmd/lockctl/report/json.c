@@ -89,8 +89,7 @@ void report_print_json(const struct report *report, struct hf_buf *to)
 {
     struct hf_json json;
 
-    hf_json_begin(&json, to);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, to);
     hf_json_text(&json, "source", report->store_name);
     history_time_json(&json, "at", report->now_ms);
     if (report->has[REPORT_RISK])
@@ -106,7 +105,5 @@ void report_print_json(const struct report *report, struct hf_buf *to)
         add_keys(&json, &report->keys);
     if (report->has[REPORT_PER_RECORD])
         add_namespaces(&json, &report->namespaces);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(to, "\n", 1);
+    hf_json_end_line(&json);
 }

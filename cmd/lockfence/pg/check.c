@@ -72,8 +72,7 @@ static void show_json(const struct found *found, struct hf_buf *text)
 {
     struct hf_json json;
 
-    hf_json_begin(&json, text);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, text);
     hf_json_array(&json, "guarded");
     for (int i = 0; i < found->guarded.count; i++) {
         hf_json_object(&json, NULL);
@@ -96,9 +95,7 @@ static void show_json(const struct found *found, struct hf_buf *text)
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
-    hf_json_object_end(&json);
-    hf_json_end(&json);
-    hf_buf_add_str(text, "\n");
+    hf_json_end_line(&json);
 }
 
 /* UNFENCED when one of the tables named has no guard. */

@@ -49,8 +49,7 @@ static void show_json(const struct hf_pg_rows *rows, const char *warning,
 {
     struct hf_json json;
 
-    hf_json_begin(&json, text);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, text);
     hf_json_array(&json, "marks");
     for (int i = 0; i < rows->count; i++) {
         hf_json_object(&json, NULL);
@@ -64,9 +63,7 @@ static void show_json(const struct hf_pg_rows *rows, const char *warning,
     hf_json_array_end(&json);
     if (warning[0])
         hf_json_text(&json, "warning", warning);
-    hf_json_object_end(&json);
-    hf_json_end(&json);
-    hf_buf_add_str(text, "\n");
+    hf_json_end_line(&json);
 }
 
 /*

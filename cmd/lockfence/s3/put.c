@@ -76,8 +76,7 @@ static enum hf_err show(const struct lockfence_run *run,
     if (!run->options->json)
         return HF_ERR_OK;
     hf_buf_init(&out, TEXT_MAX);
-    hf_json_begin(&json, &out);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, &out);
     hf_json_text(&json, "bucket", put->name->bucket);
     hf_json_text(&json, "object", put->name->key);
     hf_json_decimal(&json, "token", put->claim->token);
@@ -86,9 +85,7 @@ static enum hf_err show(const struct lockfence_run *run,
     hf_json_bool(&json, "etag_kept", result->is_etag_kept);
     hf_json_bool(&json, "settled", result->was_settled);
     hf_json_u64(&json, "tries", result->tries);
-    hf_json_object_end(&json);
-    if (!hf_json_end(&json))
-        hf_buf_add_str(&out, "\n");
+    hf_json_end_line(&json);
     failed = frame_print(&out, run->error);
     hf_buf_clear(&out);
     return failed;

@@ -73,8 +73,7 @@ static void print_status_json(const struct hf_s3_name *name,
 {
     struct hf_json json;
 
-    hf_json_begin(&json, out);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, out);
     hf_json_text(&json, "bucket", name->bucket);
     hf_json_text(&json, "object", name->key);
     hf_json_bool(&json, "exists", object->exists);
@@ -89,9 +88,7 @@ static void print_status_json(const struct hf_s3_name *name,
         hf_json_text(&json, "etag", object->etag);
         hf_json_text(&json, "modified", object->modified);
     }
-    hf_json_object_end(&json);
-    if (!hf_json_end(&json))
-        hf_buf_add_str(out, "\n");
+    hf_json_end_line(&json);
 }
 
 enum hf_err command_s3_status(const struct lockfence_run *run)
@@ -145,8 +142,7 @@ static void print_probe_json(const struct hf_s3_probe *probe, bool is_fence,
 {
     struct hf_json json;
 
-    hf_json_begin(&json, out);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, out);
     hf_json_bool(&json, "fence", is_fence);
     hf_json_object(&json, "cases");
     for (int i = 0; i < HF_S3_PROBE_COUNT; i++) {
@@ -160,9 +156,7 @@ static void print_probe_json(const struct hf_s3_probe *probe, bool is_fence,
     hf_json_object_end(&json);
     hf_json_bool(&json, "etag_is_of_bytes_alone",
                  probe->etag_is_of_bytes_alone);
-    hf_json_object_end(&json);
-    if (!hf_json_end(&json))
-        hf_buf_add_str(out, "\n");
+    hf_json_end_line(&json);
 }
 
 enum hf_err command_s3_probe(const struct lockfence_run *run)
