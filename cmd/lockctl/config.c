@@ -121,9 +121,7 @@ int lockctl_config(struct lockctl *ctl)
     } else {
         table_init(&settings.table, columns);
         add_all(ctl, &settings, store, &config);
-        if (table_print(&settings.table, 0, terminal_is_styled(), &ctl->out))
-            ctl->out.failed = HF_ERR_NOMEM;
-        table_clear(&settings.table);
+        table_finish(&settings.table, 0, &ctl->out);
     }
     hf_config_clear(&config);
     return 0;

@@ -2,6 +2,7 @@
 #include "cli/table.h"
 
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -51,6 +52,17 @@ void table_add(struct table *table, const char *text)
         return;
     }
     table->cells[table->cell_count++] = hf_buf_take(&cell);
+}
+
+void table_addf(struct table *table, const char *format, ...)
+{
+    char text[256];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    table_add(table, text);
 }
 
 size_t text_width(const char *text)
@@ -208,6 +220,13 @@ enum hf_err table_print(struct table *table, size_t width, bool is_bold,
         (void)hf_buf_add(to, "\n", 1);
     }
     return to->failed;
+}
+
+void table_finish(struct table *table, size_t width, struct hf_buf *to)
+{
+    if (table_print(table, width, terminal_is_styled(), to))
+        to->failed = HF_ERR_NOMEM;
+    table_clear(table);
 }
 
 size_t terminal_width(void)

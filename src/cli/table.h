@@ -38,6 +38,9 @@ void table_init(struct table *table, const struct table_column *columns);
 void table_clear(struct table *table);
 /* Add the next cell of the current row. The text is escaped and copied. */
 void table_add(struct table *table, const char *text);
+/* The same for numbers and other short texts: up to 255 bytes. */
+void table_addf(struct table *table, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 /*
  * Append the table. `width` 0: no limit. If it still does not fit, it stays too
  * wide: cells are never cut, because people copy keys and tokens from them.
@@ -45,6 +48,10 @@ void table_add(struct table *table, const char *text);
  */
 enum hf_err table_print(struct table *table, size_t width, bool is_bold,
                         struct hf_buf *to);
+
+/* Append the table for standard output, and clear it. `to` records a failure.
+ */
+void table_finish(struct table *table, size_t width, struct hf_buf *to);
 
 /* Width of a text, counting each character as one column. */
 size_t text_width(const char *text);

@@ -42,9 +42,7 @@ static void print_text(struct lockctl *ctl,
         table_add(&table, meaning);
         hf_buf_clear(&value);
     }
-    if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
-        ctl->out.failed = HF_ERR_NOMEM;
-    table_clear(&table);
+    table_finish(&table, terminal_width(), &ctl->out);
     (void)hf_buf_add(&ctl->out, "\n", 1);
     class_cost_text(&ctl->out, &review->cost, "");
 }

@@ -330,7 +330,6 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
         {.title = "REASON"},
         {.title = NULL}};
     struct table table;
-    char text[128];
 
     table_init(&table, columns);
     for (size_t i = 0; i < list->out.forces.count; i++) {
@@ -341,20 +340,15 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
         table_add(&table, time_print(force->asked_wall_ms).text);
         table_add(&table, force->words.asked_by);
         if (force->words.approved_by[0])
-            snprintf(text, sizeof(text), "approved by %s",
-                     force->words.approved_by);
+            table_addf(&table, "approved by %s", force->words.approved_by);
         else
-            snprintf(text, sizeof(text), "open, %s left",
-                     age_print(force->remaining_ms).text);
-        table_add(&table, text);
+            table_addf(&table, "open, %s left",
+                       age_print(force->remaining_ms).text);
         table_add(&table, hf_holder_where(&force->hold.who));
-        snprintf(text, sizeof(text), "%" PRIu64, force->hold.token);
-        table_add(&table, text);
+        table_addf(&table, "%" PRIu64, force->hold.token);
         table_add(&table, force->words.reason);
     }
-    if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
-        ctl->out.failed = HF_ERR_NOMEM;
-    table_clear(&table);
+    table_finish(&table, terminal_width(), &ctl->out);
 }
 
 static void print_list(struct lockctl *ctl, const struct hf_request *list)

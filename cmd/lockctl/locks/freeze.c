@@ -99,9 +99,7 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
         table_add(&table, freeze->by);
         table_add(&table, freeze->why);
     }
-    if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
-        ctl->out.failed = HF_ERR_NOMEM;
-    table_clear(&table);
+    table_finish(&table, terminal_width(), &ctl->out);
 }
 
 void freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to)

@@ -100,14 +100,6 @@ static enum hold_state state_of(const struct list_line *line)
                                          : hold_state_of(line->info);
 }
 
-static void add_number(struct table *table, uint64_t number)
-{
-    char text[32];
-
-    snprintf(text, sizeof(text), "%" PRIu64, number);
-    table_add(table, text);
-}
-
 static void add_line(struct table *table, const struct list_line *line)
 {
     const struct hf_hold_info *info = line->info;
@@ -120,14 +112,14 @@ static void add_line(struct table *table, const struct list_line *line)
     if (is_free) {
         for (i = 0; i < 9; i++)
             table_add(table, "");
-        add_number(table, line->waiting);
+        table_addf(table, "%" PRIu64, line->waiting);
         table_add(table, "");
         table_add(table, "");
         return;
     }
     table_add(table, hf_mode_names[who->mode]);
     table_add(table, hf_holder_where(who));
-    add_number(table, who->pid);
+    table_addf(table, "%" PRIu32, who->pid);
     table_add(table, hf_user_name(who->uid).text);
     table_add(table, who->program);
     table_add(table, who->class_name);
@@ -139,9 +131,9 @@ static void add_line(struct table *table, const struct list_line *line)
         table_add(table, "ended");
     else
         table_add(table, lease_left(info).text);
-    add_number(table, line->waiting);
+    table_addf(table, "%" PRIu64, line->waiting);
     if (hold_is_hold(info))
-        add_number(table, info->token);
+        table_addf(table, "%" PRIu64, info->token);
     else
         table_add(table, "");
     table_add(table, who->note);
@@ -187,9 +179,7 @@ void list_text(struct lockctl *ctl, const struct list *list, size_t width)
     table_init(&table, shown);
     for (i = 0; i < list->count; i++)
         add_line(&table, &list->lines[i]);
-    if (table_print(&table, width, terminal_is_styled(), &ctl->out))
-        ctl->out.failed = HF_ERR_NOMEM;
-    table_clear(&table);
+    table_finish(&table, width, &ctl->out);
 }
 
 enum hf_err list_read(struct lockctl *ctl, const char *prefix,

@@ -85,9 +85,7 @@ static void print_text(struct lockctl *ctl, const struct hf_request *answer,
         waiters_add(&table, &answer->out.records.infos[i], position,
                     has_keys ? answer->out.records.infos[i].key : "");
     }
-    if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
-        ctl->out.failed = HF_ERR_NOMEM;
-    table_clear(&table);
+    table_finish(&table, terminal_width(), &ctl->out);
 }
 
 int lockctl_queue(struct lockctl *ctl)

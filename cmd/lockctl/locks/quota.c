@@ -52,13 +52,10 @@ static void print_json(struct lockctl *ctl, const struct hf_request *list)
 
 static void add_count(struct table *table, uint64_t used, int64_t limit)
 {
-    char text[48];
-
     if (limit)
-        snprintf(text, sizeof(text), "%" PRIu64 "/%" PRId64, used, limit);
+        table_addf(table, "%" PRIu64 "/%" PRId64, used, limit);
     else
-        snprintf(text, sizeof(text), "%" PRIu64, used);
-    table_add(table, text);
+        table_addf(table, "%" PRIu64, used);
 }
 
 static void print_table(struct lockctl *ctl, const struct hf_request *list)
@@ -79,23 +76,18 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
     table_init(&table, columns);
     for (size_t i = 0; i < list->out.quotas.count; i++) {
         const struct hf_quota_info *row = &list->out.quotas.items[i];
-        char rate[24] = "-";
 
-        if (row->limits[HF_QUOTA_RATE])
-            snprintf(rate, sizeof(rate), "%" PRId64 "/s",
-                     row->limits[HF_QUOTA_RATE]);
         table_add(&table, row->name[0] ? row->name : "-");
         table_add(&table, row->class_name);
         for (int kind = HF_QUOTA_HOLDS; kind <= HF_QUOTA_WAITERS; kind++)
             add_count(&table, row->used[kind], row->limits[kind]);
-        table_add(&table, rate);
+        table_addf(&table, row->limits[HF_QUOTA_RATE] ? "%" PRId64 "/s" : "-",
+                   row->limits[HF_QUOTA_RATE]);
         add_count(&table, row->refused, 0);
         if (has_clusters)
             table_add(&table, row->cluster);
     }
-    if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
-        ctl->out.failed = HF_ERR_NOMEM;
-    table_clear(&table);
+    table_finish(&table, terminal_width(), &ctl->out);
 }
 
 int lockctl_quota(struct lockctl *ctl)

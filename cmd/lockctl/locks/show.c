@@ -190,9 +190,7 @@ static void add_queue(const struct shown *shown)
     }
     (void)hf_buf_printf(to, "\nqueue     %" PRIu64 "\n",
                         shown->show.out.records.waiting);
-    if (table_print(&table, terminal_width(), terminal_is_styled(), to))
-        to->failed = HF_ERR_NOMEM;
-    table_clear(&table);
+    table_finish(&table, terminal_width(), to);
     if (position < shown->show.out.records.waiting)
         (void)hf_buf_printf(to, "... and %" PRIu64 " more\n",
                             shown->show.out.records.waiting - position);

@@ -22,25 +22,17 @@ const struct table_column waiters_columns[] = {
     {.title = "NOTE", .drop = 3},
     {.title = NULL}};
 
-static void add_number(struct table *table, uint64_t number)
-{
-    char text[32];
-
-    snprintf(text, sizeof(text), "%" PRIu64, number);
-    table_add(table, text);
-}
-
 void waiters_add(struct table *table, const struct hf_hold_info *info,
                  uint64_t position, const char *key)
 {
     const struct hf_holder *who = &info->who;
 
     table_add(table, key);
-    add_number(table, position);
+    table_addf(table, "%" PRIu64, position);
     table_add(table, hold_state_name(hold_state_of(info)));
     table_add(table, hf_mode_names[who->mode]);
     table_add(table, hf_holder_where(who));
-    add_number(table, who->pid);
+    table_addf(table, "%" PRIu32, who->pid);
     table_add(table, hf_user_name(who->uid).text);
     table_add(table, who->program);
     table_add(table, time_print(info->who.since_wall_ms).text);

@@ -36,7 +36,6 @@ static void print_text(struct lockctl *ctl, const struct history *history)
     for (size_t i = 0; i < history->runs.count; i++) {
         const struct history_run *run = &history->runs.list[i];
         const struct hf_holder *who = &run->info.who;
-        char number[32];
 
         table_add(&table, history->is_whole &&
                                   !hf_key_slot_of(run->info.key, history->key)
@@ -48,21 +47,17 @@ static void print_text(struct lockctl *ctl, const struct history *history)
         table_add(&table, history_outcome(run).text);
         table_add(&table, hf_mode_names[who->mode]);
         table_add(&table, hf_holder_where(who));
-        snprintf(number, sizeof(number), "%" PRIu32, who->pid);
-        table_add(&table, number);
+        table_addf(&table, "%" PRIu32, who->pid);
         /* Most runs have the user of the one before. */
         if (i == 0 || who->uid != history->runs.list[i - 1].info.who.uid)
             user = hf_user_name(who->uid);
         table_add(&table, user.text);
         table_add(&table, who->program);
-        snprintf(number, sizeof(number), "%" PRIu64, run->info.token);
-        table_add(&table, run->info.token ? number : "");
+        table_addf(&table, "%.0" PRIu64, run->info.token); /* 0: empty */
         table_add(&table, who->note);
         table_add(&table, hold_force_text(&run->force).text);
     }
-    if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
-        ctl->out.failed = HF_ERR_NOMEM;
-    table_clear(&table);
+    table_finish(&table, terminal_width(), &ctl->out);
 }
 
 static void print_json(struct lockctl *ctl, const struct history *history)

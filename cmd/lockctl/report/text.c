@@ -2,6 +2,7 @@
 /* The sentences and tables of a report. The web page has the same ones. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/lockctl/locks/hold.h"
@@ -171,14 +172,6 @@ void report_finding(const struct report *report, enum report_part part,
 
 /* ---- tables -------------------------------------------------------------- */
 
-static void add_number(struct table *table, int64_t number, const char *unit)
-{
-    char text[48];
-
-    snprintf(text, sizeof(text), "%" PRId64 "%s", number, unit);
-    table_add(table, text);
-}
-
 static void add_job(struct table *table, const struct hf_holder *who)
 {
     char text[HF_PROGRAM_SIZE + HF_IDENTITY_SIZE + 4] = "-";
@@ -196,10 +189,9 @@ static void add_risk(struct table *table, const struct hf_class *class,
     table_add(table, class->name);
     table_add(table, class->waiver.owner);
     table_add(table, class->waiver.expires);
-    if (days < 0)
-        add_number(table, -days, days == -1 ? " day overdue" : " days overdue");
-    else if (days > 0)
-        add_number(table, days, days == 1 ? " day left" : " days left");
+    if (days)
+        table_addf(table, "%lld day%s %s", llabs(days), plural(llabs(days)),
+                   days < 0 ? "overdue" : "left");
     else
         table_add(table, "ends today");
     table_add(table, class->waiver.why);
@@ -212,11 +204,11 @@ static void add_key(struct table *table, const struct report_row *row)
     table_add(table, row->first->info.key);
     table_add(table, is_timed ? report_span(row->sum.waited_ms).text : "-");
     table_add(table, is_timed ? report_span(row->sum.longest_ms).text : "-");
-    add_number(table, row->sum.waits, "");
-    add_number(table, row->sum.gave_up, "");
-    add_number(table, row->sum.waiting, "");
-    add_number(table, row->sum.holds, "");
-    add_number(table, row->sum.commits, "");
+    table_addf(table, "%" PRId64, row->sum.waits);
+    table_addf(table, "%" PRId64, row->sum.gave_up);
+    table_addf(table, "%" PRId64, row->sum.waiting);
+    table_addf(table, "%" PRId64, row->sum.holds);
+    table_addf(table, "%" PRId64, row->sum.commits);
     add_job(table, row->waiter);
     add_job(table, row->holder);
 }
@@ -225,11 +217,11 @@ static void add_namespace(struct table *table, const struct report *report,
                           const struct report_row *row)
 {
     table_add(table, report_namespace(row).text);
-    add_number(table, row->sum.keys, "");
-    add_number(table, row->sum.holds, "");
-    add_number(table, row->sum.waits, "");
-    add_number(table, row->sum.commits, "");
-    add_number(table, percent(report, row->sum.commits), "%");
+    table_addf(table, "%" PRId64, row->sum.keys);
+    table_addf(table, "%" PRId64, row->sum.holds);
+    table_addf(table, "%" PRId64, row->sum.waits);
+    table_addf(table, "%" PRId64, row->sum.commits);
+    table_addf(table, "%" PRId64 "%%", percent(report, row->sum.commits));
     table_add(table, row->first->info.key);
     add_job(table, &row->first->info.who);
 }
