@@ -121,6 +121,9 @@ int lockctl_run(int argc, char **argv, const struct lockctl_options *preset);
 
 /* Print "lockctl: MESSAGE" to standard error. Returns the exit status. */
 int lockctl_fail(const struct hf_error *error);
+/* The same for a new error. */
+int lockctl_failf(enum hf_err code, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
 /* Print another such line, which is not an error. */
 void lockctl_note(const char *format, ...)
     __attribute__((format(printf, 1, 2)));

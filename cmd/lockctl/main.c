@@ -28,6 +28,19 @@ int lockctl_fail(const struct hf_error *error)
     return hf_err_status(error->code);
 }
 
+int lockctl_failf(enum hf_err code, const char *format, ...)
+{
+    char text[2 * HF_ERROR_TEXT_MAX];
+    struct hf_error error;
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    (void)hf_error_set(&error, code, "%s", text);
+    return lockctl_fail(&error);
+}
+
 void lockctl_note(const char *format, ...)
 {
     char text[2 * HF_ERROR_TEXT_MAX];
@@ -45,9 +58,8 @@ bool lockctl_flush(struct lockctl *ctl)
     int errnum;
 
     if (ctl->out.failed) {
-        (void)hf_error_set(&error, HF_ERR_NOMEM,
-                           "out of memory for the output; use a longer PREFIX");
-        (void)lockctl_fail(&error);
+        (void)lockctl_failf(
+            HF_ERR_NOMEM, "out of memory for the output; use a longer PREFIX");
         return false;
     }
     errnum = hf_write_all(STDOUT_FILENO, ctl->out.data, ctl->out.size);
@@ -63,7 +75,6 @@ bool lockctl_flush(struct lockctl *ctl)
 
 static int run(struct lockctl *ctl)
 {
-    struct hf_error error;
     enum hf_err err;
 
     switch (ctl->opts.action) {
@@ -76,8 +87,7 @@ static int run(struct lockctl *ctl)
         err = hf_opts_answer(&lockctl_tool, &ctl->opts, &ctl->out);
         if (!err)
             return 0;
-        (void)hf_error_set(&error, err, "%s", hf_err_text(err));
-        return lockctl_fail(&error);
+        return lockctl_failf(err, "%s", hf_err_text(err));
     }
     return functions[ctl->opts.command->id](ctl);
 }

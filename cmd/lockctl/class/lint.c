@@ -137,10 +137,8 @@ int lockctl_class_lint(struct lockctl *ctl)
     size_t errors;
     int i;
 
-    if (!lint) {
-        (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
-        return lockctl_fail(&error);
-    }
+    if (!lint)
+        return lockctl_failf(HF_ERR_NOMEM, "out of memory");
     lint->ctl = ctl;
     if (ctl->options.is_json) {
         hf_json_begin_line(&lint->json, &ctl->out);

@@ -126,10 +126,8 @@ int lockctl_class_ls(struct lockctl *ctl)
     struct hf_error error;
     int status;
 
-    if (!listing) {
-        (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
-        return lockctl_fail(&error);
-    }
+    if (!listing)
+        return lockctl_failf(HF_ERR_NOMEM, "out of memory");
     listing->ctl = ctl;
     listing->folder = class_folder(ctl);
     if (has_arbiter

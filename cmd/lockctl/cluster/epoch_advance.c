@@ -368,12 +368,10 @@ static int look_and_advance(struct advancing *advancing)
             print_plan(advancing, &ctl->out);
         return 0;
     }
-    if (!ctl->options.why) {
-        (void)hf_error_set(&error, HF_ERR_USAGE,
-                           "epoch advance needs --why with the reason, which "
-                           "is stored (--dry-run shows what it would do)");
-        return lockctl_fail(&error);
-    }
+    if (!ctl->options.why)
+        return lockctl_failf(HF_ERR_USAGE,
+                             "epoch advance needs --why with the reason, which "
+                             "is stored (--dry-run shows what it would do)");
     if (confirm(advancing, &error) || advance(advancing, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json)
@@ -459,14 +457,11 @@ int lockctl_cluster_init(struct lockctl *ctl)
     const char *name = ctl->opts.operands[0];
     size_t size = strspn(name, "abcdefghijklmnopqrstuvwxyz"
                                "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_");
-    struct hf_error error;
 
-    if (!size || size > 63 || name[size]) {
-        (void)hf_error_set(&error, HF_ERR_USAGE,
-                           "the name of a cluster has 1 to 63 letters, digits, "
-                           "dots, hyphens and underscores");
-        return lockctl_fail(&error);
-    }
+    if (!size || size > 63 || name[size])
+        return lockctl_failf(
+            HF_ERR_USAGE, "the name of a cluster has 1 to 63 letters, digits, "
+                          "dots, hyphens and underscores");
     ctl->options.why = "cluster init";
     return run(ctl, name);
 }

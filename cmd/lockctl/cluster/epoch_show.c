@@ -118,11 +118,10 @@ static int run(struct lockctl *ctl, bool is_status)
         return lockctl_fail(&error);
     if (is_status && !show.out.epoch.checks.members) {
         hf_request_clear(&show);
-        (void)hf_error_set(
-            &error, HF_ERR_USAGE,
+        return lockctl_failf(
+            HF_ERR_USAGE,
             "%s is not an arbiter of an etcd cluster; see lockctl epoch show",
             ctl->transport->name);
-        return lockctl_fail(&error);
     }
     is_sealed = show.out.epoch.sealed;
     if (ctl->options.is_json) {
@@ -136,10 +135,9 @@ static int run(struct lockctl *ctl, bool is_status)
     if (!is_status || !is_sealed)
         return 0;
     (void)lockctl_flush(ctl);
-    (void)hf_error_set(
-        &error, HF_ERR_SEALED,
+    return lockctl_failf(
+        HF_ERR_SEALED,
         "the cluster is sealed; see \"Restoring etcd\" in arbiter(8)");
-    return lockctl_fail(&error);
 }
 
 int lockctl_epoch_show(struct lockctl *ctl)

@@ -445,13 +445,11 @@ static int run(struct command *command, struct lockctl *ctl)
     bool is_real = !ctl->options.is_dry_run;
     struct hf_error error;
 
-    if (is_real && !ctl->options.is_yes && !isatty(STDIN_FILENO)) {
-        (void)hf_error_set(&error, HF_ERR_USAGE,
-                           "cluster restore replaces all data: without a "
-                           "terminal it needs --yes (--dry-run shows what it "
-                           "would do); nothing was changed");
-        return lockctl_fail(&error);
-    }
+    if (is_real && !ctl->options.is_yes && !isatty(STDIN_FILENO))
+        return lockctl_failf(HF_ERR_USAGE,
+                             "cluster restore replaces all data: without a "
+                             "terminal it needs --yes (--dry-run shows what it "
+                             "would do); nothing was changed");
     if (prepare(command, &error) || (is_real && confirm(command, &error)))
         return lockctl_fail(&error);
     if (is_real && carry_out(command, &error)) {

@@ -225,15 +225,13 @@ int lockctl_acquire(struct lockctl *ctl)
     int owner;
 
     /* Our parent would be a bad default: it is often a short-lived subshell. */
-    if (!ctl->options.pid.is_given || ctl->options.cluster) {
-        (void)hf_error_set(
-            &error, HF_ERR_USAGE, "%s",
+    if (!ctl->options.pid.is_given || ctl->options.cluster)
+        return lockctl_failf(
+            HF_ERR_USAGE, "%s",
             ctl->options.cluster
                 ? "acquire takes no --cluster: the key decides that"
                 : "acquire needs --pid, the process that the hold is for; in a "
                   "script, use --pid=$$");
-        return lockctl_fail(&error);
-    }
     /* No descriptor of ours may get the number of a closed standard one. */
     for (int fd = 0; fd <= STDERR_FILENO; fd++) {
         if (fcntl(fd, F_GETFD) < 0 && open("/dev/null", O_RDWR) != fd)

@@ -80,11 +80,9 @@ int lockctl_keeper(struct lockctl *ctl)
     sigset_t set;
     int signals;
 
-    if (pidfd_send_signal(KEEPER_OWNER_FD, 0, NULL, 0) && errno != ESRCH) {
-        (void)hf_error_set(&error, HF_ERR_USAGE,
-                           "only lockctl acquire starts a keeper");
-        return lockctl_fail(&error);
-    }
+    if (pidfd_send_signal(KEEPER_OWNER_FD, 0, NULL, 0) && errno != ESRCH)
+        return lockctl_failf(HF_ERR_USAGE,
+                             "only lockctl acquire starts a keeper");
     sigfillset(&set);
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
     sigemptyset(&set);

@@ -256,12 +256,10 @@ static int release_kept(struct releasing *releasing, pid_t keeper)
     struct hf_request *after = &releasing->release;
     struct hf_error error;
 
-    if (releasing->is_ambiguous) {
-        (void)hf_error_set(&error, HF_ERR_USAGE,
-                           "several shared holds have this token: nothing was "
-                           "changed; set LOCK_SESSION as acquire printed it");
-        return lockctl_fail(&error);
-    }
+    if (releasing->is_ambiguous)
+        return lockctl_failf(
+            HF_ERR_USAGE, "several shared holds have this token: nothing was "
+                          "changed; set LOCK_SESSION as acquire printed it");
     if (releasing->ctl->options.is_dry_run)
         return tell(releasing, WOULD_RELEASE);
     after->kind = HF_REQUEST_SHOW;
@@ -274,10 +272,9 @@ static int release_kept(struct releasing *releasing, pid_t keeper)
             strcmp(after->out.records.infos[i].who.session,
                    releasing->hold->who.session) != 0)
             continue;
-        (void)hf_error_set(
-            &error, HF_ERR_UNAVAILABLE,
+        return lockctl_failf(
+            HF_ERR_UNAVAILABLE,
             "could not release the key; it is free when its lease expires");
-        return lockctl_fail(&error);
     }
     return tell(releasing, RELEASED);
 }
@@ -304,16 +301,14 @@ static int look_and_release(struct releasing *releasing)
     if (releasing->hold->lease_known &&
         releasing->hold->proof == HF_PROOF_LIVES)
         return tell(releasing, ALIVE);
-    if (hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS)) {
-        (void)hf_error_set(
-            &error, HF_ERR_DENIED,
+    if (hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS))
+        return lockctl_failf(
+            HF_ERR_DENIED,
             "the arbiter cannot tell whether the job is running: nothing was "
             "changed; end the job, wait for its lease to expire, or ask a "
             "second person with lockctl force-release %s --token %" PRIu64
             " --reason TEXT",
             releasing->show.key, releasing->token);
-        return lockctl_fail(&error);
-    }
     if (lockctl_call(ctl, &releasing->list, &error))
         return lockctl_fail(&error);
     if (hold_state_of(releasing->hold) == HOLD_LEASE)
@@ -340,13 +335,12 @@ int lockctl_release(struct lockctl *ctl)
 
     if (operand_key(ctl, ctl->opts.operands[0], releasing.show.key, &error))
         return lockctl_fail(&error);
-    if (!token || !hf_token_parse(token, strlen(token), &releasing.token)) {
-        (void)hf_error_set(&error, HF_ERR_USAGE,
-                           "release needs --token with the number of the hold "
-                           "to end; \"lockctl show %s\" prints it",
-                           releasing.show.key);
-        return lockctl_fail(&error);
-    }
+    if (!token || !hf_token_parse(token, strlen(token), &releasing.token))
+        return lockctl_failf(
+            HF_ERR_USAGE,
+            "release needs --token with the number of the hold "
+            "to end; \"lockctl show %s\" prints it",
+            releasing.show.key);
     status = look_and_release(&releasing);
     hf_request_clear(&releasing.show);
     hf_request_clear(&releasing.list);

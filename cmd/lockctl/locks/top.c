@@ -217,11 +217,9 @@ int lockctl_top(struct lockctl *ctl)
 
     if (options->sort.is_given)
         top.order = (enum list_order)options->sort.index;
-    if ((options->is_json || options->count.is_given) && !is_plain) {
-        (void)hf_error_set(&error, HF_ERR_USAGE,
-                           "--json and --count need --once or --batch");
-        return lockctl_fail(&error);
-    }
+    if ((options->is_json || options->count.is_given) && !is_plain)
+        return lockctl_failf(HF_ERR_USAGE,
+                             "--json and --count need --once or --batch");
     if (operand_prefix(ctl, what, top.prefix, &error) ||
         lockctl_open(ctl, true, &error))
         return lockctl_fail(&error);

@@ -124,7 +124,6 @@ static void run_words(struct shell *shell, struct shell_words *words)
     static char help[] = "--help";
     char *argv[SHELL_WORDS_MAX + 3] = {name};
     const char *first = words->words[0];
-    struct hf_error error;
     int argc = 1;
     size_t i;
 
@@ -133,9 +132,8 @@ static void run_words(struct shell *shell, struct shell_words *words)
         return;
     }
     if (strcmp(first, "shell") == 0) {
-        (void)hf_error_set(&error, HF_ERR_USAGE,
-                           "you are already in the lockctl shell");
-        shell->status = lockctl_fail(&error);
+        shell->status =
+            lockctl_failf(HF_ERR_USAGE, "you are already in the lockctl shell");
         return;
     }
     for (i = strcmp(first, "help") == 0; i < words->count; i++)
