@@ -41,13 +41,6 @@ void epoch_json(struct hf_json *json, const struct hf_epoch_info *info)
     hf_json_u64(json, "next_epoch", info->next);
 }
 
-static void add_line(struct hf_buf *to, const char *name, const char *text)
-{
-    (void)hf_buf_printf(to, "%-9s ", name);
-    (void)hf_escape_add(to, text, strlen(text));
-    (void)hf_buf_add(to, "\n", 1);
-}
-
 static void add_witness(struct hf_buf *to, const char *who, uint32_t epoch)
 {
     if (epoch)
@@ -62,7 +55,7 @@ static void add_checks(struct hf_buf *to, const struct hf_store_checks *checks)
     if (!checks->members)
         return;
     if (checks->failed[0])
-        add_line(to, "failed", checks->failed);
+        line_add(to, "failed", "%s", checks->failed);
     (void)hf_buf_printf(to,
                         "members   %" PRIu32 " of %" PRIu32
                         " answered with the same data\n",
@@ -78,9 +71,9 @@ static void add_checks(struct hf_buf *to, const struct hf_store_checks *checks)
 void epoch_text(struct hf_buf *to, const char *store_name,
                 const struct hf_epoch_info *info)
 {
-    add_line(to, "store", store_name);
+    line_add(to, "store", "%s", store_name);
     if (!info->exists) {
-        add_line(to, "epoch",
+        line_add(to, "epoch", "%s",
                  info->sealed ? "none: nothing is granted until lockctl "
                                 "cluster init starts the first one"
                               : "none: nothing has been locked here");
@@ -94,13 +87,13 @@ void epoch_text(struct hf_buf *to, const char *store_name,
                               "lockctl epoch advance has finished"
                             : "");
     if (info->name[0])
-        add_line(to, "name", info->name);
-    add_line(to, "by", info->by);
-    add_line(to, "why", info->why);
-    add_line(to, "at", time_print(info->at_wall_ms).text);
+        line_add(to, "name", "%s", info->name);
+    line_add(to, "by", "%s", info->by);
+    line_add(to, "why", "%s", info->why);
+    line_add(to, "at", "%s", time_print(info->at_wall_ms).text);
     (void)hf_buf_printf(to, "%-9s %" PRIu64 "\n", "revision",
                         info->store_revision);
-    add_line(to, "id", info->store_id);
+    line_add(to, "id", "%s", info->store_id);
     if (info->longest_lease_ms > 0)
         (void)hf_buf_printf(to, "%-9s the last one expires in %s\n", "leases",
                             age_print(info->longest_lease_ms).text);

@@ -44,15 +44,6 @@ static void print_json(struct lockctl *ctl, const char *outcome,
     hf_json_end_line(&json);
 }
 
-static void add_line(struct hf_buf *to, const char *name, const char *text)
-{
-    if (!*text)
-        return;
-    (void)hf_buf_printf(to, "%-10s", name);
-    (void)hf_escape_add(to, text, strlen(text));
-    (void)hf_buf_add(to, "\n", 1);
-}
-
 /* A recent renewal tells that the job is alive. Left out if it is unknown. */
 static void add_lease(struct lockctl *ctl, const struct hf_hold_info *hold,
                       struct hf_buf *to)
@@ -66,7 +57,8 @@ static void add_lease(struct lockctl *ctl, const struct hf_hold_info *hold,
         if (show.out.records.infos[i].token == hold->token &&
             strcmp(show.out.records.infos[i].who.session, hold->who.session) ==
                 0)
-            add_line(to, "lease", lease_print(&show.out.records.infos[i]).text);
+            line_add(to, "lease", "%s",
+                     lease_print(&show.out.records.infos[i]).text);
     }
     hf_request_clear(&show);
 }
@@ -75,32 +67,31 @@ static void describe(struct lockctl *ctl, const struct hf_force *force,
                      struct hf_buf *to)
 {
     const struct hf_holder *who = &force->hold.who;
-    char text[512];
 
-    add_line(to, "key", force->hold.key);
-    snprintf(text, sizeof(text), "%" PRIu64, force->hold.token);
-    add_line(to, "token", text);
-    snprintf(text, sizeof(text), "%s, pid %" PRIu32 " (%s), uid %" PRIu32,
+    line_add(to, "key", "%s", force->hold.key);
+    line_add(to, "token", "%" PRIu64, force->hold.token);
+    line_add(to, "holder", "%s, pid %" PRIu32 " (%s), uid %" PRIu32,
              hf_holder_where(who), who->pid, who->program, who->uid);
-    add_line(to, "holder", text);
-    add_line(to, "note", who->note);
-    add_line(to, "since", time_print(force->hold.who.since_wall_ms).text);
+    if (who->note[0])
+        line_add(to, "note", "%s", who->note);
+    if (who->since_wall_ms)
+        line_add(to, "since", "%s",
+                 time_print(force->hold.who.since_wall_ms).text);
     add_lease(ctl, &force->hold, to);
-    snprintf(text, sizeof(text), "%s (%s)", who->class_name,
+    line_add(to, "class", "%s (%s)", who->class_name,
              force->fenced ? "fenced" : "advisory");
-    add_line(to, "class", text);
-    add_line(
-        to, "effect",
+    line_add(
+        to, "effect", "%s",
         force->hold.kind == HF_MIN_HOLD
             ? "the job has ended; its --hold-min ends at once"
         : force->fenced
             ? "the hold ends at once; the fence must refuse the job's writes"
             : "the job is told to stop; the hold ends when it has, or with its "
               "lease");
-    snprintf(text, sizeof(text), "%s (%s) at %s", force->words.asked_by,
+    line_add(to, "asked by", "%s (%s) at %s", force->words.asked_by,
              force->asked_as, time_print(force->asked_wall_ms).text);
-    add_line(to, "asked by", text);
-    add_line(to, "reason", force->words.reason);
+    if (force->words.reason[0])
+        line_add(to, "reason", "%s", force->words.reason);
 }
 
 /* Submit FORCE or APPROVE. After that the answer has one record. */

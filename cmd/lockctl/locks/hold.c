@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "base/duration.h"
+#include "base/escape.h"
 #include "cli/date.h"
 #include "cli/user.h"
 
@@ -53,6 +54,19 @@ const char *hold_state_name(enum hold_state state)
         break;
     }
     return "free";
+}
+
+void line_add(struct hf_buf *to, const char *name, const char *format, ...)
+{
+    char text[4096];
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    (void)hf_buf_printf(to, "%-9s ", name);
+    (void)hf_escape_add(to, text, strlen(text));
+    (void)hf_buf_add(to, "\n", 1);
 }
 
 struct age_text age_print(int64_t ms)

@@ -30,6 +30,10 @@ bool hold_is_valid(enum hold_state state);
 enum hold_state hold_state_of(const struct hf_hold_info *info);
 const char *hold_state_name(enum hold_state state);
 
+/* Append the line "name      text", with the text escaped. */
+void line_add(struct hf_buf *to, const char *name, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
 /* A duration for people: "41s", "3m12s", "5h07m", "3d04h". */
 struct age_text {
     char text[32];

@@ -37,14 +37,6 @@ struct shown {
     struct process_tree tree; /* of the exclusive holder */
 };
 
-/* "name      text", the text escaped. */
-static void add_line(struct hf_buf *to, const char *name, const char *text)
-{
-    (void)hf_buf_printf(to, "%-9s ", name);
-    (void)hf_escape_add(to, text, strlen(text));
-    (void)hf_buf_add(to, "\n", 1);
-}
-
 /* Time until the holder's lockrun kills the job if the lease is not renewed.
  * lockrun's own deadline is earlier by the time that its request took. */
 static int64_t deadline_ms(const struct hf_hold_info *info)
@@ -94,7 +86,7 @@ static void add_processes(struct hf_buf *to, const struct process_tree *tree)
     size_t i;
 
     if (tree->is_hidden)
-        add_line(to, "processes",
+        line_add(to, "processes",
                  "cannot be seen from here: /proc hides those of other users");
     if (tree->count == 0)
         return;
@@ -120,36 +112,29 @@ static void add_holder(const struct shown *shown,
     struct hf_buf *to = &shown->ctl->out;
     const struct hf_holder *who = &info->who;
     struct process_tree own;
-    char text[HF_IDENTITY_SIZE + 128];
 
     (void)hf_buf_add(to, "\n", 1);
-    snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", user %s, %s",
+    line_add(to, "holder", "%s, pid %" PRIu32 ", user %s, %s",
              hf_holder_where(who), who->pid, user_print(who->uid).text,
              who->uid == geteuid() && !info->is_foreign ? "which is you"
                                                         : "not you");
-    add_line(to, "holder", text);
     if (hf_holder_where(who) != who->host)
-        add_line(to, "host", who->host);
-    add_line(to, "program", who->program);
+        line_add(to, "host", "%s", who->host);
+    line_add(to, "program", "%s", who->program);
     if (who->note[0])
-        add_line(to, "note", who->note);
-    snprintf(text, sizeof(text), "%s, %s", who->class_name,
-             hf_mode_names[who->mode]);
-    add_line(to, "class", text);
-    snprintf(text, sizeof(text), "%s, %s ago",
+        line_add(to, "note", "%s", who->note);
+    line_add(to, "class", "%s, %s", who->class_name, hf_mode_names[who->mode]);
+    line_add(to, "since", "%s, %s ago",
              time_print(info->who.since_wall_ms).text,
              age_print(info->age_ms).text);
-    add_line(to, "since", text);
-    snprintf(text, sizeof(text), "%s (%s)", lease_print(info).text,
+    line_add(to, "lease", "%s (%s)", lease_print(info).text,
              hold_state_name(hold_state_of(info)));
-    add_line(to, "lease", text);
     add_deadline(to, info);
-    snprintf(text, sizeof(text),
+    line_add(to, "token",
              "%" PRIu64 " (epoch %" PRIu32 ", revision %" PRIu64 ")",
              info->token, hf_token_epoch(info->token),
              hf_token_revision(info->token));
-    add_line(to, "token", text);
-    add_line(to, "session", who->session);
+    line_add(to, "session", "%s", who->session);
     add_processes(to, tree_of(shown, info, &own));
 }
 
@@ -157,20 +142,16 @@ static void add_min_hold(const struct shown *shown,
                          const struct hf_hold_info *info)
 {
     struct hf_buf *to = &shown->ctl->out;
-    char text[HF_IDENTITY_SIZE + 128];
 
     (void)hf_buf_add(to, "\n", 1);
-    snprintf(text, sizeof(text), "until %s (%s more), for every job",
+    line_add(to, "kept", "until %s (%s more), for every job",
              hold_kept_until(info, shown->wall).text,
              age_print(info->lease_remaining_ms).text);
-    add_line(to, "kept", text);
-    snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", user %s",
+    line_add(to, "by", "%s, pid %" PRIu32 ", user %s",
              hf_holder_where(&info->who), info->who.pid,
              user_print(info->who.uid).text);
-    add_line(to, "by", text);
-    snprintf(text, sizeof(text), "%" PRIu64, info->who.kept_token);
     if (info->who.kept_token)
-        add_line(to, "its token", text);
+        line_add(to, "its token", "%" PRIu64, info->who.kept_token);
 }
 
 static void add_queue(const struct shown *shown)
@@ -250,16 +231,14 @@ static void add_slots(const struct shown *shown)
     for (size_t i = 0; i < shown->below.count; i++) {
         const struct hf_hold_info *info = slot_of(shown, i);
         char name[16];
-        char text[512];
 
         if (!info)
             continue;
         snprintf(name, sizeof(name), "slot %u", hf_key_slot(info->key));
-        snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", %s, for %s (%s)",
+        line_add(&shown->ctl->out, name, "%s, pid %" PRIu32 ", %s, for %s (%s)",
                  hf_holder_where(&info->who), info->who.pid, info->who.program,
                  age_print(info->age_ms).text,
                  hold_state_name(hold_state_of(info)));
-        add_line(&shown->ctl->out, name, text);
     }
 }
 
@@ -313,7 +292,7 @@ static void add_alike(const struct shown *shown)
 {
     for (size_t i = 0; i < shown->list.count; i++) {
         if (is_alike(shown, i))
-            add_line(&shown->ctl->out, "see also",
+            line_add(&shown->ctl->out, "see also", "%s",
                      shown->list.lines[i].info->key);
     }
 }
@@ -353,8 +332,8 @@ static void add_last(const struct shown *shown)
     if (text.failed)
         shown->ctl->out.failed = text.failed;
     else
-        add_line(&shown->ctl->out, last->info.token ? "last held" : "last try",
-                 text.data);
+        line_add(&shown->ctl->out, last->info.token ? "last held" : "last try",
+                 "%s", text.data);
     hf_buf_clear(&text);
 }
 
@@ -383,26 +362,22 @@ static const struct hf_hold_info *other_of(const struct shown *shown, size_t i)
 
 static void add_others(const struct shown *shown)
 {
-    char text[2 * HF_KEY_SIZE];
-
     for (size_t i = 0; i < shown->all.count; i++) {
         const struct hf_hold_info *info = other_of(shown, i);
 
         if (!info)
             continue;
         (void)hf_buf_add(&shown->ctl->out, "\n", 1);
-        snprintf(text, sizeof(text),
+        line_add(&shown->ctl->out, "user",
                  "%s holds a separate lock of this name (%s)",
                  hf_user_name(info->who.uid).text,
                  hold_state_name(hold_state_of(info)));
-        add_line(&shown->ctl->out, "user", text);
-        snprintf(text, sizeof(text), "%s, pid %" PRIu32 ", for %s",
+        line_add(&shown->ctl->out, "program", "%s, pid %" PRIu32 ", for %s",
                  info->who.program, info->who.pid,
                  age_print(info->age_ms).text);
-        add_line(&shown->ctl->out, "program", text);
-        snprintf(text, sizeof(text), "sudo -u '#%" PRIu32 "' lockctl show %s",
-                 info->who.uid, info->key);
-        add_line(&shown->ctl->out, "details", text);
+        line_add(&shown->ctl->out, "details",
+                 "sudo -u '#%" PRIu32 "' lockctl show %s", info->who.uid,
+                 info->key);
     }
 }
 
@@ -427,8 +402,8 @@ static void print_text(const struct shown *shown)
     struct hf_buf *to = &shown->ctl->out;
     size_t i;
 
-    add_line(to, "key", shown->show.key);
-    add_line(to, "why", shown->why.data);
+    line_add(to, "key", "%s", shown->show.key);
+    line_add(to, "why", "%s", shown->why.data);
     add_refused(shown);
     for (i = 0; i < shown->show.out.records.info_count; i++) {
         const struct hf_hold_info *info = &shown->show.out.records.infos[i];
