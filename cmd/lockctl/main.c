@@ -52,6 +52,17 @@ void lockctl_note(const char *format, ...)
     fprintf(stderr, "lockctl: %s\n", text);
 }
 
+const char *lockctl_ask(const char *question, char *to, int size)
+{
+    fputs(question, stderr);
+    (void)fflush(stderr);
+    if (!fgets(to, size, stdin))
+        to[0] = '\0';
+    clearerr(stdin);
+    to[strcspn(to, "\n")] = '\0';
+    return to;
+}
+
 bool lockctl_flush(struct lockctl *ctl)
 {
     struct hf_error error;

@@ -185,13 +185,9 @@ static enum hf_err confirm(const struct advancing *advancing,
     else
         snprintf(expected, sizeof(expected), "%" PRIu32,
                  advancing->show.out.epoch.epoch);
-    fprintf(stderr, "To continue, type the %s%s: ",
+    fprintf(stderr, "To continue, type the %s%s",
             advancing->name ? "" : "number of the ", what);
-    (void)fflush(stderr);
-    if (!fgets(typed, sizeof(typed), stdin))
-        typed[0] = '\0';
-    typed[strcspn(typed, "\n")] = '\0';
-    if (strcmp(typed, expected) != 0)
+    if (strcmp(lockctl_ask(": ", typed, sizeof(typed)), expected) != 0)
         return hf_error_set(error, HF_ERR_USAGE,
                             "the %s is %s: nothing was changed", what,
                             expected);

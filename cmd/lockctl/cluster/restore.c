@@ -353,12 +353,10 @@ static enum hf_err confirm(const struct command *command,
         return HF_ERR_OK;
     hf_buf_init(&plan, 1 << 20);
     print_plan(command, &plan);
-    fprintf(stderr, "%sTo continue, type the name of the cluster: ",
-            plan.failed ? "" : plan.data);
+    fputs(plan.failed ? "" : plan.data, stderr);
     hf_buf_clear(&plan);
-    if (!fgets(typed, sizeof(typed), stdin))
-        typed[0] = '\0';
-    typed[strcspn(typed, "\n")] = '\0';
+    lockctl_ask("To continue, type the name of the cluster: ", typed,
+                sizeof(typed));
     if (strcmp(typed, command->config.name) == 0)
         return HF_ERR_OK;
     return hf_error_set(error, HF_ERR_USAGE,

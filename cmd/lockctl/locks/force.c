@@ -206,17 +206,6 @@ static enum hf_err find_request(struct lockctl *ctl, const char *prefix,
     return err;
 }
 
-static const char *prompt(const char *question, char *to, int size)
-{
-    fputs(question, stderr);
-    (void)fflush(stderr);
-    if (!fgets(to, size, stdin))
-        to[0] = '\0';
-    clearerr(stdin);
-    to[strcspn(to, "\n")] = '\0';
-    return to;
-}
-
 /* Get the key and the digits from the options, or from the terminal. The
  * arbiter compares the digits. */
 static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
@@ -240,14 +229,14 @@ static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
         hf_buf_clear(&plan);
     }
     if (!key)
-        key = prompt("To approve, type the key: ", typed, sizeof(typed));
+        key = lockctl_ask("To approve, type the key: ", typed, sizeof(typed));
     if (strcmp(key, request->key) != 0)
         return hf_error_set(
             error, HF_ERR_USAGE,
             "the request is for the key %s: nothing was changed", request->key);
     if (!digits)
-        digits = prompt("and the last six digits of the token: ", typed,
-                        sizeof(typed));
+        digits = lockctl_ask("and the last six digits of the token: ", typed,
+                             sizeof(typed));
     if (strlen(digits) != HF_FORCE_DIGITS_SIZE - 1)
         return hf_error_set(
             error, HF_ERR_USAGE,
