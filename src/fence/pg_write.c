@@ -18,16 +18,13 @@ enum { TEXT_BYTES_MAX = 512 << 20 };
 
 static const char *begin_of(enum hf_pg_isolation isolation)
 {
-    switch (isolation) {
-    case HF_PG_READ_COMMITTED:
-        return "BEGIN ISOLATION LEVEL READ COMMITTED";
-    case HF_PG_REPEATABLE_READ:
-        return "BEGIN ISOLATION LEVEL REPEATABLE READ";
-    case HF_PG_SERIALIZABLE:
-        return "BEGIN ISOLATION LEVEL SERIALIZABLE";
-    }
-    hf_assert(false);
-    return NULL;
+    static const char *const words[] = {
+        [HF_PG_READ_COMMITTED] = "BEGIN ISOLATION LEVEL READ COMMITTED",
+        [HF_PG_REPEATABLE_READ] = "BEGIN ISOLATION LEVEL REPEATABLE READ",
+        [HF_PG_SERIALIZABLE] = "BEGIN ISOLATION LEVEL SERIALIZABLE",
+    };
+
+    return words[isolation];
 }
 
 /*

@@ -37,23 +37,13 @@ enum hold_state hold_state_of(const struct hf_hold_info *info)
 
 const char *hold_state_name(enum hold_state state)
 {
-    switch (state) {
-    case HOLD_LIVE:
-        return "live";
-    case HOLD_LEFT:
-        return "leftovers";
-    case HOLD_DEAD:
-        return "dead";
-    case HOLD_LEASE:
-        return "lease";
-    case HOLD_LAPSED:
-        return "lapsed";
-    case HOLD_KEPT:
-        return "kept";
-    case HOLD_FREE:
-        break;
-    }
-    return "free";
+    static const char *const words[] = {
+        [HOLD_LIVE] = "live",   [HOLD_LEFT] = "leftovers", [HOLD_DEAD] = "dead",
+        [HOLD_LEASE] = "lease", [HOLD_LAPSED] = "lapsed",  [HOLD_KEPT] = "kept",
+        [HOLD_FREE] = "free",
+    };
+
+    return words[state];
 }
 
 void line_add(struct hf_buf *to, const char *name, const char *format, ...)
@@ -182,43 +172,23 @@ void hold_json(struct hf_json *json, const struct hf_hold_info *info,
     hf_hold_json_ids(json, info);
 }
 
+/* Most kinds have the same name for people as for programs. */
 const char *hold_event_text(enum hf_event_kind kind)
 {
-    switch (kind) {
-    case HF_EVENT_QUEUED:
-        return "queued";
-    case HF_EVENT_LEFT:
-        return "gave up waiting";
-    case HF_EVENT_WAIT_ENDED:
-        return "waiter expired or died";
-    case HF_EVENT_GRANTED:
-        return "granted";
-    case HF_EVENT_HANDED_OVER:
-        return "handed over";
-    case HF_EVENT_RELEASED:
-        return "released";
-    case HF_EVENT_ENDED:
-        return "ended: expired or died";
-    case HF_EVENT_OUTDATED:
-        return "ended by a new epoch";
-    case HF_EVENT_FORCE_ASKED:
-        return "force-release asked";
-    case HF_EVENT_REVOKED:
-        return "revoked";
-    case HF_EVENT_FORCED:
-        return "forced";
-    case HF_EVENT_NOT_STARTED:
-        return "not started";
-    case HF_EVENT_KEPT:
-        return "kept";
-    case HF_EVENT_FROZEN:
-    case HF_EVENT_THAWED:
-    case HF_EVENT_POLICY:
-        return hf_event_names[kind];
-    case HF_EVENT_FREED:
-        break;
-    }
-    return "no longer kept";
+    static const char *const words[] = {
+        [HF_EVENT_LEFT] = "gave up waiting",
+        [HF_EVENT_WAIT_ENDED] = "waiter expired or died",
+        [HF_EVENT_HANDED_OVER] = "handed over",
+        [HF_EVENT_ENDED] = "ended: expired or died",
+        [HF_EVENT_OUTDATED] = "ended by a new epoch",
+        [HF_EVENT_FORCE_ASKED] = "force-release asked",
+        [HF_EVENT_NOT_STARTED] = "not started",
+        [HF_EVENT_FREED] = "no longer kept",
+    };
+
+    return kind < sizeof(words) / sizeof(words[0]) && words[kind]
+               ? words[kind]
+               : hf_event_names[kind];
 }
 
 void hold_force_json(struct hf_json *json, const struct hf_force_words *force)
