@@ -37,8 +37,7 @@ static int rank_of(const struct hf_hold_info *info)
     return info->kind == HF_MIN_HOLD ? 1 : 2;
 }
 
-/* By key, then by rank, then by creation. */
-static int compare(const void *a, const void *b)
+int list_compare(const void *a, const void *b)
 {
     const struct hf_hold_info *left = a;
     const struct hf_hold_info *right = b;
@@ -60,7 +59,7 @@ static int compare_of_all(const void *a, const void *b)
 
     if (left->who.uid != right->who.uid && strcmp(left->key, right->key) == 0)
         return left->who.uid < right->who.uid ? -1 : 1;
-    return compare(a, b);
+    return list_compare(a, b);
 }
 
 /* Build the lines from the sorted answer. */
@@ -198,7 +197,7 @@ enum hf_err list_read(struct lockctl *ctl, const char *prefix,
     if (list->request.out.records.info_count)
         qsort(list->request.out.records.infos,
               list->request.out.records.info_count,
-              sizeof(*list->request.out.records.infos), compare);
+              sizeof(*list->request.out.records.infos), list_compare);
     if (!err)
         err = make_lines(list, error);
     if (err)

@@ -6,6 +6,7 @@
 #ifndef LOCKCTL_LOCKS_LIST_H
 #define LOCKCTL_LOCKS_LIST_H
 
+#include "cli/table.h"
 #include "cmd/lockctl/lockctl.h"
 
 /* A hold, or a key without a holder that has waiters or is kept. */
@@ -46,9 +47,20 @@ void list_clear(struct list *list);
 enum hf_err list_find_line(struct lockctl *ctl, const char *operand,
                            char key[HF_KEY_SIZE], struct hf_error *error);
 void list_sort(struct list *list, enum list_order order);
+/* For qsort of hf_hold_info: by key; then holds, --hold-min and waiters; then
+ * by creation. */
+int list_compare(const void *a, const void *b);
 
 /* Both append to ctl->out, which records a failure. `width` 0: no limit. */
 void list_text(struct lockctl *ctl, const struct list *list, size_t width);
 void list_json(struct lockctl *ctl, const struct list *list);
+
+/* The table of waiters in `lockctl queue` and `lockctl show` (queue.c). */
+extern const struct table_column waiters_columns[];
+
+/* Add a row. `key` is "" if the table is for one key; `position` counts from 1.
+ */
+void waiters_add(struct table *table, const struct hf_hold_info *info,
+                 uint64_t position, const char *key);
 
 #endif
