@@ -4,9 +4,6 @@
 #include "service/class_file.h"
 #include "service/classes.h"
 
-/* A session is renewed after each third of its TTL (client/deadline.h). */
-enum { RENEWALS_PER_TTL = 3 };
-
 const char hf_class_folder[] = HF_CLASSES_FOLDER;
 
 enum hf_err hf_class_review_read(struct hf_sys *sys, const char *folder,
@@ -22,24 +19,7 @@ enum hf_err hf_class_review_read(struct hf_sys *sys, const char *folder,
     review->class = reading.class;
     review->is_built_in = reading.is_built_in;
     review->distrust = reading.distrust;
-    review->cost = hf_class_cost_of(&reading.class);
     return HF_ERR_OK;
-}
-
-struct hf_class_cost hf_class_cost_of(const struct hf_class *class)
-{
-    return (struct hf_class_cost){
-        /* hold_min puts a record, and its end deletes it. */
-        .commits_per_job = class->hold_min_ms ? 4 : 2,
-        .commits_per_wait = 2,
-        .commits_per_losing_try = 0,
-        .renewal_every = {hf_span_ms(class->ttl_default_ms).ns /
-                          RENEWALS_PER_TTL},
-        .renewal_every_least = {hf_span_ms(class->ttl_min_ms).ns /
-                                RENEWALS_PER_TTL},
-        .dead_free = hf_span_ms(class->ttl_default_ms),
-        .dead_free_most = hf_span_ms(class->ttl_max_ms),
-    };
 }
 
 bool hf_class_review_field(size_t n, const char **name, const char **meaning)

@@ -15,55 +15,44 @@ struct lint {
     struct class_files files;
 };
 
-static void finding(struct lint *lint, const struct hf_error *error)
+/* Report one file. `review` is NULL if it could not be read. */
+static void tell(struct lint *lint, const char *where,
+                 const struct hf_class_review *review,
+                 const struct hf_error *error)
 {
-    lint->errors++;
-    if (!lint->ctl->options.is_json)
-        (void)hf_buf_printf(&lint->ctl->out, "%s\n", error->text);
+    struct hf_buf *out = &lint->ctl->out;
+
+    lint->errors += error->code != HF_ERR_OK;
+    if (lint->ctl->options.is_json) {
+        hf_json_object(&lint->json, NULL);
+        hf_json_text(&lint->json, "file", where);
+        hf_json_bool(&lint->json, "ok", !error->code);
+        if (error->code)
+            hf_json_text(&lint->json, "error", error->text);
+        if (review)
+            class_json(&lint->json, review);
+        hf_json_object_end(&lint->json);
+        return;
+    }
+    if (error->code)
+        (void)hf_buf_printf(out, "%s\n", error->text);
+    else
+        (void)hf_buf_printf(out, "%s: ok\n", where);
+    if (review)
+        class_cost_text(out, &review->class, "  ");
 }
 
 /* Check one class. `where` is its file, or the operand. */
 static void judge(struct lint *lint, const char *folder, const char *name,
                   const char *where)
 {
-    struct hf_buf *out = &lint->ctl->out;
     struct hf_class_review review;
-    struct hf_error error = {.code = HF_ERR_OK};
-    bool is_read =
-        !hf_class_review_read(&lint->ctl->sys, folder, name, &review, &error);
+    struct hf_error error;
 
-    if (is_read)
-        error = review.distrust;
-    if (lint->ctl->options.is_json) {
-        hf_json_object(&lint->json, NULL);
-        hf_json_text(&lint->json, "file", where);
-        hf_json_bool(&lint->json, "ok", !error.code);
-        if (error.code)
-            hf_json_text(&lint->json, "error", error.text);
-        if (is_read)
-            class_json(&lint->json, &review);
-        hf_json_object_end(&lint->json);
-    }
-    if (error.code)
-        finding(lint, &error);
-    if (!is_read || lint->ctl->options.is_json)
-        return;
-    if (!error.code)
-        (void)hf_buf_printf(out, "%s: ok\n", where);
-    class_cost_text(out, &review.cost, "  ");
-}
-
-static void misnamed(struct lint *lint, const char *file,
-                     const struct hf_error *error)
-{
-    if (lint->ctl->options.is_json) {
-        hf_json_object(&lint->json, NULL);
-        hf_json_text(&lint->json, "file", file);
-        hf_json_bool(&lint->json, "ok", false);
-        hf_json_text(&lint->json, "error", error->text);
-        hf_json_object_end(&lint->json);
-    }
-    finding(lint, error);
+    if (hf_class_review_read(&lint->ctl->sys, folder, name, &review, &error))
+        tell(lint, where, NULL, &error);
+    else
+        tell(lint, where, &review, &review.distrust);
 }
 
 /* Check a file by its path: "DIR/NAME.yaml" or "NAME.yaml". */
@@ -76,7 +65,7 @@ static void judge_file(struct lint *lint, const char *path)
     char *folder;
 
     if (!class_of_file(file, name, &error)) {
-        misnamed(lint, path, &error);
+        tell(lint, path, NULL, &error);
         return;
     }
     folder = slash ? strndup(path, (size_t)(slash - path) + (slash == path))

@@ -73,9 +73,8 @@ static void add_review(struct listing *listing,
 static void add_policy(struct listing *listing)
 {
     for (size_t i = 0; i < listing->policy.out.risks.count; i++) {
-        const struct hf_class *class = &listing->policy.out.risks.items[i];
-        const struct hf_class_review review = {.class = *class,
-                                               .cost = hf_class_cost_of(class)};
+        const struct hf_class_review review = {
+            .class = listing->policy.out.risks.items[i]};
 
         add_review(listing, &review);
     }

@@ -44,7 +44,7 @@ static void print_text(struct lockctl *ctl,
     }
     table_finish(&table, terminal_width(), &ctl->out);
     (void)hf_buf_add(&ctl->out, "\n", 1);
-    class_cost_text(&ctl->out, &review->cost, "");
+    class_cost_text(&ctl->out, &review->class, "");
 }
 
 static enum hf_err fetch(struct lockctl *ctl, const char *name,
@@ -61,7 +61,6 @@ static enum hf_err fetch(struct lockctl *ctl, const char *name,
         if (strcmp(request.out.risks.items[i].name, name) == 0)
             review->class = request.out.risks.items[i];
     hf_request_clear(&request);
-    review->cost = hf_class_cost_of(&review->class);
     if (err || review->class.name[0])
         return err;
     return hf_error_set(error, HF_ERR_CONFIG,

@@ -42,6 +42,23 @@ void class_begin_json(struct lockctl *ctl, struct hf_json *json)
     hf_json_text(json, "folder", class_folder(ctl));
 }
 
+/* Commits of one job without renewals. If the key is free: its grant and its
+ * release. If it must wait: its place in the queue and its release; it is
+ * granted the key by the release of the previous holder. */
+enum { COMMITS_PER_JOB = 2, COMMITS_PER_WAIT = 2, COMMITS_PER_LOSING_TRY = 0 };
+
+/* hold_min puts a record, and its end deletes it. */
+static unsigned int commits_per_job(const struct hf_class *class)
+{
+    return COMMITS_PER_JOB + (class->hold_min_ms ? 2 : 0);
+}
+
+/* A session is renewed after each third of its TTL (client/deadline.h). */
+static struct hf_span renewal_every(int64_t ttl_ms)
+{
+    return (struct hf_span){hf_span_ms(ttl_ms).ns / 3};
+}
+
 /* Renewals per second, as "0.05". */
 static void rate_text(struct hf_buf *to, struct hf_span every)
 {
@@ -51,19 +68,20 @@ static void rate_text(struct hf_buf *to, struct hf_span every)
                         (long long)(milli % 1000));
 }
 
-void class_cost_text(struct hf_buf *to, const struct hf_class_cost *cost,
+void class_cost_text(struct hf_buf *to, const struct hf_class *class,
                      const char *indent)
 {
     (void)hf_buf_printf(to,
                         "%scommits      %u per job (grant, release), %u per "
                         "job that waits, %u per failed try\n",
-                        indent, cost->commits_per_job, cost->commits_per_wait,
-                        cost->commits_per_losing_try);
+                        indent, commits_per_job(class), COMMITS_PER_WAIT,
+                        COMMITS_PER_LOSING_TRY);
     (void)hf_buf_printf(to, "%srenewals     ", indent);
-    rate_text(to, cost->renewal_every);
-    (void)hf_buf_printf(to, "/s per running job (every %s), ",
-                        hf_duration_print(cost->renewal_every).text);
-    rate_text(to, cost->renewal_every_least);
+    rate_text(to, renewal_every(class->ttl_default_ms));
+    (void)hf_buf_printf(
+        to, "/s per running job (every %s), ",
+        hf_duration_print(renewal_every(class->ttl_default_ms)).text);
+    rate_text(to, renewal_every(class->ttl_min_ms));
     (void)hf_buf_printf(to,
                         "/s at the shortest TTL;\n%s             each one "
                         "is a commit\n",
@@ -73,8 +91,9 @@ void class_cost_text(struct hf_buf *to, const struct hf_class_cost *cost,
         "%sdead holder  frees its key immediately if the kernel proves its "
         "death,\n"
         "%s             otherwise after the TTL: %s by default, at most %s\n",
-        indent, indent, hf_duration_print(cost->dead_free).text,
-        hf_duration_print(cost->dead_free_most).text);
+        indent, indent,
+        hf_duration_print(hf_span_ms(class->ttl_default_ms)).text,
+        hf_duration_print(hf_span_ms(class->ttl_max_ms)).text);
     (void)hf_buf_printf(
         to,
         "%slong TTL     fewer renewals, and jobs survive longer pauses; but "
@@ -91,7 +110,7 @@ static void span_json(struct hf_json *json, const char *name,
 
 void class_json(struct hf_json *json, const struct hf_class_review *review)
 {
-    const struct hf_class_cost *cost = &review->cost;
+    const struct hf_class *class = &review->class;
     const char *name;
     const char *meaning;
     size_t n;
@@ -111,14 +130,14 @@ void class_json(struct hf_json *json, const struct hf_class_review *review)
     }
     hf_json_object_end(json);
     hf_json_object(json, "cost");
-    hf_json_u64(json, "commits_per_job", cost->commits_per_job);
-    hf_json_u64(json, "commits_per_wait", cost->commits_per_wait);
-    hf_json_u64(json, "commits_per_losing_try", cost->commits_per_losing_try);
-    span_json(json, "renewal_every_ms", cost->renewal_every);
-    span_json(json, "renewal_every_least_ms", cost->renewal_every_least);
+    hf_json_u64(json, "commits_per_job", commits_per_job(class));
+    hf_json_u64(json, "commits_per_wait", COMMITS_PER_WAIT);
+    hf_json_u64(json, "commits_per_losing_try", COMMITS_PER_LOSING_TRY);
+    span_json(json, "renewal_every_ms", renewal_every(class->ttl_default_ms));
+    span_json(json, "renewal_every_least_ms", renewal_every(class->ttl_min_ms));
     hf_json_i64(json, "dead_free_proved_ms", 0);
-    span_json(json, "dead_free_ms", cost->dead_free);
-    span_json(json, "dead_free_most_ms", cost->dead_free_most);
+    span_json(json, "dead_free_ms", hf_span_ms(class->ttl_default_ms));
+    span_json(json, "dead_free_most_ms", hf_span_ms(class->ttl_max_ms));
     hf_json_object_end(json);
 }
 

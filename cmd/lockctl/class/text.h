@@ -24,7 +24,7 @@ enum hf_err class_fetch(struct lockctl *ctl, struct hf_request *request,
 void class_begin_json(struct lockctl *ctl, struct hf_json *json);
 
 /* The cost of a class. Each line starts with `indent`. */
-void class_cost_text(struct hf_buf *to, const struct hf_class_cost *cost,
+void class_cost_text(struct hf_buf *to, const struct hf_class *class,
                      const char *indent);
 /* Add origin, rules and cost to the open JSON object. */
 void class_json(struct hf_json *json, const struct hf_class_review *review);
