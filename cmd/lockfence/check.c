@@ -7,15 +7,13 @@
 #include "cmd/lockfence/commands.h"
 #include "cmd/lockfence/key_status.h"
 
-static enum hf_err show_json(const struct key_status *answer, const char *key,
-                             uint64_t token, struct hf_error *error)
+static enum hf_err show_json(const struct lockfence_run *run,
+                             const struct key_status *answer, const char *key,
+                             uint64_t token)
 {
-    struct hf_buf text;
     struct hf_json json;
-    enum hf_err err;
 
-    hf_buf_init(&text, 65536);
-    hf_json_begin_line(&json, &text);
+    hf_json_begin_line(&json, run->out);
     hf_json_text(&json, "key", key);
     hf_json_decimal(&json, "token", token);
     hf_json_bool(&json, "is_current",
@@ -29,9 +27,7 @@ static enum hf_err show_json(const struct key_status *answer, const char *key,
         hf_json_u64(&json, "holder_pid", answer->who.pid);
     }
     hf_json_end_line(&json);
-    err = frame_print(&text, error);
-    hf_buf_clear(&text);
-    return err;
+    return frame_print(run);
 }
 
 static enum hf_err judge(const struct key_status *answer, const char *key,
@@ -66,7 +62,7 @@ enum hf_err command_check(const struct lockfence_run *run)
         err = key_status_read(run->sys, frame_store(run->options), claim.key,
                               &answer, run->error);
     if (!err && run->options->json)
-        err = show_json(&answer, claim.key, claim.token, run->error);
+        err = show_json(run, &answer, claim.key, claim.token);
     if (!err)
         err = judge(&answer, claim.key, claim.token, run->error);
     return err;

@@ -11,8 +11,6 @@
 #include "base/utc.h"
 #include "cmd/lockfence/commands.h"
 
-enum { TEXT_BYTES_MAX = 65536 };
-
 static enum hf_err write_file(struct hf_fence_file *file,
                               const struct lockfence_run *run,
                               const struct hf_fence_claim *claim)
@@ -98,7 +96,6 @@ static void show_json(const struct hf_fence_file_status *status,
 enum hf_err command_file_status(const struct lockfence_run *run)
 {
     struct hf_fence_file_status status;
-    struct hf_buf text;
     enum hf_err err =
         hf_fence_file_look(run->sys, run->operands[0], &status, run->error);
 
@@ -109,12 +106,9 @@ enum hf_err command_file_status(const struct lockfence_run *run)
             run->error, HF_ERR_UNFENCED,
             "%s has no mark: it was never written through the fence",
             status.path);
-    hf_buf_init(&text, TEXT_BYTES_MAX);
     if (run->options->json)
-        show_json(&status, &text);
+        show_json(&status, run->out);
     else
-        show_status(&status, &text);
-    err = frame_print(&text, run->error);
-    hf_buf_clear(&text);
-    return err;
+        show_status(&status, run->out);
+    return frame_print(run);
 }

@@ -16,8 +16,7 @@ struct filter {
     const struct lockfence_run *run;
     struct hf_fence_path location;
     char key[HF_KEY_SIZE];
-    struct hf_buf in;  /* read, but not checked yet */
-    struct hf_buf out; /* accepted, but not written yet */
+    struct hf_buf in; /* read, but not checked yet */
     uint64_t line;
     enum hf_err refused; /* error of the first refused line; OK: none */
 };
@@ -66,8 +65,8 @@ static void judge(struct filter *filter, struct hf_fence_file_mark *mark,
         err = check(&mark->mark, &claim, filter->location.path, &error);
     if (!err) {
         hf_fence_raise(&mark->mark, &claim);
-        hf_buf_add(&filter->out, tab + 1, size - (size_t)(tab + 1 - line));
-        hf_buf_add(&filter->out, "\n", 1);
+        hf_buf_add(filter->run->out, tab + 1, size - (size_t)(tab + 1 - line));
+        hf_buf_add(filter->run->out, "\n", 1);
         return;
     }
     hf_error_wrap(&error, "line %" PRIu64 " dropped", filter->line);
@@ -96,8 +95,8 @@ static enum hf_err judge_lines(struct filter *filter,
         judge(filter, mark, line, (size_t)(end - line));
         done += (size_t)(end - line) + 1;
     }
-    if (filter->out.failed)
-        return hf_error_set(filter->run->error, filter->out.failed,
+    if (filter->run->out->failed)
+        return hf_error_set(filter->run->error, filter->run->out->failed,
                             "out of memory");
     if (done >= filter->in.size) {
         hf_buf_reset(&filter->in);
@@ -132,8 +131,7 @@ static enum hf_err pass_on(struct filter *filter, bool is_end)
         err = hf_fence_mark_write(&filter->location, run->sys, fd, &mark,
                                   run->error);
     if (!err)
-        err = frame_print(&filter->out, run->error);
-    hf_buf_reset(&filter->out);
+        err = frame_print(run);
     run->sys->close(run->sys, fd);
     return err;
 }
@@ -164,20 +162,6 @@ static enum hf_err read_on(struct filter *filter)
     return err;
 }
 
-static enum hf_err set_key(struct filter *filter)
-{
-    const struct hf_fence_words words = {
-        .token = "1", /* a placeholder: each line has its own token */
-        .key = filter->run->options->key,
-        .env_key = getenv("LOCK_KEY"),
-    };
-    struct hf_fence_claim claim = {.token = 0};
-    enum hf_err err = hf_fence_claim_make(&words, &claim, filter->run->error);
-
-    memcpy(filter->key, claim.key, sizeof(filter->key));
-    return err;
-}
-
 enum hf_err command_filter(const struct lockfence_run *run)
 {
     struct filter filter = {.run = run, .location = {.folder = -1}};
@@ -186,11 +170,10 @@ enum hf_err command_filter(const struct lockfence_run *run)
     if (!run->options->filter.mark)
         return hf_error_set(run->error, HF_ERR_USAGE,
                             "filter: --mark FILE is missing");
-    err = set_key(&filter);
+    err = frame_key(run, filter.key);
     if (err)
         return err;
     hf_buf_init(&filter.in, LINE_BYTES_MAX + CHUNK_BYTES);
-    hf_buf_init(&filter.out, LINE_BYTES_MAX + CHUNK_BYTES);
     err = hf_fence_path_find(&filter.location, run->sys,
                              run->options->filter.mark, run->error);
     if (!err)
@@ -199,7 +182,6 @@ enum hf_err command_filter(const struct lockfence_run *run)
         err = read_on(&filter);
     hf_fence_path_clear(&filter.location, run->sys);
     hf_buf_clear(&filter.in);
-    hf_buf_clear(&filter.out);
     if (err || !filter.refused)
         return err;
     /* The refusals were already reported line by line. */

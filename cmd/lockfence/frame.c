@@ -9,17 +9,20 @@
 #include "base/file.h"
 #include "base/sys.h"
 
-enum { HELP_BYTES_MAX = 1 << 20 };
+/* Enough for SQL and lists of tables, and for the longest line of a filter. */
+enum { OUT_BYTES_MAX = 4 << 20 };
 
-enum hf_err frame_print(const struct hf_buf *text, struct hf_error *error)
+enum hf_err frame_print(const struct lockfence_run *run)
 {
     int errnum;
 
-    if (text->failed)
-        return hf_error_set(error, text->failed, "the output is too long");
-    errnum = hf_write_all(STDOUT_FILENO, text->data, text->size);
+    if (run->out->failed)
+        return hf_error_set(run->error, run->out->failed,
+                            "the output is too long");
+    errnum = hf_write_all(STDOUT_FILENO, run->out->data, run->out->size);
+    hf_buf_reset(run->out);
     if (errnum)
-        return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+        return hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, errnum,
                                   "cannot write to standard output");
     return HF_ERR_OK;
 }
@@ -37,19 +40,6 @@ void frame_say(const char *text)
     hf_buf_clear(&line);
 }
 
-static enum hf_err print_help(const struct hf_opts *opts,
-                              struct hf_error *error)
-{
-    struct hf_buf text;
-    enum hf_err err;
-
-    hf_buf_init(&text, HELP_BYTES_MAX);
-    (void)hf_opts_answer(lockfence_tool(), opts, &text);
-    err = frame_print(&text, error);
-    hf_buf_clear(&text);
-    return err;
-}
-
 int frame_main(int argc, char **argv,
                enum hf_err (*run_command)(enum lockfence_command command,
                                           const struct lockfence_run *run))
@@ -58,23 +48,27 @@ int frame_main(int argc, char **argv,
     struct hf_error error = {HF_ERR_OK, ""};
     struct hf_sys sys;
     struct hf_opts opts = {0};
+    struct hf_buf out;
     int answer = 0;
     struct lockfence_run run = {.sys = &sys,
                                 .argv = argv,
                                 .options = &options,
                                 .error = &error,
+                                .out = &out,
                                 .answer = &answer};
     /* The parser reorders its words; the helper must get the original order. */
     char **words = calloc((size_t)argc + 1, sizeof(*words));
     enum hf_err err = HF_ERR_NOMEM;
 
+    hf_buf_init(&out, OUT_BYTES_MAX);
     if (words) {
         memcpy(words, argv, (size_t)argc * sizeof(*words));
         err = hf_opts_parse(lockfence_tool(), argc, words, &options, &opts,
                             &error);
     }
     if (!err && opts.action != HF_OPTS_RUN) {
-        err = print_help(&opts, &error);
+        (void)hf_opts_answer(lockfence_tool(), &opts, &out);
+        err = frame_print(&run);
     } else if (!err) {
         hf_sys_init_real(&sys);
         run.operands = opts.operands;
@@ -82,6 +76,7 @@ int frame_main(int argc, char **argv,
         err = run_command((enum lockfence_command)opts.command->id, &run);
     }
     free(words);
+    hf_buf_clear(&out);
     if (!err)
         return answer;
     frame_say(error.text[0] ? error.text : hf_err_text(err));
@@ -114,4 +109,18 @@ enum hf_err frame_claim(const struct lockfence_options *options,
         .rekey = options->rekey,
     };
     return hf_fence_claim_make(&words, claim, error);
+}
+
+enum hf_err frame_key(const struct lockfence_run *run, char key[HF_KEY_SIZE])
+{
+    const struct hf_fence_words words = {
+        .token = "1", /* a placeholder: only the key is used */
+        .key = run->options->key,
+        .env_key = getenv("LOCK_KEY"),
+    };
+    struct hf_fence_claim claim = {.token = 0};
+    enum hf_err err = hf_fence_claim_make(&words, &claim, run->error);
+
+    memcpy(key, claim.key, sizeof(claim.key));
+    return err;
 }

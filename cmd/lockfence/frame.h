@@ -21,6 +21,7 @@ struct lockfence_run {
     char **operands; /* NULL-terminated */
     int operand_count;
     struct hf_error *error;
+    struct hf_buf *out; /* for frame_print */
     /* A command that answers with its exit status (held: 0, 1, 2) stores it
      * here and returns OK. */
     int *answer;
@@ -41,8 +42,12 @@ const char *frame_store(const struct lockfence_options *options);
 enum hf_err frame_claim(const struct lockfence_options *options,
                         struct hf_fence_claim *claim, struct hf_error *error);
 
-/* Write `text` to standard output. Error: UNAVAILABLE. */
-enum hf_err frame_print(const struct hf_buf *text, struct hf_error *error);
+/* The value of --key or LOCK_KEY; "" if neither is set. Errors: USAGE. */
+enum hf_err frame_key(const struct lockfence_run *run, char key[HF_KEY_SIZE]);
+
+/* Write run->out to standard output, and empty it. Errors: UNAVAILABLE, and
+ * those of the buffer. */
+enum hf_err frame_print(const struct lockfence_run *run);
 
 /* Print "lockfence: TEXT" and a newline on standard error, with control
  * characters escaped. */

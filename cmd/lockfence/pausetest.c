@@ -338,21 +338,15 @@ static enum hf_err run_round(struct test *test, enum claim claim,
     return err;
 }
 
-static enum hf_err say(const struct test *test, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-static enum hf_err say(const struct test *test, const char *format, ...)
+__attribute__((format(printf, 2, 3))) static enum hf_err
+say(const struct test *test, const char *format, ...)
 {
-    struct hf_buf line;
     va_list args;
-    enum hf_err err;
 
-    hf_buf_init(&line, SAID_MAX);
     va_start(args, format);
-    hf_buf_vprintf(&line, format, args);
+    hf_buf_vprintf(test->run->out, format, args);
     va_end(args);
-    err = frame_print(&line, test->run->error);
-    hf_buf_clear(&line);
-    return err;
+    return frame_print(test->run);
 }
 
 /* Stop writers at moments that are spread over the whole write, however many

@@ -5,7 +5,6 @@
 #include "base/escape.h"
 #include "base/json.h"
 #include "cmd/lockfence/commands.h"
-#include "cmd/lockfence/pg/pg.h"
 #include "fence/pg.h"
 
 static const char guarded_sql[] =
@@ -121,7 +120,6 @@ static enum hf_err check_named(struct hf_pg *pg,
 static enum hf_err look(struct hf_pg *pg, const struct lockfence_run *run,
                         struct found *found)
 {
-    struct hf_buf text;
     enum hf_err err =
         hf_pg_query(pg, guarded_sql, 0, NULL, &found->guarded, run->error);
 
@@ -132,13 +130,11 @@ static enum hf_err look(struct hf_pg *pg, const struct lockfence_run *run,
         err = hf_pg_query(pg, open_sql, 0, NULL, &found->open, run->error);
     if (err)
         return err;
-    hf_buf_init(&text, PG_SQL_BYTES_MAX);
     if (run->options->json)
-        show_json(found, &text);
+        show_json(found, run->out);
     else
-        show_text(found, &text);
-    err = frame_print(&text, run->error);
-    hf_buf_clear(&text);
+        show_text(found, run->out);
+    err = frame_print(run);
     if (!err)
         err = check_named(pg, run);
     if (!err && found->problems.count > 0)

@@ -5,23 +5,8 @@
 
 #include "base/escape.h"
 #include "cmd/lockfence/commands.h"
-#include "cmd/lockfence/pg/pg.h"
 #include "fence/pg.h"
 #include "fence/pg_sql.h"
-
-enum hf_err pg_key(const struct lockfence_run *run, char key[HF_KEY_SIZE])
-{
-    const struct hf_fence_words words = {
-        .token = "1", /* a placeholder: only the key is used */
-        .key = run->options->key,
-        .env_key = getenv("LOCK_KEY"),
-    };
-    struct hf_fence_claim claim = {.token = 0};
-    enum hf_err err = hf_fence_claim_make(&words, &claim, run->error);
-
-    memcpy(key, claim.key, sizeof(claim.key));
-    return err;
-}
 
 /* Append `text` as an SQL string literal that does not depend on
  * standard_conforming_strings. */
@@ -48,11 +33,14 @@ static void add_attach(struct hf_buf *sql, const char *table, const char *key,
     hf_buf_add_str(sql, is_strict ? ", strict => true);\n" : ");\n");
 }
 
-enum hf_err pg_make_plan(const struct lockfence_run *run, struct hf_buf *sql)
+/* Put everything that pg init runs into run->out, as one transaction. Errors:
+ * USAGE (tables without a key), NOMEM. */
+static enum hf_err make_plan(const struct lockfence_run *run,
+                             char key[HF_KEY_SIZE])
 {
+    struct hf_buf *sql = run->out;
     const struct lockfence_options *options = run->options;
-    char key[HF_KEY_SIZE];
-    enum hf_err err = pg_key(run, key);
+    enum hf_err err = frame_key(run, key);
 
     if (err)
         return err;
@@ -81,60 +69,44 @@ enum hf_err pg_make_plan(const struct lockfence_run *run, struct hf_buf *sql)
 
 enum hf_err command_pg_plan(const struct lockfence_run *run)
 {
-    struct hf_buf sql;
-    enum hf_err err;
+    char key[HF_KEY_SIZE];
+    enum hf_err err = make_plan(run, key);
 
-    hf_buf_init(&sql, PG_SQL_BYTES_MAX);
-    err = pg_make_plan(run, &sql);
-    if (!err)
-        err = frame_print(&sql, run->error);
-    hf_buf_clear(&sql);
-    return err;
+    return err ? err : frame_print(run);
 }
 
 /* Report what was done. Table names are shown as the caller wrote them. */
-static enum hf_err tell_init(const struct lockfence_run *run)
+static enum hf_err tell_init(const struct lockfence_run *run, const char *key)
 {
-    char key[HF_KEY_SIZE];
-    struct hf_buf text;
-    enum hf_err err = pg_key(run, key);
-
-    if (err)
-        return err;
-    hf_buf_init(&text, PG_SQL_BYTES_MAX);
-    hf_buf_add_str(&text, "the guard is installed\n");
+    hf_buf_reset(run->out);
+    hf_buf_add_str(run->out, "the guard is installed\n");
     for (int i = 0; i < run->operand_count; i++) {
-        hf_buf_printf(&text, "guarded under %s: ", key);
-        hf_escape_add(&text, run->operands[i], strlen(run->operands[i]));
-        hf_buf_add_str(&text, "\n");
+        hf_buf_printf(run->out, "guarded under %s: ", key);
+        hf_escape_add(run->out, run->operands[i], strlen(run->operands[i]));
+        hf_buf_add_str(run->out, "\n");
     }
     if (run->options->pg.writer) {
         const char *writer = run->options->pg.writer;
 
-        hf_buf_add_str(&text, "may call holdfast.guard: ");
-        hf_escape_add(&text, writer, strlen(writer));
-        hf_buf_add_str(&text, "\n");
+        hf_buf_add_str(run->out, "may call holdfast.guard: ");
+        hf_escape_add(run->out, writer, strlen(writer));
+        hf_buf_add_str(run->out, "\n");
     }
-    err = frame_print(&text, run->error);
-    hf_buf_clear(&text);
-    return err;
+    return frame_print(run);
 }
 
 enum hf_err command_pg_init(const struct lockfence_run *run)
 {
     struct hf_pg *pg = NULL;
-    struct hf_buf sql;
-    enum hf_err err;
+    char key[HF_KEY_SIZE];
+    enum hf_err err = make_plan(run, key);
 
-    hf_buf_init(&sql, PG_SQL_BYTES_MAX);
-    err = pg_make_plan(run, &sql);
     if (!err)
         err = hf_pg_open(&pg, run->options->pg.dsn, run->error);
     if (!err)
-        err = hf_pg_run(pg, sql.data, run->error);
+        err = hf_pg_run(pg, run->out->data, run->error);
     if (!err)
-        err = tell_init(run);
+        err = tell_init(run, key);
     hf_pg_close(pg);
-    hf_buf_clear(&sql);
     return err;
 }

@@ -10,7 +10,6 @@
 #include "base/json.h"
 #include "cmd/lockfence/commands.h"
 #include "cmd/lockfence/key_status.h"
-#include "cmd/lockfence/pg/pg.h"
 #include "fence/pg.h"
 
 static const char marks_sql[] =
@@ -121,7 +120,6 @@ static enum hf_err status(const struct lockfence_run *run, struct hf_pg *pg,
     struct hf_error warning = {HF_ERR_OK, ""};
     struct key_status answer;
     struct hf_pg_rows rows;
-    struct hf_buf text;
     enum hf_err err =
         hf_pg_query(pg, marks_sql, 1, parameters, &rows, run->error);
 
@@ -136,13 +134,11 @@ static enum hf_err status(const struct lockfence_run *run, struct hf_pg *pg,
             compare(&answer, token_of(&rows, 0), key, &warning);
     }
     if (!err) {
-        hf_buf_init(&text, PG_SQL_BYTES_MAX);
         if (run->options->json)
-            show_json(&rows, warning.text, &text);
+            show_json(&rows, warning.text, run->out);
         else
-            show_text(&rows, &text);
-        err = frame_print(&text, run->error);
-        hf_buf_clear(&text);
+            show_text(&rows, run->out);
+        err = frame_print(run);
     }
     hf_pg_rows_clear(&rows);
     if (err)
@@ -206,21 +202,16 @@ static const char bump_sql[] =
     "holdfast.bump($1::text, $2::bigint)::text";
 
 static enum hf_err tell_bump(const struct hf_pg_rows *rows, const char *key,
-                             struct hf_error *error)
+                             const struct lockfence_run *run)
 {
     const char *before = hf_pg_value(rows, 0, 0);
     const char *after = hf_pg_value(rows, 0, 1);
-    struct hf_buf text;
-    enum hf_err err;
 
-    hf_buf_init(&text, PG_SQL_BYTES_MAX);
     if (strcmp(before, after) == 0)
-        hf_buf_printf(&text, "mark of %s: %s, unchanged\n", key, after);
+        hf_buf_printf(run->out, "mark of %s: %s, unchanged\n", key, after);
     else
-        hf_buf_printf(&text, "mark of %s: %s -> %s\n", key, before, after);
-    err = frame_print(&text, error);
-    hf_buf_clear(&text);
-    return err;
+        hf_buf_printf(run->out, "mark of %s: %s -> %s\n", key, before, after);
+    return frame_print(run);
 }
 
 enum hf_err command_pg_bump(const struct lockfence_run *run)
@@ -242,7 +233,7 @@ enum hf_err command_pg_bump(const struct lockfence_run *run)
         err = hf_pg_query(pg, bump_sql, 2, parameters, &rows, run->error);
     }
     if (!err)
-        err = tell_bump(&rows, key, run->error);
+        err = tell_bump(&rows, key, run);
     hf_pg_rows_clear(&rows);
     hf_pg_close(pg);
     return err;

@@ -11,7 +11,6 @@
 #include <unistd.h>
 
 #include "cmd/lockfence/commands.h"
-#include "cmd/lockfence/pg/pg.h"
 #include "fence/pg.h"
 
 enum { CANNOT_EXECUTE = 126, NOT_FOUND = 127, SIGNALLED = 128 };

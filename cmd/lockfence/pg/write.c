@@ -10,7 +10,6 @@
 #include "base/escape.h"
 #include "base/file.h"
 #include "cmd/lockfence/commands.h"
-#include "cmd/lockfence/pg/pg.h"
 
 enum {
     SCRIPT_BYTES_MAX = 64 << 20,

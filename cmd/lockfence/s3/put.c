@@ -11,8 +11,6 @@
 #include "base/json.h"
 #include "cmd/lockfence/s3/s3.h"
 
-enum { TEXT_MAX = 8192 };
-
 /* Headers that the fence sets itself, or that would defeat it. */
 static bool is_own_header(const char *name)
 {
@@ -70,13 +68,10 @@ static enum hf_err show(const struct lockfence_run *run,
                         const struct hf_s3_put_result *result)
 {
     struct hf_json json;
-    struct hf_buf out;
-    enum hf_err failed;
 
     if (!run->options->json)
         return HF_ERR_OK;
-    hf_buf_init(&out, TEXT_MAX);
-    hf_json_begin_line(&json, &out);
+    hf_json_begin_line(&json, run->out);
     hf_json_text(&json, "bucket", put->name->bucket);
     hf_json_text(&json, "object", put->name->key);
     hf_json_decimal(&json, "token", put->claim->token);
@@ -86,9 +81,7 @@ static enum hf_err show(const struct lockfence_run *run,
     hf_json_bool(&json, "settled", result->was_settled);
     hf_json_u64(&json, "tries", result->tries);
     hf_json_end_line(&json);
-    failed = frame_print(&out, run->error);
-    hf_buf_clear(&out);
-    return failed;
+    return frame_print(run);
 }
 
 /* Warn about the one hole of a fence that relies on ETags, when it is open. */

@@ -8,8 +8,6 @@
 #include "base/json.h"
 #include "fence/s3_probe.h"
 
-enum { TEXT_MAX = 16384 };
-
 const char s3_user_agent[] = "holdfast-lockfence/" PACKAGE_VERSION;
 
 enum hf_err s3_open(const struct lockfence_run *run, bool key_may_be_empty,
@@ -95,21 +93,18 @@ enum hf_err command_s3_status(const struct lockfence_run *run)
 {
     struct hf_s3_object object;
     struct s3_session session;
-    struct hf_buf out;
     enum hf_err failed = s3_open(run, false, &session);
 
     if (failed)
         return failed;
-    hf_buf_init(&out, TEXT_MAX);
     failed = hf_s3_look(session.s3, &session.name, &object, run->error);
     if (!failed) {
         if (run->options->json)
-            print_status_json(&session.name, &object, &out);
+            print_status_json(&session.name, &object, run->out);
         else
-            print_status(&session.name, &object, &out);
-        failed = frame_print(&out, run->error);
+            print_status(&session.name, &object, run->out);
+        failed = frame_print(run);
     }
-    hf_buf_clear(&out);
     s3_close(&session);
     return failed;
 }
@@ -163,26 +158,25 @@ enum hf_err command_s3_probe(const struct lockfence_run *run)
 {
     struct s3_session session;
     struct hf_s3_probe probe;
-    struct hf_buf out;
     enum hf_err failed = s3_open(run, true, &session);
 
     if (failed)
         return failed;
-    hf_buf_init(&out, TEXT_MAX);
     failed = hf_s3_probe_run(session.s3, &session.config, s3_user_agent,
                              &session.name, &probe, run->error);
     if (!failed || failed == HF_ERR_UNFENCED) {
-        struct hf_error unprinted;
+        struct hf_error finding = *run->error;
 
         if (run->options->json)
-            print_probe_json(&probe, !failed, &out);
+            print_probe_json(&probe, !failed, run->out);
         else
-            print_probe(&probe, !failed, &out);
-        if (frame_print(&out, &unprinted) && !failed)
-            failed =
-                hf_error_set(run->error, unprinted.code, "%s", unprinted.text);
+            print_probe(&probe, !failed, run->out);
+        /* That the store cannot be fenced matters more than lost output. */
+        if (!failed)
+            failed = frame_print(run);
+        else if (frame_print(run))
+            *run->error = finding;
     }
-    hf_buf_clear(&out);
     s3_close(&session);
     return failed;
 }
