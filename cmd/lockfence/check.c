@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/json.h"
-#include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/frame.h"
 #include "cmd/lockfence/key_status.h"
 
 static enum hf_err show_json(const struct lockfence_run *run,

@@ -9,7 +9,7 @@
 #include "base/escape.h"
 #include "base/json.h"
 #include "base/utc.h"
-#include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/frame.h"
 
 static enum hf_err write_file(struct hf_fence_file *file,
                               const struct lockfence_run *run,

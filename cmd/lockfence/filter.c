@@ -7,7 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/frame.h"
 #include "fence/file_mark.h"
 
 enum { CHUNK_BYTES = 65536, LINE_BYTES_MAX = 1 << 20 };

@@ -53,4 +53,12 @@ enum hf_err frame_print(const struct lockfence_run *run);
  * characters escaped. */
 void frame_say(const char *text);
 
+/* command_NAME for every command. Each is linked into the program that
+ * commands.def names. They print their output themselves, and return an error
+ * if the write is refused. */
+#define LOCKFENCE_COMMAND(id, program, function, ...)                          \
+    enum hf_err command_##function(const struct lockfence_run *run);
+#include "cmd/lockfence/commands.def"
+#undef LOCKFENCE_COMMAND
+
 #endif

@@ -5,7 +5,7 @@
  */
 #include <signal.h>
 
-#include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/frame.h"
 
 #define RUN_MAIN(function)                                                     \
     hf_error_set(run->error, HF_ERR_USAGE,                                     \

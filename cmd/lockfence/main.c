@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/launch.h"
-#include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/frame.h"
 
 /* Returns only if it fails. */
 static enum hf_err exec_helper(const struct lockfence_run *run,

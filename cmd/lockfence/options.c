@@ -6,28 +6,63 @@
 
 static const struct hf_opt common_rows[] = {HF_OPT_COMMON HF_OPT_END};
 
+/* Options that several commands share are in files of their own. */
+/* clang-format off */
 static const struct hf_opt file_write_rows[] = {
 #include "cmd/lockfence/claim.def"
-
 #include "cmd/lockfence/strict.def"
-
-#include "cmd/lockfence/file_write.def"
+    HF_OPT_HEADING("File")
+    OPT(file.append, FLAG, .letters = "a", .names = "append",
+        .help = "Append standard input to the file.")
+    OPT(file.size, NUMBER, .names = "size", .argument = "BYTES", .least = 0,
+        .most = INT64_MAX,
+        .help = "Change nothing unless the input has exactly BYTES bytes. At the "
+                "end of a pipe nothing else shows whether its writer had finished.")
+    OPT(rekey, FLAG, .names = "rekey",
+        .help = "Accept a token of another key, which guards the file from now on.")
+    OPT(file.force, FLAG, .names = "force",
+        .help = "Also write on a network or FUSE file system. Locks and renames "
+                "are not reliable there, so the file is not fenced.")
     HF_OPT_END,
 };
 
 static const struct hf_opt file_status_rows[] = {
-    HF_OPT_HEADING("Output")
 #include "cmd/lockfence/json.def"
-        HF_OPT_END,
+    HF_OPT_END,
 };
 
 static const struct hf_opt held_rows[] = {
-#include "cmd/lockfence/held.def"
+    OPT(held.margin, SPAN, .letters = "m", .names = "margin", .argument = "TIME",
+        .help = "Ask whether the lease is valid for another TIME: as long as the "
+                "next step takes. If TIME is more than about two thirds of the "
+                "TTL, the answer may be no until the next renewal; if it is the "
+                "whole TTL or more, the answer is always no. Use a longer --ttl of "
+                "lockrun then.")
+#include "cmd/lockfence/quiet.def"
     HF_OPT_END,
 };
 
 static const struct hf_opt pausetest_rows[] = {
-#include "cmd/lockfence/pausetest.def"
+    HF_OPT_HEADING("Resource")
+    OPT(pause.write, TEXT, .names = "write", .argument = "LINE", .least = 1,
+        .offer = HF_OFFER_COMMAND,
+        .help = "The shell command that writes to the resource. Its environment "
+                "has LOCK_TOKEN and the other variables that lockrun sets, and "
+                "PAUSETEST_WRITE, a different word for each write.")
+    OPT(pause.verify, TEXT, .names = "verify", .argument = "LINE", .least = 1,
+        .offer = HF_OFFER_COMMAND,
+        .help = "The shell command that prints the contents of the resource. They "
+                "must show PAUSETEST_WRITE or LOCK_TOKEN of the last write.")
+    HF_OPT_HEADING("Lock")
+    OPT(key, TEXT, .letters = "k", .names = "key", .argument = "KEY", .least = 1,
+        .help = "The key to lock (default: pausetest). If the resource is guarded "
+                "already, use its key; jobs with that key cannot run during the "
+                "test.")
+    OPT(store, TEXT, .names = "store", .argument = "STORE", .least = 1,
+        .offer = HF_OFFER_FILE,
+        .help = "The lock store to use (default: HOLDFAST_STORE, then the store of "
+                "this user). Tokens from another store than that of your jobs may "
+                "be higher, and the resource would then refuse the jobs.")
     HF_OPT_END,
 };
 
@@ -37,29 +72,38 @@ static const char *const s3_stamps[] = {"gzip", "zstd", NULL};
 
 static const struct hf_opt s3_put_rows[] = {
 #include "cmd/lockfence/claim.def"
-
 #include "cmd/lockfence/strict.def"
-
 #include "cmd/lockfence/s3/put.def"
-
-#include "cmd/lockfence/s3/body.def"
+    OPT(s3.guard, TEXT, .names = "guard", .argument = "URL", .least = 1,
+        .help = "First raise the mark of this guard object, and write only if it "
+                "accepts the token.")
+    OPT(s3.type, TEXT, .names = "content-type", .argument = "TYPE", .least = 1,
+        .help = "The media type of the object.")
+    OPT(s3.headers, PAIR, .names = "header", .argument = "NAME=VALUE",
+        .help = "Add a header to the object, such as Cache-Control=no-cache or "
+                "x-amz-meta-build=17. Can be repeated.")
+    OPT(s3.stamp, WORD, .names = "stamp", .argument = "FORM", .words = s3_stamps,
+        .excludes = "--stamp and --stamp-line",
+        .help = "Append token and grant to the object, so that each put has its "
+                "own ETag. FORM is gzip or zstd; decompressors ignore the "
+                "addition.")
+    OPT(s3.stamp_line, TEXT, .names = "stamp-line", .argument = "PREFIX",
+        .excludes = "--stamp and --stamp-line",
+        .help = "Like --stamp, but append a line of text that starts with PREFIX, "
+                "such as \"# \".")
 #include "cmd/lockfence/s3/store.def"
-    HF_OPT_HEADING("Output")
 #include "cmd/lockfence/json.def"
 #include "cmd/lockfence/quiet.def"
-        HF_OPT_END,
+    HF_OPT_END,
 };
 
 static const struct hf_opt s3_guard_rows[] = {
 #include "cmd/lockfence/claim.def"
-
 #include "cmd/lockfence/strict.def"
-
 #include "cmd/lockfence/s3/put.def"
 #include "cmd/lockfence/s3/store.def"
-    HF_OPT_HEADING("Output")
 #include "cmd/lockfence/json.def"
-        HF_OPT_END,
+    HF_OPT_END,
 };
 
 static const struct hf_opt s3_get_rows[] = {
@@ -70,9 +114,8 @@ static const struct hf_opt s3_get_rows[] = {
 
 static const struct hf_opt s3_show_rows[] = {
 #include "cmd/lockfence/s3/store.def"
-    HF_OPT_HEADING("Output")
 #include "cmd/lockfence/json.def"
-        HF_OPT_END,
+    HF_OPT_END,
 };
 
 /* In the order of enum hf_pg_isolation. */
@@ -92,26 +135,41 @@ static const struct hf_opt pg_init_rows[] = {
 
 static const struct hf_opt pg_check_rows[] = {
 #include "cmd/lockfence/pg/connection.def"
-    HF_OPT_HEADING("Output")
 #include "cmd/lockfence/json.def"
-        HF_OPT_END,
+    HF_OPT_END,
 };
 
 static const struct hf_opt pg_status_rows[] = {
 #include "cmd/lockfence/pg/connection.def"
 #include "cmd/lockfence/service.def"
-    HF_OPT_HEADING("Output")
 #include "cmd/lockfence/json.def"
-        HF_OPT_END,
+    HF_OPT_END,
 };
 
 static const struct hf_opt pg_write_rows[] = {
 #include "cmd/lockfence/claim.def"
-
 #include "cmd/lockfence/strict.def"
-
-#include "cmd/lockfence/pg/write.def"
-
+    HF_OPT_HEADING("Transaction")
+    OPT(pg.command, TEXT, .letters = "c", .names = "command", .argument = "SQL",
+        .least = 1, .excludes = "what",
+        .help = "The SQL statements (default: standard input).")
+    OPT(pg.file, TEXT, .letters = "f", .names = "file", .argument = "FILE",
+        .least = 1, .excludes = "what", .offer = HF_OFFER_FILE,
+        .help = "Read the SQL statements from FILE.")
+    OPT(pg.copy, TEXT, .names = "copy", .argument = "TABLE", .least = 1,
+        .excludes = "what",
+        .help = "COPY standard input into TABLE, or into \"TABLE (COLUMNS)\".")
+    OPT(pg.copy_options, TEXT, .names = "copy-options", .argument = "OPTIONS",
+        .help = "Options for COPY, such as \"(FORMAT csv, HEADER)\".")
+    OPT(pg.isolation, WORD, .names = "isolation", .argument = "LEVEL",
+        .words = pg_isolations,
+        .help = "The isolation level: read-committed (the default), "
+                "repeatable-read or serializable.")
+    OPT(pg.tries, NUMBER, .names = "tries", .argument = "N", .least = 1,
+        .most = 1000,
+        .help = "Run the transaction at most N times, 1 to 1000, if the server "
+                "reports a serialization failure or a deadlock (default: 10). A "
+                "refused token is never retried.")
 #include "cmd/lockfence/pg/connection.def"
     HF_OPT_END,
 };
@@ -119,12 +177,20 @@ static const struct hf_opt pg_write_rows[] = {
 static const struct hf_opt pg_run_rows[] = {
 #include "cmd/lockfence/claim.def"
 #include "cmd/lockfence/pg/connection.def"
-#include "cmd/lockfence/pg/run.def"
+    HF_OPT_HEADING("Command")
+    OPT(pg.no_check, FLAG, .names = "no-check",
+        .help = "Do not connect before and after the command. Use this if only the "
+                "command knows how to reach its database. A stale writer is then "
+                "refused only when the command writes.")
     HF_OPT_END,
 };
 
 static const struct hf_opt pg_bump_rows[] = {
-#include "cmd/lockfence/pg/bump.def"
+    HF_OPT_HEADING("Mark")
+    OPT(pg.below, TEXT, .names = "below", .argument = "TOKEN", .least = 1,
+        .help = "Refuse every token below TOKEN (default: the token of the current "
+                "holder in the lock store; if nobody holds the key, the next token "
+                "to be issued).")
 #include "cmd/lockfence/pg/connection.def"
 #include "cmd/lockfence/service.def"
     HF_OPT_END,
@@ -132,15 +198,22 @@ static const struct hf_opt pg_bump_rows[] = {
 
 static const struct hf_opt check_rows[] = {
 #include "cmd/lockfence/service.def"
-    HF_OPT_HEADING("Output")
 #include "cmd/lockfence/json.def"
-        HF_OPT_END,
+    HF_OPT_END,
 };
 
 static const struct hf_opt filter_rows[] = {
-#include "cmd/lockfence/filter.def"
+    HF_OPT_HEADING("Mark")
+    OPT(filter.mark, TEXT, .letters = "m", .names = "mark", .argument = "FILE",
+        .least = 1, .offer = HF_OFFER_FILE,
+        .help = "The resource that the lines are for. Its mark is kept in "
+                ".NAME.fence in the same directory. FILE itself need not exist, "
+                "and is not changed.")
+    OPT(key, TEXT, .letters = "k", .names = "key", .argument = "KEY", .least = 1,
+        .help = "The key that the tokens were granted for (default: LOCK_KEY).")
     HF_OPT_END,
 };
+/* clang-format on */
 
 static const struct hf_command commands[] = {
 #define LOCKFENCE_COMMAND(id_, program, function, ...)                         \

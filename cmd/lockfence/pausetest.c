@@ -27,7 +27,7 @@
 
 #include "base/launch.h"
 #include "base/sys.h"
-#include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/frame.h"
 
 enum { FENCED = 0, NOT_FENCED = 1, INCONCLUSIVE = 2 };
 enum { CONTENTS_MAX = 1 << 24, GRANT_MAX = 16384, SAID_MAX = 4096 };

@@ -4,7 +4,7 @@
 
 #include "base/escape.h"
 #include "base/json.h"
-#include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/frame.h"
 #include "fence/pg.h"
 
 static const char guarded_sql[] =

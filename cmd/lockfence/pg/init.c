@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/escape.h"
-#include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/frame.h"
 #include "fence/pg.h"
 #include "fence/pg_sql.h"
 

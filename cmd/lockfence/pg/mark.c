@@ -8,7 +8,7 @@
 
 #include "base/escape.h"
 #include "base/json.h"
-#include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/frame.h"
 #include "cmd/lockfence/key_status.h"
 #include "fence/pg.h"
 

@@ -9,7 +9,7 @@
 
 #include "base/escape.h"
 #include "base/file.h"
-#include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/frame.h"
 
 enum {
     SCRIPT_BYTES_MAX = 64 << 20,

@@ -3,7 +3,7 @@
 #ifndef LOCKFENCE_S3_S3_H
 #define LOCKFENCE_S3_S3_H
 
-#include "cmd/lockfence/commands.h"
+#include "cmd/lockfence/frame.h"
 #include "fence/s3_object.h"
 
 /* One store, and the object that the first operand names. */
