@@ -1,40 +1,199 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "blob/s3.h"
 
+#include "base/file.h"
+#include "http/curl.h"
+
+#include <errno.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+/* The longest header line of an answer; the longest value we need is a key of
+ * 512 bytes. */
+enum { HEADER_LINE_MAX = 4096 };
+
+/* Give up after IDLE_LIMIT_S without a byte in either direction. */
+enum { CONNECT_LIMIT_MS = 10000, IDLE_LIMIT_S = 60 };
 
 struct hf_s3 {
     struct hf_sys *sys;
     const struct hf_s3_config *config;
-    struct hf_s3_http *http;
+    const char *user_agent;
+    CURL *easy;
+    char error_text[CURL_ERROR_SIZE];
 };
+
+/* State that the callbacks of one request share. */
+struct transfer {
+    struct hf_s3 *s3;
+    const struct hf_s3_call *call;
+    struct hf_s3_answer *answer;
+    uint64_t at; /* position in the body */
+    bool has_paused;
+    bool has_no_memory;
+    bool is_too_long;
+    int read_errno;
+};
+
+/* ---- callbacks ---------------------------------------------------------- */
+
+static uint64_t body_size(const struct hf_s3_body *body)
+{
+    return body->size + body->tail_size;
+}
+
+/* Report that half of the body was sent, and wait for a byte before sending the
+ * rest. */
+static void pause_at_half(struct transfer *transfer)
+{
+    int fd = transfer->call->body->pause_fd;
+    char byte = 0;
+
+    transfer->has_paused = true;
+    if (send(fd, &byte, 1, MSG_NOSIGNAL) == 1)
+        while (read(fd, &byte, 1) < 0 && errno == EINTR)
+            ;
+}
+
+static size_t give_body(char *to, size_t size, size_t count, void *context)
+{
+    struct transfer *transfer = context;
+    const struct hf_s3_body *body = transfer->call->body;
+    uint64_t half = body_size(body) / 2;
+    size_t room = size * count;
+    ssize_t got;
+
+    if (body->pause_fd >= 0 && !transfer->has_paused) {
+        if (transfer->at >= half)
+            pause_at_half(transfer);
+        else if (room > half - transfer->at)
+            room = (size_t)(half - transfer->at);
+    }
+    if (transfer->at < body->size) {
+        if (room > body->size - transfer->at)
+            room = (size_t)(body->size - transfer->at);
+        got = pread(body->fd, to, room, (off_t)transfer->at);
+        if (got <= 0) {
+            transfer->read_errno = got < 0 ? errno : EIO;
+            return CURL_READFUNC_ABORT;
+        }
+    } else {
+        size_t done = (size_t)(transfer->at - body->size);
+
+        if (room > body->tail_size - done)
+            room = body->tail_size - done;
+        if (room)
+            memcpy(to, body->tail + done, room);
+        got = (ssize_t)room;
+    }
+    transfer->at += (uint64_t)got;
+    return (size_t)got;
+}
+
+static int rewind_body(void *context, curl_off_t offset, int origin)
+{
+    struct transfer *transfer = context;
+
+    if (origin != SEEK_SET || offset < 0 ||
+        (uint64_t)offset > body_size(transfer->call->body))
+        return CURL_SEEKFUNC_FAIL;
+    transfer->at = (uint64_t)offset;
+    return CURL_SEEKFUNC_OK;
+}
+
+static bool is_wanted(const char *name, size_t size)
+{
+    static const char *const wanted[] = {"etag",
+                                         "content-length",
+                                         "content-type",
+                                         "last-modified",
+                                         "x-amz-bucket-region",
+                                         "x-amz-version-id",
+                                         "retry-after",
+                                         "date",
+                                         "location"};
+
+    if (size > 16 && !strncasecmp(name, "x-amz-meta-lock-", 16))
+        return true;
+    for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++)
+        if (size == strlen(wanted[i]) && !strncasecmp(name, wanted[i], size))
+            return true;
+    return false;
+}
+
+static size_t take_header(char *from, size_t size, size_t count, void *context)
+{
+    struct transfer *transfer = context;
+    size_t length = size * count;
+    char line[HEADER_LINE_MAX];
+    char *colon;
+
+    /* A new header block starts: the previous one was "100 Continue", or from a
+     * proxy. */
+    if (length >= 5 && !memcmp(from, "HTTP/", 5))
+        hf_s3_headers_clear(&transfer->answer->headers);
+    colon = memchr(from, ':', length);
+    if (!colon || length >= sizeof(line) ||
+        !is_wanted(from, (size_t)(colon - from)))
+        return length;
+    memcpy(line, from, length);
+    line[length] = '\0';
+    line[strcspn(line, "\r\n")] = '\0';
+    line[colon - from] = '\0';
+    /* Ignore headers with invalid values. */
+    if (hf_s3_headers_add(&transfer->answer->headers, line,
+                          line + (colon - from) + 1, NULL) == HF_ERR_NOMEM) {
+        transfer->has_no_memory = true;
+        return 0;
+    }
+    return length;
+}
+
+static size_t take_body(char *from, size_t size, size_t count, void *context)
+{
+    struct transfer *transfer = context;
+    size_t length = size * count;
+    long status = 0;
+
+    curl_easy_getinfo(transfer->s3->easy, CURLINFO_RESPONSE_CODE, &status);
+    if (transfer->call->to_fd >= 0 && status / 100 == 2) {
+        transfer->answer->write_errno =
+            hf_write_all(transfer->call->to_fd, from, length);
+        return transfer->answer->write_errno ? 0 : length;
+    }
+    if (!hf_buf_add(&transfer->answer->body, from, length))
+        return length;
+    if (transfer->answer->body.failed == HF_ERR_NOMEM)
+        transfer->has_no_memory = true;
+    else
+        transfer->is_too_long = true;
+    return 0;
+}
+
+/* ---- the request -------------------------------------------------------- */
 
 enum hf_err hf_s3_new(struct hf_sys *sys, const struct hf_s3_config *config,
                       const char *user_agent, struct hf_s3 **s3,
                       struct hf_error *error)
 {
-    struct hf_s3_http_options options = {
-        .ca_bundle = config->ca_bundle,
-        .user_agent = user_agent,
-        .connect_limit = hf_span_ms(10000),
-        .idle_limit = hf_span_ms(60000),
-    };
-    struct hf_s3 *new = calloc(1, sizeof(*new));
-    enum hf_err failed;
+    struct hf_s3 *new;
 
-    if (!new)
-        return hf_error_set(error, HF_ERR_NOMEM, "no memory for S3");
-    failed = hf_s3_http_new(&options, &new->http, error);
-    if (failed) {
+    if (curl_global_init(CURL_GLOBAL_DEFAULT))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "cannot initialize libcurl");
+    new = malloc(sizeof(*new));
+    if (new)
+        *new = (struct hf_s3){sys, config, user_agent, curl_easy_init(), ""};
+    if (!new || !new->easy) {
         free(new);
-        return failed;
+        curl_global_cleanup();
+        return hf_error_set(error, HF_ERR_NOMEM, "no memory for S3");
     }
-    new->sys = sys;
-    new->config = config;
     *s3 = new;
     return HF_ERR_OK;
 }
@@ -43,8 +202,132 @@ void hf_s3_free(struct hf_s3 *s3)
 {
     if (!s3)
         return;
-    hf_s3_http_free(s3->http);
+    curl_easy_cleanup(s3->easy);
     free(s3);
+    curl_global_cleanup();
+}
+
+/* Build the header list for curl, without the headers that curl would add by
+ * itself. */
+static struct curl_slist *make_list(const struct hf_s3_headers *headers)
+{
+    struct curl_slist *list = curl_slist_append(NULL, "Accept:");
+    bool is_whole = list && (hf_s3_headers_find(headers, "content-type") ||
+                             curl_slist_append(list, "Content-Type:"));
+
+    for (size_t i = 0; i < headers->count && is_whole; i++) {
+        const char *value = headers->values[i];
+        char line[2 * HEADER_LINE_MAX + 1];
+
+        /* curl sends a header without a value if it is given as "name;". */
+        is_whole = snprintf(line, sizeof(line), "%s%s%s", headers->names[i],
+                            *value ? ": " : ";", value) < (int)sizeof(line) &&
+                   curl_slist_append(list, line);
+    }
+    if (is_whole)
+        return list;
+    curl_slist_free_all(list);
+    return NULL;
+}
+
+static bool set_request(struct hf_s3 *s3, struct transfer *transfer,
+                        const char *url, struct curl_slist *list)
+{
+    const struct hf_s3_call *call = transfer->call;
+    CURL *easy = s3->easy;
+    CURLcode bad = CURLE_OK;
+    const struct hf_curl_options options = {.url = url,
+                                            .allows_http = true,
+                                            .ca_file = s3->config->ca_bundle,
+                                            .why = s3->error_text};
+
+    if (!hf_curl_set_up(easy, &options))
+        return false;
+    bad |= curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS,
+                            (long)CONNECT_LIMIT_MS);
+    bad |= curl_easy_setopt(easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
+    bad |= curl_easy_setopt(easy, CURLOPT_LOW_SPEED_TIME, (long)IDLE_LIMIT_S);
+    bad |= curl_easy_setopt(easy, CURLOPT_USERAGENT, s3->user_agent);
+    /* A key may contain "a/../b"; for S3 that is an ordinary name. */
+    bad |= curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
+    bad |= curl_easy_setopt(easy, CURLOPT_HTTPHEADER, list);
+    bad |= curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, take_header);
+    bad |= curl_easy_setopt(easy, CURLOPT_HEADERDATA, transfer);
+    bad |= curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_body);
+    bad |= curl_easy_setopt(easy, CURLOPT_WRITEDATA, transfer);
+    if (!strcmp(call->method, "HEAD")) {
+        bad |= curl_easy_setopt(easy, CURLOPT_NOBODY, 1L);
+    } else if (call->body) {
+        bad |= curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
+        bad |= curl_easy_setopt(easy, CURLOPT_READFUNCTION, give_body);
+        bad |= curl_easy_setopt(easy, CURLOPT_READDATA, transfer);
+        bad |= curl_easy_setopt(easy, CURLOPT_SEEKFUNCTION, rewind_body);
+        bad |= curl_easy_setopt(easy, CURLOPT_SEEKDATA, transfer);
+        bad |= curl_easy_setopt(easy, CURLOPT_INFILESIZE_LARGE,
+                                (curl_off_t)body_size(call->body));
+    } else if (strcmp(call->method, "GET") != 0) {
+        bad |= curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, call->method);
+    }
+    return bad == CURLE_OK;
+}
+
+static void tell_failure(struct hf_s3 *s3, struct transfer *transfer,
+                         CURLcode result)
+{
+    struct hf_s3_answer *answer = transfer->answer;
+    curl_off_t sent_after = 0;
+
+    /* The time when the request started; 0 if there was no connection. */
+    curl_easy_getinfo(s3->easy, CURLINFO_PRETRANSFER_TIME_T, &sent_after);
+    answer->sent = sent_after > 0 ? HF_S3_UNKNOWN : HF_S3_NOT_SENT;
+    if (transfer->read_errno)
+        snprintf(answer->why, sizeof(answer->why),
+                 "cannot read the data to send: %s",
+                 strerror(transfer->read_errno));
+    else if (transfer->is_too_long)
+        snprintf(answer->why, sizeof(answer->why),
+                 "the answer is longer than %d bytes", HF_S3_ANSWER_MAX);
+    else
+        snprintf(answer->why, sizeof(answer->why), "%s",
+                 hf_curl_why(result, s3->error_text));
+}
+
+/* Returns only local errors. Clear the answer in any case. */
+static enum hf_err perform(struct hf_s3 *s3, const struct hf_s3_call *call,
+                           const char *url, const struct hf_s3_headers *headers,
+                           struct hf_s3_answer *answer, struct hf_error *error)
+{
+    struct transfer transfer = {.s3 = s3, .call = call, .answer = answer};
+    struct curl_slist *list = make_list(headers);
+    CURLcode result;
+    long status = 0;
+
+    *answer = (struct hf_s3_answer){.sent = HF_S3_NOT_SENT};
+    hf_buf_init(&answer->body, HF_S3_ANSWER_MAX);
+    s3->error_text[0] = '\0';
+    curl_easy_reset(s3->easy);
+    if (!list || !set_request(s3, &transfer, url, list)) {
+        curl_slist_free_all(list);
+        return hf_error_set(error, HF_ERR_NOMEM, "no memory for a request");
+    }
+    result = curl_easy_perform(s3->easy);
+    curl_easy_getinfo(s3->easy, CURLINFO_RESPONSE_CODE, &status);
+    if (result == CURLE_OK && status) {
+        answer->sent = HF_S3_ANSWERED;
+        answer->status = (int)status;
+    } else {
+        tell_failure(s3, &transfer, result);
+    }
+    curl_slist_free_all(list);
+    if (transfer.has_no_memory)
+        return hf_error_set(error, HF_ERR_NOMEM, "no memory for an answer");
+    return HF_ERR_OK;
+}
+
+void hf_s3_answer_clear(struct hf_s3_answer *answer)
+{
+    hf_s3_headers_clear(&answer->headers);
+    hf_buf_clear(&answer->body);
 }
 
 struct hf_sys *hf_s3_sys(const struct hf_s3 *s3)
@@ -63,7 +346,7 @@ void hf_s3_wait(struct hf_s3 *s3, unsigned int retry)
     poll(NULL, 0, (int)(ms - ms / 2 * chance / UINT16_MAX));
 }
 
-/* ---- requests ----------------------------------------------------------- */
+/* ---- signing ------------------------------------------------------------ */
 
 static enum hf_err sign(struct hf_s3 *s3, const struct hf_s3_call *call,
                         const struct hf_s3_url *address,
@@ -111,15 +394,7 @@ enum hf_err hf_s3_do(struct hf_s3 *s3, const struct hf_s3_call *call,
     }
     failed = sign(s3, call, &address, &headers, error);
     if (!failed) {
-        const struct hf_s3_request request = {
-            .method = call->method,
-            .url = address.url,
-            .headers = &headers,
-            .body = call->body,
-            .to_fd = call->to_fd,
-        };
-
-        failed = hf_s3_http_do(s3->http, &request, answer, error);
+        failed = perform(s3, call, address.url, &headers, answer, error);
         if (failed)
             hf_s3_answer_clear(answer);
     }

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The S3 client: signed requests on objects, and error messages for those that
- * fail. All calls block on the network.
+ * fail. It follows no redirects, verifies TLS certificates, and does not retry.
+ * It distinguishes a request that was never sent from one whose outcome is
+ * unknown. All calls block on the network.
  */
 #ifndef HF_BLOB_S3_H
 #define HF_BLOB_S3_H
@@ -11,7 +13,7 @@
 #include "base/err.h"
 #include "base/sys.h"
 #include "blob/s3_config.h"
-#include "blob/s3_http.h"
+#include "blob/s3_sign.h"
 #include "blob/s3_url.h"
 
 struct hf_s3;
@@ -26,6 +28,39 @@ enum hf_err hf_s3_new(struct hf_sys *sys, const struct hf_s3_config *config,
 void hf_s3_free(struct hf_s3 *s3);
 struct hf_sys *hf_s3_sys(const struct hf_s3 *s3);
 
+/* Answers are short: an error or a guard object. Other objects are written to a
+ * file. */
+enum { HF_S3_ANSWER_MAX = 65536, HF_S3_WHY_SIZE = 256 };
+
+/* The body of a request: `size` bytes of the file, then the tail. */
+struct hf_s3_body {
+    int fd;        /* read with pread(2); -1: no file, only the tail */
+    uint64_t size; /* bytes to read from the file */
+    const char *tail;
+    size_t tail_size;
+    /*
+     * -1, or a socket for the probe: after half of the body is sent, one byte
+     * is written to it, and one is read from it before the rest is sent.
+     */
+    int pause_fd;
+};
+
+enum hf_s3_sent {
+    HF_S3_ANSWERED, /* `status` is the HTTP status */
+    HF_S3_NOT_SENT, /* nothing reached the store */
+    HF_S3_UNKNOWN   /* at least partly sent, but no complete answer */
+};
+
+struct hf_s3_answer {
+    enum hf_s3_sent sent;
+    int status;
+    struct hf_s3_headers headers; /* those that the fence needs */
+    struct hf_buf body;
+    /* errno if writing to `to_fd` failed; then the data there is incomplete */
+    int write_errno;
+    char why[HF_S3_WHY_SIZE]; /* the network error, if there was no answer */
+};
+
 /* One request. */
 struct hf_s3_call {
     const char *method;
@@ -33,8 +68,8 @@ struct hf_s3_call {
     const struct hf_s3_headers *headers; /* additional headers; NULL: none */
     const struct hf_s3_body *body;       /* NULL: none */
     const char *payload_hash; /* SHA-256 of the body in hex; NULL: no body */
-    int to_fd;                /* as in struct hf_s3_request */
-    const char *query;        /* as for hf_s3_sign; NULL: none */
+    int to_fd; /* for the body of a 2xx answer; -1: keep it in the answer */
+    const char *query; /* as for hf_s3_sign; NULL: none */
 };
 
 /*
@@ -43,6 +78,8 @@ struct hf_s3_call {
  */
 enum hf_err hf_s3_do(struct hf_s3 *s3, const struct hf_s3_call *call,
                      struct hf_s3_answer *answer, struct hf_error *error);
+
+void hf_s3_answer_clear(struct hf_s3_answer *answer);
 
 /* The result of a request. */
 enum hf_s3_fate {

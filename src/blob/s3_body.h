@@ -11,7 +11,7 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/sys.h"
-#include "blob/s3_http.h"
+#include "blob/s3.h"
 
 /* The limit of AWS for one PUT: 5 GiB. Multipart uploads are not used;
  * docs/internals/s3-fence.md explains why. */

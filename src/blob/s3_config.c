@@ -25,11 +25,6 @@ static const char *look_up(char *const *environment, const char *name)
 
 /* ---- files of the AWS tools --------------------------------------------- */
 
-struct file {
-    const char *name; /* for messages */
-    char *text;       /* NULL: the file does not exist */
-};
-
 static enum hf_err read_file(struct hf_sys *sys, const char *path, char **text,
                              struct hf_error *error)
 {

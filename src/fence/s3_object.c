@@ -2,6 +2,7 @@
 #include "fence/s3_object.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { LOOK_TRIES = 5 };
@@ -16,17 +17,6 @@ static bool copy_header(const struct hf_s3_answer *answer, const char *name,
         return false;
     snprintf(to, room, "%s", value ? value : "");
     return true;
-}
-
-static uint64_t read_size(const char *text)
-{
-    uint64_t size = 0;
-
-    for (; text && *text >= '0' && *text <= '9'; text++)
-        if (__builtin_mul_overflow(size, 10, &size) ||
-            __builtin_add_overflow(size, (uint64_t)(*text - '0'), &size))
-            return UINT64_MAX;
-    return size;
 }
 
 static bool read_mark(const struct hf_s3_answer *answer,
@@ -48,11 +38,13 @@ static bool read_mark(const struct hf_s3_answer *answer,
                        sizeof(object->put));
 }
 
-enum hf_err hf_s3_object_read(const struct hf_s3_name *name,
-                              const struct hf_s3_answer *answer,
-                              struct hf_s3_object *object,
-                              struct hf_error *error)
+/* From the headers of a HEAD. */
+static enum hf_err read_object(const struct hf_s3_name *name,
+                               const struct hf_s3_answer *answer,
+                               struct hf_s3_object *object,
+                               struct hf_error *error)
 {
+    const char *size = hf_s3_headers_find(&answer->headers, "content-length");
     struct hf_s3_object found = {.exists = true};
 
     if (!copy_header(answer, "etag", found.etag, sizeof(found.etag)) ||
@@ -69,8 +61,7 @@ enum hf_err hf_s3_object_read(const struct hf_s3_name *name,
             name->bucket, name->key);
     copy_header(answer, "last-modified", found.modified,
                 sizeof(found.modified));
-    found.size =
-        read_size(hf_s3_headers_find(&answer->headers, "content-length"));
+    found.size = size ? strtoull(size, NULL, 10) : 0;
     *object = found;
     return HF_ERR_OK;
 }
@@ -117,7 +108,7 @@ enum hf_err hf_s3_look(struct hf_s3 *s3, const struct hf_s3_name *name,
             return failed;
         fate = hf_s3_judge(&answer);
         if (fate == HF_S3_DONE) {
-            failed = hf_s3_object_read(name, &answer, object, error);
+            failed = read_object(name, &answer, object, error);
         } else if (fate == HF_S3_ABSENT) {
             *object = (struct hf_s3_object){.exists = false};
         } else if (fate == HF_S3_REFUSED) {

@@ -27,17 +27,10 @@ struct hf_s3_object {
     uint64_t size;
 };
 
-/* Read an object from the headers of a HEAD or GET. Errors: UNFENCED (no ETag),
- * REJECTED (an invalid mark). */
-enum hf_err hf_s3_object_read(const struct hf_s3_name *name,
-                              const struct hf_s3_answer *answer,
-                              struct hf_s3_object *object,
-                              struct hf_error *error);
-
 /*
  * Send a HEAD request; retry a few times if the store cannot be reached. A
- * missing object is not an error. Errors: those of hf_s3_do, hf_s3_explain and
- * hf_s3_object_read.
+ * missing object is not an error. Errors: those of hf_s3_do and hf_s3_explain;
+ * UNFENCED (no ETag), REJECTED (an invalid mark).
  */
 enum hf_err hf_s3_look(struct hf_s3 *s3, const struct hf_s3_name *name,
                        struct hf_s3_object *object, struct hf_error *error);
