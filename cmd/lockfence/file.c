@@ -26,11 +26,10 @@ static enum hf_err write_file(struct hf_fence_file *file,
         err = hf_fence_file_precheck(file, claim, run->error);
     if (!err)
         err = hf_fence_file_stage(file, STDIN_FILENO, size, run->error);
-    if (err)
-        return err;
-    return options->file.append
-               ? hf_fence_file_append(file, claim, run->error)
-               : hf_fence_file_replace(file, claim, run->error);
+    if (!err)
+        err =
+            hf_fence_file_commit(file, claim, options->file.append, run->error);
+    return err;
 }
 
 enum hf_err command_file_write(const struct lockfence_run *run)

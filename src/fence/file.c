@@ -192,19 +192,6 @@ static enum hf_err replace(struct writing *writing,
     return err;
 }
 
-enum hf_err hf_fence_file_replace(struct hf_fence_file *file,
-                                  const struct hf_fence_claim *claim,
-                                  struct hf_error *error)
-{
-    struct writing writing;
-    enum hf_err err = begin(&writing, file, claim, error);
-
-    if (!err)
-        err = replace(&writing, claim, error);
-    end(&writing);
-    return err;
-}
-
 /* ---- appending ---------------------------------------------------------- */
 
 /*
@@ -309,8 +296,6 @@ static enum hf_err append(struct writing *writing,
     enum hf_err err;
     int fd;
 
-    if (!file->location.exists)
-        return replace(writing, claim, error);
     fd = sys->open(sys, file->location.folder, file->location.name,
                    O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
     if (fd < 0)
@@ -321,15 +306,17 @@ static enum hf_err append(struct writing *writing,
     return err;
 }
 
-enum hf_err hf_fence_file_append(struct hf_fence_file *file,
+enum hf_err hf_fence_file_commit(struct hf_fence_file *file,
                                  const struct hf_fence_claim *claim,
-                                 struct hf_error *error)
+                                 bool appends, struct hf_error *error)
 {
     struct writing writing;
     enum hf_err err = begin(&writing, file, claim, error);
 
-    if (!err)
+    if (!err && appends && file->location.exists)
         err = append(&writing, claim, error);
+    else if (!err)
+        err = replace(&writing, claim, error);
     end(&writing);
     return err;
 }

@@ -73,12 +73,9 @@ enum hf_err hf_fence_file_stage(struct hf_fence_file *file, int input,
  * file was not changed, but the mark may have been raised. UNSETTLED: the file
  * was changed, but a power failure may undo that.
  */
-enum hf_err hf_fence_file_replace(struct hf_fence_file *file,
-                                  const struct hf_fence_claim *claim,
-                                  struct hf_error *error);
-enum hf_err hf_fence_file_append(struct hf_fence_file *file,
+enum hf_err hf_fence_file_commit(struct hf_fence_file *file,
                                  const struct hf_fence_claim *claim,
-                                 struct hf_error *error);
+                                 bool appends, struct hf_error *error);
 
 /* What `lockfence file status` shows. */
 struct hf_fence_file_status {

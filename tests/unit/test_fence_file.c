@@ -69,8 +69,7 @@ static enum hf_err put(struct fixture *fixture, enum how how, uint64_t token,
     if (!err)
         err = hf_fence_file_stage(&file, input, -1, error);
     if (!err)
-        err = how == APPEND ? hf_fence_file_append(&file, &claim, error)
-                            : hf_fence_file_replace(&file, &claim, error);
+        err = hf_fence_file_commit(&file, &claim, how == APPEND, error);
     hf_fence_file_clear(&file);
     close(input);
     return err;
@@ -199,7 +198,8 @@ static void a_writer_that_gets_stale_while_reading_is_refused(void **state)
     assert_int_equal(hf_fence_file_precheck(&file, &slow, &error), 0);
     assert_int_equal(hf_fence_file_stage(&file, input, -1, &error), 0);
     assert_int_equal(put(&fixture, REPLACE, 6, "b", "new", &error), 0);
-    assert_int_equal(hf_fence_file_replace(&file, &slow, &error), HF_ERR_STALE);
+    assert_int_equal(hf_fence_file_commit(&file, &slow, false, &error),
+                     HF_ERR_STALE);
     hf_fence_file_clear(&file);
     close(input);
     expect(&fixture, "new");
