@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/explain.h"
+#include "cmd/lockrun/run.h"
 
 #include "cmd/lockrun/options.h"
 #include "job/signals.h"

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "base/proc.h"
-#include "cmd/lockrun/job_messages.h"
 #include "job/proc.h"
 
 /* When the command has exited, its other processes get this long to exit before

@@ -119,4 +119,15 @@ bool job_wants_stop(struct job *job, struct hf_time now);
 /* Stops lockrun until it gets SIGCONT. */
 void job_stand_still(struct job *job);
 
+/* ---- job_messages.c, for job.c: decides nothing and sends no signals ---- */
+
+/* Reports each process that could not be signalled, once. Empties the list. */
+void job_tell_refused(struct job *job, struct pids *refused);
+/* Reports each process that is still there after SIGKILL, once. */
+void job_tell_stuck(struct job *job);
+/* Reports processes that are still running after the command has exited. */
+void job_tell_leftovers(struct job *job);
+/* The --json event for the command's exit. */
+void job_event_ended(const struct job *job);
+
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/job_messages.h"
+#include "cmd/lockrun/job.h"
 
 #include "base/buf.h"
 #include "base/proc.h"

@@ -9,8 +9,6 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "cmd/lockrun/dry_run.h"
-#include "cmd/lockrun/explain.h"
 #include "cmd/lockrun/options.h"
 #include "cmd/lockrun/run.h"
 #include "cmd/lockrun/say.h"

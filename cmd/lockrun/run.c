@@ -13,8 +13,6 @@
 #include "base/duration.h"
 #include "cmd/lockrun/hooks.h"
 #include "cmd/lockrun/naming.h"
-#include "cmd/lockrun/report.h"
-#include "cmd/lockrun/restart.h"
 #include "cmd/lockrun/run_event.h"
 
 void run_turn(struct run *run)

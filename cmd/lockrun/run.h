@@ -121,4 +121,30 @@ int run_fail(struct run *run, const struct hf_error *error);
  * or 0. Stops the process if a stop signal has arrived. */
 int run_take_ending_signal(struct run *run);
 
+/* ---- report.c and restart.c ---------------------------------------------- */
+
+/* Tells of a run that went wrong: --log, --on-failure, --output-on-failure.
+ * Call it for every run, when no key is held any more. Starts the hook, and
+ * waits until the output is printed or a signal arrives (run->late_signal). */
+void report_end(struct run *run, int status);
+
+/*
+ * --restart. After a run that ended with *status: pauses, and returns true if
+ * the next one is to begin. *pause is the back-off so far; 0 at first. A signal
+ * that ends the pause changes *status.
+ */
+bool restart_pause(struct run *run, struct hf_span *pause, int *status);
+
+/* ---- instead of a run ---------------------------------------------------- */
+
+/* --dry-run: appends what a run would do, from the class to the command, and
+ * whether the key is free. Changes nothing. Returns 0, or an exit status with a
+ * message in `error`. */
+int dry_run(struct hf_sys *sys, const struct lockrun_options *options,
+            struct hf_buf *out, struct hf_error *error);
+
+/* --explain: appends what the exit status `code` (0 to 255) means. Errors:
+ * those of `out`. */
+enum hf_err explain(int code, struct hf_buf *out);
+
 #endif

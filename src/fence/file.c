@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fence/file_attr.h"
+#include "fence/file_path.h"
 
 enum { CHUNK_BYTES = 256 * 1024 };
 

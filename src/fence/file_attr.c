@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fence/file_attr.h"
+#include "fence/file_path.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -57,4 +57,13 @@ enum hf_err hf_fence_io_error(struct hf_error *error, int errnum,
                               const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/*
+ * Give `to` the owner, mode and extended attributes (including ACLs and labels)
+ * of the file at `location` (file_attr.c). Errors: DENIED, UNAVAILABLE,
+ * NOSPACE, with a message that says which attribute could not be kept; NOMEM.
+ */
+enum hf_err hf_fence_attr_copy(const struct hf_fence_path *location,
+                               struct hf_sys *sys, int to,
+                               struct hf_error *error);
+
 #endif

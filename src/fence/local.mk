@@ -17,7 +17,7 @@ $(src_fence_libhf_pg_a_LIBADD): private AM_CPPFLAGS += $(PQ_CPPFLAGS)
 
 generated/pg_sql.c: src/fence/pg_guard.sql
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && { \
-	    echo '#include "fence/pg_sql.h"'; echo 'const char hf_pg_guard_sql[] ='; \
+	    echo '#include "fence/pg.h"'; echo 'const char hf_pg_guard_sql[] ='; \
 	    sed -e 's/\\/\\\\/g' -e 's/"/\\"/g' -e 's/^/"/' -e 's/$$/\\n"/' \
 	        $(top_srcdir)/src/fence/pg_guard.sql; echo ';'; } >$@
 endif

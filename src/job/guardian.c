@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "job/guardian_page.h"
-#include "job/guardian_watch.h"
 #include "job/proc.h"
 
 /*

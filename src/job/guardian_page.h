@@ -11,6 +11,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "job/guardian.h"
 #include "job/received_signals.h"
 
 enum guardian_stage {
@@ -55,5 +56,13 @@ struct guardian_page {
     _Atomic int64_t over_at;
     _Atomic bool has_asked; /* SIGTERM or SIGKILL was sent to the job */
 };
+
+/* The guardian's own process: starts the command, detaches from everything of
+ * the caller's, and watches the job. Runs in a child of the process `lockrun`
+ * and ends that child. */
+void guardian_watch(struct guardian_page *page,
+                    const struct guardian_orders *orders,
+                    const struct spawn *spawn, struct tree *tree, pid_t lockrun)
+    __attribute__((noreturn));
 
 #endif

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "job/guardian_watch.h"
+#include "job/guardian_page.h"
 
 #include <errno.h>
 #include <fcntl.h>

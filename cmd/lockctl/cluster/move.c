@@ -15,7 +15,6 @@
 #include "cmd/lockctl/cluster/epoch.h"
 #include "cmd/lockctl/cluster/witness.h"
 #include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/freeze.h"
 
 #define WHY "cluster move"
 #define KEY_BYTES                                                              \

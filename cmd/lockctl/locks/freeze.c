@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockctl freeze, thaw and freezes. */
-#include "cmd/lockctl/locks/freeze.h"
+#include "cmd/lockctl/lockctl.h"
 
 #include <stdio.h>
 #include <string.h>

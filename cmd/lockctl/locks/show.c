@@ -11,7 +11,6 @@
 #include "cli/user.h"
 #include "client/deadline.h"
 #include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/locks/freeze.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/other_users.h"

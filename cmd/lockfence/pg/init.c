@@ -6,7 +6,6 @@
 #include "base/escape.h"
 #include "cmd/lockfence/frame.h"
 #include "fence/pg.h"
-#include "fence/pg_sql.h"
 
 /* Append `text` as an SQL string literal that does not depend on
  * standard_conforming_strings. */
