@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The parser. Values are parsed in opts_value.c, help is in opts_help.c, dumps
- * are in opts_dump.c, and opts_check.c checks tables. They are
- * separate so that a program links only what it calls. */
+/* The parser. Values are parsed in opts_value.c, help is in opts_help.c, and
+ * dumps are in opts_dump.c. They are separate so that a program links only what
+ * it calls. */
 #include "cli/opts.h"
 
 #include <stdio.h>

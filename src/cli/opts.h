@@ -251,11 +251,4 @@ enum hf_err hf_opts_help(const struct hf_tool *tool,
                          const struct hf_command *command, struct hf_buf *out);
 enum hf_err hf_opts_dump(const struct hf_tool *tool, struct hf_buf *out);
 
-/*
- * Check the tables of a tool, for its unit test: duplicate letters, names and
- * commands, missing or malformed help, members of the wrong type, empty ranges.
- * Error: INTERNAL with a sentence that names the row.
- */
-enum hf_err hf_opts_check(const struct hf_tool *tool, struct hf_error *error);
-
 #endif

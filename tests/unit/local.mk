@@ -74,6 +74,8 @@ tests_lib_libhf_test_a_SOURCES = \
 	tests/lib/load.h \
 	tests/lib/nth_malloc.c \
 	tests/lib/nth_malloc.h \
+	tests/lib/opts_check.c \
+	tests/lib/opts_check.h \
 	tests/lib/sys_fake.c \
 	tests/lib/sys_fake.h
 

@@ -2,6 +2,7 @@
 #include "arbiter/arbiter.h"
 #include "cli/opts.h"
 #include "tests/lib/cmocka_all.h"
+#include "tests/lib/opts_check.h"
 
 static void the_table_of_options_is_right(void **state)
 {

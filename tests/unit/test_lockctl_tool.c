@@ -3,6 +3,7 @@
 
 #include "cmd/lockctl/lockctl.h"
 #include "tests/lib/cmocka_all.h"
+#include "tests/lib/opts_check.h"
 
 static void the_table_of_options_is_right(void **state)
 {

@@ -4,6 +4,7 @@
 
 #include "cmd/lockrun/options.h"
 #include "tests/lib/cmocka_all.h"
+#include "tests/lib/opts_check.h"
 
 enum { WORDS_MAX = 16 };
 

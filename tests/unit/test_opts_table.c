@@ -7,6 +7,7 @@
 
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/nth_malloc.h"
+#include "tests/lib/opts_check.h"
 #include "tests/unit/opts_tools.h"
 
 static void is_text(struct hf_buf *buf, enum hf_err err, const char *wanted)

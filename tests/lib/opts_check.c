@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Checks the tables of a tool. Called by unit tests; no tool links it. */
+/* Checks the option tables of a tool. */
+#include "tests/lib/opts_check.h"
 #include "cli/opts_row.h"
 
 #include <ctype.h>
