@@ -42,18 +42,13 @@ static const struct hf_opt *find_row(const struct line *line, char letter,
     for (size_t i = 0; i < 2; i++) {
         for (const struct hf_opt *row = tables[i];
              row && row->kind != HF_OPT_KIND_END; row++) {
-            const char *rest = row->names;
-            struct hf_opt_name own;
 
             if (!hf_opt_takes_value(row))
                 continue;
             if (letter && row->letters && strchr(row->letters, letter))
                 return row;
-            while (hf_opt_next_name(&rest, &own)) {
-                if (own.size == name.size &&
-                    !memcmp(own.text, name.text, own.size))
-                    return row;
-            }
+            if (hf_opt_has_name(row->names, name))
+                return row;
         }
     }
     return NULL;
@@ -137,6 +132,18 @@ static void offer_options(const struct hf_opt *rows, struct hf_completion *to)
     }
 }
 
+/* Is `command` the first of its group in the tool's list, or in no group? */
+static bool is_first(const struct hf_tool *tool,
+                     const struct hf_command *command)
+{
+    size_t size = strcspn(command->name, " ") + 1;
+    const struct hf_command *first = tool->commands;
+
+    while (strncmp(first->name, command->name, size) != 0)
+        first++;
+    return first == command;
+}
+
 static void offer_commands(const struct line *line, struct hf_completion *to)
 {
     size_t size = strlen(line->name);
@@ -147,8 +154,7 @@ static void offer_commands(const struct line *line, struct hf_completion *to)
             strncmp(c->name, line->name, size) ? NULL : c->name + size;
         struct hf_opt_name word;
 
-        if (hf_opt_next_name(&rest, &word) &&
-            (size || hf_command_is_first(line->tool, c)))
+        if (hf_opt_next_name(&rest, &word) && (size || is_first(line->tool, c)))
             add(to, "", word, *rest ? NULL : c->summary);
     }
 }

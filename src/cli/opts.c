@@ -47,15 +47,9 @@ static bool find_exactly(const struct parser *parser, struct hf_opt_name word,
         const struct hf_opt *row = parser->tables[table];
 
         for (; row && row->kind != HF_OPT_KIND_END; row++) {
-            const char *rest = hf_opt_is_option(row) ? row->names : NULL;
-            struct hf_opt_name name;
-
-            while (hf_opt_next_name(&rest, &name)) {
-                if (name.size == word.size &&
-                    memcmp(name.text, word.text, word.size) == 0) {
-                    found(match, row, table, name);
-                    return true;
-                }
+            if (hf_opt_is_option(row) && hf_opt_has_name(row->names, word)) {
+                found(match, row, table, word);
+                return true;
             }
         }
     }
@@ -300,20 +294,6 @@ static bool due_word(const struct parser *parser,
            hf_opt_next_name(&rest, word);
 }
 
-/* Does another tool call the command so? */
-static bool is_called(const struct hf_command *command, const char *typed)
-{
-    const char *rest = command->others;
-    struct hf_opt_name name;
-
-    while (hf_opt_next_name(&rest, &name)) {
-        if (name.size == strlen(typed) &&
-            memcmp(name.text, typed, name.size) == 0)
-            return true;
-    }
-    return false;
-}
-
 static enum hf_err no_such_command(struct parser *parser, const char *typed)
 {
     const char *group = parser->group ? parser->group : "";
@@ -326,7 +306,9 @@ static enum hf_err no_such_command(struct parser *parser, const char *typed)
         if (!due_word(parser, c, &word))
             continue;
         hf_spelling_offer_bytes(&spelling, word.text, word.size);
-        if (!is_called(c, typed))
+        /* Does another tool call the command so? */
+        if (!hf_opt_has_name(c->others,
+                             (struct hf_opt_name){typed, strlen(typed)}))
             continue;
         spelling.best = word.text;
         spelling.best_size = word.size;

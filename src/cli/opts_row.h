@@ -53,24 +53,8 @@ static inline bool hf_opt_is_shown(const struct hf_opt *row)
 
 static inline bool hf_opt_takes_value(const struct hf_opt *row)
 {
-    switch (row->kind) {
-    case HF_OPT_KIND_TEXT:
-    case HF_OPT_KIND_SPAN:
-    case HF_OPT_KIND_NUMBER:
-    case HF_OPT_KIND_WORD:
-    case HF_OPT_KIND_PAIR:
-    case HF_OPT_KIND_DUMP:
-        return true;
-    case HF_OPT_KIND_END:
-    case HF_OPT_KIND_HEADING:
-    case HF_OPT_KIND_FLAG:
-    case HF_OPT_KIND_CHOICE:
-    case HF_OPT_KIND_REFUSED:
-    case HF_OPT_KIND_HELP:
-    case HF_OPT_KIND_VERSION:
-        return false;
-    }
-    return false;
+    return (row->kind >= HF_OPT_KIND_TEXT && row->kind <= HF_OPT_KIND_PAIR) ||
+           row->kind == HF_OPT_KIND_DUMP;
 }
 
 /* The first command from `command` on that is shown, or the end of the list. */
@@ -85,43 +69,21 @@ hf_command_shown(const struct hf_command *command)
 /* The word that the tool's completer gets; NULL: it is not called. */
 static inline const char *hf_offer_asked(enum hf_opt_offer offer)
 {
-    switch (offer) {
-    case HF_OFFER_KEY:
+    if (offer == HF_OFFER_KEY)
         return "keys";
-    case HF_OFFER_CLASS:
-        return "classes";
-    case HF_OFFER_NOTHING:
-    case HF_OFFER_FILE:
-    case HF_OFFER_COMMAND:
-        break;
-    }
-    return NULL;
+    return offer == HF_OFFER_CLASS ? "classes" : NULL;
 }
 
-/* The first word of a command with two words; false if it has only one. */
-static inline bool hf_command_group(const struct hf_command *command,
-                                    struct hf_opt_name *group)
+/* Is `word` one of the names in `names`, which may be NULL? */
+static inline bool hf_opt_has_name(const char *names, struct hf_opt_name word)
 {
-    const char *rest = command->name;
+    struct hf_opt_name name;
 
-    return hf_opt_next_name(&rest, group) && *rest != '\0';
-}
-
-/* Is `command` the first of its group in the tool's list, or in no group? */
-static inline bool hf_command_is_first(const struct hf_tool *tool,
-                                       const struct hf_command *command)
-{
-    struct hf_opt_name group;
-    struct hf_opt_name former;
-
-    if (!hf_command_group(command, &group))
-        return true;
-    for (const struct hf_command *c = tool->commands; c < command; c++) {
-        if (hf_command_group(c, &former) && former.size == group.size &&
-            memcmp(former.text, group.text, group.size) == 0)
-            return false;
+    while (hf_opt_next_name(&names, &name)) {
+        if (name.size == word.size && !memcmp(name.text, word.text, word.size))
+            return true;
     }
-    return true;
+    return false;
 }
 
 /* The tool's lowest exit status above `after` (start with -1); INT_MAX if there

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* Parses the value of an option and stores it in the row's member. */
+#include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "base/duration.h"
 #include "base/spelling.h"
@@ -80,24 +82,11 @@ static enum hf_err set_span(const struct hf_opt_match *match, const char *value,
 /* Parse a decimal number, which may begin with '-'. */
 static bool read_number(const char *text, int64_t *number)
 {
-    bool is_negative = *text == '-';
-    int64_t read = 0;
+    const char *digits = text + (*text == '-');
 
-    text += is_negative;
-    if (!*text)
-        return false;
-    for (; *text; text++) {
-        int digit = *text - '0';
-
-        if (digit < 0 || digit > 9 || __builtin_mul_overflow(read, 10, &read) ||
-            __builtin_sub_overflow(read, digit, &read))
-            return false;
-    }
-    /* `read` is negative, because there is one more negative number. */
-    if (!is_negative && __builtin_sub_overflow(0, read, &read))
-        return false;
-    *number = read;
-    return true;
+    errno = 0;
+    *number = strtoll(text, NULL, 10);
+    return !errno && *digits && !digits[strspn(digits, "0123456789")];
 }
 
 static enum hf_err set_number(const struct hf_opt_match *match,
