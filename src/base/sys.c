@@ -23,6 +23,19 @@
 /* How often to yield the processor before waiting for a lock. */
 enum { LOCK_YIELDS = 8 };
 
+/* Read a small file of /proc as text. Returns 0 or -errno. */
+static int read_text(const char *path, char *to, size_t room)
+{
+    int fd = TEMP_FAILURE_RETRY(open(path, O_RDONLY | O_CLOEXEC));
+    ssize_t size = fd < 0 ? -1 : TEMP_FAILURE_RETRY(read(fd, to, room - 1));
+    int err = size < 0 ? -errno : 0;
+
+    if (fd >= 0)
+        close(fd);
+    to[size < 0 ? 0 : size] = '\0';
+    return err;
+}
+
 /* ---- clocks ------------------------------------------------------------ */
 
 static int64_t read_clock(clockid_t clock)
@@ -51,25 +64,16 @@ static int namespace_offset(const char *clock, int64_t *ns)
     char text[256];
     char *at;
     int64_t seconds;
-    ssize_t size;
-    int errnum;
-    int fd;
+    int err;
 
     *ns = 0;
     if (stat("/proc/self/ns/time", &own))
         return errno == ENOENT ? 0 : -errno;
     if (own.st_ino == FIRST_TIME_NAMESPACE)
         return 0;
-    fd = TEMP_FAILURE_RETRY(
-        open("/proc/self/timens_offsets", O_RDONLY | O_CLOEXEC));
-    if (fd < 0)
-        return -errno;
-    size = TEMP_FAILURE_RETRY(read(fd, text, sizeof(text) - 1));
-    errnum = errno;
-    close(fd);
-    if (size < 0)
-        return -errnum;
-    text[size] = '\0';
+    err = read_text("/proc/self/timens_offsets", text, sizeof(text));
+    if (err)
+        return err;
     at = strstr(text, clock);
     if (!at)
         return -EIO;
@@ -147,33 +151,18 @@ static int parse_boot_id(const char *text, uint8_t id[HF_BOOT_ID_SIZE])
 
 static int real_boot_id(struct hf_sys *sys, uint8_t id[HF_BOOT_ID_SIZE])
 {
+    int err = learn_offset(sys);
     char text[64];
-    ssize_t size;
-    int errnum;
-    int fd;
 
-    errnum = learn_offset(sys);
-    if (errnum)
-        return errnum;
-    if (sys->boot_is_known) {
-        memcpy(id, sys->boot, sizeof(sys->boot));
-        return 0;
+    if (!err && !sys->boot_is_known) {
+        err = read_text(HF_BOOT_ID_PATH, text, sizeof(text));
+        if (!err)
+            err = parse_boot_id(text, sys->boot);
+        sys->boot_is_known = !err;
     }
-    fd = TEMP_FAILURE_RETRY(open(HF_BOOT_ID_PATH, O_RDONLY | O_CLOEXEC));
-    if (fd < 0)
-        return -errno;
-    size = TEMP_FAILURE_RETRY(read(fd, text, sizeof(text) - 1));
-    errnum = errno;
-    close(fd);
-    if (size < 0)
-        return -errnum;
-    text[size] = '\0';
-    errnum = parse_boot_id(text, sys->boot);
-    if (errnum)
-        return errnum;
-    sys->boot_is_known = true;
-    memcpy(id, sys->boot, sizeof(sys->boot));
-    return 0;
+    if (!err)
+        memcpy(id, sys->boot, sizeof(sys->boot));
+    return err;
 }
 
 static int real_random(struct hf_sys *sys, void *to, size_t bytes)

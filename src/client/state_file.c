@@ -95,13 +95,10 @@ static bool take_decimal(struct cursor *at, uint64_t most, uint64_t *number)
 /* Parse `size` bytes as hex digits, then the end of the line. */
 static bool take_hex(struct cursor *at, uint8_t *to, size_t size)
 {
-    for (size_t i = 0; i < 2 * size; i++, at->next++) {
-        int digit = at->next < at->end ? hf_hex_digit(*at->next) : -1;
-
-        if (digit < 0)
-            return false;
-        to[i / 2] = (uint8_t)(i % 2 ? to[i / 2] | digit : digit << 4);
-    }
+    if ((size_t)(at->end - at->next) < 2 * size ||
+        !hf_unhex(at->next, size, to))
+        return false;
+    at->next += 2 * size;
     return take_word(at, "\n");
 }
 
