@@ -12,39 +12,25 @@ enum { FD_USUAL_MAX = 4096 };
  * highest number. */
 static void close_from_to(unsigned int first, unsigned int last)
 {
-    if (first > last || !close_range(first, last, 0))
+    if (!close_range(first, last, 0))
         return;
     for (unsigned int fd = first; fd <= last && fd <= FD_USUAL_MAX; fd++)
         close((int)fd);
 }
 
-static void sort(int *numbers, size_t count)
-{
-    for (size_t i = 1; i < count; i++) {
-        for (size_t j = i; j > 0 && numbers[j - 1] > numbers[j]; j--) {
-            int former = numbers[j];
-
-            numbers[j] = numbers[j - 1];
-            numbers[j - 1] = former;
-        }
-    }
-}
-
 void descriptors_close_all_but(const int *kept, size_t count)
 {
-    int sorted[DESCRIPTORS_KEPT_MAX];
-    unsigned int from = 0;
+    for (unsigned int from = 0;;) {
+        unsigned int next = ~0U; /* the lowest that is kept, from `from` on */
 
-    hf_assert(count <= DESCRIPTORS_KEPT_MAX);
-    if (count > 0)
-        memcpy(sorted, kept, count * sizeof(*kept));
-    sort(sorted, count);
-    for (size_t i = 0; i < count; i++) {
-        if (sorted[i] < 0)
-            continue;
-        if (sorted[i] > 0)
-            close_from_to(from, (unsigned int)sorted[i] - 1);
-        from = (unsigned int)sorted[i] + 1;
+        for (size_t i = 0; i < count; i++) {
+            if (kept[i] >= (int)from && (unsigned int)kept[i] < next)
+                next = (unsigned int)kept[i];
+        }
+        if (next > from)
+            close_from_to(from, next - 1);
+        if (next == ~0U)
+            return;
+        from = next + 1;
     }
-    close_from_to(from, ~0U);
 }

@@ -9,8 +9,6 @@
 
 #include <stddef.h>
 
-enum { DESCRIPTORS_KEPT_MAX = 8 };
-
 /* `kept` is in any order; negative entries are ignored. */
 void descriptors_close_all_but(const int *kept, size_t count);
 
