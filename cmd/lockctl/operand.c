@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "api/request.h"
 #include "client/command_key.h"
 #include "client/open.h"
 

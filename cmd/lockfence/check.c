@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockfence check KEY TOKEN: is this the token of the current holder? */
 #include <inttypes.h>
-#include <string.h>
 
 #include "base/json.h"
 #include "cmd/lockfence/frame.h"

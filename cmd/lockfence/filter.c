@@ -3,7 +3,6 @@
  * data of lines whose token is current. */
 #include <errno.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/json.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "base/utf8.h"

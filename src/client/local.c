@@ -2,7 +2,6 @@
 #include "client/local.h"
 
 #include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 

@@ -1,10 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "job/descriptors.h"
 
-#include <string.h>
 #include <unistd.h>
-
-#include "base/err.h"
 
 enum { FD_USUAL_MAX = 4096 };
 

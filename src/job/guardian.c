@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "job/guardian_page.h"
-#include "job/proc.h"
 
 /*
  * If the guardian is stopped, lockrun resumes it after this delay. Not

@@ -5,13 +5,10 @@
  * the real cluster.
  */
 #include <inttypes.h>
-#include <limits.h>
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "base/file.h"
-#include "cmd/lockctl/cluster/blob.h"
 #include "cmd/lockctl/cluster/drill_cluster.h"
 #include "cmd/lockctl/cluster/epoch.h"
 #include "cmd/lockctl/cluster/witness.h"

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "base/hex.h"
-#include "client/open.h"
 #include "cmd/lockctl/cluster/epoch.h"
 #include "cmd/lockctl/cluster/witness.h"
 

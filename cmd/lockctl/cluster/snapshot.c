@@ -15,7 +15,6 @@
 
 #include "base/hex.h"
 #include "base/utc.h"
-#include "client/open.h"
 #include "cmd/lockctl/cluster/blob.h"
 #include "cmd/lockctl/cluster/witness.h"
 

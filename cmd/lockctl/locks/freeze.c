@@ -6,7 +6,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/duration.h"
 #include "cli/table.h"
 #include "cli/time_range.h"
 #include "cli/user.h"

@@ -2,7 +2,6 @@
 #include "cmd/lockctl/locks/list.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

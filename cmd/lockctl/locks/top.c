@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "base/escape.h"
-#include "base/utc.h"
 #include "cli/table.h"
 #include "client/call.h"
 #include "cmd/lockctl/locks/hold.h"

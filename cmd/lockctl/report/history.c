@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockctl history [KEY|PREFIX]: shows who held a key in the past. */
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "cli/table.h"

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "client/call.h"
 #include "client/refusals.h"
 #include "cmd/lockctl/locks/other_users.h"
 

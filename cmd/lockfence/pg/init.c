@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockfence pg plan, lockfence pg init. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/escape.h"

@@ -1,14 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <errno.h>
 #include <fcntl.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/file.h"
 #include "cmd/lockfence/s3/s3.h"
-#include "fence/s3_put.h"
 
 enum { TRIES_MAX = 5 };
 

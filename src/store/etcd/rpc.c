@@ -2,7 +2,6 @@
 #include "store/etcd/rpc.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/hex.h"
