@@ -16,13 +16,15 @@ static const struct hf_opt file_write_rows[] = {
         .help = "Append standard input to the file.")
     OPT(file.size, NUMBER, .names = "size", .argument = "BYTES", .least = 0,
         .most = INT64_MAX,
-        .help = "Change nothing unless the input has exactly BYTES bytes. At the "
-                "end of a pipe nothing else shows whether its writer had finished.")
+        .help = "Change nothing unless the input has exactly BYTES bytes. At "
+                "the end of a pipe nothing else shows whether its writer had "
+                "finished.")
     OPT(rekey, FLAG, .names = "rekey",
-        .help = "Accept a token of another key, which guards the file from now on.")
+        .help = "Accept a token of another key, which guards the file from "
+                "now on.")
     OPT(file.force, FLAG, .names = "force",
-        .help = "Also write on a network or FUSE file system. Locks and renames "
-                "are not reliable there, so the file is not fenced.")
+        .help = "Also write on a network or FUSE file system. Locks and "
+                "renames are not reliable there, so the file is not fenced.")
     HF_OPT_END,
 };
 
@@ -32,12 +34,13 @@ static const struct hf_opt file_status_rows[] = {
 };
 
 static const struct hf_opt held_rows[] = {
-    OPT(held.margin, SPAN, .letters = "m", .names = "margin", .argument = "TIME",
-        .help = "Ask whether the lease is valid for another TIME: as long as the "
-                "next step takes. If TIME is more than about two thirds of the "
-                "TTL, the answer may be no until the next renewal; if it is the "
-                "whole TTL or more, the answer is always no. Use a longer --ttl of "
-                "lockrun then.")
+    OPT(held.margin, SPAN, .letters = "m", .names = "margin",
+        .argument = "TIME",
+        .help = "Ask whether the lease is valid for another TIME: as long as "
+                "the next step takes. If TIME is more than about two thirds "
+                "of the TTL, the answer may be no until the next renewal; if "
+                "it is the whole TTL or more, the answer is always no. Use a "
+                "longer --ttl of lockrun then.")
 #include "cmd/lockfence/quiet.def"
     HF_OPT_END,
 };
@@ -46,23 +49,27 @@ static const struct hf_opt pausetest_rows[] = {
     HF_OPT_HEADING("Resource")
     OPT(pause.write, TEXT, .names = "write", .argument = "LINE", .least = 1,
         .offer = HF_OFFER_COMMAND,
-        .help = "The shell command that writes to the resource. Its environment "
-                "has LOCK_TOKEN and the other variables that lockrun sets, and "
-                "PAUSETEST_WRITE, a different word for each write.")
+        .help = "The shell command that writes to the resource. Its "
+                "environment has LOCK_TOKEN and the other variables that "
+                "lockrun sets, and PAUSETEST_WRITE, a different word for each "
+                "write.")
     OPT(pause.verify, TEXT, .names = "verify", .argument = "LINE", .least = 1,
         .offer = HF_OFFER_COMMAND,
-        .help = "The shell command that prints the contents of the resource. They "
-                "must show PAUSETEST_WRITE or LOCK_TOKEN of the last write.")
+        .help = "The shell command that prints the contents of the resource. "
+                "They must show PAUSETEST_WRITE or LOCK_TOKEN of the last "
+                "write.")
     HF_OPT_HEADING("Lock")
-    OPT(key, TEXT, .letters = "k", .names = "key", .argument = "KEY", .least = 1,
-        .help = "The key to lock (default: pausetest). If the resource is guarded "
-                "already, use its key; jobs with that key cannot run during the "
-                "test.")
+    OPT(key, TEXT, .letters = "k", .names = "key", .argument = "KEY",
+        .least = 1,
+        .help = "The key to lock (default: pausetest). If the resource is "
+                "guarded already, use its key; jobs with that key cannot run "
+                "during the test.")
     OPT(store, TEXT, .names = "store", .argument = "STORE", .least = 1,
         .offer = HF_OFFER_FILE,
-        .help = "The lock store to use (default: HOLDFAST_STORE, then the store of "
-                "this user). Tokens from another store than that of your jobs may "
-                "be higher, and the resource would then refuse the jobs.")
+        .help = "The lock store to use (default: HOLDFAST_STORE, then the "
+                "store of this user). Tokens from another store than that of "
+                "your jobs may be higher, and the resource would then refuse "
+                "the jobs.")
     HF_OPT_END,
 };
 
@@ -75,22 +82,23 @@ static const struct hf_opt s3_put_rows[] = {
 #include "cmd/lockfence/strict.def"
 #include "cmd/lockfence/s3/put.def"
     OPT(s3.guard, TEXT, .names = "guard", .argument = "URL", .least = 1,
-        .help = "First raise the mark of this guard object, and write only if it "
-                "accepts the token.")
+        .help = "First raise the mark of this guard object, and write only if "
+                "it accepts the token.")
     OPT(s3.type, TEXT, .names = "content-type", .argument = "TYPE", .least = 1,
         .help = "The media type of the object.")
     OPT(s3.headers, PAIR, .names = "header", .argument = "NAME=VALUE",
         .help = "Add a header to the object, such as Cache-Control=no-cache or "
                 "x-amz-meta-build=17. Can be repeated.")
-    OPT(s3.stamp, WORD, .names = "stamp", .argument = "FORM", .words = s3_stamps,
+    OPT(s3.stamp, WORD, .names = "stamp", .argument = "FORM",
+        .words = s3_stamps,
         .excludes = "--stamp and --stamp-line",
-        .help = "Append token and grant to the object, so that each put has its "
-                "own ETag. FORM is gzip or zstd; decompressors ignore the "
+        .help = "Append token and grant to the object, so that each put has "
+                "its own ETag. FORM is gzip or zstd; decompressors ignore the "
                 "addition.")
     OPT(s3.stamp_line, TEXT, .names = "stamp-line", .argument = "PREFIX",
         .excludes = "--stamp and --stamp-line",
-        .help = "Like --stamp, but append a line of text that starts with PREFIX, "
-                "such as \"# \".")
+        .help = "Like --stamp, but append a line of text that starts with "
+                "PREFIX, such as \"# \".")
 #include "cmd/lockfence/s3/store.def"
 #include "cmd/lockfence/json.def"
 #include "cmd/lockfence/quiet.def"
@@ -167,9 +175,9 @@ static const struct hf_opt pg_write_rows[] = {
                 "repeatable-read or serializable.")
     OPT(pg.tries, NUMBER, .names = "tries", .argument = "N", .least = 1,
         .most = 1000,
-        .help = "Run the transaction at most N times, 1 to 1000, if the server "
-                "reports a serialization failure or a deadlock (default: 10). A "
-                "refused token is never retried.")
+        .help = "Run the transaction at most N times, 1 to 1000, if the "
+                "server reports a serialization failure or a deadlock "
+                "(default: 10). A refused token is never retried.")
 #include "cmd/lockfence/pg/connection.def"
     HF_OPT_END,
 };
@@ -179,18 +187,18 @@ static const struct hf_opt pg_run_rows[] = {
 #include "cmd/lockfence/pg/connection.def"
     HF_OPT_HEADING("Command")
     OPT(pg.no_check, FLAG, .names = "no-check",
-        .help = "Do not connect before and after the command. Use this if only the "
-                "command knows how to reach its database. A stale writer is then "
-                "refused only when the command writes.")
+        .help = "Do not connect before and after the command. Use this if "
+                "only the command knows how to reach its database. A stale "
+                "writer is then refused only when the command writes.")
     HF_OPT_END,
 };
 
 static const struct hf_opt pg_bump_rows[] = {
     HF_OPT_HEADING("Mark")
     OPT(pg.below, TEXT, .names = "below", .argument = "TOKEN", .least = 1,
-        .help = "Refuse every token below TOKEN (default: the token of the current "
-                "holder in the lock store; if nobody holds the key, the next token "
-                "to be issued).")
+        .help = "Refuse every token below TOKEN (default: the token of the "
+                "current holder in the lock store; if nobody holds the key, "
+                "the next token to be issued).")
 #include "cmd/lockfence/pg/connection.def"
 #include "cmd/lockfence/service.def"
     HF_OPT_END,
@@ -207,9 +215,10 @@ static const struct hf_opt filter_rows[] = {
     OPT(filter.mark, TEXT, .letters = "m", .names = "mark", .argument = "FILE",
         .least = 1, .offer = HF_OFFER_FILE,
         .help = "The resource that the lines are for. Its mark is kept in "
-                ".NAME.fence in the same directory. FILE itself need not exist, "
-                "and is not changed.")
-    OPT(key, TEXT, .letters = "k", .names = "key", .argument = "KEY", .least = 1,
+                ".NAME.fence in the same directory. FILE itself need not "
+                "exist, and is not changed.")
+    OPT(key, TEXT, .letters = "k", .names = "key", .argument = "KEY",
+        .least = 1,
         .help = "The key that the tokens were granted for (default: LOCK_KEY).")
     HF_OPT_END,
 };
