@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -48,6 +49,7 @@ struct arbiter_trail {
     struct hf_sys sys;
     char path[PATH_MAX + 64];
     int64_t keep_ms;
+    int64_t offset_ms; /* of the wall clock from the steady one, at the start */
     uint64_t bytes_max;
     int wake; /* an eventfd, for the loop */
     atomic_bool is_closing;
@@ -132,6 +134,7 @@ static enum hf_err write_batch(struct arbiter_trail *trail, bool *must_pause,
 {
     struct hf_follow *follow = &trail->follow;
     struct progress *made = &trail->made;
+    int64_t now_ms;
     bool is_done;
 
     *must_pause = true;
@@ -142,8 +145,11 @@ static enum hf_err write_batch(struct arbiter_trail *trail, bool *must_pause,
         return error->code;
     if (hf_follow_step(follow, &is_done, error))
         return follow->has_sink_failed ? error->code : HF_ERR_OK;
+    /* A clock that jumps ahead must not make the rows old. */
+    now_ms =
+        MIN(follow->look.ms, follow->look.at.ns / 1000000 + trail->offset_ms);
     do {
-        if (hf_trail_trim(follow->sink, follow->look.ms - trail->keep_ms,
+        if (hf_trail_trim(follow->sink, now_ms - trail->keep_ms,
                           trail->bytes_max, &made->health.bytes, error))
             return error->code;
     } while (made->health.bytes > trail->bytes_max && !trail->is_closing);
@@ -170,10 +176,9 @@ static void *write_trail(void *argument)
         if (write_batch(trail, &must_pause, &error)) {
             trail->made.health.trouble = error;
             hf_follow_close_sink(&trail->follow);
-            if (error.code == HF_ERR_DAMAGED) {
+            trail->made.epoch = 0;
+            if (error.code == HF_ERR_DAMAGED)
                 set_aside(trail);
-                trail->made.epoch = 0;
-            }
         } else if (!must_pause) {
             trail->made.health.trouble.code = HF_ERR_OK;
         }
@@ -444,6 +449,9 @@ enum hf_err arbiter_trail_open(struct arbiter_shard *shard,
     trail->bytes_max = (uint64_t)options->trail_size.number * MIB;
     trail->page.kind = HF_REQUEST_TRAIL;
     trail->made.health.whole_at = trail->sys.steady(&trail->sys);
+    trail->offset_ms =
+        (trail->sys.wall(&trail->sys).ns - trail->made.health.whole_at.ns) /
+        1000000;
     trail->seen = trail->made;
     find_path(options, trail);
     trail->wake = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);

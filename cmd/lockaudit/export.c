@@ -8,8 +8,7 @@ enum { PAGE_ROWS = 8192, FLUSH_BYTES = 65536 };
 
 enum hf_err lockaudit_export(struct lockaudit *audit, struct hf_error *error)
 {
-    struct hf_sink_query query = {.key = audit->opts.operands[0],
-                                  .is_prefix = true};
+    struct hf_sink_query query = {.prefix = audit->opts.operands[0]};
     struct hf_audit_row *rows = calloc(PAGE_ROWS, sizeof(*rows));
     struct hf_sink *sink = NULL;
     size_t count = PAGE_ROWS;

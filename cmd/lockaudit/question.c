@@ -212,8 +212,9 @@ struct words words_of_gap(const struct hf_audit_span *gap)
 {
     if (gap->end[0])
         return words_of("%s between %s and %s",
-                        strcmp(gap->end, "clock") == 0
-                            ? "a clock was set back"
+                        strcmp(gap->end, "clock") == 0 ? "a clock has jumped"
+                        : strcmp(gap->end, "begin") == 0
+                            ? "a hold began"
                             : "an older hold would not show",
                         hf_local_time_print(gap->since_ms).text,
                         hf_local_time_print(gap->until_ms).text);

@@ -40,11 +40,15 @@ static enum verdict judge(const struct question *question)
 {
     enum verdict verdict = FREE;
     bool has_gap = false;
+    bool has_jumped = false;
 
+    /* Gaps come first. After a jump, only what is held now is certain. */
     for (size_t i = 0; i < question->spans.found.count; i++) {
         const struct hf_audit_span *span = &question->spans.found.list[i];
 
-        if (settles(question, span))
+        has_jumped |= strcmp(span->end, "clock") == 0;
+        if (settles(question, span) &&
+            (!has_jumped || (question->source.is_now && !span->end[0])))
             return HELD;
         if (span->kind != HF_SPAN_WAIT && !span->token)
             has_gap = true;

@@ -23,6 +23,7 @@ const struct hf_field hf_audit_row_fields[] = {
     ROW("time_ms", time_ms, I64, ALWAYS),
     ROW("seen_ms", seen_ms, I64, ALWAYS),
     ROW("earliest_ms", earliest_ms, I64, OPTIONAL),
+    ROW("previous_ms", previous_ms, I64, OPTIONAL),
     HF_FIELD_NAMES_AS("mode", struct hf_audit_row, who.mode, ALWAYS,
                       hf_mode_names),
     ROW("class", who.class_name, TEXT, OPTIONAL),

@@ -23,8 +23,8 @@ struct hf_audit_row {
      * One of hf_event_names, or, without a key: "watching" (the trail begins),
      * "missed" (changes before this row are lost), "epoch" (a new epoch: no
      * earlier hold of this lineage exists any more), "checkpoint" (nothing has
-     * happened since the row before), "clock" (it was set back from time_ms to
-     * earliest_ms).
+     * happened since the row before), "clock" (it has jumped between
+     * earliest_ms and time_ms).
      */
     char change[32];
     /* Why a hold or wait ended: "released", "expired", "handed-on", "forced",
@@ -38,7 +38,8 @@ struct hf_audit_row {
     int64_t seen_ms;
     /* If time_ms may be late: it did not happen before this. 0: not known. */
     int64_t earliest_ms;
-    uint64_t token; /* of holds and shares */
+    int64_t previous_ms; /* when the hold that it replaces began; or 0 */
+    uint64_t token;      /* of holds and shares */
     /* Without version, epoch, pid_namespace, since_steady_ms and kept_token. */
     struct hf_holder who;
     struct hf_force_words force;

@@ -222,13 +222,11 @@ static enum hf_err archive_append(struct hf_sink *sink,
 /* ---- reading ---- */
 
 static bool may_match(const struct hf_sink_query *query,
-                      const struct hf_audit_position *last, int64_t from_ms,
-                      int64_t until_ms)
+                      const struct hf_audit_position *last, int64_t last_ms)
 {
     return hf_audit_position_compare(last, &query->after) > 0 &&
            (!query->lineage || strcmp(query->lineage, last->lineage) == 0) &&
-           (!query->from_ms || until_ms >= query->from_ms) &&
-           (!query->until_ms || from_ms <= query->until_ms);
+           (!query->from_ms || last_ms >= query->from_ms);
 }
 
 /* Parsing takes most of the time, so look at the text. Keys need no escapes,
@@ -239,12 +237,11 @@ static bool has_other_key(const struct hf_sink_query *query, const char *line,
     static const char member[] = "\"key\":\"";
     const char *key = memmem(line, size, member, strlen(member));
 
-    if (!key || !query->key)
+    if (!key || !query->prefix)
         return false;
     key += strlen(member);
-    size = strlen(query->key);
-    return *key != '"' && (strncmp(key, query->key, size) != 0 ||
-                           (!query->is_prefix && key[size] != '"'));
+    return *key != '"' &&
+           strncmp(key, query->prefix, strlen(query->prefix)) != 0;
 }
 
 static enum hf_err read_segment(struct archive *archive,
@@ -270,7 +267,7 @@ static enum hf_err read_segment(struct archive *archive,
         if (has_other_key(query, line, size))
             continue;
         err = hf_audit_row_read(line, size, row, error);
-        if (!err && may_match(query, &row->at, row->time_ms, row->time_ms))
+        if (!err && may_match(query, &row->at, row->time_ms))
             ++*count;
     }
     free(lines);
@@ -302,7 +299,7 @@ static enum hf_err archive_read(struct hf_sink *sink,
     for (size_t i = 0; i < archive->count && *count < room; i++) {
         const struct hf_segment *known = &archive->known[i];
 
-        if (may_match(query, &known->last, known->from_ms, known->until_ms) &&
+        if (may_match(query, &known->last, known->until_ms) &&
             read_segment(archive, known, query, rows, room, count, error))
             return error->code;
     }

@@ -3,7 +3,9 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum {
     BATCH = 1000, /* changes in one answer, at most */
@@ -15,16 +17,22 @@ enum {
 /* An answer may come on top of a batch, and each change may bring a fact. */
 _Static_assert(3 * BATCH + 8 <= HF_SINK_APPEND_MAX, "a batch must fit");
 
-#define CHECKPOINT_EVERY hf_span_ms(600000)
+/* etcd keeps five minutes. A restart must find the revision of the last row. */
+#define CHECKPOINT_EVERY hf_span_ms(120000)
 
 static struct hf_time now_of(const struct hf_follow *follow)
 {
     return follow->sys->steady(follow->sys);
 }
 
+/* A step of the wall clock counts only once add_times has made a row of it. */
 static int64_t wall_ms_of(const struct hf_follow *follow)
 {
-    return follow->sys->wall(follow->sys).ns / 1000000;
+    int64_t ms = follow->sys->wall(follow->sys).ns / 1000000;
+    int64_t due_ms = now_of(follow).ns / 1000000 + follow->offset_ms;
+
+    return follow->offset_ms && llabs(ms - due_ms) > HF_AUDIT_SKEW_MS ? due_ms
+                                                                      : ms;
 }
 
 /* The revision after which to read, to continue behind this row. */
@@ -236,16 +244,23 @@ static void add_times(struct hf_follow *follow,
                       const struct hf_follow_look *before)
 {
     struct hf_follow_cursor *cursor = &follow->cursor;
-    const struct hf_follow_look *now = &follow->look;
-    int64_t due_ms =
-        before->ms + hf_time_since(now->at, before->at).ns / 1000000;
+    struct hf_follow_look *now = &follow->look;
+    struct hf_time at = now_of(follow);
+    int64_t ms = follow->sys->wall(follow->sys).ns / 1000000;
+    int64_t due_ms = at.ns / 1000000 + follow->offset_ms;
+    bool has_stepped =
+        follow->offset_ms && llabs(ms - due_ms) > HF_AUDIT_SKEW_MS;
 
-    if (!follow->is_live || !cursor->last.epoch || cursor->gap || cursor->skip)
+    /* A thread that was held up between two clocks has seen no step. */
+    if (!follow->is_live || !cursor->last.epoch || cursor->gap ||
+        cursor->skip || hf_time_since(now_of(follow), at).ns > 10000000)
         return;
-    if (now->ms < due_ms - HF_AUDIT_SKEW_MS) {
-        add_fact(follow, "clock", "", cursor->after, due_ms);
+    follow->offset_ms = ms - at.ns / 1000000;
+    if (has_stepped) {
+        add_fact(follow, "clock", "", cursor->after, MAX(ms, due_ms));
         follow->rows[follow->count - 1].earliest_ms =
-            before->ms - (due_ms - now->ms);
+            MIN(ms, due_ms) - (due_ms - before->ms);
+        now->ms += ms - due_ms;
     } else if (!follow->count &&
                cursor->after >= before->store.store_revision &&
                hf_time_reached(cursor->checkpoint_at, now->at)) {

@@ -46,6 +46,7 @@ struct hf_follow {
     struct hf_follow_look whole; /* the sink has everything up to this */
     struct hf_follow_look look;  /* the last one */
     struct hf_follow_cursor cursor;
+    int64_t offset_ms; /* of the rows' clock from the steady one; or 0 */
 };
 
 /*

@@ -17,10 +17,8 @@ enum { HF_SINK_APPEND_MAX = 4096 }; /* rows in one call */
 /* Which rows to read. All zero: all of them. */
 struct hf_sink_query {
     /* NULL: any. Rows without a key concern all keys, so they match too. */
-    const char *key;
-    bool is_prefix;
+    const char *prefix;
     int64_t from_ms;                /* time_ms is at least this; 0: no limit */
-    int64_t until_ms;               /* time_ms is at most this; 0: no limit */
     const char *lineage;            /* NULL: any */
     struct hf_audit_position after; /* only rows behind this position */
 };

@@ -182,19 +182,14 @@ static void add_query(struct hf_buf *sql, const struct hf_sink_query *query)
 {
     (void)hf_buf_add_str(sql, " FROM holdfast_audit FINAL WHERE at_epoch > 0");
     add_bound(sql, '>', &query->after);
-    if (query->key) {
-        add_text(sql,
-                 query->is_prefix ? " AND (`key` = '' OR startsWith(`key`, "
-                                  : " AND (`key` IN ('', ",
-                 query->key);
+    if (query->prefix) {
+        add_text(sql, " AND (`key` = '' OR startsWith(`key`, ", query->prefix);
         (void)hf_buf_add_str(sql, "))");
     }
     if (query->lineage)
         add_text(sql, " AND lineage = ", query->lineage);
     if (query->from_ms)
         (void)hf_buf_printf(sql, " AND time_ms >= %" PRId64, query->from_ms);
-    if (query->until_ms)
-        (void)hf_buf_printf(sql, " AND time_ms <= %" PRId64, query->until_ms);
 }
 
 static int by_position(const void *a, const void *b)

@@ -150,27 +150,21 @@ static enum hf_err file_read(struct hf_sink *sink,
                              size_t *count, struct hf_error *error)
 {
     struct file *file = (struct file *)sink;
-    const char *keys = query->is_prefix ? "(key = '' OR instr(key, ?5) = 1)"
-                                        : "key IN ('', ?5)";
     sqlite3_stmt *select;
-    char text[512];
-    int code;
-
-    snprintf(
-        text, sizeof(text),
+    int code = sqlite3_prepare_v2(
+        file->db,
         "SELECT line FROM holdfast_audit WHERE (" POSITION ") > (?1,?2,?3,?4) "
-        "AND %s AND time_ms BETWEEN ?6 AND ?7 AND (?8 IS NULL OR lineage = ?8) "
-        "ORDER BY " POSITION " LIMIT %zu",
-        query->key ? keys : "1", room);
-    code = sqlite3_prepare_v2(file->db, text, -1, &select, NULL);
+        "AND (?5 IS NULL OR key = '' OR instr(key, ?5) = 1) AND time_ms >= ?6 "
+        "AND (?7 IS NULL OR lineage = ?7) ORDER BY " POSITION " LIMIT ?8",
+        -1, &select, NULL);
+
     if (code)
         return finish(file, NULL, code, error);
     bind_position(select, &query->after);
-    sqlite3_bind_text(select, 5, query->key, -1, SQLITE_STATIC);
+    sqlite3_bind_text(select, 5, query->prefix, -1, SQLITE_STATIC);
     sqlite3_bind_int64(select, 6, query->from_ms ? query->from_ms : INT64_MIN);
-    sqlite3_bind_int64(select, 7,
-                       query->until_ms ? query->until_ms : INT64_MAX);
-    sqlite3_bind_text(select, 8, query->lineage, -1, SQLITE_STATIC);
+    sqlite3_bind_text(select, 7, query->lineage, -1, SQLITE_STATIC);
+    sqlite3_bind_int64(select, 8, (int64_t)room);
     return fetch(file, select, rows, count, error);
 }
 

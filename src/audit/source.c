@@ -127,8 +127,7 @@ static enum hf_err give_kept(struct reading *reading, struct hf_audit_row *last,
 
 static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
 {
-    struct hf_sink_query query = {.key = reading->source->key,
-                                  .is_prefix = true};
+    struct hf_sink_query query = {.prefix = reading->source->key};
     struct hf_audit_row *rows = calloc(PAGE_ROWS, sizeof(*rows));
     struct hf_audit_position end = {.epoch = UINT32_MAX};
     struct hf_audit_row last = {.token = 0};

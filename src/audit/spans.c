@@ -183,7 +183,8 @@ static void displace(struct hf_spans *spans, const struct hf_audit_row *row,
     }
     /* It got the key in a gap, and handing over leaves no row about it. */
     if (needs_previous_holder && row->who.mode == HF_EXCLUSIVE) {
-        struct hf_audit_span previous_holder = {.since_ms = resumed_ms};
+        struct hf_audit_span previous_holder = {
+            .since_ms = later(resumed_ms, row->previous_ms)};
 
         memcpy(previous_holder.key, row->key, sizeof(previous_holder.key));
         set_end(&previous_holder, "handed-on", at_ms, at_ms);
@@ -209,6 +210,9 @@ static void begin(struct hf_spans *spans, const struct hf_audit_row *row,
         span.force = open->force;
         drop(spans, open);
     }
+    /* Only the bounds of its begin are known. */
+    if (row->token && row->earliest_ms)
+        keep_gap(spans, span.lineage, "begin", row->earliest_ms, row->time_ms);
     if (row->token)
         displace(spans, row, resumed_ms, span.since_ms);
     append(spans, &spans->open, &span);

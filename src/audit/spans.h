@@ -26,8 +26,8 @@ struct hf_audit_span {
     bool is_bound;    /* it may have ended before until_ms */
     int64_t sure_ms;  /* but not before this */
     /* The cause of its end as in a row, or "granted", "unknown" or "". Of a
-     * gap: "", "clock" (it was set back) or "unseen" (an older hold would have
-     * left no row). */
+     * gap: "", "clock" (it has jumped), "begin" (a hold began in it) or
+     * "unseen" (an older hold would have left no row). */
     char end[16];
     int64_t queued_ms; /* when a holder began to wait; 0: not known to have */
     uint32_t epoch;    /* and the revision, of a row about it */

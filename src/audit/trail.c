@@ -38,23 +38,27 @@ enum kind {
 
 /*
  * A row matters from `since` to `until`: for the whole hold or wait that it
- * begins or ends. The row that begins a hold stands for the run, and `ender` is
- * the row that ended it. The lines have their own table, so scans are short.
+ * begins or ends; `time` is its own. The row that begins a hold stands for the
+ * run, and `ender` is the row that ended it. The lines have their own table, so
+ * scans are short.
  */
 static const char schema[] =
     "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;"
     "PRAGMA journal_size_limit = 8388608; PRAGMA cache_size = -4096;"
-    "BEGIN IMMEDIATE;"
+    "PRAGMA temp_store = MEMORY; BEGIN IMMEDIATE;"
     "CREATE TABLE IF NOT EXISTS changes (id INTEGER PRIMARY KEY, key, since, "
     "until, kind, ender, is_hold, grant_id, who, lineage, epoch, revision, "
-    "idx);"
+    "idx, time);"
     "CREATE TABLE IF NOT EXISTS lines (id INTEGER PRIMARY KEY, line);"
     "CREATE INDEX IF NOT EXISTS by_key ON changes (key, until, since, kind);"
     "CREATE INDEX IF NOT EXISTS by_position ON changes "
     "(lineage, epoch, revision, idx);"
     "CREATE INDEX IF NOT EXISTS open ON changes (key, is_hold, grant_id) "
     "WHERE until = " OPEN ";"
-    "CREATE TRIGGER IF NOT EXISTS with_line AFTER DELETE ON changes "
+    "CREATE TRIGGER IF NOT EXISTS by_hand BEFORE DELETE ON changes BEGIN "
+    "SELECT RAISE(ABORT, 'a hole would make answers wrong; use arbiter "
+    "--trail-days'); END;"
+    "CREATE TEMP TRIGGER with_line AFTER DELETE ON changes "
     "BEGIN DELETE FROM lines WHERE id = old.id; END; COMMIT";
 
 /* After the first error nothing more is done, and `finish` returns it. */
@@ -177,12 +181,15 @@ static struct trail *trail_new(const char *path)
     hf_buf_init(&trail->line, HF_AUDIT_LINE_MAX);
     trail->code =
         sqlite3_open_v2(path, &trail->db, SQLITE_OPEN_READWRITE, NULL);
-    if (!trail->code)
+    if (!trail->code) {
         sqlite3_busy_timeout(trail->db, BUSY_MS);
+        /* Temporary ones stay on. */
+        sqlite3_db_config(trail->db, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, NULL);
+    }
     return trail;
 }
 
-/* False: there is no such row, and *row is zero. */
+/* False: `id` is 0, or there is an error; and *row is zero. */
 static bool get_row(struct trail *trail, int64_t id, struct hf_audit_row *row)
 {
     sqlite3_stmt *select =
@@ -192,8 +199,11 @@ static bool get_row(struct trail *trail, int64_t id, struct hf_audit_row *row)
     enum hf_err err;
 
     memset(row, 0, sizeof(*row));
-    if (!next(trail, select))
+    if (!next(trail, select)) {
+        if (id && !trail->code)
+            trail->code = SQLITE_CORRUPT;
         return false;
+    }
     line = (const char *)sqlite3_column_text(select, 0);
     err = line ? hf_audit_row_read(line, strlen(line), row, &error)
                : HF_ERR_NOMEM;
@@ -237,13 +247,13 @@ static void put_row(struct trail *trail, int64_t id,
     if (hf_audit_row_write(row, &trail->line) && !trail->code)
         trail->code = SQLITE_NOMEM;
     (void)RUN(
-        trail, "REPLACE INTO changes VALUES (?1,?,?,?,?,?1,?,?,?,?,?,?,?)",
-        "itiiiigitiii", id, row->key, since_ms, until_ms, (int64_t)kind,
+        trail, "REPLACE INTO changes VALUES (?1,?,?,?,?,?1,?,?,?,?,?,?,?,?)",
+        "itiiiigitiiii", id, row->key, since_ms, until_ms, (int64_t)kind,
         (int64_t)(row->token != 0), row->who.grant,
         (int64_t)(*identity ? hf_fnv(HF_FNV_START, identity, strlen(identity))
                             : 0),
         row->at.lineage, (int64_t)row->at.epoch, (int64_t)row->at.revision,
-        (int64_t)row->at.index);
+        (int64_t)row->at.index, row->time_ms);
     (void)RUN(trail, "REPLACE INTO lines VALUES (?,?)", "it", id,
               trail->line.data);
 }
@@ -266,37 +276,41 @@ static enum kind outcome_of(const struct hf_audit_row *row)
     "UPDATE changes SET until = max(?1, since), ender = ?2, kind = iif(kind "  \
     "= 1, ?3, kind) WHERE until = " OPEN
 
-/* End the holds and waits that `row` ends. Returns the start of the earliest
- * one, or INT64_MAX. */
-static int64_t close_open(struct trail *trail, int64_t id,
-                          const struct hf_audit_row *row)
+/* End the hold or wait of this row. Returns its start, or 0. */
+static int64_t close_own(struct trail *trail, int64_t id,
+                         const struct hf_audit_row *row)
 {
-    bool is_exclusive = row->token && row->who.mode == HF_EXCLUSIVE;
-    sqlite3_stmt *updates[2] = {
-        query(trail,
-              CLOSE " AND key = ?4 AND is_hold IN (0, 1) AND grant_id = ?5 "
-                    "RETURNING since",
-              "iiitg", row->time_ms, id, (int64_t)outcome_of(row), row->key,
-              row->who.grant),
-        is_exclusive && hf_audit_row_begins(row)
-            ? query(
-                  trail, CLOSE " AND key = ?4 AND is_hold = 1 RETURNING since",
-                  "iiit", row->time_ms, id, (int64_t)outcome_of(row), row->key)
-            : NULL};
-    int64_t since_ms = INT64_MAX;
+    return RUN(trail,
+               CLOSE " AND key = ?4 AND is_hold IN (0, 1) AND grant_id = ?5 "
+                     "RETURNING time",
+               "iiitg", row->time_ms, id, (int64_t)outcome_of(row), row->key,
+               row->who.grant);
+}
 
-    for (size_t i = 0; i < 2 && updates[i]; i++)
-        while (next(trail, updates[i]))
-            since_ms = MIN(since_ms, sqlite3_column_int64(updates[i], 0));
-    return since_ms;
+/* End the hold that an exclusive one replaces. Returns its start, or 0. A share
+ * has a row of its own, in the same revision. */
+static int64_t close_previous(struct trail *trail, int64_t id,
+                              const struct hf_audit_row *row)
+{
+    int64_t ms =
+        RUN(trail, CLOSE " AND key = ?4 AND is_hold = 1 RETURNING time", "iiit",
+            row->time_ms, id, (int64_t)outcome_of(row), row->key);
+
+    if (ms || !is(row, "handed-over"))
+        return ms;
+    return RUN(trail,
+               "SELECT time FROM changes WHERE lineage = ? AND epoch = ? AND "
+               "revision = ? AND +key = ? AND is_hold",
+               "tiit", row->at.lineage, (int64_t)row->at.epoch,
+               (int64_t)row->at.revision, row->key);
 }
 
 static void add_change(struct trail *trail, int64_t id,
-                       const struct hf_audit_row *row)
+                       struct hf_audit_row *row)
 {
     bool goes_on = hf_audit_row_begins(row) || is(row, "revoked");
     bool ends = !is(row, "revoked") && (goes_on || row->cause[0]);
-    int64_t since_ms = ends ? close_open(trail, id, row) : INT64_MAX;
+    int64_t since_ms = ends ? close_own(trail, id, row) : 0;
     enum kind kind = OTHER;
 
     if (hf_audit_row_begins(row))
@@ -306,11 +320,20 @@ static void add_change(struct trail *trail, int64_t id,
     else if (ends && !row->token)
         kind = GAVE_UP;
     /* It began in a gap; unless a restore has brought it back. */
-    else if (ends && since_ms == INT64_MAX &&
-             hf_token_epoch(row->token) >= row->at.epoch)
+    else if (ends && !since_ms && hf_token_epoch(row->token) >= row->at.epoch)
         kind = outcome_of(row);
-    if (row->who.since_wall_ms > 0)
-        since_ms = MIN(since_ms, row->who.since_wall_ms);
+    /* The record has the time of another clock, so it comes second. */
+    if (!since_ms)
+        since_ms =
+            row->who.since_wall_ms > 0 ? row->who.since_wall_ms : INT64_MAX;
+    if (kind == RUNNING && row->earliest_ms)
+        since_ms = MIN(since_ms, row->earliest_ms);
+    if (kind == RUNNING && row->who.mode == HF_EXCLUSIVE) {
+        row->previous_ms = close_previous(trail, id, row);
+        /* It is the only sign of a holder that got the key in a gap. */
+        if (row->previous_ms || is(row, "handed-over"))
+            since_ms = MIN(since_ms, row->previous_ms);
+    }
     put_row(trail, id, row, kind, MIN(since_ms, row->time_ms),
             goes_on ? INT64_MAX : row->time_ms);
 }
@@ -473,8 +496,13 @@ enum hf_err hf_trail_trim(struct hf_sink *sink, int64_t from_ms,
     /* About a twentieth, and more than a step adds. */
     int64_t count = (int64_t)(bytes_max / 20000) + 2;
     int64_t id = 0;
+    int is_gone = 0;
     sqlite3_stmt *oldest;
 
+    /* SQLite would go on to write to a file that somebody has deleted. */
+    sqlite3_file_control(trail->db, "main", SQLITE_FCNTL_HAS_MOVED, &is_gone);
+    if (is_gone)
+        trail->code = SQLITE_CANTOPEN;
     execute(trail, "BEGIN");
     *bytes = (uint64_t)RUN(
         trail,
@@ -483,16 +511,14 @@ enum hf_err hf_trail_trim(struct hf_sink *sink, int64_t from_ms,
         "");
     if (*bytes > bytes_max && trim_busiest(trail, count))
         return finish(trail, error);
-    /* Rows are in the order of time, but `until` may be later. */
-    oldest = query(trail, "SELECT id FROM changes ORDER BY id LIMIT ? OFFSET 1",
+    if (*bytes > bytes_max)
+        from_ms = INT64_MAX;
+    /* Only rows at the start can go. */
+    oldest = query(trail,
+                   "SELECT id, time FROM changes ORDER BY id LIMIT ? OFFSET 1",
                    "i", *bytes > bytes_max ? count : (int64_t)TRIM_ROWS);
-    while (next(trail, oldest)) {
-        int64_t one = sqlite3_column_int64(oldest, 0);
-
-        if (*bytes <= bytes_max && loss_at(trail, one).time_ms >= from_ms)
-            break;
-        id = one;
-    }
+    while (next(trail, oldest) && sqlite3_column_int64(oldest, 1) < from_ms)
+        id = sqlite3_column_int64(oldest, 0);
     (void)sqlite3_reset(oldest);
     if (id)
         trim_start(trail, id);
@@ -519,7 +545,10 @@ static struct hf_audit_row *give(struct trail *trail, int64_t id,
                : NULL;
 }
 
-#define MATTERS "key >= ?2 AND key < ?3 AND until >= ?4 AND since <= ?5"
+/* An open hold is listed too, and its record may claim an earlier begin. */
+#define MATTERS                                                                \
+    "key >= ?2 AND key < ?3 AND until >= ?4 AND (since <= ?5 OR until = " OPEN \
+    ")"
 
 /* The index is quick for few keys. But it has to sort, so the later pages of a
  * long answer go through the table, which happens once for all of them. */
@@ -534,17 +563,20 @@ static void read_changes(struct trail *trail, struct hf_request *request,
 
     /* The holds before and after show that no older one has lasted. */
     if (request->whole && from_ms) {
-        int64_t ms = RUN(
-            trail, "SELECT max(until) FROM changes WHERE key = ? AND until < ?",
-            "ti", key, from_ms);
+        int64_t ms = RUN(trail,
+                         "SELECT max(until) FROM changes WHERE key = ? AND "
+                         "until < ? AND kind BETWEEN 1 AND 4",
+                         "ti", key, from_ms);
 
         from_ms = ms ? ms : from_ms;
     }
     if (request->whole && until_ms)
-        until_ms = MAX(until_ms, RUN(trail,
-                                     "SELECT since FROM changes WHERE key = ? "
-                                     "AND until > ? ORDER BY until LIMIT 1",
-                                     "ti", key, until_ms));
+        until_ms = MAX(
+            until_ms,
+            RUN(trail,
+                "SELECT since FROM changes WHERE key = ? "
+                "AND until > ? AND kind BETWEEN 1 AND 4 ORDER BY until LIMIT 1",
+                "ti", key, until_ms));
     select = query(
         trail,
         after || !*key
@@ -687,11 +719,13 @@ enum hf_err hf_trail_read(const char *path, struct hf_request *request,
     out->began_ms = row.time_ms;
     (void)get_row(trail, last_id(trail), &row);
     out->next = row.at;
+    /* For a question about a time, a jump of the clock is a gap too. */
     out->missing_ms =
         RUN(trail,
             "SELECT sum(min(until, ?3) - max(since, ?2) + 1) FROM changes "
             "INDEXED BY by_key WHERE key = '' "
-            "AND kind >= 7 AND id > ?1 AND until >= ?2 AND since <= ?3",
+            "AND (kind >= 7 OR kind = 6 AND since AND ?3 < " OPEN
+            ") AND id > ?1 AND until >= ?2 AND since <= ?3",
             "iii", in->last ? INT64_C(0) : after, in->from_ms,
             in->until_ms ? in->until_ms : INT64_MAX);
     (in->last ? read_jobs : read_changes)(trail, request, after, end);

@@ -147,7 +147,7 @@ on_a_store() {
 
 @test "a clock that was set back during a hold" {
     story '01:00 watching' '02:30 granted 1' '02:00 released 1' '04:00 checkpoint'
-    at 02:13 2 'a clock was set back'
+    at 02:13 2 'a clock has jumped'
 }
 
 @test "a hold does not outlast a store that was deleted" {

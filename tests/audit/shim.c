@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * For LD_PRELOAD. The wall clock is SHIM_AHEAD seconds ahead. Writes to the
+ * For LD_PRELOAD. The wall clock is SHIM_AHEAD seconds ahead; if SHIM_WHILE
+ * names a file, only while that exists. Writes to the
  * file SHIM_FULL and its journal fail for lack of space while SHIM_FULL.full
  * exists, and hang while SHIM_FULL.hung does.
  */
@@ -18,10 +19,13 @@ int clock_gettime(clockid_t clock, struct timespec *time)
 {
     int (*real)(clockid_t, struct timespec *) = dlsym(RTLD_NEXT, __func__);
     const char *ahead = getenv("SHIM_AHEAD");
+    const char *mark = getenv("SHIM_WHILE");
     int result = real(clock, time);
+    int errnum = errno;
 
-    if (ahead && clock == CLOCK_REALTIME)
+    if (ahead && clock == CLOCK_REALTIME && (!mark || access(mark, F_OK) == 0))
         time->tv_sec += strtol(ahead, NULL, 10);
+    errno = errnum;
     return result;
 }
 

@@ -116,7 +116,7 @@ trail_is() {
         has_gaps 0
         exits 0 "$token" lockaudit timeline t/n/c --json
         lockaudit export >"$D/rows"
-        sed -E 's/"(time|time_ms|seen_ms|earliest_ms)":[^,]*,//g' "$D/rows" >"$D/$sink"
+        sed -E 's/"(time|time_ms|seen_ms|earliest_ms|previous_ms)":[^,]*,//g' "$D/rows" >"$D/$sink"
         diff "$D/file" "$D/$sink"
         [ $sink != file ] || continue
         # The insert of a tail that was killed arrives late.

@@ -105,6 +105,122 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     done
 }
 
+@test "a clock that jumps ahead for a while deletes no rows, and that time is not known" {
+    local after
+    cluster c
+    LD_PRELOAD=$shim SHIM_AHEAD=20000000 SHIM_WHILE=$D/ahead serve
+    first_epoch
+    take t/n/k
+    settle
+    touch "$D/ahead"
+    release t/n/k
+    after=$(now)
+    within 60 prints '"clock"' ask GET /v1/trail
+    exits 2 'not known' lockaudit who t/n/k --at "$after"
+    rm "$D/ahead"
+    exits 2 'a clock has jumped' lockaudit who t/n/k --at "$after"
+    exits 0 '"change":"granted"' answers 200 GET /v1/trail
+}
+
+@test "the wrong clock of another arbiter moves no hold" {
+    local before
+    begin
+    cycle t/n/other
+    settle
+    before=$(now)
+    mkdir "$D/other"
+    socket=$D/second LD_PRELOAD=$shim SHIM_AHEAD=-5000 serve --etcd-state="$D/other"
+    settle
+    cycle t/n/k
+    socket=$D/second cycle t/n/k
+    socket=$D/second take t/n/k
+    exits 1 nobody lockaudit who t/n/k --at "$before"
+}
+
+# hand_over KEY N: releases the key to N jobs that wait for it.
+hand_over() {
+    local jobs=()
+    has_waiters() { [ "$(ask GET "/v1/locks?prefix=$1" | grep -o '"waiter"' | wc -l)" = "$2" ]; }
+    for ((i = 0; i < $2; i++)); do
+        lockrun --key="$1" --wait=10m -- true 3>&- &
+        jobs+=($!) pids+=($!)
+    done
+    within 60 has_waiters "$@"
+    release "$1"
+    wait "${jobs[@]}"
+}
+
+@test "a holder from a gap, who shows only when it hands over, is not nobody" {
+    local during
+    begin
+    while_away take t/n/k
+    settle
+    during=$(now)
+    exits 75 '' lockrun --key=t/n/k --wait=1s -- true
+    hand_over t/n/k 1
+    exits 2 'grant is not in the history' lockaudit who t/n/k --at "$during"
+    exits 2 'grant is not in the history' lockaudit who t/n/ --at "$during"
+}
+
+@test "a question about a key that is always handed over reads only the holds nearby" {
+    local during
+    begin
+    take t/n/k
+    settle
+    during=$(date +%s%3N)
+    hand_over t/n/k 3
+    settle
+    answers 200 GET "/v1/trail?prefix=t/n/&from_ms=$during&until_ms=$during"
+    [ "$(grep -o '"change":"handed-over"' "$D/body" | wc -l)" = 1 ]
+}
+
+@test "a trail keeps up if another program writes to its etcd" {
+    begin
+    lockrun --key=t/n/k -- true
+    ctl put other x
+    within 60 prints '"current":true' ask GET \
+        "/v1/trail?epoch=$(ask GET /v1/epoch | grep -o '"epoch":[0-9]*' | cut -d: -f2)&revision=$(revision)"
+    ctl put other y
+    within 60 prints nobody lockaudit who t/n/k
+}
+
+@test "an arbiter that is killed again and again has each change once" {
+    begin
+    for i in 1 2 3 4; do
+        cycles 8 $((50 * i))
+        kill -KILL "$arbiter_pid"
+        wait "$arbiter_pid" || :
+        serve
+    done
+    settle
+    within 60 prints 'holds 500,' lockaudit check
+    lockaudit tail --once --sink="$D/sink"
+    lockaudit export --sink="$D/sink" | python3 "$BATS_TEST_DIRNAME/compare.py" 500
+}
+
+@test "rows cannot be deleted by hand, and a deleted trail begins again" {
+    sql() { python3 -c 'import sqlite3, sys; sqlite3.connect(sys.argv[1], 60).executescript(sys.argv[2])' "$trail" "$1"; }
+    begin
+    lockrun --key=t/n/k -- true
+    settle
+    exits 1 'make answers wrong' sql "DELETE FROM changes WHERE key = 't/n/k'"
+    rm "$trail"
+    within 60 lockctl history t/n/k
+    sql "DELETE FROM lines WHERE line LIKE '%granted%'"
+    lockctl history t/n/k || :
+    within 60 logged 'now called *.damaged'
+}
+
+@test "an older copy of the embedded store does not say nobody" {
+    local during
+    export HOLDFAST_STORE=$D/lock.db
+    lockrun --key=t/n/k -- true
+    cp "$D/lock.db" "$D/old"
+    during=$(lockrun --key=t/n/k -- date +@%s.%3N)
+    cp "$D/old" "$D/lock.db"
+    exits 69 'older copy' lockaudit who t/n/k --at "$during"
+}
+
 @test "J64: any host gets the whole answer, with cron's PATH, from the arbiter without a gap" {
     local during
     make_certificate
@@ -205,12 +321,18 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
 }
 
 @test "many changes: questions from another host do not read etcd's history, and a job lives" {
-    local grants=$((${HF_AUDIT_CHANGES:-2000} / 2)) during key job old
+    local grants=$((${HF_AUDIT_CHANGES:-2000} / 2)) during key job old session
     timed() {
         local began=${EPOCHREALTIME/./}
         from_afar "$@" >"$D/answer" || grep "held by nobody" "$D/answer" ||
             { cat "$D/answer"; return 1; }
         echo "# $1 $2 after $((2 * grants)) changes: $(((${EPOCHREALTIME/./} - began) / 1000)) ms" >&3
+    }
+    renewals() {
+        for i in {1..300}; do
+            curl -fsS -o /dev/null -w '%{time_total}\n' --unix-socket "$socket" -X PUT \
+                "http://arbiter/v1/sessions/$session"
+        done | sort -n | sed -n '150p; 297p; 300p' | xargs echo "# s for a renewal $1 (p50, p99, highest):" >&3
     }
     make_certificate
     cluster c
@@ -231,6 +353,14 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     key=$(grep -o '"key":"[^"]*' "$D/answer" | cut -d'"' -f4 | grep -vm1 long)
     timed lockaudit who t/n/long --at "$during"
     timed lockaudit who "$key" --at "$during"
+    if [ -n "${HF_AUDIT_CHANGES-}" ]; then
+        take t/n/renewed
+        session=$(member session <"$D/body")
+        renewals 'without questions'
+        while from_afar lockctl jobs && from_afar lockaudit who t/n/long; do :; done >/dev/null 3>&- &
+        pids+=($!)
+        renewals 'during questions'
+    fi
     (($(etcd_metric "$etcd_urls" etcd_debugging_mvcc_watcher_total) <= old))
     : >"$D/end"
     wait $job

@@ -63,6 +63,8 @@ static enum hf_event_kind end_of(const struct hf_audit_span *span)
         return HF_EVENT_OUTDATED;
     if (strcmp(span->end, "forced") == 0)
         return HF_EVENT_FORCED;
+    if (span->force.approved_by[0])
+        return HF_EVENT_REVOKED;
     if (strcmp(span->end, "expired") == 0)
         return span->token ? HF_EVENT_ENDED : HF_EVENT_WAIT_ENDED;
     return span->token ? HF_EVENT_RELEASED : HF_EVENT_LEFT;
@@ -75,6 +77,7 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
                                        .who = span->who,
                                        .token = span->token,
                                        .created = span->revision},
+                              .force = span->force,
                               .queued_ms = span->queued_ms};
 
     if (span->kind == HF_SPAN_GAP ||
@@ -175,56 +178,12 @@ static void add_current(struct history *history,
                    sizeof(info->who.grant)) != 0)
             continue;
         run.queued_ms = known->queued_ms;
+        run.force = known->force;
         if (!known->has_ended || known->is_end_unknown)
             *known = run;
         return;
     }
     history_add(history, &run);
-}
-
-/* The store keeps a force-release for longer than the changes of its hold. */
-static void add_force(struct history *history, const struct hf_force *force)
-{
-    struct history_run run = {.info = force->hold,
-                              .force = force->words,
-                              .has_ended = true,
-                              .end = force->fenced ? HF_EVENT_FORCED
-                                                   : HF_EVENT_REVOKED,
-                              .ended_ms = force->approved_wall_ms};
-
-    if (!force->words.approved_by[0] || !is_asked_for(history, force->hold.key))
-        return;
-    for (size_t i = 0; i < history->runs.count; i++) {
-        struct history_run *known = &history->runs.list[i];
-
-        if (known->info.token == run.info.token &&
-            strcmp(known->info.key, run.info.key) == 0 &&
-            strcmp(known->info.who.session, run.info.who.session) == 0) {
-            known->force = run.force;
-            known->end = run.end;
-            known->is_end_unknown = false;
-            return;
-        }
-    }
-    history_add(history, &run);
-}
-
-static enum hf_err read_forces(struct lockctl *ctl, struct history *history,
-                               struct hf_error *error)
-{
-    struct hf_request list = {.kind = HF_REQUEST_FORCE_LIST,
-                              .in.force.all = true};
-    enum hf_err err;
-
-    memcpy(list.key, history->key, strlen(history->key) + 1);
-    err = lockctl_call(ctl, &list, error);
-    for (size_t i = 0; i < list.out.forces.count; i++)
-        add_force(history, &list.out.forces.items[i]);
-    if (list.out.forces.more)
-        lockctl_note(
-            "there are more force-releases than are shown; ask for fewer keys");
-    hf_request_clear(&list);
-    return err;
 }
 
 static enum hf_err read_last_runs(struct lockctl *ctl, struct history *history,
@@ -271,8 +230,6 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
     for (size_t i = 0; i < list.out.records.info_count; i++)
         add_current(history, &list.out.records.infos[i]);
     hf_request_clear(&list);
-    if (!err && hf_supports(ctl->transport, HF_FEATURE_PERSONS))
-        err = read_forces(ctl, history, error);
     if (!err)
         err = read_last_runs(ctl, history, error);
     return err ? err : sort(history, error);

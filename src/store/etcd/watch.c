@@ -19,6 +19,7 @@ enum {
 };
 
 #define IDLE_MAX hf_span_ms(30000)
+#define LAG_MAX hf_span_ms(100)
 #define TEND_EVERY hf_span_ms(1000)
 #define FORGET_EVERY hf_span_ms(60000)
 
@@ -40,7 +41,8 @@ struct feed {
     struct hf_task_list waiting;
     struct hf_time used_at;
     bool is_catching_up;
-    bool is_open; /* etcd knows of it */
+    bool is_open;           /* etcd knows of it */
+    uint64_t reported_from; /* earlier reports of progress are not about it */
     /* A reader of the history needs the changes from this revision on; or 0. */
     uint64_t needed;
     bool is_paused; /* it is full of those, and nobody waits for more */
@@ -56,6 +58,8 @@ struct hf_feeds {
      */
     bool is_heavy;
     int64_t last_id;
+    struct hf_time ask_at; /* for progress; 0: no feed lags */
+    int64_t asked_id;      /* last_id when that was first done, plus 1; or 0 */
     struct hf_time tend_at;
     /* The revision at which the record of a lease was deleted, by its id: those
      * of the last minute, and of the one before. */
@@ -164,6 +168,7 @@ static void feed_open(struct hf_etcd *etcd, struct feed *feed)
     message.create = &create;
     send_message(etcd, &message);
     feed->is_open = true;
+    feed->reported_from = UINT64_MAX;
     hf_etcd_free(&memory);
 }
 
@@ -446,13 +451,33 @@ static uint64_t last_blind_delete(const Hf__WatchResponse *answer)
     return 0;
 }
 
+/* etcd has sent all changes up to this revision to all watches it knew. */
+static void take_progress(struct hf_etcd *etcd, uint64_t revision)
+{
+    for (struct feed *feed = etcd->feeds->first; feed; feed = feed->next) {
+        if (!feed->is_open || revision < feed->reported_from ||
+            revision <= feed->told || feed->whole < feed->count)
+            continue;
+        feed->told = revision;
+        feed->is_catching_up = false;
+        tell_all(etcd, feed, feed->whole);
+    }
+}
+
 static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
 {
     struct feed *feed = etcd->feeds->first;
     uint64_t blind = last_blind_delete(answer);
+    uint64_t revision = answer->header ? (uint64_t)answer->header->revision : 0;
 
+    if (answer->watch_id == -1 && !answer->created)
+        take_progress(etcd, revision);
     while (feed && (feed->is_paused || feed->id != answer->watch_id))
         feed = feed->next;
+    /* A report that was asked for before it began may still be on its way. */
+    if (feed && answer->created && revision)
+        feed->reported_from = revision + (etcd->feeds->asked_id &&
+                                          feed->id >= etcd->feeds->asked_id);
     if (!feed || answer->created)
         return;
     if (answer->compact_revision > 0 &&
@@ -490,6 +515,7 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
     etcd->feeds->is_heavy |= task->call.is_broken;
     hf_task_free(task);
     etcd->feeds->stream = NULL;
+    etcd->feeds->asked_id = 0;
     for (struct feed *feed = etcd->feeds->first; feed; feed = feed->next)
         feed->is_open = false;
 }
@@ -579,6 +605,34 @@ static void tend_feed(struct hf_etcd *etcd, struct feed *feed)
         feed_open(etcd, feed);
 }
 
+/* What other programs write raises the revision, and no watch hears of it.
+ * Old versions of etcd report progress ahead of the changes. */
+static struct hf_time ask_for_progress(struct hf_etcd *etcd)
+{
+    struct hf_feeds *feeds = etcd->feeds;
+    const struct feed *feed = feeds->first;
+    Hf__WatchProgress progress = HF__WATCH_PROGRESS__INIT;
+    Hf__WatchRequest message = HF__WATCH_REQUEST__INIT;
+
+    while (feed && (!feed->waiting.first || feed->told >= etcd->revision))
+        feed = feed->next;
+    if (!feed || !feeds->stream || etcd->allow_unsafe) {
+        feeds->ask_at.ns = 0;
+        return HF_TIME_NEVER;
+    }
+    if (!hf_time_reached(feeds->ask_at, etcd->now))
+        return feeds->ask_at;
+    if (feeds->ask_at.ns) {
+        message.is_case = HF__WATCH_REQUEST__IS_PROGRESS;
+        message.progress = &progress;
+        send_message(etcd, &message);
+        if (!feeds->asked_id)
+            feeds->asked_id = feeds->last_id + 1;
+    }
+    feeds->ask_at = hf_time_add(etcd->now, LAG_MAX);
+    return feeds->ask_at;
+}
+
 struct hf_time hf_etcd_watch_tend(struct hf_etcd *etcd)
 {
     struct hf_feeds *feeds = etcd->feeds;
@@ -588,7 +642,7 @@ struct hf_time hf_etcd_watch_tend(struct hf_etcd *etcd)
         return HF_TIME_NEVER;
     open_stream(etcd);
     if (!hf_time_reached(feeds->tend_at, etcd->now))
-        return feeds->tend_at;
+        return hf_time_min(feeds->tend_at, ask_for_progress(etcd));
     feeds->tend_at = hf_time_add(etcd->now, TEND_EVERY);
     if (hf_time_reached(feeds->forget_at, etcd->now)) {
         feeds->forget_at = hf_time_add(etcd->now, FORGET_EVERY);
@@ -600,7 +654,7 @@ struct hf_time hf_etcd_watch_tend(struct hf_etcd *etcd)
         next = feed->next;
         tend_feed(etcd, feed);
     }
-    return feeds->tend_at;
+    return hf_time_min(feeds->tend_at, ask_for_progress(etcd));
 }
 
 bool hf_etcd_watch_is_behind(const struct hf_etcd *etcd)

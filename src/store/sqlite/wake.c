@@ -246,7 +246,14 @@ void hf_sqlite_poll(struct hf_sqlite *sq, struct hf_time now,
         return;
     hf_db_clear_error(db);
     if (has_new_watch || has_news(sq)) {
-        hf_sqlite_lock(sq);
+        /* A reader cannot repair it, and its changes would prove nothing. */
+        if (hf_sqlite_lock(sq) && db->read_only && db->has_tables &&
+            hf_sqlite_records_agree(sq) &&
+            db->meta.revision < sq->commit.revision)
+            hf_db_fail(db, HF_ERR_UNAVAILABLE,
+                       "%s was replaced by an older copy, so its history is "
+                       "not known; the next job repairs it",
+                       db->path);
         hf_db_check_watches(db, HF_DB_WATCH_DUE);
         /* After a failure, the next poll tries again. */
         if (db->watches.first && !db->read_only && !register_watches(sq))
