@@ -276,6 +276,7 @@ func (c *cluster) run() {
 	c.random = rand.New(rand.NewPCG(c.Seed, 1))
 	note("seed %d, etcd %s", c.Seed, c.Etcd)
 	c.file = must(os.Open(historyFile))
+	least, most := wallOffset()
 	c.build()
 	c.load()
 	c.settle()
@@ -297,6 +298,9 @@ func (c *cluster) run() {
 	c.first("a job writes", func(e event) bool { return e.Pid != 0 && e.Answer == "accepted" })
 	if c.judgesLiveness() {
 		c.awaitDeadClients()
+	}
+	if c.Mutant == "" || c.Mutant == whoMutant {
+		c.askWho(least, most)
 	}
 	rows := must(c.db.Query("SELECT key, token, value FROM written ORDER BY place"))
 	for rows.Next() {

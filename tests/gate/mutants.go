@@ -28,8 +28,12 @@ var mutants = []mutant{
 	{"release_without_the_token", "arbiter", "rivals"},
 	{"deadline_from_the_answer", "lockrun-https", "answers-late"},
 	{"no_hedged_request", "lockrun-https", "timekeeper-paused"},
+	{whoMutant, "arbiter", "rivals"},
 	{"no_fence", "", "holder-stopped"}, // see startPostgres
 }
+
+// This one must make an answer of lockaudit who wrong.
+const whoMutant = "trail_begins_holds_late"
 
 // These must cost a job its lock, or leave a key taken. All others must break safety.
 var livenessMutants = []string{"no_hedged_request", "no_adoption"}

@@ -1,0 +1,190 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package main
+
+// Each arbiter is asked who held a key at random moments, and the recorder judges the answers.
+
+import (
+	"encoding/json"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	questions = 24
+	// Two times are near each other if an arbiter has made fewer grants than this between
+	// them, one after the other. That is five seconds, and more on a starved machine.
+	nearGrants = 20
+	forever    = math.MaxInt64
+)
+
+// Only after these may a trail lack changes, or their times.
+var trailFaults = []string{"compaction", "restore", "force-new-cluster", "arbiter-clock"}
+
+// A tenure is what the recorder knows of a hold. It did not begin before it was asked for,
+// its holder relied on it from `granted` to `trusted`, and it was over at `ended`.
+type tenure struct {
+	hold
+	asked, granted, trusted, ended int64
+}
+
+func tenures(events []event) (all []*tenure) {
+	byHold, trusted := map[hold]*tenure{}, trust(events)
+	end := func(at int64, is func(*tenure) bool) {
+		for _, t := range all {
+			if t.ended == forever && is(t) {
+				t.ended = at
+			}
+		}
+	}
+	for _, e := range events {
+		switch {
+		case e.Who != "store":
+		case e.What == "missed":
+			end(e.At, func(*tenure) bool { return true })
+		case e.What == "ended":
+			end(e.At, func(t *tenure) bool { return t.hold == e.hold })
+		case e.What == "granted" || e.What == "handed-over":
+			end(e.At, func(t *tenure) bool { return t.Key == e.Key && t.Mode == "exclusive" })
+			byHold[e.hold] = &tenure{hold: e.hold, granted: e.At, ended: forever}
+			all = append(all, byHold[e.hold])
+		}
+	}
+	for _, e := range events {
+		if t := byHold[e.hold]; t != nil && e.isGrant() && t.asked == 0 {
+			t.asked, t.granted, t.trusted = e.From, e.At, trusted[e.hold]
+		}
+	}
+	return
+}
+
+// wallOffset is what the wall clock is ahead of the recorder's, between these bounds.
+func wallOffset() (least, most int64) {
+	before, wall := now(), time.Now().UnixMicro()
+	return wall - now(), wall - before
+}
+
+type question struct {
+	arbiter     *host
+	key, text   string
+	at, askedAt int64
+	Answer      string
+	Holds       []struct {
+		Token       int64     `json:",string"`
+		SurelyUntil time.Time `json:"surely_until"`
+	}
+	Gaps []object
+}
+
+func (c *cluster) ask(q *question, offset int64) {
+	ms := (q.at + offset) / 1000
+	q.askedAt = now()
+	await(q.arbiter.name+" answers lockaudit who", func() bool {
+		q.text, _ = c.observer.run(built("lockaudit"), "--store=https://"+q.arbiter.dnsName()+":7420", "--json",
+			"who", q.key, fmt.Sprintf("--at=@%d.%03d", ms/1000, ms%1000))
+		return json.Unmarshal([]byte(q.text), q) == nil && q.Answer != ""
+	})
+}
+
+// mistake is empty if the answer fits. The clocks may differ by `slack`.
+func (q *question) mistake(all []*tenure, offset, slack int64) string {
+	named := map[int64]bool{}
+	for _, h := range q.Holds {
+		named[h.Token] = true
+		isSure := h.SurelyUntil.IsZero() || h.SurelyUntil.UnixMicro()-offset >= q.at+slack
+		if q.Answer == "held" && isSure && !slices.ContainsFunc(all, func(t *tenure) bool {
+			return t.Key == q.key && t.Token == h.Token && t.asked <= q.at+slack && t.ended >= q.at-slack
+		}) {
+			return fmt.Sprint("names token ", h.Token, ", which did not hold it then")
+		}
+	}
+	for _, t := range all {
+		if q.Answer != "unknown" && t.Key == q.key && t.granted+slack < q.at && q.at < t.trusted-slack && !named[t.Token] {
+			return fmt.Sprint("leaves out token ", t.Token)
+		}
+	}
+	return ""
+}
+
+// isExcused tells whether "not known" is a fair answer.
+func (c *cluster) isExcused(q *question, all []*tenure) bool {
+	grants := c.find(func(e event) bool { return e.isGrant() && e.Who == "probe-"+q.arbiter.name })
+	near := func(a, b int64) bool {
+		count, from := 0, min(a, b)
+		for _, e := range grants {
+			if e.From > from && e.At < max(a, b) {
+				count, from = count+1, e.At
+			}
+		}
+		return count < nearGrants
+	}
+	struck := c.find(func(e event) bool { return e.What == "fault" })
+	nearFault := func(f event, at int64) bool { return near(at, min(max(at, f.From), f.At)) }
+	before, after := false, false
+	for _, f := range struck {
+		if slices.Contains(trailFaults, f.Text) && len(q.Gaps) > 0 {
+			// A clock that jumps by hours puts all those hours in doubt.
+			if nearFault(f, q.at) || f.Text == "arbiter-clock" {
+				return true
+			}
+			before, after = before || f.At < q.at, after || f.From > q.at
+		}
+	}
+	// A hold from one gap to the next would have left no row.
+	if before && after || len(q.Gaps) > 0 && near(q.at, grants[0].From) {
+		return true
+	}
+	return slices.ContainsFunc(all, func(t *tenure) bool {
+		// One that expires during the question has no row yet, and so no time.
+		if t.Key == q.key && t.ended > q.askedAt && t.ended != forever && t.trusted < now() {
+			return true
+		}
+		return t.Key == q.key && slices.ContainsFunc([]int64{t.granted, t.ended}, func(change int64) bool {
+			return change != forever && (near(q.at, change) ||
+				slices.ContainsFunc(struck, func(f event) bool { return nearFault(f, q.at) && nearFault(f, change) }))
+		})
+	})
+}
+
+// askWho needs the wallOffset from the start of the history.
+func (c *cluster) askWho(least, most int64) {
+	all, from, until := tenures(c.all()), c.first("a grant", event.isGrant).At, now()
+	var kinds []string
+	byKind := map[string][]*tenure{}
+	for _, t := range all {
+		kind := strings.Split(t.Key+"/", "/")[1]
+		if byKind[kind] = append(byKind[kind], t); len(byKind[kind]) == 1 {
+			kinds = append(kinds, kind)
+		}
+	}
+	asked := make([]question, questions)
+	for i := range asked {
+		// Half are about the contended keys. Half of all are at a time when the key was held.
+		t := pick(c.random, byKind[pick(c.random, []string{"load", pick(c.random, kinds)})])
+		first, last := from, until
+		if i%4 < 2 && t.granted < min(t.ended, until) {
+			first, last = t.granted, min(t.ended, until)
+		}
+		asked[i] = question{arbiter: c.arbiters[i%2], key: t.Key, at: first + c.random.Int64N(last-first)}
+		c.ask(&asked[i], least)
+	}
+	c.catchUp()
+	leastNow, mostNow := wallOffset()
+	slack := 5000 + max(most, mostNow) - min(least, leastNow)
+	all, counts := tenures(c.all()), map[string]int{}
+	for _, q := range asked {
+		counts[q.Answer]++
+		mistake := q.mistake(all, least, slack)
+		if q.Answer == "unknown" && !c.isExcused(&q, all) {
+			mistake = "does not know, far from any change and fault"
+		}
+		if mistake != "" {
+			record(event{At: q.at, Who: "gate", What: "violation", hold: hold{Key: q.key},
+				Text: fmt.Sprintf("who, at %s, %s: %s", q.arbiter.name, mistake, strings.TrimSpace(q.text))})
+		}
+	}
+	note("who: %d held, %d free, %d not known", counts["held"], counts["free"], counts["unknown"])
+}
