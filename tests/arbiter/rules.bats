@@ -89,7 +89,9 @@ as() {
     [ -z "$(by daemon not-started/pay/out -d '{"class":"payments"}')" ]
     diff <(echo "$(pry)") - <<<"$before"
     by nobody locks/jobs/open -d '{}' | grep token
-    for path in locks 'events?after=0' 'events?after=0&not_started=true'; do
+    is_in_trail() { by root trail | grep -q jobs/open; }
+    within 60 is_in_trail
+    for path in locks 'events?after=0' trail 'trail?last=5'; do
         output=$(by nobody "$path")
         [[ $output == *jobs/open* && $output != *pay/out* ]]
         for user in daemon games root; do by $user "$path" | grep pay/out; done
