@@ -77,7 +77,7 @@ trail_is() {
 @test "who does not tell a stranger that a reserved key is free" {
     force_setup
     unset HOLDFAST_AUDIT
-    echo '{allow: [unix:root], reserves: [pay/*]}' >"$D/classes/pay.yaml"
+    echo '{allow: [unix:root], reserves: [pay/n/*]}' >"$D/classes/pay.yaml"
     arbiter_start
     take pay/n/k '"class":"pay"'
     exits 77 reserved as nobody lockaudit who pay/n/k
