@@ -299,7 +299,7 @@ static enum hf_err no_such_command(struct parser *parser, const char *typed)
     const char *group = parser->group ? parser->group : "";
     const char *between = parser->group ? " " : "";
     struct hf_spelling spelling;
-    struct hf_opt_name word;
+    struct hf_opt_name word = {"", 0};
 
     hf_spelling_begin(&spelling, typed);
     for (const struct hf_command *c = parser->tool->commands; c->name; c++) {
@@ -331,7 +331,7 @@ static enum hf_err take_command(struct parser *parser, const char *typed)
     size_t size = strlen(typed);
 
     for (const struct hf_command *c = parser->tool->commands; c->name; c++) {
-        struct hf_opt_name word;
+        struct hf_opt_name word = {"", 0};
 
         if (!due_word(parser, c, &word) || word.size != size ||
             memcmp(word.text, typed, size) != 0)
@@ -386,7 +386,7 @@ static enum hf_err no_command(struct parser *parser)
                             "no command given (%s --help lists them)",
                             parser->tool->name);
     for (const struct hf_command *c = parser->tool->commands; c->name; c++) {
-        struct hf_opt_name word;
+        struct hf_opt_name word = {"", 0};
 
         if (due_word(parser, c, &word) && used < sizeof(list))
             used += (size_t)snprintf(list + used, sizeof(list) - used, "%s%.*s",
