@@ -90,6 +90,7 @@ job_lives() {
     exits 78 'arbiter.yaml belongs to another set-up' s1 'arbiter join s1.join'
     on s1 'test ! -e /etc/holdfast/etcd; rm /etc/holdfast/arbiter.yaml'
     guide 'Set up'
+    for name in s1 s2 s3; do on $name 'systemctl is-enabled holdfast-snapshot.timer'; done
 }
 
 @test "join can be repeated, replaces nothing, and makes what is missing" {
