@@ -79,6 +79,13 @@ groups:
 
 - name: holdfast-use
   rules:
+  - alert: HoldfastJobOverdue
+    expr: max without (instance, cluster) (holdfast_job_due_timestamp_seconds) < time()
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.key }} has not succeeded in the time of its --expect-every.'
+      description: lockctl jobs --check says why.
   - alert: HoldfastWaiverOverdue
     expr: min without (instance) (holdfast_waiver_expires_seconds) <= time()
     labels: {severity: warning}

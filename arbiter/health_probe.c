@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "arbiter/health_probe.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 #include "arbiter/arbiter.h"
@@ -90,6 +91,17 @@ bool arbiter_probe_answered(struct arbiter *arbiter,
         ask(arbiter, shard, HF_REQUEST_EPOCH_SHOW);
         return true;
     }
+    /* After an error the old list stays, and so its jobs become overdue. */
+    if (request->kind == HF_REQUEST_EXPECT_LIST) {
+        if (request->answer == HF_ANSWER_DONE) {
+            free(probe->expected.items);
+            probe->expected = request->out.expected;
+            probe->request.out.expected.items = NULL;
+        }
+        hf_request_clear(&probe->request);
+        probe->is_asked = false;
+        return true;
+    }
     if (request->kind == HF_REQUEST_FREEZE_LIST &&
         request->answer == HF_ANSWER_DONE) {
         probe->freezes = request->out.freezes.count;
@@ -111,6 +123,10 @@ bool arbiter_probe_answered(struct arbiter *arbiter,
         probe->held = request->out.records.held;
         probe->waiting = request->out.records.waiting;
         hf_request_clear(&probe->request);
+        if (!trouble.code && probe->unlisted++ >= probe->expected.count / 100) {
+            probe->unlisted = 0;
+            ask(arbiter, shard, HF_REQUEST_EXPECT_LIST);
+        }
         return true;
     }
     probe->checks = request->out.epoch.checks;

@@ -31,6 +31,8 @@ struct arbiter_probe {
     uint64_t waiting;
     uint64_t uncounted; /* rounds since those two were read */
     uint64_t freezes;
+    struct hf_expectations expected; /* the probe owns the items */
+    uint64_t unlisted;               /* rounds since they were read */
 };
 
 /* Ask if it is time to. */

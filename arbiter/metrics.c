@@ -295,6 +295,47 @@ static void print_stores(const struct arbiter *arbiter, struct hf_buf *to)
          "Times that the trail has lost changes.", values[TRAIL_GAPS]);
 }
 
+/* Everybody may read the metrics, so a reserved key has a number instead. */
+static void print_job(const struct arbiter *arbiter, const char *cluster,
+                      const struct hf_expectation *job, struct hf_buf *to)
+{
+    bool is_reserved = false;
+
+    for (size_t i = 0; i < arbiter->classes.known.count; i++)
+        is_reserved |=
+            hf_class_names(arbiter->classes.list[i]->reserves, job->key);
+    if (is_reserved)
+        (void)hf_buf_printf(to, "{key=\"reserved-%" PRIu64, job->created);
+    else
+        (void)hf_buf_printf(to, "{key=\"%s", job->key);
+    (void)hf_buf_printf(to, "%s%s\"}", *cluster ? "\",cluster=\"" : "",
+                        cluster);
+}
+
+static void print_jobs(const struct arbiter *arbiter, struct hf_buf *to,
+                       const char *name, const char *help, bool wants_due)
+{
+    head(to, name, "gauge", help);
+    for (size_t i = 0; i < arbiter->shard_count; i++) {
+        const struct arbiter_shard *shard = &arbiter->shards[i];
+
+        for (size_t j = 0; j < shard->probe.expected.count; j++) {
+            const struct hf_expectation *job = &shard->probe.expected.items[j];
+            int64_t ms = job->due.ok_ms;
+
+            if (job->due.is_forgotten)
+                continue;
+            if (wants_due && job->due.is_overdue && job->due.age_ms < 0)
+                ms = 0;
+            else if (wants_due)
+                ms = (ms ? ms : job->due.since_ms) + job->due.every_ms;
+            (void)hf_buf_printf(to, "holdfast_%s", name);
+            print_job(arbiter, shard->config.name, job, to);
+            (void)hf_buf_printf(to, " %" PRId64 "\n", ms / 1000);
+        }
+    }
+}
+
 /* When holdfast-snapshot.service last succeeded on this machine, or 0. */
 static uint64_t snapshot_time(const struct arbiter_options *options)
 {
@@ -367,6 +408,10 @@ enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
     print_requests(metrics, to);
     print_times(metrics, to);
     print_reports(arbiter, to);
+    print_jobs(arbiter, to, "job_last_success_timestamp_seconds",
+               "When a job of --expect-every last succeeded; 0: never.", false);
+    print_jobs(arbiter, to, "job_due_timestamp_seconds",
+               "When it becomes overdue.", true);
     print_quotas(metrics, to);
     print_connections(arbiter, to);
     one(to, "policy_version", "gauge",

@@ -351,6 +351,7 @@ static void stop(struct arbiter *arbiter)
     for (size_t i = 0; i < arbiter->shard_count; i++) {
         hf_service_close(arbiter->shards[i].service);
         hf_request_clear(&arbiter->shards[i].probe.request);
+        free(arbiter->shards[i].probe.expected.items);
         arbiter_trail_close(arbiter->shards[i].trail);
     }
     arbiter_forget_all(arbiter);

@@ -10,7 +10,7 @@
 #include "arbiter/page.h"
 #include "base/hex.h"
 
-enum { PAGE_MAX = 1 << 20, NONCE_BYTES = 16 };
+enum { PAGE_MAX = 32 << 20, NONCE_BYTES = 16 };
 
 /* The browser executes only what has the nonce of this answer, and speaks only
  * to this arbiter. */

@@ -51,6 +51,7 @@ struct lockctl_options {
     bool is_rebuilt;
     struct hf_opt_number above;
     bool is_failed;
+    bool is_check;
     struct hf_opt_number count;
     struct hf_opt_number keys;
     struct hf_opt_span every;

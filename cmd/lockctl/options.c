@@ -210,9 +210,19 @@ static const struct hf_opt watch_options[] = {
 
 static const struct hf_opt jobs_options[] = {
     OPT(is_failed, FLAG, .names = "failed",
-        .help = "Show only jobs whose last run failed.")
+        .help = "Show only jobs that are overdue, or whose last run failed.")
+    OPT(is_check, FLAG, .names = "check",
+        .help = "For cron: print nothing if all is well. Say why, and exit "
+                "with 1, if a job is overdue or has failed, or if that is "
+                "not known.")
     OPT(since, SPAN, .names = "since", .argument = "TIME", .least = 1,
         .help = "Count the runs of the last TIME; the default is 24h.")
+    HF_OPT_END,
+};
+
+static const struct hf_opt forget_options[] = {
+    OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
+        .help = "Print what would happen, and change nothing.")
     HF_OPT_END,
 };
 
@@ -309,7 +319,7 @@ static const struct hf_exit exits[] = {
     {0, "Success."},
     {1,
      "The token does not match a current hold, the request is not open, there "
-     "is no such freeze, "
+     "is no such freeze, jobs --check has something to report, "
      "somebody else advanced the epoch at the same time, or the cluster is "
      "not empty. Nothing was changed. held: this host does not hold the key. "
      "risk: a waiver is overdue. doctor: a warning."},

@@ -77,6 +77,8 @@ static int request_key(struct run *run)
     status = choose_key(run);
     if (status)
         return status;
+    if (run->options->expect_every.is_given)
+        run_expect(run, false);
     memcpy(want.key, run->key, sizeof(want.key));
     want.wait_ms = wanted_ms(run);
     run->asked_at = run->now;

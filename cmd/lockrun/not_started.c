@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Without this, a job whose script was deleted would look fine in lockctl. */
+/* Without these records, a job that does not run would look fine. */
 #include <stdio.h>
 #include <string.h>
 
@@ -16,17 +16,45 @@ static enum hf_err find_key(struct run *run, struct hf_error *error)
     snprintf(request.class_name, sizeof(request.class_name), "%s",
              run->options->class_name);
     err = hf_call(run->sys, run->transport, &request, error);
-    if (!err)
-        err = naming_key(run->options, &run->program, &request.out.rules,
-                         run->key, error);
-    /* Runs with slots are listed by slot, and never under the key itself. */
-    if (!err && limits_slots(run->options, &request.out.rules)) {
-        size_t size = strlen(run->key);
-
-        snprintf(run->key + size, sizeof(run->key) - size, HF_KEY_SLOT "1");
-    }
+    run->rules = request.out.rules;
     hf_request_clear(&request);
+    return err ? err
+               : naming_key(run->options, &run->program, &run->rules, run->key,
+                            error);
+}
+
+static enum hf_err record(struct run *run, struct hf_request *request,
+                          struct hf_error *error)
+{
+    enum hf_err err;
+
+    snprintf(request->class_name, sizeof(request->class_name), "%s",
+             run->options->class_name);
+    memcpy(request->key, run->slots.count ? run->slots.key : run->key,
+           sizeof(request->key));
+    /* Runs with slots are listed by slot, and never under the key itself. */
+    if (limits_slots(run->options, &run->rules)) {
+        size_t size = strlen(request->key);
+
+        snprintf(request->key + size, HF_KEY_SIZE - size, HF_KEY_SLOT "1");
+    }
+    err = hf_call(run->sys, run->transport, request, error);
+    hf_request_clear(request);
     return err;
+}
+
+void run_expect(struct run *run, bool has_succeeded)
+{
+    struct hf_request request = {.kind = HF_REQUEST_EXPECT,
+                                 .in.acquire.has_succeeded = has_succeeded};
+    struct hf_error error;
+
+    request.in.acquire.every_ms =
+        hf_span_to_ms_up(run->options->expect_every.span);
+    if (record(run, &request, &error))
+        say(&run->say, "%s: %s is not recorded: %s", run->key,
+            has_succeeded ? "this success" : "--expect-every", error.text);
+    run_turn(run);
 }
 
 void run_record_not_started(struct run *run, int status)
@@ -42,8 +70,6 @@ void run_record_not_started(struct run *run, int status)
 
     if (!run->program.absolute || (is_private && !run->options->key))
         return;
-    snprintf(request.class_name, sizeof(request.class_name), "%s",
-             run->options->class_name);
     (void)run->sys->random(run->sys, request.in.acquire.grant,
                            sizeof(request.in.acquire.grant));
     naming_holder(run->options, &run->program, &request.in.acquire.holder);
@@ -53,8 +79,8 @@ void run_record_not_started(struct run *run, int status)
     err = hf_open(run->sys, &run->store, &run->transport, &error);
     if (!err)
         err = find_key(run, &error);
-    memcpy(request.key, run->key, sizeof(request.key));
-    if (err || hf_call(run->sys, run->transport, &request, &error))
+    if (!err && run->options->expect_every.is_given)
+        run_expect(run, false);
+    if (err || record(run, &request, &error))
         say_step(&run->say, "this run is not recorded: %s", error.text);
-    hf_request_clear(&request);
 }

@@ -160,6 +160,9 @@ enum options_then options_read(int argc, char **argv,
     if (options->hold_min.is_given && options->mode == HF_SHARED)
         return refuse(error, "--hold-min keeps others out, and --shared lets "
                              "them in: use only one of them");
+    if (options->expect_every.is_given && options->joins)
+        return refuse(error, "--expect-every must see the job end, so it "
+                             "cannot be used with --nested=join");
     if (options->restarts &&
         (options->joins || options->leftover == LEFTOVER_LEAVE))
         return refuse(error,

@@ -50,7 +50,8 @@ struct lockrun_options {
     const char *on_doubt;
     const char *on_lost;
     const char *on_failure;
-    int output;             /* OUTPUT_* */
+    int output; /* OUTPUT_* */
+    struct hf_opt_span expect_every;
     struct hf_opt_word log; /* LOG_TO_* */
     bool is_json;
     struct hf_opt_number json_fd;

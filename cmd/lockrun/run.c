@@ -326,6 +326,8 @@ static int run_once(struct run *run)
         run_turn(run);
         hf_session_free(run->session, run->now, run->wall);
     }
+    if (is_held && !status && run->options->expect_every.is_given)
+        run_expect(run, true);
     if (run->transport)
         leave_store(run);
     if (is_held)

@@ -92,6 +92,9 @@ int run_open_session(struct run *run);
 /* Opens the store and records that the command cannot be executed. Errors are
  * shown only with --verbose: the exit status stays that of the command. */
 void run_record_not_started(struct run *run, int status);
+/* Records --expect-every, while the session has no request out. An error is
+ * reported, and changes nothing else. */
+void run_expect(struct run *run, bool has_succeeded);
 /* Runs the job under the key, and releases the key. Returns the exit status. */
 int run_job(struct run *run);
 

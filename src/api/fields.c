@@ -292,6 +292,36 @@ static const struct hf_field NOT_STARTED_in[] = {
 };
 #define NOT_STARTED_out nothing
 
+#define DUE(name, member, kind)                                                \
+    HF_FIELD_AS(name, struct hf_expectation, due.member, kind, OPTIONAL)
+const struct hf_field hf_expectation_fields[] = {
+    HF_FIELD(struct hf_expectation, key, TEXT, ALWAYS),
+    HF_FIELD(struct hf_expectation, by, TEXT, OPTIONAL),
+    DUE("every_ms", every_ms, I64),
+    DUE("since_ms", since_ms, I64),
+    DUE("ok_ms", ok_ms, I64),
+    DUE("age_ms", age_ms, I64),
+    DUE("overdue", is_overdue, BOOL),
+    DUE("forgotten", is_forgotten, BOOL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+static const struct hf_field EXPECT_in[] = {
+    CLASS, MEMBER("every_ms", in.acquire.every_ms, I64, ALWAYS),
+    MEMBER("succeeded", in.acquire.has_succeeded, BOOL, OPTIONAL),
+    HF_FIELD_END};
+static const struct hf_field FORGET_in[] = {
+    CLUSTER, MEMBER("dry_run", in.forget.dry_run, BOOL, OPTIONAL),
+    HF_FIELD_END};
+#define EXPECT_LIST_in QUOTA_LIST_in
+static const struct hf_field EXPECT_LIST_out[] = {
+    HF_FIELD_LIST_AS("jobs", struct hf_request, out.expected.items,
+                     out.expected.count, ALWAYS, hf_expectation_fields),
+    MEMBER("more", out.expected.more, BOOL, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+#define EXPECT_out EXPECT_LIST_out
+#define FORGET_out EXPECT_LIST_out
+
 static const struct hf_field FORCE_in[] = {
     CLUSTER,
     MEMBER("token", in.force.token, DECIMAL, ALWAYS),
@@ -399,6 +429,7 @@ static const struct hf_field TRAIL_out[] = {
     MEMBER("now_ms", out.trail.now_ms, I64, OPTIONAL),
     MEMBER("whole_ms", out.trail.whole_ms, I64, OPTIONAL),
     MEMBER("missing_ms", out.trail.missing_ms, I64, OPTIONAL),
+    MEMBER("gap_ms", out.trail.gap_ms, I64, OPTIONAL),
     MEMBER("began_ms", out.trail.began_ms, I64, OPTIONAL),
     MEMBER("clusters", out.trail.clusters, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,

@@ -63,5 +63,6 @@ extern const struct hf_field hf_wire_problem_fields[];
         HF_CLASS_MEMBER("reserves", reserves, TEXT)
 
 extern const struct hf_field hf_policy_head_fields[];
+extern const struct hf_field hf_expectation_fields[];
 
 #endif

@@ -121,7 +121,7 @@ static void print_hash(uint64_t hash, char to[17])
     snprintf(to, 17, "%016llx", (unsigned long long)hash);
 }
 
-void hf_key_hash(const void *bytes, size_t size, char to[17])
+void hf_key_hash(const void *bytes, size_t size, char to[HF_KEY_HASH_SIZE])
 {
     print_hash(hf_fnv(HF_FNV_START, bytes, size), to);
 }

@@ -86,6 +86,7 @@ unsigned hf_key_slot_of(const char *key, const char *of);
 bool hf_key_is_slot_queue(const char *key);
 
 /* 64-bit FNV-1a as 16 hex digits; for short names, not for security. */
-void hf_key_hash(const void *bytes, size_t size, char to[17]);
+enum { HF_KEY_HASH_SIZE = 17 };
+void hf_key_hash(const void *bytes, size_t size, char to[HF_KEY_HASH_SIZE]);
 
 #endif

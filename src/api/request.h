@@ -347,7 +347,7 @@ struct hf_records {
     char next[HF_CURSOR_SIZE]; /* LIST, with `more`: `after` of the next page */
 };
 
-/* ACQUIRE, and NOT_STARTED, which says what would have been asked for. */
+/* ACQUIRE. NOT_STARTED and EXPECT say what would have been asked for. */
 struct hf_acquire_in {
     enum hf_mode mode;
     int64_t wait_ms; /* 0: try once */
@@ -359,7 +359,9 @@ struct hf_acquire_in {
     struct hf_holder holder;
     /* Set `blockers` and `position` also when the wait begins. */
     bool tell_early;
-    uint32_t status; /* NOT_STARTED: the exit status */
+    bool has_succeeded; /* EXPECT: a run has just done so */
+    uint32_t status;    /* NOT_STARTED: the exit status */
+    int64_t every_ms;   /* EXPECT: 1 s to HF_EXPECT_MAX_MS */
 };
 struct hf_acquire_out {
     /* BUSY: infos[0] is the holder that is in the way. */
@@ -480,8 +482,36 @@ struct hf_trail_out {
     int64_t now_ms;     /* the arbiter's clock, which is that of the rows */
     int64_t whole_ms;   /* the trail has got to this time; 0: not known */
     int64_t missing_ms; /* how much of the time that was asked for is in gaps */
+    int64_t gap_ms;     /* when the last of all gaps ended; 0: there is none */
     int64_t began_ms;   /* the time of the trail's first row */
     char clusters[HF_MAP_LIST_SIZE]; /* of the arbiter; each has a trail */
+};
+
+#define HF_EXPECT_MAX_MS (INT64_C(400) * 86400000)
+
+/* When a job must succeed. Times are ms since 1970, by the service's clock. */
+struct hf_due {
+    int64_t every_ms; /* 0: it is forgotten, or its record is damaged */
+    int64_t since_ms; /* when it was first expected, or forgotten */
+    int64_t ok_ms;    /* its last success; 0: none */
+    int64_t age_ms;   /* since that, or else since_ms; as of the answer */
+    bool is_overdue;
+    bool is_forgotten;
+};
+struct hf_expectation {
+    char key[HF_KEY_SIZE];
+    char by[HF_KEY_HASH_SIZE]; /* of the identity that it counts against */
+    uint64_t created;          /* revision */
+    struct hf_due due;
+};
+/* EXPECT_LIST, with a prefix in `key`. EXPECT and FORGET: what was there. */
+struct hf_expectations {
+    struct hf_expectation *items;
+    size_t count;
+    bool more; /* some may be missing */
+};
+struct hf_forget_in {
+    bool dry_run;
 };
 
 /* FORCE and APPROVE; FORCE_LIST, with a prefix in `key`. */
@@ -621,6 +651,7 @@ struct hf_request {
         struct hf_list_in list;
         struct hf_watch_in watch;
         struct hf_trail_in trail;
+        struct hf_forget_in forget;
         struct hf_force_in force;
         struct hf_freeze_in freeze;
         struct hf_epoch_show_in epoch_show;
@@ -651,6 +682,7 @@ struct hf_request {
         struct hf_records records;
         struct hf_watch_out watch;
         struct hf_trail_out trail;
+        struct hf_expectations expected;
         struct hf_force_out forces;
         struct hf_freeze_out freezes;
         struct hf_epoch_info epoch; /* EPOCH_SHOW, EPOCH_ADVANCE */

@@ -354,6 +354,7 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     }
     source->is_current = out->is_current;
     source->missing_ms = out->missing_ms;
+    source->gap_ms = out->gap_ms;
     source->began_ms = out->began_ms;
     if (!err && !reading->sink && !source->last && !source->cluster)
         err = read_other_trails(reading, asked, out->clusters, error);

@@ -37,8 +37,9 @@ struct hf_source {
     struct hf_error away; /* why only the sink was read */
     bool is_unused;       /* the store has no epoch yet */
     bool is_current;      /* the rows reach to the present */
-    bool hides;           /* these three as in struct hf_trail_out */
+    bool hides;           /* these four as in struct hf_trail_out */
     int64_t missing_ms;
+    int64_t gap_ms;
     int64_t began_ms;
     int64_t
         skew_ms; /* between our clock and the arbiter's; 0: below a second */

@@ -728,6 +728,10 @@ enum hf_err hf_trail_read(const char *path, struct hf_request *request,
             ") AND id > ?1 AND until >= ?2 AND since <= ?3",
             "iii", in->last ? INT64_C(0) : after, in->from_ms,
             in->until_ms ? in->until_ms : INT64_MAX);
+    out->gap_ms = RUN(trail,
+                      "SELECT max(until) FROM changes INDEXED BY by_key WHERE "
+                      "key = '' AND kind >= 7",
+                      "");
     (in->last ? read_jobs : read_changes)(trail, request, after, end);
     err = finish(trail, error);
     trail_close(&trail->sink);

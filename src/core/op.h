@@ -180,6 +180,13 @@ struct hf_op {
         } not_started;
         struct {
             struct hf_value value;
+            char path[HF_PATH_SIZE];
+            char own[HF_PATH_SIZE];
+            char forgotten[32];
+            unsigned retries;
+        } expect;
+        struct {
+            struct hf_value value;
             struct hf_value epoch;
         } map;
         struct {
@@ -365,6 +372,8 @@ bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force);
 /* May the client freeze or thaw the prefix of its request? False: the operation
  * has failed and ended. */
 bool hf_policy_allows_freeze(struct hf_op *op);
+/* The same for retiring the job of its key. */
+bool hf_policy_allows_forget(struct hf_op *op);
 /* NULL if there is no such class. */
 const struct hf_class *hf_policy_find_class(const struct hf_core *core,
                                             const char *name);

@@ -495,6 +495,41 @@ static bool allows_owner(struct hf_op *op)
     return false;
 }
 
+/* It takes a class that would let the client lock the key. Root needs none, for
+ * the jobs of a host or a class that is gone. */
+bool hf_policy_allows_forget(struct hf_op *op)
+{
+    const struct hf_core_classes *classes = op->core->classes;
+    const struct hf_request *request = op->request;
+    const char *names = request->caller.names ? request->caller.names : "";
+    bool is_reserved = false, is_allowed = false;
+    struct hf_error error;
+
+    if (hf_key_check(request->key, &error)) {
+        hf_op_fail_with(op, &error);
+        return false;
+    }
+    if (!op->core->options.is_shared || request->caller.sees_all)
+        return true;
+    for (size_t i = 0; i < classes->count; i++) {
+        const struct hf_class *class = classes->list[i];
+
+        if (!hf_class_names(class->reserves, request->key))
+            continue;
+        is_reserved = true;
+        is_allowed |= !class->allow[0] || hf_class_names(class->allow, names);
+    }
+    for (size_t i = 0; !is_reserved && i < classes->count; i++)
+        is_allowed |= !classes->list[i]->allow[0] ||
+                      hf_class_names(classes->list[i]->allow, names);
+    if (is_allowed)
+        return allows_owner(op);
+    hf_op_fail(op, HF_ERR_DENIED,
+               "you may not lock this key, so you cannot retire its job; root "
+               "on the arbiter's socket can");
+    return false;
+}
+
 static bool allows_lock(struct hf_op *op, const struct hf_class *class)
 {
     struct hf_error error;

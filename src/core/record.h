@@ -15,6 +15,7 @@
  *   wait/KEY//GRANT    a waiter; ordered by creation revision (waiter's lease)
  *   floor/KEY          nobody gets the key while this exists  (its own lease)
  *   ran/PERIOD/KEY     how the last job ended, see core/last_run.h
+ *   expect/...         when a job must succeed, see op_expect.c
  */
 #ifndef HF_CORE_RECORD_H
 #define HF_CORE_RECORD_H

@@ -96,6 +96,20 @@ tests:
     expr: count by (alertname) (ALERTS{alertstate="firing"})
     exp_samples:
     - {labels: '{alertname="HoldfastQuotaReached"}', value: 1}
+- name: a job stops succeeding, and another one has moved to a second cluster
+  interval: 1m
+  input_series:
+  - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
+  - {series: 'holdfast_job_due_timestamp_seconds{key="t/gone",instance="a"}', values: 300+60x20 1500x20}
+  - {series: 'holdfast_job_due_timestamp_seconds{key="t/gone",instance="b"}', values: 300+60x20 1500x20}
+  - {series: 'holdfast_job_due_timestamp_seconds{key="t/moved",cluster="old"}', values: 0x40}
+  - {series: 'holdfast_job_due_timestamp_seconds{key="t/moved",cluster="new"}', values: 300+60x40}
+  promql_expr_test:
+  - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
+  - eval_time: 40m
+    expr: count by (alertname) (ALERTS{alertstate="firing"})
+    exp_samples:
+    - {labels: '{alertname="HoldfastJobOverdue"}', value: 1}
 - name: one arbiter cannot write its trail, and one is behind
   interval: 1m
   input_series:

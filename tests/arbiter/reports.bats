@@ -136,7 +136,8 @@ END
     https_start lock.db "unix:$socket"
     locks t/n default
     answers 410 PUT "/v1/sessions/$(printf %032d 1)"
-    answers 200 GET /metrics
+    answers 200 PUT /v1/expected/t/n/k '{"every_ms":1000}'
+    within 30 eval 'ask GET /metrics | grep ^holdfast_job_due'
     lockaudit tail --once --store="unix:$socket" --sink="$D/trail.db" --metrics="$D/audit"
     cat "$D/audit" >>"$D/body"
     python3 - "$rules" "$D/body" <<'END'

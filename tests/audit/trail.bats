@@ -244,6 +244,29 @@ hand_over() {
     lockaudit export --sink="$D/sink" | lockaudit check - | grep 'holds 1, keys 1, gaps 0'
 }
 
+@test "J61: after a gap an older success is unknown, --check says so, and jobs stay expected" {
+    cluster c
+    on_etcd() { arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \
+        --etcd-state="$D/state" --listen="unix:$socket"; }
+    on_etcd
+    first_epoch
+    settle
+    lockrun --key=t/n/k -- true
+    exits 0 't/n/k  ok' lockctl jobs t/n/k
+    lockrun --key=t/n/due --expect-every=1s -- true
+    arbiter_stop
+    ctl put other 1
+    ctl put other 2
+    ctl compact --physical "$(revision)"
+    rm "$trail"*
+    on_etcd
+    exits 0 't/n/k  unknown' lockctl jobs t/n/k
+    exits 1 'runs may be missing' lockctl jobs --check t/n/k
+    within 30 exits 1 'why is not known' lockctl jobs --check t/n/due
+    lockrun --key=t/n/k -- true
+    exits 0 't/n/k  ok' lockctl jobs t/n/k
+}
+
 @test "freezes, changes of the policy and revocations are in the trail" {
     begin
     lockctl freeze t/ --until=1h --why='the migration'

@@ -121,7 +121,7 @@ static void commands_come_first(void **state)
     (void)state;
     offers(
         "", "",
-        "help exit quit ls show held queue watch top jobs history risk "
+        "help exit quit ls show held queue watch top jobs history forget risk "
         "report acquire release force-release approve requests freeze thaw "
         "freezes quota class policy config doctor login logout shell epoch "
         "cluster ",

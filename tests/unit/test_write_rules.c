@@ -64,6 +64,9 @@ static size_t submit(enum hf_request_kind kind, const struct attempt *attempt,
     else if (kind == HF_REQUEST_FREEZE)
         request.in.freeze =
             (struct hf_freeze_in){.until_wall_ms = 1000, .why = "x"};
+    else if (kind == HF_REQUEST_EXPECT)
+        request.in.acquire =
+            (struct hf_acquire_in){.mode = attempt->mode, .every_ms = 1000};
     else if (hf_request_rows[kind].rules != HF_RULES_SESSION)
         request.in.acquire.mode = attempt->mode;
     assert_int_equal(hf_core_step(core, &input, &output), HF_ERR_OK);
@@ -113,6 +116,12 @@ static void each_request_that_writes_is_checked_or_exempt(void **state)
             assert_int_equal(error.code, HF_ERR_DENIED);
             break;
         case HF_RULES_OWN:
+            if (kind == HF_REQUEST_FORGET) {
+                /* It names no class, so only the keys matter. */
+                for (size_t j = 0; j < 7; j++)
+                    assert_int_equal(submit(kind, &attempts[j], &error), j < 4);
+                break;
+            }
             assert_true(kind == HF_REQUEST_RELEASE ||
                         row->sender == HF_SENDER_OWNER);
             break;

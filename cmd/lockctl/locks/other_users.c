@@ -136,6 +136,11 @@ static bool copy_run(const struct history_run *from, uid_t uid,
         .is_end_unknown = truth_of(&from->is_end_unknown),
         .end = from->end,
         .ended_ms = bounded(from->ended_ms),
+        .is_expectation = truth_of(&from->is_expectation),
+        .due = {bounded(from->due.every_ms), bounded(from->due.since_ms),
+                bounded(from->due.ok_ms), bounded(from->due.age_ms),
+                truth_of(&from->due.is_overdue),
+                truth_of(&from->due.is_forgotten)},
         .info.kind = info->kind,
         .info.token = info->token & INT64_MAX,
         .info.created = info->created,
@@ -220,6 +225,7 @@ static void visit(struct lockctl *ctl, uid_t uid, others_read_fn *reader,
     if (!why)
         return;
     history->runs.count = before;
+    history->lacks_store = true;
     hf_escape_cut(text, sizeof(text), why, strlen(why));
     if (!ctl->is_quiet)
         lockctl_note("the store of user %s is left out: %s",

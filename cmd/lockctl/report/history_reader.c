@@ -141,6 +141,7 @@ static enum hf_err read_past(struct lockctl *ctl, struct history *history,
     history->sums = source->jobs;
     history->sum_count = source->job_count;
     history->first_ms = source->is_unused ? 0 : source->began_ms;
+    history->gap_ms = source->is_current ? source->gap_ms : INT64_MAX;
     history->has_gaps = source->missing_ms || !source->is_current;
     hf_spans_clear(&reader.spans);
     return err;

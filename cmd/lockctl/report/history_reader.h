@@ -22,6 +22,8 @@ struct history_run {
     int64_t ended_ms;       /* wall clock; 0: not yet, or unknown */
     /* When a holder began to wait. 0: it is not known to have waited. */
     int64_t queued_ms;
+    bool is_expectation; /* no run: it has only a key, an owner and `due` */
+    struct hf_due due;
     uint32_t owner; /* of the store, if it is that of another user; else 0 */
 };
 
@@ -44,6 +46,8 @@ struct history {
     size_t sum_count;
     struct history_runs runs;
     int64_t first_ms; /* time of the first change, or 0 */
+    int64_t gap_ms;   /* runs before this time may be missing */
+    bool lacks_store; /* that of another user could not be read */
     bool has_gaps;    /* since from_ms; or it does not reach to the present */
     bool more;        /* there were too many keys to read all last runs */
     bool failed;      /* out of memory */

@@ -1,13 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl jobs [PREFIX]: the last run of each job, failures first. */
+/* lockctl jobs [PREFIX]: the last run of each job, trouble first. And forget.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
+#include "base/escape.h"
 #include "cli/table.h"
 #include "cli/user.h"
+#include "cmd/lockctl/locks/freeze.h"
 #include "cmd/lockctl/locks/hold.h"
+#include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
 #include "cmd/lockctl/report/refused.h"
@@ -28,8 +32,12 @@ static const struct table_column columns[] = {
     {.title = NULL}};
 
 struct job {
-    const struct history_run *last;
-    bool is_running;
+    const struct history_run *last;    /* an expectation, if no run is known */
+    const struct history_run *running; /* or NULL */
+    struct hf_due due;                 /* all zero without --expect-every */
+    int64_t forgotten_ms;
+    bool is_unknown; /* the last run was fine, but a later one may be missing */
+    char why[1024];  /* it is overdue, or fails --check; not escaped */
     size_t runs;
     size_t failures;
     size_t gave_up;
@@ -66,8 +74,10 @@ static int by_job_and_token(const void *left, const void *right)
 static int failures_first(const void *left, const void *right)
 {
     const struct job *a = left, *b = right;
-    int order = history_has_failed(b->last) - history_has_failed(a->last);
+    int order = b->due.is_overdue - a->due.is_overdue;
 
+    if (!order)
+        order = history_has_failed(b->last) - history_has_failed(a->last);
     if (!order)
         order = (b->failures > 0) - (a->failures > 0);
     return order ? order : by_job(a->last, b->last);
@@ -80,13 +90,20 @@ static void add_run(struct job *job, const struct history_run *run,
     bool counts = !run->has_ended || run->ended_ms >= from_ms ||
                   run->info.who.since_wall_ms >= from_ms;
 
+    if (run->due.is_forgotten)
+        job->forgotten_ms = run->due.since_ms;
+    else if (run->is_expectation)
+        job->due = run->due;
+    else if (job->last->is_expectation)
+        job->last = run;
     if (!hold_is_hold(&run->info)) {
         job->gave_up += counts && is_over;
         return;
     }
     if (is_over || !hold_is_hold(&job->last->info))
         job->last = run;
-    job->is_running = job->is_running || !is_over;
+    if (!is_over && !job->running)
+        job->running = run;
     job->runs += counts;
     job->failures += counts && history_has_failed(run);
 }
@@ -111,11 +128,18 @@ static void add_sum(struct job *job, const struct history *history)
     job->gave_up = MAX(job->gave_up, sum->gave_up);
 }
 
+static bool is_retired(const struct job *job)
+{
+    return job->forgotten_ms && !job->running && !job->due.every_ms &&
+           !job->due.is_overdue &&
+           job->last->info.who.since_wall_ms <= job->forgotten_ms;
+}
+
 /* `jobs` has room for one for each run. Returns how many there are. */
 static size_t gather(struct history *history, struct job *jobs)
 {
     struct history_runs *runs = &history->runs;
-    size_t count = 0;
+    size_t count = 0, kept = 0;
 
     if (runs->count == 0)
         return 0;
@@ -125,10 +149,72 @@ static size_t gather(struct history *history, struct job *jobs)
             jobs[count++].last = &runs->list[i];
         add_run(&jobs[count - 1], &runs->list[i], history->from_ms);
     }
-    for (size_t i = 0; i < count; i++)
-        add_sum(&jobs[i], history);
-    qsort(jobs, count, sizeof(*jobs), failures_first);
-    return count;
+    for (struct job *job = jobs; job < jobs + count; job++) {
+        add_sum(job, history);
+        job->is_unknown = job->last->info.result.ending &&
+                          !history_has_failed(job->last) &&
+                          job->last->ended_ms < history->gap_ms;
+        if (!is_retired(job))
+            jobs[kept++] = *job;
+    }
+    qsort(jobs, kept, sizeof(*jobs), failures_first);
+    return kept;
+}
+
+static void explain_overdue(const struct job *job, int64_t gap_ms,
+                            struct hf_buf *to)
+{
+    const struct history_run *run = job->running ? job->running : job->last;
+    int64_t since_ms = run->info.who.since_wall_ms;
+    const char *what = "its last run did not report a success: ";
+
+    if (!job->running &&
+        (!hold_is_hold(&run->info) || since_ms <= job->due.ok_ms)) {
+        (void)hf_buf_add_str(
+            to, gap_ms > MAX(job->due.ok_ms, job->due.since_ms)
+                    ? "why is not known, because the trail has a gap"
+                    : "never started; look at its crontab line or timer");
+        return;
+    }
+    if (history_has_failed(run))
+        what = "failing: ";
+    else if (job->gave_up || job->refusals->who.since_wall_ms >= since_ms)
+        what = "skipped behind the run ";
+    else if (job->running)
+        what = "still running: ";
+    (void)hf_buf_add_str(to, what);
+    history_describe(run, to);
+}
+
+/* Set job->why. A job that ran once must not fail --check for ever. */
+static void explain(struct lockctl *ctl, const struct history *history,
+                    struct job *job)
+{
+    const struct history_run *last = job->last;
+    const struct hf_due *due = &job->due;
+    struct hf_buf why;
+
+    hf_buf_init(&why, 4 * sizeof(job->why));
+    if (due->is_overdue && (!due->every_ms || due->age_ms < 0)) {
+        (void)hf_buf_add_str(&why, "may be overdue: its record is damaged, or "
+                                   "dated in the future");
+    } else if (due->is_overdue) {
+        (void)hf_buf_printf(
+            &why, "overdue, no success for %s (expected every %s): ",
+            age_print(due->age_ms).text, age_print(due->every_ms).text);
+        if (!last->owner)
+            freeze_explain(ctl, last->info.key, &why);
+        explain_overdue(job, history->gap_ms, &why);
+    } else if (ctl->options.is_check && history_has_failed(last) &&
+               (due->every_ms || !last->ended_ms ||
+                last->ended_ms >= history->from_ms)) {
+        (void)hf_buf_add_str(&why, "failed: ");
+        history_describe(last, &why);
+    }
+    if (why.failed)
+        ctl->out.failed = why.failed;
+    snprintf(job->why, sizeof(job->why), "%s", why.data ? why.data : "");
+    hf_buf_clear(&why);
 }
 
 /* Zero is left blank, so that trouble stands out. */
@@ -151,23 +237,29 @@ static void print_text(struct lockctl *ctl, const struct job *jobs,
         int64_t since_ms = last->info.who.since_wall_ms;
 
         table_add(&table, last->info.key);
-        table_add(&table, history_outcome(last).text);
+        table_add(&table, jobs[i].due.is_overdue ? "overdue"
+                          : jobs[i].is_unknown || last->is_expectation
+                              ? "unknown"
+                              : history_outcome(last).text);
         table_add(
             &table,
             since_ms > 0
                 ? age_print(since_ms < now_ms ? now_ms - since_ms : 0).text
                 : "");
-        table_add(&table, history_run_time(last).text);
+        table_add(&table,
+                  last->is_expectation ? "" : history_run_time(last).text);
         add_count(&table, jobs[i].runs);
         add_count(&table, jobs[i].failures);
         add_count(&table, jobs[i].refusals->refused);
         add_count(&table, jobs[i].gave_up);
-        table_add(&table, jobs[i].is_running ? "running" : "");
-        table_add(&table, time_print(since_ms).text);
+        table_add(&table, jobs[i].running ? "running" : "");
+        table_add(&table, since_ms ? time_print(since_ms).text : "");
         table_add(&table, hf_supports(ctl->transport, HF_FEATURE_MANY_HOSTS)
                               ? hf_holder_where(&last->info.who)
                               : "");
-        table_add(&table, hf_user_name(last->info.who.uid).text);
+        table_add(&table, since_ms || last->owner
+                              ? hf_user_name(last->info.who.uid).text
+                              : "");
     }
     if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
         ctl->out.failed = HF_ERR_NOMEM;
@@ -184,12 +276,22 @@ static void print_json(struct lockctl *ctl, const struct job *jobs,
     for (size_t i = 0; i < count; i++) {
         hf_json_object(&json, NULL);
         hf_json_text(&json, "key", jobs[i].last->info.key);
-        hf_json_bool(&json, "running", jobs[i].is_running);
+        hf_json_bool(&json, "running", jobs[i].running != NULL);
+        hf_json_bool(&json, "overdue", jobs[i].due.is_overdue);
+        hf_json_bool(&json, "unknown", jobs[i].is_unknown);
+        hf_json_text(&json, "why", jobs[i].why);
+        if (jobs[i].due.every_ms) {
+            hf_json_i64(&json, "expect_every_ms", jobs[i].due.every_ms);
+            history_time_json(&json, "last_success", jobs[i].due.ok_ms);
+        }
         hf_json_u64(&json, "runs", jobs[i].runs);
         hf_json_u64(&json, "failures", jobs[i].failures);
         hf_json_u64(&json, "gave_up", jobs[i].gave_up);
         refused_json(&json, jobs[i].refusals);
-        history_json(&json, "last", jobs[i].last);
+        if (jobs[i].last->is_expectation)
+            hf_json_null(&json, "last");
+        else
+            history_json(&json, "last", jobs[i].last);
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
@@ -199,34 +301,77 @@ static void print_json(struct lockctl *ctl, const struct job *jobs,
     (void)hf_buf_add(&ctl->out, "\n", 1);
 }
 
-static void print(struct lockctl *ctl, struct history *history)
+/* Returns whether all is known to be well. */
+static bool print(struct lockctl *ctl, struct history *history)
 {
     struct history refused = {.key = history->key};
     int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
     struct job *jobs = calloc(history->runs.count + 1, sizeof(*jobs));
-    size_t count;
+    bool is_check = ctl->options.is_check, is_well = true;
+    size_t all, count = 0;
 
-    if (!jobs) {
+    if (!jobs || history->failed) {
+        free(jobs);
         ctl->out.failed = HF_ERR_NOMEM;
-        return;
+        return false;
     }
-    count = gather(history, jobs);
-    while (ctl->options.is_failed && count &&
-           !history_has_failed(jobs[count - 1].last))
-        count--;
+    all = gather(history, jobs);
     refused_read_all(ctl, &refused);
-    for (size_t i = 0; i < count; i++)
-        jobs[i].refusals =
-            refused_find(&refused, jobs[i].last->info.key, jobs[i].last->owner);
+    for (struct job *job = jobs; job < jobs + all; job++) {
+        job->refusals =
+            refused_find(&refused, job->last->info.key, job->last->owner);
+        explain(ctl, history, job);
+        is_well = is_well && !job->why[0];
+        if (job->why[0] || (!is_check && (!ctl->options.is_failed ||
+                                          history_has_failed(job->last))))
+            jobs[count++] = *job;
+    }
     if (ctl->options.is_json)
         print_json(ctl, jobs, count, history->more);
-    else if (count)
+    else if (count && !is_check)
         print_text(ctl, jobs, count, now_ms);
+    for (size_t i = 0; !ctl->options.is_json && i < count; i++) {
+        char text[sizeof(jobs->why)];
+
+        hf_escape_cut(text, sizeof(text), jobs[i].why, strlen(jobs[i].why));
+        if (text[0])
+            (void)hf_buf_printf(&ctl->out, "%s: %s\n", jobs[i].last->info.key,
+                                text);
+    }
     if (history->more)
-        lockctl_note("the list may be incomplete: use a longer PREFIX");
+        lockctl_note("the list may be incomplete: use a longer PREFIX, or see "
+                     "whether the store is sealed");
+    if (is_check && !history->runs.count)
+        lockctl_note(
+            "no job is known in %s; is that the right store and PREFIX?",
+            ctl->transport->name);
     history_note_gaps(history);
     history_clear(&refused);
     free(jobs);
+    return is_well && history->runs.count && !history->more &&
+           !history->has_gaps && !history->lacks_store;
+}
+
+static enum hf_err read_jobs(struct lockctl *ctl, struct history *history,
+                             struct hf_error *error)
+{
+    struct hf_request list = {.kind = HF_REQUEST_EXPECT_LIST};
+    enum hf_err err = history_read(ctl, history, error);
+
+    memcpy(list.key, history->key, strlen(history->key) + 1);
+    if (!err)
+        err = lockctl_call(ctl, &list, error);
+    for (size_t i = 0; i < list.out.expected.count; i++) {
+        struct history_run run = {.info.kind = HF_WAITER,
+                                  .is_expectation = true,
+                                  .due = list.out.expected.items[i].due};
+
+        memcpy(run.info.key, list.out.expected.items[i].key, HF_KEY_SIZE);
+        history_add(history, &run);
+    }
+    history->more |= list.out.expected.more;
+    hf_request_clear(&list);
+    return err;
 }
 
 int lockctl_jobs(struct lockctl *ctl)
@@ -241,11 +386,43 @@ int lockctl_jobs(struct lockctl *ctl)
     int status = 0;
 
     if (operand_prefix(ctl, what, prefix, &error) ||
-        lockctl_open(ctl, true, &error) ||
-        history_read_all(ctl, &history, &error))
+        lockctl_open(ctl, true, &error) || read_jobs(ctl, &history, &error)) {
         status = lockctl_fail(&error);
-    else
-        print(ctl, &history);
+    } else {
+        others_read(ctl, read_jobs, &history);
+        status = !print(ctl, &history) && ctl->options.is_check;
+    }
     history_clear(&history);
     return status;
+}
+
+int lockctl_forget(struct lockctl *ctl)
+{
+    bool is_dry_run = ctl->options.is_dry_run;
+    struct hf_request request = {.kind = HF_REQUEST_FORGET,
+                                 .in.forget.dry_run = is_dry_run};
+    struct hf_error error;
+    struct hf_json json;
+    bool has_failed =
+        operand_key(ctl, ctl->opts.operands[0], request.key, &error) ||
+        lockctl_open(ctl, false, &error) || lockctl_call(ctl, &request, &error);
+    bool was_expected = request.out.expected.count > 0;
+
+    hf_request_clear(&request);
+    if (has_failed)
+        return lockctl_fail(&error);
+    if (!ctl->options.is_json) {
+        (void)hf_buf_printf(
+            &ctl->out, "%s %s%s\n", is_dry_run ? "would forget" : "forgot",
+            request.key, was_expected ? "" : ", which had no --expect-every");
+        return 0;
+    }
+    lockctl_begin_json(ctl, &json);
+    hf_json_text(&json, "key", request.key);
+    hf_json_bool(&json, "expected", was_expected);
+    hf_json_bool(&json, "dry_run", is_dry_run);
+    hf_json_object_end(&json);
+    (void)hf_json_end(&json);
+    (void)hf_buf_add(&ctl->out, "\n", 1);
+    return 0;
 }

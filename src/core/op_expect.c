@@ -1,0 +1,223 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * EXPECT, FORGET and EXPECT_LIST: the jobs that must succeed regularly; see
+ * docs/internals/overdue.md. No grant depends on their records:
+ *
+ *   expect/KEY       how often, and when it last did
+ *   expector/BY/KEY  empty; to count the jobs that one identity has added
+ *   forgot/N         a retired job; the next one with the same N replaces it
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/fields.h"
+#include "core/op.h"
+
+#define EXPECTED HF_PATH_ROOT "expect/"
+#define FORGOTTEN HF_PATH_ROOT "forgot/"
+
+enum { START, READ, WRITE };
+enum { READ_JOB, COUNT_ALL, COUNT_OWN };
+enum { JOBS_MAX = 1000, OWN_JOBS_MAX = 250, RETRIES_MAX = 6 };
+enum { SKEW_MS = 60000 }; /* a success may be this far in the future */
+
+/* A record that cannot be parsed has no `every_ms`, and so is overdue. False:
+ * out of memory. */
+static bool decode(const struct hf_op *op, const struct hf_record *record,
+                   struct hf_expectation *job)
+{
+    struct hf_due *due = &job->due;
+    size_t skip = strlen(EXPECTED);
+    enum hf_err err = hf_field_decode(hf_expectation_fields, record->value.data,
+                                      record->value.size, job, NULL);
+
+    /* Times below 2^48 can be added without overflow. */
+    if (err || (uint64_t)(due->since_ms | due->ok_ms | due->every_ms) >> 48) {
+        memset(job, 0, sizeof(*job));
+        snprintf(job->key, sizeof(job->key), "%.*s",
+                 (int)(record->key.size - skip), record->key.data + skip);
+    }
+    job->created = record->created;
+    due->age_ms =
+        op->core->wall.ns / 1000000 - (due->ok_ms ? due->ok_ms : due->since_ms);
+    due->is_overdue = !due->is_forgotten &&
+                      (due->age_ms > due->every_ms || due->age_ms < -SKEW_MS);
+    return err != HF_ERR_NOMEM;
+}
+
+/* Add the jobs that the first `count` reads have found to the answer. */
+static bool give(struct hf_op *op, size_t count)
+{
+    struct hf_expectations *out = &op->request->out.expected;
+    size_t room = 1;
+
+    for (size_t i = 0; i < count; i++)
+        room += hf_txn_list_of(&op->txn, i)->record_count;
+    free(out->items);
+    *out = (struct hf_expectations){.items = calloc(room, sizeof(*out->items))};
+    for (size_t i = 0; out->items && i < count; i++) {
+        const struct hf_action_result *list = hf_txn_list_of(&op->txn, i);
+
+        out->more |= list->count > list->record_count;
+        for (size_t j = 0; j < list->record_count; j++) {
+            struct hf_expectation *job = &out->items[out->count];
+
+            if (!decode(op, &list->records[j], job))
+                return false;
+            out->count += !hf_key_check(job->key, NULL) &&
+                          strstr(job->key, op->request->key) == job->key &&
+                          hf_policy_shows(op, job->key);
+        }
+    }
+    return out->items != NULL;
+}
+
+static const char *own_path(struct hf_op *op, const char *by, const char *key)
+{
+    snprintf(op->u.expect.own, HF_PATH_SIZE, HF_PATH_ROOT "expector/%.16s/%s",
+             by, key);
+    return op->u.expect.own;
+}
+
+static void name_sender(const struct hf_op *op, char by[HF_KEY_HASH_SIZE])
+{
+    const char *identity =
+        op->core->options.is_shared ? op->request->caller.identity : "";
+
+    hf_key_hash(identity, strlen(identity), by);
+}
+
+static void start(struct hf_op *op)
+{
+    const struct hf_request *request = op->request;
+    char by[HF_KEY_HASH_SIZE];
+
+    if (request->kind == HF_REQUEST_EXPECT &&
+        (request->in.acquire.every_ms < 1000 ||
+         request->in.acquire.every_ms > HF_EXPECT_MAX_MS)) {
+        hf_op_fail(op, HF_ERR_USAGE, "every_ms must be from 1 s to 400 days");
+        return;
+    }
+    if ((request->kind == HF_REQUEST_FORGET && !hf_policy_allows_forget(op)) ||
+        !(request->kind == HF_REQUEST_EXPECT_LIST ? hf_seal_known(op)
+                                                  : hf_seal_need(op)))
+        return;
+    hf_path_of(op->u.expect.path, "expect", request->key);
+    hf_txn_begin(&op->txn);
+    if (request->kind == HF_REQUEST_EXPECT_LIST) {
+        (void)hf_txn_range(&op->txn, HF_THEN, op->u.expect.path, "",
+                           HF_STORE_LIST_MAX);
+        (void)hf_txn_range(&op->txn, HF_THEN, FORGOTTEN, "", HF_STORE_LIST_MAX);
+    } else {
+        name_sender(op, by);
+        (void)hf_txn_get(&op->txn, HF_THEN, op->u.expect.path);
+        (void)hf_txn_count(&op->txn, HF_THEN, EXPECTED);
+        (void)hf_txn_count(&op->txn, HF_THEN, own_path(op, by, ""));
+    }
+    op->state = READ;
+    hf_op_send(op, &op->txn.send);
+}
+
+/* Replace what was read by `job`. `changed` is its revision, or 0. */
+static void write_job(struct hf_op *op, const struct hf_expectation *job,
+                      uint64_t changed)
+{
+    struct hf_value *value = &op->u.expect.value;
+    const char *path = op->u.expect.path;
+    char hash[HF_KEY_HASH_SIZE];
+
+    if (hf_value_encode(hf_expectation_fields, job, HF_RECORD_SIZE, value)) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
+        return;
+    }
+    hf_txn_begin(&op->txn);
+    if (changed)
+        hf_txn_if_unchanged(&op->txn, path, changed);
+    else
+        hf_txn_if_absent(&op->txn, path);
+    if (job->due.is_forgotten) {
+        hf_txn_delete(&op->txn, HF_THEN, path);
+        hf_txn_delete(&op->txn, HF_THEN, own_path(op, job->by, job->key));
+        hf_key_hash(job->key, strlen(job->key), hash);
+        snprintf(op->u.expect.forgotten, sizeof(op->u.expect.forgotten),
+                 FORGOTTEN "%.2s", hash + 14);
+        path = op->u.expect.forgotten;
+    } else if (!changed) {
+        hf_txn_put(&op->txn, HF_THEN, own_path(op, job->by, job->key), "", 0,
+                   0);
+    }
+    hf_txn_put(&op->txn, HF_THEN, path, value->text, value->size, 0);
+    op->state = WRITE;
+    hf_op_send(op, &op->txn.send);
+}
+
+/* After the read. True: there is nothing to write. */
+static bool change(struct hf_op *op)
+{
+    const struct hf_record *found = hf_txn_record(&op->txn, READ_JOB);
+    const struct hf_request *request = op->request;
+    const struct hf_acquire_in *in = &request->in.acquire;
+    int64_t now_ms = op->core->wall.ns / 1000000;
+    struct hf_expectation job = {.due.since_ms = now_ms};
+
+    name_sender(op, job.by);
+    if (request->out.expected.count)
+        job = *request->out.expected.items;
+    memcpy(job.key, request->key, sizeof(job.key));
+    if (request->kind == HF_REQUEST_FORGET) {
+        if (request->in.forget.dry_run)
+            return true;
+        job.due = (struct hf_due){.since_ms = now_ms, .is_forgotten = true};
+    } else if (!found &&
+               (hf_txn_list_of(&op->txn, COUNT_ALL)->count >= JOBS_MAX ||
+                (op->core->options.is_shared &&
+                 hf_txn_list_of(&op->txn, COUNT_OWN)->count >= OWN_JOBS_MAX))) {
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "at most %d jobs can be expected, and %d by one identity; "
+                   "retire some with lockctl forget",
+                   JOBS_MAX, OWN_JOBS_MAX);
+        return false;
+    } else if (job.due.every_ms == in->every_ms && !in->has_succeeded) {
+        return true;
+    } else {
+        job.due = (struct hf_due){.every_ms = in->every_ms,
+                                  .since_ms = job.due.since_ms,
+                                  .ok_ms = in->has_succeeded ? now_ms
+                                                             : job.due.ok_ms};
+    }
+    write_job(op, &job, found ? found->changed : 0);
+    return false;
+}
+
+static void answer(struct hf_op *op, struct hf_send *send)
+{
+    bool lists = op->request->kind == HF_REQUEST_EXPECT_LIST;
+
+    if (send->store.outcome == HF_OUTCOME_REFUSED) {
+        hf_op_fail(op, HF_ERR_UNAVAILABLE, "the store refused the request");
+    } else if (send->store.outcome != HF_OUTCOME_COMMITTED) {
+        hf_op_fail_with(op, &send->store.error);
+    } else if (op->state == WRITE && !op->txn.branch.held) {
+        if (op->u.expect.retries++ < RETRIES_MAX)
+            start(op);
+        else
+            hf_op_fail(op, HF_ERR_UNAVAILABLE, "the record kept changing");
+    } else if (op->state == READ && !give(op, lists ? 2 : 1)) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the list");
+    } else if (op->state == WRITE || lists || change(op)) {
+        /* A sealed cluster may have lost records. */
+        op->request->out.expected.more |=
+            op->core->options.is_shared && op->core->seal.sealed;
+        hf_op_reply(op, HF_ANSWER_DONE);
+        hf_op_end(op);
+    }
+}
+
+const struct hf_op_kind hf_op_expect = {
+    .name = "EXPECT",
+    .size = sizeof(((struct hf_op *)0)->u.expect),
+    .start = start,
+    .answer = answer,
+    .gone = hf_op_end,
+};

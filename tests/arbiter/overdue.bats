@@ -1,0 +1,87 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Expected jobs at an arbiter: what they outlast, who may change them, metrics and alert.
+load arbiter
+
+setup() {
+    arbiter_setup
+    chmod 755 "$D"
+    export HOLDFAST_STORE=unix:$socket
+}
+teardown() { arbiter_teardown; }
+
+as() { setpriv --reuid "$(id -u "$1")" --regid "$(id -g "$1")" --clear-groups "${@:2}"; }
+reports() {
+    run lockctl jobs --check
+    echo "$output"
+    [[ $status == 1 && $output == *$1* ]]
+}
+has_metric() { ask GET /metrics | grep -- "$1"; }
+
+@test "J61: a removed crontab line is named, also without the trail, and the rule fires" {
+    command -v promtool >/dev/null || skip 'no promtool'
+    arbiter_start
+    lockrun --key t/nightly --expect-every 1s -- true
+    lockrun --key t/yearly --expect-every 370d -- true
+    within 30 reports 't/nightly: overdue*never started'
+    arbiter_stop
+    rm "$D"/*trail*
+    arbiter_start
+    reports 't/nightly: overdue'
+    [[ $output != *t/yearly* ]]
+    within 30 has_metric '^holdfast_job_last_success_timestamp_seconds{key="t/yearly"} [1-9]'
+
+    # The real series. promtool's clock begins at 0, which is now.
+    {
+        printf '%s\n' "rule_files: [$HF_SRC/arbiter/alerts.yaml]" 'tests:' '- input_series:'
+        awk -v now="$(date +%s)" '/^holdfast_job_/ {
+            printf "  - {series: \047%s\047, values: %d+0x10}\n", $1, $2 - now }' "$D/body"
+        cat <<'END'
+  interval: 1m
+  promql_expr_test:
+  - eval_time: 5m
+    expr: count by (key) (ALERTS{alertname="HoldfastJobOverdue",alertstate="firing"})
+    exp_samples: [{labels: '{key="t/nightly"}', value: 1}]
+END
+    } >"$D/test.yaml"
+    promtool test rules "$D/test.yaml"
+    lockctl forget t/nightly
+    within 30 eval '! has_metric t/nightly'
+}
+
+@test "who may not lock a key can neither see, forget nor complete its job" {
+    [ "$(id -u)" = 0 ] || skip 'needs other users'
+    printf 'allow: [unix:daemon]\nreserves: ["pay/*"]\n' >"$D/classes/pay.yaml"
+    arbiter_start
+    as daemon lockrun --class pay --key pay/run --expect-every 1s -- true
+    as daemon lockrun --expect-every 1h -- true
+    own=$(lockctl jobs local/ --json | grep -o 'local/unix:[^"]*' | head -1)
+    for key in pay/run "$own"; do
+        run as games lockctl forget "$key"
+        [ "$status" = 77 ]
+        for class in pay default; do
+            as games curl -s --unix-socket "$socket" -X PUT "http://arbiter/v1/expected/$key" \
+                -d '{"class":"'$class'","every_ms":9000000,"succeeded":true}' | grep '"status":403'
+        done
+    done
+    within 30 reports 'pay/run: overdue'
+    [[ $(as games lockctl jobs --json) != *pay/run* ]]
+    within 30 has_metric 'job_due_timestamp_seconds{key="reserved-'
+    lacks "$D/body" pay/run
+    as daemon lockctl forget pay/run
+    [[ $(as games curl -s --unix-socket "$socket" http://arbiter/v1/expected) != *pay/run* ]]
+    lockctl forget "$own"
+}
+
+@test "one identity cannot use up the room for expected jobs, and its job still runs" {
+    [ "$(id -u)" = 0 ] || skip 'needs other users'
+    arbiter_start
+    curl -sf -o /dev/null --unix-socket "$socket" -X PUT -d '{"every_ms":9000000}' \
+        'http://arbiter/v1/expected/t/k[1-250]' >/dev/null
+    run lockrun --key t/more --expect-every 1h -- true
+    [[ $status == 0 && $output == *'--expect-every is not recorded: at most'* ]]
+    [ -z "$(lockrun --key t/k1 --expect-every 1h -- true 2>&1)" ]
+    [ -z "$(as games lockrun --key t/other --expect-every 1h -- true 2>&1)" ]
+    lockctl forget t/k1
+    [ -z "$(lockrun --key t/more --expect-every 1h -- true 2>&1)" ]
+}

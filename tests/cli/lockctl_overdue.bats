@@ -1,0 +1,73 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# The job that did not run: lockrun --expect-every, lockctl jobs --check, lockctl forget.
+load lockctl
+
+setup() { lockctl_setup; }
+teardown() { lockctl_teardown; }
+
+# reports PATTERN: --check fails, and prints that.
+reports() {
+    run lockctl jobs --check
+    echo "$output"
+    [[ $status == 1 && $output == *$1* ]]
+}
+is_silent() {
+    run lockctl jobs --check
+    echo "$output"
+    [[ $status == 0 && -z $output ]]
+}
+
+@test "J61: a job whose crontab line was removed is overdue, until it runs or is forgotten" {
+    run lockrun --key t/a -- false
+    lockrun --key t/z --expect-every 1s -- true
+    within 30 reports 't/z: overdue, no success for * (expected every 1s): never started'
+    run lockctl jobs
+    [[ ${lines[1]} == 't/z  overdue '* && ${lines[2]} == 't/a  exit 1 '* ]]
+    says '"overdue":true' lockctl jobs --json
+    lockrun --key t/a -- true
+    # Somebody who only borrows the key is not the job.
+    lockrun --key t/z -- true
+    reports 'did not report a success'
+    says 'would forget t/z' lockctl forget --dry-run t/z
+    reports 't/z: overdue'
+    lockrun --key t/z --expect-every 400d -- true
+    is_silent
+    run lockrun --key t/z --expect-every 1s -- false
+    within 30 reports 't/z: overdue*failing: *exit 1'
+    says 'forgot t/z' lockctl forget t/z
+    is_silent
+    [[ $(lockctl jobs) != *t/z* ]]
+    run lockrun --key t/z -- false
+    reports 't/z: failed: '
+}
+
+@test "J61: runs that are skipped behind a hung holder are overdue, and it is named" {
+    holds a k
+    lockrun --key k --skip --expect-every 1s -- true
+    within 30 reports "k: overdue*skipped behind the run *pid $started on "
+}
+
+@test "a first run that hangs is overdue" {
+    holds a k --expect-every 1s
+    within 30 reports 'k: overdue*still running'
+}
+
+@test "a frozen job is overdue, and one whose command is missing" {
+    lockctl freeze t/ --until 1h --why 'moving house'
+    run lockrun --key t/cold --expect-every 1s -- true
+    lockrun --key u/gone --expect-every 1s -- "$D/none" || :
+    within 30 reports 't/cold: overdue*frozen until *moving house'
+    within 30 reports 'u/gone: overdue*failing: *not started'
+    says '"last":null' lockctl jobs --json t/
+}
+
+@test "any slot's success counts" {
+    holds a k --slots 2
+    lockrun --key k --slots 2 --expect-every 1h -- true
+    says '"last_success":"' lockctl jobs --json
+}
+
+@test "--check is not silent if it knows no job" {
+    reports 'no job is known'
+}
