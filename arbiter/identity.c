@@ -170,8 +170,12 @@ enum hf_err arbiter_check_reader(const struct arbiter *arbiter,
     const struct policy_document *policy = &arbiter->policy.current;
     enum hf_request_kind kind = request->kind;
 
+    /* What the page reads. Each of these leaves out reserved keys. */
     if (strcmp(identity, ARBITER_ANONYMOUS) == 0)
-        return kind == HF_REQUEST_LIST
+        return kind == HF_REQUEST_LIST || kind == HF_REQUEST_TRAIL ||
+                       kind == HF_REQUEST_EXPECT_LIST ||
+                       kind == HF_REQUEST_FORCE_LIST ||
+                       kind == HF_REQUEST_FREEZE_LIST
                    ? HF_ERR_OK
                    : hf_error_set(error, HF_ERR_DENIED, NOT_AUTHENTICATED);
     /* It can own a session only from before it became a reader. That job keeps

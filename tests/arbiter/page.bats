@@ -2,49 +2,94 @@
 # SPDX-License-Identifier: Apache-2.0
 # The page for people, in a real browser.
 load arbiter
+load force
 
 setup() {
     arbiter_setup
     command -v chromium >/dev/null || skip 'no chromium'
-    http_start
-    url=http://localhost:$port/
+    export HOLDFAST_STORE=unix:$socket
 }
 teardown() { arbiter_teardown; }
 
-# browse: the page as it is after its scripts have run, and what the browser says.
+# browse [#KEY]: the page as it is after its scripts have run, and what the browser says.
 browse() {
     HOME=$D timeout 100 chromium --headless --no-sandbox --disable-gpu \
         --user-data-dir="$D/browser" --enable-logging=stderr --virtual-time-budget=3000 \
-        --dump-dom "$url" >"$D/dom" 2>"$D/console" 3>&-
-    sed -n '/<header/,/<noscript/p' "$D/dom"
-    lacks "$D/console" 'CONSOLE'
+        --dump-dom "http://localhost:$port/$1" >"$D/all" 2>"$D/console" 3>&-
+    sed -n '/<header/,/<noscript/p' "$D/all" | tee "$D/dom"
+    [ -n "$HAS_ERRORS" ] || lacks "$D/console" 'CONSOLE'
 }
 shows() { grep -F -- "$1" "$D/dom" >/dev/null || { echo "no \"$1\""; return 1; }; }
 
-@test "the page shows who holds what, who waits, and what is stuck" {
+@test "the page has trouble first, with runs, a timeline, force requests and freezes" {
+    force_setup
+    echo '{reserves: [pay/*], allow: [unix:0]}' >"$D/classes/pay.yaml"
+    http_start --config="$D/arbiter.yaml"
     answers 201 POST /v1/locks/shop/prod/migrate \
-        '{"ttl_ms":600000,"host":"web1","program":"migrate.py","note":"<b>ask Kim</b>"}'
-    waits_for shop/prod/migrate 1 '"host":"web2"'
-    # A holder that does not renew is stuck as soon as half of its lease has passed.
-    answers 201 POST /v1/locks/shop/prod/gone '{"ttl_ms":30000,"host":"db9"}'
-    within 30 half_gone
-    browse
-    shows 'ready'
-    shows '2 held, 1 waiting, 1 stuck'
-    shows '<span>shop/prod/</span>migrate'
-    shows 'migrate.py'
-    shows 'on web1'
-    shows 'on web2'
-    shows 'the first of 1 has waited'
-    shows '<tr class="stuck">'
-    shows 'No sign of life from the holder'
-    # What a client says about itself is text.
-    shows '&lt;b&gt;ask Kim&lt;/b&gt;'
+        '{"class":"advisory","ttl_ms":600000,"host":"<u>web1","program":"migrate.py","note":"<b>ask</b>"}'
+    token=$(member token <"$D/body")
+    as daemon lockctl force-release shop/prod/migrate --token "$token" --reason '<s>hangs'
+    lockrun --key shop/prod/migrate --skip --expect-every 1s -- true
+    lockrun --key a/fine -- true
+    lockrun --key z/removed --expect-every 1s -- true
+    lockrun --key m/failed -- true
+    run lockrun --key m/failed -- false
+    run lockrun --key m/retired -- false
+    lockctl forget m/retired
+    lockctl freeze cold/ --until 1h --why '<em>moving'
+    run lockrun --class pay --key pay/secret --expect-every 1h -- false
+    lockctl freeze pay/secret --until 1h --why secret
+    within 60 eval 'lockctl jobs --check | grep z/removed'
+    browse '#m/failed'
+    shows '>2 overdue, 1 failed</h1>'
+    [ "$(grep -o '>[a-z/]*</a>' "$D/dom" | tr -d '\n')" = \
+        "$(printf '>%s</a>' shop/prod/migrate z/removed m/failed a/fine)" ]
+    shows 'Never started'
+    shows 'Skipped behind migrate.py on &lt;u&gt;web1.'
+    grep -E '<td><i class="good"[^>]*></i><i class="bad" title="[^"]*exit 1' "$D/dom"
+    grep -E '<div class="lane"><i class="good"[^>]*left: 0%' "$D/dom"
+    shows 'alice asks to force shop/prod/migrate free'
+    shows 'cold/ is frozen until'
+    shows 'reserved keys are left out'
+    lacks "$D/dom" 'secret|<[bus]>[ahw]|<em>'
+    shows '&lt;b&gt;ask&lt;/b&gt;'
 }
 
-half_gone() { ask GET /v1/locks/shop/prod/gone | grep -E '"remaining_ms":(1[0-4]|[0-9])[0-9]{3}[,}]'; }
+half_gone() {
+    local left=$(ask GET "/v1/locks/t/gone$1" | grep -o '"remaining_ms":[0-9]*')
+    ((10#0${left#*:} < $1 * 500))
+}
 
-@test "the page says that nothing is locked" {
+@test "a holder is stuck when half of its lease has passed without a renewal" {
+    http_start
+    # A slow browser comes after the end of the lease, and needs a longer one.
+    for ttl in 16 64 256; do
+        answers 201 POST "/v1/locks/t/gone$ttl" "{\"ttl_ms\":${ttl}000}"
+        within "$ttl" half_gone "$ttl"
+        browse
+        shows 'Last run' && ! shows 'No sign of life' || break
+    done
+    shows '1 stuck</h1>'
+    shows 'No sign of life from the holder'
+}
+
+@test "a standby that waits is all right" {
+    http_start
+    answers 201 POST /v1/locks/shop/leader '{"ttl_ms":600000,"host":"web1"}'
+    waits_for shop/leader 1 '"host":"web2"'
+    within 30 eval 'ask GET /v1/locks | grep web2'
     browse
-    shows 'Nothing is locked.'
+    shows '>Everything is all right</h1>'
+    shows '1 held, 1 waiting'
+    shows 'waiting: a client on web2'
+}
+
+@test "without a trail the page does not say that all is right" {
+    mkdir "$D/lock.db.trail"
+    http_start
+    within 30 eval 'ask GET /metrics | grep -x "holdfast_trail_ok 0"'
+    HAS_ERRORS=1 browse
+    shows '>Something is wrong</h1>'
+    shows 'The trail cannot be written'
+    shows 'Nothing is locked'
 }

@@ -134,6 +134,15 @@ END
     for path in / /metrics /readyz /v1/locks; do [ "$(http $path)" = 200 ]; done
     grep t/n/open body
     lacks body pay/n/k
+    answers 200 PUT /v1/expected/pay/n/k '{"class":"pay","every_ms":1000}'
+    lockctl --store="unix:$socket" freeze pay/n/k --until 1h --why test
+    lockctl --store="unix:$socket" jobs
+    for path in trail 'trail?last=1' expected force freezes; do
+        [ "$(http "/v1/$path")" = 200 ]
+        lacks body pay/n/k
+    done
+    [ "$(http /v1/expected/t/n/open -X PUT -d '{"every_ms":1000}')" = 401 ]
+    [ "$(http /v1/expected/t/n/open -X DELETE)" = 401 ]
     [ "$(http /v1/force/t/n/open -X PUT -d '{"id":"00000000"}')" = 401 ]
     [ "$(http /v1/locks/t/n/k -d '{}')" = 401 ]
     [ "$(http '/v1/locks/t/n/open?token=1' -X DELETE)" = 401 ]

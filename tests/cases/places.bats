@@ -254,6 +254,16 @@ END
     inside '. ./script'
 }
 
+@test "root's check covers the expected jobs of all users" {
+    with_users <<'END'
+as 65534 lockrun --key t/due --expect-every 1s true
+for try in {1..600}; do lockctl jobs --check t/due >said || break; sleep 0.1; done
+grep '^t/due: overdue' said
+as 65534 lockctl forget t/due
+lockctl jobs --check t/due
+END
+}
+
 @test "G61: root sees the locks and runs of all users, and creates nothing" {
     with_users <<'END'
 find /var/tmp /var/lib /dev/shm /run >before
