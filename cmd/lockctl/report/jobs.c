@@ -9,7 +9,6 @@
 #include "base/escape.h"
 #include "cli/table.h"
 #include "cli/user.h"
-#include "cmd/lockctl/locks/freeze.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/operand.h"
@@ -261,9 +260,7 @@ static void print_text(struct lockctl *ctl, const struct job *jobs,
                               ? hf_user_name(last->info.who.uid).text
                               : "");
     }
-    if (table_print(&table, terminal_width(), terminal_is_styled(), &ctl->out))
-        ctl->out.failed = HF_ERR_NOMEM;
-    table_clear(&table);
+    table_finish(&table, terminal_width(), &ctl->out);
 }
 
 static void print_json(struct lockctl *ctl, const struct job *jobs,
@@ -296,9 +293,7 @@ static void print_json(struct lockctl *ctl, const struct job *jobs,
     }
     hf_json_array_end(&json);
     hf_json_bool(&json, "more", more);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(&ctl->out, "\n", 1);
+    (void)hf_json_end_line(&json);
 }
 
 /* Returns whether all is known to be well. */
@@ -421,8 +416,6 @@ int lockctl_forget(struct lockctl *ctl)
     hf_json_text(&json, "key", request.key);
     hf_json_bool(&json, "expected", was_expected);
     hf_json_bool(&json, "dry_run", is_dry_run);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add(&ctl->out, "\n", 1);
+    (void)hf_json_end_line(&json);
     return 0;
 }
