@@ -102,6 +102,8 @@ steady_ns() {
 @test "G40: if the session files are deleted during a job, it cannot tell until lockrun has restored them" {
     export HOLDFAST_STORE=$D/db
     cat >job <<'S'
+# Or its next renewal would restore them too soon.
+kill -STOP $LOCKRUN
 rm -r "${LOCK_STATE%/*}"
 lockfence held
 echo $?
@@ -111,9 +113,10 @@ python3 -c 'import subprocess; print(subprocess.call(["lockfence", "held", "-q"]
 mkdir -m 700 "${LOCK_STATE%/*}"
 lockfence held -q
 echo $?
+kill -CONT $LOCKRUN
 until lockfence held -q; do sleep 0.05; done
 S
-    expect 0 lockrun --key t/n/k --ttl 5s -- sh job
+    expect 0 sh -c 'LOCKRUN=$$ exec lockrun --key t/n/k --ttl 20s -- sh job'
     [[ ${lines[0]} == 'lockfence: cannot tell: somebody has deleted '* ]]
     [ "${lines[*]:1}" = '2 2 2' ]
 }
