@@ -3,5 +3,3 @@
 noinst_LIBRARIES += src/core/libhf_core.a
 src_core_libhf_core_a_SOURCES =
 src_core_libhf_core_a_LIBADD = $(call objects,src/core/*.c)
-src_core_libhf_core_a_DEPENDENCIES = $(src_core_libhf_core_a_LIBADD)
-EXTRA_DIST += $(wildcard $(top_srcdir)/src/core/*.[ch])
