@@ -302,6 +302,12 @@ void hf_op_reply(struct hf_op *op, enum hf_answer answer)
     op->core->replies[op->core->reply_count++] = request;
 }
 
+void hf_op_finish(struct hf_op *op, enum hf_answer answer)
+{
+    hf_op_reply(op, answer);
+    hf_op_end(op);
+}
+
 void hf_op_fail_with(struct hf_op *op, const struct hf_error *error)
 {
     hf_trace(op, "failed: %s", error->text);

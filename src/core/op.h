@@ -315,6 +315,8 @@ void hf_trace(struct hf_op *op, const char *format, ...)
 bool hf_op_may_exist(const struct hf_op *op, const char *path);
 /* End the operation: cancel its requests, and free it after this step. */
 void hf_op_end(struct hf_op *op);
+/* hf_op_reply, and then hf_op_end. */
+void hf_op_finish(struct hf_op *op, enum hf_answer answer);
 
 /* ---- op_list.c ---- */
 

@@ -373,15 +373,13 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
         hf_memo_put_grant(op->core, hf_acquire_mine(op),
                           request->out.acquire.token, &acquire->holder_value,
                           acquire->session.revision != 0);
-    hf_op_reply(op, HF_ANSWER_GRANTED);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_GRANTED);
 }
 
 void hf_acquire_lost(struct hf_op *op)
 {
     hf_trace(op, "lost: the session has ended");
-    hf_op_reply(op, HF_ANSWER_LOST);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_LOST);
 }
 
 bool hf_acquire_stale(struct hf_op *op, const struct hf_acquire_seen *seen)

@@ -21,8 +21,7 @@ static void describe_start(struct hf_op *op)
                    class->name);
         return;
     }
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 /* What names people or keys is only for those whom the class names. */
@@ -61,8 +60,7 @@ static void list_start(struct hf_op *op)
         if (!is_shown)
             hide(&out->items[out->count - 1]);
     }
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 /* An arbiter carries these out itself (arbiter/policy.c). */

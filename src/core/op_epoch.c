@@ -178,8 +178,7 @@ static void next_lease(struct hf_op *op)
     if (op->u.epoch.next == op->u.epoch.count) {
         op->request->out.epoch.longest_lease_ms = op->u.epoch.longest_ms;
         if (op->kind == &hf_op_epoch_show) {
-            hf_op_reply(op, HF_ANSWER_DONE);
-            hf_op_end(op);
+            hf_op_finish(op, HF_ANSWER_DONE);
         } else {
             wait_or_advance(op);
         }
@@ -297,8 +296,7 @@ static void was_read(struct hf_op *op)
         return;
     request->out.epoch.store_revision = op->txn.send.store.revision;
     if (ignores_leases(op)) {
-        hf_op_reply(op, HF_ANSWER_DONE);
-        hf_op_end(op);
+        hf_op_finish(op, HF_ANSWER_DONE);
         return;
     }
     if (op->kind == &hf_op_epoch_advance && !may_create(op, seen) &&
@@ -343,8 +341,7 @@ static void was_written(struct hf_op *op)
            sizeof(request->out.epoch.name));
     request->out.epoch.revision = op->u.epoch.revision;
     request->out.epoch.store_revision = op->u.epoch.revision;
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 /* Nobody relies on a lease that is gone (REFUSED). If the answer is unknown,

@@ -209,8 +209,7 @@ static void answer(struct hf_op *op, struct hf_send *send)
         /* A sealed cluster may have lost records. */
         op->request->out.expected.more |=
             op->core->options.is_shared && op->core->seal.sealed;
-        hf_op_reply(op, HF_ANSWER_DONE);
-        hf_op_end(op);
+        hf_op_finish(op, HF_ANSWER_DONE);
     }
 }
 

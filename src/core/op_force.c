@@ -94,8 +94,7 @@ static void done(struct hf_op *op)
     }
     request->out.forces.items[0] = op->u.force.record;
     request->out.forces.count = 1;
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 /* False: the operation has failed and ended. So too in the next two. */
@@ -490,8 +489,7 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
             return;
         }
     }
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 const struct hf_op_kind hf_op_force_list = {

@@ -73,8 +73,7 @@ static void freeze_start(struct hf_op *op)
 
 static void done(struct hf_op *op)
 {
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 static void start_again(struct hf_op *op)

@@ -105,8 +105,7 @@ static void list_refused(struct hf_op *op)
     }
     request->out.records.info_count = shown;
     hf_page_cut(&request->out.records, &request->in.list);
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 static void list_start(struct hf_op *op)
@@ -158,8 +157,7 @@ static void show_start(struct hf_op *op)
 
 static void finish(struct hf_op *op)
 {
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 /* Read the lease of the next record that has one; finish if there is none. */

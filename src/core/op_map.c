@@ -40,14 +40,12 @@ static void show(struct hf_op *op, const struct hf_record *epoch,
                                  epoch ? epoch->changed : 0};
     op->request->out.maps.items = info;
     op->request->out.maps.count = 1;
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 static void overtaken(struct hf_op *op)
 {
-    hf_op_reply(op, HF_ANSWER_NOT_HELD);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_NOT_HELD);
 }
 
 /* Apply the step to the record. False: it is not the next one. */
@@ -138,8 +136,7 @@ static void map_answer(struct hf_op *op, struct hf_send *send)
     } else if (op->state == READ) {
         was_read(op);
     } else {
-        hf_op_reply(op, HF_ANSWER_DONE);
-        hf_op_end(op);
+        hf_op_finish(op, HF_ANSWER_DONE);
     }
 }
 

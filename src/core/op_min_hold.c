@@ -141,8 +141,7 @@ static void was_put(struct hf_op *op)
         not_held(op);
         return;
     }
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 static void keep_answer(struct hf_op *op, struct hf_send *send)

@@ -59,8 +59,7 @@ static void answer(struct hf_op *op, struct hf_send *send)
             hf_op_fail(op, HF_ERR_UNAVAILABLE,
                        "the epoch has changed; try again");
     } else {
-        hf_op_reply(op, HF_ANSWER_DONE);
-        hf_op_end(op);
+        hf_op_finish(op, HF_ANSWER_DONE);
     }
 }
 

@@ -133,8 +133,7 @@ static void quota_answer(struct hf_op *op, struct hf_send *send)
         return;
     }
     if (*left == 0) {
-        hf_op_reply(op, HF_ANSWER_DONE);
-        hf_op_end(op);
+        hf_op_finish(op, HF_ANSWER_DONE);
         return;
     }
     hf_txn_begin(&op->txn);

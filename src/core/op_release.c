@@ -307,8 +307,7 @@ static void released(struct hf_op *op)
                  op->u.release.next_count);
     else
         hf_trace(op, "released");
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 static void not_held(struct hf_op *op)
@@ -333,8 +332,7 @@ static void not_held(struct hf_op *op)
             request->out.records.info_count = 1;
         }
     }
-    hf_op_reply(op, HF_ANSWER_NOT_HELD);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_NOT_HELD);
 }
 
 /* The hold cannot simply be deleted. Find out why, and continue. */

@@ -153,8 +153,7 @@ static void begin_again(struct hf_op *op)
 static void renewed(struct hf_op *op)
 {
     op->request->sent_at = op->u.renew.sent_at;
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 static void looked(struct hf_op *op)
@@ -169,8 +168,7 @@ static void looked(struct hf_op *op)
     }
     if (!session && request->session.revision != 0) {
         hf_trace(op, "lost: the session record is gone");
-        hf_op_reply(op, HF_ANSWER_LOST);
-        hf_op_end(op);
+        hf_op_finish(op, HF_ANSWER_LOST);
         return;
     }
     if (session)
@@ -288,8 +286,7 @@ static void renew_answer(struct hf_op *op, struct hf_send *send)
             return;
         }
         hf_trace(op, "lost: the lease has ended");
-        hf_op_reply(op, HF_ANSWER_LOST);
-        hf_op_end(op);
+        hf_op_finish(op, HF_ANSWER_LOST);
         return;
     case HF_OUTCOME_UNKNOWN:
     case HF_OUTCOME_FAILED:

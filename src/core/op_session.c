@@ -88,8 +88,7 @@ static void open_answer(struct hf_op *op, struct hf_send *send)
             return;
         }
     }
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 const struct hf_op_kind hf_op_session_open = {
@@ -114,8 +113,7 @@ static void plain_answer(struct hf_op *op, struct hf_send *send)
     }
     if (send->store.outcome == HF_OUTCOME_COMMITTED ||
         send->store.outcome == HF_OUTCOME_REFUSED) {
-        hf_op_reply(op, HF_ANSWER_DONE);
-        hf_op_end(op);
+        hf_op_finish(op, HF_ANSWER_DONE);
         return;
     }
     hf_op_fail_with(op, &send->store.error);

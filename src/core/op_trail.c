@@ -39,8 +39,7 @@ static void trail_start(struct hf_op *op)
     hide(op, &request->out.trail);
     request->out.trail.hides =
         !request->whole && !hf_policy_shows_all(op, request->key);
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 const struct hf_op_kind hf_op_trail = {

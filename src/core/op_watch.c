@@ -365,8 +365,7 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
 static void tell(struct hf_op *op, uint64_t revision)
 {
     op->request->out.watch.revision = revision;
-    hf_op_reply(op, HF_ANSWER_DONE);
-    hf_op_end(op);
+    hf_op_finish(op, HF_ANSWER_DONE);
 }
 
 static void changed(struct hf_op *op)

@@ -144,9 +144,8 @@ static bool owns_session(struct hf_op *op)
         return true;
     if (hf_core_has_session(op->core, request))
         return true;
-    hf_op_reply(op, request->kind == HF_REQUEST_RELEASE ? HF_ANSWER_NOT_HELD
-                                                        : HF_ANSWER_LOST);
-    hf_op_end(op);
+    hf_op_finish(op, request->kind == HF_REQUEST_RELEASE ? HF_ANSWER_NOT_HELD
+                                                         : HF_ANSWER_LOST);
     return false;
 }
 
