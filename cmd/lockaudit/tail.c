@@ -5,7 +5,6 @@
  * after errors, and writes the metrics. It handles no signal, because it may
  * die at any moment.
  */
-#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <limits.h>

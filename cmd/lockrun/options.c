@@ -6,8 +6,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "job/program.h"
-
 static const char *const nested_words[] = {"refuse", "join", NULL};
 const char *const leftover_names[] = {
     [LEFTOVER_WAIT] = "wait",

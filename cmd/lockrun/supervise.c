@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The second part of a run: the job and its lease, until both have ended. */
-#include <string.h>
 #include <unistd.h>
 
 #include "base/duration.h"

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The OpenAPI description, from the same tables that read and write messages.
  */
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 

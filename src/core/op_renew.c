@@ -13,7 +13,6 @@
  * remembers that, and next time reads first, so that a client which goes on
  * asking does not keep its lease alive.
  */
-#include <stdlib.h>
 #include <string.h>
 
 #include "core/force.h"

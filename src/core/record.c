@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/field.h"
 #include "base/hex.h"
 
 static const struct hf_field holder_fields[] = {

@@ -7,8 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "fence/file_path.h"
-
 enum { CHUNK_BYTES = 256 * 1024 };
 
 /* ---- preparing a write -------------------------------------------------- */

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "service/class_file.h"
 
-#include <stddef.h>
 #include <stdio.h>
 #include <string.h>
 

@@ -1,9 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockctl epoch show and cluster status; both work on a sealed store. */
 #include <inttypes.h>
-#include <string.h>
 
-#include "base/escape.h"
 #include "base/json.h"
 #include "base/utc.h"
 #include "cmd/lockctl/cluster/epoch.h"

@@ -8,7 +8,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/escape.h"
 #include "cli/table.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/table.h"
 #include "cli/user.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"

@@ -6,7 +6,6 @@
  * granted ahead, and used again when they are certainly empty.
  */
 #include <stdlib.h>
-#include <string.h>
 
 #include "store/etcd/state.h"
 
