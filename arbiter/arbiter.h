@@ -7,23 +7,238 @@
 #ifndef ARBITER_ARBITER_H
 #define ARBITER_ARBITER_H
 
+#include <limits.h>
+#include <pthread.h>
+
 #include "api/wire.h"
 #include "arbiter/admission.h"
-#include "arbiter/cert_expiry.h"
+#include "arbiter/cardinality.h"
 #include "arbiter/config.h"
-#include "arbiter/health_probe.h"
 #include "arbiter/log.h"
-#include "arbiter/metrics.h"
 #include "arbiter/net/server.h"
 #include "arbiter/oidc.h"
-#include "arbiter/policy.h"
-#include "arbiter/trail.h"
+#include "arbiter/policy_document.h"
 #include "base/sys.h"
 #include "base/timers.h"
 #include "service/classes.h"
 #include "service/service.h"
 
+struct arbiter;
+struct arbiter_shard;
+struct arbiter_trail;
 struct hf_tls;
+
+/* cert_expiry.c: warns once a day of each certificate that expires within 30
+ * days. */
+
+/* More clients than this are not named; the log would be full of them. */
+enum { ARBITER_EXPIRING_MAX = 64 };
+
+/* All times are in seconds since 1970. */
+struct arbiter_expiry {
+    int64_t warned; /* of the arbiter's own certificate */
+    size_t count;
+    struct arbiter_expiring {
+        char identity[HF_IDENTITY_SIZE];
+        int64_t expires;
+        int64_t warned;
+    } clients[ARBITER_EXPIRING_MAX];
+};
+
+/* Call this in each turn of the loop, */
+void arbiter_expiry_tick(struct arbiter *arbiter);
+/* and this for each request. */
+void arbiter_expiry_see(struct arbiter *arbiter, const struct hf_peer *peer);
+
+/*
+ * health_probe.c: asks the lock service every few seconds how it is, as a
+ * client would: is the store there, is it sealed, how much is held. /readyz and
+ * /metrics show it.
+ */
+
+struct arbiter_probe {
+    struct hf_request request;
+    bool is_asked; /* the service has the request */
+    struct hf_time asked_at;
+    struct hf_time next_at;
+    /* What the last answers said. */
+    struct hf_error trouble;  /* code OK: none */
+    struct hf_error mismatch; /* of the shard maps; code OK: none */
+    bool has_map;             /* the cluster has a map record */
+    bool is_settled;          /* it has our map, and no move is going on */
+    struct hf_map map;        /* in its record: that before a move */
+    bool has_answer;
+    struct hf_store_checks checks;
+    bool is_sealed;
+    uint32_t epoch;
+    uint64_t held;
+    uint64_t waiting;
+    uint64_t uncounted; /* rounds since those two were read */
+    uint64_t freezes;
+    struct hf_expectations expected; /* the probe owns the items */
+    uint64_t unlisted;               /* rounds since they were read */
+};
+
+/* Ask if it is time to. */
+void arbiter_probe_tick(struct arbiter *arbiter, struct arbiter_shard *shard);
+/* Is this answer the probe's? Then it is used up. */
+bool arbiter_probe_answered(struct arbiter *arbiter,
+                            struct arbiter_shard *shard,
+                            const struct hf_request *request);
+/* Can locks be granted? If not, `why` says why. */
+bool arbiter_is_ready(const struct arbiter *arbiter, struct hf_error *why);
+/* The same for renewals, in at least one cluster. */
+bool arbiter_can_renew(const struct arbiter *arbiter, struct hf_error *why);
+
+/* metrics.c: counters of the arbiter, and their text for Prometheus. */
+
+/* One row more than there are kinds, for requests that are none of them. */
+enum {
+    ARBITER_KINDS = HF_REQUEST_COUNT + 1,
+    ARBITER_STATUSES = 21,
+    ARBITER_BUCKETS = 12
+};
+
+struct arbiter_metrics {
+    struct cardinality cardinality;
+    uint64_t waits_granted;
+    uint64_t waits_given_up;
+    uint64_t answers[ARBITER_KINDS][ARBITER_STATUSES];
+    /* Requests that did not wait for a key, by how long they took. */
+    uint64_t took[ARBITER_KINDS][ARBITER_BUCKETS + 1];
+    int64_t took_ns[ARBITER_KINDS];
+    uint64_t over_quota[HF_QUOTA_KINDS];
+    uint64_t full;     /* refused because of overload */
+    uint64_t limited;  /* refused by the limit of an identity */
+    uint64_t reloads;  /* of classes and certificates */
+    uint64_t failures; /* of them: nothing was changed */
+};
+
+void arbiter_count(struct arbiter_metrics *metrics, enum hf_request_kind kind,
+                   int status);
+void arbiter_count_time(struct arbiter_metrics *metrics,
+                        enum hf_request_kind kind, struct hf_span took);
+/* Count the answer to an ACQUIRE. */
+void arbiter_count_acquire(struct arbiter *arbiter,
+                           const struct hf_request *request, int status);
+/* Append all metrics. Errors: those of the buffer. */
+enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
+                                  struct hf_buf *to);
+/* "acquire", "epoch-show"; "other" for HF_REQUEST_COUNT. */
+void arbiter_kind_name(enum hf_request_kind kind, char to[32]);
+
+/* One more, for lockctl doctor. `expires` is in seconds since 1970. */
+void arbiter_metrics_print_caller(int64_t expires, struct hf_buf *to);
+
+/*
+ * policy.c: the policy that this arbiter obeys. It reads the one in the store
+ * every second, keeps a copy in a state file, and writes back what the store
+ * has lost. No grant or renewal waits for that. See docs/internals/policy.md.
+ */
+
+enum { POLICY_PATH_SIZE = 32 };
+
+/* Starts zeroed. */
+struct arbiter_policy {
+    const struct arbiter_options *options;
+    struct policy_document current; /* in force, unless its version is 0 */
+    struct policy_document stored;  /* what the last read has found */
+    struct policy_document next;    /* of an apply that is being written */
+    struct hf_request_queue asked;  /* see arbiter_policy_take */
+
+    /* A round reads the head, then all parts if it is new, and may write. */
+    enum { POLICY_IDLE, POLICY_HEAD, POLICY_PARTS, POLICY_WRITE } stage;
+    struct hf_request *serving; /* the request of this round, or NULL */
+    bool is_wanted;             /* begin the next one at once */
+    struct hf_time began_at;
+    struct hf_time checked_at; /* `began_at` of the last round that has ended */
+    struct hf_error trouble;   /* of that round; code OK: none */
+    uint64_t head_revision;    /* of `stored`; 0: there is none */
+    uint64_t head_hash;        /* since a restore repeats revisions */
+    struct hf_store_identity identity;
+    struct hf_store_request request;
+    struct hf_branch branch;
+    struct hf_condition condition;
+    struct hf_action actions[1 + POLICY_PARTS_MAX];
+    char paths[POLICY_PARTS_MAX][POLICY_PATH_SIZE];
+    struct hf_buf text;
+    struct hf_buf head;
+
+    char path[PATH_MAX]; /* of the state file; "": there is none */
+    int64_t ttl_max_ms;  /* see struct policy_document */
+    bool is_unsaved;
+    /* While there is a writer, `saving` and `errnum` belong to it. */
+    bool has_writer;
+    pthread_t writer;
+    struct hf_buf saving;
+    int errnum;
+};
+
+/*
+ * Read the state file and the files of the policy, before the store is opened.
+ * *ttl_max_ms becomes the longest TTL that a running job may have. `options`
+ * must outlive the arbiter. Errors: CONFIG, DAMAGED, DENIED, NOMEM.
+ */
+enum hf_err arbiter_policy_open(struct arbiter *arbiter,
+                                const struct arbiter_options *options,
+                                int64_t *ttl_max_ms, struct hf_error *error);
+/* For an arbiter with its own database: the files are in force from now on.
+ * Errors: those of policy_document_read; then nothing has changed. */
+enum hf_err arbiter_policy_reload(struct arbiter *arbiter,
+                                  struct hf_error *error);
+/* Call this in each turn of the loop. Returns when to call it again. */
+struct hf_time arbiter_policy_tick(struct arbiter *arbiter);
+/* After the service was closed. */
+void arbiter_policy_close(struct arbiter *arbiter);
+
+/*
+ * Take over POLICY_APPLY, REVOKE, and an EPOCH_ADVANCE that must find the
+ * policy in the store; see arbiter_resume. False: it is none of these. The
+ * request is for `service`.
+ */
+bool arbiter_policy_take(struct arbiter *arbiter, struct hf_request *request,
+                         const struct hf_service *service);
+/* Should a request stay in its queue, because the store may have a policy that
+ * this arbiter has yet to read? For 4 s at most, and never a renewal. */
+bool arbiter_policy_await(struct arbiter *arbiter,
+                          const struct hf_exchange *exchange);
+/* Is there a policy? Errors: SEALED, and those of the store. */
+enum hf_err arbiter_policy_need(const struct arbiter *arbiter,
+                                struct hf_error *error);
+
+/*
+ * trail.c: the trail of one cluster (docs/internals/trail.md). Two threads use
+ * the disk, one to write and one to answer questions. The loop never waits for
+ * them, and all functions here are for the loop.
+ */
+
+struct arbiter_trail_health {
+    struct hf_error trouble; /* with the disk or the file; code OK: none */
+    struct hf_time whole_at; /* it has all changes up to this time */
+    uint64_t bytes;
+    uint64_t gaps; /* since the arbiter started */
+};
+
+/* Set shard->trail. Errors: NOMEM, UNAVAILABLE (no thread); never the disk's.
+ */
+enum hf_err arbiter_trail_open(struct arbiter_shard *shard,
+                               const struct arbiter_options *options,
+                               struct hf_error *error);
+/* Queue a TRAIL. It comes back through arbiter_trail_answered. */
+void arbiter_trail_ask(struct arbiter *arbiter, struct arbiter_shard *shard,
+                       struct hf_request *request);
+/* Call it in each turn, and have one when `fd` is readable or at `wake_at`. */
+void arbiter_trail_tick(struct arbiter *arbiter, struct arbiter_shard *shard);
+int arbiter_trail_fd(const struct arbiter_trail *trail);
+struct hf_time arbiter_trail_wake_at(const struct arbiter_trail *trail);
+/* Is this answer of the service for the trail? Then it is used up. */
+bool arbiter_trail_take(struct arbiter_trail *trail,
+                        const struct hf_request *request);
+const struct arbiter_trail_health *
+arbiter_trail_health(const struct arbiter_trail *trail);
+/* After the service was closed. `trail` may be NULL. A thread that hangs is
+ * left behind after three seconds, so the process must exit next. */
+void arbiter_trail_close(struct arbiter_trail *trail);
 
 /* A store, and the lock service on it. */
 struct arbiter_shard {
@@ -163,5 +378,9 @@ bool arbiter_is_operator(const struct hf_peer *peer);
 int arbiter_serve(const struct arbiter_options *options);
 
 extern const struct hf_tool arbiter_tool;
+
+/* The text of page.html as a string, generated by the build.
+ * "NONCE" stands for the nonce of the Content-Security-Policy. */
+extern const char arbiter_page[];
 
 #endif

@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/cert_expiry.h"
-
 #include <string.h>
 
 #include "arbiter/arbiter.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/enroll.h"
+#include "arbiter/commands.h"
 
 #include <errno.h>
 #include <fcntl.h>

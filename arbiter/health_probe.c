@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/health_probe.h"
-
 #include <stdlib.h>
 #include <string.h>
 

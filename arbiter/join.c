@@ -10,7 +10,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "arbiter/bootstrap.h"
+#include "arbiter/commands.h"
 #include "arbiter/net/tls_ca.h"
 #include "base/file.h"
 #include "store/etcd/etcd.h"

@@ -37,7 +37,7 @@ endif
 
 sbin/page.c: $(top_srcdir)/arbiter/page.html
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && { \
-	    echo '#include "arbiter/page.h"'; \
+	    echo '#include "arbiter/arbiter.h"'; \
 	    echo 'const char arbiter_page[] ='; \
 	    sed -e 's/\\/\\\\/g' -e 's/"/\\"/g' -e 's/^/"/' -e 's/$$/\\n"/' $<; \
 	    echo ';'; } >$@

@@ -9,12 +9,10 @@
 #include <unistd.h>
 
 #include "arbiter/arbiter.h"
-#include "arbiter/bootstrap.h"
-#include "arbiter/enroll.h"
+#include "arbiter/commands.h"
 #include "arbiter/listen.h"
 #include "arbiter/net/tls.h"
 #include "arbiter/paths.h"
-#include "arbiter/revoke.h"
 
 static int fail(const struct hf_error *error)
 {

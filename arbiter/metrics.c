@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/metrics.h"
-
 #include <ctype.h>
 #include <inttypes.h>
 #include <limits.h>

@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/policy.h"
-
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/revoke.h"
+#include "arbiter/commands.h"
 
 #include <limits.h>
 #include <poll.h>

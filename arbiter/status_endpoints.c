@@ -7,7 +7,6 @@
 #include <string.h>
 
 #include "arbiter/arbiter.h"
-#include "arbiter/page.h"
 #include "base/hex.h"
 
 enum { PAGE_MAX = 32 << 20, NONCE_BYTES = 16 };

@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/trail.h"
-
 #include <inttypes.h>
 #include <pthread.h>
 #include <semaphore.h>

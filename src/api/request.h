@@ -268,7 +268,7 @@ enum hf_event_kind {
     HF_EVENT_NOT_STARTED, /* a job failed before it asked for the key */
     HF_EVENT_KEPT,        /* nobody else gets the key for a while */
     HF_EVENT_FREED,       /* that time is over, or two operators ended it */
-    /* From here on: what an operator did (core/action.h). The key is a prefix,
+    /* From here on: what an operator did (core/op.h). The key is a prefix,
      * and `force` has who did it and why. */
     HF_EVENT_FROZEN,
     HF_EVENT_THAWED,

@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/action.h"
-
 #include <stdio.h>
 #include <string.h>
 

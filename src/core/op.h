@@ -10,16 +10,149 @@
 #ifndef HF_CORE_OP_H
 #define HF_CORE_OP_H
 
+#include "base/hash_table.h"
 #include "base/timers.h"
 #include "core/core.h"
-#include "core/freeze.h"
-#include "core/memo.h"
-#include "core/quota.h"
 #include "core/record.h"
 #include "core/txn.h"
 #include "core/wait_queues.h"
 
+struct hf_core;
 struct hf_op;
+
+/*
+ * freeze.c: freezes are prefixes below which nothing is granted for a while.
+ * One record lists them all. The core reads it together with the epoch record,
+ * and each change of it puts that one again; see docs/internals/limits.md.
+ */
+
+#define HF_PATH_FREEZES HF_PATH_ROOT "freezes"
+
+/* Starts zeroed. The owner frees `list`. */
+struct hf_freezes {
+    uint32_t version;
+    struct hf_freeze *list;
+    size_t count;
+};
+
+/* Replace *freezes with the record, which may be NULL. One that cannot be
+ * parsed freezes all keys. Errors: NOMEM; *freezes is then unchanged. */
+enum hf_err hf_freezes_decode(const struct hf_record *found,
+                              struct hf_freezes *freezes,
+                              struct hf_error *error);
+/* Errors: NOMEM, USAGE (they do not fit into a record). */
+enum hf_err hf_freezes_encode(const struct hf_freezes *freezes,
+                              struct hf_value *to);
+
+/* Is the key in op->paths frozen, as of the epoch record that the core knows?
+ */
+bool hf_is_frozen(const struct hf_op *op);
+/* If the key of the request is frozen: FROZEN, with who, why and until when. */
+enum hf_err hf_freeze_check(const struct hf_op *op, struct hf_error *error);
+/* The request has failed with its `error`. If that would start a job without a
+ * lock (quorum_loss: open) although its key is frozen, say that instead. */
+void hf_freeze_stay_closed(struct hf_op *op);
+
+/*
+ * memo.c: what a shared service remembers so that it need not read the store.
+ * It is bounded, and to forget something only costs a read.
+ */
+
+/* A hold that this service has put. */
+struct hf_memo_grant {
+    uint64_t name; /* a hash of the store, the path and the token */
+    struct hf_value holder;
+    bool has_session_record;
+};
+
+/* Starts zeroed. */
+struct hf_memo {
+    struct hf_memo_grant *grants;
+    struct hf_table renewals; /* a set of digests */
+    struct hf_table old_renewals;
+};
+
+/* Takes over `holder`. The epoch must be that of the token. */
+void hf_memo_put_grant(struct hf_core *core, const char *path, uint64_t token,
+                       struct hf_value *holder, bool has_session_record);
+/* NULL: unknown. Valid until the next hf_memo_put_grant. */
+const struct hf_memo_grant *hf_memo_grant(const struct hf_core *core,
+                                          const char *path, uint64_t token);
+
+/* Stands for "all holds of this renewal exist, and the session is not revoked,
+ * as long as the lease has this version". 0 if `version` is. */
+uint64_t hf_memo_digest(const struct hf_core *core,
+                        const struct hf_request *renew, uint64_t version);
+void hf_memo_put_renewal(struct hf_memo *memo, uint64_t digest);
+bool hf_memo_has_renewal(struct hf_memo *memo, uint64_t digest);
+
+void hf_memo_clear(struct hf_memo *memo);
+
+/*
+ * quota.c: quotas: may a namespace have another hold or waiter? The store
+ * counts its records, and the core adds the writes that it has admitted since;
+ * see docs/internals/limits.md.
+ */
+
+/* Namespaces that the core remembers, unless more are being asked for. */
+enum { HF_SPACES_MAX = 512 };
+/* The reads that count one namespace: holds, shares, waiters, minimum holds. */
+enum { HF_COUNT_READS = 4, HF_COUNT_PATH_SIZE = 16 + HF_NAMESPACE_SIZE };
+
+/* A namespace in which a class with a quota was used. */
+struct hf_space {
+    struct hf_space *next; /* was used less recently */
+    char name[HF_NAMESPACE_SIZE];
+    char class_name[HF_CLASS_NAME_SIZE]; /* that used it last */
+    size_t users;                        /* operations that point here */
+    /* Writes of holds and of waiters: admitted, and of those, answered. */
+    uint64_t admitted[2];
+    uint64_t answered[2];
+    /* The last count, and `answered` when it was sent. */
+    uint64_t counted[2];
+    uint64_t in_count[2];
+    struct hf_time counted_at;
+    struct hf_time paid_until; /* each admission adds 1 s / rate */
+    uint64_t refused;
+    char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE];
+};
+
+/* The part of an ACQUIRE that concerns its quota. */
+struct hf_admission {
+    struct hf_space *space; /* NULL: no quota applies */
+    int64_t limits[HF_QUOTA_KINDS];
+    uint64_t answered[2]; /* of the space, when the count was sent */
+    uint64_t *pending;    /* which of them our write will raise, or NULL */
+    size_t counts_at;     /* index of the first counting read; 0: none */
+    unsigned recounts;
+    bool has_paid; /* its part of the rate */
+};
+
+/* Find or create the namespace of the key, which may free one without users.
+ * NULL if out of memory. */
+struct hf_space *hf_space_use(struct hf_core *core, const char *key,
+                              const struct hf_class *class);
+void hf_spaces_clear(struct hf_core *core);
+/* Add the reads that count a namespace; they use `paths`. Returns their index
+ * for hf_space_counted, which sets the number of holds and of waiters. */
+size_t hf_space_count(struct hf_txn *txn, const char *name,
+                      char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE]);
+void hf_space_counted(const struct hf_txn *txn, size_t at, uint64_t used[2]);
+
+/* For other requests than ACQUIRE: take a part of the rate of the namespace.
+ * False: the operation has failed and ended. */
+bool hf_quota_pay(struct hf_op *op, const struct hf_class *class);
+
+/* ---- for ACQUIRE; without a quota they do nothing ---- */
+
+/* False: the operation has failed and ended. */
+bool hf_quota_begin(struct hf_op *op, const struct hf_class *class);
+/* Add the counting reads to a transaction that only reads. */
+void hf_quota_count(struct hf_op *op);
+/* After that: may a record be put? `kind` is HOLDS or WAITERS. False: the
+ * operation has failed and ended, or will start again. */
+bool hf_quota_admits(struct hf_op *op, enum hf_quota_kind kind);
+void hf_quota_end(struct hf_op *op);
 
 struct hf_op_kind {
     const char *name; /* in the trace */
@@ -429,5 +562,23 @@ void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
  * be none; the waiters then find the free key when they poll. */
 void hf_queue_next_holders(struct hf_op *op,
                            const struct hf_action_result *rows);
+
+/*
+ * action.c: the record "action": what an operator did, where no hold shows it.
+ * It is put in the same transaction as the change, and the next action
+ * overwrites it. No decision depends on it: WATCH reports it, and so it gets
+ * into the trail.
+ */
+
+#define HF_PATH_ACTION HF_PATH_ROOT "action"
+
+/* Who did it, and to which prefix, is taken from the request. `kind` is
+ * HF_EVENT_FROZEN or a later one. Errors: NOMEM. */
+enum hf_err hf_action_encode(const struct hf_op *op, enum hf_event_kind kind,
+                             const char *why, struct hf_value *to);
+bool hf_action_is_news(const struct hf_change *change);
+/* Fills all of `event`. Errors: USAGE (it is no such record), NOMEM. */
+enum hf_err hf_action_decode(const struct hf_record *record,
+                             struct hf_event *event);
 
 #endif

@@ -9,7 +9,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/action.h"
 #include "core/op.h"
 
 enum { START, READ, WRITE };

@@ -9,7 +9,6 @@
 #include <string.h>
 
 #include "api/page.h"
-#include "core/action.h"
 #include "core/force.h"
 #include "core/last_run.h"
 #include "core/op.h"

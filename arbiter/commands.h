@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Sets up servers that each run etcd and an arbiter. `arbiter bootstrap` writes
- * a join file for each, and `arbiter join` turns that into configuration. See
- * docs/operations.md.
+ * The commands for operators. Two set up servers that each run etcd and an
+ * arbiter. `arbiter bootstrap` writes a join file for each, and `arbiter join`
+ * turns that into configuration. See docs/operations.md.
  */
-#ifndef ARBITER_BOOTSTRAP_H
-#define ARBITER_BOOTSTRAP_H
+#ifndef ARBITER_COMMANDS_H
+#define ARBITER_COMMANDS_H
 
 #include "arbiter/config.h"
 
@@ -46,5 +46,18 @@ enum hf_err arbiter_bootstrap(const struct arbiter_options *options,
  */
 enum hf_err arbiter_join(const char *path, bool is_dry_run,
                          struct hf_error *error);
+
+/* arbiter enroll HOST: the settings and the credentials of a host.
+ * Write HOST.yaml and HOST.pem into the current directory. Errors: USAGE,
+ * CONFIG (also if a file exists), and those of hf_tls_ca_prepare. */
+enum hf_err arbiter_enroll(const struct arbiter_options *options,
+                           const char *host, struct hf_error *error);
+
+/* arbiter revoke HOST: asks the running arbiter, on its Unix socket.
+ * `host` may also be "cert:NAME" or "spiffe://ID". Prints what was done, or
+ * would be, and what that identity holds.
+ * Errors: USAGE, CONFIG, DENIED, UNAVAILABLE, NOMEM. */
+enum hf_err arbiter_revoke(const struct arbiter_options *options,
+                           const char *host, struct hf_error *error);
 
 #endif
