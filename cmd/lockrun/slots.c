@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/slots.h"
+#include "cmd/lockrun/run.h"
 
 #include <ctype.h>
 #include <poll.h>
