@@ -77,11 +77,10 @@ static bool take(struct arbiter_join_file *file)
 enum hf_err arbiter_join_file_read(struct arbiter_join_file *file,
                                    const char *path, struct hf_error *error)
 {
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
     enum hf_err err;
     int errnum;
 
-    hf_buf_init(&text, HF_YAML_BYTES_MAX);
     errnum = hf_file_read(AT_FDCWD, path, &text);
     err = errnum ? hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
                                       "cannot read %s", path)
@@ -108,10 +107,9 @@ static void add_block(struct hf_buf *to, const char *name, const char *text)
 static enum hf_err write_file(const struct arbiter_join_file *file,
                               const char *path, struct hf_error *error)
 {
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
     int errnum;
 
-    hf_buf_init(&text, HF_YAML_BYTES_MAX);
     (void)hf_buf_printf(&text,
                         "# For \"arbiter join\" on %s. It has the keys of the "
                         "cluster: keep it secret.\n"

@@ -218,9 +218,8 @@ static void send_body(struct arbiter *arbiter, struct hf_exchange *exchange,
 void arbiter_refuse(struct arbiter *arbiter, struct hf_exchange *exchange,
                     int status, const struct hf_error *error)
 {
-    struct hf_buf body;
+    struct hf_buf body = HF_BUF_INIT(HF_WIRE_ANSWER_MAX);
 
-    hf_buf_init(&body, HF_WIRE_ANSWER_MAX);
     if (hf_wire_add_problem(error, &status, &body))
         hf_buf_clear(&body);
     arbiter_log_request(arbiter, exchange, status, NULL, error->text);
@@ -235,14 +234,13 @@ static void send_answer(struct arbiter *arbiter, struct hf_exchange_work *work,
     struct hf_request *request = &work->request;
     struct hf_session_ref session = request->session;
     struct hf_error error;
-    struct hf_buf body;
+    struct hf_buf body = HF_BUF_INIT(HF_WIRE_ANSWER_MAX);
     int by_answer;
     enum hf_err err;
 
     /* Without the grant, the client has no use for the session. */
     if (work->has_own_session && request->answer != HF_ANSWER_GRANTED)
         memset(&request->session, 0, sizeof(request->session));
-    hf_buf_init(&body, HF_WIRE_ANSWER_MAX);
     err = hf_wire_add_answer(&work->request, &by_answer, &body);
     request->session = session;
     work->exchange = NULL;

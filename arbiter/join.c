@@ -315,11 +315,10 @@ static enum hf_err look_at_file(struct join *join, enum file file,
     const struct hf_buf *wanted = &join->texts[file];
     size_t size = place->match == WHOLE ? wanted->size + 1
                                         : strcspn(wanted->data, "\n") + 1;
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(TEXT_MAX);
     bool is_right;
     int errnum;
 
-    hf_buf_init(&text, TEXT_MAX);
     errnum = hf_file_read(AT_FDCWD, place->path, &text);
     is_right = place->match == ANY ||
                (text.size && !strncmp(text.data, wanted->data, size));
@@ -348,10 +347,9 @@ static enum hf_err etcdctl(struct join *join, const char *verb,
     const struct hf_buf *pems[] = {&join->texts[CA], &join->texts[CLIENT]};
     char paths[2][OPTION_SIZE];
     enum hf_err err = HF_ERR_OK;
-    struct hf_buf urls;
+    struct hf_buf urls = HF_BUF_INIT(TEXT_MAX);
     int fds[2];
 
-    hf_buf_init(&urls, TEXT_MAX);
     add_servers(join, false, "https://", 2379, &urls);
     for (size_t i = 0; i < 2; i++) {
         fds[i] = memfd_create("pem", 0);
@@ -454,10 +452,9 @@ static enum hf_err create(const struct join *join, const struct place *place,
 static enum hf_err write_state(struct hf_error *error)
 {
     static const char path[] = ARBITER_ETCD_FOLDER "/state.env";
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(OPTION_SIZE);
     int errnum;
 
-    hf_buf_init(&text, OPTION_SIZE);
     (void)hf_buf_add_str(&text, "ETCD_INITIAL_CLUSTER_STATE=existing\n");
     errnum = hf_file_write(AT_FDCWD, path, &text, 0644, HF_FILE_DURABLE);
     hf_buf_clear(&text);

@@ -18,7 +18,7 @@ int main(int argc, char **argv)
 {
     struct hf_error error = {HF_ERR_USAGE, "usage: arbiter-keys ISSUER"};
     struct hf_provider provider;
-    struct hf_buf keys;
+    struct hf_buf keys = HF_BUF_INIT(HF_PROVIDER_ANSWER_MAX);
     sigset_t none;
     bool has_failed;
 
@@ -26,7 +26,6 @@ int main(int argc, char **argv)
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)alarm(LIMIT_S);
-    hf_buf_init(&keys, HF_PROVIDER_ANSWER_MAX);
     has_failed = argc != 2 ||
                  hf_provider_discover(argv[1], &provider, &error) ||
                  hf_provider_fetch(provider.jwks_uri, NULL, &keys, &error);

@@ -24,10 +24,9 @@ static int fail(const struct hf_error *error)
 static int answer(const struct hf_opts *opts)
 {
     struct hf_error error;
-    struct hf_buf out;
+    struct hf_buf out = HF_BUF_INIT(1 << 20);
     enum hf_err err;
 
-    hf_buf_init(&out, 1 << 20);
     err = hf_opts_answer(&arbiter_tool, opts, &out);
     if (!err && fwrite(out.data, 1, out.size, stdout) != out.size)
         err = HF_ERR_UNAVAILABLE;
@@ -75,7 +74,7 @@ static int check(const struct arbiter_options *options)
 {
     struct hf_tls *tls = NULL;
     struct hf_classes classes;
-    struct hf_buf findings;
+    struct hf_buf findings = HF_BUF_INIT(1 << 20);
     char path[PATH_MAX];
     struct hf_error error;
     struct hf_sys sys;
@@ -83,7 +82,6 @@ static int check(const struct arbiter_options *options)
     enum hf_err first;
 
     hf_sys_init_real(&sys);
-    hf_buf_init(&findings, 1 << 20);
     hf_classes_init(&classes, &sys, options->classes);
     first = hf_classes_read_all(&classes, &findings, &error);
     hf_classes_clear(&classes);

@@ -144,7 +144,7 @@ int arbiter_oidc_identify(struct arbiter *arbiter,
     const char *header = hf_http_header(exchange->request, "Authorization");
     struct arbiter_oidc *oidc = &arbiter->oidc;
     bool is_stale = hf_time_reached(oidc->keys_until, arbiter->now);
-    struct hf_buf found;
+    struct hf_buf found = HF_BUF_INIT(TEXT_MAX);
     enum hf_err err;
 
     if (!header)
@@ -156,7 +156,6 @@ int arbiter_oidc_identify(struct arbiter *arbiter,
             "the arbiter takes no such login; run lockctl logout");
         return 401;
     }
-    hf_buf_init(&found, TEXT_MAX);
     err = arbiter_jwt_check(oidc->options, is_stale ? NULL : oidc->keys,
                             header + strlen(scheme), arbiter->wall, identity,
                             &found, error);
@@ -185,7 +184,7 @@ int arbiter_oidc_welcome(struct arbiter *arbiter, struct hf_exchange *exchange,
     char *names = NULL;
     char *person;
     struct hf_json json;
-    struct hf_buf body;
+    struct hf_buf body = HF_BUF_INIT(TEXT_MAX);
     int status;
 
     if (!options->issuer) {
@@ -201,7 +200,6 @@ int arbiter_oidc_welcome(struct arbiter *arbiter, struct hf_exchange *exchange,
     person =
         arbiter_person(arbiter->policy.current.members,
                        arbiter->policy.current.member_count, identity, NULL);
-    hf_buf_init(&body, TEXT_MAX);
     hf_json_begin(&json, &body);
     hf_json_object(&json, NULL);
     hf_json_text(&json, "issuer", options->issuer);

@@ -119,13 +119,12 @@ static void send_page(struct arbiter *arbiter, struct hf_exchange *exchange,
         {NULL, NULL}};
     uint8_t random[NONCE_BYTES] = {0};
     char nonce[2 * NONCE_BYTES + 1];
-    struct hf_buf body;
+    struct hf_buf body = HF_BUF_INIT(PAGE_MAX);
     int status;
 
     (void)arbiter->sys->random(arbiter->sys, random, sizeof(random));
     hf_hex(random, sizeof(random), nonce);
     (void)snprintf(policy, sizeof(policy), POLICY, nonce, nonce);
-    hf_buf_init(&body, PAGE_MAX);
     status = page->print(arbiter, nonce, &body);
     if (page->print == print_metrics && exchange->peer->expires)
         arbiter_metrics_print_caller(exchange->peer->expires, &body);

@@ -105,11 +105,10 @@ void hf_exchange_refuse(struct hf_conn *conn, int status, const char *why,
                                    : status < 500  ? HF_ERR_USAGE
                                    : status == 503 ? HF_ERR_OVERLOADED
                                                    : HF_ERR_UNAVAILABLE);
-    struct hf_buf body;
+    struct hf_buf body = HF_BUF_INIT(1024);
     struct hf_json json;
 
     /* The same members as in the refusals of an arbiter. */
-    hf_buf_init(&body, 1024);
     hf_json_begin(&json, &body);
     hf_json_object(&json, NULL);
     hf_json_text(&json, "title", code);

@@ -191,11 +191,10 @@ void hf_tls_pem_clear(struct hf_buf *pem)
 static enum hf_err save(int folder, const char *path, const char *name,
                         const struct pair *pair, struct hf_error *error)
 {
-    struct hf_buf bytes;
+    struct hf_buf bytes = HF_BUF_INIT(PEM_MAX);
     enum hf_err err;
     int errnum;
 
-    hf_buf_init(&bytes, PEM_MAX);
     err = add_pair(pair, &bytes, error);
     errnum =
         err ? 0 : hf_file_write(folder, name, &bytes, 0600, HF_FILE_DURABLE);
@@ -227,11 +226,10 @@ static enum hf_err load(int folder, const char *path, const char *name,
     int fd = openat(folder, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW);
     int errnum = fd < 0 ? errno : 0;
     const char *at = NULL;
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(PEM_MAX);
 
     if (errnum == ENOENT)
         return HF_ERR_OK;
-    hf_buf_init(&text, PEM_MAX);
     if (fd >= 0) {
         errnum = hf_read_all(fd, &text);
         (void)close(fd);
@@ -432,7 +430,7 @@ enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
     };
     struct pair authority = {NULL, NULL};
     struct pair pair = {NULL, NULL};
-    struct hf_buf trusted;
+    struct hf_buf trusted = HF_BUF_INIT(PEM_MAX);
     enum hf_err err;
     int folder;
 
@@ -444,7 +442,6 @@ enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
     folder = open_folder(path, error);
     if (folder < 0)
         return error->code;
-    hf_buf_init(&trusted, PEM_MAX);
     err = load(folder, path, HF_TLS_CA_FILE, &authority, &trusted, error);
     (void)close(folder);
     if (!err && !authority.key)

@@ -282,12 +282,11 @@ static enum hf_err write_metrics(const struct tail *tail,
 {
     const char *path = tail->audit->tail.metrics;
     enum hf_err err = HF_ERR_OK;
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(65536);
     int errnum;
 
     if (!path)
         return HF_ERR_OK;
-    hf_buf_init(&text, 65536);
     print_metrics(tail, &text);
     errnum = hf_file_write(AT_FDCWD, path, &text, 0644, 0);
     if (errnum)

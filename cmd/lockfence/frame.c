@@ -29,9 +29,8 @@ enum hf_err frame_print(const struct lockfence_run *run)
 
 void frame_say(const char *text)
 {
-    struct hf_buf line;
+    struct hf_buf line = HF_BUF_INIT(4 * HF_ERROR_TEXT_MAX);
 
-    hf_buf_init(&line, 4 * HF_ERROR_TEXT_MAX);
     hf_buf_add_str(&line, "lockfence: ");
     hf_escape_add(&line, text, strlen(text));
     hf_buf_add_str(&line, "\n");

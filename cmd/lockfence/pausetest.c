@@ -197,11 +197,10 @@ static enum hf_err read_back(struct test *test, bool *have_changed)
     int output = memfd_create("verify", MFD_CLOEXEC);
     int status = finish(start(test, test->run->options->pause.verify, NULL,
                               AS_GRANTED, output));
-    struct hf_buf now;
+    struct hf_buf now = HF_BUF_INIT(CONTENTS_MAX);
     char chunk[4096];
     ssize_t got;
 
-    hf_buf_init(&now, CONTENTS_MAX);
     while ((got = pread(output, chunk, sizeof(chunk), (off_t)now.size)) > 0 &&
            !hf_buf_add(&now, chunk, (size_t)got))
         ;

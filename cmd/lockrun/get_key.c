@@ -157,14 +157,13 @@ static int tell_busy(struct run *run)
                                       ? &busy->out.acquire.blockers.infos[0]
                                       : NULL;
     struct hf_hold_info outer;
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
     const char *what;
 
     if (nested_find(run, &outer))
         return nested_end(run, &outer);
     if (!has_waited(run))
         hf_count_refusal(run->transport, run->key);
-    hf_buf_init(&text, HF_KEY_SIZE + BUSY_BYTES_MAX);
     run->cause = hf_err_name(HF_ERR_BUSY);
     if (run->slots.why_busy)
         (void)hf_buf_printf(&text, "%s: ", run->slots.why_busy);

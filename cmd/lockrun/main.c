@@ -98,11 +98,10 @@ int main(int argc, char **argv)
     struct hf_error error = {.text = ""};
     struct hf_opts opts;
     struct hf_config config;
-    struct hf_buf out;
+    struct hf_buf out = HF_BUF_INIT(ANSWER_BYTES_MAX);
     struct hf_sys sys;
     int status = 0;
 
-    hf_buf_init(&out, ANSWER_BYTES_MAX);
     hf_sys_init_real(&sys);
     if (has_raised_rights()) {
         status = hf_err_status(hf_error_set(

@@ -88,12 +88,11 @@ static enum hf_err hash_line(char *const *command, bool is_of_host, char to[17],
 {
     uint8_t key[HF_SIPHASH_KEY_SIZE] = {0};
     char folder[PATH_MAX];
-    struct hf_buf all;
+    struct hf_buf all = HF_BUF_INIT(LINE_BYTES_MAX);
     enum hf_err err = HF_ERR_OK;
 
     if (is_of_host && read_host_key(key, error))
         return error->code;
-    hf_buf_init(&all, LINE_BYTES_MAX);
     if (depends_on_folder(command)) {
         if (!program_folder(folder))
             return hf_error_set_errno(

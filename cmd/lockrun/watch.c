@@ -37,9 +37,8 @@ static const struct hf_hold_info *holder_of(const struct hf_request *request)
 static void tell(const struct hf_hold_info *holder, const char *key,
                  struct hf_sys *sys, const struct say *say_)
 {
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(BUSY_BYTES_MAX);
 
-    hf_buf_init(&text, BUSY_BYTES_MAX);
     busy_describe(holder, sys, &text);
     say(say_, "waiting: %s %s", key, text.data ? text.data : "is held");
     hf_buf_clear(&text);

@@ -187,7 +187,7 @@ static enum hf_err read_members(const struct hf_wire_row *row,
     const char *query = message->query;
     const char *name;
     const char *value;
-    struct hf_buf json;
+    struct hf_buf json = HF_BUF_INIT(HF_WIRE_REQUEST_MAX);
     enum hf_err err;
 
     if (!hf_wire_has_query(row)) {
@@ -205,7 +205,6 @@ static enum hf_err read_members(const struct hf_wire_row *row,
         return hf_error_set(error, HF_ERR_USAGE,
                             "this request has no body; put its members into "
                             "the query");
-    hf_buf_init(&json, HF_WIRE_REQUEST_MAX);
     err = query_to_json(row->in, message->query, &json);
     if (err)
         (void)hf_error_set(error, err, "cannot read the query");

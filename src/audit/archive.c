@@ -168,7 +168,7 @@ static enum hf_err add_segment(struct archive *archive,
 {
     struct hf_segment segment = {.rows = (uint32_t)count};
     struct hf_audit_position last;
-    struct hf_buf file;
+    struct hf_buf file = HF_BUF_INIT(HF_SEGMENT_BYTES_MAX);
     enum hf_err err;
 
     if (archive_last(&archive->sink, rows->at.lineage, &last, error))
@@ -180,7 +180,6 @@ static enum hf_err add_segment(struct archive *archive,
         return HF_ERR_OK;
     segment.number = archive->head.number + 1;
     memcpy(segment.previous, archive->head.hash, HF_SEGMENT_HASH_SIZE);
-    hf_buf_init(&file, HF_SEGMENT_BYTES_MAX);
     err = hf_segment_write(&segment, rows, &file, error);
     if (!err)
         err = hf_blob_write(archive->files, file_name(segment.number).text,

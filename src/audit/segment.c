@@ -77,13 +77,12 @@ enum hf_err hf_segment_write(struct hf_segment *segment,
                              const struct hf_audit_row *rows,
                              struct hf_buf *file, struct hf_error *error)
 {
-    struct hf_buf lines;
+    struct hf_buf lines = HF_BUF_INIT(HF_SEGMENT_BYTES_MAX);
     enum hf_err err = HF_ERR_OK;
 
     segment->version = FORMAT;
     segment->last = rows[segment->rows - 1].at;
     segment->from_ms = segment->until_ms = rows[0].time_ms;
-    hf_buf_init(&lines, HF_SEGMENT_BYTES_MAX);
     for (size_t i = 0; i < segment->rows && !err; i++) {
         if (rows[i].time_ms < segment->from_ms)
             segment->from_ms = rows[i].time_ms;

@@ -81,10 +81,9 @@ static enum hf_err file_append(struct hf_sink *sink,
     struct file *file = (struct file *)sink;
     int code = sqlite3_exec(file->db, "BEGIN IMMEDIATE", NULL, NULL, NULL);
     sqlite3_stmt *insert = NULL;
-    struct hf_buf line;
+    struct hf_buf line = HF_BUF_INIT(HF_AUDIT_LINE_MAX);
     enum hf_err err;
 
-    hf_buf_init(&line, HF_AUDIT_LINE_MAX);
     if (!code)
         code = sqlite3_prepare_v2(
             file->db,

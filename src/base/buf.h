@@ -20,6 +20,11 @@ struct hf_buf {
     enum hf_err failed; /* OK, NOMEM, or USAGE if the limit was exceeded */
 };
 
+/* Initializer of an empty buffer, for a constant limit below SIZE_MAX / 2. */
+#define HF_BUF_INIT(bytes)                                                     \
+    {                                                                          \
+        .limit = (bytes)                                                       \
+    }
 void hf_buf_init(struct hf_buf *buf, size_t limit);
 void hf_buf_clear(struct hf_buf *buf);
 /* Empty the buffer and reset `failed`; keep the memory. */

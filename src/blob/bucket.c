@@ -158,14 +158,12 @@ static enum hf_err bucket_list(struct hf_blob_store *store, const char *after,
     const char *prefix = bucket->prefix.key;
     int fd = memfd_create("list", MFD_CLOEXEC);
     struct hf_s3_call call = {.method = "GET", .to_fd = fd};
-    struct hf_buf query;
-    struct hf_buf page;
+    struct hf_buf query = HF_BUF_INIT(8 * HF_S3_KEY_MAX);
+    struct hf_buf page = HF_BUF_INIT(PAGE_BYTES_MAX);
     enum hf_err err;
 
     if (fd < 0)
         return hf_blob_fail(error, errno, "list");
-    hf_buf_init(&query, 8 * HF_S3_KEY_MAX);
-    hf_buf_init(&page, PAGE_BYTES_MAX);
     (void)hf_buf_add_str(&query, "delimiter=%2F&list-type=2&prefix=");
     (void)hf_s3_encode(&query, prefix, strlen(prefix), false);
     (void)hf_buf_add_str(&query, "&start-after=");

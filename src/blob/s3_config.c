@@ -63,7 +63,7 @@ static enum hf_err find_file(struct hf_sys *sys, char *const *environment,
 {
     const char *path = look_up(environment, variable);
     const char *home = look_up(environment, "HOME");
-    struct hf_buf buf;
+    struct hf_buf buf = HF_BUF_INIT(PATH_BYTES_MAX);
     enum hf_err failed;
 
     *text = NULL;
@@ -71,7 +71,6 @@ static enum hf_err find_file(struct hf_sys *sys, char *const *environment,
         return read_file(sys, path, text, error);
     if (!home)
         return HF_ERR_OK;
-    hf_buf_init(&buf, PATH_BYTES_MAX);
     if (path)
         hf_buf_printf(&buf, "%s/%s", home, path + 2);
     else

@@ -180,10 +180,9 @@ static enum hf_err hash_request(const char *method, const char *path,
                                 const size_t *order, char to[HF_S3_HASH_SIZE])
 {
     uint8_t digest[DIGEST_SIZE];
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(CANONICAL_MAX);
     enum hf_err failed;
 
-    hf_buf_init(&text, CANONICAL_MAX);
     hf_buf_printf(&text, "%s\n%s\n%s\n", method, path, query);
     for (size_t i = 0; i < headers->count; i++)
         hf_buf_printf(&text, "%s:%s\n", headers->names[order[i]],
@@ -211,10 +210,9 @@ static enum hf_err sign_text(const struct hf_s3_signer *signer,
     const char *steps[STEPS] = {date, signer->region, "s3", "aws4_request",
                                 text};
     uint8_t keys[2][DIGEST_SIZE];
-    struct hf_buf secret;
+    struct hf_buf secret = HF_BUF_INIT(1024);
     enum hf_err failed;
 
-    hf_buf_init(&secret, 1024);
     hf_buf_printf(&secret, "AWS4%s", signer->secret_key);
     failed = secret.failed;
     for (size_t i = 0; i < STEPS && !failed; i++) {
@@ -242,7 +240,7 @@ add_authorization(const struct hf_s3_signer *signer, const char *stamp,
     char text[512];
     char signature[HF_S3_HASH_SIZE];
     char date[9];
-    struct hf_buf value;
+    struct hf_buf value = HF_BUF_INIT(AUTHORIZATION_MAX);
     enum hf_err failed;
 
     memcpy(date, stamp, 8);
@@ -252,7 +250,6 @@ add_authorization(const struct hf_s3_signer *signer, const char *stamp,
     snprintf(text, sizeof(text), "AWS4-HMAC-SHA256\n%s\n%s\n%s", stamp, scope,
              request_hash);
     failed = sign_text(signer, date, text, signature);
-    hf_buf_init(&value, AUTHORIZATION_MAX);
     hf_buf_printf(&value, "AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=",
                   signer->access_key, scope);
     add_signed_names(headers, order, &value);

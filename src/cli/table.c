@@ -36,7 +36,7 @@ void table_clear(struct table *table)
 
 void table_add(struct table *table, const char *text)
 {
-    struct hf_buf cell;
+    struct hf_buf cell = HF_BUF_INIT(8192);
 
     if (table->failed)
         return;
@@ -45,7 +45,6 @@ void table_add(struct table *table, const char *text)
         table->failed = true;
         return;
     }
-    hf_buf_init(&cell, 8192);
     if (hf_escape_add(&cell, text, strlen(text))) {
         hf_buf_clear(&cell);
         table->failed = true;

@@ -63,9 +63,8 @@ static bool is_one_of(const char *text, const char *words)
 /* A list of strings, with commas in between. NULL: it is none, or too long. */
 static char *join_list(const struct hf_yaml_node *list)
 {
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
 
-    hf_buf_init(&text, HF_YAML_BYTES_MAX);
     for (const struct hf_yaml_node *item = list->first; item;
          item = item->next) {
         if (item->kind != HF_YAML_SCALAR || !item->size) {
@@ -149,7 +148,7 @@ enum hf_err hf_config_read_credentials(const char *path,
 {
     const char *slash = strrchr(path, '/');
     char file[2 * PATH_MAX];
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
     enum hf_err err;
     int errnum;
 
@@ -159,7 +158,6 @@ enum hf_err hf_config_read_credentials(const char *path,
         file, sizeof(file), "%.*s%s",
         slash && config->credentials[0] != '/' ? (int)(slash + 1 - path) : 0,
         path, config->credentials);
-    hf_buf_init(&text, HF_YAML_BYTES_MAX);
     errnum = hf_file_read(AT_FDCWD, file, &text);
     if (errnum == EACCES)
         err = hf_error_set(error, HF_ERR_CONFIG,

@@ -19,11 +19,10 @@ enum { WORDS_BYTES_MAX = 8 << 20 };
  * by now. NULL if it cannot be read. */
 static char **read_words(void)
 {
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(WORDS_BYTES_MAX);
     char **words = NULL;
     size_t count = 0;
 
-    hf_buf_init(&text, WORDS_BYTES_MAX);
     if (!hf_file_read(AT_FDCWD, "/proc/self/cmdline", &text) && text.size)
         words = calloc(text.size + 1, sizeof(*words));
     for (size_t at = 0; words && at < text.size;

@@ -138,7 +138,7 @@ static enum hf_err save(const char *path, const struct login *login,
                         struct hf_error *error)
 {
     char parent[PATH_MAX];
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(FILE_MAX);
     int errnum;
 
     snprintf(parent, sizeof(parent), "%s", path);
@@ -147,7 +147,6 @@ static enum hf_err save(const char *path, const struct login *login,
         (void)mkdir(parent, 0700);
         *at = '/';
     }
-    hf_buf_init(&text, FILE_MAX);
     errnum = hf_field_encode(login_fields, login, &text)
                  ? ENOMEM
                  : hf_file_write(AT_FDCWD, path, &text, 0600, 0);

@@ -12,10 +12,9 @@ enum { LIMIT_MS = 20000 };
 /* False: out of memory. */
 static bool set_form(CURL *easy, const char *const *form)
 {
-    struct hf_buf body;
+    struct hf_buf body = HF_BUF_INIT(HF_PROVIDER_ANSWER_MAX);
     bool is_set;
 
-    hf_buf_init(&body, HF_PROVIDER_ANSWER_MAX);
     for (; *form; form += 2) {
         char *value = curl_easy_escape(easy, form[1], 0);
 
@@ -65,10 +64,9 @@ enum hf_err hf_provider_ask(const char *url, const char *const *form,
                             const struct hf_field *fields, void *record,
                             struct hf_error *error)
 {
-    struct hf_buf body;
+    struct hf_buf body = HF_BUF_INIT(HF_PROVIDER_ANSWER_MAX);
     enum hf_err err;
 
-    hf_buf_init(&body, HF_PROVIDER_ANSWER_MAX);
     err = hf_provider_fetch(url, form, &body, error);
     if (!err && hf_field_decode(fields, body.size ? body.data : "{}",
                                 body.size ? body.size : 2, record, error))

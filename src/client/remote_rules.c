@@ -105,11 +105,10 @@ enum hf_err hf_rules_remember(struct hf_sys *sys, const char *store_name,
     const struct hf_request describe = {.kind = HF_REQUEST_DESCRIBE,
                                         .out.rules = *rules};
     char name[NAME_SIZE];
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(BYTES_MAX);
     int err = -EINVAL;
     int status;
 
-    hf_buf_init(&text, BYTES_MAX);
     if (name_file(store_name, rules->name, name) &&
         !hf_wire_add_answer(&describe, &status, &text))
         err = put(sys, name, false, &text);
@@ -163,10 +162,9 @@ enum hf_err hf_rules_record(struct hf_sys *sys, const char *store_name,
                             struct hf_error *error)
 {
     struct hf_json json;
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(BYTES_MAX);
     int err;
 
-    hf_buf_init(&text, BYTES_MAX);
     hf_json_begin_line(&json, &text);
     hf_json_text(&json, "time", hf_utc_print(sys->wall(sys), 0).text);
     hf_json_text(&json, "store", store_name);

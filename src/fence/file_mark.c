@@ -118,11 +118,10 @@ static bool decode(const char bytes[SLOT_SIZE], struct hf_fence_file_mark *mark)
 static enum hf_err encode(const struct hf_fence_file_mark *mark,
                           char bytes[SLOT_SIZE])
 {
-    struct hf_buf json;
+    struct hf_buf json = HF_BUF_INIT(SLOT_SIZE - JSON_AT - 1);
     char sum[SUM_SIZE + 1];
     enum hf_err err;
 
-    hf_buf_init(&json, SLOT_SIZE - JSON_AT - 1);
     err = hf_field_encode(fields, mark, &json);
     if (!err) {
         hf_key_hash(json.data, json.size, sum);

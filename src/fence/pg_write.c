@@ -73,10 +73,9 @@ static enum hf_err run_script(struct hf_pg *pg, const char *sql, size_t size,
 {
     char *script = hf_pg_literal(pg, sql, size);
     char *body = NULL;
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(TEXT_BYTES_MAX);
     enum hf_err err;
 
-    hf_buf_init(&text, TEXT_BYTES_MAX);
     hf_buf_printf(&text, "BEGIN EXECUTE %s; END", script ? script : "");
     if (script && !text.failed)
         body = hf_pg_literal(pg, text.data, text.size);
@@ -97,10 +96,9 @@ static enum hf_err run_script(struct hf_pg *pg, const char *sql, size_t size,
 static enum hf_err run_copy(struct hf_pg *pg, const struct hf_pg_write *write,
                             struct hf_error *error)
 {
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(65536);
     enum hf_err err;
 
-    hf_buf_init(&text, 65536);
     hf_buf_printf(&text, "COPY %s FROM STDIN %s", write->copy,
                   write->copy_options);
     if (text.failed)

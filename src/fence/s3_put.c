@@ -211,10 +211,9 @@ enum hf_err hf_s3_guard_bytes(struct hf_sys *sys,
                               struct hf_error *error)
 {
     struct hf_json json;
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(GUARD_MAX);
     enum hf_err failed;
 
-    hf_buf_init(&text, GUARD_MAX);
     hf_json_begin(&json, &text);
     hf_json_object(&json, NULL);
     hf_json_i64(&json, "version", 1);

@@ -60,12 +60,11 @@ enum hf_err blob_read(const char *url, const char *name,
 {
     struct hf_sys sys;
     struct hf_blob_store *store = begin(&sys, url, error);
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(RECORD_SIZE);
     enum hf_err err;
 
     if (!store)
         return error->code;
-    hf_buf_init(&text, RECORD_SIZE);
     err = hf_blob_read(store, name, &text, error);
     if (!err && hf_field_decode(fields, text.size ? text.data : "", text.size,
                                 record, error))
@@ -81,12 +80,11 @@ enum hf_err blob_write(const char *url, const char *name,
 {
     struct hf_sys sys;
     struct hf_blob_store *store = begin(&sys, url, error);
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(RECORD_SIZE);
     enum hf_err err;
 
     if (!store)
         return error->code;
-    hf_buf_init(&text, RECORD_SIZE);
     (void)hf_field_encode(fields, record, &text);
     (void)hf_buf_add(&text, "\n", 1);
     err = hf_blob_write(store, name, &text, how, error);

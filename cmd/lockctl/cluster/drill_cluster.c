@@ -138,11 +138,10 @@ static enum hf_err start_arbiter(struct drill_cluster *cluster,
         "--etcd-ca", config->ca, "--etcd-certificate", config->certificate,
         "--etcd-key", config->key, "--allow-unsafe-etcd", NULL};
     /* clang-format on */
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(1024);
     int errnum;
 
     snprintf(config_option, sizeof(config_option), "%s/settings", folder);
-    hf_buf_init(&text, 1024);
     for (size_t i = 0; i < config->member_count; i++)
         (void)hf_buf_printf(
             &text, "%s%s", i ? "," : "store: etcd:", config->members[i].client);

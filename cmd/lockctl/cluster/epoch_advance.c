@@ -162,7 +162,7 @@ static enum hf_err confirm(const struct advancing *advancing,
         advancing->name ? "name of the cluster" : "current epoch";
     char expected[HF_HOST_SIZE];
     char typed[2 * HF_HOST_SIZE];
-    struct hf_buf plan;
+    struct hf_buf plan = HF_BUF_INIT(1 << 20);
 
     if (advancing->ctl->options.is_yes)
         return HF_ERR_OK;
@@ -174,7 +174,6 @@ static enum hf_err confirm(const struct advancing *advancing,
                             advancing->name
                                 ? "cluster init asks for the name again"
                                 : "epoch advance ends everything that is held");
-    hf_buf_init(&plan, 1 << 20);
     print_plan(advancing, &plan);
     if (!plan.failed)
         fputs(plan.data, stderr);

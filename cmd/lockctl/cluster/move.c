@@ -472,7 +472,7 @@ static enum hf_err plan(struct move *move)
 
 static enum hf_err confirm(struct move *move)
 {
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(1 << 20);
     char typed[16];
 
     if (!isatty(STDIN_FILENO))
@@ -482,7 +482,6 @@ static enum hf_err confirm(struct move *move)
             "it would do); nothing was changed");
     if (plan(move))
         return move->error.code;
-    hf_buf_init(&text, 1 << 20);
     print_text(move, &text);
     fprintf(stderr,
             "%sA move cannot be cancelled. To continue, type \"move\": ",

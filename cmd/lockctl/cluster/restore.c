@@ -346,11 +346,10 @@ static enum hf_err confirm(const struct command *command,
                            struct hf_error *error)
 {
     char typed[2 * HF_HOST_SIZE];
-    struct hf_buf plan;
+    struct hf_buf plan = HF_BUF_INIT(1 << 20);
 
     if (command->restore.ctl->options.is_yes)
         return HF_ERR_OK;
-    hf_buf_init(&plan, 1 << 20);
     print_plan(command, &plan);
     fputs(plan.failed ? "" : plan.data, stderr);
     hf_buf_clear(&plan);

@@ -130,14 +130,13 @@ static void stop(struct screen *screen)
 void screen_draw(struct screen *screen, const struct hf_buf *picture)
 {
     struct pollfd out = {.fd = STDOUT_FILENO, .events = POLLOUT};
-    struct hf_buf frame;
+    struct hf_buf frame = HF_BUF_INIT(1 << 20);
     const char *at = picture->data;
     const char *end = at + picture->size;
     size_t row;
 
     if (poll(&out, 1, 0) != 1 || !(out.revents & POLLOUT))
         return;
-    hf_buf_init(&frame, 1 << 20);
     (void)hf_buf_add_str(&frame, "\033[H");
     for (row = 0; row < screen->rows && at < end; row++) {
         const char *stop_at = memchr(at, '\n', (size_t)(end - at));

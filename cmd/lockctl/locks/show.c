@@ -321,11 +321,10 @@ static const struct history_run *last_of(const struct shown *shown)
 static void add_last(const struct shown *shown)
 {
     const struct history_run *last = last_of(shown);
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(4096);
 
     if (!last)
         return;
-    hf_buf_init(&text, 4096);
     history_describe(last, &text);
     if (text.failed)
         shown->ctl->out.failed = text.failed;

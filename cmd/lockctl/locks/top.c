@@ -108,10 +108,9 @@ static void make_picture(struct top *top, struct list *list, struct hf_buf *to)
 static void draw(struct top *top)
 {
     struct hf_error error;
-    struct hf_buf picture;
+    struct hf_buf picture = HF_BUF_INIT(16 << 20);
     struct list list;
 
-    hf_buf_init(&picture, 16 << 20);
     hf_buf_reset(&top->ctl->out);
     if (list_read_all(top->ctl, top->prefix, &list, &error)) {
         (void)hf_buf_printf(&picture, "%s\n", error.text);

@@ -46,11 +46,10 @@ static struct hf_utc_text time_text(const struct watching *watching,
 static void add_piece(struct hf_buf *line, size_t width, const char *name,
                       const char *text)
 {
-    struct hf_buf piece;
+    struct hf_buf piece = HF_BUF_INIT(4096);
 
     if (!*text)
         return;
-    hf_buf_init(&piece, 4096);
     (void)hf_buf_printf(&piece, "  %s", name);
     (void)hf_escape_add(&piece, text, strlen(text));
     if (piece.failed)
@@ -67,10 +66,9 @@ static void add_text(const struct watching *watching,
     const struct hf_hold_info *info = &event->info;
     struct hf_buf *to = &watching->ctl->out;
     size_t width = terminal_width();
-    struct hf_buf line;
+    struct hf_buf line = HF_BUF_INIT(8192);
     char number[32];
 
-    hf_buf_init(&line, 8192);
     (void)hf_buf_printf(&line, "%s  %-*s  %s",
                         time_text(watching, event->wall_ms).text, CAUSE_WIDTH,
                         hold_event_text(event->kind), info->key);

@@ -55,7 +55,7 @@ static bool offer(void *with, const char *line, size_t size, const char *text,
     struct hf_completion found;
     struct shell_words words;
     struct hf_error error;
-    struct hf_buf due;
+    struct hf_buf due = HF_BUF_INIT(1 << 20);
     const char *at;
 
     if (shell_words_split(&words, line, size, &error)) {
@@ -63,7 +63,6 @@ static bool offer(void *with, const char *line, size_t size, const char *text,
         return true;
     }
     shell_offer_find(&lockctl_tool, &words, text, &found);
-    hf_buf_init(&due, 1 << 20);
     lockctl_offer(&lookup, found.due, found.rest, &due);
     if (found.list.size)
         (void)hf_buf_add(to, found.list.data, found.list.size);

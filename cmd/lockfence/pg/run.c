@@ -25,10 +25,9 @@ static enum hf_err set_options(const struct hf_fence_claim *claim,
                                struct hf_error *error)
 {
     const char *former = getenv("PGOPTIONS");
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(65536);
     enum hf_err err = HF_ERR_OK;
 
-    hf_buf_init(&text, 65536);
     hf_buf_printf(&text, "%s%s-c holdfast.token=%" PRIu64, former ? former : "",
                   former ? " " : "", claim->token);
     hf_buf_printf(&text, " -c holdfast.grant_id=%s -c holdfast.key=%s",

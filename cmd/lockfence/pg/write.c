@@ -63,9 +63,8 @@ static enum hf_err read_script(const struct lockfence_run *run,
 /* Print what the statements say, line by line as psql does. */
 static void show_notice(const char *text)
 {
-    struct hf_buf lines;
+    struct hf_buf lines = HF_BUF_INIT(NOTICE_BYTES_MAX);
 
-    hf_buf_init(&lines, NOTICE_BYTES_MAX);
     while (*text) {
         size_t size = strcspn(text, "\n");
 
@@ -115,10 +114,9 @@ static enum hf_err write_to(const struct lockfence_run *run,
 
 enum hf_err command_pg_write(const struct lockfence_run *run)
 {
-    struct hf_buf script;
+    struct hf_buf script = HF_BUF_INIT(SCRIPT_BYTES_MAX);
     enum hf_err err;
 
-    hf_buf_init(&script, SCRIPT_BYTES_MAX);
     err = write_to(run, &script);
     hf_buf_clear(&script);
     return err;

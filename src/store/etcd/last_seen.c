@@ -78,10 +78,9 @@ static void *write_copy(void *data)
 {
     struct hf_etcd *etcd = data;
     struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(FILE_SIZE);
 
     last_seen->status = -ENOMEM;
-    hf_buf_init(&text, FILE_SIZE);
     if (!hf_field_encode(fields, &last_seen->copy, &text) &&
         !hf_buf_add(&text, "\n", 1))
         last_seen->status = replace(etcd->sys, last_seen->path, &text);

@@ -86,7 +86,7 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
         .member_count = etcd->member_count,
     };
     ProtobufCBinaryData value = {0, NULL};
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(RECORD_SIZE);
 
     memcpy(record.secret, etcd->secret, sizeof(record.secret));
     if (epoch_min) {
@@ -95,7 +95,6 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
         record.identity = etcd->round.identity;
         record.seal = etcd->round.seal;
     }
-    hf_buf_init(&text, RECORD_SIZE);
     if (!hf_field_encode(fields, &record, &text)) {
         value.data = hf_build_take(build, text.size);
         value.len = text.size;

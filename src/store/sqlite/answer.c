@@ -103,9 +103,8 @@ static bool read_changes(struct hf_db *db, struct hf_store_request *watch,
                  "AND key >= ? AND key < ? ORDER BY revision",
                  HF_INT(last), HF_BLOB(watch->prefix), HF_END(watch->prefix));
     struct hf_change change;
-    struct hf_buf changes;
+    struct hf_buf changes = HF_BUF_INIT(SIZE_MAX / 4);
 
-    hf_buf_init(&changes, SIZE_MAX / 4);
     while (hf_db_next_change(db, rows, &change)) {
         /* Otherwise a reader who continues after the last change never ends. */
         if (change.revision < last)
