@@ -112,17 +112,14 @@ static enum hf_err copy_all(struct lockaudit *audit, struct copy *copy,
             return error->code;
     } while (count && !copy->is_done);
     if (audit->is_json) {
-        hf_json_begin(&json, &audit->out);
-        hf_json_object(&json, NULL);
+        hf_json_begin_line(&json, &audit->out);
         hf_json_u64(&json, "rows", copy->copied);
-        hf_json_object_end(&json);
-        (void)hf_json_end(&json);
+        (void)hf_json_end_line(&json);
     } else {
-        (void)hf_buf_printf(&audit->out, "%s: rows %" PRIu64,
+        (void)hf_buf_printf(&audit->out, "%s: rows %" PRIu64 "\n",
                             copy->archives ? "archived" : "imported",
                             copy->copied);
     }
-    (void)hf_buf_add_str(&audit->out, "\n");
     return HF_ERR_OK;
 }
 
@@ -164,8 +161,7 @@ enum hf_err lockaudit_verify(struct lockaudit *audit, struct hf_error *error)
         return err;
     audit->status = err ? 1 : 0;
     if (audit->is_json) {
-        hf_json_begin(&json, &audit->out);
-        hf_json_object(&json, NULL);
+        hf_json_begin_line(&json, &audit->out);
         hf_json_u64(&json, "segments", proof.segments);
         hf_json_u64(&json, "rows", proof.rows);
         hf_json_text(&json, "head", proof.head);
@@ -173,16 +169,14 @@ enum hf_err lockaudit_verify(struct lockaudit *audit, struct hf_error *error)
             hf_json_text(&json, "damage", error->text);
         else
             hf_json_null(&json, "damage");
-        hf_json_object_end(&json);
-        (void)hf_json_end(&json);
+        (void)hf_json_end_line(&json);
     } else if (err) {
-        (void)hf_buf_add_str(&audit->out, error->text);
+        (void)hf_buf_printf(&audit->out, "%s\n", error->text);
     } else {
         (void)hf_buf_printf(&audit->out,
                             "intact: segments %" PRIu64 ", rows %" PRIu64
-                            ", head %s",
+                            ", head %s\n",
                             proof.segments, proof.rows, proof.head);
     }
-    (void)hf_buf_add_str(&audit->out, "\n");
     return HF_ERR_OK;
 }

@@ -95,8 +95,7 @@ static void add_json(const struct walk *walk, struct hf_buf *out)
 {
     struct hf_json json;
 
-    hf_json_begin(&json, out);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, out);
     hf_json_u64(&json, "changes", walk->check.changes);
     hf_json_u64(&json, "holds", walk->check.holds);
     hf_json_u64(&json, "keys", walk->check.keys);
@@ -111,9 +110,7 @@ static void add_json(const struct walk *walk, struct hf_buf *out)
     } else {
         hf_json_null(&json, "violation");
     }
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add_str(out, "\n");
+    (void)hf_json_end_line(&json);
 }
 
 static void add_text(const struct walk *walk, struct hf_buf *out)

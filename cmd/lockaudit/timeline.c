@@ -204,12 +204,9 @@ static enum hf_err draw(struct lockaudit *audit, struct timeline *timeline,
         question_run(audit, &timeline->question, error))
         return error->code;
     if (audit->is_json) {
-        hf_json_begin(&json, &audit->out);
-        hf_json_object(&json, NULL);
+        hf_json_begin_line(&json, &audit->out);
         question_json(&timeline->question, &json);
-        hf_json_object_end(&json);
-        (void)hf_json_end(&json);
-        (void)hf_buf_add_str(&audit->out, "\n");
+        (void)hf_json_end_line(&json);
         return HF_ERR_OK;
     }
     if (fill_lanes(timeline, error))

@@ -133,13 +133,10 @@ static void add_json(const struct question *question, enum verdict verdict,
         [HELD] = "held", [FREE] = "free", [UNKNOWN] = "unknown"};
     struct hf_json json;
 
-    hf_json_begin(&json, out);
-    hf_json_object(&json, NULL);
+    hf_json_begin_line(&json, out);
     hf_json_text(&json, "answer", names[verdict]);
     question_json(question, &json);
-    hf_json_object_end(&json);
-    (void)hf_json_end(&json);
-    (void)hf_buf_add_str(out, "\n");
+    (void)hf_json_end_line(&json);
 }
 
 enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
