@@ -121,14 +121,12 @@ void arbiter_count_time(struct arbiter_metrics *metrics,
 /* Count the answer to an ACQUIRE. */
 void arbiter_count_acquire(struct arbiter *arbiter,
                            const struct hf_request *request, int status);
-/* Append all metrics. Errors: those of the buffer. */
+/* Append all metrics. `caller_expires` is for lockctl doctor: in seconds since
+ * 1970, or 0 without a certificate. Errors: those of the buffer. */
 enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
-                                  struct hf_buf *to);
+                                  int64_t caller_expires, struct hf_buf *to);
 /* "acquire", "epoch-show"; "other" for HF_REQUEST_COUNT. */
 void arbiter_kind_name(enum hf_request_kind kind, char to[32]);
-
-/* One more, for lockctl doctor. `expires` is in seconds since 1970. */
-void arbiter_metrics_print_caller(int64_t expires, struct hf_buf *to);
 
 /*
  * policy.c: the policy that this arbiter obeys. It reads the one in the store

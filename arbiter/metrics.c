@@ -372,15 +372,8 @@ static void print_etcd(const struct arbiter *arbiter, struct hf_buf *to)
         snapshot_time(arbiter->options));
 }
 
-void arbiter_metrics_print_caller(int64_t expires, struct hf_buf *to)
-{
-    one(to, "caller_certificate_expires_seconds", "gauge",
-        "When the certificate that asks for this page expires, since 1970.",
-        (uint64_t)expires);
-}
-
 enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
-                                  struct hf_buf *to)
+                                  int64_t caller_expires, struct hf_buf *to)
 {
     const struct arbiter_metrics *metrics = &arbiter->metrics;
     struct hf_error why;
@@ -432,5 +425,9 @@ enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
             "Clients whose certificates expire within 30 days; the log names "
             "them.",
             arbiter->expiry.count);
+    if (caller_expires)
+        one(to, "caller_certificate_expires_seconds", "gauge",
+            "When the certificate that asks for this page expires, since 1970.",
+            (uint64_t)caller_expires);
     return to->failed;
 }

@@ -18,100 +18,68 @@ enum { PAGE_MAX = 32 << 20, NONCE_BYTES = 16 };
     "connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; " \
     "frame-ancestors 'none'"
 
-struct page {
+enum page { HTML, HEALTH, READY, RENEWING, METRICS, OPENAPI, PAGES };
+
+static const struct {
     const char *path;
     const char *type;
-    /* Returns the status. */
-    int (*print)(const struct arbiter *arbiter, const char *nonce,
-                 struct hf_buf *to);
+} pages[PAGES] = {
+    [HTML] = {"/", "text/html; charset=utf-8"},
+    [HEALTH] = {"/healthz", "text/plain; charset=utf-8"},
+    [READY] = {"/readyz", "text/plain; charset=utf-8"},
+    [RENEWING] = {"/renewz", "text/plain; charset=utf-8"},
+    [METRICS] = {"/metrics", "text/plain; version=0.0.4; charset=utf-8"},
+    [OPENAPI] = {"/v1/openapi.json", "application/json"},
 };
 
 /* ---- pages --------------------------------------------------------------- */
 
-static int print_health(const struct arbiter *arbiter, const char *nonce,
-                        struct hf_buf *to)
-{
-    (void)nonce;
-    (void)arbiter;
-    (void)hf_buf_add_str(to, "ok\n");
-    return 200;
-}
-
-static int print_ready(const struct arbiter *arbiter, const char *nonce,
-                       struct hf_buf *to)
-{
-    struct hf_error why;
-
-    (void)nonce;
-    if (arbiter_is_ready(arbiter, &why)) {
-        (void)hf_buf_add_str(to, "ready\n");
-        return 200;
-    }
-    (void)hf_buf_printf(to, "not ready: %s\n", why.text);
-    return 503;
-}
-
-/* For load balancers. Overload must not drive running jobs away. */
-static int print_renewing(const struct arbiter *arbiter, const char *nonce,
-                          struct hf_buf *to)
-{
-    struct hf_error why;
-
-    if (arbiter_can_renew(arbiter, &why))
-        return print_health(arbiter, nonce, to);
-    (void)hf_buf_printf(to, "cannot renew: %s\n", why.text);
-    return 503;
-}
-
-static int print_metrics(const struct arbiter *arbiter, const char *nonce,
-                         struct hf_buf *to)
-{
-    (void)nonce;
-    (void)arbiter_metrics_print(arbiter, to);
-    return 200;
-}
-
-static int print_openapi(const struct arbiter *arbiter, const char *nonce,
-                         struct hf_buf *to)
-{
-    (void)nonce;
-    (void)arbiter;
-    (void)hf_wire_add_openapi(PACKAGE_VERSION, to);
-    return 200;
-}
-
-static int print_html(const struct arbiter *arbiter, const char *nonce,
-                      struct hf_buf *to)
+static void print_html(const char *nonce, struct hf_buf *to)
 {
     static const char mark[] = "NONCE";
     const char *at = arbiter_page;
     const char *next;
 
-    (void)arbiter;
     while ((next = strstr(at, mark))) {
         (void)hf_buf_add(to, at, (size_t)(next - at));
         (void)hf_buf_add_str(to, nonce);
         at = next + strlen(mark);
     }
     (void)hf_buf_add_str(to, at);
+}
+
+/* Returns the status. */
+static int print_page(const struct arbiter *arbiter, const struct hf_peer *peer,
+                      enum page page, const char *nonce, struct hf_buf *to)
+{
+    struct hf_error why;
+
+    if (page == READY && !arbiter_is_ready(arbiter, &why)) {
+        (void)hf_buf_printf(to, "not ready: %s\n", why.text);
+        return 503;
+    }
+    /* For load balancers. Overload must not drive running jobs away. */
+    if (page == RENEWING && !arbiter_can_renew(arbiter, &why)) {
+        (void)hf_buf_printf(to, "cannot renew: %s\n", why.text);
+        return 503;
+    }
+    if (page == HTML)
+        print_html(nonce, to);
+    else if (page == METRICS)
+        (void)arbiter_metrics_print(arbiter, peer->expires, to);
+    else if (page == OPENAPI)
+        (void)hf_wire_add_openapi(PACKAGE_VERSION, to);
+    else
+        (void)hf_buf_add_str(to, page == READY ? "ready\n" : "ok\n");
     return 200;
 }
 
-static const struct page pages[] = {
-    {"/", "text/html; charset=utf-8", print_html},
-    {"/healthz", "text/plain; charset=utf-8", print_health},
-    {"/readyz", "text/plain; charset=utf-8", print_ready},
-    {"/renewz", "text/plain; charset=utf-8", print_renewing},
-    {"/metrics", "text/plain; version=0.0.4; charset=utf-8", print_metrics},
-    {"/v1/openapi.json", "application/json", print_openapi},
-};
-
 static void send_page(struct arbiter *arbiter, struct hf_exchange *exchange,
-                      const struct page *page)
+                      enum page page)
 {
     char policy[512];
     const struct hf_http_header headers[] = {
-        {"Content-Type", page->type},
+        {"Content-Type", pages[page].type},
         {"Content-Security-Policy", policy},
         {"X-Content-Type-Options", "nosniff"},
         {"Referrer-Policy", "no-referrer"},
@@ -125,9 +93,7 @@ static void send_page(struct arbiter *arbiter, struct hf_exchange *exchange,
     (void)arbiter->sys->random(arbiter->sys, random, sizeof(random));
     hf_hex(random, sizeof(random), nonce);
     (void)snprintf(policy, sizeof(policy), POLICY, nonce, nonce);
-    status = page->print(arbiter, nonce, &body);
-    if (page->print == print_metrics && exchange->peer->expires)
-        arbiter_metrics_print_caller(exchange->peer->expires, &body);
+    status = print_page(arbiter, exchange->peer, page, nonce, &body);
     if (body.failed) {
         status = 503;
         hf_buf_reset(&body);
@@ -182,13 +148,12 @@ bool arbiter_serve_status(struct arbiter *arbiter, struct hf_exchange *exchange)
                "with a Unix socket");
         return true;
     }
-    for (size_t i = 0; i < sizeof(pages) / sizeof(pages[0]); i++) {
+    for (enum page i = HTML; i < PAGES; i++) {
         if (strcmp(request->path, pages[i].path) != 0)
             continue;
         if (arbiter_authenticate(arbiter, exchange, identity, &error) == 403)
             arbiter_refuse(arbiter, exchange, 403, &error);
-        else if (pages[i].print == print_html &&
-                 exchange->peer->kind == HF_PEER_UNIX)
+        else if (i == HTML && exchange->peer->kind == HF_PEER_UNIX)
             refuse(
                 arbiter, exchange, 403, HF_ERR_DENIED,
                 "do not forward this socket, since whoever reaches the port "
@@ -196,7 +161,7 @@ bool arbiter_serve_status(struct arbiter *arbiter, struct hf_exchange *exchange)
                 "\"listen\" and forward that");
         else if (strcmp(request->method, "GET") == 0 ||
                  strcmp(request->method, "HEAD") == 0)
-            send_page(arbiter, exchange, &pages[i]);
+            send_page(arbiter, exchange, i);
         else
             refuse(arbiter, exchange, 405, HF_ERR_USAGE,
                    "this page can only be read");
