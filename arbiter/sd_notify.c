@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/sd_notify.h"
+#include "arbiter/arbiter.h"
 
 #include <stddef.h>
 #include <stdlib.h>

@@ -16,7 +16,6 @@
 #include "arbiter/listen.h"
 #include "arbiter/net/tls.h"
 #include "arbiter/paths.h"
-#include "arbiter/sd_notify.h"
 #include "arbiter/store.h"
 
 /* OPS_MAX: beyond --operations, room for renewals and releases. */
