@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/oom.h"
+#include "cmd/lockrun/run.h"
 
 #include <limits.h>
 #include <stdio.h>

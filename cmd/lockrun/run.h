@@ -7,22 +7,133 @@
 #ifndef LOCKRUN_RUN_H
 #define LOCKRUN_RUN_H
 
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "api/request.h"
 #include "base/sys.h"
 #include "client/open.h"
 #include "client/session.h"
+#include "client/state_file.h"
 #include "cmd/lockrun/event.h"
-#include "cmd/lockrun/hook.h"
 #include "cmd/lockrun/job.h"
-#include "cmd/lockrun/oom.h"
 #include "cmd/lockrun/options.h"
-#include "cmd/lockrun/output.h"
 #include "cmd/lockrun/say.h"
-#include "cmd/lockrun/state_writer.h"
-#include "cmd/lockrun/watch.h"
 #include "job/program.h"
 #include "job/signals.h"
 
 struct run;
+
+/*
+ * hook.c: a hook: the command line of --on-busy, --on-doubt or --on-lost.
+ * /bin/sh runs it in a session of its own, with its output on standard error,
+ * no other descriptor open, and a time limit. A child of lockrun supervises it.
+ * Neither the hook nor what it starts is part of the job, holds a key or
+ * changes lockrun's exit status. hooks.c, the only caller, decides when to run
+ * it.
+ */
+
+/* The time limit for a hook and all that it starts. */
+#define HOOK_LIMIT hf_span_ms(30000)
+
+struct hook {
+    int fd;    /* readable when it has ended; -1: none */
+    pid_t pid; /* of its supervisor */
+};
+
+enum hook_end {
+    HOOK_RUNS,
+    HOOK_ENDED,   /* by itself: *status as in a shell's $? */
+    HOOK_KILLED,  /* it exceeded HOOK_LIMIT */
+    HOOK_NO_WORD, /* its supervisor was killed */
+    HOOK_NONE     /* none, or its end was already reported */
+};
+
+/* Starts the hook with this environment. Returns 0 or an errno. */
+int hook_start(struct hook *hook, const char *line, char *const *envp,
+               struct hf_sys *sys, const struct signals *signals);
+/* The state of the hook; does not wait. Its end is reported once. */
+enum hook_end hook_look(struct hook *hook, int *status);
+
+/*
+ * oom.c: detects whether the kernel's OOM killer struck while the job ran:
+ * reads the count of OOM kills in the control group in which lockrun started
+ * (version 1 or 2; in version 2 including its descendants). Works only if the
+ * memory controller is enabled for that group.
+ */
+
+struct memory {
+    char *path;    /* the file with the count; kept because we may be moved to
+                      another group; NULL: none */
+    int64_t kills; /* the count at memory_begin */
+};
+
+void memory_begin(struct memory *memory);
+void memory_clear(struct memory *memory);
+/* Whether there were OOM kills since memory_begin. */
+bool memory_ran_out(const struct memory *memory);
+
+/*
+ * --output-on-failure. The job writes into a pipe, and a child of lockrun, the
+ * collector, copies that to a nameless file: the first and the last 512 KiB. So
+ * a slow disk or reader never delays a renewal, and the output is printed even
+ * if lockrun is killed. Output that cannot be kept is printed immediately.
+ */
+
+struct output {
+    pid_t pid; /* of the collector; 0: there is none */
+    int fd; /* readable when it has printed everything; the caller closes it */
+};
+
+/* Call this with signals blocked. Returns the descriptor for the job, which the
+ * caller closes; or 0 after an error, which was reported. */
+int output_start(struct output *output, const struct say *say);
+/* The job has ended: have its output printed, or dropped. Does not wait. */
+void output_decide(const struct output *output, bool prints);
+
+/*
+ * state_writer.c: keeps the state file (client/state_file.h) up to date: writes
+ * it only when its content has changed.
+ */
+
+struct keeper {
+    bool is_new;     /* true initially: nothing was written yet */
+    bool has_failed; /* the last write failed, which was reported */
+    struct hf_state_file written;
+};
+
+/* Brings the file up to date with the session. If that fails, the job cannot
+ * read its deadline but continues; the failure is reported once. */
+void keeper_write(struct keeper *keeper, const struct hf_session *session,
+                  struct hf_sys *sys, const struct say *say);
+/* The job has ended: records that for anybody who still reads the file. */
+void keeper_close(struct keeper *keeper, const struct hf_session *session,
+                  struct hf_sys *sys);
+
+/*
+ * `lockrun --watch`: while waiting, reports who holds the key: at the start,
+ * when the holder changes, and every minute. Polls once a second, through a
+ * read-only handle of its own; that is enough for a person.
+ */
+
+struct watch {
+    struct hf_transport *transport; /* NULL: --watch is off */
+    struct hf_time next_at;
+    struct hf_time tell_at;
+    uint8_t grant[HF_GRANT_ID_SIZE]; /* of the last holder that was reported */
+};
+
+/* Errors: those of hf_open. */
+enum hf_err watch_start(struct watch *watch, struct hf_sys *sys,
+                        const struct hf_open_options *store,
+                        struct hf_error *error);
+/* When to call watch_tick; NEVER if not watching. */
+struct hf_time watch_wake_at(const struct watch *watch);
+/* Checks the holder and reports it, if due. */
+void watch_tick(struct watch *watch, const char *key, struct hf_sys *sys,
+                const struct say *say);
+void watch_stop(struct watch *watch);
 
 /*
  * --slots: tells get_key.c which key to ask for next. Each slot is an ordinary

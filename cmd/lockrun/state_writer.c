@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/state_writer.h"
+#include "cmd/lockrun/run.h"
 
 static enum hf_state state_of(const struct hf_session *session)
 {

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/watch.h"
+#include "cmd/lockrun/run.h"
 
 #include <stdio.h>
 #include <string.h>
