@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "core/wait_queues.h"
+#include "core/op.h"
 
 #include <search.h>
 #include <stdio.h>

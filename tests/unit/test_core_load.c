@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "core/wait_queues.h"
+#include "core/op.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/load.h"
 #include "tests/lib/nth_malloc.h"

@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "core/wait_queues.h"
+#include "core/op.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/nth_malloc.h"
 
