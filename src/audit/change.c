@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "audit/change.h"
+#include "audit/check.h"
 
 #include <string.h>
 
