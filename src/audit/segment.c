@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "audit/segment.h"
+#include "audit/archive.h"
 
 #include <openssl/sha.h>
 #include <stdlib.h>
