@@ -14,9 +14,40 @@
 #include "base/sys.h"
 #include "blob/s3_config.h"
 #include "blob/s3_sign.h"
-#include "blob/s3_url.h"
 
 struct hf_s3;
+
+/*
+ * s3_url.c: turns "s3://BUCKET/KEY" and the endpoint of the store into host,
+ * path and URL, in path or virtual-host style. Pure. Used by the S3 fence.
+ */
+
+/* The limit of AWS for keys, and the usual limit for bucket names. */
+enum { HF_S3_KEY_MAX = 1024, HF_S3_BUCKET_MAX = 63 };
+
+struct hf_s3_name {
+    char bucket[HF_S3_BUCKET_MAX + 1];
+    char key[HF_S3_KEY_MAX + 1];
+};
+
+/*
+ * Parse "s3://BUCKET/KEY". The key may be empty only if `key_may_be_empty`.
+ * Error: USAGE.
+ */
+enum hf_err hf_s3_name_parse(const char *text, bool key_may_be_empty,
+                             struct hf_s3_name *name, struct hf_error *error);
+
+struct hf_s3_url {
+    char host[512];                     /* for the Host header: name[:port] */
+    char path[3 * HF_S3_KEY_MAX + 512]; /* percent-encoded, starts with '/' */
+    char url[3 * HF_S3_KEY_MAX + 1088];
+};
+
+/* Error: CONFIG: the endpoint is not an http or https URL, or has parts that
+ * are not supported. */
+enum hf_err hf_s3_url_make(const struct hf_s3_config *config,
+                           const struct hf_s3_name *name,
+                           struct hf_s3_url *address, struct hf_error *error);
 
 /*
  * `config` and `user_agent` are borrowed and must outlive the result. Errors:

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "blob/s3_url.h"
+#include "blob/s3.h"
 
 #include <stdio.h>
 #include <string.h>
