@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fence/file_stage.h"
+#include "fence/file.h"
 
 #include <dirent.h>
 #include <errno.h>
