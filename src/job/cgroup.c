@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "job/cgroup.h"
+#include "job/tree.h"
 
 #include <dirent.h>
 #include <errno.h>
