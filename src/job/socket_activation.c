@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "job/socket_activation.h"
+#include "job/spawn.h"
 
 #include <stdbool.h>
 #include <stdio.h>

@@ -9,7 +9,7 @@
 #include "cmd/lockrun/environment.h"
 #include "job/pids.h"
 #include "job/program.h"
-#include "job/socket_activation.h"
+#include "job/spawn.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
 #include "tests/lib/nth_malloc.h"
