@@ -9,8 +9,84 @@
 #include <stdbool.h>
 
 #include "base/buf.h"
-#include "cmd/lockfence/options.h"
+#include "cli/opts.h"
 #include "fence/rule.h"
+
+/*
+ * options.c: the command line of lockfence: one struct that all option tables
+ * in this directory fill, and one list of commands (commands.def). lockfence
+ * and its helper parse the same command line with the same tables.
+ */
+
+struct lockfence_options {
+    /* claim.def: the writer */
+    const char *token;
+    const char *grant;
+    const char *key;
+    bool strict;
+    bool rekey;
+
+    bool json;
+    bool quiet;
+
+    struct {
+        bool append;
+        bool force;
+        struct hf_opt_number size;
+    } file;
+
+    struct {
+        const char *mark;
+    } filter;
+
+    struct {
+        struct hf_opt_span margin;
+    } held;
+
+    struct {
+        const char *write;
+        const char *verify;
+    } pause;
+
+    struct {
+        const char *endpoint;
+        const char *region;
+        const char *profile;
+        struct hf_opt_word style; /* as enum hf_s3_style */
+        bool adopt;
+        const char *guard;
+        const char *type;
+        struct hf_opt_pairs headers;
+        struct hf_opt_word stamp; /* gzip, zstd */
+        const char *stamp_line;
+    } s3;
+
+    struct {
+        const char *dsn;
+        const char *writer;
+        struct hf_opt_word isolation; /* as enum hf_pg_isolation */
+        const char *file;
+        const char *command;
+        const char *copy;
+        const char *copy_options;
+        struct hf_opt_number tries;
+        bool no_check;
+        const char *below;
+    } pg;
+
+    /* --store: the lock store, for commands that query it */
+    const char *store;
+};
+
+enum lockfence_command {
+#define LOCKFENCE_COMMAND(id, program, function, ...) LOCKFENCE_##id,
+#include "cmd/lockfence/commands.def"
+#undef LOCKFENCE_COMMAND
+    LOCKFENCE_COMMAND_COUNT
+};
+
+/* The tool description for hf_opts_*. Static storage. */
+const struct hf_tool *lockfence_tool(void);
 
 /* One run of a command: its options and operands, and where it reports an
  * error. */

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockfence/options.h"
+#include "cmd/lockfence/frame.h"
 
 #define OPT(member, kind, ...)                                                 \
     HF_OPT(struct lockfence_options, member, kind, __VA_ARGS__)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include <string.h>
 
-#include "cmd/lockfence/options.h"
+#include "cmd/lockfence/frame.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/opts_check.h"
 
