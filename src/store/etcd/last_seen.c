@@ -1,6 +1,4 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "store/etcd/last_seen.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
