@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The policy as one value: classes, persons, readers and revoked identities.
- * It has the same JSON in the store and in the state file. policy.h keeps it up
+ * It has the same JSON in the store and in the state file. policy.c keeps it up
  * to date; docs/internals/policy.md explains both.
  */
 #ifndef ARBITER_POLICY_DOCUMENT_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * The job's environment: the caller's, unchanged, but with the LOCK_* of this
- * lease in place of any that were there. (socket_activation.h then adapts the
+ * lease in place of any that were there. (socket_activation.c then adapts the
  * variables that name lockrun's pid.) A hook's environment also says what
  * happened.
  */

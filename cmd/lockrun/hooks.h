@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Runs the hooks --on-busy, --on-doubt, --on-lost and --on-failure, and reports
- * their failures. hook.h describes how a hook runs. lockrun waits for them only
+ * their failures. run.h describes how a hook runs. lockrun waits for them only
  * after it has released the key.
  */
 #ifndef LOCKRUN_HOOKS_H

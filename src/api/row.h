@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * One row of an audit trail: a change to a key, or a fact about the trail. As a
- * JSON line it uses the names of `lockctl watch --json`, so audit/change.h
+ * JSON line it uses the names of `lockctl watch --json`, so audit/change.c
  * reads it too. lockaudit(1), "Rows", describes the members. Pure.
  */
 #ifndef HF_API_ROW_H

@@ -14,7 +14,7 @@ struct hf_op;
 /* A request to the store. */
 struct hf_send {
     struct hf_store_request store; /* first, so that it can be cast back */
-    struct hf_op *op; /* NULL: the watch of a queue, see core/wait_queues.h */
+    struct hf_op *op; /* NULL: the watch of a queue, see core/op.h */
     bool out;         /* the store has it */
     struct hf_time sent_at;
 };
