@@ -23,7 +23,6 @@ static int fail(const struct hf_error *error)
 /* --help and the like */
 static int answer(const struct hf_opts *opts)
 {
-    struct hf_error error;
     struct hf_buf out = HF_BUF_INIT(1 << 20);
     enum hf_err err;
 
@@ -31,11 +30,9 @@ static int answer(const struct hf_opts *opts)
     if (!err && fwrite(out.data, 1, out.size, stdout) != out.size)
         err = HF_ERR_UNAVAILABLE;
     hf_buf_clear(&out);
-    if (err) {
-        (void)hf_error_set(&error, err, "cannot write to standard output");
-        return fail(&error);
-    }
-    return EXIT_SUCCESS;
+    if (err)
+        arbiter_log(ARBITER_ERROR, "cannot write to standard output");
+    return hf_err_status(err);
 }
 
 /* Root can read any file, but the arbiter runs as the owner of its folder. */
