@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/lockctl.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -16,7 +16,6 @@
 #include "base/launch.h"
 #include "base/proc.h"
 #include "cmd/lockctl/lockctl.h"
-#include "cmd/lockctl/operand.h"
 
 enum { WORDS_MAX = 32, STATUS_SIGNAL = 128 };
 

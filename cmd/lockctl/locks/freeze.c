@@ -10,7 +10,6 @@
 #include "cli/time_range.h"
 #include "cli/user.h"
 #include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
 
 /* ---- input --------------------------------------------------------------- */

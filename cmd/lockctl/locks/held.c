@@ -3,10 +3,10 @@
 #include <string.h>
 #include <sys/utsname.h>
 
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/process.h"
-#include "cmd/lockctl/operand.h"
 
 enum { STATUS_HELD, STATUS_NOT_HELD, STATUS_UNKNOWN };
 

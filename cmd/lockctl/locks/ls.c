@@ -3,9 +3,9 @@
 #include <unistd.h>
 
 #include "cli/table.h"
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/other_users.h"
-#include "cmd/lockctl/operand.h"
 
 /* Say where we looked: the lock may be in another user's store. */
 static void say_empty(const struct lockctl *ctl, const char *prefix)

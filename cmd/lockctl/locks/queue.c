@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "cli/user.h"
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
-#include "cmd/lockctl/operand.h"
 
 /* On a narrow terminal, those with the highest `drop` are left out first. */
 const struct table_column waiters_columns[] = {

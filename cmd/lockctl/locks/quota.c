@@ -6,7 +6,7 @@
 
 #include "base/json.h"
 #include "cli/table.h"
-#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/lockctl.h"
 
 static int by_name(const void *left, const void *right)
 {

@@ -15,7 +15,6 @@
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/process.h"
-#include "cmd/lockctl/operand.h"
 
 enum { STATUS_NOT_HELD = 1 };
 

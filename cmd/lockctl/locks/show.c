@@ -16,7 +16,6 @@
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/locks/process.h"
 #include "cmd/lockctl/locks/why.h"
-#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
 #include "cmd/lockctl/report/refused.h"
 

@@ -8,10 +8,10 @@
 #include "base/escape.h"
 #include "cli/table.h"
 #include "client/call.h"
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/screen.h"
-#include "cmd/lockctl/operand.h"
 
 /* Rows above the list: two of ours, an empty one, and the column titles. */
 enum { HEAD_ROWS = 4 };

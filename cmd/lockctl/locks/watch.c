@@ -12,7 +12,6 @@
 #include "client/call.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/operand.h"
 
 /* Width of the longest cause. */
 enum { CAUSE_WIDTH = 22 };

@@ -5,8 +5,8 @@
 
 #include "cli/table.h"
 #include "cli/user.h"
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
-#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
 
 /* On a narrow terminal, those with the highest `drop` are left out first. */

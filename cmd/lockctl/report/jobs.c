@@ -9,9 +9,9 @@
 #include "base/escape.h"
 #include "cli/table.h"
 #include "cli/user.h"
+#include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
-#include "cmd/lockctl/operand.h"
 #include "cmd/lockctl/report/history_reader.h"
 #include "cmd/lockctl/report/refused.h"
 

@@ -5,7 +5,7 @@
 
 #include "client/open.h"
 #include "cmd/lockctl/class/text.h"
-#include "cmd/lockctl/operand.h"
+#include "cmd/lockctl/lockctl.h"
 
 static enum hf_err read_runs(struct lockctl *ctl, struct report *report,
                              struct hf_error *error)
