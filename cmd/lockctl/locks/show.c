@@ -17,7 +17,6 @@
 #include "cmd/lockctl/locks/process.h"
 #include "cmd/lockctl/locks/why.h"
 #include "cmd/lockctl/report/history_reader.h"
-#include "cmd/lockctl/report/refused.h"
 
 /* Everything that is shown about the key. */
 struct shown {

@@ -13,7 +13,6 @@
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
 #include "cmd/lockctl/report/history_reader.h"
-#include "cmd/lockctl/report/refused.h"
 
 static const struct table_column columns[] = {
     {.title = "KEY", .folds = true},

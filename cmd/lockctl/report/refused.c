@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockctl/report/refused.h"
+#include "cmd/lockctl/report/history_reader.h"
 
 #include <string.h>
 
