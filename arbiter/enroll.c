@@ -8,7 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "arbiter/listen.h"
+#include "arbiter/arbiter.h"
 #include "arbiter/log.h"
 #include "arbiter/net/tls_ca.h"
 #include "arbiter/paths.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/listen.h"
+#include "arbiter/arbiter.h"
 
 #include <stdio.h>
 #include <stdlib.h>

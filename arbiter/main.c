@@ -10,7 +10,6 @@
 
 #include "arbiter/arbiter.h"
 #include "arbiter/commands.h"
-#include "arbiter/listen.h"
 #include "arbiter/net/tls.h"
 #include "arbiter/paths.h"
 

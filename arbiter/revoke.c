@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "arbiter/listen.h"
+#include "arbiter/arbiter.h"
 #include "arbiter/log.h"
 #include "base/spelling.h"
 #include "base/utc.h"

@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "arbiter/arbiter.h"
-#include "arbiter/listen.h"
 #include "arbiter/net/tls.h"
 #include "arbiter/paths.h"
 #include "arbiter/store.h"
