@@ -2,7 +2,7 @@
 /* lockaudit export [PREFIX]: prints the rows of a sink as JSON lines. */
 #include <stdlib.h>
 
-#include "cmd/lockaudit/question.h"
+#include "cmd/lockaudit/lockaudit.h"
 
 enum { PAGE_ROWS = 8192, FLUSH_BYTES = 65536 };
 

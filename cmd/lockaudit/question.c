@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockaudit/question.h"
+#include "cmd/lockaudit/lockaudit.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #ifndef LOCKAUDIT_TIMELINE_H
 #define LOCKAUDIT_TIMELINE_H
 
-#include "cmd/lockaudit/question.h"
+#include "cmd/lockaudit/lockaudit.h"
 
 enum { LANES_MAX = 1000 }; /* nobody reads a taller picture */
 enum { LABEL_BYTES = 22 };

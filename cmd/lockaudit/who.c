@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/escape.h"
-#include "cmd/lockaudit/question.h"
+#include "cmd/lockaudit/lockaudit.h"
 
 enum verdict { HELD, FREE, UNKNOWN }; /* also the exit status */
 
