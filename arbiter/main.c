@@ -121,6 +121,8 @@ static int run(struct arbiter_options *options, const struct hf_opts *opts)
                            "--check for the settings");
         return fail(&error);
     }
+    if (!options->etcd_state)
+        options->etcd_state = getenv("STATE_DIRECTORY");
     if (opts->operand_count == 0)
         return options->is_check ? check(options) : arbiter_serve(options);
     if (strcmp(command, "enroll") == 0 && opts->operand_count == 2)

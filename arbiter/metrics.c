@@ -337,8 +337,7 @@ static void print_jobs(const struct arbiter *arbiter, struct hf_buf *to,
 /* When holdfast-snapshot.service last succeeded on this machine, or 0. */
 static uint64_t snapshot_time(const struct arbiter_options *options)
 {
-    const char *folder =
-        options->etcd_state ? options->etcd_state : getenv("STATE_DIRECTORY");
+    const char *folder = options->etcd_state;
     char path[PATH_MAX];
     struct stat about;
 

@@ -77,8 +77,7 @@ static void save(struct arbiter_policy *policy, bool waits)
 static enum hf_err load(struct arbiter_policy *policy, struct hf_error *error)
 {
     const struct arbiter_options *options = policy->options;
-    const char *folder =
-        options->etcd_state ? options->etcd_state : getenv("STATE_DIRECTORY");
+    const char *folder = options->etcd_state;
     char database[PATH_MAX];
     int errnum;
 

@@ -20,8 +20,7 @@
 static const char *state_file(const struct arbiter_options *options,
                               char to[PATH_MAX])
 {
-    const char *folder =
-        options->etcd_state ? options->etcd_state : getenv("STATE_DIRECTORY");
+    const char *folder = options->etcd_state;
 
     if (!folder || !*folder) {
         arbiter_log(ARBITER_WARNING,

@@ -389,8 +389,7 @@ arbiter_trail_health(const struct arbiter_trail *trail)
 static void find_path(const struct arbiter_options *options,
                       struct arbiter_trail *trail)
 {
-    const char *state =
-        options->etcd_state ? options->etcd_state : getenv("STATE_DIRECTORY");
+    const char *state = options->etcd_state;
     const char *user = getenv("XDG_STATE_HOME");
     const char *home = getenv("HOME");
     const char *name = options->shards.name;
