@@ -20,7 +20,6 @@
 #include "cmd/lockrun/event.h"
 #include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/naming.h"
-#include "cmd/lockrun/nested.h"
 
 static void add_escaped(struct hf_buf *out, const char *text)
 {

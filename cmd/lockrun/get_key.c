@@ -6,12 +6,9 @@
 
 #include "client/refusals.h"
 #include "cmd/lockrun/busy.h"
-#include "cmd/lockrun/hooks.h"
 #include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/naming.h"
-#include "cmd/lockrun/nested.h"
-#include "cmd/lockrun/run_event.h"
-#include "cmd/lockrun/unlocked.h"
+#include "cmd/lockrun/run.h"
 
 /* How long to wait for a dying holder to go, and how often to check it. */
 #define DYING_LOOK hf_span_ms(500)

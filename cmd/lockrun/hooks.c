@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/hooks.h"
+#include "cmd/lockrun/run.h"
 
 #include <poll.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/nested.h"
+#include "cmd/lockrun/run.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -13,7 +13,6 @@
 
 #include "base/duration.h"
 #include "base/escape.h"
-#include "cmd/lockrun/hooks.h"
 
 enum { TEXT_SIZE = 1024, ENTRY_SIZE = 4096 };
 

@@ -11,9 +11,7 @@
 #include <unistd.h>
 
 #include "base/duration.h"
-#include "cmd/lockrun/hooks.h"
 #include "cmd/lockrun/naming.h"
-#include "cmd/lockrun/run_event.h"
 
 void run_turn(struct run *run)
 {

@@ -201,7 +201,7 @@ bool slots_may_retry(struct run *run);
 /* Pass on the turns that we have, and wait until that is done. */
 void slots_end_turns(struct run *run);
 
-/* The hooks (hooks.h). */
+/* The hooks (hooks.c). */
 enum hook_kind { HOOK_BUSY, HOOK_DOUBT, HOOK_LOST, HOOK_FAILURE, HOOK_COUNT };
 
 struct run {
@@ -235,7 +235,7 @@ struct run {
     struct hook hooks[HOOK_COUNT];
     char key[HF_KEY_SIZE];
     struct hf_class rules; /* without a name until they are known */
-    bool is_unlocked;      /* the job runs without a lock (unlocked.h) */
+    bool is_unlocked;      /* the job runs without a lock (unlocked.c) */
     bool is_stopping;      /* the job is being ended because of its lease */
     bool was_told_to_end;  /* SIGTERM or SIGINT came while the job ran */
     int last_signal;       /* that came while the job ran; 0: none */
@@ -327,5 +327,95 @@ int dry_run(struct hf_sys *sys, const struct lockrun_options *options,
 /* --explain: appends what the exit status `code` (0 to 255) means. Errors:
  * those of `out`. */
 enum hf_err explain(int code, struct hf_buf *out);
+
+/*
+ * nested.c: handles a lockrun that runs inside another one and asks for the
+ * same key: refuses or joins the outer hold, instead of waiting forever. A
+ * holder is an outer lockrun if its process is an ancestor of ours, or if the
+ * environment says that we run in its session.
+ */
+
+/* The hold in the list under which we run, or NULL. */
+const struct hf_hold_info *nested_among(const struct hf_request *who);
+/* Checks whether the command may run under this hold, because of --nested or
+ * because both are shared. If not, returns USAGE with a message. */
+enum hf_err nested_judge(const struct lockrun_options *options, const char *key,
+                         const struct hf_hold_info *outer,
+                         struct hf_error *error);
+/* For a key that is busy or waited for: finds a hold under which we run. May
+ * open the store a second time. */
+bool nested_find(const struct run *run, struct hf_hold_info *outer);
+/* The same after an answer that names no holder: asks the store. */
+bool nested_look_up(const struct run *run, struct hf_hold_info *outer);
+/*
+ * Does what --nested says. Refuse: reports that and returns the exit status.
+ * Join: replaces this process by the command, under the outer hold, and returns
+ * only if that failed (126 or 127, reported). A shared hold can be joined only
+ * with --shared.
+ */
+int nested_end(struct run *run, const struct hf_hold_info *info);
+
+/*
+ * unlocked.c: classes with `quorum_loss: open`: while no arbiter can decide,
+ * their jobs run without a lock. An answer that refuses (taken, sealed, not
+ * permitted) is always obeyed.
+ */
+
+/* run->rules have just arrived: remember them, or forget older ones. */
+void unlocked_learn(struct run *run);
+/* The session failed before a grant. May the job start all the same? Then
+ * run->rules are set, from memory if need be. */
+bool unlocked_may_start(struct run *run);
+/* May the job that has the lock outlive its deadline, as things stand? */
+bool unlocked_may_go_on(const struct run *run);
+/* From now on the job has no lock: say so, and record it. */
+void unlocked_begin(struct run *run);
+
+/*
+ * run_event.c: the --json events about a run and its lease; job_messages.c has
+ * those about processes. Members have the same names as in lockctl's --json.
+ * Used by the files of a run only.
+ */
+
+/* An event without further members. */
+void run_event(const struct run *run, enum event_kind kind);
+/* WAITING or BUSY, with the holder of the key; `holder` may be NULL. */
+void run_event_busy(const struct run *run, enum event_kind kind,
+                    const struct hf_hold_info *holder);
+void run_event_granted(const struct run *run);
+void run_event_started(const struct run *run);
+/* DOUBT, LOST. */
+void run_event_reason(const struct run *run, enum event_kind kind,
+                      const char *reason);
+void run_event_stopping(const struct run *run, const char *reason,
+                        struct hf_span left);
+/* The last one. */
+void run_event_ended(const struct run *run, int status);
+
+/*
+ * hooks.c: runs the hooks --on-busy, --on-doubt, --on-lost and --on-failure,
+ * and reports their failures. See hook.c, above, for how. lockrun waits for
+ * them only after it has released the key.
+ */
+
+/* The key is not available and lockrun is about to exit with `status`. `holder`
+ * has the key, or is NULL; `reason` is the message for people. */
+void hooks_busy(struct run *run, const struct hf_hold_info *holder,
+                const char *reason, int status);
+/* The lease could not be renewed. Does nothing while the previous --on-doubt is
+ * running. */
+void hooks_doubt(struct run *run, const char *reason);
+/* lockrun has ended the job, or could not end all of it. */
+void hooks_lost(struct run *run, const char *reason, int status);
+/* The run has failed, and the key is no longer held. */
+void hooks_failure(struct run *run, const char *reason, int status);
+
+/* Whether a hook is still running. */
+bool hooks_run(const struct run *run);
+/* Reports hooks that have failed. */
+void hooks_look(struct run *run);
+/* Waits until all hooks have ended, or until a signal arrives that would end
+ * lockrun; the hooks then continue without it. Returns that signal, or 0. */
+int hooks_finish(struct run *run);
 
 #endif

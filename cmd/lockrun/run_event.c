@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/run_event.h"
+#include "cmd/lockrun/run.h"
 
 #include "client/hold_json.h"
 

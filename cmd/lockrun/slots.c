@@ -10,8 +10,6 @@
 #include "cmd/lockrun/busy.h"
 #include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/naming.h"
-#include "cmd/lockrun/nested.h"
-#include "cmd/lockrun/run_event.h"
 
 /* A poll reads the lease of each holder, so many slots are polled less often.
  */

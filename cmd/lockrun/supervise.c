@@ -5,10 +5,8 @@
 #include "base/duration.h"
 #include "base/hex.h"
 #include "cmd/lockrun/environment.h"
-#include "cmd/lockrun/hooks.h"
 #include "cmd/lockrun/limits.h"
-#include "cmd/lockrun/run_event.h"
-#include "cmd/lockrun/unlocked.h"
+#include "cmd/lockrun/run.h"
 
 /* After the lease has expired, wait at least this long for killed processes to
  * go. */

@@ -1,8 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockrun/unlocked.h"
+#include "cmd/lockrun/run.h"
 
 #include "client/remote_rules.h"
-#include "cmd/lockrun/run_event.h"
 
 void unlocked_learn(struct run *run)
 {
