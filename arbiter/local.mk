@@ -35,7 +35,7 @@ ARBITER_ETCD_LIBS = src/store/libhf_etcd.a
 ARBITER_ETCD_FLAG = -DARBITER_HAS_ETCD
 endif
 
-sbin/page.c: $(top_srcdir)/arbiter/page.html
+sbin/page.c: $(top_srcdir)/arbiter/page.html $(top_srcdir)/arbiter/local.mk
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && { \
 	    echo '#include "arbiter/arbiter.h"'; \
 	    echo 'const char arbiter_page[] ='; \
