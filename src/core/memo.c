@@ -2,7 +2,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/op.h"
+#include "core/acquire.h"
 
 /* Some 5 MB, and 8 MB. */
 enum { GRANTS = 16384, RENEWALS_MAX = 100000 };
@@ -24,20 +24,29 @@ static uint64_t name_of(const struct hf_core *core, const char *path,
                sizeof(core->seal.identity));
 }
 
-void hf_memo_put_grant(struct hf_core *core, const char *path, uint64_t token,
-                       struct hf_value *holder, bool has_session_record)
+void hf_memo_put_grant(struct hf_op *op)
 {
-    uint64_t name = name_of(core, path, token);
+    struct hf_core *core = op->core;
+    struct hf_acquire *acquire = &op->u.acquire;
+    struct hf_hold_ref hold = {.mode = acquire->mode,
+                               .token = op->request->out.acquire.token};
+    const struct hf_renew_in first = {.holds = &hold, .hold_count = 1};
+    uint64_t name = name_of(core, hf_acquire_mine(op), hold.token);
     struct hf_memo_grant *slot;
 
+    memcpy(hold.key, op->request->key, sizeof(hold.key));
+    memcpy(hold.grant, acquire->grant, sizeof(hold.grant));
+    hf_memo_put_renewal(&core->memo,
+                        hf_memo_digest(core, acquire->session.id, &first, 1));
     if (!core->memo.grants)
         core->memo.grants = calloc(GRANTS, sizeof(*slot));
     if (!core->memo.grants)
         return;
     slot = &core->memo.grants[name % GRANTS];
     hf_value_clear(&slot->holder);
-    *slot = (struct hf_memo_grant){name, *holder, has_session_record};
-    *holder = (struct hf_value){NULL, 0};
+    *slot = (struct hf_memo_grant){name, acquire->holder_value,
+                                   acquire->session.revision != 0};
+    acquire->holder_value = (struct hf_value){NULL, 0};
 }
 
 const struct hf_memo_grant *hf_memo_grant(const struct hf_core *core,
@@ -50,14 +59,14 @@ const struct hf_memo_grant *hf_memo_grant(const struct hf_core *core,
     return slot && slot->name == name ? slot : NULL;
 }
 
-uint64_t hf_memo_digest(const struct hf_core *core,
-                        const struct hf_request *renew, uint64_t version)
+uint64_t hf_memo_digest(const struct hf_core *core, const char *session,
+                        const struct hf_renew_in *renew, uint64_t version)
 {
-    uint64_t digest = mix(core, name_of(core, renew->session.id, version),
+    uint64_t digest = mix(core, name_of(core, session, version),
                           &core->seal.epoch, sizeof(core->seal.epoch));
 
-    for (size_t i = 0; version && i < renew->in.renew.hold_count; i++) {
-        const struct hf_hold_ref *hold = &renew->in.renew.holds[i];
+    for (size_t i = 0; version && i < renew->hold_count; i++) {
+        const struct hf_hold_ref *hold = &renew->holds[i];
 
         digest = mix(core, digest ^ hold->token, hold->key, strlen(hold->key));
         digest =

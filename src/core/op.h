@@ -148,17 +148,17 @@ struct hf_memo {
     struct hf_table old_renewals;
 };
 
-/* Takes over `holder`. The epoch must be that of the token. */
-void hf_memo_put_grant(struct hf_core *core, const char *path, uint64_t token,
-                       struct hf_value *holder, bool has_session_record);
+/* An ACQUIRE has put its hold. Takes over its `holder_value`. Neither the
+ * release nor the first renewal then has to read the hold. */
+void hf_memo_put_grant(struct hf_op *op);
 /* NULL: unknown. Valid until the next hf_memo_put_grant. */
 const struct hf_memo_grant *hf_memo_grant(const struct hf_core *core,
                                           const char *path, uint64_t token);
 
 /* Stands for "all holds of this renewal exist, and the session is not revoked,
  * as long as the lease has this version". 0 if `version` is. */
-uint64_t hf_memo_digest(const struct hf_core *core,
-                        const struct hf_request *renew, uint64_t version);
+uint64_t hf_memo_digest(const struct hf_core *core, const char *session,
+                        const struct hf_renew_in *renew, uint64_t version);
 void hf_memo_put_renewal(struct hf_memo *memo, uint64_t digest);
 bool hf_memo_has_renewal(struct hf_memo *memo, uint64_t digest);
 

@@ -370,9 +370,7 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
     acquire->has_key = true;
     if (op->core->options.is_shared && op->state == HF_ACQUIRE_TRY &&
         op->txn.branch.held)
-        hf_memo_put_grant(op->core, hf_acquire_mine(op),
-                          request->out.acquire.token, &acquire->holder_value,
-                          acquire->session.revision != 0);
+        hf_memo_put_grant(op);
     hf_op_finish(op, HF_ANSWER_GRANTED);
 }
 

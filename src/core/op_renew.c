@@ -209,7 +209,7 @@ static void kept_alive(struct hf_op *op, const struct hf_store_request *store)
 
     op->request->out.renew.ttl_ms = store->ttl_ms;
     op->u.renew.digest = hf_memo_digest(
-        op->core, op->request,
+        op->core, op->request->session.id, in,
         store->guard.revision == seal->revision ? store->lease_version : 0);
     if (!hf_memo_has_renewal(&op->core->memo, op->u.renew.digest)) {
         look(op, LOOK);

@@ -424,7 +424,8 @@ struct hf_store_request {
      * LEASE_RENEW. If an earlier renewal of the lease by this handle had the
      * same number, then `guard` holds, and no branch that disturbs the lease
      * was executed between the two. So what the caller has read after that one
-     * is still true. 0 promises nothing, and a store may always answer it.
+     * is still true. 1: `guard` holds, and no such branch was ever executed. 0
+     * promises nothing, and a store may always answer it.
      */
     uint64_t lease_version;
     enum hf_lease_proof {

@@ -54,6 +54,7 @@ costs() {
     costs sessions 0 0
     costs many_holds 0 0
     costs same_holds 0 0 3 1
+    costs first_renewal 0 0 3 1
 }
 
 @test "after a grant the arbiter sleeps" {

@@ -200,6 +200,29 @@ static void a_version_does_not_outlast_a_disturbance_or_its_guard(void **state)
     assert_true(!before || version_of(kit, kit->b, lease, guard) != before);
 }
 
+static void only_an_undisturbed_lease_has_version_1(void **state)
+{
+    struct kit *kit = *state;
+    uint64_t guard = put(kit, kit->a, "guard", "v", 0);
+    struct txn txn;
+
+    /* By each handle, with its last key or not; and then each one renews. */
+    for (int i = 0; i < 8; i++) {
+        hf_lease_id lease = grant(kit, kit->a, TTL_MS);
+
+        put(kit, kit->a, "k", "v", lease);
+        txn_begin(&txn);
+        txn_delete(&txn, "k");
+        txn.branches[0].disturbs = lease;
+        txn.branches[0].is_last = i & 2;
+        txn_commit(kit, i & 1 ? kit->b : kit->a, &txn);
+        txn_end(&txn);
+        put(kit, kit->a, "other", "v", lease);
+        assert_int_not_equal(
+            version_of(kit, i & 4 ? kit->b : kit->a, lease, guard), 1);
+    }
+}
+
 static void a_renewal_tells_the_ttl(void **state)
 {
     struct kit *kit = *state;
@@ -338,6 +361,7 @@ const struct CMUnitTest suite_lease[] = {
     KIT_TEST(a_lease_that_is_not_there_is_refused),
     KIT_TEST(a_lease_request_without_a_lease_fails),
     KIT_TEST(show_tells_what_is_left),
+    KIT_TEST(only_an_undisturbed_lease_has_version_1),
     KIT_TEST(a_renewal_tells_the_ttl),
     KIT_TEST(a_version_does_not_outlast_a_disturbance_or_its_guard),
     KIT_TEST(a_put_replaces_the_former_attachment),

@@ -652,6 +652,7 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->store.traits.has_seen = hf_etcd_has_seen;
     etcd->store.traits.context = etcd;
     etcd->sys = sys;
+    etcd->versions = 1;
     etcd->allow_unsafe = options->allow_unsafe;
     etcd->quota_bytes = options->quota_bytes;
     etcd->compact_every = options->compact_every;

@@ -359,7 +359,7 @@ struct hf_etcd {
     /* timekeeper.c */
     uint64_t name;           /* random, for each handle */
     struct hf_timers timers; /* of leases */
-    uint64_t versions;       /* the last lease_version */
+    uint64_t versions;       /* the last lease_version; 1 is reserved */
     bool has_timers_out;
     unsigned int revokes; /* on the way, and not for a request */
 

@@ -214,8 +214,12 @@ static void end_use(struct hf_etcd *etcd, const struct hf_task *task,
         !was_executed(task, answer, use->branch, use->is_otherwise))
         return;
     if (use->kind == HF_USE_OPEN) {
+        bool is_new = !lease->version;
+
         lease->has_record = true;
         hf_etcd_lease_written(etcd, lease, task);
+        if (is_new)
+            lease->version = 1;
     } else if (hf_etcd_has_deleted(hf_etcd_txn_at(
                    hf_etcd_branch_of(task, answer, use->branch, true),
                    use->index))) {
