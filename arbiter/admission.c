@@ -217,7 +217,7 @@ static void measure(struct arbiter *arbiter, struct hf_time since,
     }
     if (hf_time_reached(all->slow_until, arbiter->now))
         all->slow_since = arbiter->now;
-    all->is_overloaded = since.ns >= all->slow_since.ns;
+    all->is_overloaded |= since.ns >= all->slow_since.ns;
     all->slow_until = hf_time_add(arbiter->now, (struct hf_span){2 * took.ns});
 }
 
