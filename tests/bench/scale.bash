@@ -76,14 +76,15 @@ overload() {
     generate relay relay "$etcd_urls" 600ms
     within 30 test -s "$D/relay.out"
     serve only "$(<"$D/relay.out")"
-    generate old hold -sessions "$1" -holds 1 "$socket"
+    # As many connections as real clients have, or slow renewals queue in the generator.
+    generate old hold -sessions "$1" -connections "$1" -holds 1 "$socket"
     is_ready old
     kill -USR1 "${load_pid[relay]}"
     generate new hold -sessions 1000000 -holds 1 -prefix new "$socket"
     within 60 eval '[[ $(ask GET /readyz) == *"overloaded (renewals are slow)"* ]]'
     answers 200 GET /renewz >/dev/null
+    within 60 logged 'refusing requests'
     within 60 eval 'figures new; ((refused > 0))'
-    logged 'refusing requests'
     sleep "$2"
     figures new
     none_lost new

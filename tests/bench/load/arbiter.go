@@ -106,7 +106,7 @@ func renew(g grant) {
 
 func hold() {
 	for range flag.Args() {
-		pool := make(chan *connection, 900)
+		pool := make(chan *connection, *connections)
 		for range cap(pool) {
 			pool <- nil
 		}

@@ -25,10 +25,11 @@ import (
 )
 
 var (
-	sessions = flag.Int("sessions", 1000, "how many sessions")
-	holds    = flag.Int("holds", 6, "keys of each")
-	ttl      = flag.Duration("ttl", 15*time.Second, "each is renewed three times in it")
-	prefix   = flag.String("prefix", "load", "the first segment of all keys")
+	connections = flag.Int("connections", 900, "to each arbiter; a request waits for a free one")
+	sessions    = flag.Int("sessions", 1000, "how many sessions")
+	holds       = flag.Int("holds", 6, "keys of each")
+	ttl         = flag.Duration("ttl", 15*time.Second, "each is renewed three times in it")
+	prefix      = flag.String("prefix", "load", "the first segment of all keys")
 
 	held, refused, lost atomic.Int64
 	renewals, grants    latencies
