@@ -78,7 +78,9 @@ static enum hf_err load(struct arbiter_policy *policy, struct hf_error *error)
 {
     const struct arbiter_options *options = policy->options;
     const char *folder = options->etcd_state;
+    const char *path = policy->path;
     char database[PATH_MAX];
+    char former[PATH_MAX];
     int errnum;
 
     if (arbiter_cluster(options)) {
@@ -90,17 +92,27 @@ static enum hf_err load(struct arbiter_policy *policy, struct hf_error *error)
     } else {
         snprintf(policy->path, PATH_MAX, "%.4080s.policy", database);
     }
-    errnum = hf_file_read(AT_FDCWD, policy->path, &policy->saving);
+    errnum = hf_file_read(AT_FDCWD, path, &policy->saving);
+    /* An arbiter that moves to etcd keeps its CA, so also its revocations. */
+    if (errnum == ENOENT && arbiter_cluster(options)) {
+        snprintf(former, PATH_MAX, "%s/lock.db.policy", folder);
+        path = former;
+        errnum = hf_file_read(AT_FDCWD, path, &policy->saving);
+    }
     if (errnum == ENOENT || errnum == ENOTDIR)
         return HF_ERR_OK;
     if (errnum)
         return hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
-                                  "cannot read %s", policy->path);
+                                  "cannot read %s", path);
     if (policy_document_decode(&policy->saving, &policy->current, error))
         return hf_error_wrap(error,
                              "%s is damaged or too new; you can remove it if "
                              "the store has lost no data",
-                             policy->path);
+                             path);
+    if (path == former) { /* its rules were never applied to this store */
+        policy->current.version = 0;
+        policy->current.at_ms = 0;
+    }
     return HF_ERR_OK;
 }
 

@@ -73,6 +73,23 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     within 30 eval 'stored part | grep -q t/n/first'
 }
 
+@test "a host stays revoked when its arbiter moves from its own database to etcd" {
+    certificate stolen web1
+    echo 'key: t/n/former' >one.classes/pay.yaml
+    use one
+    tls_start --store="sqlite:$D/one.state/lock.db" --classes="$D/one.classes"
+    revoke web1
+    arbiter_stop
+    rm one.classes/pay.yaml
+    serve two
+    serve one
+    first_epoch
+    [[ $(stored part) != *t/n/former* ]]
+    gets 403 stolen /v1/locks/t/n/k
+    use two
+    within 30 gets 403 stolen /v1/locks/t/n/k
+}
+
 @test "J48: a revoked host is refused by both arbiters, also after a restore from an older snapshot" {
     local name
     refuses() { use "$1"; gets 403 stolen /v1/locks/t/n/stolen -d '{}' | grep 'was revoked'; }
