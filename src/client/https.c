@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* HTTP over TLS, with libcurl. https.h says which programs link this file. */
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -66,8 +67,8 @@ static int before_connect(void *context, curl_socket_t fd, curlsocktype type)
 {
     struct transfer *transfer = context;
 
-    (void)fd;
     (void)type;
+    (void)fcntl(fd, F_SETFD, FD_CLOEXEC); /* or the job would inherit it */
     transfer->call->stage = transfer->has_proxy
                                 ? "the connection through the proxy"
                                 : "the connection";
