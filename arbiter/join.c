@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* arbiter join. It writes configuration; systemd and etcd do the rest. */
+#include <arpa/inet.h>
 #include <errno.h>
 #include <pwd.h>
 #include <stdio.h>
@@ -46,6 +47,9 @@ enum file {
     ARBITER_YAML,
     CLUSTERS_YAML,
     HOLDFAST_YAML,
+    /* Only if the cluster runs: etcd must not found one. This is not in
+     * etcd.env, which may be from a time when that was right. */
+    STATE_ENV,
     ETCD_ENV, /* last: it lets etcd start */
     FILES
 };
@@ -64,6 +68,7 @@ static const struct place {
     [ARBITER_YAML] = {ARBITER_CONFIG, 0644, ROOT, FIRST_LINE},
     [CLUSTERS_YAML] = {"/etc/holdfast/clusters.yaml", 0644, ROOT, FIRST_LINE},
     [HOLDFAST_YAML] = {"/etc/holdfast/holdfast.yaml", 0644, ROOT, ANY},
+    [STATE_ENV] = {ARBITER_ETCD_FOLDER "/state.env", 0644, ROOT, ANY},
     [ETCD_ENV] = {ARBITER_ETCD_FOLDER "/etcd.env", 0644, ROOT, FIRST_LINE},
 };
 
@@ -293,6 +298,8 @@ static enum hf_err compose(struct join *join, struct hf_error *error)
     (void)hf_buf_add_str(&texts[ETCD_AUTHORITY], plan->etcd_authority);
     (void)hf_buf_add_str(&texts[AUTHORITY], plan->authority);
     (void)hf_buf_add_str(&texts[HOLDFAST_YAML], "store: " SOCKET "\n");
+    (void)hf_buf_add_str(&texts[STATE_ENV],
+                         "ETCD_INITIAL_CLUSTER_STATE=existing\n");
     add_arbiter_yaml(join, &texts[ARBITER_YAML]);
     add_clusters_yaml(join, &texts[CLUSTERS_YAML]);
     add_etcd_env(join, &texts[ETCD_ENV]);
@@ -339,6 +346,23 @@ static enum hf_err look_at_file(struct join *join, enum file file,
                             : "move it away");
 }
 
+/* Does the name lead to an address of this machine? */
+static bool is_here(struct join *join, const char *name)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET};
+    int fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    struct hf_error error;
+    /* inet_aton stops at the first space. */
+    bool is_bound = fd >= 0 &&
+                    !run(join, ARGV("getent", "ahostsv4", name), &error) &&
+                    inet_aton(join->output.data, &address.sin_addr) &&
+                    !bind(fd, (struct sockaddr *)&address, sizeof(address));
+
+    if (fd >= 0)
+        (void)close(fd);
+    return is_bound;
+}
+
 /* The certificates are passed in memory, since a dry run writes no file. */
 static enum hf_err etcdctl(struct join *join, const char *verb,
                            const char *name, const char *option,
@@ -382,8 +406,9 @@ static enum hf_err look_at_cluster(struct join *join, struct hf_error *error)
 {
     char peer[OPTION_SIZE];
     const char *line;
-    enum hf_err err;
+    enum hf_err err = etcdctl(join, "list", NULL, NULL, error);
 
+    /* Only now, since etcd may have been starting here. */
     if (access(ETCD_DATA "/member", F_OK) == 0)
         return access(ARBITER_ETCD_AUTHORITY, F_OK) == 0
                    ? HF_ERR_OK
@@ -391,7 +416,6 @@ static enum hf_err look_at_cluster(struct join *join, struct hf_error *error)
                                   ETCD_DATA " has the data of another set-up, "
                                             "so nothing was changed; move it "
                                             "away");
-    err = etcdctl(join, "list", NULL, NULL, error);
     join->is_founder = err == HF_ERR_UNAVAILABLE;
     if (err)
         return join->is_founder ? HF_ERR_OK : err;
@@ -447,22 +471,6 @@ static enum hf_err create(const struct join *join, const struct place *place,
                   : HF_ERR_OK;
 }
 
-/* Tell etcd not to found a cluster. It cares only while it has no data. This
- * is not in etcd.env, which may be from a time when that was right. */
-static enum hf_err write_state(struct hf_error *error)
-{
-    static const char path[] = ARBITER_ETCD_FOLDER "/state.env";
-    struct hf_buf text = HF_BUF_INIT(OPTION_SIZE);
-    int errnum;
-
-    (void)hf_buf_add_str(&text, "ETCD_INITIAL_CLUSTER_STATE=existing\n");
-    errnum = hf_file_write(AT_FDCWD, path, &text, 0644, HF_FILE_DURABLE);
-    hf_buf_clear(&text);
-    return errnum ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
-                                       "cannot create %s", path)
-                  : HF_ERR_OK;
-}
-
 static enum hf_err change(struct join *join, struct hf_error *error)
 {
     char option[OPTION_SIZE];
@@ -473,10 +481,9 @@ static enum hf_err change(struct join *join, struct hf_error *error)
     for (size_t i = 0; i < sizeof(folders) / sizeof(folders[0]); i++)
         if (create(join, &folders[i], NULL, error))
             return error->code;
-    if (join->is_running && write_state(error))
-        return error->code;
     for (size_t i = 0; i < FILES; i++)
-        if (create(join, &files[i], &join->texts[i], error))
+        if ((i != STATE_ENV || join->is_running) &&
+            create(join, &files[i], &join->texts[i], error))
             return error->code;
     if (join->is_new_member &&
         etcdctl(join, "add", join->plan.server, option, error))
@@ -493,6 +500,14 @@ static enum hf_err look(struct join *join, const char *path,
     if (arbiter_join_file_read(&join->plan, path, error) ||
         find_etcd(join, error))
         return error->code;
+    /* Behind NAT no name leads here, so only another server's name counts. */
+    for (size_t i = 0; i < join->plan.server_count; i++)
+        if (is_here(join, join->plan.servers[i]) &&
+            !is_here(join, join->plan.server))
+            return hf_error_set(error, HF_ERR_CONFIG,
+                                "%s is for %s, but this machine is %s; nothing "
+                                "was changed",
+                                path, join->plan.server, join->plan.servers[i]);
     if (geteuid() != 0)
         return hf_error_set(error, HF_ERR_DENIED, "join needs root");
     if (find_installed(join, error) || compose(join, error))
@@ -521,8 +536,9 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
         hf_buf_init(&join.texts[i], TEXT_MAX);
     err = look(&join, path, error);
     for (size_t i = 0; i < FILES && !err; i++)
-        printf("%s%s %s\n", would, join.exists[i] ? "keep" : "write",
-               files[i].path);
+        if (i != STATE_ENV || join.is_running)
+            printf("%s%s %s\n", would, join.exists[i] ? "keep" : "write",
+                   files[i].path);
     if (!err && join.is_new_member)
         printf("%sadd %s to the running etcd\n", would, join.plan.server);
     if (!err)

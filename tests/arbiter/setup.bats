@@ -56,6 +56,28 @@ keys() { sed -n '/^authority:/,$p' "$1"; }
         arbiter join --dry-run a.join
 }
 
+@test "join refuses the file of another server" {
+    arbiter bootstrap main 127.0.0.1 203.0.113.2 203.0.113.3 "${own[@]}"
+    mkdir bin
+    printf '#!/bin/sh\necho etcd Version: 3.6.17\n' >bin/etcd
+    chmod +x bin/etcd
+    ln bin/etcd bin/etcdctl
+    ln bin/etcd bin/etcdutl
+    PATH=$D/bin:$PATH ends 78 'is for 203.0.113.2, but this machine is 127.0.0.1' \
+        arbiter join --dry-run 203.0.113.2.join
+}
+
+@test "a job does not inherit the connection to the arbiter" {
+    https_start
+    arbiter enroll web1 "${own[@]}" --address="localhost:$port"
+    HOLDFAST_CONFIG=$D/web1.yaml lockrun --key=a/b -- python3 -c 'import os, socket
+for fd in map(int, os.listdir("/proc/self/fd")):
+    try:
+        assert socket.socket(fileno=os.dup(fd)).family == socket.AF_UNIX, fd
+    except OSError:
+        pass'
+}
+
 @test "J70: enroll writes every address, and the host gets past a dead one" {
     https_start
     echo "arbiters: [localhost:1, localhost:$port]" >arbiter.yaml
