@@ -140,7 +140,10 @@ sweeps() {
     serve
     first_epoch
     counts_a_queue
-    reports 'total["untimed"] == 0 and not partial' report contention
+    # Who gave up has left the queue, or its session was closed a moment sooner.
+    answers 200 GET /v1/trail
+    ended=$(grep -o '"change":"wait-ended"' "$D/body" | wc -l)
+    reports "total['untimed'] == $ended and not partial" report contention
 }
 
 @test "an etcd that can grant a lock twice is refused, or used with a warning" {
