@@ -414,7 +414,6 @@ static const struct hf_field job_fields[] = {
     HF_FIELD(struct hf_job_sum, runs, U64, ALWAYS),
     HF_FIELD(struct hf_job_sum, failures, U64, ALWAYS),
     HF_FIELD(struct hf_job_sum, gave_up, U64, ALWAYS),
-    HF_FIELD(struct hf_job_sum, last_ok_ms, I64, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field TRAIL_out[] = {

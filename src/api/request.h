@@ -468,7 +468,6 @@ struct hf_job_sum {
     uint64_t runs; /* these three: of those that lasted until `from_ms` */
     uint64_t failures;
     uint64_t gave_up;
-    int64_t last_ok_ms; /* when a run last ended with status 0; 0: unknown */
 };
 struct hf_trail_out {
     struct hf_audit_row *rows;

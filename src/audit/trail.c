@@ -648,11 +648,7 @@ static void give_job(struct trail *trail, struct hf_request *request,
     *job = (struct hf_job_sum){
         .runs = (uint64_t)sqlite3_column_int64(select, 0),
         .failures = (uint64_t)sqlite3_column_int64(select, 1),
-        .gave_up = (uint64_t)sqlite3_column_int64(select, 2),
-        .last_ok_ms = RUN(trail,
-                          "SELECT until FROM changes WHERE key = ? AND kind = "
-                          "2 ORDER BY until DESC LIMIT 1",
-                          "t", key)};
+        .gave_up = (uint64_t)sqlite3_column_int64(select, 2)};
     snprintf(job->key, sizeof(job->key), "%s", key);
     trail->page_bytes += strlen(key) + 128;
     /* Those that have ended, and then those that have not. */

@@ -132,11 +132,6 @@ void hf_core_free(struct hf_core *core)
     free(core);
 }
 
-bool hf_core_is_busy(const struct hf_core *core)
-{
-    return core->op_count > 0 || core->queues.waiters > 0;
-}
-
 static size_t most(size_t a, size_t b)
 {
     return a > b ? a : b;

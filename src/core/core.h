@@ -109,7 +109,5 @@ const char *hf_core_trace(struct hf_core *core);
  * identity? */
 bool hf_core_has_session(const struct hf_core *core,
                          const struct hf_request *request);
-/* True while an operation is running, even if its client has gone. */
-bool hf_core_is_busy(const struct hf_core *core);
 
 #endif

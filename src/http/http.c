@@ -31,19 +31,6 @@ const char *hf_http_header(const struct hf_http_message *message,
     return NULL;
 }
 
-const char *hf_http_query(const struct hf_http_message *message,
-                          const char *name)
-{
-    const char *at = message->query;
-    const char *this;
-    const char *value;
-
-    while (hf_http_next_pair(&at, &this, &value))
-        if (!strcmp(this, name))
-            return value;
-    return NULL;
-}
-
 /* ---- the reader --------------------------------------------------------- */
 
 enum phase {

@@ -43,9 +43,6 @@ struct hf_http_message {
  */
 const char *hf_http_header(const struct hf_http_message *message,
                            const char *name);
-/* The decoded value of a parameter in the query, or NULL. Each occurs once. */
-const char *hf_http_query(const struct hf_http_message *message,
-                          const char *name);
 /*
  * Go through message->headers or message->query: `*at` begins with that
  * pointer. Returns false after the last pair.

@@ -68,7 +68,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     by_hand
     exits 0 '"runs":2,"failures":1' lockctl jobs --json
     exits 0 'expired or died' lockctl jobs --failed
-    exits 0 '"last_ok_ms":' answers 200 GET '/v1/trail?last=5'
+    exits 0 '"runs":2,"failures":1' answers 200 GET '/v1/trail?last=5'
     [ "$(grep -o '"change"' "$D/body" | wc -l)" = 2 ]
     [ "$(stat -c %a "$XDG_STATE_HOME"/holdfast-arbiter/*.trail)" = 600 ]
 }

@@ -70,8 +70,13 @@ static void write_again(const struct hf_http_message *message)
     must(!same->body_size ||
          !memcmp(same->body, message->body, same->body_size));
     at = message->query;
-    while (hf_http_next_pair(&at, &name, &value))
-        must(!strcmp(hf_http_query(same, name), value));
+    for (const char *same_at = same->query;
+         hf_http_next_pair(&at, &name, &value);) {
+        const char *same_name, *same_value;
+
+        must(hf_http_next_pair(&same_at, &same_name, &same_value) &&
+             !strcmp(same_name, name) && !strcmp(same_value, value));
+    }
     hf_http_reader_clear(&reader);
     hf_buf_clear(&target);
     hf_buf_clear(&to);

@@ -165,7 +165,8 @@ static void every_waiter_gets_the_key_in_its_turn(void **state)
         assert_true(load_has_key(&bed.waiters[i]));
         load_release(&bed.load, &bed.waiters[i]);
     }
-    assert_false(hf_core_is_busy(bed.load.core));
+    assert_int_equal(bed.load.core->op_count, 0);
+    assert_int_equal(bed.load.core->queues.waiters, 0);
     clear(&bed);
 }
 

@@ -498,7 +498,9 @@ static void an_empty_reader_uses_no_memory(void **state)
     assert_int_equal(hf_http_read(&reader, &message), HF_HTTP_WHOLE);
     assert_null(hf_http_header(message, "A"));
     assert_string_equal(hf_http_header(message, "HOST"), "a");
-    assert_null(hf_http_query(message, "a"));
+    assert_false(hf_http_next_pair(&(const char *){message->query},
+                                   &(const char *){NULL},
+                                   &(const char *){NULL}));
     assert_int_equal(hf_http_read(&reader, &message), HF_HTTP_MORE);
     assert_true(hf_http_reader_is_empty(&reader));
     assert_null(reader.bytes.data);

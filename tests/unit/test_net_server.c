@@ -53,7 +53,7 @@ static void a_connection_is_used_again(void **state)
         net_lab_send(fd, "PUT /a?b=c HTTP/1.1\r\nHost: a\r\n"
                          "Content-Length: 2\r\n\r\nhi");
         exchange = net_lab_request(lab, "PUT /a");
-        assert_string_equal(hf_http_query(exchange->request, "b"), "c");
+        assert_memory_equal(exchange->request->query, "b\0c", 4);
         assert_memory_equal(exchange->request->body, "hi", 2);
         assert_int_equal(exchange->peer->kind, HF_PEER_UNIX);
         assert_int_equal(exchange->peer->uid, getuid());
