@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* HTTP over TLS, with libcurl. https.h says which programs link this file. */
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -370,11 +371,16 @@ static void take_failure(struct transfer *transfer, CURLcode result)
                        call->stage, why);
 }
 
+/* A thread that looks up a name inherits our signal mask, and may outlive its
+ * request. It must not take the signal that a job has ended. */
 static void pump(struct https_client *client)
 {
     struct epoll_event event;
+    sigset_t all, before;
     int running;
 
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, &before);
     while (epoll_wait(client->client.fd, &event, 1, 0) == 1) {
         int what = (event.events & EPOLLOUT ? CURL_CSELECT_OUT : 0) |
                    (event.events & ~(uint32_t)EPOLLOUT ? CURL_CSELECT_IN : 0);
@@ -386,6 +392,7 @@ static void pump(struct https_client *client)
         curl_multi_socket_action(client->multi, CURL_SOCKET_TIMEOUT, 0,
                                  &running);
     }
+    sigprocmask(SIG_SETMASK, &before, NULL);
 }
 
 static void https_run(struct hf_http_client *self, struct hf_time now)

@@ -62,6 +62,16 @@ ssl._create_unverified_context().wrap_socket(line)'
     "${IN[@]}" lockrun --key=t/n/k -- true
 }
 
+@test "lockrun sees its job end while the look-up of another name hangs" {
+    arbiter_run --store="sqlite:$D/state/lock.db" --classes="$D/classes" \
+        --listen=https:127.0.0.1:7420 --address=localhost:7420
+    echo 'options timeout:30 attempts:5' >>resolv.conf
+    touch mute
+    holds job --store=$DIRECT,https://localhost:7420
+    touch job.end
+    ends "$started" 0
+}
+
 @test "a job follows its arbiter to a new address, and outlives the name servers" {
     serve
     holds job --ttl=12s
