@@ -24,6 +24,7 @@ enum {
     VERSION_SIZE = 32
 };
 
+enum page { METRICS, READINESS, PAGES };
 enum level { OK, WARNING, FAILURE };
 static const char *const level_names[] = {"ok", "warning", "failure"};
 
@@ -34,8 +35,7 @@ struct doctor {
     size_t etcd_arbiters; /* that have answered */
     bool has_seen_host;   /* its certificate */
     struct hf_http_client *http;
-    struct hf_http_call readiness[HF_ADDRESSES_MAX];
-    struct hf_http_call metrics[HF_ADDRESSES_MAX];
+    struct hf_http_call calls[PAGES * HF_ADDRESSES_MAX];
 };
 
 /* One line. `remedy` counts unless the level is OK. */
@@ -71,27 +71,24 @@ say(struct doctor *doctor, enum level level, const char *check,
 
 /* ---- asking -------------------------------------------------------------- */
 
-/* Ask all addresses at once, without any failover. */
-static void ask_all(struct doctor *doctor,
-                    const struct hf_http_request *request,
-                    struct hf_http_call *calls, struct hf_time now)
+/* Ask all addresses for both pages at once, without any failover. */
+static void ask_all(struct doctor *doctor)
 {
-    struct hf_http_client *http = doctor->http;
-
-    for (size_t i = 0; i < http->endpoints.count; i++) {
-        calls[i] = (struct hf_http_call){.request = request, .address = i};
-        hf_buf_init(&calls[i].answer, ANSWER_MAX);
-        http->ops->submit(http, &calls[i], now);
-    }
-}
-
-static void await_all(struct doctor *doctor, struct hf_http_call *calls,
-                      struct hf_time until)
-{
+    static const struct hf_http_request requests[PAGES] = {
+        [METRICS] = {.method = "GET", .target = "/metrics"},
+        [READINESS] = {.method = "GET", .target = "/readyz"}};
     struct hf_sys *sys = &doctor->ctl->sys;
+    struct hf_time until = hf_time_add(sys->steady(sys), HF_FAILOVER_TIMEOUT);
     struct hf_http_client *http = doctor->http;
-    size_t count = http->endpoints.count;
+    struct hf_http_call *calls = doctor->calls;
+    size_t count = PAGES * http->endpoints.count;
 
+    for (size_t i = 0; i < count; i++) {
+        calls[i] = (struct hf_http_call){.request = &requests[i % PAGES],
+                                         .address = i / PAGES};
+        hf_buf_init(&calls[i].answer, ANSWER_MAX);
+        http->ops->submit(http, &calls[i], sys->steady(sys));
+    }
     for (size_t i = 0; i < count; i++) {
         while (calls[i].conn && !hf_time_reached(until, sys->steady(sys))) {
             struct pollfd ready = {.fd = http->fd, .events = POLLIN};
@@ -222,8 +219,8 @@ static void check_trail(struct doctor *doctor, const char *where,
 static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
                           int64_t answered)
 {
-    const struct hf_http_call *ready = &doctor->readiness[i];
-    const struct hf_http_call *call = &doctor->metrics[i];
+    const struct hf_http_call *ready = &doctor->calls[PAGES * i + READINESS];
+    const struct hf_http_call *call = &doctor->calls[PAGES * i + METRICS];
     const char *where = doctor->http->addresses[i];
     const char *metrics = call->answer.size ? call->answer.data : "";
     const char *why = ready->answer.size ? ready->answer.data : "";
@@ -309,26 +306,15 @@ static void check_clusters(struct doctor *doctor)
 
 static void check_all(struct doctor *doctor)
 {
-    static const struct hf_http_request readiness = {.method = "GET",
-                                                     .target = "/readyz"};
-    static const struct hf_http_request metrics = {.method = "GET",
-                                                   .target = "/metrics"};
     struct hf_sys *sys = &doctor->ctl->sys;
     size_t count = doctor->http->endpoints.count;
     int64_t asked = sys->wall(sys).ns / 1000000000;
-    struct hf_time now = sys->steady(sys);
-    int64_t answered;
 
-    ask_all(doctor, &metrics, doctor->metrics, now);
-    ask_all(doctor, &readiness, doctor->readiness, now);
-    await_all(doctor, doctor->metrics, hf_time_add(now, HF_FAILOVER_TIMEOUT));
-    answered = sys->wall(sys).ns / 1000000000;
-    await_all(doctor, doctor->readiness, hf_time_add(now, HF_FAILOVER_TIMEOUT));
-    for (size_t i = 0; i < count; i++) {
-        check_arbiter(doctor, i, asked, answered);
-        hf_buf_clear(&doctor->metrics[i].answer);
-        hf_buf_clear(&doctor->readiness[i].answer);
-    }
+    ask_all(doctor);
+    for (size_t i = 0; i < count; i++)
+        check_arbiter(doctor, i, asked, sys->wall(sys).ns / 1000000000);
+    for (size_t i = 0; i < PAGES * count; i++)
+        hf_buf_clear(&doctor->calls[i].answer);
     if (doctor->etcd_arbiters)
         check_clusters(doctor);
 }
