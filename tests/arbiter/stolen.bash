@@ -76,6 +76,9 @@ requests() {
 403 PUT locks/KEY locks/pay/secret {$hold,"session":"$session","keep_ms":1000}
 412 DELETE locks/KEY locks/pay/secret?token=1
 403 POST not-started/KEY not-started/pay/secret {}
+403 PUT expected/KEY expected/pay/secret {"every_ms":1000,"succeeded":true}
+403 DELETE expected/KEY expected/pay/secret
+200 GET expected expected
 403 POST force/KEY force/t/own {"token":"1","reason":"mine"}
 403 PUT force/KEY force/t/own {"id":"00000000"}
 200 GET force force?all=true
@@ -106,6 +109,8 @@ END
 each_request() {
     local map_status=$1 status method row path body
     gets 204 web1 /v1/not-started/pay/secret -d '{"class":"pay"}'
+    https web1 /v1/expected/pay/secret -X PUT -d '{"class":"pay","every_ms":60000}'
+    ask GET /v1/expected | grep pay/secret
     gets 201 web1 /v1/locks/pay/secret -d '{"class":"pay","ttl_ms":600000}'
     thief 201 POST locks/t/own '{"ttl_ms":600000}' >own
     lockctl history pay/secret | grep cert:web1
