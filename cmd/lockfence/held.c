@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * lockfence held reads one file and one clock. Jobs call it in tight loops, so
- * it uses no store and no configuration. Its time budget is in
- * docs/benchmarks.md; think twice before you add anything here.
+ * it uses no store and no configuration. A test counts its system calls; think
+ * twice before you add anything here.
  */
 #include <dirent.h>
 #include <errno.h>

@@ -3,6 +3,7 @@
 EXTRA_DIST += tests/arbiter
 if HAVE_OPENSSL
 SUITES += arbiter
+jobs_arbiter = waits
 suite_arbiter = tests/arbiter tests/cli/through-arbiter-sample
 SUITES += through
 suite_through = tests/cli/through-arbiter

@@ -4,6 +4,7 @@
 EXTRA_DIST += tests/etcd
 if HAVE_ETCD
 SUITES += etcd
+jobs_etcd = waits
 suite_etcd = tests/etcd/conform tests/etcd
 needs_etcd = tests/store/conform_etcd tests/store/timekeeper
 endif
