@@ -106,7 +106,7 @@ begin_with() {
     within 2 eval '(($(left) + $(date +%s) > ends + 1))'
 }
 
-@test "a history that ends with a renewal is known to be whole" {
+@test "a history that ends with a renewal, or with a foreign write, is known to be whole" {
     begin
     hold
     renews
@@ -115,7 +115,8 @@ begin_with() {
     run lockctl history t/n/k
     [[ $status == 0 && $output != *missing* ]]
     ctl put /other/user x
-    [[ $(lockctl history t/n/k 2>&1) == *'runs may be missing'* ]]
+    run lockctl history t/n/k
+    [[ $status == 0 && $output != *missing* ]]
 }
 
 @test "a grant does not promise a TTL that its session does not have" {
