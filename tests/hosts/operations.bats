@@ -90,7 +90,9 @@ job_lives() {
     exits 78 'arbiter.yaml belongs to another set-up' s1 'arbiter join s1.join'
     on s1 'test ! -e /etc/holdfast/etcd; rm /etc/holdfast/arbiter.yaml'
     guide 'Set up'
-    for name in s1 s2 s3; do on $name 'systemctl is-enabled holdfast-snapshot.timer'; done
+    for name in s1 s2 s3; do
+        on $name 'systemctl is-enabled holdfast-etcd.service; systemctl is-enabled holdfast-snapshot.timer'
+    done
 }
 
 @test "join can be repeated, replaces nothing, and makes what is missing" {
@@ -206,7 +208,7 @@ has_cron_run() { for name in "${!ip[@]}"; do on "$name" 'cat ran 2>/dev/null || 
 @test "all data of etcd is destroyed, and restored" {
     # No job runs any more.
     on s1 'sed -i "s/longest_ttl: 10m/longest_ttl: 5s/" /etc/holdfast/clusters.yaml'
-    within 120 on s1 'systemctl start holdfast-snapshot || { sleep 2; false; }'
+    within 120 on s1 'systemctl start holdfast-snapshot.service || { sleep 2; false; }'
     for name in s1 s2 s3; do
         on $name 'systemctl stop holdfast-etcd; rm -r /var/lib/holdfast-etcd/member'
     done
