@@ -127,12 +127,16 @@ const char *hf_sqlite_lock_holder(struct hf_sys *sys, int fd,
 
     snprintf(file, sizeof(file), " %02x:%02x:%llu ", major(about.st_dev),
              minor(about.st_dev), (unsigned long long)about.st_ino);
-    while (locks && !pid && fgets(line, sizeof(line), locks)) {
-        /* "N: FLOCK ADVISORY WRITE PID MAJOR:MINOR:INODE START END" */
-        const char *kind = strstr(line, ": FLOCK ");
+    /* If other locks end between two reads, the kernel skips lines. */
+    for (int tries = 0; locks && !pid && tries < 3; tries++) {
+        rewind(locks);
+        while (!pid && fgets(line, sizeof(line), locks)) {
+            /* "N: FLOCK ADVISORY WRITE PID MAJOR:MINOR:INODE START END" */
+            const char *kind = strstr(line, ": FLOCK ");
 
-        if (kind && strstr(line, file))
-            pid = strtol(kind + strcspn(kind, "-0123456789"), NULL, 10);
+            if (kind && strstr(line, file))
+                pid = strtol(kind + strcspn(kind, "-0123456789"), NULL, 10);
+        }
     }
     if (locks)
         fclose(locks);
