@@ -19,6 +19,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -195,11 +196,19 @@ static int run_one(const struct wishes *wishes)
 static volatile sig_atomic_t has_died;
 static uint64_t present_seed;
 
+/* Not the wall clock: this suite gets only the processor time that is left. */
+static void limit_cpu_time(time_t seconds)
+{
+    const struct itimerval limit = {.it_value.tv_sec = seconds};
+
+    (void)setitimer(ITIMER_PROF, &limit, NULL);
+}
+
 static void tell_seed(int number)
 {
     char text[64];
     int size = snprintf(text, sizeof(text), "seed %" PRIu64 " %s\n",
-                        present_seed, number == SIGALRM ? "hangs" : "died");
+                        present_seed, number == SIGPROF ? "hangs" : "died");
 
     signal(number, SIG_DFL);
     if (!has_died && size > 0 && write(1, text, (size_t)size) == size)
@@ -218,7 +227,7 @@ static void run_share(const struct wishes *wishes, uint64_t first,
 
         wish.seed = seed;
         present_seed = seed;
-        alarm(HANG_S);
+        limit_cpu_time(HANG_S);
         result->runs++;
         if (!sim_run_plan(&wish, &run)) {
             if (!result->broken++)
@@ -260,8 +269,7 @@ static void start_share(const struct wishes *wishes, int job, int *from,
     close(ends[0]);
     signal(SIGABRT, tell_seed);
     signal(SIGSEGV, tell_seed);
-    signal(SIGALRM, tell_seed);
-    signal(SIGALRM, tell_seed);
+    signal(SIGPROF, tell_seed);
     run_share(wishes, wishes->first + (uint64_t)job, (uint64_t)wishes->jobs,
               &result);
     _exit(write(ends[1], &result, sizeof(result)) == sizeof(result) ? 0 : 1);
