@@ -61,7 +61,7 @@ static const struct hf_opt tail_rows[] = {
 static const struct hf_command commands[] = {
     {.name = "tail",
      .id = TAIL,
-     .summary = "Copy every change of the store into a sink.",
+     .summary = "Copy the trail into a sink, such as a file.",
      .details = "It continues behind the last row of the sink, and may be "
                 "killed at any time.",
      .options = tail_rows},
@@ -86,22 +86,22 @@ static const struct hf_command commands[] = {
      .operands = "[FILE]",
      .summary = "Check that no holds overlap and no token falls.",
      .details = "FILE has the lines of \"lockctl watch --json\"; \"-\" is "
-                "standard input. Without FILE it checks the audit trail or the "
-                "store. The first violation is printed.",
+                "standard input. Without FILE it checks the history that who "
+                "reads. The first violation is printed.",
      .operands_most = 1,
      .offer = HF_OFFER_FILE},
     {.name = "export",
      .id = EXPORT,
      .options = export_rows,
      .operands = "[PREFIX]",
-     .summary = "Print the audit trail as JSON lines, in order.",
+     .summary = "Print the rows of a sink as JSON lines, in order.",
      .details = "With PREFIX, only the keys that begin with it. \"lockaudit "
                 "check -\" reads these lines.",
      .operands_most = 1},
     {.name = "archive",
      .id = ARCHIVE,
      .operands = "ARCHIVE",
-     .summary = "Add the new rows of the audit trail to an archive.",
+     .summary = "Add the new rows of a sink to an archive.",
      .details = "ARCHIVE is a folder or s3://BUCKET/PREFIX. Nothing in it is "
                 "ever replaced.",
      .operands_least = 1,
@@ -119,7 +119,7 @@ static const struct hf_command commands[] = {
     {.name = "import",
      .id = IMPORT,
      .operands = "ARCHIVE",
-     .summary = "Copy an archive into the audit trail.",
+     .summary = "Copy an archive into a sink.",
      .details = "Rows that the sink already has stay as they are.",
      .operands_least = 1,
      .operands_most = 1,
@@ -156,7 +156,7 @@ enum hf_err lockaudit_open_sink(struct lockaudit *audit, bool read_only,
     if (!audit->sink)
         return hf_error_set(
             error, HF_ERR_USAGE,
-            "say where the audit trail is, with --sink or HOLDFAST_AUDIT");
+            "name the copy of the trail, with --sink=FILE or HOLDFAST_AUDIT");
     return hf_sink_open(&options, sink, error);
 }
 
