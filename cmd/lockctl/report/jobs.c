@@ -171,7 +171,7 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
         (void)hf_buf_add_str(
             to, gap_ms > MAX(job->due.ok_ms, job->due.since_ms)
                     ? "why is not known, because the trail has a gap"
-                    : "never started; look at its crontab line or timer");
+                    : "never started since; look at its crontab line or timer");
         return;
     }
     if (history_has_failed(run))
