@@ -293,7 +293,7 @@ static void print_stores(const struct arbiter *arbiter, struct hf_buf *to)
          "Times that the trail has lost changes.", values[TRAIL_GAPS]);
 }
 
-/* Everybody may read the metrics, so a reserved key has a number instead. */
+/* Everybody may read the metrics, so a reserved key has its alias instead. */
 static void print_job(const struct arbiter *arbiter, const char *cluster,
                       const struct hf_expectation *job, struct hf_buf *to)
 {
@@ -303,7 +303,7 @@ static void print_job(const struct arbiter *arbiter, const char *cluster,
         is_reserved |=
             hf_class_names(arbiter->classes.list[i]->reserves, job->key);
     if (is_reserved)
-        (void)hf_buf_printf(to, "{key=\"reserved-%" PRIu64, job->created);
+        (void)hf_buf_printf(to, "{key=\"reserved-%016" PRIx64, job->alias);
     else
         (void)hf_buf_printf(to, "{key=\"%s", job->key);
     (void)hf_buf_printf(to, "%s%s\"}", *cluster ? "\",cluster=\"" : "",

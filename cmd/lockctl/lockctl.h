@@ -139,8 +139,8 @@ bool lockctl_flush(struct lockctl *ctl);
 /* ---- locks/freeze.c; the store must be open ------------------------------ */
 
 /* If the key is frozen, append until when, by whom and why, as the start of a
- * sentence. The text is not escaped. Errors are silent. */
-void freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to);
+ * sentence, and return true. The text is not escaped. Errors are silent. */
+bool freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to);
 /* Errors: USAGE if a cluster lacks a freeze of another; those of lockctl_call.
  */
 enum hf_err freeze_check_clusters(struct lockctl *ctl, struct hf_error *error);

@@ -301,6 +301,7 @@ const struct hf_field hf_expectation_fields[] = {
     DUE("since_ms", since_ms, I64),
     DUE("ok_ms", ok_ms, I64),
     DUE("age_ms", age_ms, I64),
+    DUE("tried_ms", tried_ms, I64),
     DUE("overdue", is_overdue, BOOL),
     DUE("forgotten", is_forgotten, BOOL),
     HF_FIELD_IGNORE_OTHERS,

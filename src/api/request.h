@@ -494,13 +494,14 @@ struct hf_due {
     int64_t since_ms; /* when it was first expected, or forgotten */
     int64_t ok_ms;    /* its last success; 0: none */
     int64_t age_ms;   /* since that, or else since_ms; as of the answer */
+    int64_t tried_ms; /* a start since its last success; 0: none is known */
     bool is_overdue;
     bool is_forgotten;
 };
 struct hf_expectation {
     char key[HF_KEY_SIZE];
     char by[HF_KEY_HASH_SIZE]; /* of the identity that it counts against */
-    uint64_t created;          /* revision */
+    uint64_t alias;            /* stands for the key, and does not reveal it */
     struct hf_due due;
 };
 /* EXPECT_LIST, with a prefix in `key`. EXPECT and FORGET: what was there. */

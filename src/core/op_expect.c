@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "api/fields.h"
 #include "core/op.h"
@@ -38,7 +39,9 @@ static bool decode(const struct hf_op *op, const struct hf_record *record,
         snprintf(job->key, sizeof(job->key), "%.*s",
                  (int)(record->key.size - skip), record->key.data + skip);
     }
-    job->created = record->created;
+    /* No id of a session or a grant is made from a path. */
+    job->alias = hf_siphash(op->core->options.session_key_at, record->key.data,
+                            record->key.size);
     due->age_ms =
         op->core->wall.ns / 1000000 - (due->ok_ms ? due->ok_ms : due->since_ms);
     due->is_overdue = !due->is_forgotten &&
@@ -178,13 +181,16 @@ static bool change(struct hf_op *op)
                    "retire some with lockctl forget",
                    JOBS_MAX, OWN_JOBS_MAX);
         return false;
-    } else if (job.due.every_ms == in->every_ms && !in->has_succeeded) {
-        return true;
+    } else if (job.due.every_ms == in->every_ms && !in->has_succeeded &&
+               MAX(job.due.ok_ms, job.due.tried_ms) >
+                   now_ms - in->every_ms / 2) {
+        return true; /* two starts in a period are enough to record */
     } else {
-        job.due = (struct hf_due){.every_ms = in->every_ms,
-                                  .since_ms = job.due.since_ms,
-                                  .ok_ms = in->has_succeeded ? now_ms
-                                                             : job.due.ok_ms};
+        job.due =
+            (struct hf_due){.every_ms = in->every_ms,
+                            .since_ms = job.due.since_ms,
+                            .ok_ms = in->has_succeeded ? now_ms : job.due.ok_ms,
+                            .tried_ms = in->has_succeeded ? 0 : now_ms};
     }
     write_job(op, &job, found ? found->changed : 0);
     return false;

@@ -258,7 +258,7 @@ END
     with_users <<'END'
 as 65534 lockrun --key t/due --expect-every 1s true
 for try in {1..600}; do lockctl jobs --check t/due >said || break; sleep 0.1; done
-grep '^t/due: overdue' said
+grep '^t/due: overdue.*; only user nobody can forget it$' said
 as 65534 lockctl forget t/due
 lockctl jobs --check t/due
 END

@@ -62,6 +62,32 @@ is_silent() {
     says '"last":null' lockctl jobs --json t/
 }
 
+@test "a job that was refused its lock is not said to have never started" {
+    lockrun --key t/cold --expect-every 1s -- true
+    lockrun --key t/kept --expect-every 1s --hold-min 10m -- true
+    lockrun --key t/new -- true
+    within 30 reports 't/kept: overdue*never started'
+    lockrun --key t/kept --expect-every 1s --skip -- true
+    lockctl freeze t/ --until 1h --why night
+    run lockrun --key t/cold --expect-every 1s -- true
+    run lockrun --key t/new --expect-every 1s -- true
+    lockctl thaw t/
+    within 30 reports 't/new: overdue'
+    [ "$(grep -c ': started at 20.*, but did not get the lock' <<<"$output")" = 3 ]
+    lockrun --key t/cold --expect-every 1s -- true
+    within 30 eval 'lockctl jobs --check t/cold | grep "never started"'
+}
+
+@test "forget does not hide that a run fails afterwards" {
+    # The sleep makes up for the time that the grant was on its way.
+    run lockrun --key t/k -- sh -c \
+        'lockctl forget t/k; sleep $(($(date +%s%3N) - $0 + 20))e-3; exit 3' "$(date +%s%3N)"
+    [ "$status" = 3 ]
+    reports 't/k: failed: *exit 3'
+    lockctl forget t/k
+    is_silent
+}
+
 @test "any slot's success counts" {
     holds a k --slots 2
     lockrun --key k --slots 2 --expect-every 1h -- true

@@ -259,6 +259,22 @@ results() { ctl get --prefix '' --keys-only | grep -a /ran/; }
     [[ $(lockctl jobs --store="unix:$D/second" --failed) == *'t/n/k  not started '* ]]
 }
 
+has_series() { [ "$(ask GET /metrics | grep -o 'job_due.*{key="reserved-[^}]*' | sort -u | wc -l)" = "$1" ]; }
+
+@test "reserved jobs that one commit has added have a series each, the same at all arbiters" {
+    echo 'reserves: [pay/*]' >"$D/classes/pay.yaml"
+    etcd_cluster one 1
+    serve
+    first_epoch
+    curl -sf -Z --parallel-immediate --unix-socket "$socket" -X PUT \
+        -d '{"class":"pay","every_ms":9000}' 'http://arbiter/v1/expected/pay/k[1-20]' >/dev/null
+    within 30 has_series 20
+    grep job_due "$D/body" >"$D/first"
+    another two
+    socket=$D/two within 30 has_series 20
+    grep job_due "$D/body" | cmp - "$D/first"
+}
+
 @test "a full cluster releases a key without the outcome" {
     etcd_cluster one 1
     serve

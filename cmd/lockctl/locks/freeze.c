@@ -100,7 +100,7 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
     table_finish(&table, terminal_width(), &ctl->out);
 }
 
-void freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to)
+bool freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to)
 {
     struct hf_request list = {.kind = HF_REQUEST_FREEZE_LIST};
     const struct hf_freeze *last = NULL;
@@ -113,10 +113,11 @@ void freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to)
             list.out.freezes.items[i].until_wall_ms > last->until_wall_ms)
             last = &list.out.freezes.items[i];
     if (last)
-        (void)hf_buf_printf(
-            to, "frozen until %s by %s (%s); without the freeze: ",
-            time_print(last->until_wall_ms).text, last->by, last->why);
+        (void)hf_buf_printf(to, "frozen until %s by %s (%s); ",
+                            time_print(last->until_wall_ms).text, last->by,
+                            last->why);
     hf_request_clear(&list);
+    return last != NULL;
 }
 
 static enum hf_err check_clusters(const struct hf_request *list,

@@ -549,7 +549,8 @@ static void judge(struct shown *shown)
             (void)hf_buf_add_str(&shown->why,
                                  "held by another user; root's own lock is ");
     }
-    freeze_explain(shown->ctl, show->key, &shown->why);
+    if (freeze_explain(shown->ctl, show->key, &shown->why))
+        (void)hf_buf_add_str(&shown->why, "without the freeze: ");
     if ((why.is_sealed || !judge_slots(shown)) && why_print(&why, &shown->why))
         shown->ctl->out.failed = HF_ERR_NOMEM;
 }

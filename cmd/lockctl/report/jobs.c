@@ -126,11 +126,20 @@ static void add_sum(struct job *job, const struct history *history)
     job->gave_up = MAX(job->gave_up, sum->gave_up);
 }
 
+/* When it began, or failed. A trail may date the end later than it was. */
+static int64_t news_ms(const struct history_run *run)
+{
+    int64_t since_ms = run->info.who.since_wall_ms;
+
+    if (!history_has_failed(run) || !run->info.result.ending)
+        return since_ms;
+    return MIN(run->ended_ms, hf_sum_ns(since_ms, run->info.result.ran_ms));
+}
+
 static bool is_retired(const struct job *job)
 {
     return job->forgotten_ms && !job->running && !job->due.every_ms &&
-           !job->due.is_overdue &&
-           job->last->info.who.since_wall_ms <= job->forgotten_ms;
+           !job->due.is_overdue && news_ms(job->last) <= job->forgotten_ms;
 }
 
 /* `jobs` has room for one for each run. Returns how many there are. */
@@ -163,20 +172,29 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
                             struct hf_buf *to)
 {
     const struct history_run *run = job->running ? job->running : job->last;
-    int64_t since_ms = run->info.who.since_wall_ms;
+    const struct hf_due *due = &job->due;
     const char *what = "its last run did not report a success: ";
 
     if (!job->running &&
-        (!hold_is_hold(&run->info) || since_ms <= job->due.ok_ms)) {
-        (void)hf_buf_add_str(
-            to, gap_ms > MAX(job->due.ok_ms, job->due.since_ms)
-                    ? "why is not known, because the trail has a gap"
-                    : "never started since; look at its crontab line or timer");
+        (!hold_is_hold(&run->info) || news_ms(run) <= due->ok_ms ||
+         (!history_has_failed(run) && run->ended_ms < due->tried_ms))) {
+        if (gap_ms > MAX(due->ok_ms, due->since_ms))
+            (void)hf_buf_add_str(to, "why is not known: the trail has a gap");
+        else if (due->tried_ms)
+            (void)hf_buf_printf(to,
+                                "started at %s, but did not get the lock; look "
+                                "for a freeze, a quota or --hold-min",
+                                time_print(due->tried_ms).text);
+        else
+            (void)hf_buf_add_str(to,
+                                 "never started since, or could not use the "
+                                 "store; look at its crontab line or timer");
         return;
     }
     if (history_has_failed(run))
         what = "failing: ";
-    else if (job->gave_up || job->refusals->who.since_wall_ms >= since_ms)
+    else if (job->gave_up ||
+             job->refusals->who.since_wall_ms >= run->info.who.since_wall_ms)
         what = "skipped behind the run ";
     else if (job->running)
         what = "still running: ";
@@ -201,8 +219,11 @@ static void explain(struct lockctl *ctl, const struct history *history,
             &why, "overdue, no success for %s (expected every %s): ",
             age_print(due->age_ms).text, age_print(due->every_ms).text);
         if (!last->owner)
-            freeze_explain(ctl, last->info.key, &why);
+            (void)freeze_explain(ctl, last->info.key, &why);
         explain_overdue(job, history->gap_ms, &why);
+        if (last->owner)
+            (void)hf_buf_printf(&why, "; only user %s can forget it",
+                                hf_user_name(last->owner).text);
     } else if (ctl->options.is_check && history_has_failed(last) &&
                (due->every_ms || !last->ended_ms ||
                 last->ended_ms >= history->from_ms)) {
