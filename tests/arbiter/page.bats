@@ -14,7 +14,7 @@ teardown() { arbiter_teardown; }
 # browse [#KEY]: the page as it is after its scripts have run, and what the browser says.
 browse() {
     HOME=$D timeout 100 chromium --headless --no-sandbox --disable-gpu \
-        --user-data-dir="$D/browser" --enable-logging=stderr --virtual-time-budget=3000 \
+        --user-data-dir="$D/browser" --enable-logging=stderr ${CLOCK---virtual-time-budget=3000} \
         --dump-dom "http://localhost:$port/$1" >"$D/all" 2>"$D/console" 3>&-
     sed -n '/<header/,/<noscript/p' "$D/all" | tee "$D/dom"
     [ -n "$HAS_ERRORS" ] || lacks "$D/console" 'CONSOLE'
@@ -92,4 +92,44 @@ half_gone() {
     shows '>Something is wrong</h1>'
     shows 'The trail cannot be written'
     shows 'Nothing is locked'
+}
+
+# Put tests/arbiter/meddle between the browser and the arbiter.
+meddle() {
+    mkdir "$D/instead"
+    "$HF_SRC/tests/arbiter/meddle" "$port" "$D/instead" >"$D/port" 3>&- &
+    pids+=($!)
+    within 30 test -s "$D/port"
+    port=$(<"$D/port") HAS_ERRORS=1
+}
+
+@test "an arbiter that hangs, or gives no metrics, is not all right" {
+    http_start
+    meddle
+    : >"$D/instead/metrics"
+    browse
+    shows '>The arbiter does not answer</h1>'
+    touch "$D/instead/hang"
+    CLOCK= browse
+    shows '>The arbiter does not answer</h1>'
+}
+
+@test "the page gives no reason that it does not know, and believes the newer of two records" {
+    http_start
+    run lockrun --key t/late -- sh -c \
+        'lockctl forget t/late; sleep $(($(date +%s%3N) - $0 + 20))e-3; exit 3' "$(date +%s%3N)"
+    lockctl jobs # waits for the trail
+    meddle
+    late='"every_ms":1000,"age_ms":9000,"overdue":true'
+    echo '{"jobs":[{"key":"t/moved","every_ms":1000,"age_ms":5},{"key":"t/moved",'$late'},
+        {"key":"t/cold","tried_ms":1,'$late'},{"key":"t/step","every_ms":1000,"age_ms":-99000,"overdue":true},
+        '"$(ask GET /v1/expected | grep -o '{"key[^}]*}')"']}' >"$D/instead/expected"
+    browse
+    shows '>2 overdue, 1 failed</h1>'
+    shows 'but did not get the lock'
+    shows 'dated in the future'
+    : >"$D/instead/trail"
+    browse
+    shows 'Why is not known'
+    lacks "$D/dom" 'did not get the lock'
 }
