@@ -118,6 +118,10 @@ meddle() {
     http_start
     run lockrun --key t/late -- sh -c \
         'lockctl forget t/late; sleep $(($(date +%s%3N) - $0 + 20))e-3; exit 3' "$(date +%s%3N)"
+    run lockrun --key t/share --shared -- sh -c \
+        'env -i PATH="$PATH" HOLDFAST_STORE="$HOLDFAST_STORE" lockrun --key t/share --shared true
+        lockctl jobs; sleep 0.05; exit 4'
+    [[ $status == 4 && $output == *' ok '* ]]
     lockctl jobs # waits for the trail
     meddle
     late='"every_ms":1000,"age_ms":9000,"overdue":true'
@@ -125,7 +129,7 @@ meddle() {
         {"key":"t/cold","tried_ms":1,'$late'},{"key":"t/step","every_ms":1000,"age_ms":-99000,"overdue":true},
         '"$(ask GET /v1/expected | grep -o '{"key[^}]*}')"']}' >"$D/instead/expected"
     browse
-    shows '>2 overdue, 1 failed</h1>'
+    shows '>2 overdue, 2 failed</h1>'
     shows 'but did not get the lock'
     shows 'dated in the future'
     : >"$D/instead/trail"

@@ -88,6 +88,15 @@ is_silent() {
     is_silent
 }
 
+@test "of shared runs, the one that ends last counts" {
+    # jobs waits for the trail, so that the ends get different times there.
+    run lockrun --key t/k --shared -- sh -c \
+        'env -i PATH="$PATH" HOLDFAST_STORE="$HOLDFAST_STORE" lockrun --key t/k --shared true
+        lockctl jobs; sleep 0.05; exit 4'
+    [[ $status == 4 && $output == *' ok '* ]]
+    reports 't/k: failed: *exit 4'
+}
+
 @test "any slot's success counts" {
     holds a k --slots 2
     lockrun --key k --slots 2 --expect-every 1h -- true

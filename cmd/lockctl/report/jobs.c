@@ -81,6 +81,14 @@ static int failures_first(const void *left, const void *right)
     return order ? order : by_job(a->last, b->last);
 }
 
+/* Shares do not end in the order of their tokens. */
+static bool is_outlasted(const struct history_run *run,
+                         const struct history_run *by)
+{
+    return run->info.kind == HF_SHARE && by->info.kind == HF_SHARE &&
+           run->ended_ms && run->ended_ms < by->ended_ms;
+}
+
 static void add_run(struct job *job, const struct history_run *run,
                     int64_t from_ms)
 {
@@ -98,7 +106,8 @@ static void add_run(struct job *job, const struct history_run *run,
         job->gave_up += counts && is_over;
         return;
     }
-    if (is_over || !hold_is_hold(&job->last->info))
+    if ((is_over && !is_outlasted(run, job->last)) ||
+        !hold_is_hold(&job->last->info))
         job->last = run;
     if (!is_over && !job->running)
         job->running = run;
