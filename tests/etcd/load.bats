@@ -28,13 +28,18 @@ costs() {
 }
 
 @test "a job of lockrun costs two commits, three puts, 11 ranges and two round trips" {
-    # Without a trail: this arbiter cannot create its file.
-    touch "$XDG_STATE_HOME"
     costs lockrun 2 3 11 2
 }
 
-@test "for the watch of a trail, etcd reads the two records that a job deletes" {
-    costs lockrun 2 3 13 2
+@test "it costs no more if the job has run before, and three arbiters keep trails" {
+    local name
+    etcd_cluster one 1 --unsafe-no-fsync
+    for name in b c; do
+        XDG_STATE_HOME=$D/$name arbiter_run --store="etcd:$etcd_urls" \
+            --listen="unix:$D/$name.socket" --classes="$D/classes"
+    done
+    serve
+    costs lockrun_again 2 3 11 2
 }
 
 @test "64 jobs at once cost a tenth of a commit each, at most" {

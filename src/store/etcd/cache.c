@@ -1,19 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One watch tells this handle which keys are on leases, which leases exist, and
- * who is alive. All that only chooses what is tried, and when. etcd has lost
- * events in many ways, so transactions decide, and sweep.c reads everything
- * again.
- *
- * It is not one of the watches of watch.c, which ask for the former value of
- * each key. That costs etcd a read for each change.
+ * The live feed (watch.c) tells this handle which keys are on leases, which
+ * leases exist, and who is alive. All that only chooses what is tried, and
+ * when. etcd has lost events in many ways, so transactions decide, and sweep.c
+ * reads everything again.
  */
 #include <string.h>
 
 #include "base/siphash.h"
 #include "store/etcd/state.h"
-
-#define REOPEN_AFTER hf_span_ms(1000)
 
 uint64_t hf_etcd_key_hash(const struct hf_etcd *etcd, struct hf_bytes key)
 {
@@ -56,14 +51,12 @@ void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
         lease->version = ++etcd->versions;
 }
 
-static void take_event(struct hf_etcd *etcd, const Hf__Event *event)
+void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event)
 {
     const Hf__KeyValue *kv = event->kv;
     struct hf_record record;
     hf_lease_id id;
 
-    if (!kv)
-        return;
     hf_etcd_sample(etcd, kv);
     if (hf_etcd_record(etcd, kv, &record))
         hf_etcd_cache_set(etcd, record.key, record.lease);
@@ -75,59 +68,7 @@ static void take_event(struct hf_etcd *etcd, const Hf__Event *event)
 
 void hf_etcd_cache_reset(struct hf_etcd *etcd)
 {
-    if (etcd->cache_stream)
-        hf_grpc_cancel(etcd->grpc, &etcd->cache_stream->call);
-    hf_task_free(etcd->cache_stream);
-    etcd->cache_stream = NULL;
     hf_table_clear(&etcd->seen);
     hf_etcd_sweep_abort(etcd);
     etcd->sweep.fills_cache = true;
-}
-
-void hf_etcd_cache_answer(struct hf_etcd *etcd, struct hf_task *task)
-{
-    const Hf__WatchResponse *answer;
-    bool is_over = task->call.end != HF_RPC_OPEN;
-
-    while ((answer = hf_etcd_unpack(
-                &task->call, &hf__watch_response__descriptor, &task->memory))) {
-        if (answer->created && !answer->canceled) {
-            /* Read what has happened before. */
-            hf_etcd_sweep_abort(etcd);
-            etcd->sweep.fills_cache = true;
-            etcd->sweep.keys_at = etcd->now;
-        }
-        is_over |= answer->canceled;
-        for (size_t i = 0; i < answer->n_events; i++)
-            take_event(etcd, answer->events[i]);
-        hf_etcd_free(&task->memory);
-    }
-    if (is_over)
-        hf_etcd_cache_reset(etcd);
-}
-
-struct hf_time hf_etcd_cache_tend(struct hf_etcd *etcd)
-{
-    Hf__WatchRequest message = HF__WATCH_REQUEST__INIT;
-    Hf__WatchCreate create = HF__WATCH_CREATE__INIT;
-    struct hf_build build;
-
-    if (etcd->cache_stream)
-        return HF_TIME_NEVER;
-    if (!hf_time_reached(etcd->cache_at, etcd->now))
-        return etcd->cache_at;
-    etcd->cache_at = hf_time_add(etcd->now, REOPEN_AFTER);
-    if (!hf_build_begin(etcd, &build, 2 * HF_BUILD_OP))
-        return etcd->cache_at;
-    create.key = hf_build_key(&build, "", (struct hf_bytes){0});
-    create.range_end = hf_build_end(&build, create.key);
-    message.is_case = HF__WATCH_REQUEST__IS_CREATE;
-    message.create = &create;
-    etcd->cache_stream =
-        hf_task_new(etcd, HF_TASK_CACHE, "/etcdserverpb.Watch/Watch", true);
-    if (etcd->cache_stream) {
-        (void)hf_etcd_pack(&etcd->cache_stream->call, &message.base);
-        hf_task_send(etcd, etcd->cache_stream);
-    }
-    return etcd->cache_at;
 }

@@ -324,10 +324,6 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
         hf_etcd_watch_answer(etcd, task);
         return;
     }
-    if (task->kind == HF_TASK_CACHE) {
-        hf_etcd_cache_answer(etcd, task);
-        return;
-    }
     if (task->call.end == HF_RPC_OPEN)
         return; /* the status follows */
     etcd->calls--;
@@ -365,6 +361,9 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
     case HF_TASK_SWEEP:
         hf_etcd_sweep_answer(etcd, task);
         break;
+    case HF_TASK_LOOKUP:
+        hf_etcd_lookup_answer(etcd, task);
+        break;
     case HF_TASK_GUARD:
         hf_etcd_guard_answer(etcd, task);
         break;
@@ -372,7 +371,6 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
         hf_task_free(task); /* if it has failed, the next one does its work */
         break;
     case HF_TASK_WATCH:
-    case HF_TASK_CACHE:
     case HF_TASK_CHECK:
     case HF_TASK_BIND:
         hf_etcd_greet_answer(etcd, task);
@@ -382,9 +380,8 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
 
 /* What goes on by itself while the cluster can be used. */
 static struct hf_time (*const chores[])(struct hf_etcd *etcd) = {
-    hf_etcd_space_tend, hf_etcd_leases_tend, hf_etcd_cache_tend,
+    hf_etcd_space_tend, hf_etcd_leases_tend, hf_etcd_watch_tend,
     hf_etcd_beat_tend,  hf_etcd_timers_tend, hf_etcd_sweep_tend,
-    hf_etcd_watch_tend,
 };
 
 static void work(struct hf_etcd *etcd)

@@ -97,10 +97,6 @@ enum {
 
 /* ---- what is asked of etcd ----------------------------------------------- */
 
-/* The cause of a delete is in an earlier revision (is_by_lease in watch.c). So
- * readers of the history begin this many revisions early. */
-enum { HF_ETCD_LOOK_BACK = 1000 };
-
 enum hf_task_kind {
     HF_TASK_TXN,     /* for a request: a transaction */
     HF_TASK_RENEW,   /* read or write the records of many leases */
@@ -111,7 +107,7 @@ enum hf_task_kind {
     HF_TASK_KEEP,    /* keep backing leases alive */
     HF_TASK_BEAT,    /* write our heartbeat, and read those of the others */
     HF_TASK_SWEEP,   /* one page of the sweep */
-    HF_TASK_CACHE,   /* the watch that feeds cache.c */
+    HF_TASK_LOOKUP,  /* read the records that deletes have removed */
     HF_TASK_SPACE,   /* how full is the database? */
     HF_TASK_WATCH,   /* the stream of all watches */
     HF_TASK_GUARD,   /* before a compaction: is it still our store? */
@@ -376,8 +372,6 @@ struct hf_etcd {
 
     /* cache.c */
     struct hf_table seen; /* the lease of a key, by its hash */
-    struct hf_task *cache_stream;
-    struct hf_time cache_at; /* do not open it before */
 
     /* lease.c */
     struct hf_table leases; /* struct hf_etcd_lease by id */
@@ -615,10 +609,10 @@ bool hf_etcd_has_seen(const void *etcd, struct hf_bytes key);
 /* The key is on this lease; 0: on none, or it does not exist. */
 void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
                        hf_lease_id lease);
-/* Begin again, with a new watch. */
+/* The live feed has this event. */
+void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event);
+/* Events may have been missed. Nothing is known until all keys were read. */
 void hf_etcd_cache_reset(struct hf_etcd *etcd);
-struct hf_time hf_etcd_cache_tend(struct hf_etcd *etcd);
-void hf_etcd_cache_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 /* ---- sample.c: where pages end ------------------------------------------- */
 
@@ -708,6 +702,7 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
 /* Answer a WATCH, or keep it until there is something to tell. */
 void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_task *task);
 void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task);
+void hf_etcd_lookup_answer(struct hf_etcd *etcd, struct hf_task *task);
 /* Open the stream again, on a new connection, and end idle watches. */
 struct hf_time hf_etcd_watch_tend(struct hf_etcd *etcd);
 /* Are there watches that etcd does not tell anything at the moment? */

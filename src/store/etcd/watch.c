@@ -1,21 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Watches. All of them share one stream from etcd, and nearly always one watch
- * of etcd, the feed: it tells every change below the prefix, and keeps the last
- * ones. A request that begins further back gets a feed of its own.
+ * of etcd, the live feed. It reports every change below the prefix, also to
+ * cache.c, and keeps the last ones. It never falls behind or pauses: after an
+ * interruption a new one begins at the newest revision. A request that begins
+ * further back gets an older feed, until that has caught up.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/hex.h"
-#include "store/etcd/state.h"
+#include "store/etcd/feed.h"
 
 enum {
     CHANGES_MAX = 20000,  /* that a feed keeps */
     TOLD_TOGETHER = 1000, /* in one answer, or all of one revision */
     FEEDS_MAX = 8,        /* etcd sends every change once for each */
     BACKLOG_SMALL = 100,  /* revisions */
-    ROOM_MIN = 64
+    /* The cause of a delete is in an earlier revision (is_by_lease). So readers
+     * of the history begin this many revisions early. */
+    LOOK_BACK = 1000
 };
 
 #define IDLE_MAX hf_span_ms(30000)
@@ -23,34 +27,13 @@ enum {
 #define TEND_EVERY hf_span_ms(1000)
 #define FORGET_EVERY hf_span_ms(60000)
 
-/* A change, with its key and value behind it. */
-struct change {
-    struct hf_change of;
-    char bytes[];
-};
-
-struct feed {
-    struct feed *next;
-    int64_t id;
-    uint64_t from; /* it has all changes above this revision */
-    uint64_t told; /* up to this one */
-    struct change **changes;
-    size_t count;
-    size_t room;
-    size_t whole; /* how many of them are of complete answers */
-    struct hf_task_list waiting;
-    struct hf_time used_at;
-    bool is_catching_up;
-    bool is_open;           /* etcd knows of it */
-    uint64_t reported_from; /* earlier reports of progress are not about it */
-    /* A reader of the history needs the changes from this revision on; or 0. */
-    uint64_t needed;
-    bool is_paused; /* it is full of those, and nobody waits for more */
-};
-
 struct hf_feeds {
-    struct feed *first;
+    struct hf_feed *first;
+    struct hf_feed *live;   /* one of them, or NULL */
+    uint64_t live_from;     /* the revision at which it began */
+    struct hf_time live_at; /* do not open another one before */
     struct hf_task *stream;
+    struct hf_time stream_at; /* the same */
     /*
      * Let etcd cut long answers into pieces. It counts their bytes again after
      * each change that it adds, which takes minutes for 200,000 of them; so
@@ -70,17 +53,7 @@ struct hf_feeds {
 
 /* ---- feeds --------------------------------------------------------------- */
 
-static void forget_changes(struct feed *feed, size_t count)
-{
-    for (size_t i = 0; i < count; i++)
-        free(feed->changes[i]);
-    feed->count -= count;
-    feed->whole = feed->whole > count ? feed->whole - count : 0;
-    memmove(feed->changes, feed->changes + count,
-            feed->count * sizeof(struct change *));
-}
-
-static void feed_free(struct feed *feed)
+static void feed_free(struct hf_feed *feed)
 {
     struct hf_task *task;
 
@@ -89,19 +62,26 @@ static void feed_free(struct feed *feed)
     for (size_t i = 0; i < feed->count; i++)
         free(feed->changes[i]);
     free(feed->changes);
+    hf_table_clear(&feed->puts);
     free(feed);
 }
 
-/* Whoever waits must read the keys again. */
-static void feed_refuse(struct hf_etcd *etcd, struct feed *feed,
+/* The changes up to `compacted` are gone, or with 0 all are in doubt. Whoever
+ * waits for those must read the keys again; the others get another feed. */
+static void feed_refuse(struct hf_etcd *etcd, struct hf_feed *feed,
                         uint64_t compacted)
 {
     struct hf_task *task;
 
     while ((task = hf_task_take(&feed->waiting))) {
-        if (task->request)
+        if (!task->request ||
+            (compacted && task->request->after >= compacted)) {
+            task->since = etcd->now;
+            hf_task_again(etcd, task);
+        } else {
             task->request->compacted = compacted;
-        hf_task_refuse(etcd, task, HF_REFUSED_COMPACTED);
+            hf_task_refuse(etcd, task, HF_REFUSED_COMPACTED);
+        }
     }
 }
 
@@ -109,19 +89,19 @@ static bool is_crowded(const struct hf_feeds *feeds)
 {
     size_t count = 0;
 
-    for (const struct feed *feed = feeds->first; feed; feed = feed->next)
+    for (const struct hf_feed *feed = feeds->first; feed; feed = feed->next)
         count++;
     return count >= FEEDS_MAX;
 }
 
-static void feed_remove(struct hf_etcd *etcd, struct feed *feed)
+/* etcd sends it nothing more. */
+static void feed_stop(struct hf_etcd *etcd, struct hf_feed *feed)
 {
-    struct feed **link = &etcd->feeds->first;
-
-    while (*link != feed)
-        link = &(*link)->next;
-    *link = feed->next;
-    feed_free(feed);
+    hf_feed_rewind(etcd, feed);
+    if (feed == etcd->feeds->live) {
+        etcd->feeds->live = NULL;
+        hf_etcd_cache_reset(etcd);
+    }
 }
 
 /* ---- the stream ---------------------------------------------------------- */
@@ -136,13 +116,13 @@ static void send_message(struct hf_etcd *etcd, const Hf__WatchRequest *message)
 
 /* To catch up, etcd reads the whole backlog while it holds the lock of its
  * store. That has to wait while renewals are slow. */
-static bool must_yield(const struct hf_etcd *etcd, const struct feed *feed)
+static bool must_yield(const struct hf_etcd *etcd, const struct hf_feed *feed)
 {
     return feed->is_catching_up &&
            !hf_time_reached(etcd->slow_until, etcd->now);
 }
 
-static void feed_open(struct hf_etcd *etcd, struct feed *feed)
+static void feed_open(struct hf_etcd *etcd, struct hf_feed *feed)
 {
     struct hf_build build = {
         .etcd = etcd, .left = 2 * HF_BUILD_OP + 2 * strlen(etcd->prefix)};
@@ -150,7 +130,8 @@ static void feed_open(struct hf_etcd *etcd, struct feed *feed)
     Hf__WatchCreate create;
     void *memory = NULL;
 
-    feed->is_catching_up = feed->told + BACKLOG_SMALL < etcd->revision;
+    feed->is_catching_up = feed != etcd->feeds->live &&
+                           feed->told + BACKLOG_SMALL < etcd->revision;
     if (feed->is_paused || must_yield(etcd, feed))
         return;
     build.at = hf_etcd_alloc(&memory, build.left);
@@ -160,24 +141,22 @@ static void feed_open(struct hf_etcd *etcd, struct feed *feed)
     create.key = hf_build_key(&build, "", (struct hf_bytes){0});
     create.range_end = hf_build_end(&build, create.key);
     create.start_revision = (int64_t)feed->told + 1;
-    create.prev_kv = true;
     create.fragment = etcd->feeds->is_heavy;
     create.watch_id = feed->id = ++etcd->feeds->last_id;
     hf__watch_request__init(&message);
     message.is_case = HF__WATCH_REQUEST__IS_CREATE;
     message.create = &create;
     send_message(etcd, &message);
-    feed->is_open = true;
     feed->reported_from = UINT64_MAX;
     hf_etcd_free(&memory);
 }
 
-static void feed_cancel(struct hf_etcd *etcd, struct feed *feed)
+static void feed_cancel(struct hf_etcd *etcd, struct hf_feed *feed)
 {
     Hf__WatchRequest message;
     Hf__WatchCancel cancel;
 
-    if (etcd->feeds->stream && feed->is_open) {
+    if (feed->id) {
         hf__watch_cancel__init(&cancel);
         cancel.watch_id = feed->id;
         hf__watch_request__init(&message);
@@ -185,39 +164,40 @@ static void feed_cancel(struct hf_etcd *etcd, struct feed *feed)
         message.cancel = &cancel;
         send_message(etcd, &message);
     }
-    feed->is_open = false;
-    feed->id = 0;
+    feed_stop(etcd, feed);
 }
 
-static void feed_close(struct hf_etcd *etcd, struct feed *feed)
+static void feed_close(struct hf_etcd *etcd, struct hf_feed *feed)
 {
+    struct hf_feed **link = &etcd->feeds->first;
+
     feed_cancel(etcd, feed);
-    feed_remove(etcd, feed);
+    while (*link != feed)
+        link = &(*link)->next;
+    *link = feed->next;
+    feed_free(feed);
 }
 
 static void open_stream(struct hf_etcd *etcd)
 {
     struct hf_feeds *feeds = etcd->feeds;
 
-    if (!etcd->is_ready || feeds->stream)
+    if (!etcd->is_ready || feeds->stream ||
+        !hf_time_reached(feeds->stream_at, etcd->now))
         return;
     feeds->stream =
         hf_task_new(etcd, HF_TASK_WATCH, "/etcdserverpb.Watch/Watch", true);
     if (!feeds->stream)
         return;
-    for (struct feed *feed = feeds->first; feed; feed = feed->next) {
-        /* What was half told comes again. */
-        while (feed->count > feed->whole)
-            free(feed->changes[--feed->count]);
+    for (struct hf_feed *feed = feeds->first; feed; feed = feed->next)
         feed_open(etcd, feed);
-    }
     hf_task_send(etcd, feeds->stream);
 }
 
 /* ---- telling ------------------------------------------------------------- */
 
 static bool concerns(const struct hf_store_request *request,
-                     const struct change *change)
+                     const struct hf_feed_change *change)
 {
     const struct hf_bytes *key = &change->of.record.key;
 
@@ -228,7 +208,7 @@ static bool concerns(const struct hf_store_request *request,
 }
 
 /* Copy a change to the memory of the answer. */
-static bool copy_change(void **memory, const struct change *from,
+static bool copy_change(void **memory, const struct hf_feed_change *from,
                         struct hf_change *to)
 {
     const struct hf_record *record = &from->of.record;
@@ -244,7 +224,7 @@ static bool copy_change(void **memory, const struct change *from,
 }
 
 /* Answer if one of the changes from `start` on concerns the request. */
-static bool tell(struct hf_etcd *etcd, const struct feed *feed, size_t start,
+static bool tell(struct hf_etcd *etcd, const struct hf_feed *feed, size_t start,
                  struct hf_task *task)
 {
     struct hf_store_request *request = task->request;
@@ -261,7 +241,7 @@ static bool tell(struct hf_etcd *etcd, const struct feed *feed, size_t start,
             start = middle + 1;
     }
     for (; end < feed->whole; end++) {
-        const struct change *change = feed->changes[end];
+        const struct hf_feed_change *change = feed->changes[end];
 
         if (count >= TOLD_TOGETHER &&
             change->of.revision != feed->changes[end - 1]->of.revision)
@@ -296,7 +276,7 @@ static bool tell(struct hf_etcd *etcd, const struct feed *feed, size_t start,
 }
 
 /* There are new changes from `start` on. */
-static void tell_all(struct hf_etcd *etcd, struct feed *feed, size_t start)
+static void tell_all(struct hf_etcd *etcd, struct hf_feed *feed, size_t start)
 {
     struct hf_task_list left = {.end = &left.first};
     struct hf_task *task;
@@ -312,35 +292,6 @@ static void tell_all(struct hf_etcd *etcd, struct feed *feed, size_t start)
 }
 
 /* ---- events -------------------------------------------------------------- */
-
-static bool add_change(struct feed *feed, const struct hf_change *change)
-{
-    const struct hf_record *record = &change->record;
-    struct change *copy;
-
-    if (feed->count == feed->room) {
-        size_t room = feed->room ? 2 * feed->room : ROOM_MIN;
-        struct change **changes =
-            realloc(feed->changes, room * sizeof(struct change *));
-
-        if (!changes)
-            return false;
-        feed->changes = changes;
-        feed->room = room;
-    }
-    copy = malloc(sizeof(*copy) + record->key.size + record->value.size);
-    if (!copy)
-        return false;
-    copy->of = *change;
-    memcpy(copy->bytes, record->key.data, record->key.size);
-    if (record->value.size)
-        memcpy(copy->bytes + record->key.size, record->value.data,
-               record->value.size);
-    copy->of.record.key.data = copy->bytes;
-    copy->of.record.value.data = copy->bytes + record->key.size;
-    feed->changes[feed->count++] = copy;
-    return true;
-}
 
 /*
  * etcd does not say why a key was deleted. But a lease ends by the deletion of
@@ -377,7 +328,7 @@ static void take_own(struct hf_etcd *etcd, const Hf__Event *event)
         (void)hf_etcd_identify(etcd, kv);
 }
 
-static bool take_event(struct hf_etcd *etcd, struct feed *feed,
+static bool take_event(struct hf_etcd *etcd, struct hf_feed *feed,
                        const Hf__Event *event)
 {
     const Hf__KeyValue *kv = event->kv;
@@ -386,116 +337,150 @@ static bool take_event(struct hf_etcd *etcd, struct feed *feed,
     if (!kv || kv->key.len < strlen(etcd->prefix))
         return false;
     change.revision = (uint64_t)kv->mod_revision;
-    if (change.revision <= feed->told)
+    if (change.revision <= feed->heard)
         return true;
-    /* Without prev_kv the former record is not known any more. */
-    if (!hf_etcd_record(
-            etcd, event->is_delete && event->prev_kv ? event->prev_kv : kv,
-            &change.record)) {
-        take_own(etcd, event);
-        return true;
-    }
-    if (event->is_delete)
-        change.by_lease = is_by_lease(etcd->feeds, &change);
-    return add_change(feed, &change);
+    if (feed == etcd->feeds->live && change.revision > etcd->feeds->live_from)
+        hf_etcd_cache_take(etcd, event);
+    if (hf_etcd_record(etcd, kv, &change.record))
+        return hf_feed_add(etcd, feed, &change);
+    take_own(etcd, event);
+    return true;
 }
 
-static void take_events(struct hf_etcd *etcd, struct feed *feed,
-                        const Hf__WatchResponse *answer)
+/* Forget the older half of the changes if there are too many. */
+static void trim(struct hf_etcd *etcd, struct hf_feed *feed)
 {
-    size_t start = feed->whole;
+    while (feed->whole > CHANGES_MAX) {
+        size_t half = feed->whole / 2;
+        uint64_t last = feed->changes[half - 1]->of.revision;
 
-    for (size_t i = 0; i < answer->n_events; i++) {
-        if (!take_event(etcd, feed, answer->events[i])) {
-            hf_grpc_leave(etcd->grpc, "no memory for changes", etcd->now);
-            return;
-        }
-    }
-    if (answer->fragment || !answer->n_events)
-        return;
-    feed->told =
-        (uint64_t)answer->events[answer->n_events - 1]->kv->mod_revision;
-    feed->whole = feed->count;
-    feed->is_catching_up &= feed->told + BACKLOG_SMALL < etcd->revision;
-    tell_all(etcd, feed, start);
-    while (feed->count > CHANGES_MAX) {
-        size_t half = feed->count / 2;
-
-        while (half < feed->count && feed->changes[half]->of.revision ==
-                                         feed->changes[half - 1]->of.revision)
+        while (half < feed->whole && feed->changes[half]->of.revision == last)
             half++;
         /* Otherwise each of its requests would read all the rest again. */
-        if (feed->needed && !feed->waiting.first &&
-            feed->changes[half - 1]->of.revision >= feed->needed) {
+        if (feed->needed && !feed->waiting.first && last >= feed->needed) {
             feed_cancel(etcd, feed);
             feed->is_paused = true;
             return;
         }
-        feed->from = feed->changes[half - 1]->of.revision;
-        forget_changes(feed, half);
+        if (last > feed->from)
+            feed->from = last;
+        hf_feed_forget(etcd, feed, half);
         if (feed->needed <= feed->from)
             feed->needed = 0;
     }
 }
 
-/* The last delete that is of no use, because compaction has taken the record
- * that it deleted; or 0. */
-static uint64_t last_blind_delete(const Hf__WatchResponse *answer)
+/* Tell the revisions in which no delete lacks its record. */
+static void advance(struct hf_etcd *etcd, struct hf_feed *feed)
 {
-    for (size_t i = answer->n_events; i-- > 0;) {
-        const Hf__Event *event = answer->events[i];
+    size_t start = feed->whole;
 
-        if (event->is_delete && event->kv && !event->prev_kv)
-            return (uint64_t)event->kv->mod_revision;
+    for (; feed->known < feed->complete &&
+           !feed->changes[feed->known]->lacks_record;
+         feed->known++) {
+        struct hf_change *change = &feed->changes[feed->known]->of;
+
+        change->by_lease =
+            change->is_delete && is_by_lease(etcd->feeds, change);
     }
-    return 0;
+    feed->told = feed->known < feed->complete
+                     ? feed->changes[feed->known]->of.revision - 1
+                     : feed->heard;
+    while (feed->whole < feed->known &&
+           feed->changes[feed->whole]->of.revision <= feed->told)
+        feed->whole++;
+    hf_feed_look_up(etcd, feed);
+    tell_all(etcd, feed, start);
+    trim(etcd, feed);
+}
+
+static void take_events(struct hf_etcd *etcd, struct hf_feed *feed,
+                        const Hf__WatchResponse *answer)
+{
+    for (size_t i = 0; i < answer->n_events; i++) {
+        if (!take_event(etcd, feed, answer->events[i])) {
+            feed_cancel(etcd, feed); /* hf_etcd_watch_tend opens it again */
+            return;
+        }
+    }
+    if (answer->fragment || !answer->n_events)
+        return;
+    feed->heard =
+        (uint64_t)answer->events[answer->n_events - 1]->kv->mod_revision;
+    feed->complete = feed->count;
+    feed->is_catching_up &= feed->heard + BACKLOG_SMALL < etcd->revision;
+    advance(etcd, feed);
+}
+
+static struct hf_feed *feed_with(const struct hf_etcd *etcd, int64_t id)
+{
+    struct hf_feed *feed = id ? etcd->feeds->first : NULL;
+
+    while (feed && feed->id != id)
+        feed = feed->next;
+    return feed;
+}
+
+void hf_etcd_lookup_answer(struct hf_etcd *etcd, struct hf_task *task)
+{
+    struct hf_feed *feed = feed_with(etcd, (int64_t)task->lease);
+    uint64_t compacted = 0;
+
+    if (feed && hf_feed_found(etcd, feed, task, &compacted)) {
+        advance(etcd, feed);
+    } else if (compacted) {
+        feed_refuse(etcd, feed, compacted);
+        feed_close(etcd, feed);
+    } else if (feed) {
+        feed_cancel(etcd, feed);
+    }
+    hf_task_free(task);
 }
 
 /* etcd has sent all changes up to this revision to all watches it knew. */
 static void take_progress(struct hf_etcd *etcd, uint64_t revision)
 {
-    for (struct feed *feed = etcd->feeds->first; feed; feed = feed->next) {
-        if (!feed->is_open || revision < feed->reported_from ||
-            revision <= feed->told || feed->whole < feed->count)
+    for (struct hf_feed *feed = etcd->feeds->first; feed; feed = feed->next) {
+        if (!feed->id || revision < feed->reported_from ||
+            revision <= feed->heard || feed->complete < feed->count)
             continue;
-        feed->told = revision;
+        feed->heard = revision;
         feed->is_catching_up = false;
-        tell_all(etcd, feed, feed->whole);
+        advance(etcd, feed);
     }
 }
 
 static void take_answer(struct hf_etcd *etcd, const Hf__WatchResponse *answer)
 {
-    struct feed *feed = etcd->feeds->first;
-    uint64_t blind = last_blind_delete(answer);
+    struct hf_feeds *feeds = etcd->feeds;
+    struct hf_feed *feed = feed_with(etcd, answer->watch_id);
     uint64_t revision = answer->header ? (uint64_t)answer->header->revision : 0;
+    uint64_t compacted = answer->compact_revision > 0
+                             ? (uint64_t)answer->compact_revision - 1
+                             : 0;
 
     if (answer->watch_id == -1 && !answer->created)
         take_progress(etcd, revision);
-    while (feed && (feed->is_paused || feed->id != answer->watch_id))
-        feed = feed->next;
-    /* A report that was asked for before it began may still be on its way. */
-    if (feed && answer->created && revision)
-        feed->reported_from = revision + (etcd->feeds->asked_id &&
-                                          feed->id >= etcd->feeds->asked_id);
-    if (!feed || answer->created)
+    if (!feed)
         return;
-    if (answer->compact_revision > 0 &&
-        (uint64_t)answer->compact_revision - 1 <= feed->from &&
-        (uint64_t)answer->compact_revision - 1 > feed->told) {
+    if (compacted > feed->heard && compacted <= feed->from) {
         /* Only what it wanted to look back at is gone. */
-        feed->told = (uint64_t)answer->compact_revision - 1;
+        hf_table_clear(&feed->puts);
+        feed->told = compacted;
+        hf_feed_rewind(etcd, feed);
         feed_open(etcd, feed);
-    } else if (blind > feed->from) {
-        feed_refuse(etcd, feed, blind);
-        feed_close(etcd, feed);
     } else if (answer->compact_revision > 0) {
-        feed_refuse(etcd, feed, (uint64_t)answer->compact_revision - 1);
-        feed_remove(etcd, feed);
+        feed_refuse(etcd, feed, compacted);
+        feed_stop(etcd, feed);
+        feed_close(etcd, feed);
     } else if (answer->canceled) {
-        feed->is_open = false; /* hf_etcd_watch_tend opens it again */
-    } else {
+        feed_stop(etcd, feed); /* hf_etcd_watch_tend opens it again */
+    } else if (!answer->created) {
         take_events(etcd, feed, answer);
+    } else if (revision) {
+        /* A report that was asked for before it began may be on its way. */
+        feed->reported_from =
+            revision + (feeds->asked_id && feed->id >= feeds->asked_id);
     }
 }
 
@@ -503,105 +488,150 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
     const Hf__WatchResponse *answer;
     void *memory = NULL;
+    bool is_refused = false;
 
     while ((answer = hf_etcd_unpack(
                 &task->call, &hf__watch_response__descriptor, &memory))) {
+        is_refused |= answer->created && answer->canceled;
         take_answer(etcd, answer);
         hf_etcd_free(&memory);
     }
     hf_etcd_free(&memory);
-    if (task->call.end == HF_RPC_OPEN)
+    if (task->call.end == HF_RPC_OPEN && !is_refused)
         return;
+    /* A stream keeps the login that it began with, and that expires. */
+    if (is_refused) {
+        hf_grpc_cancel(etcd->grpc, &task->call);
+        etcd->feeds->stream_at = hf_time_add(etcd->now, TEND_EVERY);
+    }
     etcd->feeds->is_heavy |= task->call.is_broken;
     hf_task_free(task);
     etcd->feeds->stream = NULL;
     etcd->feeds->asked_id = 0;
-    for (struct feed *feed = etcd->feeds->first; feed; feed = feed->next)
-        feed->is_open = false;
+    for (struct hf_feed *feed = etcd->feeds->first; feed; feed = feed->next)
+        feed_stop(etcd, feed);
 }
 
 /* ---- requests ------------------------------------------------------------ */
 
-static struct feed *feed_new(struct hf_etcd *etcd, uint64_t after,
-                             uint64_t look_back)
+/* It is not open yet. NULL: no memory. */
+static struct hf_feed *feed_new(struct hf_etcd *etcd, uint64_t after,
+                                bool looks_back)
 {
-    struct feed *feed = calloc(1, sizeof(*feed));
+    struct hf_feed *feed = calloc(1, sizeof(*feed));
 
     if (!feed)
         return NULL;
     feed->from = feed->told = after < etcd->revision ? after : etcd->revision;
-    feed->told -= look_back < feed->told ? look_back : feed->told;
+    if (looks_back)
+        feed->told -= LOOK_BACK < feed->told ? LOOK_BACK : feed->told;
+    feed->heard = feed->told;
+    feed->used_at = etcd->now;
     feed->waiting.end = &feed->waiting.first;
     feed->next = etcd->feeds->first;
     etcd->feeds->first = feed;
+    return feed;
+}
+
+static void feed_start(struct hf_etcd *etcd, struct hf_feed *feed)
+{
+    feed->is_paused = false;
     if (etcd->feeds->stream)
         feed_open(etcd, feed);
     else
         open_stream(etcd);
+}
+
+/* False: no memory. */
+static bool start_live(struct hf_etcd *etcd)
+{
+    struct hf_feeds *feeds =
+        etcd->feeds ? etcd->feeds : calloc(1, sizeof(*feeds));
+
+    etcd->feeds = feeds;
+    if (!feeds || feeds->live || !hf_time_reached(feeds->live_at, etcd->now))
+        return feeds != NULL;
+    feeds->live_at = hf_time_add(etcd->now, TEND_EVERY);
+    feeds->live_from = etcd->revision;
+    /* If there are others, then readers of the history come from those. */
+    feeds->live = feed_new(etcd, etcd->revision, !feeds->first);
+    if (!feeds->live)
+        return true;
+    feed_start(etcd, feeds->live);
+    hf_etcd_cache_reset(etcd);
+    etcd->sweep.keys_at = etcd->now; /* read what has happened before */
+    return true;
+}
+
+/* The feed that has the changes which the request asks for, or NULL. */
+static struct hf_feed *feed_for(const struct hf_feeds *feeds,
+                                const struct hf_store_request *request)
+{
+    struct hf_feed *feed = feeds->first;
+
+    if (feeds->live && feeds->live->from <= request->after)
+        return feeds->live;
+    while (feed && (feed->from > request->after ||
+                    (feed->is_paused && !request->until)))
+        feed = feed->next;
     return feed;
 }
 
 void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_task *task)
 {
-    struct feed *feed;
+    const struct hf_store_request *request = task->request;
+    struct hf_rpc failure = {.end = HF_RPC_UNSENT,
+                             .why = "no memory for a watch"};
+    bool has_feeds = start_live(etcd);
+    struct hf_feed *feed = has_feeds ? feed_for(etcd->feeds, request) : NULL;
 
-    if (!etcd->feeds) {
-        etcd->feeds = calloc(1, sizeof(*etcd->feeds));
-        if (!etcd->feeds)
-            goto no_memory;
+    if (has_feeds && !feed && is_crowded(etcd->feeds)) {
+        strcpy(failure.why,
+               "too many clients read old changes; try again later");
+    } else if (has_feeds && !feed) {
+        feed = feed_new(etcd, request->after, request->until != 0);
+        if (feed)
+            feed_start(etcd, feed);
     }
-    feed = etcd->feeds->first;
-    while (feed && (feed->from > task->request->after ||
-                    (feed->is_paused && !task->request->until)))
-        feed = feed->next;
-    if (!feed && is_crowded(etcd->feeds)) {
-        hf_task_fail(
-            etcd, task,
-            &(struct hf_rpc){
-                .end = HF_RPC_UNSENT,
-                .why = "too many clients read old changes; try again later"});
+    if (!feed) {
+        hf_task_fail(etcd, task, &failure);
         return;
     }
-    if (!feed)
-        feed = feed_new(etcd, task->request->after,
-                        task->request->until ? HF_ETCD_LOOK_BACK : 0);
-    if (!feed)
-        goto no_memory;
     feed->used_at = etcd->now;
-    if (task->request->until)
-        feed->needed = task->request->after + 1;
+    if (request->until && feed != etcd->feeds->live)
+        feed->needed = request->after + 1;
     if (tell(etcd, feed, 0, task))
         return;
     hf_task_append(&feed->waiting, task);
-    if (feed->is_paused) {
-        feed->is_paused = false;
-        if (etcd->feeds->stream)
-            feed_open(etcd, feed);
-    }
-    return;
-
-no_memory:
-    hf_task_fail(
-        etcd, task,
-        &(struct hf_rpc){.end = HF_RPC_UNSENT, .why = "no memory for a watch"});
+    if (feed->is_paused)
+        feed_start(etcd, feed);
 }
 
 /* ---- time ---------------------------------------------------------------- */
 
-static void tend_feed(struct hf_etcd *etcd, struct feed *feed)
+static void tend_feed(struct hf_etcd *etcd, struct hf_feed *feed)
 {
     struct hf_span idle = is_crowded(etcd->feeds) ? TEND_EVERY : IDLE_MAX;
+    struct hf_feed *live = etcd->feeds->live;
+    struct hf_task *task;
 
     tell_all(etcd, feed, feed->whole); /* forget those that were cancelled */
-    if (feed->waiting.first)
+    while (live && feed != live && feed->told >= live->from &&
+           (task = hf_task_take(&feed->waiting))) {
+        if (!tell(etcd, live, 0, task))
+            hf_task_append(&live->waiting, task);
+    }
+    if (feed->waiting.first || feed == live)
         feed->used_at = etcd->now;
     else if (hf_time_reached(hf_time_add(feed->used_at, idle), etcd->now)) {
         feed_close(etcd, feed);
         return;
     }
-    if (must_yield(etcd, feed) && feed->count == feed->whole)
+    if (must_yield(etcd, feed) && feed->count == feed->complete)
         feed_cancel(etcd, feed);
-    else if (!feed->is_open && etcd->feeds->stream)
+    else if (feed->id)
+        hf_feed_look_up(etcd, feed); /* if memory had run out */
+    else if (etcd->feeds->stream)
         feed_open(etcd, feed);
 }
 
@@ -610,11 +640,11 @@ static void tend_feed(struct hf_etcd *etcd, struct feed *feed)
 static struct hf_time ask_for_progress(struct hf_etcd *etcd)
 {
     struct hf_feeds *feeds = etcd->feeds;
-    const struct feed *feed = feeds->first;
+    const struct hf_feed *feed = feeds->first;
     Hf__WatchProgress progress = HF__WATCH_PROGRESS__INIT;
     Hf__WatchRequest message = HF__WATCH_REQUEST__INIT;
 
-    while (feed && (!feed->waiting.first || feed->told >= etcd->revision))
+    while (feed && (!feed->waiting.first || feed->heard >= etcd->revision))
         feed = feed->next;
     if (!feed || !feeds->stream || etcd->allow_unsafe) {
         feeds->ask_at.ns = 0;
@@ -635,12 +665,14 @@ static struct hf_time ask_for_progress(struct hf_etcd *etcd)
 
 struct hf_time hf_etcd_watch_tend(struct hf_etcd *etcd)
 {
-    struct hf_feeds *feeds = etcd->feeds;
-    struct feed *next;
+    struct hf_feeds *feeds = start_live(etcd) ? etcd->feeds : NULL;
+    struct hf_feed *next;
 
-    if (!feeds || !feeds->first)
-        return HF_TIME_NEVER;
+    if (!feeds)
+        return hf_time_add(etcd->now, TEND_EVERY);
     open_stream(etcd);
+    if (!feeds->live)
+        feeds->tend_at = hf_time_min(feeds->tend_at, feeds->live_at);
     if (!hf_time_reached(feeds->tend_at, etcd->now))
         return hf_time_min(feeds->tend_at, ask_for_progress(etcd));
     feeds->tend_at = hf_time_add(etcd->now, TEND_EVERY);
@@ -650,7 +682,7 @@ struct hf_time hf_etcd_watch_tend(struct hf_etcd *etcd)
         feeds->ended_before = feeds->ended;
         feeds->ended = (struct hf_table){.rows = NULL};
     }
-    for (struct feed *feed = feeds->first; feed; feed = next) {
+    for (struct hf_feed *feed = feeds->first; feed; feed = next) {
         next = feed->next;
         tend_feed(etcd, feed);
     }
@@ -674,8 +706,10 @@ void hf_etcd_watch_free(struct hf_etcd *etcd)
 {
     if (!etcd->feeds)
         return;
-    while (etcd->feeds->first)
-        feed_remove(etcd, etcd->feeds->first);
+    for (struct hf_feed *feed = etcd->feeds->first, *next; feed; feed = next) {
+        next = feed->next;
+        feed_free(feed);
+    }
     hf_table_clear(&etcd->feeds->ended);
     hf_table_clear(&etcd->feeds->ended_before);
     free(etcd->feeds);
