@@ -15,7 +15,7 @@
 
 enum {
     BUSY_MS = 5000,
-    STATEMENTS_MAX = 24,
+    STATEMENTS_MAX = 32,
     /* A page is little work for the arbiter's loop, and fits into an answer. */
     PAGE_ROWS = 500,
     PAGE_BYTES = 400000,
@@ -179,8 +179,8 @@ static struct trail *trail_new(const char *path)
         return NULL;
     trail->path = path;
     hf_buf_init(&trail->line, HF_AUDIT_LINE_MAX);
-    trail->code =
-        sqlite3_open_v2(path, &trail->db, SQLITE_OPEN_READWRITE, NULL);
+    trail->code = sqlite3_open_v2(
+        path, &trail->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
     if (!trail->code) {
         sqlite3_busy_timeout(trail->db, BUSY_MS);
         /* Temporary ones stay on. */
@@ -274,17 +274,36 @@ static enum kind outcome_of(const struct hf_audit_row *row)
 
 #define CLOSE                                                                  \
     "UPDATE changes SET until = max(?1, since), ender = ?2, kind = iif(kind "  \
-    "= 1, ?3, kind) WHERE until = " OPEN
+    "= 1, ?3, kind) WHERE "
+#define FIND_OPEN "SELECT id, time FROM changes WHERE until = " OPEN
+
+/* End what FIND_OPEN finds. Returns its start, or 0. RETURNING would cost a
+ * temporary table for each row of the trail. */
+static int64_t close_found(struct trail *trail, sqlite3_stmt *find, int64_t id,
+                           const struct hf_audit_row *row)
+{
+    int64_t ms = 0;
+
+    while (next(trail, find)) {
+        int64_t found = sqlite3_column_int64(find, 0);
+
+        ms = sqlite3_column_int64(find, 1);
+        (void)RUN(trail, CLOSE "id = ?4", "iiii", row->time_ms, id,
+                  (int64_t)outcome_of(row), found);
+    }
+    return ms;
+}
 
 /* End the hold or wait of this row. Returns its start, or 0. */
 static int64_t close_own(struct trail *trail, int64_t id,
                          const struct hf_audit_row *row)
 {
-    return RUN(trail,
-               CLOSE " AND key = ?4 AND is_hold IN (0, 1) AND grant_id = ?5 "
-                     "RETURNING time",
-               "iiitg", row->time_ms, id, (int64_t)outcome_of(row), row->key,
-               row->who.grant);
+    return close_found(
+        trail,
+        query(trail,
+              FIND_OPEN " AND key = ? AND is_hold IN (0, 1) AND grant_id = ?",
+              "tg", row->key, row->who.grant),
+        id, row);
 }
 
 /* End the hold that an exclusive one replaces. Returns its start, or 0. A share
@@ -292,9 +311,10 @@ static int64_t close_own(struct trail *trail, int64_t id,
 static int64_t close_previous(struct trail *trail, int64_t id,
                               const struct hf_audit_row *row)
 {
-    int64_t ms =
-        RUN(trail, CLOSE " AND key = ?4 AND is_hold = 1 RETURNING time", "iiit",
-            row->time_ms, id, (int64_t)outcome_of(row), row->key);
+    int64_t ms = close_found(
+        trail,
+        query(trail, FIND_OPEN " AND key = ? AND is_hold = 1", "t", row->key),
+        id, row);
 
     if (ms || !is(row, "handed-over"))
         return ms;
@@ -348,7 +368,8 @@ static void add_fact(struct trail *trail, int64_t id,
     /* No hold of an earlier epoch or store exists any more. */
     if (is(row, "epoch") || is(row, "watching") ||
         strcmp(row->cause, "restored") == 0)
-        (void)RUN(trail, CLOSE, "iii", row->time_ms, id, (int64_t)ENDED);
+        (void)RUN(trail, CLOSE "until = " OPEN, "iii", row->time_ms, id,
+                  (int64_t)ENDED);
     put_row(trail, id, row, kind, row->earliest_ms, row->time_ms);
 }
 
