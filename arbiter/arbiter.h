@@ -299,8 +299,8 @@ struct arbiter {
     struct hf_time now; /* of this turn of the loop */
     struct hf_wall wall;
     struct hf_exchange_work *works; /* all of them, newest first */
-    void *acquires;          /* those that are an ACQUIRE, for tsearch(3) */
-    struct hf_timers timers; /* of works */
+    struct hf_table acquires;       /* those that are an ACQUIRE */
+    struct hf_timers timers;        /* of works */
     size_t work_count;
     struct arbiter_admission admission;
     struct arbiter_metrics metrics;
@@ -335,6 +335,20 @@ void arbiter_tick(struct arbiter *arbiter);
 /* The arbiter is about to stop: tell everybody who waits to ask again. */
 void arbiter_dismiss(struct arbiter *arbiter);
 void arbiter_forget_all(struct arbiter *arbiter);
+
+/* ---- permit.c ---- */
+
+/* The texts of a request's `caller`, from malloc. The last two may be NULL. */
+struct arbiter_client {
+    char *identity;
+    char *names;  /* if a class has rules about names */
+    char *person; /* a copy, since the policy may change */
+};
+/* Set request->caller. Returns 0, or the HTTP status of the refusal in `error`.
+ * Either way the caller frees what *client has. */
+int arbiter_permit(struct arbiter *arbiter, const struct hf_exchange *exchange,
+                   struct hf_request *request, struct arbiter_client *client,
+                   struct hf_error *error);
 
 /* ---- route.c: several clusters ---- */
 

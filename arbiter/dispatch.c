@@ -11,12 +11,10 @@
  *   so by itself. Its wait goes on meanwhile, for a moment, so that it keeps
  *   its place in the queue. If nobody asks again, the wait is given up.
  */
-#include <search.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "arbiter/arbiter.h"
-#include "arbiter/persons.h"
 
 /* The first 202 comes soon, so that the client learns who is in its way. */
 #define ASK_FIRST hf_span_ms(500)
@@ -30,24 +28,21 @@ enum stage {
 };
 
 struct hf_exchange_work {
-    struct hf_request request;    /* first: the service returns its request */
+    struct hf_request_box box;    /* first: the service returns its request */
     struct hf_exchange *exchange; /* NULL: nobody waits for the answer */
     struct hf_exchange_ticket *ticket; /* may be NULL */
     struct arbiter_shard *shard;
     struct hf_request *listed; /* LIST: the answers of earlier shards */
     enum stage stage;
-    char identity[HF_IDENTITY_SIZE];
-    char *person;         /* a copy, since the policy may change */
-    char *names;          /* if a class has rules about names */
+    struct arbiter_client client;
     bool has_own_session; /* opened here, for this ACQUIRE: */
     struct hf_session_ref opened;
     struct hf_acquire_in *asked; /* while the request is a SESSION_OPEN */
     int64_t ttl_ms;
-    uint8_t grant[HF_GRANT_ID_SIZE]; /* of an ACQUIRE, as the client chose it */
-    struct hf_timer timer;           /* ask again, or give up */
-    uint64_t told_on;                /* the connection of its last 202 */
+    struct hf_timer timer; /* ask again, or give up */
+    uint64_t told_on;      /* the connection of its last 202 */
     struct hf_time told_at;
-    bool is_listed; /* in arbiter->acquires */
+    uint64_t name; /* of an ACQUIRE, in arbiter->acquires; else 0 */
     struct hf_exchange_work *next;
     struct hf_exchange_work **link;
 };
@@ -57,11 +52,16 @@ struct hf_exchange_work {
 static struct hf_exchange_work *work_new(struct arbiter *arbiter)
 {
     struct hf_exchange_work *work = calloc(1, sizeof(*work));
+    struct hf_request *request = calloc(1, sizeof(*request));
 
-    if (!work || hf_timers_reserve(&arbiter->timers, arbiter->work_count + 1)) {
+    if (!work || !request ||
+        hf_timers_reserve(&arbiter->timers, arbiter->work_count + 1)) {
         free(work);
+        free(request);
         return NULL;
     }
+    work->box.request = request;
+    request->box = &work->box;
     work->next = arbiter->works;
     work->link = &arbiter->works;
     if (work->next)
@@ -71,15 +71,19 @@ static struct hf_exchange_work *work_new(struct arbiter *arbiter)
     return work;
 }
 
-/* Equal: the same client asks for the same grant. */
-static int by_grant(const void *left, const void *right)
+/* Equal: the same client asks for the same grant. Never 0. The hash is keyed,
+ * so no client can find a collision. */
+static uint64_t name_of(const struct arbiter *arbiter,
+                        const struct hf_request *request, const uint8_t *grant)
 {
-    const struct hf_exchange_work *a = left, *b = right;
-    int order = memcmp(a->grant, b->grant, sizeof(a->grant));
+    const uint8_t *key = arbiter->admission.key;
+    const char *identity = request->caller.identity;
+    const uint64_t parts[] = {
+        hf_siphash(key, grant, HF_GRANT_ID_SIZE),
+        hf_siphash(key, request->key, strlen(request->key)),
+        hf_siphash(key, identity, strlen(identity))};
 
-    if (!order)
-        order = strcmp(a->request.key, b->request.key);
-    return order ? order : strcmp(a->identity, b->identity);
+    return hf_siphash(key, parts, sizeof(parts)) | 1;
 }
 
 static void due_after(struct arbiter *arbiter, struct hf_exchange_work *work,
@@ -92,38 +96,40 @@ static void due_after(struct arbiter *arbiter, struct hf_exchange_work *work,
 static void work_free(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
     admission_end(arbiter, work->ticket);
-    if (work->is_listed)
-        (void)tdelete(work, &arbiter->acquires, by_grant);
+    if (work->name)
+        (void)hf_table_remove(&arbiter->acquires, work->name);
     hf_timers_set(&arbiter->timers, &work->timer, HF_TIME_NEVER);
     arbiter->work_count--;
     *work->link = work->next;
     if (work->next)
         work->next->link = work->link;
-    hf_wire_clear(&work->request);
+    if (work->box.request)
+        hf_wire_clear(work->box.request);
+    free(work->box.request);
+    free(work->box.packed);
     if (work->listed)
         hf_request_clear(work->listed);
     free(work->listed);
-    free(work->person);
-    free(work->names);
+    free(work->client.identity);
+    free(work->client.person);
+    free(work->client.names);
     free(work->asked);
     free(work);
 }
 
 static void submit(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
-    work->request.caller.identity = work->identity;
-    work->request.caller.names = work->names ? work->names : work->identity;
-    if (work->request.kind == HF_REQUEST_TRAIL)
-        arbiter_trail_ask(arbiter, work->shard, &work->request);
+    if (work->box.request->kind == HF_REQUEST_TRAIL)
+        arbiter_trail_ask(arbiter, work->shard, work->box.request);
     else
-        hf_service_submit(work->shard->service, &work->request, arbiter->now,
+        hf_service_submit(work->shard->service, work->box.request, arbiter->now,
                           arbiter->wall);
 }
 
 /* The service removes what the client may not see. */
 void arbiter_trail_answered(struct arbiter *arbiter, struct hf_request *request)
 {
-    struct hf_exchange_work *work = (struct hf_exchange_work *)request;
+    struct hf_exchange_work *work = (struct hf_exchange_work *)request->box;
 
     if (request->answer == HF_ANSWER_FAILED)
         arbiter_answered(arbiter, request);
@@ -139,29 +145,34 @@ static void submit_aside(struct arbiter *arbiter, struct hf_exchange_work *from,
                          enum hf_request_kind kind,
                          const struct hf_session_ref *session)
 {
-    struct hf_exchange_work *work = work_new(arbiter);
+    char *identity = strdup(from->client.identity);
+    struct hf_exchange_work *work = identity ? work_new(arbiter) : NULL;
+    const struct hf_request *asked = from->box.request;
     struct hf_request *request;
 
-    if (!work)
+    if (!work) {
+        free(identity);
         return;
+    }
     work->shard = from->shard;
-    request = &work->request;
+    request = work->box.request;
+    request->caller.identity = request->caller.names = work->client.identity =
+        identity;
     if (from->ticket) {
         work->ticket = from->ticket;
         work->ticket->request = request;
         from->ticket = NULL;
     }
     request->kind = kind;
-    request->caller.uid = from->request.caller.uid;
+    request->caller.uid = asked->caller.uid;
     request->session = *session;
-    memcpy(request->secret, from->request.secret, sizeof(request->secret));
-    memcpy(work->identity, from->identity, sizeof(work->identity));
+    memcpy(request->secret, asked->secret, sizeof(request->secret));
     if (kind == HF_REQUEST_RELEASE) {
-        memcpy(work->request.key, from->request.key, sizeof(work->request.key));
-        memcpy(work->request.in.hold.grant, from->request.out.acquire.grant,
-               sizeof(work->request.in.hold.grant));
-        work->request.in.hold.mode = from->request.in.acquire.mode;
-        work->request.in.hold.token = from->request.out.acquire.token;
+        memcpy(request->key, asked->key, sizeof(request->key));
+        memcpy(request->in.hold.grant, asked->out.acquire.grant,
+               sizeof(request->in.hold.grant));
+        request->in.hold.mode = asked->in.acquire.mode;
+        request->in.hold.token = asked->out.acquire.token;
     }
     submit(arbiter, work);
 }
@@ -231,7 +242,7 @@ static void send_answer(struct arbiter *arbiter, struct hf_exchange_work *work,
                         int status)
 {
     struct hf_exchange *exchange = work->exchange;
-    struct hf_request *request = &work->request;
+    struct hf_request *request = work->box.request;
     struct hf_session_ref session = request->session;
     struct hf_error error;
     struct hf_buf body = HF_BUF_INIT(HF_WIRE_ANSWER_MAX);
@@ -241,7 +252,7 @@ static void send_answer(struct arbiter *arbiter, struct hf_exchange_work *work,
     /* Without the grant, the client has no use for the session. */
     if (work->has_own_session && request->answer != HF_ANSWER_GRANTED)
         memset(&request->session, 0, sizeof(request->session));
-    err = hf_wire_add_answer(&work->request, &by_answer, &body);
+    err = hf_wire_add_answer(work->box.request, &by_answer, &body);
     request->session = session;
     work->exchange = NULL;
     exchange->work = NULL;
@@ -262,29 +273,32 @@ static void still_waiting(struct arbiter *arbiter,
                           struct hf_exchange_work *work)
 {
     /* The core may have an answer that it has not handed over yet. */
-    enum hf_answer answer = work->request.answer;
+    enum hf_answer answer = work->box.request->answer;
 
-    work->request.answer = HF_ANSWER_BUSY;
+    work->box.request->answer = HF_ANSWER_BUSY;
     send_answer(arbiter, work, 202);
-    work->request.answer = answer;
+    work->box.request->answer = answer;
 }
 
 /* ---- requests ------------------------------------------------------------ */
 
-/* Also while it opens its session. */
-static bool is_acquire(const struct hf_exchange_work *work)
+/* A waiter's request is packed until the service or its client needs it. The
+ * admission looks at requests that have seats. */
+static void pack(struct hf_exchange_work *work)
 {
-    return work->stage == OPENING || work->request.kind == HF_REQUEST_ACQUIRE;
+    if (work->box.request->waiter && !(work->ticket && work->ticket->seats))
+        hf_request_pack(&work->box);
 }
 
 static void start_acquire(struct arbiter *arbiter,
                           struct hf_exchange_work *work)
 {
-    struct hf_request *request = &work->request;
+    struct hf_request *request = work->box.request;
 
     request->in.acquire.tell_early = true;
     /* A client that has chosen no id needs it to ask again. */
-    memcpy(request->out.acquire.grant, work->grant, sizeof(work->grant));
+    memcpy(request->out.acquire.grant, request->in.acquire.grant,
+           HF_GRANT_ID_SIZE);
     work->stage = ASKED;
     if (work->exchange && request->in.acquire.wait_ms) {
         due_after(arbiter, work, ASK_FIRST);
@@ -295,33 +309,37 @@ static void start_acquire(struct arbiter *arbiter,
 
 static void give_up(struct arbiter *arbiter, struct hf_exchange_work *work);
 
-/* The ACQUIRE with the grant id of `like`, from the same client; or NULL. */
-static struct hf_exchange_work *
-find_acquire(const struct arbiter *arbiter, const struct hf_exchange_work *like)
+static void lack_memory(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
-    struct hf_exchange_work **found = tfind(like, &arbiter->acquires, by_grant);
-
-    return found ? *found : NULL;
+    work->box.request->answer = HF_ANSWER_FAILED;
+    (void)hf_error_set(&work->box.request->error, HF_ERR_NOMEM,
+                       "out of memory");
+    send_answer(arbiter, work, 0);
+    work_free(arbiter, work);
 }
 
 /* A RELEASE without a token: the client does not want the key any more for
  * which it is waiting. */
 static void cancel_wait(struct arbiter *arbiter, struct hf_exchange_work *leave)
 {
-    struct hf_exchange_work *work;
+    const struct hf_request *request = leave->box.request;
+    struct hf_exchange_work *work = hf_table_find(
+        &arbiter->acquires, name_of(arbiter, request, request->in.hold.grant));
 
-    memcpy(leave->grant, leave->request.in.hold.grant, sizeof(leave->grant));
-    work = find_acquire(arbiter, leave);
+    if (work && !hf_request_unpack(&work->box)) {
+        lack_memory(arbiter, leave);
+        return;
+    }
     if (work) {
         if (work->exchange)
             still_waiting(arbiter, work);
         if (work->stage == GRANTED)
             submit_aside(arbiter, work, HF_REQUEST_RELEASE,
-                         &work->request.session);
+                         &work->box.request->session);
         close_opened(arbiter, work);
         give_up(arbiter, work);
     }
-    leave->request.answer = HF_ANSWER_DONE;
+    leave->box.request->answer = HF_ANSWER_DONE;
     send_answer(arbiter, leave, 0);
     work_free(arbiter, leave);
 }
@@ -331,31 +349,34 @@ static void cancel_wait(struct arbiter *arbiter, struct hf_exchange_work *leave)
  * two operations for one grant: when the first one is given up it would release
  * what the second one got. So the new exchange takes the place of the old one.
  */
-static bool take_up(struct arbiter *arbiter, struct hf_exchange_work *again)
+static void take_up(struct arbiter *arbiter, struct hf_exchange_work *work,
+                    struct hf_exchange_work *again)
 {
-    struct hf_exchange_work *work = find_acquire(arbiter, again);
-
-    if (!work)
-        return false;
+    if (!hf_request_unpack(&work->box)) {
+        lack_memory(arbiter, again);
+        return;
+    }
     if (work->exchange)
         still_waiting(arbiter, work);
     work->exchange = again->exchange;
     work->exchange->work = work;
     /* Only a sign of life keeps the lease, so that a client that has vanished
      * is out of the queue after one TTL. */
-    memcpy(again->request.secret, work->request.secret, HF_SECRET_SIZE);
+    memcpy(again->box.request->secret, work->box.request->secret,
+           HF_SECRET_SIZE);
     again->shard = work->shard;
     if (work->has_own_session)
-        submit_aside(arbiter, again, HF_REQUEST_RENEW, &work->request.session);
+        submit_aside(arbiter, again, HF_REQUEST_RENEW,
+                     &work->box.request->session);
     work_free(arbiter, again);
     if (work->stage == GRANTED) {
         send_answer(arbiter, work, 0);
         work_free(arbiter, work);
-        return true;
+        return;
     }
     due_after(arbiter, work, hf_wire_poll_span(work->ttl_ms));
     hf_exchange_may_wait(work->exchange, arbiter->now);
-    return true;
+    pack(work);
 }
 
 static bool is_zero(const uint8_t *bytes, size_t size)
@@ -370,7 +391,7 @@ static bool admit(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
     struct hf_error error;
 
-    if (!admission_check(arbiter, work->ticket, &work->request, &error))
+    if (!admission_check(arbiter, work->ticket, work->box.request, &error))
         return true;
     arbiter_refuse(arbiter, work->exchange, 0, &error);
     work_free(arbiter, work);
@@ -379,24 +400,26 @@ static bool admit(struct arbiter *arbiter, struct hf_exchange_work *work)
 
 static void take_acquire(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
-    struct hf_request *request = &work->request;
+    struct hf_request *request = work->box.request;
+    struct hf_exchange_work *earlier;
+    uint64_t name;
 
     if (is_zero(request->in.acquire.grant, sizeof(request->in.acquire.grant)))
         (void)arbiter->sys->random(arbiter->sys, request->in.acquire.grant,
                                    sizeof(request->in.acquire.grant));
-    memcpy(work->grant, request->in.acquire.grant, sizeof(work->grant));
-    if (take_up(arbiter, work))
+    name = name_of(arbiter, request, request->in.acquire.grant);
+    earlier = hf_table_find(&arbiter->acquires, name);
+    if (earlier) {
+        take_up(arbiter, earlier, work);
         return;
+    }
     if (!admit(arbiter, work))
         return;
-    work->is_listed = tsearch(work, &arbiter->acquires, by_grant) != NULL;
+    work->name = hf_table_add(&arbiter->acquires, name, work) ? name : 0;
     if (!request->session.id[0])
         work->asked = malloc(sizeof(*work->asked));
-    if (!work->is_listed || (!request->session.id[0] && !work->asked)) {
-        request->answer = HF_ANSWER_FAILED;
-        (void)hf_error_set(&request->error, HF_ERR_NOMEM, "out of memory");
-        send_answer(arbiter, work, 0);
-        work_free(arbiter, work);
+    if (!work->name || (!request->session.id[0] && !work->asked)) {
+        lack_memory(arbiter, work);
         return;
     }
     if (request->session.id[0]) {
@@ -410,95 +433,16 @@ static void take_acquire(struct arbiter *arbiter, struct hf_exchange_work *work)
     submit(arbiter, work);
 }
 
-/* An old etcd can grant a lock twice, and only a fence would notice. */
-static bool is_too_risky(const struct arbiter *arbiter,
-                         const struct hf_request *request,
-                         struct hf_error *error)
+/* Returns 0, or the HTTP status of the refusal in `error`. */
+static int route(struct arbiter *arbiter, struct hf_exchange_work *work,
+                 struct hf_error *error)
 {
-    const struct hf_class *class;
-
-    if (!arbiter->has_cluster || !arbiter->is_trial ||
-        request->kind != HF_REQUEST_ACQUIRE)
-        return false;
-    class = hf_classes_find(&arbiter->classes, request->class_name);
-    return class && hf_class_is_risk(class) &&
-           hf_error_set(error, HF_ERR_DENIED,
-                        "class %s needs correctness and has no fence; upgrade "
-                        "etcd, and run the arbiter without --allow-unsafe-etcd",
-                        class->name);
-}
-
-/* Only the client knows which user of another host it is. */
-static uint32_t claimed_uid(const struct hf_request *request)
-{
-    if (request->kind == HF_REQUEST_ACQUIRE ||
-        request->kind == HF_REQUEST_NOT_STARTED)
-        return request->in.acquire.holder.uid;
-    return request->kind == HF_REQUEST_MIN_HOLD ? request->in.hold.holder.uid
-                                                : 0;
-}
-
-static enum hf_err check_class(const struct arbiter *arbiter, const char *name,
-                               struct hf_error *error)
-{
-    if (hf_classes_find(&arbiter->classes, name))
-        return HF_ERR_OK;
-    if (hf_class_check_name(name, error))
-        return error->code;
-    return hf_error_set(error, HF_ERR_CONFIG,
-                        "unknown class \"%s\": the arbiter's policy has none; "
-                        "a new %s.yaml there needs lockctl policy apply",
-                        name, name);
-}
-
-/* May this client make this request? If not, `error` says why. */
-static int permit(struct arbiter *arbiter, struct hf_exchange_work *work,
-                  struct hf_error *error)
-{
-    const struct policy_document *policy = &arbiter->policy.current;
-    const struct hf_peer *peer = work->exchange->peer;
-    struct hf_request *request = &work->request;
-    bool names_class = hf_request_row(request)->names_class;
-    bool is_personal = hf_request_row(request)->sender == HF_SENDER_PERSON;
+    struct hf_request *request = work->box.request;
     int status =
-        arbiter_authenticate(arbiter, work->exchange, work->identity, error);
+        arbiter_permit(arbiter, work->exchange, request, &work->client, error);
 
     if (status)
         return status;
-    if (arbiter_check_reader(arbiter, work->identity, request, error))
-        return peer->kind == HF_PEER_TCP ? 401 : 403;
-    request->caller.sees_all = arbiter_is_operator(peer);
-    request->caller.uid =
-        peer->kind == HF_PEER_UNIX ? peer->uid : claimed_uid(request);
-    if (hf_request_row(request)->sender == HF_SENDER_ROOT &&
-        !arbiter_is_operator(peer)) {
-        (void)hf_error_set(error, HF_ERR_DENIED,
-                           "only root on the arbiter's machine may %s",
-                           hf_request_row(request)->meaning);
-        return 403;
-    }
-    if ((names_class || is_personal ||
-         request->kind == HF_REQUEST_CLASS_LIST) &&
-        arbiter_policy_need(arbiter, error))
-        return 503;
-    if (names_class && check_class(arbiter, request->class_name, error))
-        return 404;
-    if (is_too_risky(arbiter, request, error))
-        return 403;
-    if (peer->kind == HF_PEER_UNIX &&
-        (is_personal || arbiter_has_rules(&arbiter->classes)))
-        work->names = arbiter_names(work->exchange);
-    if (is_personal) {
-        int refusal = arbiter_oidc_identify(
-            arbiter, work->exchange, work->identity, &work->names, error);
-
-        if (refusal)
-            return refusal;
-        work->person = arbiter_person(policy->members, policy->member_count,
-                                      work->identity, work->names);
-        request->caller.person = work->person;
-    }
-    request->caller.identity = work->identity;
     work->shard = arbiter_route(arbiter, request, error);
     if (!work->shard)
         return error->code == HF_ERR_USAGE ? 400 : 503;
@@ -521,11 +465,11 @@ void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange,
     } else {
         work->exchange = exchange;
         work->ticket = ticket;
-        ticket->request = &work->request;
-        switch (
-            hf_wire_read_request(exchange->request, &work->request, &error)) {
+        ticket->request = work->box.request;
+        switch (hf_wire_read_request(exchange->request, work->box.request,
+                                     &error)) {
         case HF_WIRE_REQUEST:
-            status = permit(arbiter, work, &error);
+            status = route(arbiter, work, &error);
             break;
         case HF_WIRE_NO_PATH:
             status = 404;
@@ -552,14 +496,14 @@ void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange,
         return;
     }
     exchange->work = work;
-    if (work->request.kind == HF_REQUEST_ACQUIRE)
+    if (work->box.request->kind == HF_REQUEST_ACQUIRE)
         take_acquire(arbiter, work);
-    else if (work->request.kind == HF_REQUEST_RELEASE &&
-             !work->request.in.hold.token &&
-             !hf_key_check(work->request.key, NULL))
+    else if (work->box.request->kind == HF_REQUEST_RELEASE &&
+             !work->box.request->in.hold.token &&
+             !hf_key_check(work->box.request->key, NULL))
         cancel_wait(arbiter, work);
     else if (admit(arbiter, work) &&
-             !arbiter_policy_take(arbiter, &work->request,
+             !arbiter_policy_take(arbiter, work->box.request,
                                   work->shard->service))
         submit(arbiter, work);
 }
@@ -572,7 +516,7 @@ void arbiter_resume(struct arbiter *arbiter, struct hf_request *request,
         return;
     }
     hf_request_clear(request);
-    submit(arbiter, (struct hf_exchange_work *)request);
+    submit(arbiter, (struct hf_exchange_work *)request->box);
 }
 
 /* ---- when nobody waits --------------------------------------------------- */
@@ -580,8 +524,12 @@ void arbiter_resume(struct arbiter *arbiter, struct hf_request *request,
 /* Nobody has asked again: leave the queue. */
 static void give_up(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
+    if (!hf_request_unpack(&work->box)) {
+        due_after(arbiter, work, PATIENCE);
+        return;
+    }
     if (work->stage != GRANTED)
-        hf_service_cancel(work->shard->service, &work->request, arbiter->now,
+        hf_service_cancel(work->shard->service, work->box.request, arbiter->now,
                           arbiter->wall);
     abandon_opened(arbiter, work);
     work_free(arbiter, work);
@@ -598,17 +546,17 @@ void arbiter_gone(struct arbiter *arbiter, struct hf_exchange *exchange)
     work->exchange = NULL;
     work->told_on = 0;
     /* All else goes on, and keeps its seats while the store works on it. */
-    if (work->request.kind == HF_REQUEST_WATCH)
-        give_up(arbiter, work);
-    else if (is_acquire(work))
+    if (work->name)
         due_after(arbiter, work, PATIENCE);
+    else if (work->box.request->kind == HF_REQUEST_WATCH)
+        give_up(arbiter, work);
 }
 
 /* ---- what the service says ----------------------------------------------- */
 
 static void opened(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
-    struct hf_request *request = &work->request;
+    struct hf_request *request = work->box.request;
 
     work->ttl_ms = request->out.open.ttl_ms;
     memset(&request->out, 0, sizeof(request->out));
@@ -639,7 +587,7 @@ static bool is_turned_away(const struct hf_request *request)
 
 void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
 {
-    struct hf_exchange_work *work = (struct hf_exchange_work *)request;
+    struct hf_exchange_work *work = (struct hf_exchange_work *)request->box;
     bool is_granted = request->kind == HF_REQUEST_ACQUIRE &&
                       request->answer == HF_ANSWER_GRANTED;
     struct arbiter_shard *former =
@@ -698,11 +646,14 @@ void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
 
 static void due(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
-    if (work->exchange) {
+    if (!hf_request_unpack(&work->box)) {
+        due_after(arbiter, work, PATIENCE);
+    } else if (work->exchange) {
         work->told_on = work->exchange->connection;
         work->told_at = arbiter->now;
         still_waiting(arbiter, work);
         due_after(arbiter, work, PATIENCE);
+        pack(work);
     } else if (hf_server_is_open(arbiter->server, work->told_on) &&
                hf_time_since(arbiter->now, work->told_at).ns <
                    hf_span_ms(work->ttl_ms / 3).ns) {
@@ -744,9 +695,9 @@ void arbiter_dismiss_revoked(struct arbiter *arbiter)
 
     for (struct hf_exchange_work *work = arbiter->works; work; work = next) {
         next = work->next;
-        if ((!is_acquire(work) && work->request.kind != HF_REQUEST_WATCH) ||
+        if ((!work->name && work->box.request->kind != HF_REQUEST_WATCH) ||
             !policy_document_revocation(&arbiter->policy.current,
-                                        work->identity))
+                                        work->client.identity))
             continue;
         /* One that is between two requests cannot ask again. */
         if (!work->exchange)
@@ -766,12 +717,12 @@ void arbiter_dismiss(struct arbiter *arbiter)
                        "the arbiter is stopping; ask again");
     for (struct hf_exchange_work *work = arbiter->works; work; work = next) {
         next = work->next;
-        if (!work->exchange)
+        if (!work->exchange || !hf_request_unpack(&work->box))
             continue;
-        if (work->request.kind == HF_REQUEST_WATCH) {
+        if (work->box.request->kind == HF_REQUEST_WATCH) {
             turn_away(arbiter, work, 503, &error);
-        } else if (is_acquire(work) &&
-                   (work->asked ? work->asked : &work->request.in.acquire)
+        } else if (work->name &&
+                   (work->asked ? work->asked : &work->box.request->in.acquire)
                        ->wait_ms) {
             still_waiting(arbiter, work);
         }
@@ -783,4 +734,5 @@ void arbiter_forget_all(struct arbiter *arbiter)
     while (arbiter->works)
         work_free(arbiter, arbiter->works);
     hf_timers_clear(&arbiter->timers);
+    hf_table_clear(&arbiter->acquires);
 }

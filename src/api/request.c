@@ -156,6 +156,69 @@ const char *hf_request_name(enum hf_request_kind kind)
     return hf_request_rows[kind].name;
 }
 
+/* Packed, each run of up to 255 zeros becomes a zero and its length. */
+struct unpacked {
+    struct hf_request request;
+    struct hf_hold_info blocker;
+};
+
+void hf_request_pack(struct hf_request_box *box)
+{
+    struct unpacked all = {.request.box = NULL};
+    const uint8_t *from = (const uint8_t *)&all;
+    uint8_t to[2 * sizeof(all)];
+    size_t size = 0;
+
+    if (!box->request)
+        return;
+    all.request = *box->request;
+    if (all.request.out.acquire.blockers.info_count)
+        all.blocker = *all.request.out.acquire.blockers.infos;
+    for (size_t i = 0; i < sizeof(all); i++) {
+        if (!from[i] && i && !from[i - 1] && to[size - 1] < UINT8_MAX) {
+            to[size - 1]++;
+            continue;
+        }
+        to[size++] = from[i];
+        if (!from[i])
+            to[size++] = 1;
+    }
+    box->packed = malloc(size);
+    if (!box->packed)
+        return;
+    memcpy(box->packed, to, size);
+    free(box->request->out.acquire.blockers.infos);
+    free(box->request);
+    box->request = NULL;
+}
+
+struct hf_request *hf_request_unpack(struct hf_request_box *box)
+{
+    uint8_t to[sizeof(struct unpacked)];
+    struct hf_records *blockers;
+    struct hf_request *request = box->packed ? malloc(sizeof(*request)) : NULL;
+
+    if (!request)
+        return box->request;
+    memset(to, 0, sizeof(to));
+    for (size_t at = 0, i = 0; at < sizeof(to); i++) {
+        to[at] = box->packed[i];
+        at += to[at] ? 1 : box->packed[++i];
+    }
+    memcpy(request, to, sizeof(*request));
+    blockers = &request->out.acquire.blockers;
+    blockers->infos =
+        blockers->info_count ? malloc(sizeof(*blockers->infos)) : NULL;
+    if (blockers->infos)
+        memcpy(blockers->infos, to + offsetof(struct unpacked, blocker),
+               sizeof(*blockers->infos));
+    else
+        blockers->info_count = 0; /* it is only news for people */
+    free(box->packed);
+    *box = (struct hf_request_box){.request = request};
+    return request;
+}
+
 void hf_request_push(struct hf_request_queue *queue, struct hf_request *request)
 {
     if (!queue->first)

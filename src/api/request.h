@@ -640,6 +640,7 @@ struct hf_request {
     uint8_t secret[HF_SECRET_SIZE];
     /* For a remote transport: a later answer is of no use. 0: not set. */
     struct hf_time needed_by;
+    struct hf_request_box *box; /* that owns it, or NULL */
 
     /* No answer changes the input, so a request can be submitted again. */
     union {
@@ -715,6 +716,20 @@ void hf_request_clear(struct hf_request *request);
  * appended, and a flag is set if either has it. False: out of memory. */
 bool hf_request_merge(struct hf_request *sum, const struct hf_request *part);
 const char *hf_request_name(enum hf_request_kind kind);
+
+/*
+ * An ACQUIRE is mostly zeros, and may wait for hours. While it has a `waiter`,
+ * its owner may pack it into a tenth of the space. Whoever needs it next, owner
+ * or service, unpacks it. It then has another address.
+ */
+struct hf_request_box {
+    struct hf_request *request; /* from malloc; NULL while it is packed */
+    uint8_t *packed;            /* from malloc, or NULL */
+};
+/* Does nothing if it is packed already, or memory has run out. */
+void hf_request_pack(struct hf_request_box *box);
+/* Returns `request`. NULL: out of memory, and it is still packed. */
+struct hf_request *hf_request_unpack(struct hf_request_box *box);
 
 /* Requests in the order of their arrival, chained by `link`. Zero is empty. */
 struct hf_request_queue {

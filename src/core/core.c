@@ -393,7 +393,7 @@ static void take_gone(struct hf_core *core, struct hf_request *request)
     struct hf_op *op = request->op;
 
     if (request->waiter)
-        hf_wait_gone(core, request->waiter);
+        hf_wait_gone(core, request);
     if (!op)
         return;
     request->op = NULL;

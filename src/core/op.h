@@ -55,6 +55,7 @@ struct hf_waiter {
     uint8_t crowd;
     enum hf_mode mode;
     struct hf_request *request; /* NULL: its client has gone */
+    struct hf_request_box *box; /* if it has one, `request` may have moved */
     struct hf_session_ref session;
     int64_t since_wall_ms;
     struct hf_time until;
@@ -617,7 +618,7 @@ bool hf_policy_admits(struct hf_op *op);
 /* A waiter that sleeps: its time has come, its client has gone, or the store
  * has answered the watch of its wait queue. */
 void hf_wait_wake(struct hf_core *core, struct hf_waiter *waiter);
-void hf_wait_gone(struct hf_core *core, struct hf_waiter *waiter);
+void hf_wait_gone(struct hf_core *core, struct hf_request *request);
 void hf_wait_changed(struct hf_core *core, struct hf_wait_queue *queue);
 /* The ACQUIRE ends: free its waiter, and let the next one look after the key.
  */

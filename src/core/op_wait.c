@@ -173,6 +173,7 @@ static struct hf_waiter *fall_asleep(struct hf_op *op)
 
     waiter->asleep = true;
     waiter->request = op->request;
+    waiter->box = op->request->box;
     waiter->request->op = NULL;
     waiter->request->waiter = waiter;
     waiter->session = acquire->session;
@@ -197,11 +198,17 @@ static struct hf_waiter *fall_asleep(struct hf_op *op)
 /* The reverse. NULL if out of memory: the waiter still sleeps. */
 static struct hf_op *wake_up(struct hf_core *core, struct hf_waiter *waiter)
 {
-    struct hf_op *op = hf_op_new(core, &hf_op_acquire, waiter->request);
-    struct hf_acquire *acquire = op ? &op->u.acquire : NULL;
+    struct hf_acquire *acquire;
+    struct hf_op *op;
 
+    if (waiter->box && !hf_request_unpack(waiter->box))
+        return NULL;
+    if (waiter->box)
+        waiter->request = waiter->box->request;
+    op = hf_op_new(core, &hf_op_acquire, waiter->request);
     if (!op)
         return NULL;
+    acquire = &op->u.acquire;
     core->queues.asleep--;
     waiter->asleep = false;
     if (waiter->request)
@@ -298,10 +305,13 @@ void hf_wait_wake(struct hf_core *core, struct hf_waiter *waiter)
         hf_acquire_go(op);
 }
 
-void hf_wait_gone(struct hf_core *core, struct hf_waiter *waiter)
+void hf_wait_gone(struct hf_core *core, struct hf_request *request)
 {
-    waiter->request->waiter = NULL;
+    struct hf_waiter *waiter = request->waiter;
+
+    request->waiter = NULL;
     waiter->request = NULL;
+    waiter->box = NULL;
     hf_wait_wake(core, waiter);
 }
 

@@ -191,6 +191,7 @@ tests_unit_test_sys_fake_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_time_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_utc_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_utf8_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
+tests_unit_test_wire_LDFLAGS = $(HF_NTH_MALLOC)
 tests_unit_test_wire_LDADD = $(HF_UNIT_LIBS) \
 	src/http/libhf_http.a $(HF_CORE_LIBS) $(JANSSON_LIBS)
 tests_unit_test_yaml_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) $(YAML_LIBS)

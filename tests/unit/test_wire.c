@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tests/lib/cmocka_all.h"
+#include "tests/lib/nth_malloc.h"
 
 static const struct hf_http_limits limits = {8192, HF_WIRE_REQUEST_MAX};
 
@@ -294,6 +295,48 @@ static void an_answer_of_something_else_is_a_failure(void **state)
     }
 }
 
+/* Without memory it stays as it is, or loses only who is in its way. */
+static void a_packed_request_comes_back_the_same(void **state)
+{
+    (void)state;
+    for (unsigned int n = 0; n <= 3; n++) {
+        struct hf_request_box box = {.request =
+                                         calloc(1, sizeof(*box.request))};
+        struct hf_hold_info blocker = {.key = "t/n/k", .token = 7};
+        struct hf_request before;
+        struct hf_records *blockers;
+
+        assert_non_null(box.request);
+        /* Runs of zeros of many lengths, also across the limit of 255. */
+        for (size_t at = n, gap = 250; at < sizeof(before.in); at += gap++)
+            ((uint8_t *)&box.request->in)[at] = UINT8_MAX;
+        box.request->kind = HF_REQUEST_ACQUIRE;
+        box.request->link = box.request;
+        blockers = &box.request->out.acquire.blockers;
+        blockers->infos = malloc(sizeof(blocker));
+        assert_non_null(blockers->infos);
+        memcpy(blockers->infos, &blocker, sizeof(blocker));
+        blockers->info_count = 1;
+        memcpy(&before, box.request, sizeof(before));
+
+        nth_malloc_fail(n);
+        hf_request_pack(&box);
+        assert_int_equal(box.request != NULL, n == 1);
+        assert_int_equal(hf_request_unpack(&box) == NULL, n == 2);
+        assert_non_null(hf_request_unpack(&box));
+        (void)nth_malloc_end();
+        assert_null(box.packed);
+        blockers = &box.request->out.acquire.blockers;
+        assert_int_equal(blockers->info_count, n != 3);
+        if (blockers->info_count)
+            assert_memory_equal(blockers->infos, &blocker, sizeof(blocker));
+        before.out.acquire.blockers = *blockers;
+        assert_memory_equal(box.request, &before, sizeof(before));
+        hf_request_clear(box.request);
+        free(box.request);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -302,6 +345,7 @@ int main(void)
         cmocka_unit_test(answers_arrive),
         cmocka_unit_test(a_renewal_tells_which_holds_are_gone),
         cmocka_unit_test(an_answer_of_something_else_is_a_failure),
+        cmocka_unit_test(a_packed_request_comes_back_the_same),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
