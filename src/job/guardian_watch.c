@@ -229,7 +229,7 @@ static bool start(struct guard *guard, const struct spawn *spawn_)
     const struct spawn_watch watch = {is_in_time, watch_start, guard};
     bool is_started;
 
-    page->spawn_errnum = watch_lockrun(guard);
+    page->spawn_errnum = is_in_time(guard) ? watch_lockrun(guard) : ETIME;
     if (!page->spawn_errnum)
         page->spawn_errnum = tell_started(guard);
     if (!page->spawn_errnum)
