@@ -32,6 +32,7 @@ fi
 on() {
     local host=$1
     shift
+    export DEMO_HOST=$host
     if [ ${#apart[@]} != 0 ]; then
         HOLDFAST_CONFIG=$work/$host.yaml exec "${apart[@]}" \
             sh -c 'hostname "$0" && exec "$@"' "$host" "$@"
@@ -63,7 +64,7 @@ grep -q ready log || { cat log; exit 1; }
 
 say 'A nightly job starts on both hosts, and runs on one of them.'
 line='lockrun -n --key=jobs/nightly -- ./nightly.sh'
-printf '#!/bin/sh\necho "running on $(hostname)"\nsleep 2\n' >nightly.sh
+printf '#!/bin/sh\necho "running on $DEMO_HOST"\nsleep 2\n' >nightly.sh
 chmod +x nightly.sh
 echo "  alpha \$ $line"
 (on alpha $line) >out 2>&1 &
@@ -81,7 +82,7 @@ show <refused
 wait "$job"
 
 say 'A service that must run exactly once waits on both hosts.'
-printf '#!/bin/sh\necho "the service runs on $(hostname)"\nexec sleep 60\n' >service.sh
+printf '#!/bin/sh\necho "the service runs on $DEMO_HOST"\nexec sleep 60\n' >service.sh
 chmod +x service.sh
 line='lockrun --require-arbiter -w forever --ttl=5s --key=services/mail -- ./service.sh'
 echo "  alpha \$ $line"

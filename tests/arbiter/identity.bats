@@ -116,6 +116,7 @@ on_machine() {
 
 @test "J44: records of jobs that did not start obey freeze, quota and limit" {
     local i
+    [ "$(id -u)" = 0 ] || skip 'needs other users'
     echo 'quota: {rate: 1}' >classes/slow.yaml
     hosts_start mallory
     lockctl freeze evil/ --until 1h --why abuse

@@ -6,10 +6,12 @@
 # "${ON[@]}" HOST COMMAND...: run it under another host name.
 ON=(unshare --uts sh -c 'hostname "$0" && exec "$@"')
 unshare --uts true 2>/dev/null || ON=(unshare --map-root-user "${ON[@]:1}")
+needs_hosts() { "${ON[@]}" one true 2>/dev/null || skip 'no namespaces here'; }
 
 # wants NAME HOST OPTION...: a job that writes its slot to NAME, and runs until NAME.end
 # exists.
 wants() {
+    needs_hosts
     "${ON[@]}" "$2" lockrun --key t/n/k -w 5m "${@:3}" -- sh -c \
         'echo $LOCK_SLOT >$0; until [ -e $0.end ]; do sleep 0.05; done' "$1" 2>"$1.err" 3>&- &
     started=$!
@@ -54,6 +56,7 @@ slots_in_order() {
 # mkdir fails if a slot or a host is used twice at a time.
 slots_in_a_crowd() {
     local i jobs=()
+    needs_hosts
     a_store
     lockctl watch --json >changes 3>&- &
     pids+=($!)
@@ -88,6 +91,7 @@ one_per_host() {
 
 one_run_for_each_tick() {
     local host jobs=()
+    needs_hosts
     echo '{hold_min: 1h, scope: fleet}' >classes/cron.yaml
     reload_classes
     tick() { "${ON[@]}" "$1" lockrun --cluster-cron --class cron -c 'uname -n >>ran' 2>>said; }
