@@ -5,6 +5,7 @@ import argparse
 import contextlib
 import math
 import os
+import resource
 import signal
 import statistics
 import subprocess
@@ -150,6 +151,27 @@ def notice():
     return took
 
 
+def bytes_of_waiter(count):
+    """How much the arbiter grows for each. The scenes before have filled its caches."""
+    def memory():
+        with open(f"/proc/{args.pids[3]}/status") as file:
+            return 1024 * int(file.read().split("RssAnon:")[1].split()[0])
+
+    waiters = []
+    client.acquire("bench/queue/k")
+    before = memory()
+    while len(waiters) < count:
+        new = {Client(arbiter): os.urandom(16).hex() for _ in range(count // 20 or 1)}
+        for is_first in True, False:
+            for waiter, grant in new.items():
+                if not is_first:
+                    waiter.receive(202)
+                waiter.send_acquire("bench/queue/k", wait_ms=600000, grant=grant, pid=1234,
+                                    host="web1", program="/usr/local/bin/backup")
+        waiters.extend(new)
+    return (memory() - before) / len(waiters)
+
+
 def insist(key):
     while True:
         client.send_acquire(key)
@@ -200,6 +222,9 @@ os.kill(next(pid for pid, url in zip(args.pids, urls) if metric(url, "etcd_serve
 row("leader killed (once): s until the first grant", [ms(insist, "bench/new/k") / 1000], most=3)
 holds = client.ask(200, "PUT", f"sessions/{session}", holds=holds)["holds"]
 row("leader killed (once): holds lost", [sum(not hold.get("stands") for hold in holds)], most=0)
+resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
+row(f"bytes in the arbiter for each of {10 * args.size:,} idle waiters, Unix socket",
+    [bytes_of_waiter(10 * args.size)], most=2048)
 
 head("One job under lockrun, by the store of the arbiter and the way to it.",
      "tool", "ms", "ratio to flock")

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Clients that take a key of their own and release it, as fast as they can:
- * through an arbiter, or with the least that etcd needs for it ("if absent:
- * put", then "delete"). Prints grants per second, and p50 and p99 of the time
- * for a grant in ms. tests/bench/cluster runs it.
+ * through an arbiter, with the outcome of a job; or with the least that etcd
+ * needs for it ("if absent: put", then "delete"). Prints grants per second, and
+ * p50 and p99 of the time for a grant in ms. tests/bench/cluster runs it.
  *
  * usage: cycles SOCKET|ETCD-URL CLIENTS GRANTS
  */
@@ -75,7 +75,8 @@ static void ask(struct client *client)
         ask_etcd(client);
     else if (client->holds)
         dprintf(fd,
-                "DELETE /v1/locks/%s?token=%llu&session=%.32s&last=true "
+                "DELETE /v1/locks/%s?token=%llu&session=%.32s&last=true"
+                "&outcome=exit&ran_ms=1 "
                 "HTTP/1.1\r\nHost: a\r\n\r\n",
                 client->key, strtoull(after(client, "\"token\":\""), NULL, 10),
                 after(client, "\"session\":\""));
