@@ -159,9 +159,10 @@ def bytes_of_waiter(count):
 
     waiters = []
     client.acquire("bench/queue/k")
-    before = memory()
-    while len(waiters) < count:
-        new = {Client(arbiter): os.urandom(16).hex() for _ in range(count // 20 or 1)}
+    for step in range(25):
+        if step == 5:  # what it needs only while they arrive is there now
+            before = memory()
+        new = {Client(arbiter): os.urandom(16).hex() for _ in range(count // 20)}
         for is_first in True, False:
             for waiter, grant in new.items():
                 if not is_first:
@@ -169,7 +170,7 @@ def bytes_of_waiter(count):
                 waiter.send_acquire("bench/queue/k", wait_ms=600000, grant=grant, pid=1234,
                                     host="web1", program="/usr/local/bin/backup")
         waiters.extend(new)
-    return (memory() - before) / len(waiters)
+    return (memory() - before) / count
 
 
 def insist(key):
