@@ -17,9 +17,9 @@ enum hf_err lockaudit_export(struct lockaudit *audit, struct hf_error *error)
 
     if (!rows)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    err = audit->since
-              ? question_time(audit, "--since", audit->since, &since, error)
-              : HF_ERR_OK;
+    err = audit->since ? hf_time_range_parse(audit->now_ms, "--since",
+                                             audit->since, &since, error)
+                       : HF_ERR_OK;
     query.from_ms = since.first_ms;
     if (!err)
         err = lockaudit_open_sink(audit, true, &sink, error);

@@ -58,10 +58,6 @@ struct question {
     struct hf_spans spans;
 };
 
-/* Read the value of an option. Error: USAGE, also if it is in the future. */
-enum hf_err question_time(const struct lockaudit *audit, const char *option,
-                          const char *text, struct hf_time_range *range,
-                          struct hf_error *error);
 /* Set spans.window before, and clear `spans` afterwards, also after an error.
  * Errors: those of lockaudit_read and hf_spans_finish. */
 enum hf_err question_run(struct lockaudit *audit, struct question *question,

@@ -11,22 +11,6 @@
 #include "client/command_key.h"
 #include "client/open.h"
 
-enum hf_err question_time(const struct lockaudit *audit, const char *option,
-                          const char *text, struct hf_time_range *range,
-                          struct hf_error *error)
-{
-    if (hf_time_range_parse(text, audit->now_ms, range, error))
-        return hf_error_wrap(error, "%s", option);
-    if (range->first_ms > audit->now_ms || range->last_ms <= 0)
-        return hf_error_set(error, HF_ERR_USAGE, "%s: %s is %s", option,
-                            hf_local_time_print(range->first_ms).text,
-                            range->last_ms > 0 ? "in the future"
-                                               : "too long ago");
-    if (range->last_ms > audit->now_ms)
-        range->last_ms = audit->now_ms;
-    return HF_ERR_OK;
-}
-
 static enum hf_err find_key(const char *operand, struct hf_source *source,
                             struct hf_error *error)
 {
@@ -62,8 +46,8 @@ enum hf_err lockaudit_read(struct lockaudit *audit, const char *operand,
     if (!err)
         err = hf_source_read(source, error);
     if (!err && source->away.code)
-        fprintf(stderr, "lockaudit: reading only the sink: %s\n",
-                source->away.text);
+        fprintf(stderr, "lockaudit: reading only the %s: %s\n",
+                audit->sink ? "sink" : "trail", source->away.text);
     else if (!err && source->is_unused && !audit->sink)
         fprintf(stderr, "lockaudit: nothing has been locked at %s\n",
                 source->transport->name);

@@ -167,12 +167,12 @@ static enum hf_err read_options(const struct lockaudit *audit,
     if (audit->is_json && (audit->is_svg || audit->marks.count))
         return hf_error_set(error, HF_ERR_USAGE,
                             "--svg and --mark cannot be used with --json");
-    if (question_time(audit, "--until", audit->until ? audit->until : "now",
-                      window, error))
+    if (hf_time_range_parse(audit->now_ms, "--until",
+                            audit->until ? audit->until : "now", window, error))
         return error->code;
     range.first_ms = window->last_ms - 86400000;
-    if (audit->since &&
-        question_time(audit, "--since", audit->since, &range, error))
+    if (audit->since && hf_time_range_parse(audit->now_ms, "--since",
+                                            audit->since, &range, error))
         return error->code;
     window->first_ms = range.first_ms;
     if (window->first_ms > window->last_ms)
@@ -181,8 +181,9 @@ static enum hf_err read_options(const struct lockaudit *audit,
         const char *pair = audit->marks.pairs[i];
         int size = (int)strcspn(pair, "=");
 
-        if (question_time(audit, "--mark", words_of("%.*s", size, pair).text,
-                          &range, error))
+        if (hf_time_range_parse(audit->now_ms, "--mark",
+                                words_of("%.*s", size, pair).text, &range,
+                                error))
             return error->code;
         if (range.last_ms < window->first_ms ||
             range.first_ms > window->last_ms)

@@ -10,7 +10,7 @@
 enum { LEFT = LABEL_BYTES + 3, COLUMNS_MIN = 50, COLUMNS_MAX = 400, TICK = 12 };
 
 /* Where spans meet in one cell, the later of these characters wins. */
-static const char ranks[] = " ?.=#[X";
+static const char ranks[] = " ?.=#[!X";
 
 static int count_cells(void)
 {
@@ -72,6 +72,8 @@ static void add_lane(const struct timeline *timeline, size_t lane, int count,
             paint(cells, first, last, span->who.mode == HF_SHARED ? '=' : '#');
             if (last - first > 1 && span->since_ms >= timeline->from_ms)
                 paint(cells, first, first, '[');
+            if (span->result.status && span->until_ms < timeline->until_ms)
+                paint(cells, last, last, '!');
             if (timeline_is_lost(span) && span->until_ms < timeline->until_ms)
                 paint(cells, last, last, 'X');
         }
@@ -132,8 +134,9 @@ void timeline_text(const struct timeline *timeline, struct hf_buf *out)
     if (timeline->lane_count) {
         add_axis(timeline, count, out);
         add_marks(timeline, count, out);
-        (void)hf_buf_add_str(out, "[## held  [== shared  ... waiting  "
-                                  "X expired or forced  ??? no history\n");
+        (void)hf_buf_add_str(out,
+                             "[## held  [== shared  ... waiting  ! failed  "
+                             "X expired or forced  ??? no history\n");
     } else {
         (void)hf_buf_add_str(out,
                              "no holds found; --since looks further back\n");

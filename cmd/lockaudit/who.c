@@ -143,9 +143,9 @@ enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
 {
     struct question question = {.source.is_now = !audit->at ||
                                                  strcmp(audit->at, "now") == 0};
-    enum hf_err err =
-        question_time(audit, "--at", audit->at ? audit->at : "now",
-                      &question.spans.window, error);
+    enum hf_err err = hf_time_range_parse(audit->now_ms, "--at",
+                                          audit->at ? audit->at : "now",
+                                          &question.spans.window, error);
 
     if (!audit->opts.operands[0][0])
         return hf_error_set(error, HF_ERR_USAGE, "the key is empty");

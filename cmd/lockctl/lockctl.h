@@ -56,7 +56,7 @@ struct lockctl_options {
     struct hf_opt_number count;
     struct hf_opt_number keys;
     struct hf_opt_span every;
-    struct hf_opt_span since;
+    const char *since;
     struct hf_opt_word sort;
 };
 
@@ -66,7 +66,8 @@ struct lockctl {
     struct hf_opts opts; /* command and operands */
     struct hf_transport *transport;
     struct hf_buf out;
-    bool is_quiet; /* do not print the store's notices */
+    int64_t since_ms; /* how long ago --since was at the start; or a day */
+    bool is_quiet;    /* do not print the store's notices */
 };
 
 enum lockctl_id {

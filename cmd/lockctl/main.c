@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/file.h"
+#include "cli/time_range.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/acquire.h"
 
@@ -85,6 +86,9 @@ bool lockctl_flush(struct lockctl *ctl)
 
 static int run(struct lockctl *ctl)
 {
+    int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
+    struct hf_time_range since = {.first_ms = now_ms - 86400000};
+    struct hf_error error;
     enum hf_err err;
 
     switch (ctl->opts.action) {
@@ -99,6 +103,11 @@ static int run(struct lockctl *ctl)
             return 0;
         return lockctl_failf(err, "%s", hf_err_text(err));
     }
+    if (ctl->options.since &&
+        hf_time_range_parse(now_ms, "--since", ctl->options.since, &since,
+                            &error))
+        return lockctl_fail(&error);
+    ctl->since_ms = now_ms > since.first_ms ? now_ms - since.first_ms : 1;
     return functions[ctl->opts.command->id](ctl);
 }
 

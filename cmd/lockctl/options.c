@@ -215,8 +215,8 @@ static const struct hf_opt jobs_options[] = {
         .help = "For cron: print nothing if all is well. Say why, and exit "
                 "with 1, if a job is overdue or has failed, or if that is "
                 "not known.")
-    OPT(since, SPAN, .names = "since", .argument = "TIME", .least = 1,
-        .help = "Count the runs of the last TIME; the default is 24h.")
+    OPT(since, TEXT, .names = "since", .argument = "TIME",
+        .help = "Count the runs since TIME; the default is 24h.")
     HF_OPT_END,
 };
 
@@ -232,9 +232,9 @@ static const struct hf_opt history_options[] = {
                 "their lease.")
     OPT(count, NUMBER, .names = "count", .letters = "n", .argument = "N",
         .least = 1, .most = INT64_MAX, .help = "Show only the last N.")
-    OPT(since, SPAN, .names = "since", .argument = "TIME", .least = 1,
-        .help = "Show only those that were held in the last TIME, "
-                "such as 12h or 7d.")
+    OPT(since, TEXT, .names = "since", .argument = "TIME",
+        .help = "Show only those that were held since TIME, "
+                "such as 12h or \"yesterday 18:00\".")
     HF_OPT_END,
 };
 
@@ -243,8 +243,8 @@ static const struct hf_opt history_options[] = {
         .help = "Print a web page that needs no other file.")
 #define REPORT_OPTIONS \
     HTML_OPTION \
-    OPT(since, SPAN, .names = "since", .argument = "TIME", .least = 1, \
-        .help = "Cover the last TIME; the default is 24h.") \
+    OPT(since, TEXT, .names = "since", .argument = "TIME", \
+        .help = "Begin at TIME; the default is 24h.") \
     OPT(count, NUMBER, .names = "count", .letters = "n", .argument = "N", \
         .least = 1, .most = 1000, \
         .help = "List only the worst N; the default is 20.")
@@ -319,7 +319,7 @@ static const struct hf_exit exits[] = {
     {0, "Success."},
     {1,
      "The token does not match a current hold, the request is not open, there "
-     "is no such freeze, jobs --check has something to report, "
+     "is no such freeze or job, jobs --check has something to report, "
      "somebody else advanced the epoch at the same time, or the cluster is "
      "not empty. Nothing was changed. held: this host does not hold the key. "
      "risk: a waiver is overdue. doctor: a warning."},

@@ -162,6 +162,7 @@ static int tell_busy(struct run *run)
     if (!has_waited(run))
         hf_count_refusal(run->transport, run->key);
     run->cause = hf_err_name(HF_ERR_BUSY);
+    run->was_refused = true;
     if (run->slots.why_busy)
         (void)hf_buf_printf(&text, "%s: ", run->slots.why_busy);
     (void)hf_buf_printf(&text, "%s ", run->key);

@@ -49,6 +49,7 @@ void run_expect(struct run *run, bool has_succeeded)
                                  .in.acquire.has_succeeded = has_succeeded};
     struct hf_error error;
 
+    request.in.acquire.was_refused = !has_succeeded && run->was_refused;
     request.in.acquire.every_ms =
         hf_span_to_ms_up(run->options->expect_every.span);
     if (record(run, &request, &error))

@@ -83,6 +83,8 @@ int run_fail(struct run *run, const struct hf_error *error)
 {
     run_set_reason(run, error->text);
     run->cause = hf_err_name(error->code);
+    run->was_refused = run->key[0] && (error->code == HF_ERR_FROZEN ||
+                                       error->code == HF_ERR_QUOTA);
     say(&run->say, "%s", error->text);
     return hf_err_status(error->code);
 }
@@ -324,8 +326,9 @@ static int run_once(struct run *run)
         run_turn(run);
         hf_session_free(run->session, run->now, run->wall);
     }
-    if (is_held && !status && run->options->expect_every.is_given)
-        run_expect(run, true);
+    if ((is_held ? !status : run->was_refused) &&
+        run->options->expect_every.is_given)
+        run_expect(run, is_held);
     if (run->transport)
         leave_store(run);
     if (is_held)

@@ -239,6 +239,7 @@ struct run {
     bool is_stopping;      /* the job is being ended because of its lease */
     bool was_told_to_end;  /* SIGTERM or SIGINT came while the job ran */
     int last_signal;       /* that came while the job ran; 0: none */
+    bool was_refused;      /* the key was taken, frozen or over a quota */
     bool has_seen_dying;   /* the holder was dying, and is gone now */
     bool knows_holder;     /* the holder was checked once while waiting */
     struct hf_time max_run_at;
@@ -270,8 +271,8 @@ int run_open_session(struct run *run);
 /* Opens the store and records that the command cannot be executed. Errors are
  * shown only with --verbose: the exit status stays that of the command. */
 void run_record_not_started(struct run *run, int status);
-/* Records --expect-every, while the session has no request out. An error is
- * reported, and changes nothing else. */
+/* Records --expect-every, and a success or `was_refused`, while the session has
+ * no request out. An error is reported, and changes nothing else. */
 void run_expect(struct run *run, bool has_succeeded);
 /* Runs the job under the key, and releases the key. Returns the exit status. */
 int run_job(struct run *run);

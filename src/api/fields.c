@@ -304,15 +304,16 @@ const struct hf_field hf_expectation_fields[] = {
     DUE("tried_ms", tried_ms, I64),
     DUE("overdue", is_overdue, BOOL),
     DUE("forgotten", is_forgotten, BOOL),
+    DUE("token", token, DECIMAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 static const struct hf_field EXPECT_in[] = {
     CLASS, MEMBER("every_ms", in.acquire.every_ms, I64, ALWAYS),
     MEMBER("succeeded", in.acquire.has_succeeded, BOOL, OPTIONAL),
-    HF_FIELD_END};
+    MEMBER("refused", in.acquire.was_refused, BOOL, OPTIONAL), HF_FIELD_END};
 static const struct hf_field FORGET_in[] = {
     CLUSTER, MEMBER("dry_run", in.forget.dry_run, BOOL, OPTIONAL),
-    HF_FIELD_END};
+    MEMBER("token", in.forget.token, DECIMAL, OPTIONAL), HF_FIELD_END};
 #define EXPECT_LIST_in QUOTA_LIST_in
 static const struct hf_field EXPECT_LIST_out[] = {
     HF_FIELD_LIST_AS("jobs", struct hf_request, out.expected.items,

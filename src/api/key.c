@@ -393,6 +393,16 @@ unsigned hf_key_slot_of(const char *key, const char *of)
                : 0;
 }
 
+bool hf_key_matches(const char *key, const char *name, bool is_whole)
+{
+    if (strncmp(key, name, strlen(name)) != 0)
+        return false;
+    key += strlen(name);
+    if (strncmp(key, LINE_SEGMENT, strlen(LINE_SEGMENT)) == 0)
+        key += 1 + strcspn(key + 1, "/");
+    return !is_whole || !*key || hf_key_slot_of(key, "");
+}
+
 bool hf_key_is_slot_queue(const char *key)
 {
     const char *at = after(key, HF_KEY_SLOT_QUEUE);

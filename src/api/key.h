@@ -83,6 +83,9 @@ enum { HF_SLOTS_MAX = 256 };
 unsigned hf_key_slot(const char *key);
 /* The same, but 0 also for a slot of another key than `of`. */
 unsigned hf_key_slot_of(const char *key, const char *of);
+/* Does `key` begin with `name`? A whole name covers only itself, its command
+ * lines, and the slots of both. */
+bool hf_key_matches(const char *key, const char *name, bool is_whole);
 bool hf_key_is_slot_queue(const char *key);
 
 /* 64-bit FNV-1a as 16 hex digits; for short names, not for security. */

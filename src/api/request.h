@@ -360,6 +360,7 @@ struct hf_acquire_in {
     /* Set `blockers` and `position` also when the wait begins. */
     bool tell_early;
     bool has_succeeded; /* EXPECT: a run has just done so */
+    bool was_refused;   /* EXPECT: a run did not get the key */
     uint32_t status;    /* NOT_STARTED: the exit status */
     int64_t every_ms;   /* EXPECT: 1 s to HF_EXPECT_MAX_MS */
 };
@@ -494,9 +495,10 @@ struct hf_due {
     int64_t since_ms; /* when it was first expected, or forgotten */
     int64_t ok_ms;    /* its last success; 0: none */
     int64_t age_ms;   /* since that, or else since_ms; as of the answer */
-    int64_t tried_ms; /* a start since its last success; 0: none is known */
+    int64_t tried_ms; /* a refusal since its last success; 0: none is known */
     bool is_overdue;
     bool is_forgotten;
+    uint64_t token; /* of the failed run that was forgotten with it; or 0 */
 };
 struct hf_expectation {
     char key[HF_KEY_SIZE];
@@ -511,6 +513,7 @@ struct hf_expectations {
     bool more; /* some may be missing */
 };
 struct hf_forget_in {
+    uint64_t token; /* as in struct hf_due */
     bool dry_run;
 };
 

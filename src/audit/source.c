@@ -37,17 +37,10 @@ static enum hf_err give_fact(struct hf_source *source, const char *change,
     return source->take(source, &row, error);
 }
 
-/* A key stands for its slots, and that of a command for all its lines. */
 static enum hf_err give(struct hf_source *source,
                         const struct hf_audit_row *row, struct hf_error *error)
 {
-    size_t size = strlen(source->key);
-    bool is_asked_for = strncmp(row->key, source->key, size) == 0 &&
-                        (!source->is_whole || !row->key[size] ||
-                         hf_key_command_size(row->key) == size ||
-                         hf_key_slot_of(row->key, source->key));
-
-    if (is_asked_for || !row->key[0])
+    if (!row->key[0] || hf_key_matches(row->key, source->key, source->is_whole))
         return source->take(source, row, error);
     if (!source->window || !hf_audit_row_reach(row))
         return HF_ERR_OK;
@@ -352,11 +345,18 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
         aim(reading, &page);
         err = hf_call(source->sys, asked, &page, error);
     }
-    source->is_current = out->is_current;
+    /* Only the store can say which of several clusters has answered. */
+    if (source->away.code && (err || strchr(out->clusters, ','))) {
+        *error = source->away;
+        err = error->code;
+    }
+    source->is_current = out->is_current && !source->away.code;
+    source->whole_ms = out->whole_ms;
     source->missing_ms = out->missing_ms;
     source->gap_ms = out->gap_ms;
     source->began_ms = out->began_ms;
-    if (!err && !reading->sink && !source->last && !source->cluster)
+    if (!err && !reading->sink && !source->last && !source->cluster &&
+        !source->away.code)
         err = read_other_trails(reading, asked, out->clusters, error);
     if (!err)
         err = give_pages(reading, asked, &page, error);
@@ -543,7 +543,8 @@ static enum hf_err read_all(struct reading *reading, struct hf_error *error)
 {
     const struct hf_epoch_info *epoch = &reading->epoch.out.epoch;
     struct hf_source *source = reading->source;
-    bool goes_on = source->transport && !look_around(reading, &source->away);
+    bool goes_on = source->transport && !source->away.code &&
+                   !look_around(reading, &source->away);
 
     source->is_unused = goes_on && !epoch->exists;
     memcpy(reading->seam.lineage, epoch->store_id, sizeof(epoch->store_id));
@@ -552,6 +553,9 @@ static enum hf_err read_all(struct reading *reading, struct hf_error *error)
         reading->is_restore_due = epoch->restored_epoch != 0;
         if (goes_on)
             return read_store(reading, error);
+        if (source->transport && source->away.code == HF_ERR_UNAVAILABLE &&
+            hf_supports(source->transport, HF_FEATURE_TRAIL))
+            return read_trail(reading, error);
         *error = source->away;
         return error->code;
     }

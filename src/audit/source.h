@@ -34,13 +34,14 @@ struct hf_source {
     uint32_t last;
 
     /* ---- set by hf_source_read ---- */
-    struct hf_error away; /* why only the sink was read */
+    struct hf_error away; /* why the store was not read; may be set before */
     bool is_unused;       /* the store has no epoch yet */
     bool is_current;      /* the rows reach to the present */
-    bool hides;           /* these four as in struct hf_trail_out */
+    bool hides;           /* these five as in struct hf_trail_out */
     int64_t missing_ms;
     int64_t gap_ms;
     int64_t began_ms;
+    int64_t whole_ms;
     int64_t
         skew_ms; /* between our clock and the arbiter's; 0: below a second */
     struct hf_job_sum *jobs; /* with `last`; the caller frees them */
@@ -48,8 +49,8 @@ struct hf_source {
     size_t job_room;
 };
 
-/* Errors: those of `take`, of the sink, of a trail and, without a sink, of the
- * store. */
+/* Errors: those of `take`, of the sink, of a trail and, if neither of these can
+ * answer alone, of the store. */
 enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error);
 
 /*

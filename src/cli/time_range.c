@@ -164,7 +164,7 @@ static enum hf_err resolve(struct written *written, time_t now,
     return HF_ERR_OK;
 }
 
-/* "now" and "90m ago" */
+/* "now", "90m ago" and "90m". A bare 18 is more likely meant as 18:00. */
 static bool read_age(const char *text, struct hf_span *age)
 {
     size_t size = strcspn(text, " ");
@@ -173,12 +173,14 @@ static bool read_age(const char *text, struct hf_span *age)
     age->ns = 0;
     snprintf(number, sizeof(number), "%.*s", (int)size, text);
     return strcmp(text, "now") == 0 ||
-           (size < sizeof(number) && strcmp(text + size, " ago") == 0 &&
+           (size < sizeof(number) &&
+            (strcmp(text + size, " ago") == 0 ||
+             (!text[size] && text[strspn(text, "0123456789.")])) &&
             !hf_duration_parse(number, age, NULL));
 }
 
-enum hf_err hf_time_range_parse(const char *text, int64_t now_ms,
-                                struct hf_time_range *range,
+enum hf_err hf_time_range_parse(int64_t now_ms, const char *option,
+                                const char *text, struct hf_time_range *range,
                                 struct hf_error *error)
 {
     struct written written = {.days_ago = -1};
@@ -192,12 +194,19 @@ enum hf_err hf_time_range_parse(const char *text, int64_t now_ms,
         range->last_ms = range->first_ms + (strchr(text, '.') ? 0 : 999);
     } else if (!read_written(text, &written)) {
         return hf_error_set(error, HF_ERR_USAGE,
-                            "\"%.64s\" is not a time; try \"yesterday 02:13\", "
-                            "\"90m ago\" or 2026-06-01T02:13:00Z",
-                            text);
+                            "%s: \"%.64s\" is not a time; try 90m, "
+                            "\"yesterday 02:13\" or 2026-06-01T02:13:00Z",
+                            option, text);
     } else if (resolve(&written, now_ms / 1000, range, error)) {
-        return hf_error_wrap(error, "\"%.64s\"", text);
+        return hf_error_wrap(error, "%s: \"%.64s\"", option, text);
     }
+    if (range->first_ms > now_ms || range->last_ms <= 0)
+        return hf_error_set(error, HF_ERR_USAGE, "%s: %s is %s", option,
+                            hf_local_time_print(range->first_ms).text,
+                            range->last_ms > 0 ? "in the future"
+                                               : "too long ago");
+    if (range->last_ms > now_ms)
+        range->last_ms = now_ms;
     return HF_ERR_OK;
 }
 

@@ -14,14 +14,15 @@ struct hf_time_range {
 };
 
 /*
- * Read "now", "90m ago", "@SECONDS", or a day, a time of day, or both. A day is
- * "today", "yesterday" or YYYY-MM-DD. A time is HH:MM[:SS[.FRACTION]], perhaps
- * followed by "Z", "UTC" or an offset; without a day it is the last such time.
- * Error: USAGE, also for a local time that was skipped or came twice because
- * the clocks were changed.
+ * Read "now", "90m", "90m ago", "@SECONDS", or a day, a time of day, or both. A
+ * day is "today", "yesterday" or YYYY-MM-DD. A time is HH:MM[:SS[.FRACTION]],
+ * perhaps followed by "Z", "UTC" or an offset; without a day it is the last
+ * such time. The range ends at now_ms at the latest. Error: USAGE, also for the
+ * future, and for a local time that was skipped or came twice because the
+ * clocks were changed. Its text begins with `option`.
  */
-enum hf_err hf_time_range_parse(const char *text, int64_t now_ms,
-                                struct hf_time_range *range,
+enum hf_err hf_time_range_parse(int64_t now_ms, const char *option,
+                                const char *text, struct hf_time_range *range,
                                 struct hf_error *error);
 
 /* Read a duration from now, or a time as above; without a day it is the next

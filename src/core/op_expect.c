@@ -171,7 +171,14 @@ static bool change(struct hf_op *op)
     if (request->kind == HF_REQUEST_FORGET) {
         if (request->in.forget.dry_run)
             return true;
-        job.due = (struct hf_due){.since_ms = now_ms, .is_forgotten = true};
+        job.due = (struct hf_due){.since_ms = now_ms,
+                                  .is_forgotten = true,
+                                  .token = request->in.forget.token};
+    } else if (!found && (in->has_succeeded || in->was_refused)) {
+        /* Or the end of a run would undo FORGET. */
+        hf_op_fail(op, HF_ERR_USAGE,
+                   "the job is not expected; it may have been retired");
+        return false;
     } else if (!found &&
                (hf_txn_list_of(&op->txn, COUNT_ALL)->count >= JOBS_MAX ||
                 (op->core->options.is_shared &&
@@ -182,15 +189,15 @@ static bool change(struct hf_op *op)
                    JOBS_MAX, OWN_JOBS_MAX);
         return false;
     } else if (job.due.every_ms == in->every_ms && !in->has_succeeded &&
-               MAX(job.due.ok_ms, job.due.tried_ms) >
-                   now_ms - in->every_ms / 2) {
-        return true; /* two starts in a period are enough to record */
+               (!in->was_refused || MAX(job.due.ok_ms, job.due.tried_ms) >
+                                        now_ms - in->every_ms / 2)) {
+        return true; /* two refusals in a period are enough to record */
     } else {
         job.due =
             (struct hf_due){.every_ms = in->every_ms,
                             .since_ms = job.due.since_ms,
                             .ok_ms = in->has_succeeded ? now_ms : job.due.ok_ms,
-                            .tried_ms = in->has_succeeded ? 0 : now_ms};
+                            .tried_ms = in->was_refused ? now_ms : 0};
     }
     write_job(op, &job, found ? found->changed : 0);
     return false;

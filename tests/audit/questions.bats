@@ -49,7 +49,7 @@ on_a_store() {
     gives 64 'twice*+0200*+0100' who k --at '2020-10-25 02:13'
     gives 64 skipped who k --at '2020-03-29 02:13'
     gives 64 'in the future' who k --at 9999-01-01
-    for text in 2020-02-30 24:00 2:1 '02:13 pm' yesterdayy 5m @ 02:13+1; do
+    for text in 2020-02-30 24:00 2:1 '02:13 pm' yesterdayy 5 @ 02:13+1; do
         gives 64 'is not a time' who k --at "$text"
     done
     # A zone in which it is about noon.
@@ -188,6 +188,11 @@ on_a_store() {
     gives 1 '2020-06-01 01:20:00 +0000: overlap: t/n/k' check
 }
 
+@test "the timeline as text marks a run that failed" {
+    lockrun --key k -- false || :
+    within 30 eval 'lockaudit timeline k | grep "false .*!"'
+}
+
 @test "the timeline as text, and as SVG that no name can break" {
     story '01:00 watching' '01:30 granted 1' '02:00 queued 2 token=0' '03:00 ended 1' \
         '03:00 granted 2 since_ms=03:00' '04:00 released 2 since_ms=03:00' '05:00 checkpoint'
@@ -201,7 +206,7 @@ t/n/k
                          +----------------------------------+-------------------
                          2020-06-01                         03:00
                                                           refused ^
-[## held  [== shared  ... waiting  X expired or forced  ??? no history
+[## held  [== shared  ... waiting  ! failed  X expired or forced  ??? no history
 the history reaches back only to 2020-06-01 01:00:00 +0000
 END
     story '01:00 watching' $'01:30 granted 1 program=<script>&\e\xef\xbf\xbf'

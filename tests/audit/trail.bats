@@ -267,6 +267,58 @@ hand_over() {
     exits 0 't/n/k  ok' lockctl jobs t/n/k
 }
 
+@test "while etcd is away, the trail tells the past, and says where it ends" {
+    local during expected asked=()
+    begin
+    during=$(lockrun --key=t/n/k -- date +@%s.%3N)
+    take t/n/long
+    settle
+    etcd_kill c 0
+    within 60 answers 503 GET /readyz
+    # Each waits for etcd first.
+    lockaudit who t/n/k --at "$during" &>"$D/past" 3>&- &
+    asked+=($!)
+    lockaudit who t/n/k &>"$D/free" 3>&- &
+    asked+=($!)
+    lockaudit who t/n/long &>"$D/long" 3>&- &
+    asked+=($!)
+    lockctl jobs --check &>"$D/check" 3>&- &
+    asked+=($!)
+    exits 0 'nothing is known after 20' lockctl history
+    [[ $output == *t/n/k*' ok '*t/n/long*' unknown '* ]]
+    for expected in 0 2 2 69; do
+        wait "${asked[0]}" && status=0 || status=$?
+        [ "$status" = "$expected" ]
+        asked=("${asked[@]:1}")
+    done
+    grep 'reading only the trail' "$D/past"
+    grep 'perhaps held' "$D/long"
+}
+
+@test "a forget by a clock that was ahead hides no later failure" {
+    cluster c
+    LD_PRELOAD=$shim SHIM_AHEAD=5000 SHIM_WHILE=$D/ahead serve
+    first_epoch
+    lockrun --key=t/n/k -- true
+    touch "$D/ahead"
+    lockctl forget t/n/k
+    rm "$D/ahead"
+    run lockrun --key=t/n/k -- false
+    exits 1 't/n/k: its last run failed' lockctl jobs --check
+}
+
+@test "a job that is expected writes only its success, and a new cluster is told to init" {
+    cluster c
+    serve
+    exits 1 'lockctl cluster init' lockctl jobs --check
+    first_epoch
+    answers 200 PUT /v1/expected/t/n/k '{"every_ms":1000}'
+    within 30 exits 1 overdue lockctl jobs --check
+    writes() { ctl get --prefix '' -w fields | grep -A3 '^"Key".*/expect/' | grep Version; }
+    lockrun --key=t/n/k --expect-every=1s -- true
+    [ "$(writes)" = '"Version" : 2' ]
+}
+
 @test "freezes, changes of the policy and revocations are in the trail" {
     begin
     lockctl freeze t/ --until=1h --why='the migration'

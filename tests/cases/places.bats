@@ -260,7 +260,7 @@ as 65534 lockrun --key t/due --expect-every 1s true
 for try in {1..600}; do lockctl jobs --check t/due >said || break; sleep 0.1; done
 grep '^t/due: overdue.*; only user nobody can forget it$' said
 as 65534 lockctl forget t/due
-lockctl jobs --check t/due
+lockctl jobs t/due 2>&1 | grep 'no job is known'
 END
 }
 

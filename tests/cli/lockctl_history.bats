@@ -159,12 +159,12 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     lockrun --key t/n/k -- true
     run lockctl show t/n/k
     [ "${lines[1]}" = 'why       free: nobody holds it or waits for it' ]
-    [[ ${lines[2]} =~ ^last\ held\ from\ $time\ to\ $time\ by\ $(id -un)\'s\ /[^\ ]*/true\ \(pid\ [0-9]+\ on\ $(hostname)\)\;\ ok,\ ran\ [0-9.]+s,\ waited\ [0-9.]+s$ ]]
+    [[ ${lines[2]} =~ ^last\ held\ /[^\ ]*/true,\ started\ by\ $(id -un)\ on\ $(hostname)\ at\ $time\ \(pid\ [0-9]+\)\;\ ok,\ ran\ [0-9.]+s,\ waited\ [0-9.]+s$ ]]
     # After the loss of this directory, revisions may jump.
     ! is_embedded || rm -r "$D/store/db.run"
     lockrun --key t/n/other -- true
     run lockctl show t/n/k
-    [[ ${lines[2]} == 'last held from '* ]]
+    [[ ${lines[2]} == 'last held '*', started by '* ]]
     run lockctl show t/n/k --json
     [[ $output == *',"last":{"key":"t/n/k","state":"released",'*'},"see_also":[]}' ]]
     run lockctl show t/n/nobody --json

@@ -21,44 +21,44 @@ is_silent() {
 @test "J61: a job whose crontab line was removed is overdue, until it runs or is forgotten" {
     run lockrun --key t/a -- false
     lockrun --key t/z --expect-every 1s -- true
-    within 30 reports 't/z: overdue, no success for * (expected every 1s): never started'
+    within 30 reports 't/z: overdue, no success for * (expected every 1s); it was never started'
     run lockctl jobs
     [[ ${lines[1]} == 't/z  overdue '* && ${lines[2]} == 't/a  exit 1 '* ]]
     says '"overdue":true' lockctl jobs --json
     lockrun --key t/a -- true
     # Somebody who only borrows the key is not the job.
     lockrun --key t/z -- true
-    reports 'did not report a success'
+    reports 'had no --expect-every'
     says 'would forget t/z' lockctl forget --dry-run t/z
     reports 't/z: overdue'
     lockrun --key t/z --expect-every 400d -- true
     is_silent
     run lockrun --key t/z --expect-every 1s -- false
-    within 30 reports 't/z: overdue*failing: *exit 1'
+    within 30 reports 't/z: overdue*its last run failed (exit 1): /*/false, started by * on * at 20*(pid *)'
     says 'forgot t/z' lockctl forget t/z
     is_silent
     [[ $(lockctl jobs) != *t/z* ]]
     run lockrun --key t/z -- false
-    reports 't/z: failed: '
+    reports 't/z: its last run failed'
 }
 
 @test "J61: runs that are skipped behind a hung holder are overdue, and it is named" {
     holds a k
     lockrun --key k --skip --expect-every 1s -- true
-    within 30 reports "k: overdue*skipped behind the run *pid $started on "
+    within 30 reports "k: overdue*skipped, because the lock was held by *(pid $started)"
 }
 
 @test "a first run that hangs is overdue" {
     holds a k --expect-every 1s
-    within 30 reports 'k: overdue*still running'
+    within 30 reports 'k: overdue*still going on'
 }
 
 @test "a frozen job is overdue, and one whose command is missing" {
     lockctl freeze t/ --until 1h --why 'moving house'
     run lockrun --key t/cold --expect-every 1s -- true
     lockrun --key u/gone --expect-every 1s -- "$D/none" || :
-    within 30 reports 't/cold: overdue*frozen until *moving house'
-    within 30 reports 'u/gone: overdue*failing: *not started'
+    within 30 reports 't/cold: overdue*frozen until *moving house); it cannot run until then'
+    within 30 reports 'u/gone: overdue*failed (not started)'
     says '"last":null' lockctl jobs --json t/
 }
 
@@ -73,7 +73,7 @@ is_silent() {
     run lockrun --key t/new --expect-every 1s -- true
     lockctl thaw t/
     within 30 reports 't/new: overdue'
-    [ "$(grep -c ': started at 20.*, but did not get the lock' <<<"$output")" = 3 ]
+    [ "$(grep -c '; it was started at 20.*, but did not get the lock' <<<"$output")" = 3 ]
     lockrun --key t/cold --expect-every 1s -- true
     within 30 eval 'lockctl jobs --check t/cold | grep "never started"'
 }
@@ -83,7 +83,7 @@ is_silent() {
     run lockrun --key t/k -- sh -c \
         'lockctl forget t/k; sleep $(($(date +%s%3N) - $0 + 20))e-3; exit 3' "$(date +%s%3N)"
     [ "$status" = 3 ]
-    reports 't/k: failed: *exit 3'
+    reports 't/k: its last run failed (exit 3)'
     lockctl forget t/k
     is_silent
 }
@@ -94,7 +94,7 @@ is_silent() {
         'env -i PATH="$PATH" HOLDFAST_STORE="$HOLDFAST_STORE" lockrun --key t/k --shared true
         lockctl jobs; sleep 0.05; exit 4'
     [[ $status == 4 && $output == *' ok '* ]]
-    reports 't/k: failed: *exit 4'
+    reports 't/k: its last run failed (exit 4)'
 }
 
 @test "any slot's success counts" {
@@ -105,4 +105,76 @@ is_silent() {
 
 @test "--check is not silent if it knows no job" {
     reports 'no job is known'
+}
+
+@test "jobs and forget take the names that history takes" {
+    lockrun --expect-every 1s -- /bin/echo one
+    lockrun --expect-every 1s --slots 2 -- /bin/echo two
+    lockrun --key s --slots 2 --expect-every 1s -- true
+    lockrun --key backup --expect-every 1s -- true
+    within 30 reports 'backup: overdue'
+    for name in /bin/echo s backup; do
+        says overdue lockctl jobs "$name"
+        run lockctl forget "$name"
+        [[ $status == 0 && $output == 'forgot '* && $output != *'had no'* ]]
+    done
+    is_silent
+}
+
+@test "a name that matches no job is an error, and never passes --check" {
+    lockrun --key t/backup --expect-every 1h -- true
+    lockrun --key t/backup2 --expect-every 1h -- true
+    lockctl jobs --check t/backup
+    lockctl forget t/backup
+    for name in typo t/back t/backup; do
+        for command in jobs 'jobs --check' forget 'forget -n'; do
+            run lockctl $command $name
+            [[ $status == 1 && $output == *"no job is known"*"$name"* ]]
+        done
+    done
+    run lockctl jobs --check u/
+    [ "$status" = 1 ]
+}
+
+@test "the success of a run that was going on does not undo forget" {
+    run lockrun --key t/k --expect-every 1h -- lockctl forget t/k
+    [[ $status == 0 && $output == *'this success is not recorded: '*retired* ]]
+    [[ $(lockctl jobs) != *t/k* ]]
+    lockrun --key t/k --expect-every 1h -- true
+    says '"last_success":"' lockctl jobs --json t/k
+}
+
+@test "forget does not hide that a run crashes afterwards" {
+    holds a t/k --ttl 5s
+    lockctl forget t/k
+    kill -9 "$started"
+    within 60 reports 't/k: its last run failed (it died or lost its lease)'
+    lockctl forget t/k
+    is_silent
+}
+
+@test "a job that was skipped is said to be so after the holder has ended" {
+    began=$(date +%s%3N)
+    holds a k
+    lockrun --key k --skip --expect-every 1s -- true
+    # The sleep makes up for the time that the grant was on its way.
+    sleep $(($(date +%s%3N) - began + 20))e-3
+    ends a "$started"
+    is_embedded || { kill_arbiter; through_arbiter; }
+    within 30 reports "k: overdue*skipped, because the lock was held by *(pid $started)"
+}
+
+@test "--since takes the same times in lockctl and lockaudit" {
+    lockrun --key t/k -- true
+    for time in 12h '12h ago' yesterday 2020-06-01T02:00Z; do
+        says ok lockctl history --since "$time"
+        says '"runs":1' lockctl jobs --json --since "$time"
+        says t/k lockaudit timeline t/k --since "$time"
+    done
+    for time in 18 soon 2999-01-01; do
+        for command in 'lockctl history' 'lockaudit timeline'; do
+            run $command t/k --since $time
+            [[ $status == 64 && $output == *--since* ]]
+        done
+    done
 }

@@ -427,3 +427,17 @@ is_decided() {
     done
     within 60 is_clean
 }
+
+@test "a restore brings back the expected jobs of the snapshot, and calls no lost run fine" {
+    begin
+    lockrun --key=t/n/old --expect-every=1s -- true
+    lockctl cluster snapshot
+    lockrun --key=t/n/new --expect-every=1h -- true
+    all stop
+    setting longest_ttl 1s
+    restore
+    job
+    within 30 exits 1 't/n/old: overdue' lockctl jobs --check
+    exits 1 'runs may be missing' lockctl jobs --check t/n/new
+    exits 0 'forgot t/n/old' lockctl forget t/n/old
+}

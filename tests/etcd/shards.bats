@@ -309,3 +309,20 @@ at_most_one() {
     answers 200 GET /v1/classes/pay
     ask GET /metrics | grep -x 'holdfast_revoked_identities 1'
 }
+
+@test "a job is overdue in its cluster, also after a move, until it is forgotten there" {
+    serve old a 'coord: [a]'
+    move a
+    lockrun --key=e/n/k --expect-every=1s -- true
+    serve new 'a b' "$ENTITY_B"
+    move b
+    lockrun --key=e/n/s --slots=2 --expect-every=1s -- true
+    within 30 fails 1 'e/n/s/slot-1: overdue' lockctl jobs --check e/n/s
+    fails 64 'choose one with --cluster' lockctl jobs --check
+    fails 1 'e/n/k: overdue' lockctl jobs --check --cluster=a
+    fails 0 'forgot e/n/s/slot-1' lockctl forget e/n/s
+    fails 1 'no job is known as e/n/k' lockctl forget e/n/k
+    fails 0 'forgot e/n/k' lockctl forget e/n/k --cluster=a
+    run lockctl jobs --check --cluster=a
+    [[ $output != *overdue* ]]
+}

@@ -38,7 +38,7 @@ lockctl requests||0|
 lockctl freeze|t/cold/ --until 1h --why test|0|t/cold
 lockctl thaw|t/warm/|0|t/warm
 lockctl freezes||0|
-lockctl forget|t/n/retired|0|t/n/retired
+lockctl forget|t/n/job|0|t/n/job
 lockctl quota||0|
 lockctl class ls||0|policy
 lockctl class show|default|0|cert:web1

@@ -60,9 +60,8 @@ static _Noreturn void serve(const struct lockctl *root, uid_t uid, int pipe_fd,
     struct history history = {.key = wanted->key,
                               .is_whole = wanted->is_whole,
                               .with_slots = wanted->with_slots};
-    struct lockctl ctl = {.opts = root->opts,
-                          .options.since = root->options.since,
-                          .is_quiet = true};
+    struct lockctl ctl = {
+        .opts = root->opts, .since_ms = root->since_ms, .is_quiet = true};
     char path[HF_USER_STORE_SIZE];
     const struct hf_open_options options = {
         .store = path,
@@ -140,7 +139,7 @@ static bool copy_run(const struct history_run *from, uid_t uid,
         .due = {bounded(from->due.every_ms), bounded(from->due.since_ms),
                 bounded(from->due.ok_ms), bounded(from->due.age_ms),
                 bounded(from->due.tried_ms), truth_of(&from->due.is_overdue),
-                truth_of(&from->due.is_forgotten)},
+                truth_of(&from->due.is_forgotten), from->due.token},
         .info.kind = info->kind,
         .info.token = info->token & INT64_MAX,
         .info.created = info->created,

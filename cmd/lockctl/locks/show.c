@@ -319,17 +319,16 @@ static const struct history_run *last_of(const struct shown *shown)
 static void add_last(const struct shown *shown)
 {
     const struct history_run *last = last_of(shown);
-    struct hf_buf text = HF_BUF_INIT(4096);
+    char took[128] = "";
 
     if (!last)
         return;
-    history_describe(last, &text);
-    if (text.failed)
-        shown->ctl->out.failed = text.failed;
-    else
-        line_add(&shown->ctl->out, last->info.token ? "last held" : "last try",
-                 "%s", text.data);
-    hf_buf_clear(&text);
+    if (last->info.result.ending)
+        snprintf(took, sizeof(took), ", ran %s, waited %s",
+                 history_run_time(last).text, history_waited(last).text);
+    line_add(&shown->ctl->out, last->info.token ? "last held" : "last try",
+             "%s; %s%s", history_describe(last).text,
+             history_outcome(last).text, took);
 }
 
 static void add_refused(const struct shown *shown)

@@ -36,8 +36,7 @@ static void print_text(struct lockctl *ctl, const struct history *history)
         const struct history_run *run = &history->runs.list[i];
         const struct hf_holder *who = &run->info.who;
 
-        table_add(&table, history->is_whole &&
-                                  !hf_key_slot_of(run->info.key, history->key)
+        table_add(&table, history->is_whole && !hf_key_slot(run->info.key)
                               ? ""
                               : run->info.key);
         table_add(&table, time_print(who->since_wall_ms).text);
@@ -75,10 +74,9 @@ static void print_json(struct lockctl *ctl, const struct history *history)
 }
 
 /* Keep the runs that --failed, --since and --count ask for. */
-static void choose(const struct lockctl_options *options, int64_t now_ms,
+static void choose(const struct lockctl_options *options, int64_t from_ms,
                    struct history_runs *runs)
 {
-    int64_t from_ms = now_ms - hf_span_to_ms_up(options->since.span);
     size_t kept = 0;
 
     for (size_t i = 0; i < runs->count; i++) {
@@ -86,7 +84,7 @@ static void choose(const struct lockctl_options *options, int64_t now_ms,
 
         if (options->is_failed && !history_has_failed(&runs->list[i]))
             continue;
-        if (!options->since.is_given || ended_ms == 0 || ended_ms >= from_ms)
+        if (ended_ms == 0 || ended_ms >= from_ms)
             runs->list[kept++] = runs->list[i];
     }
     runs->count = kept;
@@ -104,9 +102,8 @@ int lockctl_history(struct lockctl *ctl)
     struct history history = {.key = key, .with_slots = true};
     struct hf_error error;
 
-    if (ctl->options.since.is_given)
-        history.from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 -
-                          hf_span_to_ms_up(ctl->options.since.span);
+    if (ctl->options.since)
+        history.from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 - ctl->since_ms;
     if (operand_keys(ctl, what, key, &history.is_whole, &error) ||
         lockctl_open(ctl, true, &error))
         return lockctl_fail(&error);
@@ -114,7 +111,7 @@ int lockctl_history(struct lockctl *ctl)
         history_clear(&history);
         return lockctl_fail(&error);
     }
-    choose(&ctl->options, ctl->sys.wall(&ctl->sys).ns / 1000000, &history.runs);
+    choose(&ctl->options, history.from_ms, &history.runs);
     if (ctl->options.is_json)
         print_json(ctl, &history);
     else if (history.runs.count)

@@ -34,15 +34,11 @@ static void set_result(struct history_run *run, struct hf_result result)
         run->ended_ms = hf_sum_ns(run->info.who.since_wall_ms, result.ran_ms);
 }
 
-/* The key of a command stands for all lines that run it. */
 static bool is_asked_for(const struct history *history, const char *key)
 {
-    size_t size = strlen(history->key);
-
-    return strncmp(key, history->key, size) == 0 &&
-           (!history->is_whole || !key[size] ||
-            hf_key_command_size(key) == size ||
-            (history->with_slots && hf_key_slot_of(key, history->key)));
+    return hf_key_matches(key, history->key, history->is_whole) &&
+           (!history->is_whole || history->with_slots ||
+            !hf_key_slot_of(key, history->key));
 }
 
 static int by_start(const void *a, const void *b)
@@ -116,7 +112,9 @@ static enum hf_err take(struct hf_source *source,
     return HF_ERR_OK;
 }
 
+/* `away`: why the store did not answer, or NULL. */
 static enum hf_err read_past(struct lockctl *ctl, struct history *history,
+                             const struct hf_error *away,
                              struct hf_error *error)
 {
     struct reader reader = {
@@ -133,7 +131,14 @@ static enum hf_err read_past(struct lockctl *ctl, struct history *history,
     enum hf_err err;
 
     memcpy(source->key, history->key, strlen(history->key) + 1);
+    if (away)
+        source->away = *away;
     err = hf_source_read(source, error);
+    if (!err && source->away.code)
+        lockctl_note("nothing is known after %s: %s",
+                     source->whole_ms ? time_print(source->whole_ms).text
+                                      : "the last change in the trail",
+                     source->away.text);
     if (!err)
         err = hf_spans_finish(&reader.spans, error);
     for (size_t i = 0; !err && i < reader.spans.found.count; i++)
@@ -187,25 +192,6 @@ static void add_current(struct history *history,
     history_add(history, &run);
 }
 
-static enum hf_err read_last_runs(struct lockctl *ctl, struct history *history,
-                                  struct hf_error *error)
-{
-    struct hf_request list = {.kind = HF_REQUEST_LIST,
-                              .in.list.limit = HF_STORE_LIST_MAX,
-                              .in.list.all = true,
-                              .in.list.ended = true};
-    enum hf_err err;
-
-    memcpy(list.key, history->key, strlen(history->key) + 1);
-    lockctl_address(ctl, &list);
-    err = hf_call(&ctl->sys, ctl->transport, &list, error);
-    for (size_t i = 0; i < list.out.records.info_count; i++)
-        add_current(history, &list.out.records.infos[i]);
-    history->more = list.out.records.more;
-    hf_request_clear(&list);
-    return err;
-}
-
 static enum hf_err sort(struct history *history, struct hf_error *error)
 {
     if (history->failed)
@@ -226,13 +212,21 @@ enum hf_err history_read(struct lockctl *ctl, struct history *history,
 
     memcpy(list.key, history->key, strlen(history->key) + 1);
     err = lockctl_call(ctl, &list, error);
-    if (!err)
-        err = read_past(ctl, history, error);
+    /* The trail may answer alone, but cannot tell what is overdue. */
+    if (err)
+        return history->wants_sums ? err
+                                   : read_past(ctl, history, error, error);
+    err = read_past(ctl, history, NULL, error);
     for (size_t i = 0; i < list.out.records.info_count; i++)
         add_current(history, &list.out.records.infos[i]);
     hf_request_clear(&list);
+    list.in.list.ended = true;
     if (!err)
-        err = read_last_runs(ctl, history, error);
+        err = hf_call(&ctl->sys, ctl->transport, &list, error);
+    for (size_t i = 0; i < list.out.records.info_count; i++)
+        add_current(history, &list.out.records.infos[i]);
+    history->more = list.out.records.more;
+    hf_request_clear(&list);
     return err ? err : sort(history, error);
 }
 
@@ -376,20 +370,14 @@ void history_json(struct hf_json *json, const char *name,
     hf_json_object_end(json);
 }
 
-void history_describe(const struct history_run *run, struct hf_buf *to)
+struct history_words history_describe(const struct history_run *run)
 {
-    const struct hf_hold_info *info = &run->info;
+    const struct hf_holder *who = &run->info.who;
+    struct history_words out;
 
-    (void)hf_buf_printf(to, "from %s",
-                        time_print(info->who.since_wall_ms).text);
-    if (run->ended_ms)
-        (void)hf_buf_printf(to, " to %s", time_print(run->ended_ms).text);
-    (void)hf_buf_printf(to, " by %s's %s (pid %" PRIu32 " on %s); %s",
-                        hf_user_name(info->who.uid).text, info->who.program,
-                        info->who.pid, hf_holder_where(&info->who),
-                        history_outcome(run).text);
-    if (info->result.ending)
-        (void)hf_buf_printf(to, ", ran %s, waited %s",
-                            history_run_time(run).text,
-                            history_waited(run).text);
+    snprintf(out.text, sizeof(out.text),
+             "%s, started by %s on %s at %s (pid %" PRIu32 ")", who->program,
+             hf_user_name(who->uid).text, hf_holder_where(who),
+             time_print(who->since_wall_ms).text, who->pid);
+    return out;
 }

@@ -79,8 +79,10 @@ struct history_text history_run_time(const struct history_run *run);
 struct history_text history_waited(const struct history_run *run);
 /* How it ended, or its state now. The words for JSON never change. */
 const char *history_state(const struct history_run *run, bool is_json);
-/* Append a sentence without a full stop: when, by whom, how it ended. */
-void history_describe(const struct history_run *run, struct hf_buf *to);
+/* Its program, and who started it where and when; not escaped. */
+struct history_words {
+    char text[768];
+} history_describe(const struct history_run *run);
 /* Add a member with all fields of the run; and a time, or null for 0. */
 void history_json(struct hf_json *json, const char *name,
                   const struct history_run *run);
@@ -89,8 +91,6 @@ void history_time_json(struct hf_json *json, const char *name, int64_t wall_ms);
 /* refused.c: the tries that were refused without a wait. The history has none
  * of them. */
 
-/* The time that counts cover: --since, or a day. */
-int64_t refused_span_ms(const struct lockctl *ctl);
 /*
  * Add a run for each key that begins with to->key. Only the key, the owner,
  * info.refused and the time of the last refusal are set. An error is printed as

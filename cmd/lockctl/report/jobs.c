@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockctl jobs [PREFIX]: the last run of each job, trouble first. And forget.
- */
+/* lockctl jobs: the last run of each job, trouble first. And forget. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -33,7 +32,7 @@ struct job {
     const struct history_run *last;    /* an expectation, if no run is known */
     const struct history_run *running; /* or NULL */
     struct hf_due due;                 /* all zero without --expect-every */
-    int64_t forgotten_ms;
+    struct hf_due forgotten;           /* all zero unless it was */
     bool is_unknown; /* the last run was fine, but a later one may be missing */
     char why[1024];  /* it is overdue, or fails --check; not escaped */
     size_t runs;
@@ -96,11 +95,13 @@ static void add_run(struct job *job, const struct history_run *run,
     bool counts = !run->has_ended || run->ended_ms >= from_ms ||
                   run->info.who.since_wall_ms >= from_ms;
 
+    /* A key that has moved has a record in two clusters. The newer counts. */
     if (run->due.is_forgotten)
-        job->forgotten_ms = run->due.since_ms;
-    else if (run->is_expectation)
+        job->forgotten = run->due;
+    else if (run->is_expectation &&
+             (!job->due.every_ms || run->due.age_ms < job->due.age_ms))
         job->due = run->due;
-    else if (job->last->is_expectation)
+    else if (!run->is_expectation && job->last->is_expectation)
         job->last = run;
     if (!hold_is_hold(&run->info)) {
         job->gave_up += counts && is_over;
@@ -135,20 +136,15 @@ static void add_sum(struct job *job, const struct history *history)
     job->gave_up = MAX(job->gave_up, sum->gave_up);
 }
 
-/* When it began, or failed. A trail may date the end later than it was. */
-static int64_t news_ms(const struct history_run *run)
-{
-    int64_t since_ms = run->info.who.since_wall_ms;
-
-    if (!history_has_failed(run) || !run->info.result.ending)
-        return since_ms;
-    return MIN(run->ended_ms, hf_sum_ns(since_ms, run->info.result.ran_ms));
-}
-
+/* No clock decides about a failure: only the one that forget saw is hidden. */
 static bool is_retired(const struct job *job)
 {
-    return job->forgotten_ms && !job->running && !job->due.every_ms &&
-           !job->due.is_overdue && news_ms(job->last) <= job->forgotten_ms;
+    if (!job->forgotten.is_forgotten || job->running || job->due.every_ms ||
+        job->due.is_overdue)
+        return false;
+    return history_has_failed(job->last)
+               ? token_of(job->last) == job->forgotten.token
+               : job->last->info.who.since_wall_ms <= job->forgotten.since_ms;
 }
 
 /* `jobs` has room for one for each run. Returns how many there are. */
@@ -177,38 +173,50 @@ static size_t gather(struct history *history, struct job *jobs)
     return kept;
 }
 
+static void add_failure(const struct history_run *run, struct hf_buf *to)
+{
+    (void)hf_buf_printf(to, "its last run failed (%s): %s",
+                        !run->has_ended || run->end == HF_EVENT_ENDED
+                            ? "it died or lost its lease"
+                            : history_outcome(run).text,
+                        history_describe(run).text);
+}
+
 static void explain_overdue(const struct job *job, int64_t gap_ms,
-                            struct hf_buf *to)
+                            bool is_frozen, struct hf_buf *to)
 {
     const struct history_run *run = job->running ? job->running : job->last;
     const struct hf_due *due = &job->due;
-    const char *what = "its last run did not report a success: ";
+    int64_t since_ms = run->info.who.since_wall_ms;
+    const char *what =
+        "the last run had no --expect-every, or could not record its success:";
 
-    if (!job->running &&
-        (!hold_is_hold(&run->info) || news_ms(run) <= due->ok_ms ||
-         (!history_has_failed(run) && run->ended_ms < due->tried_ms))) {
-        if (gap_ms > MAX(due->ok_ms, due->since_ms))
-            (void)hf_buf_add_str(to, "why is not known: the trail has a gap");
-        else if (due->tried_ms)
-            (void)hf_buf_printf(to,
-                                "started at %s, but did not get the lock; look "
-                                "for a freeze, a quota or --hold-min",
-                                time_print(due->tried_ms).text);
-        else
-            (void)hf_buf_add_str(to,
-                                 "never started since, or could not use the "
-                                 "store; look at its crontab line or timer");
-        return;
-    }
-    if (history_has_failed(run))
-        what = "failing: ";
-    else if (job->gave_up ||
-             job->refusals->who.since_wall_ms >= run->info.who.since_wall_ms)
-        what = "skipped behind the run ";
+    if (due->tried_ms >= since_ms)
+        what = "it was skipped, because the lock was held by";
     else if (job->running)
-        what = "still running: ";
-    (void)hf_buf_add_str(to, what);
-    history_describe(run, to);
+        what = "a run is still going on:";
+    else if (run->is_end_unknown)
+        what = "how its last run ended is not known:";
+    if (history_has_failed(run) &&
+        (!run->ended_ms || run->ended_ms > due->ok_ms))
+        add_failure(run, to);
+    else if (job->running ||
+             (hold_is_hold(&run->info) && since_ms > due->ok_ms &&
+              run->ended_ms >= due->tried_ms))
+        (void)hf_buf_printf(to, "%s %s", what, history_describe(run).text);
+    else if (gap_ms > MAX(due->ok_ms, due->since_ms))
+        (void)hf_buf_add_str(to, "why is not known: the trail has a gap");
+    else if (is_frozen)
+        (void)hf_buf_add_str(to, "it cannot run until then");
+    else if (due->tried_ms)
+        (void)hf_buf_printf(to,
+                            "it was started at %s, but did not get the lock; "
+                            "look for a freeze, a quota or --hold-min",
+                            time_print(due->tried_ms).text);
+    else
+        (void)hf_buf_add_str(to,
+                             "it was never started since, or could not use "
+                             "the store; look at its crontab line or timer");
 }
 
 /* Set job->why. A job that ran once must not fail --check for ever. */
@@ -225,19 +233,18 @@ static void explain(struct lockctl *ctl, const struct history *history,
                                    "dated in the future");
     } else if (due->is_overdue) {
         (void)hf_buf_printf(
-            &why, "overdue, no success for %s (expected every %s): ",
+            &why, "overdue, no success for %s (expected every %s); ",
             age_print(due->age_ms).text, age_print(due->every_ms).text);
-        if (!last->owner)
-            (void)freeze_explain(ctl, last->info.key, &why);
-        explain_overdue(job, history->gap_ms, &why);
+        explain_overdue(
+            job, history->gap_ms,
+            !last->owner && freeze_explain(ctl, last->info.key, &why), &why);
         if (last->owner)
             (void)hf_buf_printf(&why, "; only user %s can forget it",
                                 hf_user_name(last->owner).text);
     } else if (ctl->options.is_check && history_has_failed(last) &&
                (due->every_ms || !last->ended_ms ||
                 last->ended_ms >= history->from_ms)) {
-        (void)hf_buf_add_str(&why, "failed: ");
-        history_describe(last, &why);
+        add_failure(last, &why);
     }
     if (why.failed)
         ctl->out.failed = why.failed;
@@ -325,21 +332,28 @@ static void print_json(struct lockctl *ctl, const struct job *jobs,
     (void)hf_json_end_line(&json);
 }
 
-/* Returns whether all is known to be well. */
-static bool print(struct lockctl *ctl, struct history *history)
+static int fail_no_job(struct lockctl *ctl, const struct history *history)
+{
+    lockctl_note("no job is known%s%s in %s; %s", *history->key ? " as " : "",
+                 history->key, ctl->transport->name,
+                 history->more && !history->first_ms
+                     ? "a new cluster needs lockctl cluster init"
+                 : *history->key ? "lockctl jobs lists them"
+                                 : "is that the right store?");
+    return 1;
+}
+
+/* Returns the exit status. */
+static int print(struct lockctl *ctl, struct history *history, struct job *jobs,
+                 size_t all)
 {
     struct history refused = {.key = history->key};
     int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
-    struct job *jobs = calloc(history->runs.count + 1, sizeof(*jobs));
     bool is_check = ctl->options.is_check, is_well = true;
-    size_t all, count = 0;
+    size_t count = 0;
+    /* A retired job shows that the store is right, but not that a name is. */
+    bool is_known = *history->key ? all : history->runs.count;
 
-    if (!jobs || history->failed) {
-        free(jobs);
-        ctl->out.failed = HF_ERR_NOMEM;
-        return false;
-    }
-    all = gather(history, jobs);
     refused_read_all(ctl, &refused);
     for (struct job *job = jobs; job < jobs + all; job++) {
         job->refusals =
@@ -362,18 +376,17 @@ static bool print(struct lockctl *ctl, struct history *history)
             (void)hf_buf_printf(&ctl->out, "%s: %s\n", jobs[i].last->info.key,
                                 text);
     }
-    if (history->more)
+    if (!is_known && (is_check || history->is_whole))
+        (void)fail_no_job(ctl, history);
+    else if (history->more)
         lockctl_note("the list may be incomplete: use a longer PREFIX, or see "
                      "whether the store is sealed");
-    if (is_check && !history->runs.count)
-        lockctl_note(
-            "no job is known in %s; is that the right store and PREFIX?",
-            ctl->transport->name);
     history_note_gaps(history);
     history_clear(&refused);
-    free(jobs);
-    return is_well && history->runs.count && !history->more &&
-           !history->has_gaps && !history->lacks_store;
+    if (!is_check)
+        return history->is_whole && !is_known;
+    return !is_well || !is_known || history->more || history->has_gaps ||
+           history->lacks_store;
 }
 
 static enum hf_err read_jobs(struct lockctl *ctl, struct history *history,
@@ -391,50 +404,36 @@ static enum hf_err read_jobs(struct lockctl *ctl, struct history *history,
                                   .due = list.out.expected.items[i].due};
 
         memcpy(run.info.key, list.out.expected.items[i].key, HF_KEY_SIZE);
-        history_add(history, &run);
+        if (hf_key_matches(run.info.key, history->key, history->is_whole))
+            history_add(history, &run);
     }
     history->more |= list.out.expected.more;
     hf_request_clear(&list);
     return err;
 }
 
-int lockctl_jobs(struct lockctl *ctl)
+static int forget_job(struct lockctl *ctl, const struct job *job)
 {
-    const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
-    char prefix[HF_KEY_SIZE];
-    struct history history = {.key = prefix,
-                              .wants_sums = true,
-                              .from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 -
-                                         refused_span_ms(ctl)};
-    struct hf_error error;
-    int status = 0;
-
-    if (operand_prefix(ctl, what, prefix, &error) ||
-        lockctl_open(ctl, true, &error) || read_jobs(ctl, &history, &error)) {
-        status = lockctl_fail(&error);
-    } else {
-        others_read(ctl, read_jobs, &history);
-        status = !print(ctl, &history) && ctl->options.is_check;
-    }
-    history_clear(&history);
-    return status;
-}
-
-int lockctl_forget(struct lockctl *ctl)
-{
-    bool is_dry_run = ctl->options.is_dry_run;
+    bool is_dry_run = ctl->options.is_dry_run, was_expected;
     struct hf_request request = {.kind = HF_REQUEST_FORGET,
                                  .in.forget.dry_run = is_dry_run};
     struct hf_error error;
     struct hf_json json;
-    bool has_failed =
-        operand_key(ctl, ctl->opts.operands[0], request.key, &error) ||
-        lockctl_open(ctl, false, &error) || lockctl_call(ctl, &request, &error);
-    bool was_expected = request.out.expected.count > 0;
+    enum hf_err err;
 
+    memcpy(request.key, job->last->info.key, sizeof(request.key));
+    if (history_has_failed(job->last))
+        request.in.forget.token = token_of(job->last);
+    err = lockctl_call(ctl, &request, &error);
+    was_expected = request.out.expected.count > 0;
     hf_request_clear(&request);
-    if (has_failed)
+    if (err)
         return lockctl_fail(&error);
+    if (job->due.every_ms && !was_expected)
+        return lockctl_failf(HF_ERR_USAGE,
+                             "%s is expected in a cluster that had its key "
+                             "before; name that with --cluster",
+                             request.key);
     if (!ctl->options.is_json) {
         (void)hf_buf_printf(
             &ctl->out, "%s %s%s\n", is_dry_run ? "would forget" : "forgot",
@@ -447,4 +446,50 @@ int lockctl_forget(struct lockctl *ctl)
     hf_json_bool(&json, "dry_run", is_dry_run);
     (void)hf_json_end_line(&json);
     return 0;
+}
+
+int lockctl_jobs(struct lockctl *ctl)
+{
+    bool forgets = ctl->opts.command->id == LOCKCTL_FORGET;
+    const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
+    char key[HF_KEY_SIZE];
+    struct history history = {.key = key,
+                              .is_whole = true,
+                              .with_slots = true,
+                              .wants_sums = true,
+                              .from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 -
+                                         ctl->since_ms};
+    struct job *jobs;
+    struct hf_error error;
+    size_t count;
+    int status = 0;
+
+    if ((forgets ? operand_key(ctl, what, key, &error)
+                 : operand_keys(ctl, what, key, &history.is_whole, &error)) ||
+        lockctl_open(ctl, !forgets, &error) ||
+        read_jobs(ctl, &history, &error)) {
+        history_clear(&history);
+        return lockctl_fail(&error);
+    }
+    if (!forgets)
+        others_read(ctl, read_jobs, &history);
+    jobs = calloc(history.runs.count + 1, sizeof(*jobs));
+    count = jobs ? gather(&history, jobs) : 0;
+    if (!jobs || history.failed)
+        status = lockctl_failf(HF_ERR_NOMEM, "out of memory for the list");
+    else if (!forgets)
+        status = print(ctl, &history, jobs, count);
+    else if (count == 0)
+        status = fail_no_job(ctl, &history);
+    for (size_t i = 0; forgets && !status && i < count; i++)
+        status = forget_job(ctl, &jobs[i]);
+    free(jobs);
+    history_clear(&history);
+    return status;
+}
+
+/* It retires the jobs that jobs would list. */
+int lockctl_forget(struct lockctl *ctl)
+{
+    return lockctl_jobs(ctl);
 }

@@ -6,23 +6,13 @@
 #include "client/refusals.h"
 #include "cmd/lockctl/locks/other_users.h"
 
-enum { DAY_MS = 86400000 };
-
-int64_t refused_span_ms(const struct lockctl *ctl)
-{
-    const struct hf_opt_span *since = &ctl->options.since;
-
-    return since->is_given ? hf_span_to_ms_up(since->span) : DAY_MS;
-}
-
 static enum hf_err read_store(struct lockctl *ctl, struct history *to,
                               struct hf_error *error)
 {
     struct hf_request list = {.kind = HF_REQUEST_LIST,
                               .in.list.limit = HF_STORE_LIST_MAX,
                               .in.list.all = true,
-                              .in.list.refused_ms =
-                                  (uint64_t)refused_span_ms(ctl)};
+                              .in.list.refused_ms = (uint64_t)ctl->since_ms};
     enum hf_err err;
 
     memcpy(list.key, to->key, strlen(to->key) + 1);

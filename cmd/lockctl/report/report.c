@@ -12,10 +12,7 @@ static enum hf_err read_runs(struct lockctl *ctl, struct report *report,
 {
     const struct lockctl_options *options = &ctl->options;
 
-    report->from_ms =
-        report->now_ms - (options->since.is_given
-                              ? hf_span_to_ms_up(options->since.span)
-                              : 86400000);
+    report->from_ms = report->now_ms - ctl->since_ms;
     report->keys_least = options->keys.is_given ? options->keys.number : 100;
     report->rows_most =
         options->count.is_given ? (size_t)options->count.number : 20;
