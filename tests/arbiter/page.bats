@@ -36,6 +36,7 @@ shows() { grep -F -- "$1" "$D/dom" >/dev/null || { echo "no \"$1\""; return 1; }
     run lockrun --key m/failed -- false
     run lockrun --key m/retired -- false
     lockctl forget m/retired
+    lockrun --key m/missing -- "$D/none" || lockctl forget m/missing
     lockctl freeze cold/ --until 1h --why '<em>moving'
     run lockrun --class pay --key pay/secret --expect-every 1h -- false
     lockctl freeze pay/secret --until 1h --why secret
@@ -91,7 +92,7 @@ half_gone() {
     HAS_ERRORS=1 browse
     shows '>Something is wrong</h1>'
     shows 'The trail cannot be written'
-    shows 'Nothing is locked'
+    shows 'No lock and no job is known'
 }
 
 # Put tests/arbiter/meddle between the browser and the arbiter.
@@ -112,6 +113,20 @@ meddle() {
     touch "$D/instead/hang"
     CLOCK= browse
     shows '>The arbiter does not answer</h1>'
+}
+
+@test "without jobs, or without the store, the page calls nothing all right" {
+    http_start
+    browse
+    shows '>Not everything is known</h1>'
+    shows 'No job is known'
+    lockrun --key t/k --expect-every 1s -- true
+    lockctl jobs # waits for the trail
+    meddle
+    touch "$D"/instead/{expected,locks}
+    browse
+    shows '<b class="unknown">unknown</b>'
+    lacks "$D/dom" ' held,|>ok<'
 }
 
 @test "the page gives no reason that it does not know, and believes the newer of two records" {
