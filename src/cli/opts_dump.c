@@ -3,8 +3,6 @@
 #include "cli/opts_row.h"
 
 #include <ctype.h>
-#include <limits.h>
-#include <stdio.h>
 
 /*
  * Print text for mdoc, which wants each sentence on a new line. Escapes
@@ -56,15 +54,6 @@ static void put_item(struct hf_buf *out, const struct hf_opt *row)
     put_text(out, row->help);
 }
 
-static bool has_shown(const struct hf_opt *rows)
-{
-    for (; rows && rows->kind != HF_OPT_KIND_END; rows++) {
-        if (hf_opt_is_shown(rows))
-            return true;
-    }
-    return false;
-}
-
 static void put_options(struct hf_buf *out, const struct hf_opt *rows,
                         bool has_headings)
 {
@@ -100,36 +89,31 @@ static void put_commands(struct hf_buf *out, const struct hf_tool *tool)
         put_text(out, c->summary);
         if (c->details)
             put_text(out, c->details);
-        if (has_shown(c->options))
-            put_options(out, c->options, false);
+
+        put_options(out, c->options, false);
     }
     hf_buf_add_str(out, ".El\n");
 }
 
 static void put_statuses(struct hf_buf *out, const struct hf_tool *tool)
 {
-    int status = hf_opts_next_status(tool, -1);
-    char text[512];
+    struct hf_buf reasons = HF_BUF_INIT(HF_OPTS_REASONS_MAX);
 
-    if (status == INT_MAX)
+    if (!tool->errors && !tool->exits)
         return;
     hf_buf_add_str(out, ".Sh EXIT STATUS\n");
     if (tool->exit_intro)
         put_text(out, tool->exit_intro);
     hf_buf_add_str(out, ".Bl -tag -width Ds\n");
-    for (; status < INT_MAX; status = hf_opts_next_status(tool, status)) {
-        size_t at = 0;
-        const char *reason = hf_opts_next_reason(tool, status, &at);
-
-        hf_buf_printf(out, ".It %d\n", status);
-        while (reason) {
-            const char *next = hf_opts_next_reason(tool, status, &at);
-
-            snprintf(text, sizeof(text), "%s%s", reason, next ? ";" : "");
-            put_text(out, text);
-            reason = next;
+    for (int status = 0; status <= UINT8_MAX && !out->failed; status++) {
+        if (hf_opts_reasons(tool, status, ";\n", &reasons)) {
+            hf_buf_printf(out, ".It %d\n", status);
+            put_text(out, reasons.data);
         }
+        if (reasons.failed)
+            out->failed = reasons.failed;
     }
+    hf_buf_clear(&reasons);
     hf_buf_add_str(out, ".El\n");
 }
 

@@ -86,13 +86,11 @@ static inline bool hf_opt_has_name(const char *names, struct hf_opt_name word)
     return false;
 }
 
-/* The tool's lowest exit status above `after` (start with -1); INT_MAX if there
- * is none. */
-int hf_opts_next_status(const struct hf_tool *tool, int after);
-/* The next reason for an exit status, errors first; NULL if there are no more.
- * Start with *at = 0. */
-const char *hf_opts_next_reason(const struct hf_tool *tool, int status,
-                                size_t *at);
+/* Set `to` to the reasons for an exit status, errors first, with `between`
+ * between them. False: the tool does not use that status. */
+enum { HF_OPTS_REASONS_MAX = 1 << 16 };
+bool hf_opts_reasons(const struct hf_tool *tool, int status,
+                     const char *between, struct hf_buf *to);
 
 /* ---- parsing ----------------------------------------------------------- */
 
