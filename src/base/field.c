@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/hex.h"
 #include "base/json.h"
 #include "base/utf8.h"
 
@@ -54,12 +55,11 @@ static bool is_empty(const struct hf_field *field, const uint8_t *at)
 
 static enum hf_err add_hex(struct hf_buf *to, const uint8_t *bytes, size_t size)
 {
-    static const char digits[] = "0123456789abcdef";
-
     hf_buf_add(to, "\"", 1);
     for (size_t i = 0; i < size; i++) {
-        char pair[2] = {digits[bytes[i] >> 4], digits[bytes[i] & 15]};
+        char pair[3];
 
+        hf_hex(bytes + i, 1, pair);
         hf_buf_add(to, pair, 2);
     }
     return hf_buf_add(to, "\"", 1);

@@ -88,13 +88,10 @@ void *hf_table_remove(struct hf_table *table, uint64_t id)
 void *hf_table_next(const struct hf_table *table, size_t *at)
 {
     while (*at < table->room) {
-        void *item = table->rows[*at].item;
+        void *item = table->rows[(*at)++].item;
 
-        if (item) {
-            ++*at;
+        if (item)
             return item;
-        }
-        ++*at;
     }
     return NULL;
 }

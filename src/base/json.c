@@ -5,20 +5,6 @@
 
 #include "base/utf8.h"
 
-/* Append a character as \uXXXX; it must be below U+10000. */
-static void add_escape(struct hf_buf *to, uint32_t code)
-{
-    static const char hex[] = "0123456789abcdef";
-    char escape[6] = {'\\',
-                      'u',
-                      hex[code >> 12 & 15],
-                      hex[code >> 8 & 15],
-                      hex[code >> 4 & 15],
-                      hex[code & 15]};
-
-    hf_buf_add(to, escape, sizeof(escape));
-}
-
 enum hf_err hf_json_add_string(struct hf_buf *to, const char *text, size_t size)
 {
     size_t plain = 0; /* start of the text that was not appended yet */
@@ -48,7 +34,7 @@ enum hf_err hf_json_add_string(struct hf_buf *to, const char *text, size_t size)
             hf_buf_add(to, "\\t", 2);
         } else {
             /* All unsafe characters are below U+10000. */
-            add_escape(to, code);
+            hf_buf_printf(to, "\\u%04x", (unsigned int)code);
         }
         at += length;
         plain = at;

@@ -22,8 +22,7 @@ struct parser {
     int at;    /* index of the current word */
     /* The rows of the command and of the tool; either may be NULL. */
     const struct hf_opt *tables[TABLES];
-    /* A bit for each row: was it given? */
-    uint64_t given[TABLES][HF_OPT_ROWS_MAX / 64];
+    bool given[TABLES][HF_OPT_ROWS_MAX]; /* for each row */
     /* The first word of a two-word command whose second word is missing. */
     const char *group;
     int kept; /* number of operands, which are moved to argv[first] and on */
@@ -164,24 +163,18 @@ static enum hf_err apply(struct parser *parser,
                          const struct hf_opt_match *match, const char *value)
 {
     static const char *const forms[] = {"mdoc", NULL};
-    struct hf_opts *opts = parser->opts;
-    int form = 0;
-    enum hf_err err;
+    int form;
 
-    if (match->row->kind == HF_OPT_KIND_HELP) {
-        opts->action = HF_OPTS_HELP;
-        return HF_ERR_OK;
-    }
-    if (match->row->kind == HF_OPT_KIND_VERSION) {
-        opts->action = HF_OPTS_VERSION;
-        return HF_ERR_OK;
-    }
-    if (match->row->kind != HF_OPT_KIND_DUMP)
+    if (match->row->kind == HF_OPT_KIND_HELP)
+        parser->opts->action = HF_OPTS_HELP;
+    else if (match->row->kind == HF_OPT_KIND_VERSION)
+        parser->opts->action = HF_OPTS_VERSION;
+    else if (match->row->kind != HF_OPT_KIND_DUMP)
         return hf_opt_set(match, value, parser->to, parser->error);
-    err = hf_opt_find_word(match, forms, value, &form, parser->error);
-    if (err)
-        return err;
-    opts->action = HF_OPTS_DUMP;
+    else if (hf_opt_find_word(match, forms, value, &form, parser->error))
+        return HF_ERR_USAGE;
+    else
+        parser->opts->action = HF_OPTS_DUMP;
     return HF_ERR_OK;
 }
 
@@ -201,15 +194,15 @@ static enum hf_err note_given(struct parser *parser,
 {
     size_t own = (size_t)(match->row - parser->tables[match->table]);
 
-    parser->given[match->table][own / 64] |= UINT64_C(1) << own % 64;
+    parser->given[match->table][own] = true;
     for (int table = 0; table < TABLES && match->row->excludes; table++) {
         const struct hf_opt *rows = parser->tables[table];
 
         for (size_t i = 0; rows && rows[i].kind != HF_OPT_KIND_END; i++) {
-            bool is_given = parser->given[table][i / 64] >> i % 64 & 1;
             char other[40];
 
-            if (!is_given || &rows[i] == match->row || !rows[i].excludes ||
+            if (!parser->given[table][i] || &rows[i] == match->row ||
+                !rows[i].excludes ||
                 strcmp(rows[i].excludes, match->row->excludes) != 0)
                 continue;
             show_row(&rows[i], other, sizeof(other));
