@@ -65,8 +65,8 @@ say(struct doctor *doctor, enum level level, const char *check,
     }
     (void)hf_buf_printf(out, "%-7s  %-11s  %s: ", level_names[level], check,
                         where);
-    (void)hf_escape_add(out, found, strlen(found));
-    (void)hf_buf_printf(out, "%s%s\n", level ? "; " : "", level ? remedy : "");
+    hf_escape_line(out, "%s%s%s", found, level ? "; " : "",
+                   level ? remedy : "");
 }
 
 /* ---- asking -------------------------------------------------------------- */

@@ -52,10 +52,8 @@ static void show_status(const struct hf_fence_file_status *status,
     struct hf_utc_text when =
         hf_utc_print((struct hf_wall){status->mark.wall_ms * 1000000}, 0);
 
-    hf_buf_add_str(text, "file    ");
-    hf_escape_add(text, status->path, strlen(status->path));
-    hf_buf_printf(text,
-                  "\ntoken   %" PRIu64 " (epoch %u, revision %" PRIu64 ")",
+    hf_escape_line(text, "file    %s", status->path);
+    hf_buf_printf(text, "token   %" PRIu64 " (epoch %u, revision %" PRIu64 ")",
                   mark->token, hf_token_epoch(mark->token),
                   hf_token_revision(mark->token));
     hf_buf_printf(text, "\ngrant   %s\nkey     %s\nwritten %s\n",

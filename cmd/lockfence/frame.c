@@ -31,9 +31,7 @@ void frame_say(const char *text)
 {
     struct hf_buf line = HF_BUF_INIT(4 * HF_ERROR_TEXT_MAX);
 
-    hf_buf_add_str(&line, "lockfence: ");
-    hf_escape_add(&line, text, strlen(text));
-    hf_buf_add_str(&line, "\n");
+    hf_escape_line(&line, "lockfence: %s", text);
     if (!line.failed)
         (void)hf_write_all(STDERR_FILENO, line.data, line.size);
     hf_buf_clear(&line);

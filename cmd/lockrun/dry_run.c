@@ -21,28 +21,21 @@
 #include "cmd/lockrun/limits.h"
 #include "cmd/lockrun/naming.h"
 
-static void add_escaped(struct hf_buf *out, const char *text)
-{
-    (void)hf_escape_add(out, text, strlen(text));
-}
-
 static void add_line(const char *name, const char *line, struct hf_buf *out)
 {
-    if (!line)
-        return;
-    (void)hf_buf_printf(out, "%s ", name);
-    add_escaped(out, line);
-    (void)hf_buf_add_str(out, "\n");
+    if (line)
+        hf_escape_line(out, "%s %s", name, line);
 }
 
 static void add_command(const struct lockrun_options *options,
                         const struct program *program, struct hf_buf *out)
 {
     (void)hf_buf_add_str(out, "command  ");
-    add_escaped(out, program->absolute);
+    (void)hf_escape_add(out, program->absolute, strlen(program->absolute));
     for (size_t i = 1; options->command[i]; i++) {
         (void)hf_buf_add_str(out, " '");
-        add_escaped(out, options->command[i]);
+        (void)hf_escape_add(out, options->command[i],
+                            strlen(options->command[i]));
         (void)hf_buf_add_str(out, "'");
     }
     (void)hf_buf_add_str(out, "\n");
@@ -56,8 +49,7 @@ static void add_command(const struct lockrun_options *options,
     if (options->log.index != LOG_TO_NONE)
         add_line("log     ", log_names[options->log.index], out);
     if (options->leftover_word.is_given)
-        (void)hf_buf_printf(out, "leftover %s\n",
-                            leftover_names[options->leftover]);
+        add_line("leftover", leftover_names[options->leftover], out);
 }
 
 static void add_class(const struct lockrun_options *options,
@@ -172,21 +164,18 @@ static enum hf_err add_holder(struct hf_transport *transport, const char *key,
                               struct hf_buf *out, struct hf_error *error)
 {
     struct hf_request show = {.kind = HF_REQUEST_SHOW};
-    struct hf_buf text;
+    struct hf_buf text = HF_BUF_INIT(BUSY_BYTES_MAX);
     enum hf_err err;
 
     memcpy(show.key, key, sizeof(show.key));
     err = hf_call(sys, transport, &show, error);
     if (!err) {
-        hf_buf_init(&text, BUSY_BYTES_MAX);
         if (show.out.records.info_count > 0 &&
             !busy_is_over(&show.out.records.infos[0])) {
             (void)hf_buf_add_str(&text, "the key ");
             busy_describe(&show.out.records.infos[0], sys, &text);
         }
-        (void)hf_buf_add_str(out, "now      ");
-        add_escaped(out, text.data ? text.data : "free");
-        (void)hf_buf_add_str(out, "\n");
+        hf_escape_line(out, "now      %s", text.data ? text.data : "free");
         hf_buf_clear(&text);
         err = judge_nesting(options, key, &show, out, error);
     }
@@ -204,15 +193,11 @@ static enum hf_err add_freezes(struct hf_transport *transport, const char *key,
     memcpy(list.key, key, sizeof(list.key));
     err = hf_call(sys, transport, &list, error);
     for (size_t i = 0; i < list.out.freezes.count; i++) {
-        struct hf_wall until = {
-            hf_span_ms(list.out.freezes.items[i].until_wall_ms).ns};
+        const struct hf_freeze *freeze = &list.out.freezes.items[i];
+        struct hf_wall until = {hf_span_ms(freeze->until_wall_ms).ns};
 
-        (void)hf_buf_printf(out, "frozen   until %s by ",
-                            hf_utc_print(until, 0).text);
-        add_escaped(out, list.out.freezes.items[i].by);
-        (void)hf_buf_add_str(out, ": ");
-        add_escaped(out, list.out.freezes.items[i].why);
-        (void)hf_buf_add_str(out, "\n");
+        hf_escape_line(out, "frozen   until %s by %s: %s",
+                       hf_utc_print(until, 0).text, freeze->by, freeze->why);
     }
     hf_request_clear(&list);
     return err;
@@ -243,11 +228,10 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
         add_class(options, &describe.out.rules, out);
         add_mode(options, out);
         add_times(options, &describe.out.rules, out);
-        (void)hf_buf_printf(out, "key      %s\nstore    ", key);
-        add_escaped(out, transport->name);
-        if (name.from)
-            (void)hf_buf_printf(out, ", named by %s", name.from);
-        (void)hf_buf_add_str(out, "\n");
+        add_line("key     ", key, out);
+        hf_escape_line(out, "store    %s%s%s", transport->name,
+                       name.from ? ", named by " : "",
+                       name.from ? name.from : "");
         err = limits_slots(options, &describe.out.rules)
                   ? add_slots(transport, key, sys, options, &describe.out.rules,
                               out, error)

@@ -58,6 +58,20 @@ enum hf_err hf_escape_add(struct hf_buf *to, const char *text, size_t size)
     return hf_buf_add(to, "", 0);
 }
 
+void hf_escape_line(struct hf_buf *to, const char *format, ...)
+{
+    struct hf_buf text = HF_BUF_INIT(to->limit);
+    va_list args;
+
+    va_start(args, format);
+    if (hf_buf_vprintf(&text, format, args))
+        to->failed = text.failed;
+    va_end(args);
+    hf_escape_add(to, text.data, text.size);
+    hf_buf_add_str(to, "\n");
+    hf_buf_clear(&text);
+}
+
 const char *hf_escape_cut(char *to, size_t room, const char *text, size_t size)
 {
     size_t used = 0;

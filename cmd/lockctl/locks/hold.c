@@ -53,9 +53,7 @@ void line_add(struct hf_buf *to, const char *name, const char *format, ...)
     va_start(args, format);
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
-    (void)hf_buf_printf(to, "%-9s ", name);
-    (void)hf_escape_add(to, text, strlen(text));
-    (void)hf_buf_add(to, "\n", 1);
+    hf_escape_line(to, "%-9s %s", name, text);
 }
 
 struct age_text age_print(int64_t ms)

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockfence pg check: lists guarded tables, unguarded tables and problems. */
-#include <string.h>
 
 #include "base/escape.h"
 #include "base/json.h"
@@ -39,32 +38,18 @@ struct found {
 
 static void show_text(const struct found *found, struct hf_buf *text)
 {
-    for (int i = 0; i < found->guarded.count; i++) {
-        const char *strict = hf_pg_value(&found->guarded, i, 2);
-        const char *table = hf_pg_value(&found->guarded, i, 0);
-
-        hf_buf_add_str(text, "guarded    ");
-        hf_escape_add(text, table, strlen(table));
-        hf_buf_printf(text, " (key %s%s)\n", hf_pg_value(&found->guarded, i, 1),
-                      strict[0] == 't' ? ", strict" : "");
-    }
-    for (int i = 0; i < found->open.count; i++) {
-        const char *table = hf_pg_value(&found->open, i, 0);
-
-        hf_buf_add_str(text, "unguarded  ");
-        hf_escape_add(text, table, strlen(table));
-        hf_buf_add_str(text, "\n");
-    }
-    for (int i = 0; i < found->problems.count; i++) {
-        const char *table = hf_pg_value(&found->problems, i, 0);
-        const char *problem = hf_pg_value(&found->problems, i, 1);
-
-        hf_buf_add_str(text, "problem    ");
-        hf_escape_add(text, table, strlen(table));
-        hf_buf_add_str(text, ": ");
-        hf_escape_add(text, problem, strlen(problem));
-        hf_buf_add_str(text, "\n");
-    }
+    for (int i = 0; i < found->guarded.count; i++)
+        hf_escape_line(text, "guarded    %s (key %s%s)",
+                       hf_pg_value(&found->guarded, i, 0),
+                       hf_pg_value(&found->guarded, i, 1),
+                       hf_pg_value(&found->guarded, i, 2)[0] == 't' ? ", strict"
+                                                                    : "");
+    for (int i = 0; i < found->open.count; i++)
+        hf_escape_line(text, "unguarded  %s", hf_pg_value(&found->open, i, 0));
+    for (int i = 0; i < found->problems.count; i++)
+        hf_escape_line(text, "problem    %s: %s",
+                       hf_pg_value(&found->problems, i, 0),
+                       hf_pg_value(&found->problems, i, 1));
 }
 
 static void show_json(const struct found *found, struct hf_buf *text)

@@ -78,18 +78,11 @@ static enum hf_err tell_init(const struct lockfence_run *run, const char *key)
 {
     hf_buf_reset(run->out);
     hf_buf_add_str(run->out, "the guard is installed\n");
-    for (int i = 0; i < run->operand_count; i++) {
-        hf_buf_printf(run->out, "guarded under %s: ", key);
-        hf_escape_add(run->out, run->operands[i], strlen(run->operands[i]));
-        hf_buf_add_str(run->out, "\n");
-    }
-    if (run->options->pg.writer) {
-        const char *writer = run->options->pg.writer;
-
-        hf_buf_add_str(run->out, "may call holdfast.guard: ");
-        hf_escape_add(run->out, writer, strlen(writer));
-        hf_buf_add_str(run->out, "\n");
-    }
+    for (int i = 0; i < run->operand_count; i++)
+        hf_escape_line(run->out, "guarded under %s: %s", key, run->operands[i]);
+    if (run->options->pg.writer)
+        hf_escape_line(run->out, "may call holdfast.guard: %s",
+                       run->options->pg.writer);
     return frame_print(run);
 }
 

@@ -29,7 +29,6 @@ static void show_text(const struct hf_pg_rows *rows, struct hf_buf *text)
 {
     for (int i = 0; i < rows->count; i++) {
         uint64_t token = token_of(rows, i);
-        const char *by = hf_pg_value(rows, i, BY);
         const char *grant = hf_pg_value(rows, i, GRANT);
 
         hf_buf_printf(text,
@@ -38,8 +37,7 @@ static void show_text(const struct hf_pg_rows *rows, struct hf_buf *text)
                       hf_pg_value(rows, i, KEY), token, hf_token_epoch(token),
                       hf_token_revision(token), grant[0] ? grant : "-",
                       hf_pg_value(rows, i, AT));
-        hf_escape_add(text, by, strlen(by));
-        hf_buf_add_str(text, "\n");
+        hf_escape_line(text, "%s", hf_pg_value(rows, i, BY));
     }
 }
 

@@ -68,14 +68,12 @@ static void show_notice(const char *text)
     while (*text) {
         size_t size = strcspn(text, "\n");
 
-        hf_escape_add(&lines, text, size);
-        hf_buf_add_str(&lines, "\n");
+        hf_escape_line(&lines, "%.*s", (int)size, text);
         text += size + (text[size] == '\n');
     }
     /* Ignore errors: the transaction does not depend on its notices. */
-    if (!lines.failed && lines.size &&
-        write(STDERR_FILENO, lines.data, lines.size) < 0)
-        hf_buf_reset(&lines);
+    if (!lines.failed)
+        (void)hf_write_all(STDERR_FILENO, lines.data, lines.size);
     hf_buf_clear(&lines);
 }
 
