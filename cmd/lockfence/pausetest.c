@@ -94,8 +94,7 @@ static void let_go(const struct holder *holder)
     /* A stopped writer may have a copy of the socket. */
     shutdown(holder->fd, SHUT_RDWR);
     close(holder->fd);
-    while (waitpid(holder->lockrun, NULL, 0) < 0 && errno == EINTR)
-        ;
+    hf_wait_child(holder->lockrun);
 }
 
 /* Get the key from a real lockrun, and learn what it tells its job. Clear
@@ -174,20 +173,8 @@ static pid_t start(struct test *test, const char *line,
             execl("/bin/sh", "sh", "-c", line, (char *)NULL);
         _exit(127);
     }
-    if (child > 0)
-        setpgid(child, child);
+    setpgid(child, child);
     return child;
-}
-
-/* Wait for the command. Returns its exit status as a shell reports it. */
-static int finish(pid_t child)
-{
-    int status = 0;
-
-    while (waitpid(child, &status, 0) < 0)
-        if (errno != EINTR)
-            return 127;
-    return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }
 
 /* Read the contents of the resource. Have they changed? */
@@ -195,8 +182,8 @@ static enum hf_err read_back(struct test *test, bool *have_changed)
 {
     struct hf_error *error = test->run->error;
     int output = memfd_create("verify", MFD_CLOEXEC);
-    int status = finish(start(test, test->run->options->pause.verify, NULL,
-                              AS_GRANTED, output));
+    int status = hf_wait_child(start(test, test->run->options->pause.verify,
+                                     NULL, AS_GRANTED, output));
     struct hf_buf now = HF_BUF_INIT(CONTENTS_MAX);
     char chunk[4096];
     ssize_t got;
@@ -229,8 +216,8 @@ static enum hf_err write_as(struct test *test, const struct holder *holder)
     struct hf_error *error = test->run->error;
     struct hf_time begun = sys->steady(sys);
     int output = memfd_create("write", MFD_CLOEXEC);
-    int status = finish(start(test, test->run->options->pause.write,
-                              &holder->grant, AS_GRANTED, output));
+    int status = hf_wait_child(start(test, test->run->options->pause.write,
+                                     &holder->grant, AS_GRANTED, output));
     char said[SAID_MAX];
     ssize_t size = status ? pread(output, said, sizeof(said), 0) : 0;
     bool has_changed = false;
@@ -261,7 +248,7 @@ static enum hf_err write_as(struct test *test, const struct holder *holder)
 static pid_t start_and_stop(struct test *test, const struct holder *holder,
                             struct hf_span delay)
 {
-    const struct timespec time = {delay.ns / 1000000000, delay.ns % 1000000000};
+    const struct timespec time = hf_span_to_timespec(delay);
     pid_t writer = start(test, test->run->options->pause.write, &holder->grant,
                          AS_GRANTED, test->nothing);
 
@@ -293,7 +280,7 @@ static void resume(struct test *test, pid_t writer, pid_t waker)
     kill(-writer, SIGCONT);
     kill(waker, SIGKILL);
     test->stopped++;
-    test->waits += !finish(waker);
+    test->waits += !hf_wait_child(waker);
 }
 
 /*
@@ -327,7 +314,7 @@ static enum hf_err run_round(struct test *test, enum claim claim,
             writer = start(test, test->run->options->pause.write, &first.grant,
                            claim, test->nothing);
         if (writer)
-            finish(writer);
+            hf_wait_child(writer);
         if (!err)
             err = read_back(test, has_hole);
         let_go(&next);

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/launch.h"
 
+#include <errno.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 static bool find_sibling(const char *name, char path[PATH_MAX])
@@ -33,4 +35,13 @@ void hf_exec_tool(const char *const *argv)
     if (find_sibling(argv[0], path))
         execv(path, words);
     execvp(argv[0], words);
+}
+
+int hf_wait_child(pid_t child)
+{
+    int status;
+
+    if (TEMP_FAILURE_RETRY(waitpid(child, &status, 0)) < 0)
+        return -1;
+    return WIFSIGNALED(status) ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
 }

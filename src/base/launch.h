@@ -7,6 +7,7 @@
 #define HF_BASE_LAUNCH_H
 
 #include <limits.h>
+#include <sys/types.h>
 
 /* Where a helper is, or should be: here or in libexec. Returns `path`. */
 const char *hf_helper_path(const char *name, char path[PATH_MAX]);
@@ -14,5 +15,8 @@ const char *hf_helper_path(const char *name, char path[PATH_MAX]);
 /* Replace this process with the public program argv[0], from here or from PATH.
  * Returns only if that fails, with errno set. */
 void hf_exec_tool(const char *const *argv);
+
+/* Wait for a child. Returns its exit status as a shell reports it, or -1. */
+int hf_wait_child(pid_t child);
 
 #endif

@@ -10,7 +10,6 @@
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/launch.h"
@@ -58,17 +57,6 @@ static pid_t start(const struct child *child, const char *const *argv, int out,
     _exit(127);
 }
 
-static int status_of(pid_t pid)
-{
-    int status;
-
-    while (waitpid(pid, &status, 0) < 0) {
-        if (errno != EINTR)
-            return -1;
-    }
-    return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-}
-
 pid_t child_start(const struct child *child, const char *const *argv)
 {
     return start(child, argv, child->out, child->out);
@@ -77,7 +65,7 @@ pid_t child_start(const struct child *child, const char *const *argv)
 void child_stop(pid_t pid)
 {
     if (pid > 0 && kill(pid, SIGKILL) == 0)
-        (void)status_of(pid);
+        (void)hf_wait_child(pid);
 }
 
 void child_add_quoted(struct hf_buf *to, const char *before, const char *text)
@@ -132,7 +120,7 @@ enum hf_err child_run(struct child *child, const char *const *argv,
         err = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                  "cannot start %s", argv[0]);
     } else {
-        child->status = status_of(pid);
+        child->status = hf_wait_child(pid);
         read_text(out, 0, child->text, sizeof(child->text));
         if (child->status != 0)
             err = child_explain(argv[0], log, error);
@@ -180,6 +168,6 @@ void scratch_clear(struct scratch *scratch)
     if (scratch->cleaner <= 0)
         return;
     close(scratch->pipe);
-    (void)status_of(scratch->cleaner);
+    (void)hf_wait_child(scratch->cleaner);
     scratch->cleaner = 0;
 }

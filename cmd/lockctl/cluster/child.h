@@ -20,7 +20,7 @@ struct child {
     int out;          /* 0: child_run puts the start of the output in `text` */
     bool is_ours;     /* of Holdfast: look near lockctl before PATH */
     bool is_isolated; /* without the variables of etcd and Holdfast */
-    int status;       /* of child_run; -1: killed, or not started */
+    int status;       /* of child_run; as in a shell; -1: not started */
     char text[4096];
 };
 

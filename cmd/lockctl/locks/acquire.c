@@ -10,14 +10,13 @@
 #include <stdio.h>
 #include <sys/pidfd.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/launch.h"
 #include "base/proc.h"
 #include "cmd/lockctl/lockctl.h"
 
-enum { WORDS_MAX = 32, STATUS_SIGNAL = 128 };
+enum { WORDS_MAX = 32 };
 
 static const struct sigaction usual = {.sa_handler = SIG_DFL};
 
@@ -34,14 +33,9 @@ static int fail(const char *what)
 /* Never 0: it is asked only if the key is not held. */
 static int status_of(pid_t child)
 {
-    int status = 0;
+    int status = hf_wait_child(child);
 
-    while (waitpid(child, &status, 0) < 0 && errno == EINTR)
-        continue;
-    if (!status)
-        return hf_err_status(HF_ERR_UNAVAILABLE);
-    return WIFEXITED(status) ? WEXITSTATUS(status)
-                             : STATUS_SIGNAL + WTERMSIG(status);
+    return status > 0 ? status : hf_err_status(HF_ERR_UNAVAILABLE);
 }
 
 /* Returns only if it fails. The lockrun beside this program comes first. */
