@@ -11,36 +11,26 @@
 #include "base/utc.h"
 #include "cmd/lockfence/frame.h"
 
-static enum hf_err write_file(struct hf_fence_file *file,
-                              const struct lockfence_run *run,
-                              const struct hf_fence_claim *claim)
+enum hf_err command_file_write(const struct lockfence_run *run)
 {
     const struct lockfence_options *options = run->options;
     int64_t size = options->file.size.is_given ? options->file.size.number : -1;
-    enum hf_err err;
-
-    err = hf_fence_file_open(file, run->sys, run->operands[0],
-                             options->file.force, run->error);
-    /* Refuse a stale writer before its input is read. */
-    if (!err)
-        err = hf_fence_file_precheck(file, claim, run->error);
-    if (!err)
-        err = hf_fence_file_stage(file, STDIN_FILENO, size, run->error);
-    if (!err)
-        err =
-            hf_fence_file_commit(file, claim, options->file.append, run->error);
-    return err;
-}
-
-enum hf_err command_file_write(const struct lockfence_run *run)
-{
     struct hf_fence_claim claim;
     struct hf_fence_file file;
-    enum hf_err err = frame_claim(run->options, &claim, run->error);
+    enum hf_err err = frame_claim(options, &claim, run->error);
 
     if (err)
         return err;
-    err = write_file(&file, run, &claim);
+    err = hf_fence_file_open(&file, run->sys, run->operands[0],
+                             options->file.force, run->error);
+    /* Refuse a stale writer before its input is read. */
+    if (!err)
+        err = hf_fence_file_precheck(&file, &claim, run->error);
+    if (!err)
+        err = hf_fence_file_stage(&file, STDIN_FILENO, size, run->error);
+    if (!err)
+        err = hf_fence_file_commit(&file, &claim, options->file.append,
+                                   run->error);
     hf_fence_file_clear(&file);
     return err;
 }

@@ -60,11 +60,11 @@ int frame_main(int argc, char **argv,
     hf_buf_init(&out, OUT_BYTES_MAX);
     if (words) {
         memcpy(words, argv, (size_t)argc * sizeof(*words));
-        err = hf_opts_parse(lockfence_tool(), argc, words, &options, &opts,
+        err = hf_opts_parse(&lockfence_tool, argc, words, &options, &opts,
                             &error);
     }
     if (!err && opts.action != HF_OPTS_RUN) {
-        (void)hf_opts_answer(lockfence_tool(), &opts, &out);
+        (void)hf_opts_answer(&lockfence_tool, &opts, &out);
         err = frame_print(&run);
     } else if (!err) {
         hf_sys_init_real(&sys);

@@ -85,8 +85,8 @@ enum lockfence_command {
     LOCKFENCE_COMMAND_COUNT
 };
 
-/* The tool description for hf_opts_*. Static storage. */
-const struct hf_tool *lockfence_tool(void);
+/* The tool description for hf_opts_*. */
+extern const struct hf_tool lockfence_tool;
 
 /* One run of a command: its options and operands, and where it reports an
  * error. */

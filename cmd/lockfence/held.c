@@ -44,14 +44,8 @@ static int judge(const struct lockfence_run *run,
     struct hf_time now;
     uint8_t boot[HF_BOOT_ID_SIZE];
 
-    switch (state->state) {
-    case HF_STATE_HELD:
-    case HF_STATE_DOUBT:
-        break;
-    case HF_STATE_LOST:
-    case HF_STATE_OVER:
+    if (state->state != HF_STATE_HELD && state->state != HF_STATE_DOUBT)
         return NOT_HELD;
-    }
     if (state->counts_suspension)
         hf_sys_count_suspension(sys);
     now = sys->steady(sys);
@@ -122,39 +116,41 @@ static int judge_missing(const struct lockfence_run *run, const char *path)
                             "it renews the lease");
 }
 
-enum hf_err command_held(const struct lockfence_run *run)
+static int look(const struct lockfence_run *run)
 {
     const char *path = getenv("LOCK_STATE");
     struct hf_sys *sys = run->sys;
     struct hf_error error;
     struct hf_state_file state;
-    enum hf_err failed;
+    int answer;
     int fd;
 
-    if (!path || !path[0]) {
-        *run->answer = cannot_tell(
+    if (!path || !path[0])
+        return cannot_tell(
             run,
             "cannot tell: LOCK_STATE is not set. Either lockrun did not start "
             "this job, or something in between dropped the environment (sudo: "
             "--preserve-env=LOCK_TOKEN,LOCK_KEY,LOCK_SESSION,LOCK_STATE; ssh: "
             "not possible from another host; docker exec: -e LOCK_STATE, and "
             "the directory of the file as a volume)");
-        return HF_ERR_OK;
-    }
     /* O_NONBLOCK: a FIFO of that name must not block us. */
     fd = sys->open(sys, AT_FDCWD, path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
-    if (fd == -ENOENT) {
-        *run->answer = judge_missing(run, path);
-        return HF_ERR_OK;
-    }
+    if (fd == -ENOENT)
+        return judge_missing(run, path);
     if (fd < 0) {
         hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, -fd,
                            "LOCK_STATE: %.300s", path);
-        *run->answer = cannot_tell(run, error.text);
-        return HF_ERR_OK;
+        return cannot_tell(run, error.text);
     }
-    failed = hf_state_file_read(sys, fd, &state, &error);
-    *run->answer = failed ? cannot_tell(run, error.text) : judge(run, &state);
+    answer = hf_state_file_read(sys, fd, &state, &error)
+                 ? cannot_tell(run, error.text)
+                 : judge(run, &state);
     sys->close(sys, fd);
+    return answer;
+}
+
+enum hf_err command_held(const struct lockfence_run *run)
+{
+    *run->answer = look(run);
     return HF_ERR_OK;
 }

@@ -22,16 +22,20 @@ static void note_holder(const struct hf_request *show,
     }
 }
 
-static enum hf_err read_holder_and_epoch(struct hf_sys *sys,
-                                         struct hf_transport *transport,
-                                         const char *key,
-                                         struct key_status *answer,
-                                         struct hf_error *error)
+enum hf_err key_status_read(struct hf_sys *sys, const char *store,
+                            const char *key, struct key_status *answer,
+                            struct hf_error *error)
 {
+    const struct hf_open_options options = {.store = store, .read_only = true};
     struct hf_request show = {.kind = HF_REQUEST_SHOW};
     struct hf_request epoch = {.kind = HF_REQUEST_EPOCH_SHOW};
+    struct hf_transport *transport = NULL;
     enum hf_err err;
 
+    *answer = (struct key_status){.is_held = false};
+    err = hf_open(sys, &options, &transport, error);
+    if (err)
+        return err;
     memcpy(show.key, key, strlen(key) + 1);
     err = hf_call(sys, transport, &show, error);
     if (!err)
@@ -44,22 +48,6 @@ static enum hf_err read_holder_and_epoch(struct hf_sys *sys,
                          epoch.out.epoch.store_revision;
     hf_request_clear(&show);
     hf_request_clear(&epoch);
-    return err;
-}
-
-enum hf_err key_status_read(struct hf_sys *sys, const char *store,
-                            const char *key, struct key_status *answer,
-                            struct hf_error *error)
-{
-    const struct hf_open_options options = {.store = store, .read_only = true};
-    struct hf_transport *transport = NULL;
-    enum hf_err err;
-
-    *answer = (struct key_status){.is_held = false};
-    err = hf_open(sys, &options, &transport, error);
-    if (err)
-        return err;
-    err = read_holder_and_epoch(sys, transport, key, answer, error);
     transport->ops->close(transport);
     return err;
 }

@@ -252,7 +252,7 @@ static const struct hf_exit exits[] = {
     {0, NULL},
 };
 
-static const struct hf_tool tool = {
+const struct hf_tool lockfence_tool = {
     .name = "lockfence",
     .version = PACKAGE_VERSION,
     .summary = "Makes a resource refuse writers that no longer hold its lock.",
@@ -268,8 +268,3 @@ static const struct hf_tool tool = {
     .errors = errors,
     .exits = exits,
 };
-
-const struct hf_tool *lockfence_tool(void)
-{
-    return &tool;
-}

@@ -341,7 +341,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     judge(&lockrun_tool, &line, line.count);
     judge(&lockctl_tool, &line, line.count);
-    judge(lockfence_tool(), &line, line.count);
+    judge(&lockfence_tool, &line, line.count);
     judge(&lockrun_tool, &line, 0);
     run(&line);
     line_clear(&line);

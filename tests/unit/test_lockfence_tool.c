@@ -10,7 +10,7 @@ static void the_table_of_options_is_right(void **state)
     struct hf_error error = {.text = ""};
 
     (void)state;
-    if (hf_opts_check(lockfence_tool(), &error))
+    if (hf_opts_check(&lockfence_tool, &error))
         fail_msg("%s", error.text);
 }
 
@@ -26,7 +26,7 @@ static enum hf_err parse(const char *const *words, struct lockfence_options *to,
         argv[argc] = (char *)(uintptr_t)words[argc];
         argc++;
     }
-    return hf_opts_parse(lockfence_tool(), argc, argv, to, opts, &error);
+    return hf_opts_parse(&lockfence_tool, argc, argv, to, opts, &error);
 }
 
 static void arguments_after_two_dashes_belong_to_the_command(void **state)

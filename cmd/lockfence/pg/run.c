@@ -147,11 +147,10 @@ static void fill_watched(sigset_t *watched)
  * this process alone are forwarded; those from the terminal have already
  * reached the command.
  */
-static int wait_for(pid_t child, const sigset_t *watched, int *ended_by)
+static int wait_for(pid_t child, const sigset_t *watched, bool *is_cut)
 {
     int status = 0;
 
-    *ended_by = 0;
     while (waitpid(child, &status, WNOHANG) != child) {
         siginfo_t info;
         int number = sigwaitinfo(watched, &info);
@@ -161,19 +160,18 @@ static int wait_for(pid_t child, const sigset_t *watched, int *ended_by)
         if (info.si_code <= 0)
             kill(child, number);
         if (number == SIGTERM || number == SIGHUP)
-            *ended_by = number;
+            *is_cut = true;
     }
     return status;
 }
 
-static enum hf_err run_it(const struct lockfence_run *run, int *status,
-                          bool *is_cut)
+/* Returns the exit status. *is_cut: a signal came, or the command never ran. */
+static int run_it(const struct lockfence_run *run, bool *is_cut)
 {
     posix_spawnattr_t attributes;
     sigset_t watched;
     sigset_t former;
     pid_t child;
-    int ended_by = 0;
     int code;
     int waited;
 
@@ -186,18 +184,17 @@ static enum hf_err run_it(const struct lockfence_run *run, int *status,
                         run->operands, environ);
     posix_spawnattr_destroy(&attributes);
     if (code != 0) {
-        *status = code == ENOENT ? NOT_FOUND : CANNOT_EXECUTE;
+        *is_cut = true;
         hf_error_set_errno(run->error, HF_ERR_USAGE, code, "cannot run %s",
                            run->operands[0]);
         frame_say(run->error->text);
-        return HF_ERR_USAGE;
+        return code == ENOENT ? NOT_FOUND : CANNOT_EXECUTE;
     }
-    waited = wait_for(child, &watched, &ended_by);
+    waited = wait_for(child, &watched, is_cut);
     sigprocmask(SIG_SETMASK, &former, NULL);
-    *is_cut = ended_by != 0 || WIFSIGNALED(waited);
-    *status = WIFSIGNALED(waited) ? SIGNALLED + WTERMSIG(waited)
-                                  : WEXITSTATUS(waited);
-    return HF_ERR_OK;
+    *is_cut |= WIFSIGNALED(waited);
+    return WIFSIGNALED(waited) ? SIGNALLED + WTERMSIG(waited)
+                               : WEXITSTATUS(waited);
 }
 
 /* Check whether a newer holder has written by now. If so, everything that this
@@ -228,7 +225,6 @@ enum hf_err command_pg_run(const struct lockfence_run *run)
 {
     struct hf_fence_claim claim;
     bool is_cut = false;
-    int status = 0;
     enum hf_err err = frame_claim(run->options, &claim, run->error);
 
     if (!err)
@@ -237,15 +233,10 @@ enum hf_err command_pg_run(const struct lockfence_run *run)
         err = look(run, &claim, true);
     if (err)
         return err;
-    if (run_it(run, &status, &is_cut)) {
-        *run->answer = status;
-        return HF_ERR_OK;
-    }
+    *run->answer = run_it(run, &is_cut);
     /* After a signal, exit without waiting for the server: whoever sent it may
      * have a deadline. */
     if (!run->options->pg.no_check && !is_cut)
-        err = look_back(run, &claim, status);
-    if (!err)
-        *run->answer = status;
+        err = look_back(run, &claim, *run->answer);
     return err;
 }

@@ -77,8 +77,7 @@ static void show_notice(const char *text)
     hf_buf_clear(&lines);
 }
 
-static enum hf_err write_to(const struct lockfence_run *run,
-                            struct hf_buf *script)
+enum hf_err command_pg_write(const struct lockfence_run *run)
 {
     const struct lockfence_options *options = run->options;
     struct hf_pg_write write = {
@@ -94,6 +93,7 @@ static enum hf_err write_to(const struct lockfence_run *run,
                                             : DEFAULT_TRIES,
         .on_notice = show_notice,
     };
+    struct hf_buf script = HF_BUF_INIT(SCRIPT_BYTES_MAX);
     struct hf_fence_claim claim;
     enum hf_err err = frame_claim(options, &claim, run->error);
 
@@ -102,20 +102,11 @@ static enum hf_err write_to(const struct lockfence_run *run,
             run->error, HF_ERR_USAGE,
             "no key for the token: LOCK_KEY is not set; give --key KEY");
     if (!err && !write.copy)
-        err = read_script(run, script);
-    if (err)
-        return err;
-    write.sql = script->data;
-    write.sql_size = script->size;
-    return hf_pg_write(run->sys, &write, &claim, run->error);
-}
-
-enum hf_err command_pg_write(const struct lockfence_run *run)
-{
-    struct hf_buf script = HF_BUF_INIT(SCRIPT_BYTES_MAX);
-    enum hf_err err;
-
-    err = write_to(run, &script);
+        err = read_script(run, &script);
+    write.sql = script.data;
+    write.sql_size = script.size;
+    if (!err)
+        err = hf_pg_write(run->sys, &write, &claim, run->error);
     hf_buf_clear(&script);
     return err;
 }

@@ -98,19 +98,16 @@ static enum hf_err look_and_judge(const struct lockfence_run *run,
                                   const struct hf_fence_claim *claim,
                                   struct hf_s3_object *object)
 {
-    char what[HF_S3_BUCKET_MAX + HF_S3_KEY_MAX + 16];
     enum hf_err failed =
         hf_s3_look(session->s3, &session->name, object, run->error);
 
-    snprintf(what, sizeof(what), "s3://%s/%s", session->name.bucket,
-             session->name.key);
     if (!failed && !object->exists)
         failed = hf_error_set(run->error, HF_ERR_REJECTED, "%s: no such object",
-                              what);
+                              session->url);
     /* A token of another key says nothing about this object. */
     if (!failed && claim->token &&
         hf_fence_judge(&object->mark, claim) != HF_FENCE_OTHER_KEY)
-        failed = hf_fence_check(&object->mark, claim, what, run->error);
+        failed = hf_fence_check(&object->mark, claim, session->url, run->error);
     return failed;
 }
 

@@ -167,15 +167,13 @@ static enum hf_err judge_early(const struct lockfence_run *run,
                                struct s3_session *session,
                                const struct hf_fence_claim *claim)
 {
-    char what[HF_S3_BUCKET_MAX + HF_S3_KEY_MAX + 16];
     struct hf_s3_object object;
     enum hf_err failed =
         hf_s3_look(session->s3, &session->name, &object, run->error);
 
-    snprintf(what, sizeof(what), "s3://%s/%s", session->name.bucket,
-             session->name.key);
-    return failed ? failed
-                  : hf_fence_check(&object.mark, claim, what, run->error);
+    return failed
+               ? failed
+               : hf_fence_check(&object.mark, claim, session->url, run->error);
 }
 
 static enum hf_err put_bytes(const struct lockfence_run *run,

@@ -24,6 +24,8 @@ enum hf_err s3_open(const struct lockfence_run *run, bool key_may_be_empty,
 
     if (failed)
         return failed;
+    snprintf(session->url, sizeof(session->url), "s3://%s/%s",
+             session->name.bucket, session->name.key);
     failed = hf_s3_config_find(run->sys, &choices, environ, &session->config,
                                run->error);
     if (failed)

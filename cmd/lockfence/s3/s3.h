@@ -10,6 +10,8 @@
 struct s3_session {
     struct hf_s3_config config;
     struct hf_s3_name name;
+    char url[HF_S3_BUCKET_MAX + HF_S3_KEY_MAX +
+             16]; /* of `name`, for messages */
     struct hf_s3 *s3;
 };
 
