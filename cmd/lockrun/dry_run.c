@@ -211,30 +211,28 @@ static enum hf_err look(struct hf_transport *transport, struct hf_sys *sys,
     struct hf_store_name name = hf_store_name(options->store);
     struct hf_request describe = {.kind = HF_REQUEST_DESCRIBE};
     char key[HF_KEY_SIZE];
+    const struct hf_class *rules = &describe.out.rules;
     enum hf_err err;
 
     memcpy(describe.class_name, options->class_name,
            strlen(options->class_name) + 1);
     err = hf_call(sys, transport, &describe, error);
     if (!err)
-        err = limits_judge(options, &describe.out.rules, error);
+        err =
+            limits_judge(options, rules,
+                         !hf_supports(transport, HF_FEATURE_MANY_HOSTS), error);
     if (!err)
-        err = limits_judge_cron(options, &describe.out.rules,
-                                !hf_supports(transport, HF_FEATURE_MANY_HOSTS),
-                                error);
-    if (!err)
-        err = naming_key(options, program, &describe.out.rules, key, error);
+        err = naming_key(options, program, rules, key, error);
     if (!err) {
-        add_class(options, &describe.out.rules, out);
+        add_class(options, rules, out);
         add_mode(options, out);
-        add_times(options, &describe.out.rules, out);
+        add_times(options, rules, out);
         add_line("key     ", key, out);
         hf_escape_line(out, "store    %s%s%s", transport->name,
                        name.from ? ", named by " : "",
                        name.from ? name.from : "");
-        err = limits_slots(options, &describe.out.rules)
-                  ? add_slots(transport, key, sys, options, &describe.out.rules,
-                              out, error)
+        err = limits_slots(options, rules)
+                  ? add_slots(transport, key, sys, options, rules, out, error)
                   : add_holder(transport, key, sys, options, out, error);
     }
     if (!err)

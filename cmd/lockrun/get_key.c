@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The first part of a run: the class's rules, the key, and the wait for it. */
+#include <inttypes.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -13,6 +14,15 @@
 /* How long to wait for a dying holder to go, and how often to check it. */
 #define DYING_LOOK hf_span_ms(500)
 enum { DYING_STEP_NS = 3000000 };
+
+/* The first of those in our way, or NULL. */
+static struct hf_hold_info *first_blocker(const struct run *run)
+{
+    const struct hf_records *blockers =
+        &hf_session_busy(run->session)->out.acquire.blockers;
+
+    return blockers->info_count ? blockers->infos : NULL;
+}
 
 static int64_t wanted_ms(const struct run *run)
 {
@@ -35,10 +45,9 @@ static int choose_key(struct run *run)
 {
     struct hf_error error;
 
-    if (limits_judge(run->options, &run->rules, &error) ||
-        limits_judge_cron(run->options, &run->rules,
-                          !hf_supports(run->transport, HF_FEATURE_MANY_HOSTS),
-                          &error) ||
+    if (limits_judge(run->options, &run->rules,
+                     !hf_supports(run->transport, HF_FEATURE_MANY_HOSTS),
+                     &error) ||
         naming_key(run->options, &run->program, &run->rules, run->key, &error))
         return run_fail(run, &error);
     say_step(&run->say, "class %s, key %s", run->rules.name, run->key);
@@ -119,16 +128,15 @@ static int busy_status(const struct lockrun_options *options)
  */
 static bool holder_went(struct run *run)
 {
-    const struct hf_request *busy = hf_session_busy(run->session);
+    const struct hf_hold_info *first = first_blocker(run);
     struct hf_time limit = hf_time_add(run->now, DYING_LOOK);
     const struct timespec step = {.tv_nsec = DYING_STEP_NS};
     struct hf_hold_info holder;
 
     /* An arbiter cannot see that a holder is dead. */
-    if (run->has_seen_dying || busy->out.acquire.blockers.info_count == 0 ||
-        !hf_session_is_local(run->session))
+    if (run->has_seen_dying || !first || !hf_session_is_local(run->session))
         return false;
-    holder = busy->out.acquire.blockers.infos[0];
+    holder = *first;
     while (busy_is_dying(&holder) && !hf_time_reached(limit, run->now)) {
         busy_look(&run->store, run->key, run->sys, &holder);
         if (holder.lease_known && holder.proof == HF_PROOF_DEAD)
@@ -150,9 +158,8 @@ static int tell_busy(struct run *run)
     const struct hf_request *busy = hf_session_busy(run->session);
     const struct lockrun_options *options = run->options;
     const char *store = hf_store_name(options->store).text;
-    struct hf_hold_info *holder = busy->out.acquire.blockers.info_count > 0
-                                      ? &busy->out.acquire.blockers.infos[0]
-                                      : NULL;
+    struct hf_hold_info *holder = first_blocker(run);
+    uint64_t waiting = busy->out.acquire.blockers.waiting;
     struct hf_hold_info outer;
     struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
     const char *what;
@@ -174,16 +181,14 @@ static int tell_busy(struct run *run)
         (void)hf_buf_add_str(&text, "is taken");
     }
     /* Without waiting there is no place in the queue. */
-    if (busy->out.acquire.blockers.waiting > 0 && has_waited(run) &&
-        busy->out.acquire.position == 1)
+    if (waiting && !has_waited(run))
+        (void)hf_buf_printf(&text, "; %" PRIu64 " waiting", waiting);
+    else if (waiting && busy->out.acquire.position == 1)
         (void)hf_buf_add_str(&text, "; gave up waiting (next in line)");
-    else if (busy->out.acquire.blockers.waiting > 0 && has_waited(run))
-        (void)hf_buf_printf(&text, "; gave up waiting (number %llu in line)",
-                            (unsigned long long)busy->out.acquire.position);
-    else if (busy->out.acquire.blockers.waiting > 0)
-        (void)hf_buf_printf(
-            &text, "; %llu waiting",
-            (unsigned long long)busy->out.acquire.blockers.waiting);
+    else if (waiting)
+        (void)hf_buf_printf(&text,
+                            "; gave up waiting (number %" PRIu64 " in line)",
+                            busy->out.acquire.position);
 
     what = text.data ? text.data : run->key;
     run_set_reason(run, what);
@@ -217,38 +222,26 @@ static int leave(struct run *run, int number)
     return STATUS_SIGNAL + number;
 }
 
-/* Reports the holder that was found when we joined the queue. */
-static void tell_waiting(const struct run *run)
-{
-    const struct hf_request *busy = hf_session_busy(run->session);
-
-    say_step(&run->say, "waiting for %s", run->key);
-    if (busy->out.acquire.blockers.info_count > 0 ||
-        busy->out.acquire.blockers.waiting > 0)
-        run_event_busy(run, EVENT_WAITING,
-                       busy->out.acquire.blockers.info_count > 0
-                           ? &busy->out.acquire.blockers.infos[0]
-                           : NULL);
-}
-
 /* Called whenever nothing has happened; acts when waiting has begun. Returns 0,
  * or an exit status if --nested ends the run. */
 static int look_at_holder(struct run *run)
 {
     const struct hf_request *busy = hf_session_busy(run->session);
+    bool is_blocked = first_blocker(run) || busy->out.acquire.blockers.waiting;
     struct hf_hold_info outer;
 
     if (run->knows_holder || run->slots.is_choosing)
         return 0;
     /* So far we only wait for the answer of an arbiter. */
-    if (!hf_session_is_local(run->session) &&
-        !busy->out.acquire.blockers.info_count &&
-        !busy->out.acquire.blockers.waiting)
+    if (!hf_session_is_local(run->session) && !is_blocked)
         return 0;
     run->knows_holder = true;
     /* Are we about to wait for the lockrun that runs us? */
     if (!nested_find(run, &outer)) {
-        tell_waiting(run);
+        say_step(&run->say, "waiting for %s", run->key);
+        /* The holder that was found when we joined the queue. */
+        if (is_blocked)
+            run_event_busy(run, EVENT_WAITING, first_blocker(run));
         return 0;
     }
     leave_queue(run);

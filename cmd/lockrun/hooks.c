@@ -19,6 +19,7 @@ static const struct {
     [HOOK_FAILURE] = {"failure", "--on-failure"},
 };
 
+/* Does nothing if `line` is NULL. */
 static void start(struct run *run, enum hook_kind kind, const char *line,
                   struct environment_words *words,
                   struct environment_event *event)
@@ -27,6 +28,8 @@ static void start(struct run *run, enum hook_kind kind, const char *line,
     struct hf_error error;
     int errnum;
 
+    if (!line)
+        return;
     event->name = names[kind].event;
     words->event = event;
     words->key = run->key;
@@ -53,8 +56,6 @@ void hooks_busy(struct run *run, const struct hf_hold_info *holder,
         .reason = reason, .status = status, .holder = holder};
     struct hf_utc_text since = {""};
 
-    if (!run->options->on_busy)
-        return;
     if (holder)
         since = hf_hold_since(holder);
     event.since = since.text;
@@ -77,8 +78,6 @@ void hooks_doubt(struct run *run, const char *reason)
     struct environment_event event = {
         .reason = reason, .status = -1, .lockrun = (uint32_t)getpid()};
 
-    if (!run->options->on_doubt)
-        return;
     if (run->hooks[HOOK_DOUBT].fd >= 0) {
         say_step(&run->say,
                  "--on-doubt: not started, the previous one is still running");
@@ -94,8 +93,6 @@ void hooks_lost(struct run *run, const char *reason, int status)
     struct environment_words words = hold_words(run);
     struct environment_event event = {.reason = reason, .status = status};
 
-    if (!run->options->on_lost)
-        return;
     start(run, HOOK_LOST, run->options->on_lost, &words, &event);
     if (run->hooks[HOOK_LOST].fd >= 0)
         tree_spare(&run->job.tree, run->hooks[HOOK_LOST].pid);

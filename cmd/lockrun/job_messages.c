@@ -27,8 +27,9 @@ static void name_process(struct tree *tree, pid_t pid, bool with_wait_channel,
     (void)hf_buf_printf(to, ")");
 }
 
-static void name_processes(struct tree *tree, const struct pids *pids,
-                           bool with_wait_channel, struct hf_buf *to)
+/* Returns the text of `to`. */
+static const char *name_processes(struct tree *tree, const struct pids *pids,
+                                  bool with_wait_channel, struct hf_buf *to)
 {
     for (size_t i = 0; i < pids->count && i < NAMED_MAX; i++) {
         if (i > 0)
@@ -38,8 +39,7 @@ static void name_processes(struct tree *tree, const struct pids *pids,
     if (pids->count > NAMED_MAX)
         (void)hf_buf_printf(to, " and %zu more", pids->count - NAMED_MAX);
     /* Out of memory: the message is just shorter. */
-    if (!to->data)
-        (void)hf_buf_add_str(to, "?");
+    return to->data ? to->data : "?";
 }
 
 void job_tell_refused(struct job *job, struct pids *refused)
@@ -64,7 +64,7 @@ void job_tell_stuck(struct job *job)
 {
     struct pids living = {.list = NULL};
     struct pids new = {.list = NULL};
-    struct hf_buf names;
+    struct hf_buf names = HF_BUF_INIT(NAMES_BYTES);
 
     tree_list(&job->tree, &living);
     for (size_t i = 0; i < living.count; i++) {
@@ -74,10 +74,8 @@ void job_tell_stuck(struct job *job)
         }
     }
     if (new.count > 0) {
-        hf_buf_init(&names, NAMES_BYTES);
-        name_processes(&job->tree, &new, true, &names);
         say(job->say, "could not stop %s: still there 5s after SIGKILL",
-            names.data ? names.data : "a process");
+            name_processes(&job->tree, &new, true, &names));
         hf_buf_clear(&names);
     } else if (!tree_can_walk(&job->tree)) {
         say(job->say,
@@ -127,24 +125,22 @@ static void event_leftovers(struct job *job, const struct pids *living)
 void job_tell_leftovers(struct job *job)
 {
     struct pids living = {.list = NULL};
-    struct hf_buf names;
+    struct hf_buf names = HF_BUF_INIT(NAMES_BYTES);
 
     tree_list(&job->tree, &living);
     if (living.count > 0) {
+        const char *text = name_processes(&job->tree, &living, false, &names);
         bool is_one = living.count == 1;
 
         job->has_leftovers = true;
-        hf_buf_init(&names, NAMES_BYTES);
-        name_processes(&job->tree, &living, false, &names);
         if (job->leftover == LEFTOVER_KILL)
             say_step(job->say, "the command left %s running: sent SIGTERM",
-                     names.data ? names.data : "processes");
+                     text);
         else
             say(job->say,
                 "the command exited with %d, but %zu of its processes %s still "
                 "running: %s; the lock is held until %s (see --leftover)",
-                job->status, living.count, is_one ? "is" : "are",
-                names.data ? names.data : "?",
+                job->status, living.count, is_one ? "is" : "are", text,
                 is_one ? "it exits" : "they exit");
         hf_buf_clear(&names);
         event_leftovers(job, &living);

@@ -95,7 +95,9 @@ static enum hf_err judge_slots(const struct lockrun_options *options,
     return HF_ERR_OK;
 }
 
-enum hf_err limits_judge_cron(const struct lockrun_options *options,
+/* With --cluster-cron or --require-arbiter: would other hosts really be kept
+ * out? */
+static enum hf_err judge_cron(const struct lockrun_options *options,
                               const struct hf_class *rules, bool is_one_host,
                               struct hf_error *error)
 {
@@ -127,7 +129,8 @@ enum hf_err limits_judge_cron(const struct lockrun_options *options,
 }
 
 enum hf_err limits_judge(const struct lockrun_options *options,
-                         const struct hf_class *rules, struct hf_error *error)
+                         const struct hf_class *rules, bool is_one_host,
+                         struct hf_error *error)
 {
     enum hf_err err = HF_ERR_OK;
 
@@ -153,5 +156,5 @@ enum hf_err limits_judge(const struct lockrun_options *options,
     if (!err && rules->hold_max_ms > 0)
         err = judge_span(&options->max_run, "--max-run", 0, rules->hold_max_ms,
                          rules, error);
-    return err;
+    return err ? err : judge_cron(options, rules, is_one_host, error);
 }

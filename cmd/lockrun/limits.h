@@ -14,18 +14,14 @@
 /* The TTL of the lease to request. */
 struct hf_span limits_ttl(const struct lockrun_options *options,
                           const struct hf_class *rules);
-/* Returns HF_ERR_OK, or USAGE or DENIED with a message in `error`. */
+/* `is_one_host`: the store is not an arbiter. Errors: USAGE, DENIED, CONFIG. */
 enum hf_err limits_judge(const struct lockrun_options *options,
-                         const struct hf_class *rules, struct hf_error *error);
+                         const struct hf_class *rules, bool is_one_host,
+                         struct hf_error *error);
 /* How long the key stays taken at least, and the number of slots; 0: none. */
 struct hf_span limits_hold_min(const struct lockrun_options *options,
                                const struct hf_class *rules);
 unsigned limits_slots(const struct lockrun_options *options,
                       const struct hf_class *rules);
-/* With --cluster-cron or --require-arbiter: would other hosts really be kept
- * out? `is_one_host`: the store is not an arbiter. Errors: USAGE, CONFIG. */
-enum hf_err limits_judge_cron(const struct lockrun_options *options,
-                              const struct hf_class *rules, bool is_one_host,
-                              struct hf_error *error);
 
 #endif

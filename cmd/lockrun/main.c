@@ -53,14 +53,6 @@ static bool has_raised_rights(void)
             getxattr("/proc/self/exe", "security.capability", NULL, 0) > 0);
 }
 
-static int print(const struct say *say_, const struct hf_buf *out)
-{
-    if (!hf_write_all(STDOUT_FILENO, out->data, out->size))
-        return 0;
-    say(say_, "cannot write to standard output");
-    return hf_err_status(HF_ERR_UNAVAILABLE);
-}
-
 static int finish(const struct say *say_, struct hf_buf *out,
                   const struct hf_error *error, int status)
 {
@@ -69,8 +61,9 @@ static int finish(const struct say *say_, struct hf_buf *out,
         status = hf_err_status(HF_ERR_NOMEM);
     } else if (status) {
         say(say_, "%s", error->text);
-    } else {
-        status = print(say_, out);
+    } else if (hf_write_all(STDOUT_FILENO, out->data, out->size)) {
+        say(say_, "cannot write to standard output");
+        status = hf_err_status(HF_ERR_UNAVAILABLE);
     }
     hf_buf_clear(out);
     return status;
@@ -110,24 +103,19 @@ int main(int argc, char **argv)
             "capabilities), because the caller chooses the command"));
         return finish(&say_, &out, &error, status);
     }
-    switch (options_read(argc, argv, &options, &opts, &error)) {
-    case OPTIONS_FAILED:
+    if (options_read(argc, argv, &options, &opts, &error)) {
         status = hf_err_status(error.code);
-        break;
-    case OPTIONS_ANSWER:
+    } else if (opts.action != HF_OPTS_RUN) {
         (void)hf_opts_answer(&lockrun_tool, &opts, &out);
-        break;
-    case OPTIONS_EXPLAIN:
+    } else if (options.explained.is_given) {
         (void)explain((int)options.explained.number, &out);
-        break;
-    case OPTIONS_RUN:
+    } else {
         hf_open_prepare(&sys, options.store);
         read_defaults(&sys, &say_, &options, &config);
         if (!options.is_dry_run)
             run_command(&sys, &options, closed);
         status = dry_run(&sys, &options, &out, &error);
         hf_config_clear(&config);
-        break;
     }
     return finish(&say_, &out, &error, status);
 }

@@ -15,6 +15,14 @@
 /* Only a limit for the loop: no process has this many ancestors. */
 enum { ANCESTORS_MAX = 4096 };
 
+/* Does LOCK_SESSION name the session of this hold? */
+static bool is_our_session(const struct hf_hold_info *info)
+{
+    const char *session = getenv("LOCK_SESSION");
+
+    return session && strcmp(session, info->who.session) == 0;
+}
+
 /* Our parent is known without /proc, which may show other processes. */
 static bool is_ancestor(pid_t pid)
 {
@@ -72,11 +80,10 @@ static bool is_pid_true(const struct hf_hold_info *info)
  * our environment, nor makes a lockrun of the process. */
 static bool is_lockrun(const struct hf_hold_info *info)
 {
-    const char *session = getenv("LOCK_SESSION");
     char path[32], ours[32], theirs[32];
 
     if (hf_holder_where(&info->who) != info->who.identity ||
-        (session && strcmp(session, info->who.session) == 0))
+        is_our_session(info))
         return true;
     snprintf(path, sizeof(path), "/proc/%u/comm", (unsigned int)info->who.pid);
     return hf_proc_is_ours() &&
@@ -98,40 +105,13 @@ static bool is_inside(const struct hf_hold_info *info)
  * ssh or from a container, where the kernel does not know us as its child. */
 static bool comes_from(const struct hf_hold_info *info)
 {
-    const char *session = getenv("LOCK_SESSION");
-
-    return session && strcmp(session, info->who.session) == 0 &&
-           (!busy_is_here(info) || is_running(info));
+    return is_our_session(info) && (!busy_is_here(info) || is_running(info));
 }
 
 static bool is_outer(const struct hf_hold_info *info)
 {
     return (info->kind == HF_HOLD || info->kind == HF_SHARE) &&
            (is_inside(info) || comes_from(info));
-}
-
-/* Sets the LOCK_* variables of the outer hold again: something in between, such
- * as sudo, may have cleared the environment. */
-static char *const *outer_environment(struct run *run,
-                                      const struct hf_hold_info *info,
-                                      struct environment *environment,
-                                      struct hf_error *error)
-{
-    const char *session = getenv("LOCK_SESSION");
-    const struct environment_words words = {
-        .token = info->token,
-        .key = run->key,
-        .class_name = info->who.class_name,
-        .session = info->who.session,
-        .state = session && strcmp(session, info->who.session) == 0
-                     ? getenv("LOCK_STATE")
-                     : NULL,
-        .store = run_named_store(run),
-    };
-
-    return environment_make(environment, environ, &words, error)
-               ? NULL
-               : environment->list;
 }
 
 const struct hf_hold_info *nested_among(const struct hf_request *who)
@@ -202,12 +182,21 @@ static void tell_what_is_not_kept(const struct run *run,
 
 static int join(struct run *run, const struct hf_hold_info *info)
 {
+    /* Set the LOCK_* variables of the outer hold again: something in between,
+     * such as sudo, may have cleared the environment. */
+    const struct environment_words words = {
+        .token = info->token,
+        .key = run->key,
+        .class_name = info->who.class_name,
+        .session = info->who.session,
+        .state = is_our_session(info) ? getenv("LOCK_STATE") : NULL,
+        .store = run_named_store(run),
+    };
     struct environment environment;
     struct hf_error error;
-    char *const *list = outer_environment(run, info, &environment, &error);
     int errnum;
 
-    if (!list)
+    if (environment_make(&environment, environ, &words, &error))
         return run_fail(run, &error);
     say_step(&run->say, "joining the outer lockrun's hold of %s", run->key);
     tell_what_is_not_kept(run, info);
@@ -216,7 +205,7 @@ static int join(struct run *run, const struct hf_hold_info *info)
             close(fd);
     }
     signals_give_back(&run->signals);
-    execvpe(run->options->command[0], run->options->command, list);
+    execvpe(run->options->command[0], run->options->command, environment.list);
     errnum = errno;
     environment_clear(&environment);
     say(&run->say, "%s: %s", run->options->command[0], strerror(errnum));

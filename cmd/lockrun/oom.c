@@ -11,18 +11,12 @@
 #define VERSION_1 "/sys/fs/cgroup/memory"
 #define VERSION_2 "/sys/fs/cgroup"
 
-/* Whether the comma-separated list of `size` bytes contains "memory". */
-static bool names_memory(const char *list, size_t size)
+/* Whether the comma-separated list contains "memory". It is taken apart. */
+static bool names_memory(char *list)
 {
-    const char *end = list + size;
-
-    while (list < end) {
-        const char *comma = memchr(list, ',', (size_t)(end - list));
-        size_t length = (size_t)((comma ? comma : end) - list);
-
-        if (length == 6 && memcmp(list, "memory", 6) == 0)
+    while (list) {
+        if (strcmp(strsep(&list, ","), "memory") == 0)
             return true;
-        list += length + 1;
     }
     return false;
 }
@@ -71,27 +65,24 @@ static void find_one(struct memory *memory, const char *root, const char *group,
 void memory_begin(struct memory *memory)
 {
     char text[8192];
-    char *line = text;
+    char *rest = text;
     const char *group_2 = NULL;
 
     if (hf_proc_read("/proc/self/cgroup", text, sizeof(text)) < 0)
         return;
     /* "number:controllers:group"; of version 2: "0::group". */
-    while (line && *line) {
-        char *end = strchr(line, '\n');
-        char *list = strchr(line, ':');
-        char *group = list ? strchr(list + 1, ':') : NULL;
+    while (rest) {
+        char *group = strsep(&rest, "\n");
+        char *list;
 
-        if (end)
-            *end++ = '\0';
-        if (group && group == list + 1) {
-            group_2 = group + 1;
-        } else if (group &&
-                   names_memory(list + 1, (size_t)(group - list - 1))) {
-            find_one(memory, VERSION_1, group + 1, "memory.oom_control");
+        (void)strsep(&group, ":");
+        list = strsep(&group, ":");
+        if (group && !*list) {
+            group_2 = group;
+        } else if (group && names_memory(list)) {
+            find_one(memory, VERSION_1, group, "memory.oom_control");
             return;
         }
-        line = end;
     }
     if (group_2)
         find_one(memory, VERSION_2, group_2, "memory.events");

@@ -71,10 +71,9 @@ const struct hf_tool lockrun_tool = {
         "LOCK_EPOCH, LOCK_REVISION and LOCK_STATE in its environment.",
 };
 
-static enum options_then refuse(struct hf_error *error, const char *sentence)
+static enum hf_err refuse(struct hf_error *error, const char *sentence)
 {
-    (void)hf_error_set(error, HF_ERR_USAGE, "%s", sentence);
-    return OPTIONS_FAILED;
+    return hf_error_set(error, HF_ERR_USAGE, "%s", sentence);
 }
 
 static bool is_number(const char *text)
@@ -97,9 +96,9 @@ static char *shell_of_user(void)
 }
 
 /* The command is either the -c line or the operands. */
-static enum options_then read_command(struct lockrun_options *options,
-                                      const struct hf_opts *opts,
-                                      struct hf_error *error)
+static enum hf_err read_command(struct lockrun_options *options,
+                                const struct hf_opts *opts,
+                                struct hf_error *error)
 {
     if (options->line) {
         if (opts->operand_count > 0)
@@ -108,7 +107,7 @@ static enum options_then read_command(struct lockrun_options *options,
         options->shell_command[1] = (char *)(uintptr_t) "-c";
         options->shell_command[2] = (char *)(uintptr_t)options->line;
         options->command = options->shell_command;
-        return OPTIONS_RUN;
+        return HF_ERR_OK;
     }
     if (opts->operand_count == 0)
         return refuse(error, "no command to run: lockrun [OPTION]... [--] "
@@ -118,11 +117,11 @@ static enum options_then read_command(struct lockrun_options *options,
             error, "cannot lock a file descriptor: use lockrun COMMAND "
                    "or lockrun -c LINE, and --key=NAME instead of a lock file");
     options->command = opts->operands;
-    return OPTIONS_RUN;
+    return HF_ERR_OK;
 }
 
-static enum options_then read_cluster_cron(struct lockrun_options *options,
-                                           struct hf_error *error)
+static enum hf_err read_cluster_cron(struct lockrun_options *options,
+                                     struct hf_error *error)
 {
     if (options->wait.is_given || options->watches || options->restarts ||
         options->mode == HF_SHARED)
@@ -133,28 +132,24 @@ static enum options_then read_cluster_cron(struct lockrun_options *options,
      * for one that is early the next time. */
     if (!options->hold_min.is_given)
         options->hold_min.span = hf_span_ms(30000);
-    return OPTIONS_RUN;
+    return HF_ERR_OK;
 }
 
-enum options_then options_read(int argc, char **argv,
-                               struct lockrun_options *options,
-                               struct hf_opts *opts, struct hf_error *error)
+enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
+                         struct hf_opts *opts, struct hf_error *error)
 {
     *options = (struct lockrun_options){
         .mode = HF_EXCLUSIVE,
         .class_name = hf_class_default.name,
     };
     if (hf_opts_parse(&lockrun_tool, argc, argv, options, opts, error))
-        return OPTIONS_FAILED;
-    if (opts->action != HF_OPTS_RUN)
-        return OPTIONS_ANSWER;
-    if (options->explained.is_given)
-        return OPTIONS_EXPLAIN;
+        return error->code;
+    if (opts->action != HF_OPTS_RUN || options->explained.is_given)
+        return HF_ERR_OK;
     options->joins = options->nested.index == 1;
     options->leftover = (enum leftover)options->leftover_word.index;
-    if (options->is_cluster_cron &&
-        read_cluster_cron(options, error) == OPTIONS_FAILED)
-        return OPTIONS_FAILED;
+    if (options->is_cluster_cron && read_cluster_cron(options, error))
+        return error->code;
     if (options->hold_min.is_given && options->mode == HF_SHARED)
         return refuse(error, "--hold-min keeps others out, and --shared lets "
                              "them in: use only one of them");
@@ -170,7 +165,7 @@ enum options_then options_read(int argc, char **argv,
         return refuse(error, "--class: the name is too long");
     if (options->key && hf_key_complete(options->key, HF_KEY_DEFAULT_HOME,
                                         options->whole_key, error))
-        return OPTIONS_FAILED;
+        return error->code;
     return read_command(options, opts, error);
 }
 

@@ -69,17 +69,10 @@ struct lockrun_options {
 
 extern const struct hf_tool lockrun_tool;
 
-enum options_then {
-    OPTIONS_RUN,    /* or --dry-run */
-    OPTIONS_ANSWER, /* --help and similar: print hf_opts_answer */
-    OPTIONS_EXPLAIN,
-    OPTIONS_FAILED /* exit with USAGE; the message is in `error` */
-};
-
-/* `options` points into argv and the environment. */
-enum options_then options_read(int argc, char **argv,
-                               struct lockrun_options *options,
-                               struct hf_opts *opts, struct hf_error *error);
+/* `options` points into argv and the environment. For --help, --explain and
+ * similar it has no command. Errors: USAGE. */
+enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
+                         struct hf_opts *opts, struct hf_error *error);
 /* Fill in what the command line has left open. `options` then points into
  * `config`. */
 void options_add_defaults(struct lockrun_options *options,

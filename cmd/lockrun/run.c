@@ -118,29 +118,18 @@ int run_take_ending_signal(struct run *run)
 void run_see_session_out(struct run *run)
 {
     for (;;) {
+        enum hf_news news = run_next_news(run);
         int number;
 
-        switch (run_next_news(run)) {
-        case HF_NEWS_RELEASED:
-        case HF_NEWS_ENDED:
-        case HF_NEWS_FAILED:
+        if (news == HF_NEWS_RELEASED || news == HF_NEWS_ENDED ||
+            news == HF_NEWS_FAILED)
             return;
-        case HF_NEWS_NONE:
-            run_wait(run, HF_TIME_NEVER, -1);
-            number = run_take_ending_signal(run);
-            if (!run->late_signal)
-                run->late_signal = number;
-            break;
-        case HF_NEWS_READY:
-        case HF_NEWS_GRANTED:
-        case HF_NEWS_BUSY:
-        case HF_NEWS_PLACE_LOST:
-        case HF_NEWS_DOUBT:
-        case HF_NEWS_RENEWED:
-        case HF_NEWS_TERM:
-        case HF_NEWS_KILL:
-            break;
-        }
+        if (news != HF_NEWS_NONE)
+            continue;
+        run_wait(run, HF_TIME_NEVER, -1);
+        number = run_take_ending_signal(run);
+        if (!run->late_signal)
+            run->late_signal = number;
     }
 }
 
@@ -164,6 +153,18 @@ static int open_store(struct run *run)
     return 0;
 }
 
+static int get_random(struct run *run, void *to, size_t size)
+{
+    int failed = run->sys->random(run->sys, to, size);
+    struct hf_error error;
+
+    if (!failed)
+        return 0;
+    (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, -failed,
+                             "cannot get random bytes");
+    return run_fail(run, &error);
+}
+
 int run_open_session(struct run *run)
 {
     struct hf_session_options with = {
@@ -185,13 +186,11 @@ int run_open_session(struct run *run)
     memcpy(with.class_name, run->options->class_name,
            strlen(run->options->class_name) + 1);
     naming_holder(run->options, &run->program, &with.holder);
-    failed = run->sys->random(run->sys, with.random, sizeof(with.random));
+    failed = get_random(run, with.random, sizeof(with.random));
     if (failed)
-        (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, -failed,
-                                 "cannot get random bytes");
-    else
-        run->session = hf_session_new(run->transport, &with);
-    if (!failed && !run->session)
+        return failed;
+    run->session = hf_session_new(run->transport, &with);
+    if (!run->session)
         (void)hf_error_set(&error, HF_ERR_NOMEM,
                            "out of memory for the session");
     return run->session ? 0 : run_fail(run, &error);
@@ -201,7 +200,6 @@ int run_open_session(struct run *run)
 static int sleep_jitter(struct run *run)
 {
     struct hf_span most = run->options->jitter.span;
-    struct hf_error error;
     struct timespec left;
     uint64_t random;
     int failed;
@@ -209,12 +207,9 @@ static int sleep_jitter(struct run *run)
     /* Only before the first run of --restart. */
     if (most.ns <= 0 || run->signals.fd >= 0)
         return 0;
-    failed = run->sys->random(run->sys, &random, sizeof(random));
-    if (failed) {
-        (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, -failed,
-                                 "cannot get random bytes");
-        return run_fail(run, &error);
-    }
+    failed = get_random(run, &random, sizeof(random));
+    if (failed)
+        return failed;
     most.ns = (int64_t)(random % ((uint64_t)most.ns + 1));
     say_step(&run->say, "starting in %s", hf_duration_print(most).text);
     left = hf_span_to_timespec(most);

@@ -212,15 +212,14 @@ static void hear(struct run *run, enum hf_news news)
     const struct hf_deadline *deadline = hf_session_deadline(run->session);
     struct hf_time end = hf_time_add(deadline->sent_at, deadline->ttl);
     struct hf_time later = hf_time_add(run->now, GIVE_UP_AFTER);
+    const char *why = hf_session_error(run->session)->text;
     struct hf_span left;
 
     switch (news) {
     case HF_NEWS_DOUBT:
-        say_step(&run->say, "could not renew the lease (%s); retrying",
-                 hf_session_error(run->session)->text);
-        run_event_reason(run, EVENT_DOUBT,
-                         hf_session_error(run->session)->text);
-        hooks_doubt(run, hf_session_error(run->session)->text);
+        say_step(&run->say, "could not renew the lease (%s); retrying", why);
+        run_event_reason(run, EVENT_DOUBT, why);
+        hooks_doubt(run, why);
         break;
     case HF_NEWS_RENEWED:
         /* Too late: the guardian is already ending the job. */
@@ -237,15 +236,14 @@ static void hear(struct run *run, enum hf_news news)
         say(&run->say,
             "%s: the lease is about to expire (%s): sent SIGTERM to the job, "
             "SIGKILL follows in %s",
-            run->key, hf_session_error(run->session)->text,
+            run->key, why,
             hf_duration_print(hf_span_ms(hf_span_to_ms_up(left))).text);
-        run_event_stopping(run, hf_session_error(run->session)->text, left);
+        run_event_stopping(run, why, left);
         job_terminate(&run->job, HF_TIME_NEVER);
         break;
     case HF_NEWS_KILL:
-        say(&run->say, "sent SIGKILL to the job: %s",
-            hf_session_error(run->session)->text);
-        run_event_reason(run, EVENT_LOST, hf_session_error(run->session)->text);
+        say(&run->say, "sent SIGKILL to the job: %s", why);
+        run_event_reason(run, EVENT_LOST, why);
         job_kill(&run->job, later.ns > end.ns ? later : end, run->now);
         break;
     case HF_NEWS_NONE:

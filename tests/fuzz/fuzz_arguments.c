@@ -308,20 +308,12 @@ static void run(const struct line *line)
     struct hf_opts opts;
     struct line own = *line;
 
-    switch (options_read(own.count, own.words, &options, &opts, &error)) {
-    case OPTIONS_RUN:
+    if (options_read(own.count, own.words, &options, &opts, &error)) {
+        must(fuzz_is_told(&error, HF_ERR_USAGE));
+    } else if (opts.action == HF_OPTS_RUN && !options.explained.is_given) {
         must(options.command && options.command[0]);
         must(!options.key || !hf_key_check(options.whole_key, NULL));
         must(strlen(options.class_name) < HF_CLASS_NAME_SIZE);
-        return;
-    case OPTIONS_ANSWER:
-        must(opts.action != HF_OPTS_RUN);
-        return;
-    case OPTIONS_EXPLAIN:
-        return;
-    case OPTIONS_FAILED:
-        must(fuzz_is_told(&error, HF_ERR_USAGE));
-        return;
     }
 }
 

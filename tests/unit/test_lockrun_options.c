@@ -6,16 +6,17 @@
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/opts_check.h"
 
+static struct hf_opts opts; /* of the last read_words */
+
 enum { WORDS_MAX = 16 };
 
 /* Parse "lockrun" and these arguments. The message of an error stays in
  * `error`. */
-static enum options_then read_words(const char *const *words,
-                                    struct lockrun_options *options,
-                                    struct hf_error *error)
+static enum hf_err read_words(const char *const *words,
+                              struct lockrun_options *options,
+                              struct hf_error *error)
 {
     static char *argv[WORDS_MAX];
-    struct hf_opts opts;
     int argc = 1;
 
     argv[0] = (char *)(uintptr_t) "lockrun";
@@ -42,7 +43,7 @@ static void the_defaults_are_class_batch_and_exclusive(void **state)
     struct hf_error error;
 
     (void)state;
-    assert_int_equal(read_words(WORDS("true"), &options, &error), OPTIONS_RUN);
+    assert_int_equal(read_words(WORDS("true"), &options, &error), HF_ERR_OK);
     assert_string_equal(options.class_name, "default");
     assert_int_equal(options.mode, HF_EXCLUSIVE);
     assert_false(options.wait.is_given);
@@ -78,7 +79,7 @@ static void waits_are_lengths_of_time_or_forever(void **state)
     assert_int_equal(options.wait.span.ns, INT64_MAX);
     assert_int_equal(
         read_words(WORDS("--ttl=forever", "true"), &options, &error),
-        OPTIONS_FAILED);
+        HF_ERR_USAGE);
 }
 
 static void a_line_is_run_by_the_shell_that_is_named(void **state)
@@ -89,7 +90,7 @@ static void a_line_is_run_by_the_shell_that_is_named(void **state)
     (void)state;
     setenv("SHELL", "/bin/ash", 1);
     assert_int_equal(read_words(WORDS("-c", "a b"), &options, &error),
-                     OPTIONS_RUN);
+                     HF_ERR_OK);
     assert_string_equal(options.command[0], "/bin/ash");
     assert_string_equal(options.command[1], "-c");
     assert_string_equal(options.command[2], "a b");
@@ -112,7 +113,7 @@ static void a_key_is_completed_or_refused(void **state)
     assert_string_equal(options.whole_key, "local/default/backup");
     assert_int_equal(
         read_words(WORDS("--key", "a b", "true"), &options, &error),
-        OPTIONS_FAILED);
+        HF_ERR_USAGE);
     assert_int_equal(error.code, HF_ERR_USAGE);
 }
 
@@ -121,7 +122,7 @@ static void refuses(const char *const *words, const char *sentence)
     struct lockrun_options options;
     struct hf_error error;
 
-    assert_int_equal(read_words(words, &options, &error), OPTIONS_FAILED);
+    assert_int_equal(read_words(words, &options, &error), HF_ERR_USAGE);
     assert_int_equal(error.code, HF_ERR_USAGE);
     if (!strstr(error.text, sentence))
         fail_msg("\"%s\" is not in \"%s\"", sentence, error.text);
@@ -145,8 +146,7 @@ static void a_number_with_arguments_is_a_command(void **state)
     struct hf_error error;
 
     (void)state;
-    assert_int_equal(read_words(WORDS("9", "x"), &options, &error),
-                     OPTIONS_RUN);
+    assert_int_equal(read_words(WORDS("9", "x"), &options, &error), HF_ERR_OK);
 }
 
 static void help_and_explain_need_no_command(void **state)
@@ -155,11 +155,14 @@ static void help_and_explain_need_no_command(void **state)
     struct hf_error error;
 
     (void)state;
-    assert_int_equal(read_words(WORDS("--help"), &options, &error),
-                     OPTIONS_ANSWER);
-    assert_int_equal(read_words(WORDS("-V"), &options, &error), OPTIONS_ANSWER);
+    assert_int_equal(read_words(WORDS("--help"), &options, &error), HF_ERR_OK);
+    assert_int_equal(opts.action, HF_OPTS_HELP);
+    assert_int_equal(read_words(WORDS("-V"), &options, &error), HF_ERR_OK);
+    assert_int_equal(opts.action, HF_OPTS_VERSION);
     assert_int_equal(read_words(WORDS("--explain", "75"), &options, &error),
-                     OPTIONS_EXPLAIN);
+                     HF_ERR_OK);
+    assert_int_equal(opts.action, HF_OPTS_RUN);
+    assert_true(options.explained.is_given);
 }
 
 int main(void)
