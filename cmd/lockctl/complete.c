@@ -3,7 +3,6 @@
  * lockctl complete keys|classes [PREFIX]: completion of keys and classes. It
  * runs while the user types, so it must be fast and silent.
  */
-#include <stdlib.h>
 #include <string.h>
 
 #include "cmd/lockctl/class/text.h"
@@ -69,18 +68,16 @@ static void offer_policy(struct lockctl *ctl, const char *prefix,
 static void offer_classes(struct lockctl *ctl, const char *prefix,
                           struct hf_buf *to)
 {
-    struct class_files *files = calloc(1, sizeof(*files));
+    struct class_files files;
     struct hf_error error;
     size_t i;
 
-    if (!files)
-        return;
-    if (class_files_read(class_folder(ctl), files, &error))
-        files->count = 0;
-    for (i = 0; i < files->count; i++) {
+    if (class_files_read(class_folder(ctl), &files, &error))
+        files.count = 0;
+    for (i = 0; i < files.count; i++) {
         char name[HF_CLASS_NAME_SIZE];
 
-        if (!class_of_file(files->names[i], name, &error))
+        if (!class_of_file(files.names[i], name, &error))
             continue;
         if (begins_with(name, prefix) && !hf_class_built_in(name))
             (void)hf_buf_printf(to, "%s\n", name);
@@ -89,28 +86,18 @@ static void offer_classes(struct lockctl *ctl, const char *prefix,
         if (begins_with(hf_classes_built_in[i]->name, prefix))
             (void)hf_buf_printf(to, "%s\n", hf_classes_built_in[i]->name);
     }
-    free(files);
 }
 
 void lockctl_offer(struct lockctl *ctl, enum hf_opt_offer offer,
                    const char *prefix, struct hf_buf *to)
 {
     ctl->is_quiet = true;
-    switch (offer) {
-    case HF_OFFER_KEY:
+    if (offer == HF_OFFER_KEY)
         offer_keys(ctl, prefix, to);
-        break;
-    case HF_OFFER_CLASS:
-        if (class_has_arbiter(ctl))
-            offer_policy(ctl, prefix, to);
-        else
-            offer_classes(ctl, prefix, to);
-        break;
-    case HF_OFFER_NOTHING:
-    case HF_OFFER_FILE:
-    case HF_OFFER_COMMAND:
-        break;
-    }
+    else if (offer == HF_OFFER_CLASS && class_has_arbiter(ctl))
+        offer_policy(ctl, prefix, to);
+    else if (offer == HF_OFFER_CLASS)
+        offer_classes(ctl, prefix, to);
     lockctl_close(ctl);
 }
 

@@ -48,9 +48,8 @@ static void print_text(struct lockctl *ctl, const struct hf_policy_out *out)
         table_add(&table, out->items[i].after);
     }
     /* No width: a reviewer must see whole values. */
-    if (out->count && table_print(&table, 0, terminal_is_styled(), &ctl->out))
-        ctl->out.failed = HF_ERR_NOMEM;
-    table_clear(&table);
+    if (out->count)
+        table_finish(&table, 0, &ctl->out);
     (void)hf_buf_printf(&ctl->out, "policy %" PRIu64 " %s\n", out->version,
                         !out->count ? "is the same as the arbiter's files"
                         : ctl->options.is_dry_run

@@ -3,6 +3,8 @@
  * lockctl class lint [CLASS|FILE]...: checks class files before they are used.
  * Errors go to standard output, one per line, in the format of compilers.
  */
+#include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -101,16 +103,10 @@ static enum hf_err judge_folder(struct lint *lint, struct hf_error *error)
         return hf_error_set(error, HF_ERR_CONFIG, "there is no directory %s",
                             folder);
     for (i = 0; i < lint->files.count; i++) {
-        struct hf_buf path;
+        char path[PATH_MAX + CLASS_FILE_NAME_SIZE]; /* the folder was opened */
 
-        hf_buf_init(&path, 8192);
-        if (hf_buf_printf(&path, "%s/%s", folder, lint->files.names[i])) {
-            hf_buf_clear(&path);
-            return hf_error_set(error, HF_ERR_CONFIG,
-                                "the directory name is too long");
-        }
-        judge_file(lint, path.data);
-        hf_buf_clear(&path);
+        snprintf(path, sizeof(path), "%s/%s", folder, lint->files.names[i]);
+        judge_file(lint, path);
     }
     if (lint->files.count == 0)
         lockctl_note("no class files in %s; the only classes are the built-in "
@@ -121,30 +117,24 @@ static enum hf_err judge_folder(struct lint *lint, struct hf_error *error)
 
 int lockctl_class_lint(struct lockctl *ctl)
 {
-    struct lint *lint = calloc(1, sizeof(*lint));
+    struct lint lint = {.ctl = ctl};
     struct hf_error error = {.code = HF_ERR_OK};
-    size_t errors;
     int i;
 
-    if (!lint)
-        return lockctl_failf(HF_ERR_NOMEM, "out of memory");
-    lint->ctl = ctl;
     if (ctl->options.is_json) {
-        hf_json_begin_line(&lint->json, &ctl->out);
-        hf_json_array(&lint->json, "files");
+        hf_json_begin_line(&lint.json, &ctl->out);
+        hf_json_array(&lint.json, "files");
     }
     for (i = 0; i < ctl->opts.operand_count; i++)
-        judge_operand(lint, ctl->opts.operands[i]);
+        judge_operand(&lint, ctl->opts.operands[i]);
     if (ctl->opts.operand_count == 0)
-        (void)judge_folder(lint, &error);
+        (void)judge_folder(&lint, &error);
     if (ctl->options.is_json) {
-        hf_json_array_end(&lint->json);
-        hf_json_u64(&lint->json, "errors", lint->errors);
-        hf_json_end_line(&lint->json);
+        hf_json_array_end(&lint.json);
+        hf_json_u64(&lint.json, "errors", lint.errors);
+        hf_json_end_line(&lint.json);
     }
-    errors = lint->errors;
-    free(lint);
     if (error.code)
         return lockctl_fail(&error);
-    return errors ? hf_err_status(HF_ERR_CONFIG) : 0;
+    return lint.errors ? hf_err_status(HF_ERR_CONFIG) : 0;
 }

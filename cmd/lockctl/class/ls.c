@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockctl class ls: lists the available classes. */
-#include <stdlib.h>
 #include <string.h>
 
 #include "cli/table.h"
@@ -40,18 +39,12 @@ static void add_row(struct listing *listing,
     for (i = 0; i < sizeof(told) / sizeof(told[0]); i++) {
         const char *name;
         const char *meaning;
-        struct hf_buf value;
         size_t n = 0;
 
-        hf_buf_init(&value, 1024);
         while (hf_class_review_field(n, &name, &meaning) &&
                strcmp(name, told[i]) != 0)
             n++;
-        if (hf_class_review_value(&review->class, n, &value))
-            listing->table.failed = true;
-        else
-            table_add(&listing->table, value.data);
-        hf_buf_clear(&value);
+        class_add_value(&listing->table, &review->class, n);
     }
     table_add(&listing->table, listing->policy.out.risks.count ? "policy"
                                : review->is_built_in           ? "built in"
@@ -120,41 +113,31 @@ static void add_all(struct listing *listing)
 
 int lockctl_class_ls(struct lockctl *ctl)
 {
-    struct listing *listing = calloc(1, sizeof(*listing));
+    struct listing listing = {.ctl = ctl, .folder = class_folder(ctl)};
     bool has_arbiter = class_has_arbiter(ctl);
     struct hf_error error;
-    int status;
 
-    if (!listing)
-        return lockctl_failf(HF_ERR_NOMEM, "out of memory");
-    listing->ctl = ctl;
-    listing->folder = class_folder(ctl);
     if (has_arbiter
-            ? class_fetch(ctl, &listing->policy, &error)
-            : class_files_read(listing->folder, &listing->files, &error)) {
-        hf_request_clear(&listing->policy);
-        free(listing);
+            ? class_fetch(ctl, &listing.policy, &error)
+            : class_files_read(listing.folder, &listing.files, &error)) {
+        hf_request_clear(&listing.policy);
         return lockctl_fail(&error);
     }
-    table_init(&listing->table, columns);
+    table_init(&listing.table, columns);
     if (ctl->options.is_json) {
-        class_begin_json(ctl, &listing->json);
-        hf_json_array(&listing->json, "classes");
+        class_begin_json(ctl, &listing.json);
+        hf_json_array(&listing.json, "classes");
     }
     if (has_arbiter)
-        add_policy(listing);
+        add_policy(&listing);
     else
-        add_all(listing);
-    hf_request_clear(&listing->policy);
+        add_all(&listing);
+    hf_request_clear(&listing.policy);
     if (ctl->options.is_json) {
-        hf_json_array_end(&listing->json);
-        hf_json_end_line(&listing->json);
-    } else if (table_print(&listing->table, terminal_width(),
-                           terminal_is_styled(), &ctl->out)) {
-        ctl->out.failed = HF_ERR_NOMEM;
+        hf_json_array_end(&listing.json);
+        hf_json_end_line(&listing.json);
+    } else {
+        table_finish(&listing.table, terminal_width(), &ctl->out);
     }
-    table_clear(&listing->table);
-    status = listing->status;
-    free(listing);
-    return status;
+    return listing.status;
 }

@@ -31,16 +31,9 @@ static void print_text(struct lockctl *ctl,
                             review->class.name);
     table_init(&table, columns);
     for (n = 0; hf_class_review_field(n, &name, &meaning); n++) {
-        struct hf_buf value;
-
-        hf_buf_init(&value, 1024);
         table_add(&table, name);
-        if (hf_class_review_value(&review->class, n, &value))
-            table.failed = true;
-        else
-            table_add(&table, value.data);
+        class_add_value(&table, &review->class, n);
         table_add(&table, meaning);
-        hf_buf_clear(&value);
     }
     table_finish(&table, terminal_width(), &ctl->out);
     (void)hf_buf_add(&ctl->out, "\n", 1);

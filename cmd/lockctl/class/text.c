@@ -42,6 +42,18 @@ void class_begin_json(struct lockctl *ctl, struct hf_json *json)
     hf_json_text(json, "folder", class_folder(ctl));
 }
 
+void class_add_value(struct table *table, const struct hf_class *class,
+                     size_t n)
+{
+    struct hf_buf value = HF_BUF_INIT(1024);
+
+    if (hf_class_review_value(class, n, &value))
+        table->failed = true;
+    else
+        table_add(table, value.data);
+    hf_buf_clear(&value);
+}
+
 /* Commits of one job without renewals. If the key is free: its grant and its
  * release. If it must wait: its place in the queue and its release; it is
  * granted the key by the release of the previous holder. */
@@ -115,7 +127,7 @@ void class_json(struct hf_json *json, const struct hf_class_review *review)
     const char *meaning;
     size_t n;
 
-    hf_json_text(json, "class", review->class.name);
+    hf_json_text(json, "class", class->name);
     hf_json_bool(json, "built_in", review->is_built_in);
     hf_json_object(json, "fields");
     for (n = 0; hf_class_review_field(n, &name, &meaning); n++) {
@@ -136,8 +148,8 @@ void class_json(struct hf_json *json, const struct hf_class_review *review)
     span_json(json, "renewal_every_ms", renewal_every(class->ttl_default_ms));
     span_json(json, "renewal_every_least_ms", renewal_every(class->ttl_min_ms));
     hf_json_i64(json, "dead_free_proved_ms", 0);
-    span_json(json, "dead_free_ms", hf_span_ms(class->ttl_default_ms));
-    span_json(json, "dead_free_most_ms", hf_span_ms(class->ttl_max_ms));
+    hf_json_i64(json, "dead_free_ms", class->ttl_default_ms);
+    hf_json_i64(json, "dead_free_most_ms", class->ttl_max_ms);
     hf_json_object_end(json);
 }
 

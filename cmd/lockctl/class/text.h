@@ -7,6 +7,7 @@
 #define LOCKCTL_CLASS_TEXT_H
 
 #include "base/json.h"
+#include "cli/table.h"
 #include "client/class_review.h"
 #include "cmd/lockctl/lockctl.h"
 
@@ -23,6 +24,9 @@ enum hf_err class_fetch(struct lockctl *ctl, struct hf_request *request,
 /* Begin the output as a JSON object, with the member "store" or "folder". */
 void class_begin_json(struct lockctl *ctl, struct hf_json *json);
 
+/* Add the value of field `n` (hf_class_review_field) as a cell. */
+void class_add_value(struct table *table, const struct hf_class *class,
+                     size_t n);
 /* The cost of a class. Each line starts with `indent`. */
 void class_cost_text(struct hf_buf *to, const struct hf_class *class,
                      const char *indent);

@@ -22,41 +22,30 @@ static enum hf_err fetch_risks(struct lockctl *ctl, struct report *report,
 
 /* A bad file is an error: a register without it would look complete. */
 static enum hf_err read_files(struct lockctl *ctl, struct report *report,
-                              struct class_files *files, struct hf_error *error)
+                              struct hf_error *error)
 {
     const char *folder = class_folder(ctl);
+    struct class_files files;
 
-    if (class_files_read(folder, files, error))
+    report->risks = calloc(CLASS_FILES_MAX, sizeof(*report->risks));
+    if (!report->risks)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    if (class_files_read(folder, &files, error))
         return error->code;
-    if (files->is_missing && ctl->options.classes)
+    if (files.is_missing && ctl->options.classes)
         return hf_error_set(error, HF_ERR_CONFIG, "there is no directory %s",
                             folder);
-    for (size_t i = 0; i < files->count; i++) {
+    for (size_t i = 0; i < files.count; i++) {
         char name[HF_CLASS_NAME_SIZE];
         struct hf_class_review review;
 
-        if (!class_of_file(files->names[i], name, error) ||
+        if (!class_of_file(files.names[i], name, error) ||
             hf_class_review_read(&ctl->sys, folder, name, &review, error))
             return error->code;
         if (hf_class_is_risk(&review.class))
             report->risks[report->risk_count++] = review.class;
     }
     return HF_ERR_OK;
-}
-
-static enum hf_err read_folder(struct lockctl *ctl, struct report *report,
-                               struct hf_error *error)
-{
-    struct class_files *files = calloc(1, sizeof(*files));
-    enum hf_err err;
-
-    report->risks = calloc(CLASS_FILES_MAX, sizeof(*report->risks));
-    if (files && report->risks)
-        err = read_files(ctl, report, files, error);
-    else
-        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    free(files);
-    return err;
 }
 
 static int by_expiry(const void *left, const void *right)
@@ -80,7 +69,7 @@ enum hf_err report_read_risks(struct lockctl *ctl, struct report *report,
     enum hf_err err =
         ctl->transport && hf_supports(ctl->transport, HF_FEATURE_CLASSES)
             ? fetch_risks(ctl, report, error)
-            : read_folder(ctl, report, error);
+            : read_files(ctl, report, error);
 
     if (err || !report->risks)
         return err;

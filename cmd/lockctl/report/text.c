@@ -267,10 +267,8 @@ void report_print_text(const struct report *report, struct hf_buf *to)
         report_table(report, part, &table);
         if (table.cell_count || table.failed) {
             (void)hf_buf_add_str(to, "\n");
-            if (table_print(&table, terminal_width(), terminal_is_styled(), to))
-                to->failed = HF_ERR_NOMEM;
+            table_finish(&table, terminal_width(), to);
         }
-        table_clear(&table);
         gap = "\n";
     }
 }
