@@ -91,17 +91,9 @@ static int run(struct lockctl *ctl)
     struct hf_error error;
     enum hf_err err;
 
-    switch (ctl->opts.action) {
-    case HF_OPTS_RUN:
-        break;
-    case HF_OPTS_HELP:
-    case HF_OPTS_VERSION:
-    case HF_OPTS_DUMP:
-    case HF_OPTS_COMPLETE:
+    if (ctl->opts.action != HF_OPTS_RUN) {
         err = hf_opts_answer(&lockctl_tool, &ctl->opts, &ctl->out);
-        if (!err)
-            return 0;
-        return lockctl_failf(err, "%s", hf_err_text(err));
+        return err ? lockctl_failf(err, "%s", hf_err_text(err)) : 0;
     }
     if (ctl->options.since &&
         hf_time_range_parse(now_ms, "--since", ctl->options.since, &since,

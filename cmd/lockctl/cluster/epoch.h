@@ -7,8 +7,6 @@
 #include "base/utc.h"
 #include "cmd/lockctl/lockctl.h"
 
-/* When the epoch was last advanced. */
-struct hf_utc_text epoch_at(const struct hf_epoch_info *info);
 /* Add the members to the open JSON object. */
 void epoch_json(struct hf_json *json, const struct hf_epoch_info *info);
 void epoch_text(struct hf_buf *to, const char *store_name,

@@ -27,20 +27,12 @@ struct advancing {
     struct hf_request show;
     struct hf_request list;
     struct hf_request advance;
-    size_t holds;
-    size_t waiters;
     const struct cluster_config
         *config; /* `own_config`, or that of a restore */
     struct cluster_config own_config;
     struct witnesses witnesses;
     int64_t own_wait_ms; /* for leases that the arbiters have not seen */
 };
-
-static void count(struct advancing *advancing)
-{
-    advancing->holds = (size_t)advancing->list.out.records.held;
-    advancing->waiters = (size_t)advancing->list.out.records.waiting;
-}
 
 /* The arbiter decides this; here it is only announced. */
 static bool lacks_witness(const struct advancing *advancing)
@@ -74,20 +66,20 @@ static void print_kept(const struct hf_records *list, struct hf_buf *to)
 static void print_plan(const struct advancing *advancing, struct hf_buf *to)
 {
     const struct hf_epoch_info *info = &advancing->show.out.epoch;
+    const struct hf_records *list = &advancing->list.out.records;
     size_t named = 0;
     size_t i;
 
     epoch_text(to, advancing->ctl->transport->name, info);
     witnesses_text(&advancing->witnesses, to);
     (void)hf_buf_printf(to,
-                        "\nAn advance ends %zu hold%s and removes %zu "
-                        "waiter%s from the queues%s\n",
-                        advancing->holds, advancing->holds == 1 ? "" : "s",
-                        advancing->waiters, advancing->waiters == 1 ? "" : "s",
-
-                        advancing->holds > 0 ? ":" : ".");
-    for (i = 0; i < advancing->list.out.records.info_count; i++) {
-        const struct hf_hold_info *hold = &advancing->list.out.records.infos[i];
+                        "\nAn advance ends %" PRIu64
+                        " hold%s and removes %" PRIu64
+                        " waiter%s from the queues%s\n",
+                        list->held, list->held == 1 ? "" : "s", list->waiting,
+                        list->waiting == 1 ? "" : "s", list->held ? ":" : ".");
+    for (i = 0; i < list->info_count; i++) {
+        const struct hf_hold_info *hold = &list->infos[i];
 
         if (!hold_is_hold(hold))
             continue;
@@ -100,7 +92,7 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
                             hold->who.pid, hold_state_name(hold_state_of(hold)),
                             age_print(hold->age_ms).text);
     }
-    print_kept(&advancing->list.out.records, to);
+    print_kept(list, to);
     if (info->checks.members || advancing->ctl->options.above.number)
         (void)hf_buf_printf(to, "It chooses epoch %" PRIu32 ".\n", info->next);
     if (lacks_witness(advancing))
@@ -149,7 +141,7 @@ static void print_json(const struct advancing *advancing, const char *outcome,
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
-    hf_json_u64(&json, "ends_waiters", advancing->waiters);
+    hf_json_u64(&json, "ends_waiters", advancing->list.out.records.waiting);
     hf_json_bool(&json, "more", advancing->list.out.records.more);
     hf_json_end_line(&json);
 }
@@ -304,6 +296,7 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
 static enum hf_err look(struct advancing *advancing, struct hf_error *error)
 {
     struct lockctl *ctl = advancing->ctl;
+    struct hf_epoch_info *epoch = &advancing->show.out.epoch;
     struct hf_map_info info;
 
     if (lockctl_open(ctl, true, error))
@@ -315,18 +308,14 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
     if (lockctl_call(ctl, &advancing->show, error) ||
         lockctl_call(ctl, &advancing->list, error))
         return error->code;
-    count(advancing);
-    if (advancing->show.out.epoch.next <= ctl->options.above.number)
-        advancing->show.out.epoch.next =
-            (uint32_t)ctl->options.above.number + 1;
-    if (!advancing->name && !advancing->show.out.epoch.exists &&
-        advancing->show.out.epoch.sealed)
+    if (epoch->next <= ctl->options.above.number)
+        epoch->next = (uint32_t)ctl->options.above.number + 1;
+    if (!advancing->name && !epoch->exists && epoch->sealed)
         return hf_error_set(error, HF_ERR_SEALED,
                             "%s: the cluster is empty; restore it, or start it "
                             "with lockctl cluster init NAME",
                             ctl->transport->name);
-    if (advancing->name &&
-        (advancing->show.out.epoch.epoch || !advancing->show.out.epoch.sealed))
+    if (advancing->name && (epoch->epoch || !epoch->sealed))
         return hf_error_set(
             error, HF_ERR_NOT_HELD,
             "%s is not an empty cluster: nothing was changed; "
@@ -335,14 +324,12 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
             !hf_supports(ctl->transport, HF_FEATURE_CLUSTERS)
                 ? "give the arbiter's socket with --store=unix:PATH"
                 : "see lockctl epoch show");
-    if (!advancing->show.out.epoch.exists && !advancing->show.out.epoch.sealed)
+    if (!epoch->exists && !epoch->sealed)
         return hf_error_set(error, HF_ERR_NOT_HELD,
                             "%s: nothing has been locked here, so there is no "
                             "epoch to advance",
                             ctl->transport->name);
-    return advancing->show.out.epoch.checks.members
-               ? ask_witnesses(advancing, error)
-               : HF_ERR_OK;
+    return epoch->checks.members ? ask_witnesses(advancing, error) : HF_ERR_OK;
 }
 
 static int look_and_advance(struct advancing *advancing)
@@ -377,9 +364,10 @@ static int look_and_advance(struct advancing *advancing)
     else
         (void)hf_buf_printf(&ctl->out,
                             "epoch %" PRIu32 ": everything held before has "
-                            "ended (%zu hold%s)\n",
+                            "ended (%" PRIu64 " hold%s)\n",
                             advancing->advance.out.epoch.epoch,
-                            advancing->holds, advancing->holds == 1 ? "" : "s");
+                            advancing->list.out.records.held,
+                            advancing->list.out.records.held == 1 ? "" : "s");
     return 0;
 }
 

@@ -7,11 +7,6 @@
 #include "cmd/lockctl/cluster/epoch.h"
 #include "cmd/lockctl/locks/hold.h"
 
-struct hf_utc_text epoch_at(const struct hf_epoch_info *info)
-{
-    return hf_utc_print((struct hf_wall){hf_span_ms(info->at_wall_ms).ns}, 0);
-}
-
 void epoch_json(struct hf_json *json, const struct hf_epoch_info *info)
 {
     hf_json_bool(json, "exists", info->exists);
@@ -23,7 +18,10 @@ void epoch_json(struct hf_json *json, const struct hf_epoch_info *info)
         hf_json_text(json, "store_id", info->store_id);
         hf_json_text(json, "by", info->by);
         hf_json_text(json, "why", info->why);
-        hf_json_text(json, "at", epoch_at(info).text);
+        hf_json_text(
+            json, "at",
+            hf_utc_print((struct hf_wall){hf_span_ms(info->at_wall_ms).ns}, 0)
+                .text);
         hf_json_decimal(json, "record_revision", info->revision);
     }
     hf_json_decimal(json, "store_revision", info->store_revision);
@@ -89,8 +87,7 @@ void epoch_text(struct hf_buf *to, const char *store_name,
     line_add(to, "by", "%s", info->by);
     line_add(to, "why", "%s", info->why);
     line_add(to, "at", "%s", time_print(info->at_wall_ms).text);
-    (void)hf_buf_printf(to, "%-9s %" PRIu64 "\n", "revision",
-                        info->store_revision);
+    line_add(to, "revision", "%" PRIu64, info->store_revision);
     line_add(to, "id", "%s", info->store_id);
     if (info->longest_lease_ms > 0)
         (void)hf_buf_printf(to, "%-9s the last one expires in %s\n", "leases",

@@ -14,17 +14,6 @@
 
 /* ---- input --------------------------------------------------------------- */
 
-static enum hf_err read_until(struct lockctl *ctl, int64_t *wall_ms,
-                              struct hf_error *error)
-{
-    const char *text = ctl->options.until;
-    int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
-
-    if (hf_time_parse_future(text, now_ms, wall_ms, error))
-        return hf_error_wrap(error, "--until");
-    return HF_ERR_OK;
-}
-
 static enum hf_err read_prefix(struct lockctl *ctl, char prefix[HF_KEY_SIZE],
                                struct hf_error *error)
 {
@@ -201,15 +190,16 @@ int lockctl_freeze(struct lockctl *ctl)
 {
     struct hf_request request = {.kind = HF_REQUEST_FREEZE};
     struct hf_freeze_in *input = &request.in.freeze;
+    int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
     struct hf_error error;
 
-    if (!ctl->options.until || !ctl->options.why) {
-        lockctl_note("freeze needs --until and --why; jobs that are refused "
-                     "will show both");
-        return hf_err_status(HF_ERR_USAGE);
-    }
-    if (read_until(ctl, &input->until_wall_ms, &error))
-        return lockctl_fail(&error);
+    if (!ctl->options.until || !ctl->options.why)
+        return lockctl_failf(HF_ERR_USAGE,
+                             "freeze needs --until and --why; jobs that are "
+                             "refused will show both");
+    if (hf_time_parse_future(ctl->options.until, now_ms, &input->until_wall_ms,
+                             &error))
+        return lockctl_failf(error.code, "--until: %s", error.text);
     snprintf(input->why, sizeof(input->why), "%s", ctl->options.why);
     snprintf(input->by, sizeof(input->by), "%s", hf_user_name(geteuid()).text);
     return change(ctl, &request);

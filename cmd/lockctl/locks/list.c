@@ -63,22 +63,19 @@ static int compare_of_all(const void *a, const void *b)
 /* Build the lines from the sorted answer. */
 static enum hf_err make_lines(struct list *list, struct hf_error *error)
 {
-    const struct hf_request *from = &list->request;
+    const struct hf_records *from = &list->request.out.records;
     size_t i;
     size_t of_key = 0; /* first line of the current key */
 
-    list->lines =
-        calloc(from->out.records.info_count + 1, sizeof(*list->lines));
+    list->lines = calloc(from->info_count + 1, sizeof(*list->lines));
     if (!list->lines)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
-    for (i = 0; i < from->out.records.info_count; i++) {
-        const struct hf_hold_info *info = &from->out.records.infos[i];
+    for (i = 0; i < from->info_count; i++) {
+        const struct hf_hold_info *info = &from->infos[i];
         size_t at;
 
-        if (i == 0 ||
-            strcmp(info->key, from->out.records.infos[i - 1].key) != 0 ||
-            (list->is_of_all &&
-             info->who.uid != from->out.records.infos[i - 1].who.uid))
+        if (i == 0 || strcmp(info->key, from->infos[i - 1].key) != 0 ||
+            (list->is_of_all && info->who.uid != from->infos[i - 1].who.uid))
             of_key = list->count;
         /* Its time is over, so it no longer blocks anybody. */
         if (info->kind == HF_MIN_HOLD && hold_state_of(info) != HOLD_KEPT)
@@ -91,12 +88,6 @@ static enum hf_err make_lines(struct list *list, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-static enum hold_state state_of(const struct list_line *line)
-{
-    return line->info->kind == HF_WAITER ? HOLD_FREE
-                                         : hold_state_of(line->info);
-}
-
 static void add_line(struct table *table, const struct list_line *line)
 {
     const struct hf_hold_info *info = line->info;
@@ -105,7 +96,8 @@ static void add_line(struct table *table, const struct list_line *line)
     size_t i;
 
     table_add(table, info->key);
-    table_add(table, hold_state_name(state_of(line)));
+    table_add(table,
+              hold_state_name(is_free ? HOLD_FREE : hold_state_of(info)));
     if (is_free) {
         for (i = 0; i < 9; i++)
             table_add(table, "");
@@ -124,7 +116,7 @@ static void add_line(struct table *table, const struct list_line *line)
     table_add(table, age_print(info->age_ms).text);
     if (!info->lease_known)
         table_add(table, "");
-    else if (info->lease_remaining_ms < 0 || state_of(line) == HOLD_DEAD)
+    else if (info->lease_remaining_ms < 0 || hold_state_of(info) == HOLD_DEAD)
         table_add(table, "ended");
     else
         table_add(table, lease_left(info).text);
@@ -220,23 +212,22 @@ static enum hf_err read_other(struct lockctl *ctl, struct history *history,
 static enum hf_err merge(struct list *list, const struct history *others,
                          struct hf_error *error)
 {
-    struct hf_request *to = &list->request;
+    struct hf_records *to = &list->request.out.records;
     struct hf_hold_info *infos =
         others->failed
             ? NULL
-            : reallocarray(to->out.records.infos,
-                           to->out.records.info_count + others->runs.count,
+            : reallocarray(to->infos, to->info_count + others->runs.count,
                            sizeof(*infos));
 
     if (!infos)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
-    to->out.records.infos = infos;
-    to->out.records.more = to->out.records.more || others->more;
+    to->infos = infos;
+    to->more = to->more || others->more;
     for (size_t i = 0; i < others->runs.count; i++) {
-        infos[to->out.records.info_count++] = others->runs.list[i].info;
-        to->out.records.waiting += others->runs.list[i].info.kind == HF_WAITER;
+        infos[to->info_count++] = others->runs.list[i].info;
+        to->waiting += others->runs.list[i].info.kind == HF_WAITER;
     }
-    qsort(infos, to->out.records.info_count, sizeof(*infos), compare_of_all);
+    qsort(infos, to->info_count, sizeof(*infos), compare_of_all);
     free(list->lines);
     list->count = 0;
     list->is_of_all = true;
@@ -297,58 +288,35 @@ void list_clear(struct list *list)
 
 /* ---- order ------------------------------------------------------------- */
 
-/* The records are sorted by key already. Also makes the other orders stable. */
-static int by_key(const void *a, const void *b)
+/* The line with the lowest weight comes first. */
+static int64_t weight_of(const struct list_line *line, enum list_order order)
 {
-    const struct list_line *left = a;
-    const struct list_line *right = b;
+    const struct hf_hold_info *info = line->info;
 
+    if (order == LIST_BY_AGE)
+        return -info->age_ms;
+    if (order == LIST_BY_WAITING)
+        return -(int64_t)line->waiting;
+    if (order == LIST_BY_LEASE && info->kind != HF_WAITER && info->lease_known)
+        return info->lease_remaining_ms;
+    return INT64_MAX;
+}
+
+/* The records are sorted by key already, which decides among equals. */
+static int by_weight(const void *a, const void *b, void *order)
+{
+    const struct list_line *left = a, *right = b;
+    int64_t first = weight_of(left, *(enum list_order *)order);
+    int64_t second = weight_of(right, *(enum list_order *)order);
+
+    if (first != second)
+        return first < second ? -1 : 1;
     return left->info < right->info ? -1 : left->info > right->info;
-}
-
-/* Oldest first. */
-static int by_age(const void *a, const void *b)
-{
-    int64_t left = ((const struct list_line *)a)->info->age_ms;
-    int64_t right = ((const struct list_line *)b)->info->age_ms;
-
-    return left > right ? -1 : left < right ? 1 : by_key(a, b);
-}
-
-/* Longest queue first. */
-static int by_waiting(const void *a, const void *b)
-{
-    uint64_t left = ((const struct list_line *)a)->waiting;
-    uint64_t right = ((const struct list_line *)b)->waiting;
-
-    return left > right ? -1 : left < right ? 1 : by_key(a, b);
-}
-
-static int64_t lease_of(const struct list_line *line)
-{
-    if (line->info->kind == HF_WAITER || !line->info->lease_known)
-        return INT64_MAX;
-    return line->info->lease_remaining_ms;
-}
-
-/* Next to expire first. */
-static int by_lease(const void *a, const void *b)
-{
-    int64_t left = lease_of(a);
-    int64_t right = lease_of(b);
-
-    return left < right ? -1 : left > right ? 1 : by_key(a, b);
 }
 
 void list_sort(struct list *list, enum list_order order)
 {
-    static int (*const compares[])(const void *a, const void *b) = {
-        [LIST_BY_KEY] = by_key,
-        [LIST_BY_AGE] = by_age,
-        [LIST_BY_WAITING] = by_waiting,
-        [LIST_BY_LEASE] = by_lease,
-    };
-
     if (list->count)
-        qsort(list->lines, list->count, sizeof(*list->lines), compares[order]);
+        qsort_r(list->lines, list->count, sizeof(*list->lines), by_weight,
+                &order);
 }

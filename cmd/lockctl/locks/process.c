@@ -68,15 +68,17 @@ static void add_children(struct process_tree *tree, uint32_t pid)
     }
 }
 
-/* Does the initial environment of the process have this line? */
-static bool has_in_environment(uint32_t pid, const char *wanted)
+/* Looks at the initial environment of the process. */
+bool process_is_of(uint32_t pid, const char *session)
 {
+    char wanted[128];
     char path[64];
     FILE *file;
     char *line = NULL;
     size_t room = 0;
     bool has = false;
 
+    snprintf(wanted, sizeof(wanted), "LOCK_SESSION=%s", session);
     snprintf(path, sizeof(path), "/proc/%u/environ", (unsigned)pid);
     file = fopen(path, "re");
     if (!file)
@@ -86,14 +88,6 @@ static bool has_in_environment(uint32_t pid, const char *wanted)
     free(line);
     fclose(file);
     return has;
-}
-
-bool process_is_of(uint32_t pid, const char *session)
-{
-    char wanted[128];
-
-    snprintf(wanted, sizeof(wanted), "LOCK_SESSION=%s", session);
-    return has_in_environment(pid, wanted);
 }
 
 static void add_those_of_session(struct process_tree *tree, const char *session)

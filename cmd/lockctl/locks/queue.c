@@ -50,32 +50,30 @@ void waiters_add(struct table *table, const struct hf_hold_info *info,
 }
 
 /* Keep only the waiters, and sort them. Returns their number. */
-static size_t sort(struct hf_request *answer)
+static size_t sort(struct hf_records *answer)
 {
     size_t count = 0;
     size_t i;
 
-    for (i = 0; i < answer->out.records.info_count; i++) {
-        if (answer->out.records.infos[i].kind == HF_WAITER)
-            answer->out.records.infos[count++] = answer->out.records.infos[i];
+    for (i = 0; i < answer->info_count; i++) {
+        if (answer->infos[i].kind == HF_WAITER)
+            answer->infos[count++] = answer->infos[i];
     }
     if (count)
-        qsort(answer->out.records.infos, count,
-              sizeof(*answer->out.records.infos), list_compare);
+        qsort(answer->infos, count, sizeof(*answer->infos), list_compare);
     return count;
 }
 
 /* Place of the waiter at `at`; `former` is that of the one before it. */
-static uint64_t position_of(const struct hf_request *answer, size_t at,
+static uint64_t position_of(const struct hf_records *answer, size_t at,
                             uint64_t former)
 {
-    if (at > 0 && strcmp(answer->out.records.infos[at].key,
-                         answer->out.records.infos[at - 1].key) == 0)
+    if (at > 0 && strcmp(answer->infos[at].key, answer->infos[at - 1].key) == 0)
         return former + 1;
     return 1;
 }
 
-static void print_json(struct lockctl *ctl, const struct hf_request *answer,
+static void print_json(struct lockctl *ctl, const struct hf_records *answer,
                        size_t count)
 {
     uint64_t position = 0;
@@ -87,20 +85,20 @@ static void print_json(struct lockctl *ctl, const struct hf_request *answer,
     for (i = 0; i < count; i++) {
         position = position_of(answer, i, position);
         hf_json_object(&json, NULL);
-        hf_json_text(&json, "key", answer->out.records.infos[i].key);
-        hold_json(&json, &answer->out.records.infos[i], position);
+        hf_json_text(&json, "key", answer->infos[i].key);
+        hold_json(&json, &answer->infos[i], position);
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
-    hf_json_u64(&json, "waiting", answer->out.records.waiting);
-    hf_json_bool(&json, "more", answer->out.records.waiting > count);
+    hf_json_u64(&json, "waiting", answer->waiting);
+    hf_json_bool(&json, "more", answer->waiting > count);
     hf_json_end_line(&json);
 }
 
-static void print_text(struct lockctl *ctl, const struct hf_request *answer,
+static void print_text(struct lockctl *ctl, const struct hf_records *answer,
                        size_t count)
 {
-    bool has_keys = answer->kind == HF_REQUEST_LIST;
+    bool has_keys = ctl->opts.operand_count == 0;
     uint64_t position = 0;
     struct table table;
     size_t i;
@@ -110,8 +108,8 @@ static void print_text(struct lockctl *ctl, const struct hf_request *answer,
     table_init(&table, waiters_columns);
     for (i = 0; i < count; i++) {
         position = position_of(answer, i, position);
-        waiters_add(&table, &answer->out.records.infos[i], position,
-                    has_keys ? answer->out.records.infos[i].key : "");
+        waiters_add(&table, &answer->infos[i], position,
+                    has_keys ? answer->infos[i].key : "");
     }
     table_finish(&table, terminal_width(), &ctl->out);
 }
@@ -134,11 +132,11 @@ int lockctl_queue(struct lockctl *ctl)
          list_find_line(ctl, ctl->opts.operands[0], answer.key, &error)) ||
         lockctl_call(ctl, &answer, &error))
         return lockctl_fail(&error);
-    count = sort(&answer);
+    count = sort(&answer.out.records);
     if (ctl->options.is_json)
-        print_json(ctl, &answer, count);
+        print_json(ctl, &answer.out.records, count);
     else
-        print_text(ctl, &answer, count);
+        print_text(ctl, &answer.out.records, count);
     if (answer.out.records.waiting > count)
         lockctl_note("showing %zu of %llu waiters", count,
                      (unsigned long long)answer.out.records.waiting);

@@ -16,8 +16,6 @@
 #include "cmd/lockctl/locks/list.h"
 #include "cmd/lockctl/locks/process.h"
 
-enum { STATUS_NOT_HELD = 1 };
-
 enum outcome {
     RELEASED,
     ENDED, /* the store had already ended it: lease expired, or job dead */
@@ -99,57 +97,51 @@ static const char *how_to_stop(const struct hf_hold_info *info, char *to,
     return to;
 }
 
-static void sentence(const struct releasing *releasing, enum outcome outcome,
-                     struct hf_error *error)
+static enum hf_err sentence(const struct releasing *releasing,
+                            enum outcome outcome,
+                            const struct hf_hold_info *info,
+                            struct hf_error *error)
 {
-    const struct hf_hold_info *info = releasing->hold;
+    const char *key = releasing->show.key;
     char who[512] = "";
     char how[256];
 
-    if (outcome == NOT_HELD)
-        info = releasing->other;
     if (info)
         describe(info, who, sizeof(who));
     switch (outcome) {
     case RELEASED:
-        (void)hf_error_set(error, HF_ERR_OK, "%s: released; it was held by %s",
-                           releasing->show.key, who);
-        return;
+        return hf_error_set(error, HF_ERR_OK, "%s: released; it was held by %s",
+                            key, who);
     case ENDED:
-        (void)hf_error_set(
-            error, HF_ERR_OK, "%s: ended, because %s; it was held by %s",
-            releasing->show.key,
+        return hf_error_set(
+            error, HF_ERR_OK, "%s: ended, because %s; it was held by %s", key,
             info->proof == HF_PROOF_DEAD ? "its holder was dead"
                                          : "its lease had expired",
             who);
-        return;
     case WOULD_RELEASE:
-        (void)hf_error_set(error, HF_ERR_OK,
-                           "%s: would be released; it is held by %s",
-                           releasing->show.key, who);
-        return;
+        return hf_error_set(error, HF_ERR_OK,
+                            "%s: would be released; it is held by %s", key,
+                            who);
     case NOT_HELD:
         if (info)
-            (void)hf_error_set(error, HF_ERR_NOT_HELD,
-                               "%s: token %" PRIu64 " does not match the "
-                               "current hold: nothing was changed; it is held "
-                               "by %s",
-                               releasing->show.key, releasing->token, who);
-        else
-            (void)hf_error_set(error, HF_ERR_NOT_HELD,
-                               "%s: nobody holds it, with token %" PRIu64
-                               " or any other: nothing was changed",
-                               releasing->show.key, releasing->token);
-        return;
+            return hf_error_set(error, HF_ERR_NOT_HELD,
+                                "%s: token %" PRIu64 " does not match the "
+                                "current hold: nothing was changed; it is held "
+                                "by %s",
+                                key, releasing->token, who);
+        return hf_error_set(error, HF_ERR_NOT_HELD,
+                            "%s: nobody holds it, with token %" PRIu64
+                            " or any other: nothing was changed",
+                            key, releasing->token);
     case ALIVE:
-        (void)hf_error_set(
+        return hf_error_set(
             error, HF_ERR_BUSY,
             "%s: the job is still running: nothing was changed; to free the "
             "key, end the job (on %s: %s); it is held by %s",
-            releasing->show.key, hf_holder_where(&info->who),
+            key, hf_holder_where(&info->who),
             how_to_stop(info, how, sizeof(how)), who);
-        return;
     }
+    return HF_ERR_INTERNAL;
 }
 
 static int tell(struct releasing *releasing, enum outcome outcome)
@@ -167,7 +159,7 @@ static int tell(struct releasing *releasing, enum outcome outcome)
     struct hf_error error;
     struct hf_json json;
 
-    sentence(releasing, outcome, &error);
+    (void)sentence(releasing, outcome, info, &error);
     if (ctl->options.is_json) {
         lockctl_begin_json(ctl, &json);
         hf_json_text(&json, "key", releasing->show.key);
@@ -208,13 +200,6 @@ static bool is_last(const struct releasing *releasing)
     return !list->out.records.more && count == 1;
 }
 
-static bool hold_is_over(const struct hf_hold_info *hold)
-{
-    enum hold_state state = hold_state_of(hold);
-
-    return state == HOLD_DEAD || state == HOLD_LAPSED;
-}
-
 static enum hf_err release(struct releasing *releasing, enum outcome *outcome,
                            struct hf_error *error)
 {
@@ -245,7 +230,9 @@ static enum hf_err release(struct releasing *releasing, enum outcome *outcome,
      * Before it handles a request, the embedded store ends holds whose lease
      * has expired or whose processes are dead. Then nothing is left to release.
      */
-    *outcome = hold_is_over(hold) && !releasing->other ? ENDED : NOT_HELD;
+    *outcome = !hold_is_valid(hold_state_of(hold)) && !releasing->other
+                   ? ENDED
+                   : NOT_HELD;
     return HF_ERR_OK;
 }
 

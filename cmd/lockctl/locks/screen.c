@@ -49,17 +49,13 @@ static void take(struct screen *screen)
     raw.c_cc[VTIME] = 0;
     (void)tcsetattr(STDIN_FILENO, TCSADRAIN, &raw);
     put(take_over, sizeof(take_over) - 1);
-    screen->is_taken = true;
     measure(screen);
 }
 
 static void leave(struct screen *screen)
 {
-    if (!screen->is_taken)
-        return;
     put(release_orphan, sizeof(release_orphan) - 1);
     (void)tcsetattr(STDIN_FILENO, TCSADRAIN, &screen->former);
-    screen->is_taken = false;
 }
 
 enum hf_err screen_init(struct screen *screen, struct hf_error *error)
@@ -99,7 +95,6 @@ void screen_clear(struct screen *screen)
     leave(screen);
     (void)sigprocmask(SIG_SETMASK, &screen->former_signals, NULL);
     (void)close(screen->signal_fd);
-    screen->signal_fd = -1;
 }
 
 void screen_die(int signal)

@@ -17,7 +17,6 @@ struct screen {
     struct termios former;
     sigset_t former_signals;
     int signal_fd;
-    bool is_taken;
     size_t rows;
     size_t columns;
 };

@@ -125,11 +125,6 @@ static void draw(struct top *top)
     hf_buf_clear(&picture);
 }
 
-static enum list_order next_order(enum list_order order)
-{
-    return list_order_names[order + 1] ? order + 1 : LIST_BY_KEY;
-}
-
 static int show(struct top *top)
 {
     enum screen_event event = SCREEN_NOTHING;
@@ -144,7 +139,8 @@ static int show(struct top *top)
         draw(top);
         event = screen_wait(&top->screen, (int)every_ms(top), &signal);
         if (event == SCREEN_SORT)
-            top->order = next_order(top->order);
+            top->order =
+                list_order_names[top->order + 1] ? top->order + 1 : LIST_BY_KEY;
         else if (event == SCREEN_DOWN)
             top->first++;
         else if (event == SCREEN_UP && top->first > 0)
@@ -213,8 +209,7 @@ int lockctl_top(struct lockctl *ctl)
     bool is_plain = options->is_once || options->is_batch;
     struct hf_error error;
 
-    if (options->sort.is_given)
-        top.order = (enum list_order)options->sort.index;
+    top.order = (enum list_order)options->sort.index;
     if ((options->is_json || options->count.is_given) && !is_plain)
         return lockctl_failf(HF_ERR_USAGE,
                              "--json and --count need --once or --batch");

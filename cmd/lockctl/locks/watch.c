@@ -144,18 +144,17 @@ static bool tell(struct watching *watching)
 {
     const struct hf_request *request = &watching->request;
     const struct hf_opt_number *count = &watching->ctl->options.count;
-    size_t i;
+    uint64_t most = count->is_given ? (uint64_t)count->number : UINT64_MAX;
 
-    for (i = 0; i < request->out.watch.event_count; i++) {
-        if (count->is_given && watching->told >= (uint64_t)count->number)
-            break;
+    for (size_t i = 0;
+         i < request->out.watch.event_count && watching->told < most; i++) {
         if (watching->ctl->options.is_json)
             add_json(watching, &request->out.watch.events[i]);
         else
             add_text(watching, &request->out.watch.events[i]);
         watching->told++;
     }
-    return !count->is_given || watching->told < (uint64_t)count->number;
+    return watching->told < most;
 }
 
 /* The store no longer knows all changes: say so, and start again. */
@@ -236,9 +235,8 @@ int lockctl_watch(struct lockctl *ctl)
     struct hf_error error;
     int status;
 
-    if (operand_keys(ctl, what, request->key, &request->whole, &error))
-        return lockctl_fail(&error);
-    if (lockctl_open(ctl, true, &error) || begin(&watching, &error))
+    if (operand_keys(ctl, what, request->key, &request->whole, &error) ||
+        lockctl_open(ctl, true, &error) || begin(&watching, &error))
         return lockctl_fail(&error);
     if (ctl->options.is_json)
         add_state_json(&watching, "watching");

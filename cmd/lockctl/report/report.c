@@ -40,8 +40,7 @@ static enum hf_err read_parts(struct lockctl *ctl, struct report *report,
         operand_prefix(ctl, ctl->opts.operands[0], report->prefix, error))
         return error->code;
     report->store_name = class_folder(ctl);
-    if (has_runs ||
-        (!options->classes && hf_store_is_remote(&ctl->sys, options->store))) {
+    if (has_runs || class_has_arbiter(ctl)) {
         if (lockctl_open(ctl, true, error))
             return error->code;
         report->store_name = ctl->transport->name;

@@ -29,8 +29,6 @@ static int enter(int *at, const char *name, bool is_last)
     int next = -1;
     int errnum = 0;
 
-    if (*at < 0)
-        return errno = ENOENT;
     if (fstat(*at, &about))
         errnum = errno;
     else if (is_ours(&about))
