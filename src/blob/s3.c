@@ -35,7 +35,6 @@ struct transfer {
     uint64_t at; /* position in the body */
     bool has_paused;
     bool has_no_memory;
-    bool is_too_long;
     int read_errno;
 };
 
@@ -167,10 +166,7 @@ static size_t take_body(char *from, size_t size, size_t count, void *context)
     }
     if (!hf_buf_add(&transfer->answer->body, from, length))
         return length;
-    if (transfer->answer->body.failed == HF_ERR_NOMEM)
-        transfer->has_no_memory = true;
-    else
-        transfer->is_too_long = true;
+    transfer->has_no_memory = transfer->answer->body.failed == HF_ERR_NOMEM;
     return 0;
 }
 
@@ -283,7 +279,7 @@ static void tell_failure(struct hf_s3 *s3, struct transfer *transfer,
         snprintf(answer->why, sizeof(answer->why),
                  "cannot read the data to send: %s",
                  strerror(transfer->read_errno));
-    else if (transfer->is_too_long)
+    else if (answer->body.failed == HF_ERR_USAGE)
         snprintf(answer->why, sizeof(answer->why),
                  "the answer is longer than %d bytes", HF_S3_ANSWER_MAX);
     else
@@ -410,19 +406,11 @@ static void read_element(const struct hf_s3_answer *answer, const char *name,
 {
     char open[32];
     const char *at;
-    size_t size;
 
-    to[0] = '\0';
     snprintf(open, sizeof(open), "<%s>", name);
     at = answer->body.size ? strstr(answer->body.data, open) : NULL;
-    if (!at)
-        return;
-    at += strlen(open);
-    size = strcspn(at, "<");
-    if (size >= room)
-        size = room - 1;
-    memcpy(to, at, size);
-    to[size] = '\0';
+    at = at ? at + strlen(open) : "";
+    snprintf(to, room, "%.*s", (int)strcspn(at, "<"), at);
 }
 
 enum hf_s3_fate hf_s3_judge(const struct hf_s3_answer *answer)

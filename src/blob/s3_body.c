@@ -6,7 +6,6 @@
 #include <inttypes.h>
 #include <openssl/evp.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -29,28 +28,23 @@ static enum hf_err hash_file(struct hf_sys *sys,
                              struct hf_error *error)
 {
     uint64_t done = 0;
-    char *chunk = malloc(CHUNK);
+    char chunk[CHUNK];
 
-    if (!chunk)
-        return hf_error_set(error, HF_ERR_NOMEM, "no memory to read a file");
     while (done < bytes->body.size) {
         ssize_t got =
             sys->pread(sys, bytes->body.fd, chunk, CHUNK, (off_t)done);
 
-        if (got <= 0) {
-            free(chunk);
-            if (got < 0)
-                return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, (int)-got,
-                                          "cannot read the bytes to send");
+        if (got < 0)
+            return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, (int)-got,
+                                      "cannot read the bytes to send");
+        if (got == 0)
             return hf_error_set(error, HF_ERR_UNAVAILABLE,
                                 "the file was truncated while it was read");
-        }
         if ((uint64_t)got > bytes->body.size - done)
             got = (ssize_t)(bytes->body.size - done);
         EVP_DigestUpdate(hash, chunk, (size_t)got);
         done += (uint64_t)got;
     }
-    free(chunk);
     return HF_ERR_OK;
 }
 
@@ -111,40 +105,30 @@ static enum hf_err keep_stream(struct hf_sys *sys, int from, int to,
                                const char *folder, uint64_t *size,
                                struct hf_error *error)
 {
-    char *chunk = malloc(CHUNK);
-    enum hf_err failed = HF_ERR_OK;
+    char chunk[CHUNK];
+    ssize_t got;
 
     *size = 0;
-    if (!chunk)
-        return hf_error_set(error, HF_ERR_NOMEM, "no memory to read a stream");
-    while (!failed) {
-        ssize_t got = read(from, chunk, CHUNK);
-        ssize_t put;
+    while ((got = TEMP_FAILURE_RETRY(read(from, chunk, CHUNK))) > 0) {
+        ssize_t put = sys->pwrite(sys, to, chunk, (size_t)got, (off_t)*size);
 
-        if (got < 0 && errno == EINTR)
-            continue;
-        if (got < 0)
-            failed = hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
-                                        "cannot read standard input");
-        if (got <= 0)
-            break;
-        put = sys->pwrite(sys, to, chunk, (size_t)got, (off_t)*size);
         if (put == -ENOSPC || put == -EDQUOT)
-            failed =
-                hf_error_set(error, HF_ERR_NOSPACE,
-                             "%.200s is full (data is stored there before it "
-                             "is sent; set TMPDIR to use another directory)",
-                             folder);
-        else if (put < 0)
-            failed = hf_error_set_errno(
-                error, HF_ERR_UNAVAILABLE, (int)-put,
-                "cannot write a temporary file in %.200s", folder);
+            return hf_error_set(
+                error, HF_ERR_NOSPACE,
+                "%.200s is full (data is stored there before it is sent; set "
+                "TMPDIR to use another directory)",
+                folder);
+        if (put < 0)
+            return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, (int)-put,
+                                      "cannot write a temporary file in %.200s",
+                                      folder);
         *size += (uint64_t)got;
-        if (!failed && *size > HF_S3_BODY_MAX)
-            failed = too_large(error);
+        if (*size > HF_S3_BODY_MAX)
+            return too_large(error);
     }
-    free(chunk);
-    return failed;
+    return got ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
+                                    "cannot read standard input")
+               : HF_ERR_OK;
 }
 
 static enum hf_err take_stream(struct hf_sys *sys, int from,
@@ -183,14 +167,11 @@ static enum hf_err take_file(struct hf_sys *sys, const char *path,
     else if (S_ISDIR(found.st_mode))
         failed =
             hf_error_set(error, HF_ERR_USAGE, "%.300s is a directory", path);
-    else if (S_ISREG(found.st_mode) && (uint64_t)found.st_size > HF_S3_BODY_MAX)
-        failed = too_large(error);
-    if (!failed && !S_ISREG(found.st_mode)) {
+    else if (!S_ISREG(found.st_mode))
         failed = take_stream(sys, fd, temporary, body, error);
-        sys->close(sys, fd);
-        return failed;
-    }
-    if (failed) {
+    else if ((uint64_t)found.st_size > HF_S3_BODY_MAX)
+        failed = too_large(error);
+    if (failed || !S_ISREG(found.st_mode)) {
         sys->close(sys, fd);
         return failed;
     }
@@ -203,8 +184,7 @@ enum hf_err hf_s3_bytes_take(struct hf_sys *sys, const char *path,
                              const char *temporary, struct hf_s3_bytes *bytes,
                              struct hf_error *error)
 {
-    struct hf_s3_bytes taken = {.body = {.fd = -1, .pause_fd = -1},
-                                .owns_fd = true};
+    struct hf_s3_bytes taken = {.body = {.fd = -1, .pause_fd = -1}};
     enum hf_err failed;
 
     hf_buf_init(&taken.tail, TAIL_MAX);
@@ -237,7 +217,7 @@ enum hf_err hf_s3_bytes_make(struct hf_sys *sys, struct hf_s3_bytes *bytes,
 
 void hf_s3_bytes_clear(struct hf_sys *sys, struct hf_s3_bytes *bytes)
 {
-    if (bytes->owns_fd && bytes->body.fd >= 0)
+    if (bytes->body.fd >= 0)
         sys->close(sys, bytes->body.fd);
     bytes->body.fd = -1;
     hf_buf_clear(&bytes->tail);
@@ -253,8 +233,7 @@ static void add_gzip(struct hf_buf *to, const char *text)
     static const char end[10] = {3, 0, 0, 0, 0, 0, 0, 0, 0, 0};
 
     hf_buf_add(to, head, sizeof(head));
-    hf_buf_add_str(to, text);
-    hf_buf_add(to, "", 1);
+    hf_buf_add(to, text, strlen(text) + 1);
     hf_buf_add(to, end, sizeof(end));
 }
 
@@ -315,9 +294,7 @@ enum hf_err hf_s3_bytes_stamp(struct hf_sys *sys, struct hf_s3_bytes *bytes,
     case HF_S3_STAMP_LINE:
         if (!ends_a_line(sys, &bytes->body))
             hf_buf_add_str(tail, "\n");
-        hf_buf_add_str(tail, prefix);
-        hf_buf_add_str(tail, text);
-        hf_buf_add_str(tail, "\n");
+        hf_buf_printf(tail, "%s%s\n", prefix, text);
         break;
     }
     if (tail->failed)

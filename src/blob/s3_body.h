@@ -32,7 +32,6 @@ struct hf_s3_bytes {
     struct hf_s3_body body;
     struct hf_buf tail;
     char hash[HF_S3_HASH_SIZE]; /* SHA-256 in hex */
-    bool owns_fd;
 };
 
 /*

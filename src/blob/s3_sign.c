@@ -16,49 +16,35 @@ enum { CANONICAL_MAX = 32768, AUTHORIZATION_MAX = 4096, DIGEST_SIZE = 32 };
 
 /* ---- headers ------------------------------------------------------------ */
 
-static bool is_name_byte(char c)
+static bool is_name(const char *name)
 {
-    return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' ||
-           c == '_' || c == '.';
+    return *name &&
+           !name[strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                              "abcdefghijklmnopqrstuvwxyz0123456789-_.")];
 }
 
-/* Copy a name in lower case. NULL: an invalid name (*is_wrong), or out of
- * memory. */
-static char *name_of(const char *name, bool *is_wrong)
+/* Copy a name in lower case. NULL: out of memory. */
+static char *name_of(const char *name)
 {
     char *copy = strdup(name);
 
-    *is_wrong = false;
-    if (!copy)
-        return NULL;
-    for (char *at = copy; *at; at++) {
+    for (char *at = copy; at && *at; at++) {
         if (*at >= 'A' && *at <= 'Z')
             *at = (char)(*at - 'A' + 'a');
-        *is_wrong = *is_wrong || !is_name_byte(*at);
     }
-    if (!*is_wrong && *copy)
-        return copy;
-    *is_wrong = true;
-    free(copy);
-    return NULL;
+    return copy;
 }
 
 /* Copy a value without blanks at its ends and with runs of blanks reduced to
  * one. The signature covers this form, so it must also be sent like this. */
-static char *value_of(const char *value, bool *is_wrong)
+static char *value_of(const char *value)
 {
     size_t size = 0;
     char *copy = malloc(strlen(value) + 1);
 
-    *is_wrong = false;
     if (!copy)
         return NULL;
     for (const char *at = value; *at; at++) {
-        if ((unsigned char)*at < 0x20 || *at == 0x7f) {
-            *is_wrong = true;
-            free(copy);
-            return NULL;
-        }
         if (*at != ' ' || (size && copy[size - 1] != ' '))
             copy[size++] = *at;
     }
@@ -80,22 +66,24 @@ static size_t index_of(const struct hf_s3_headers *headers, const char *name)
 enum hf_err hf_s3_headers_add(struct hf_s3_headers *headers, const char *name,
                               const char *value, struct hf_error *error)
 {
-    bool name_is_wrong;
-    bool value_is_wrong = false;
-    char *own_name = name_of(name, &name_is_wrong);
-    char *own_value = own_name ? value_of(value, &value_is_wrong) : NULL;
+    char *own_name;
+    char *own_value;
     size_t at;
 
-    if (!own_name || !own_value) {
-        free(own_name);
-        if (name_is_wrong)
-            return hf_error_set(error, HF_ERR_USAGE,
-                                "\"%s\" is not a valid header name", name);
-        if (value_is_wrong)
+    if (!is_name(name))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "\"%s\" is not a valid header name", name);
+    for (const char *c = value; *c; c++) {
+        if ((unsigned char)*c < 0x20 || *c == 0x7f)
             return hf_error_set(
                 error, HF_ERR_USAGE,
                 "the value of header \"%s\" contains a control character",
                 name);
+    }
+    own_name = name_of(name);
+    own_value = own_name ? value_of(value) : NULL;
+    if (!own_value) {
+        free(own_name);
         return hf_error_set(error, HF_ERR_NOMEM, "no memory for a header");
     }
     at = index_of(headers, own_name);

@@ -14,12 +14,8 @@ static bool is_bucket(const char *text, size_t size)
     static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
                                   "abcdefghijklmnopqrstuvwxyz0123456789.-_";
 
-    if (size < 3 || size > HF_S3_BUCKET_MAX || text[0] == '.' || text[0] == '-')
-        return false;
-    for (size_t i = 0; i < size; i++)
-        if (!strchr(allowed, text[i]))
-            return false;
-    return true;
+    return size >= 3 && size <= HF_S3_BUCKET_MAX && text[0] != '.' &&
+           text[0] != '-' && strspn(text, allowed) >= size;
 }
 
 enum hf_err hf_s3_name_parse(const char *text, bool key_may_be_empty,
@@ -66,12 +62,8 @@ static bool is_host(const char *text, size_t size)
     static const char allowed[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
                                   "abcdefghijklmnopqrstuvwxyz0123456789.-_:[]";
 
-    if (!size || size >= sizeof(((struct endpoint *)0)->host))
-        return false;
-    for (size_t i = 0; i < size; i++)
-        if (!strchr(allowed, text[i]))
-            return false;
-    return true;
+    return size && size < sizeof(((struct endpoint *)0)->host) &&
+           strspn(text, allowed) >= size;
 }
 
 /* libcurl omits the default port from the Host header, which we must sign as it

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
@@ -57,12 +56,9 @@ struct prober {
 
 /* ---- one conditional write ---------------------------------------------- */
 
-enum condition { IF_ABSENT, IF_MATCH };
-
 struct attempt {
     const struct hf_s3_name *name;
-    enum condition condition;
-    const char *etag;
+    const char *etag; /* that the object must have; NULL: it must be absent */
     const char *text;
     const char *token;
     int pause_fd;
@@ -74,7 +70,7 @@ static enum hf_err add_headers(const struct prober *prober,
                                struct hf_error *error)
 {
     enum hf_err failed =
-        attempt->condition == IF_ABSENT
+        !attempt->etag
             ? hf_s3_headers_add(headers, "if-none-match", "*", error)
             : hf_s3_headers_add(headers, "if-match", attempt->etag, error);
 
@@ -281,8 +277,8 @@ static enum hf_err race_once(struct prober *prober, int round, bool *is_right,
         return no_child(errnum, error);
     }
     for (; started < RACERS && !failed; started += !failed) {
-        struct attempt attempt = {&prober->object, IF_MATCH, prober->etag,
-                                  texts[started],  "7",      -1};
+        struct attempt attempt = {&prober->object, prober->etag, texts[started],
+                                  "7", -1};
 
         snprintf(texts[started], sizeof(texts[started]), "racer %d of round %d",
                  started, round);
@@ -342,8 +338,8 @@ static bool is_half_way(int fd)
 static enum hf_err overtake(struct prober *prober, const char *slow,
                             struct hf_error *error)
 {
-    struct attempt attempt = {&prober->object,         IF_MATCH, prober->etag,
-                              "the one that overtook", "6",      -1};
+    struct attempt attempt = {&prober->object, prober->etag,
+                              "the one that overtook", "6", -1};
     enum hf_s3_fate fate = HF_S3_OPEN;
     bool has = false;
     int slow_status;
@@ -406,8 +402,7 @@ static enum hf_err check_mark(struct prober *prober, struct hf_error *error)
 static enum hf_err check_same_bytes(struct prober *prober,
                                     struct hf_error *error)
 {
-    struct attempt attempt = {&prober->object, IF_MATCH, prober->etag,
-                              "same",          "8",      -1};
+    struct attempt attempt = {&prober->object, prober->etag, "same", "8", -1};
     char first[HF_S3_ETAG_SIZE] = "";
     char second[HF_S3_ETAG_SIZE] = "";
     enum hf_s3_fate fate;
@@ -437,14 +432,12 @@ static enum hf_err run_cases(struct prober *prober, char *slow,
 {
     const struct hf_s3_name *name = &prober->object;
     const char *most = "9223372036854775807";
-    const struct attempt create = {name, IF_ABSENT, NULL, "first", most, -1};
-    const struct attempt again = {name, IF_ABSENT, NULL, "again", "1", -1};
-    const struct attempt match = {name,     IF_MATCH, prober->etag,
-                                  "second", "2",      -1};
-    const struct attempt mismatch = {name,    IF_MATCH, prober->older,
-                                     "third", "3",      -1};
-    const struct attempt missing = {&prober->absent, IF_MATCH, prober->etag,
-                                    "fourth",        "4",      -1};
+    const struct attempt create = {name, NULL, "first", most, -1};
+    const struct attempt again = {name, NULL, "again", "1", -1};
+    const struct attempt match = {name, prober->etag, "second", "2", -1};
+    const struct attempt mismatch = {name, prober->older, "third", "3", -1};
+    const struct attempt missing = {&prober->absent, prober->etag, "fourth",
+                                    "4", -1};
     enum hf_err failed =
         expect(prober, HF_S3_PROBE_CREATE, &create, true, "first", error);
 
@@ -503,7 +496,7 @@ enum hf_err hf_s3_probe_run(struct hf_s3 *s3, const struct hf_s3_config *config,
     struct prober prober = {
         .s3 = s3, .config = config, .user_agent = user_agent, .probe = probe};
     enum hf_err failed = hf_s3_put_id(hf_s3_sys(s3), prober.id, error);
-    char *slow;
+    char slow[SLOW_BYTES + 1];
 
     *probe = (struct hf_s3_probe){.etag_is_of_bytes_alone = false};
     if (failed)
@@ -512,13 +505,9 @@ enum hf_err hf_s3_probe_run(struct hf_s3 *s3, const struct hf_s3_config *config,
         !name_object(&prober, folder, "b", &prober.absent))
         return hf_error_set(error, HF_ERR_USAGE,
                             "the name of the directory is too long");
-    slow = malloc(SLOW_BYTES + 1);
-    if (!slow)
-        return hf_error_set(error, HF_ERR_NOMEM, "no memory for the probe");
     memset(slow, 's', SLOW_BYTES);
     slow[SLOW_BYTES] = '\0';
     failed = run_cases(&prober, slow, error);
-    free(slow);
     delete_object(&prober, &prober.object);
     delete_object(&prober, &prober.absent);
     for (int i = 0; i < HF_S3_PROBE_COUNT && !failed; i++)
