@@ -68,12 +68,9 @@ static enum hf_err resolve(const char *path, char *to, bool *exists,
         return hf_error_set(error, HF_ERR_USAGE, "the path is too long");
     memcpy(folder, path, size);
     folder[size] = '\0';
-    if (!realpath(size > 0 ? folder : ".", to)) {
-        int code = errno;
-
-        return hf_error_set_errno(error, HF_ERR_USAGE, code,
+    if (!realpath(size > 0 ? folder : ".", to))
+        return hf_error_set_errno(error, HF_ERR_USAGE, errno,
                                   "%s: cannot find its directory", path);
-    }
     size = strlen(to);
     if (size + strlen(name) + 2 > PATH_MAX)
         return hf_error_set(error, HF_ERR_USAGE, "the path is too long");
@@ -100,15 +97,11 @@ enum hf_err hf_fence_path_find(struct hf_fence_path *location,
     /* Open the directory once; all names are relative to it. */
     slash = strrchr(location->path, '/');
     location->name = slash + 1;
-    if (slash == location->path) {
-        location->folder =
-            sys->open(sys, AT_FDCWD, "/", O_RDONLY | O_DIRECTORY, 0);
-    } else {
-        *slash = '\0';
-        location->folder =
-            sys->open(sys, AT_FDCWD, location->path, O_RDONLY | O_DIRECTORY, 0);
-        *slash = '/';
-    }
+    *slash = '\0';
+    location->folder =
+        sys->open(sys, AT_FDCWD, slash == location->path ? "/" : location->path,
+                  O_RDONLY | O_DIRECTORY, 0);
+    *slash = '/';
     if (location->folder < 0)
         return hf_fence_io_error(error, -location->folder,
                                  "cannot open the directory of %s",
@@ -194,12 +187,9 @@ enum hf_err hf_fence_path_may_write(const struct hf_fence_path *location,
             error, HF_ERR_DENIED,
             "%s is read-only (mode %03o): run chmod u+w if it may be written",
             location->path, (unsigned int)location->stat.st_mode & 0777);
-    if (faccessat(location->folder, location->name, W_OK, AT_EACCESS)) {
-        int code = errno;
-
-        return hf_fence_io_error(error, code, "cannot write %s",
+    if (faccessat(location->folder, location->name, W_OK, AT_EACCESS))
+        return hf_fence_io_error(error, errno, "cannot write %s",
                                  location->path);
-    }
     return HF_ERR_OK;
 }
 

@@ -152,24 +152,19 @@ static int name_it(struct hf_fence_stage *stage,
                    const struct hf_fence_path *location)
 {
     char self[64];
-    int result;
 
     if (hf_fence_mark_name(location, SHOWN, stage->name, NULL))
         return -ENAMETOOLONG;
     snprintf(self, sizeof(self), "/proc/self/fd/%d", stage->fd);
-    result =
-        linkat(AT_FDCWD, self, location->folder, stage->name, AT_SYMLINK_FOLLOW)
-            ? -errno
-            : 0;
+    if (!linkat(AT_FDCWD, self, location->folder, stage->name,
+                AT_SYMLINK_FOLLOW))
+        return 0;
     /* Works without /proc, but needs a privilege; so it comes second. */
-    if (result == -ENOENT)
-        result =
-            linkat(stage->fd, "", location->folder, stage->name, AT_EMPTY_PATH)
-                ? -errno
-                : 0;
-    if (result < 0)
-        stage->name[0] = '\0';
-    return result;
+    if (errno == ENOENT &&
+        !linkat(stage->fd, "", location->folder, stage->name, AT_EMPTY_PATH))
+        return 0;
+    stage->name[0] = '\0';
+    return -errno;
 }
 
 int hf_fence_stage_show(struct hf_fence_stage *stage,

@@ -16,16 +16,11 @@ enum { TEXT_BYTES_MAX = 512 << 20 };
 
 /* ---- the transaction ---------------------------------------------------- */
 
-static const char *begin_of(enum hf_pg_isolation isolation)
-{
-    static const char *const words[] = {
-        [HF_PG_READ_COMMITTED] = "BEGIN ISOLATION LEVEL READ COMMITTED",
-        [HF_PG_REPEATABLE_READ] = "BEGIN ISOLATION LEVEL REPEATABLE READ",
-        [HF_PG_SERIALIZABLE] = "BEGIN ISOLATION LEVEL SERIALIZABLE",
-    };
-
-    return words[isolation];
-}
+static const char *const begins[] = {
+    [HF_PG_READ_COMMITTED] = "BEGIN ISOLATION LEVEL READ COMMITTED",
+    [HF_PG_REPEATABLE_READ] = "BEGIN ISOLATION LEVEL REPEATABLE READ",
+    [HF_PG_SERIALIZABLE] = "BEGIN ISOLATION LEVEL SERIALIZABLE",
+};
 
 /*
  * What we need to find out the result of a COMMIT whose answer was lost: the
@@ -159,17 +154,12 @@ static enum hf_err settle(struct hf_sys *sys, const char *dsn,
         poll(NULL, 0, SETTLE_STEP_MS);
         outcome = look_up(dsn, trace);
     }
-    switch (outcome) {
-    case COMMITTED:
+    if (outcome == COMMITTED)
         return HF_ERR_OK;
-    case ROLLED_BACK:
+    if (outcome == ROLLED_BACK)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the connection broke during COMMIT, and the "
                             "transaction was rolled back");
-    case UNDER_WAY:
-    case UNKNOWN:
-        break;
-    }
     return hf_error_set(error, HF_ERR_UNSETTLED,
                         "the connection broke during COMMIT (transaction %s), "
                         "and the server %s: check whether the writes are there",
@@ -186,7 +176,7 @@ static enum hf_err try_once(struct hf_sys *sys, struct hf_pg *pg,
                             struct hf_error *error)
 {
     struct trace trace = {"", ""};
-    enum hf_err err = hf_pg_run(pg, begin_of(write->isolation), error);
+    enum hf_err err = hf_pg_run(pg, begins[write->isolation], error);
 
     if (!err)
         err = guard(pg, claim, &trace, error);

@@ -91,18 +91,15 @@ static void unescape(char *text)
 static bool shows(char *line, const char *own, char folder[PATH_MAX])
 {
     char *field[5] = {NULL};
-    char *next = line;
     size_t root;
     char *type = strstr(line, " - ");
 
     if (!type || strncmp(type, " - cgroup2 ", 11) != 0)
         return false;
     for (int i = 0; i < 5; i++) {
-        field[i] = next;
-        next = strchr(next, ' ');
-        if (!next)
+        field[i] = strsep(&line, " ");
+        if (!line)
             return false;
-        *next++ = '\0';
     }
     unescape(field[3]);
     unescape(field[4]);
@@ -120,13 +117,8 @@ static bool search_mounts(const char *own, char folder[PATH_MAX])
     if (hf_proc_read("/proc/self/mountinfo", text, sizeof(text)) < 0)
         return false;
     while (line) {
-        char *end = strchr(line, '\n');
-
-        if (end)
-            *end++ = '\0';
-        if (shows(line, own, folder) && is_version_2(folder))
+        if (shows(strsep(&line, "\n"), own, folder) && is_version_2(folder))
             return true;
-        line = end;
     }
     return false;
 }
