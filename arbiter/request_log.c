@@ -63,14 +63,13 @@ static void log_force(const struct hf_force *force)
 static void log_freeze(const struct hf_request *request)
 {
     const struct hf_freeze *freeze = request->out.freezes.items;
-    struct hf_wall until = {hf_span_ms(freeze->until_wall_ms).ns};
 
     arbiter_log(ARBITER_NOTICE, "%s: prefix=%s by=%s until=%s why=%s",
                 request->kind == HF_REQUEST_THAW ? "thaw" : "freeze",
                 freeze->prefix,
                 request->caller.person ? request->caller.person
                                        : request->caller.identity,
-                hf_utc_print(until, 0).text, freeze->why);
+                hf_utc_print_ms(freeze->until_wall_ms, 0).text, freeze->why);
 }
 
 void arbiter_log_request(struct arbiter *arbiter,

@@ -79,12 +79,10 @@ enum hf_err question_run(struct lockaudit *audit, struct question *question,
 
 static void time_json(struct hf_json *json, const char *name, int64_t ms)
 {
-    struct hf_wall wall = {hf_span_ms(ms).ns};
-
     if (ms == 0 || ms == INT64_MAX)
         hf_json_null(json, name);
     else
-        hf_json_text(json, name, hf_utc_print(wall, 3).text);
+        hf_json_text(json, name, hf_utc_print_ms(ms, 3).text);
 }
 
 static void span_json(const struct hf_audit_span *span, struct hf_json *json)

@@ -39,8 +39,6 @@ static void show_status(const struct hf_fence_file_status *status,
                         struct hf_buf *text)
 {
     const struct hf_fence_mark *mark = &status->mark.mark;
-    struct hf_utc_text when =
-        hf_utc_print((struct hf_wall){status->mark.wall_ms * 1000000}, 0);
 
     hf_escape_line(text, "file    %s", status->path);
     hf_buf_printf(text, "token   %" PRIu64 " (epoch %u, revision %" PRIu64 ")",
@@ -48,7 +46,8 @@ static void show_status(const struct hf_fence_file_status *status,
                   hf_token_revision(mark->token));
     hf_buf_printf(text, "\ngrant   %s\nkey     %s\nwritten %s\n",
                   mark->grant[0] ? mark->grant : "-",
-                  mark->key[0] ? mark->key : "-", when.text);
+                  mark->key[0] ? mark->key : "-",
+                  hf_utc_print_ms(status->mark.wall_ms, 0).text);
     if (status->is_other)
         hf_buf_add_str(
             text, status->exists

@@ -194,10 +194,10 @@ static enum hf_err add_freezes(struct hf_transport *transport, const char *key,
     err = hf_call(sys, transport, &list, error);
     for (size_t i = 0; i < list.out.freezes.count; i++) {
         const struct hf_freeze *freeze = &list.out.freezes.items[i];
-        struct hf_wall until = {hf_span_ms(freeze->until_wall_ms).ns};
 
         hf_escape_line(out, "frozen   until %s by %s: %s",
-                       hf_utc_print(until, 0).text, freeze->by, freeze->why);
+                       hf_utc_print_ms(freeze->until_wall_ms, 0).text,
+                       freeze->by, freeze->why);
     }
     hf_request_clear(&list);
     return err;

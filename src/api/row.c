@@ -168,11 +168,11 @@ int64_t hf_audit_row_reach(const struct hf_audit_row *row)
 enum hf_err hf_audit_row_write(const struct hf_audit_row *row,
                                struct hf_buf *to)
 {
-    struct hf_wall wall = {hf_span_ms(row->time_ms).ns};
     enum hf_err err;
     size_t brace;
 
-    (void)hf_buf_printf(to, "{\"time\":\"%s\"", hf_utc_print(wall, 3).text);
+    (void)hf_buf_printf(to, "{\"time\":\"%s\"",
+                        hf_utc_print_ms(row->time_ms, 3).text);
     brace = to->size;
     err = hf_field_encode(hf_audit_row_fields, row, to);
     if (err)

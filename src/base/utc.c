@@ -63,3 +63,8 @@ struct hf_utc_text hf_utc_print(struct hf_wall wall, unsigned int digits)
              (int)(second / 60 % 60), (int)(second % 60), fraction);
     return out;
 }
+
+struct hf_utc_text hf_utc_print_ms(int64_t wall_ms, unsigned int digits)
+{
+    return hf_utc_print((struct hf_wall){hf_span_ms(wall_ms).ns}, digits);
+}

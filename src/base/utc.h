@@ -18,5 +18,7 @@ struct hf_utc_text {
  * "2026-06-01T12:00:00.250Z".
  */
 struct hf_utc_text hf_utc_print(struct hf_wall wall, unsigned int digits);
+/* The same for milliseconds, as records have them. */
+struct hf_utc_text hf_utc_print_ms(int64_t wall_ms, unsigned int digits);
 
 #endif

@@ -38,14 +38,10 @@ void table_add(struct table *table, const char *text)
 {
     struct hf_buf cell = HF_BUF_INIT(8192);
 
-    if (table->failed)
-        return;
-    if (table->cell_count >= TABLE_ROWS_MAX * table->column_count ||
-        !HF_ARRAY_RESERVE(table->cells, table->cell_count, table->capacity)) {
-        table->failed = true;
-        return;
-    }
-    if (hf_escape_add(&cell, text, strlen(text))) {
+    if (table->failed ||
+        table->cell_count >= TABLE_ROWS_MAX * table->column_count ||
+        !HF_ARRAY_RESERVE(table->cells, table->cell_count, table->capacity) ||
+        hf_escape_add(&cell, text, strlen(text))) {
         hf_buf_clear(&cell);
         table->failed = true;
         return;
@@ -91,10 +87,7 @@ struct layout {
 
 static const char *cell_of(const struct table *table, size_t row, size_t column)
 {
-    const char *text = table->cells[row * table->column_count + column];
-
-    /* hf_buf_take returns NULL for an empty text. */
-    return text ? text : "";
+    return table->cells[row * table->column_count + column];
 }
 
 static size_t total_of(const struct table *table, const struct layout *layout)
@@ -158,7 +151,6 @@ static void lay_out(const struct table *table, size_t rows, size_t width,
     }
     fold(table, width, layout);
     choose(table, width, layout);
-    layout->last = 0;
     for (i = 0; i < table->column_count; i++) {
         if (layout->is_shown[i])
             layout->last = i;

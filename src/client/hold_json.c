@@ -6,18 +6,9 @@
 
 struct hf_utc_text hf_hold_since(const struct hf_hold_info *info)
 {
-    struct hf_wall wall = {hf_span_ms(info->who.since_wall_ms).ns};
-
     if (info->who.since_wall_ms == 0)
         return (struct hf_utc_text){""};
-    return hf_utc_print(wall, 0);
-}
-
-struct hf_utc_text hf_hold_left_at(const struct hf_hold_info *info)
-{
-    struct hf_wall wall = {hf_span_ms(info->left.wall_ms).ns};
-
-    return hf_utc_print(wall, 0);
+    return hf_utc_print_ms(info->who.since_wall_ms, 0);
 }
 
 void hf_hold_json_token(struct hf_json *json, uint64_t token)

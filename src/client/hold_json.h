@@ -14,9 +14,6 @@
 /* The start of the hold or wait, as in RFC 3339; "" if it was not recorded. */
 struct hf_utc_text hf_hold_since(const struct hf_hold_info *info);
 
-/* When the command ended; only in the phase LEFT. */
-struct hf_utc_text hf_hold_left_at(const struct hf_hold_info *info);
-
 /* token, epoch, revision; only for holds and shares. */
 void hf_hold_json_token(struct hf_json *json, uint64_t token);
 /* class, host, pid, uid, program, note, since. */

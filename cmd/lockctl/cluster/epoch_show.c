@@ -18,10 +18,7 @@ void epoch_json(struct hf_json *json, const struct hf_epoch_info *info)
         hf_json_text(json, "store_id", info->store_id);
         hf_json_text(json, "by", info->by);
         hf_json_text(json, "why", info->why);
-        hf_json_text(
-            json, "at",
-            hf_utc_print((struct hf_wall){hf_span_ms(info->at_wall_ms).ns}, 0)
-                .text);
+        hf_json_text(json, "at", hf_utc_print_ms(info->at_wall_ms, 0).text);
         hf_json_decimal(json, "record_revision", info->revision);
     }
     hf_json_decimal(json, "store_revision", info->store_revision);

@@ -86,13 +86,11 @@ struct user_text user_print(uint32_t uid)
 {
     struct hf_user_name name = hf_user_name(uid);
     struct user_text text;
-    char number[16];
 
-    snprintf(number, sizeof(number), "%" PRIu32, uid);
-    if (strcmp(name.text, number) == 0)
-        snprintf(text.text, sizeof(text.text), "%s", number);
-    else
-        snprintf(text.text, sizeof(text.text), "%s (%s)", number, name.text);
+    snprintf(text.text, sizeof(text.text), "%" PRIu32, uid);
+    if (strcmp(name.text, text.text) != 0)
+        snprintf(text.text, sizeof(text.text), "%" PRIu32 " (%s)", uid,
+                 name.text);
     return text;
 }
 
@@ -163,7 +161,8 @@ void hold_json(struct hf_json *json, const struct hf_hold_info *info,
     if (info->revoked)
         hf_json_bool(json, "revoked", true);
     if (hold_state_of(info) == HOLD_LEFT) {
-        hf_json_text(json, "command_ended", hf_hold_left_at(info).text);
+        hf_json_text(json, "command_ended",
+                     hf_utc_print_ms(info->left.wall_ms, 0).text);
         hf_json_i64(json, "command_status", info->left.status);
     }
     hf_hold_json_ids(json, info);

@@ -344,9 +344,7 @@ const char *history_state(const struct history_run *run, bool is_json)
 void history_time_json(struct hf_json *json, const char *name, int64_t wall_ms)
 {
     if (wall_ms)
-        hf_json_text(
-            json, name,
-            hf_utc_print((struct hf_wall){hf_span_ms(wall_ms).ns}, 0).text);
+        hf_json_text(json, name, hf_utc_print_ms(wall_ms, 0).text);
     else
         hf_json_null(json, name);
 }
