@@ -130,9 +130,10 @@ int lockctl_failf(enum hf_err code, const char *format, ...)
 /* Print another such line, which is not an error. */
 void lockctl_note(const char *format, ...)
     __attribute__((format(printf, 1, 2)));
-/* Print the question to standard error, and read a line into `to`, without its
- * newline; "" at the end of input. Returns `to`. */
-const char *lockctl_ask(const char *question, char *to, int size);
+/* Print `out` (the plan) and the question to standard error, and read a line
+ * into `to`, without its newline; "" at the end of input. Returns `to`. */
+const char *lockctl_ask(struct lockctl *ctl, const char *question, char *to,
+                        int size);
 /* Write `out` to standard output, and empty it. If that fails, print an error
  * and return false. */
 bool lockctl_flush(struct lockctl *ctl);

@@ -52,9 +52,11 @@ void lockctl_note(const char *format, ...)
     fprintf(stderr, "lockctl: %s\n", text);
 }
 
-const char *lockctl_ask(const char *question, char *to, int size)
+const char *lockctl_ask(struct lockctl *ctl, const char *question, char *to,
+                        int size)
 {
-    fputs(question, stderr);
+    fprintf(stderr, "%s%s", ctl->out.size ? ctl->out.data : "", question);
+    hf_buf_reset(&ctl->out);
     (void)fflush(stderr);
     if (!fgets(to, size, stdin))
         to[0] = '\0';

@@ -154,9 +154,9 @@ static enum hf_err confirm(const struct advancing *advancing,
         advancing->name ? "name of the cluster" : "current epoch";
     char expected[HF_HOST_SIZE];
     char typed[2 * HF_HOST_SIZE];
-    struct hf_buf plan = HF_BUF_INIT(1 << 20);
+    struct lockctl *ctl = advancing->ctl;
 
-    if (advancing->ctl->options.is_yes)
+    if (ctl->options.is_yes)
         return HF_ERR_OK;
     if (!isatty(STDIN_FILENO))
         return hf_error_set(error, HF_ERR_USAGE,
@@ -166,18 +166,15 @@ static enum hf_err confirm(const struct advancing *advancing,
                             advancing->name
                                 ? "cluster init asks for the name again"
                                 : "epoch advance ends everything that is held");
-    print_plan(advancing, &plan);
-    if (!plan.failed)
-        fputs(plan.data, stderr);
-    hf_buf_clear(&plan);
+    print_plan(advancing, &ctl->out);
     if (advancing->name)
         snprintf(expected, sizeof(expected), "%s", advancing->name);
     else
         snprintf(expected, sizeof(expected), "%" PRIu32,
                  advancing->show.out.epoch.epoch);
-    fprintf(stderr, "To continue, type the %s%s",
-            advancing->name ? "" : "number of the ", what);
-    if (strcmp(lockctl_ask(": ", typed, sizeof(typed)), expected) != 0)
+    (void)hf_buf_printf(&ctl->out, "To continue, type the %s%s",
+                        advancing->name ? "" : "number of the ", what);
+    if (strcmp(lockctl_ask(ctl, ": ", typed, sizeof(typed)), expected) != 0)
         return hf_error_set(error, HF_ERR_USAGE,
                             "the %s is %s: nothing was changed", what,
                             expected);

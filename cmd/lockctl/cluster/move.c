@@ -472,7 +472,6 @@ static enum hf_err plan(struct move *move)
 
 static enum hf_err confirm(struct move *move)
 {
-    struct hf_buf text = HF_BUF_INIT(1 << 20);
     char typed[16];
 
     if (!isatty(STDIN_FILENO))
@@ -482,12 +481,11 @@ static enum hf_err confirm(struct move *move)
             "it would do); nothing was changed");
     if (plan(move))
         return move->error.code;
-    print_text(move, &text);
-    fprintf(stderr,
-            "%sA move cannot be cancelled. To continue, type \"move\": ",
-            text.failed ? "" : text.data);
-    hf_buf_clear(&text);
-    if (fgets(typed, sizeof(typed), stdin) && strcmp(typed, "move\n") == 0)
+    print_text(move, &move->ctl->out);
+    lockctl_ask(move->ctl,
+                "A move cannot be cancelled. To continue, type \"move\": ",
+                typed, sizeof(typed));
+    if (strcmp(typed, "move") == 0)
         return HF_ERR_OK;
     return hf_error_set(&move->error, HF_ERR_USAGE, "nothing was changed");
 }

@@ -346,14 +346,12 @@ static enum hf_err confirm(const struct command *command,
                            struct hf_error *error)
 {
     char typed[2 * HF_HOST_SIZE];
-    struct hf_buf plan = HF_BUF_INIT(1 << 20);
+    struct lockctl *ctl = command->restore.ctl;
 
-    if (command->restore.ctl->options.is_yes)
+    if (ctl->options.is_yes)
         return HF_ERR_OK;
-    print_plan(command, &plan);
-    fputs(plan.failed ? "" : plan.data, stderr);
-    hf_buf_clear(&plan);
-    lockctl_ask("To continue, type the name of the cluster: ", typed,
+    print_plan(command, &ctl->out);
+    lockctl_ask(ctl, "To continue, type the name of the cluster: ", typed,
                 sizeof(typed));
     if (strcmp(typed, command->config.name) == 0)
         return HF_ERR_OK;

@@ -228,14 +228,16 @@ static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
         hf_buf_clear(&plan);
     }
     if (!key)
-        key = lockctl_ask("To approve, type the key: ", typed, sizeof(typed));
+        key = lockctl_ask(ctl, "To approve, type the key: ", typed,
+                          sizeof(typed));
     if (strcmp(key, request->key) != 0)
         return hf_error_set(
             error, HF_ERR_USAGE,
             "the request is for the key %s: nothing was changed", request->key);
     if (!digits)
-        digits = lockctl_ask("and the last six digits of the token: ", typed,
-                             sizeof(typed));
+        digits =
+            lockctl_ask(ctl, "and the last six digits of the token: ", typed,
+                        sizeof(typed));
     if (strlen(digits) != HF_FORCE_DIGITS_SIZE - 1)
         return hf_error_set(
             error, HF_ERR_USAGE,

@@ -72,7 +72,6 @@ static const struct process_tree *tree_of(const struct shown *shown,
 {
     if (info->kind == HF_HOLD)
         return &shown->tree;
-    *own = (struct process_tree){.count = 0};
     process_tree_read(info, own);
     return own;
 }

@@ -108,19 +108,12 @@ static void say_free(const struct why *why, const struct sum *sum,
                                 why->alike_count);
         return;
     }
-    if (sum->first && !why->is_sealed) {
-        (void)hf_buf_printf(to,
-                            why->waiting == 1
-                                ? "nobody holds it, %" PRIu64
-                                  " waiting: that job gets it within a second"
-                                : "nobody holds it, %" PRIu64
-                                  " waiting: the first gets it within a second",
-                            why->waiting);
-        return;
-    }
     (void)hf_buf_printf(to,
                         "nobody holds it, %" PRIu64 " waiting: ", why->waiting);
-    if (sum->first)
+    if (sum->first && !why->is_sealed)
+        (void)hf_buf_printf(to, "%s gets it within a second",
+                            why->waiting == 1 ? "that job" : "the first");
+    else if (sum->first)
         (void)hf_buf_add_str(to, "nobody gets it while the store is sealed");
     else
         (void)hf_buf_printf(to, "%s gone, so the next job that asks gets it",
