@@ -30,7 +30,6 @@ static void offer_keys(struct lockctl *ctl, const char *prefix,
 {
     struct hf_error error;
     struct list list;
-    size_t i;
 
     if (lockctl_open(ctl, true, &error) ||
         list_read(ctl,
@@ -38,7 +37,7 @@ static void offer_keys(struct lockctl *ctl, const char *prefix,
                                                                       : "",
                   &list, &error))
         return;
-    for (i = 0; i < list.count; i++) {
+    for (size_t i = 0; i < list.count; i++) {
         const char *key = list.lines[i].info->key;
         const char *shown = short_of(key, prefix);
 
@@ -70,11 +69,10 @@ static void offer_classes(struct lockctl *ctl, const char *prefix,
 {
     struct class_files files;
     struct hf_error error;
-    size_t i;
 
     if (class_files_read(class_folder(ctl), &files, &error))
         files.count = 0;
-    for (i = 0; i < files.count; i++) {
+    for (size_t i = 0; i < files.count; i++) {
         char name[HF_CLASS_NAME_SIZE];
 
         if (!class_of_file(files.names[i], name, &error))
@@ -82,7 +80,7 @@ static void offer_classes(struct lockctl *ctl, const char *prefix,
         if (begins_with(name, prefix) && !hf_class_built_in(name))
             (void)hf_buf_printf(to, "%s\n", name);
     }
-    for (i = 0; hf_classes_built_in[i]; i++) {
+    for (size_t i = 0; hf_classes_built_in[i]; i++) {
         if (begins_with(hf_classes_built_in[i]->name, prefix))
             (void)hf_buf_printf(to, "%s\n", hf_classes_built_in[i]->name);
     }

@@ -18,14 +18,13 @@ void hf_timers_clear(struct hf_timers *timers)
 enum hf_err hf_timers_reserve(struct hf_timers *timers, size_t count)
 {
     struct hf_timer **more;
-    size_t i;
 
     if (count <= HF_TIMERS_FEW || count <= timers->capacity)
         return HF_ERR_OK;
     more = realloc(timers->more, 2 * count * sizeof(struct hf_timer *));
     if (!more)
         return HF_ERR_NOMEM;
-    for (i = 0; !timers->more && i < timers->count; i++)
+    for (size_t i = 0; !timers->more && i < timers->count; i++)
         more[i] = timers->few[i];
     timers->more = more;
     timers->capacity = 2 * count;

@@ -26,9 +26,7 @@ void table_init(struct table *table, const struct table_column *columns)
 
 void table_clear(struct table *table)
 {
-    size_t i;
-
-    for (i = 0; i < table->cell_count; i++)
+    for (size_t i = 0; i < table->cell_count; i++)
         free(table->cells[i]);
     free(table->cells);
     memset(table, 0, sizeof(*table));
@@ -93,9 +91,8 @@ static const char *cell_of(const struct table *table, size_t row, size_t column)
 static size_t total_of(const struct table *table, const struct layout *layout)
 {
     size_t total = 0;
-    size_t i;
 
-    for (i = 0; i < table->column_count; i++) {
+    for (size_t i = 0; i < table->column_count; i++) {
         if (layout->is_shown[i])
             total += layout->widths[i] + (total ? GAP : 0);
     }
@@ -132,13 +129,10 @@ static void choose(const struct table *table, size_t width,
 static void lay_out(const struct table *table, size_t rows, size_t width,
                     struct layout *layout)
 {
-    size_t i;
-    size_t row;
-
-    for (i = 0; i < table->column_count; i++) {
+    for (size_t i = 0; i < table->column_count; i++) {
         size_t widest = 0;
 
-        for (row = 0; row < rows; row++) {
+        for (size_t row = 0; row < rows; row++) {
             size_t cell = text_width(cell_of(table, row, i));
 
             if (cell > widest)
@@ -151,7 +145,7 @@ static void lay_out(const struct table *table, size_t rows, size_t width,
     }
     fold(table, width, layout);
     choose(table, width, layout);
-    for (i = 0; i < table->column_count; i++) {
+    for (size_t i = 0; i < table->column_count; i++) {
         if (layout->is_shown[i])
             layout->last = i;
     }
@@ -188,23 +182,21 @@ enum hf_err table_print(struct table *table, size_t width, bool is_bold,
 {
     size_t rows = table->cell_count / table->column_count;
     struct layout layout = {.last = 0};
-    size_t row;
-    size_t i;
 
     if (table->failed)
         return HF_ERR_NOMEM;
     lay_out(table, rows, width, &layout);
     if (is_bold)
         (void)hf_buf_add_str(to, "\033[1m");
-    for (i = 0; i < table->column_count; i++) {
+    for (size_t i = 0; i < table->column_count; i++) {
         if (layout.is_shown[i])
             print_cell(table, &layout, i, table->columns[i].title, to);
     }
     if (is_bold)
         (void)hf_buf_add_str(to, "\033[0m");
     (void)hf_buf_add(to, "\n", 1);
-    for (row = 0; row < rows; row++) {
-        for (i = 0; i < table->column_count; i++) {
+    for (size_t row = 0; row < rows; row++) {
+        for (size_t i = 0; i < table->column_count; i++) {
             if (layout.is_shown[i])
                 print_cell(table, &layout, i, cell_of(table, row, i), to);
         }

@@ -139,9 +139,8 @@ static void pick_random(const struct hf_session *session, size_t from,
                         uint8_t *to, size_t size)
 {
     const uint8_t *random = session->options.random;
-    size_t i;
 
-    for (i = 0; i < size; i++) {
+    for (size_t i = 0; i < size; i++) {
         size_t at = (from + session->openings * 24 + i) %
                     sizeof(session->options.random);
 

@@ -95,14 +95,13 @@ static enum hf_err judge_folder(struct lint *lint, struct hf_error *error)
 {
     const char *folder = class_folder(lint->ctl);
     enum hf_err err = class_files_read(folder, &lint->files, error);
-    size_t i;
 
     if (err)
         return err;
     if (lint->files.is_missing && lint->ctl->options.classes)
         return hf_error_set(error, HF_ERR_CONFIG, "there is no directory %s",
                             folder);
-    for (i = 0; i < lint->files.count; i++) {
+    for (size_t i = 0; i < lint->files.count; i++) {
         char path[PATH_MAX + CLASS_FILE_NAME_SIZE]; /* the folder was opened */
 
         snprintf(path, sizeof(path), "%s/%s", folder, lint->files.names[i]);
@@ -119,13 +118,12 @@ int lockctl_class_lint(struct lockctl *ctl)
 {
     struct lint lint = {.ctl = ctl};
     struct hf_error error = {.code = HF_ERR_OK};
-    int i;
 
     if (ctl->options.is_json) {
         hf_json_begin_line(&lint.json, &ctl->out);
         hf_json_array(&lint.json, "files");
     }
-    for (i = 0; i < ctl->opts.operand_count; i++)
+    for (int i = 0; i < ctl->opts.operand_count; i++)
         judge_operand(&lint, ctl->opts.operands[i]);
     if (ctl->opts.operand_count == 0)
         (void)judge_folder(&lint, &error);

@@ -33,10 +33,8 @@ struct listing {
 static void add_row(struct listing *listing,
                     const struct hf_class_review *review)
 {
-    size_t i;
-
     table_add(&listing->table, review->class.name);
-    for (i = 0; i < sizeof(told) / sizeof(told[0]); i++) {
+    for (size_t i = 0; i < sizeof(told) / sizeof(told[0]); i++) {
         const char *name;
         const char *meaning;
         size_t n = 0;
@@ -91,9 +89,8 @@ static void add(struct listing *listing, const char *name)
 static void add_all(struct listing *listing)
 {
     const struct hf_class *const *built_in = hf_classes_built_in;
-    size_t i;
 
-    for (i = 0; i < listing->files.count; i++) {
+    for (size_t i = 0; i < listing->files.count; i++) {
         char name[HF_CLASS_NAME_SIZE];
         struct hf_error error;
 

@@ -18,7 +18,6 @@ static void print_text(struct lockctl *ctl,
     struct table table;
     const char *name;
     const char *meaning;
-    size_t n;
 
     (void)hf_buf_printf(&ctl->out, "class %s, ", review->class.name);
     if (class_has_arbiter(ctl))
@@ -30,7 +29,7 @@ static void print_text(struct lockctl *ctl,
         (void)hf_buf_printf(&ctl->out, "from %s/%s.yaml\n\n", class_folder(ctl),
                             review->class.name);
     table_init(&table, columns);
-    for (n = 0; hf_class_review_field(n, &name, &meaning); n++) {
+    for (size_t n = 0; hf_class_review_field(n, &name, &meaning); n++) {
         table_add(&table, name);
         class_add_value(&table, &review->class, n);
         table_add(&table, meaning);

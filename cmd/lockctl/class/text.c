@@ -125,12 +125,11 @@ void class_json(struct hf_json *json, const struct hf_class_review *review)
     const struct hf_class *class = &review->class;
     const char *name;
     const char *meaning;
-    size_t n;
 
     hf_json_text(json, "class", class->name);
     hf_json_bool(json, "built_in", review->is_built_in);
     hf_json_object(json, "fields");
-    for (n = 0; hf_class_review_field(n, &name, &meaning); n++) {
+    for (size_t n = 0; hf_class_review_field(n, &name, &meaning); n++) {
         struct hf_buf value;
 
         hf_buf_init(&value, 1024);

@@ -68,7 +68,6 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
     const struct hf_epoch_info *info = &advancing->show.out.epoch;
     const struct hf_records *list = &advancing->list.out.records;
     size_t named = 0;
-    size_t i;
 
     epoch_text(to, advancing->ctl->transport->name, info);
     witnesses_text(&advancing->witnesses, to);
@@ -78,7 +77,7 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
                         " waiter%s from the queues%s\n",
                         list->held, list->held == 1 ? "" : "s", list->waiting,
                         list->waiting == 1 ? "" : "s", list->held ? ":" : ".");
-    for (i = 0; i < list->info_count; i++) {
+    for (size_t i = 0; i < list->info_count; i++) {
         const struct hf_hold_info *hold = &list->infos[i];
 
         if (!hold_is_hold(hold))
@@ -119,7 +118,6 @@ static void print_json(const struct advancing *advancing, const char *outcome,
                        const struct hf_epoch_info *info)
 {
     struct hf_json json;
-    size_t i;
 
     lockctl_begin_json(advancing->ctl, &json);
     hf_json_text(&json, "outcome", outcome);
@@ -130,7 +128,7 @@ static void print_json(const struct advancing *advancing, const char *outcome,
                     ? 0
                     : advancing->show.out.epoch.longest_lease_ms);
     hf_json_array(&json, "ends");
-    for (i = 0; i < advancing->list.out.records.info_count; i++) {
+    for (size_t i = 0; i < advancing->list.out.records.info_count; i++) {
         const struct hf_hold_info *hold = &advancing->list.out.records.infos[i];
 
         if (!hold_is_hold(hold) && hold_state_of(hold) != HOLD_KEPT)

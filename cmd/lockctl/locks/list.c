@@ -64,13 +64,12 @@ static int compare_of_all(const void *a, const void *b)
 static enum hf_err make_lines(struct list *list, struct hf_error *error)
 {
     const struct hf_records *from = &list->request.out.records;
-    size_t i;
     size_t of_key = 0; /* first line of the current key */
 
     list->lines = calloc(from->info_count + 1, sizeof(*list->lines));
     if (!list->lines)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
-    for (i = 0; i < from->info_count; i++) {
+    for (size_t i = 0; i < from->info_count; i++) {
         const struct hf_hold_info *info = &from->infos[i];
         size_t at;
 
@@ -93,13 +92,12 @@ static void add_line(struct table *table, const struct list_line *line)
     const struct hf_hold_info *info = line->info;
     const struct hf_holder *who = &info->who;
     bool is_free = info->kind == HF_WAITER;
-    size_t i;
 
     table_add(table, info->key);
     table_add(table,
               hold_state_name(is_free ? HOLD_FREE : hold_state_of(info)));
     if (is_free) {
-        for (i = 0; i < 9; i++)
+        for (size_t i = 0; i < 9; i++)
             table_add(table, "");
         table_addf(table, "%" PRIu64, line->waiting);
         table_add(table, "");
@@ -131,11 +129,10 @@ static void add_line(struct table *table, const struct list_line *line)
 void list_json(struct lockctl *ctl, const struct list *list)
 {
     struct hf_json json;
-    size_t i;
 
     lockctl_begin_json(ctl, &json);
     hf_json_array(&json, "holds");
-    for (i = 0; i < list->count; i++) {
+    for (size_t i = 0; i < list->count; i++) {
         const struct list_line *line = &list->lines[i];
 
         hf_json_object(&json, NULL);
@@ -156,17 +153,16 @@ void list_text(struct lockctl *ctl, const struct list *list, size_t width)
 {
     struct table_column shown[sizeof(columns) / sizeof(columns[0])];
     struct table table;
-    size_t i;
 
     if (list->count == 0)
         return;
     memcpy(shown, columns, sizeof(shown));
-    for (i = 0; list->is_of_all && shown[i].title; i++) {
+    for (size_t i = 0; list->is_of_all && shown[i].title; i++) {
         if (strcmp(shown[i].title, "USER") == 0)
             shown[i].drop = 1;
     }
     table_init(&table, shown);
-    for (i = 0; i < list->count; i++)
+    for (size_t i = 0; i < list->count; i++)
         add_line(&table, &list->lines[i]);
     table_finish(&table, width, &ctl->out);
 }

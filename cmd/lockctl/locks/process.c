@@ -110,7 +110,6 @@ void process_tree_read(const struct hf_hold_info *info,
 {
     const struct hf_holder *who = &info->who;
     struct hf_proc_about about;
-    size_t i;
 
     memset(tree, 0, sizeof(*tree));
     if (who->pid == 0 || info->is_foreign || !hf_proc_is_ours() ||
@@ -128,6 +127,6 @@ void process_tree_read(const struct hf_hold_info *info,
     }
     add_process(tree, who->pid);
     /* Add all descendants, level by level; the list grows as we walk it. */
-    for (i = 0; i < tree->count; i++)
+    for (size_t i = 0; i < tree->count; i++)
         add_children(tree, tree->list[i].pid);
 }

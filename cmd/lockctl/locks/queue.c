@@ -53,9 +53,8 @@ void waiters_add(struct table *table, const struct hf_hold_info *info,
 static size_t sort(struct hf_records *answer)
 {
     size_t count = 0;
-    size_t i;
 
-    for (i = 0; i < answer->info_count; i++) {
+    for (size_t i = 0; i < answer->info_count; i++) {
         if (answer->infos[i].kind == HF_WAITER)
             answer->infos[count++] = answer->infos[i];
     }
@@ -78,11 +77,10 @@ static void print_json(struct lockctl *ctl, const struct hf_records *answer,
 {
     uint64_t position = 0;
     struct hf_json json;
-    size_t i;
 
     lockctl_begin_json(ctl, &json);
     hf_json_array(&json, "waiters");
-    for (i = 0; i < count; i++) {
+    for (size_t i = 0; i < count; i++) {
         position = position_of(answer, i, position);
         hf_json_object(&json, NULL);
         hf_json_text(&json, "key", answer->infos[i].key);
@@ -101,12 +99,11 @@ static void print_text(struct lockctl *ctl, const struct hf_records *answer,
     bool has_keys = ctl->opts.operand_count == 0;
     uint64_t position = 0;
     struct table table;
-    size_t i;
 
     if (count == 0)
         return;
     table_init(&table, waiters_columns);
-    for (i = 0; i < count; i++) {
+    for (size_t i = 0; i < count; i++) {
         position = position_of(answer, i, position);
         waiters_add(&table, &answer->infos[i], position,
                     has_keys ? answer->infos[i].key : "");

@@ -39,9 +39,8 @@ static void find(struct releasing *releasing)
 {
     const struct hf_request *show = &releasing->show;
     const char *session = getenv("LOCK_SESSION");
-    size_t i;
 
-    for (i = 0; i < show->out.records.info_count; i++) {
+    for (size_t i = 0; i < show->out.records.info_count; i++) {
         const struct hf_hold_info *info = &show->out.records.infos[i];
 
         if (!hold_is_hold(info))
@@ -190,9 +189,8 @@ static bool is_last(const struct releasing *releasing)
 {
     const struct hf_request *list = &releasing->list;
     size_t count = 0;
-    size_t i;
 
-    for (i = 0; i < list->out.records.info_count; i++) {
+    for (size_t i = 0; i < list->out.records.info_count; i++) {
         if (strcmp(list->out.records.infos[i].who.session,
                    releasing->hold->who.session) == 0)
             count++;

@@ -62,7 +62,6 @@ enum hf_err screen_init(struct screen *screen, struct hf_error *error)
 {
     const char *kind = getenv("TERM");
     sigset_t signals;
-    size_t i;
 
     memset(screen, 0, sizeof(*screen));
     if (!isatty(STDIN_FILENO) || !isatty(STDOUT_FILENO))
@@ -77,7 +76,7 @@ enum hf_err screen_init(struct screen *screen, struct hf_error *error)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot read the terminal settings");
     (void)sigemptyset(&signals);
-    for (i = 0; i < sizeof(ending) / sizeof(ending[0]); i++)
+    for (size_t i = 0; i < sizeof(ending) / sizeof(ending[0]); i++)
         (void)sigaddset(&signals, ending[i]);
     (void)sigaddset(&signals, SIGTSTP);
     (void)sigaddset(&signals, SIGWINCH);
@@ -128,12 +127,11 @@ void screen_draw(struct screen *screen, const struct hf_buf *picture)
     struct hf_buf frame = HF_BUF_INIT(1 << 20);
     const char *at = picture->data;
     const char *end = at + picture->size;
-    size_t row;
 
     if (poll(&out, 1, 0) != 1 || !(out.revents & POLLOUT))
         return;
     (void)hf_buf_add_str(&frame, "\033[H");
-    for (row = 0; row < screen->rows && at < end; row++) {
+    for (size_t row = 0; row < screen->rows && at < end; row++) {
         const char *stop_at = memchr(at, '\n', (size_t)(end - at));
 
         if (!stop_at)

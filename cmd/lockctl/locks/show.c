@@ -78,15 +78,13 @@ static const struct process_tree *tree_of(const struct shown *shown,
 
 static void add_processes(struct hf_buf *to, const struct process_tree *tree)
 {
-    size_t i;
-
     if (tree->is_hidden)
         line_add(to, "processes",
                  "cannot be seen from here: /proc hides those of other users");
     if (tree->count == 0)
         return;
     (void)hf_buf_printf(to, "%-9s ", "processes");
-    for (i = 0; i < tree->count; i++) {
+    for (size_t i = 0; i < tree->count; i++) {
         const struct process *process = &tree->list[i];
 
         (void)hf_buf_printf(to, "%s%" PRIu32 " ", i ? ", " : "", process->pid);
@@ -154,12 +152,11 @@ static void add_queue(const struct shown *shown)
     struct hf_buf *to = &shown->ctl->out;
     struct table table;
     uint64_t position = 0;
-    size_t i;
 
     if (shown->show.out.records.waiting == 0)
         return;
     table_init(&table, waiters_columns);
-    for (i = 0; i < shown->show.out.records.info_count; i++) {
+    for (size_t i = 0; i < shown->show.out.records.info_count; i++) {
         if (shown->show.out.records.infos[i].kind == HF_WAITER)
             waiters_add(&table, &shown->show.out.records.infos[i], ++position,
                         "");
@@ -393,12 +390,11 @@ static void others_json(const struct shown *shown, struct hf_json *json)
 static void print_text(const struct shown *shown)
 {
     struct hf_buf *to = &shown->ctl->out;
-    size_t i;
 
     line_add(to, "key", "%s", shown->show.key);
     line_add(to, "why", "%s", shown->why.data);
     add_refused(shown);
-    for (i = 0; i < shown->show.out.records.info_count; i++) {
+    for (size_t i = 0; i < shown->show.out.records.info_count; i++) {
         const struct hf_hold_info *info = &shown->show.out.records.infos[i];
 
         if (hold_is_hold(info))
@@ -416,10 +412,8 @@ static void print_text(const struct shown *shown)
 static void processes_json(struct hf_json *json,
                            const struct process_tree *tree)
 {
-    size_t i;
-
     hf_json_array(json, "processes");
-    for (i = 0; i < tree->count; i++) {
+    for (size_t i = 0; i < tree->count; i++) {
         char state[2] = {tree->list[i].state, '\0'};
 
         hf_json_object(json, NULL);
@@ -441,10 +435,9 @@ static void infos_json(const struct shown *shown, struct hf_json *json,
 {
     struct process_tree own;
     uint64_t position = 0;
-    size_t i;
 
     hf_json_array(json, name);
-    for (i = 0; i < shown->show.out.records.info_count; i++) {
+    for (size_t i = 0; i < shown->show.out.records.info_count; i++) {
         const struct hf_hold_info *info = &shown->show.out.records.infos[i];
 
         if (!is_of(kind, info))
@@ -518,9 +511,8 @@ static void judge(struct shown *shown)
         .wall = shown->wall,
         .is_sealed = shown->epoch.out.epoch.sealed,
     };
-    size_t i;
 
-    for (i = 0; i < show->out.records.info_count; i++) {
+    for (size_t i = 0; i < show->out.records.info_count; i++) {
         const struct hf_hold_info *info = &show->out.records.infos[i];
 
         if (info->kind != HF_HOLD)
@@ -532,7 +524,7 @@ static void judge(struct shown *shown)
     if (!why.gone_pid && shown->tree.count &&
         (shown->tree.list[0].state == 'T' || shown->tree.list[0].state == 't'))
         why.stopped_pid = shown->tree.list[0].pid;
-    for (i = 0; i < shown->list.count; i++) {
+    for (size_t i = 0; i < shown->list.count; i++) {
         const struct hf_hold_info *info = shown->list.lines[i].info;
 
         if (!is_alike(shown, i) || !hold_is_hold(info) ||
@@ -542,7 +534,7 @@ static void judge(struct shown *shown)
         why.alike_key = info->key;
     }
     hf_buf_init(&shown->why, 4096);
-    for (i = 0; i < shown->all.count && !shown->why.size; i++) {
+    for (size_t i = 0; i < shown->all.count && !shown->why.size; i++) {
         if (other_of(shown, i))
             (void)hf_buf_add_str(&shown->why,
                                  "held by another user; root's own lock is ");

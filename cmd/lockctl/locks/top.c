@@ -76,10 +76,9 @@ static void add_rows(const struct top *top, const struct hf_buf *table,
     const char *end = table->data + table->size;
     const char *titles = memchr(table->data, '\n', table->size);
     const char *at = titles ? titles + 1 : end;
-    size_t i;
 
     (void)hf_buf_add(to, table->data, (size_t)(at - table->data));
-    for (i = 0; i < top->first && at < end; i++)
+    for (size_t i = 0; i < top->first && at < end; i++)
         at = (const char *)memchr(at, '\n', (size_t)(end - at)) + 1;
     (void)hf_buf_add(to, at, (size_t)(end - at));
 }

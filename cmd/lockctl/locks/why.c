@@ -29,9 +29,8 @@ static void add_share(const struct hf_hold_info *info, struct sum *sum)
 static struct sum sum_up(const struct why *why)
 {
     struct sum sum = {.holder = NULL};
-    size_t i;
 
-    for (i = 0; i < why->info_count; i++) {
+    for (size_t i = 0; i < why->info_count; i++) {
         const struct hf_hold_info *info = &why->infos[i];
 
         switch (info->kind) {

@@ -124,7 +124,6 @@ static void run_words(struct shell *shell, struct shell_words *words)
     char *argv[SHELL_WORDS_MAX + 3] = {name};
     const char *first = words->words[0];
     int argc = 1;
-    size_t i;
 
     if (strcmp(first, "exit") == 0 || strcmp(first, "quit") == 0) {
         shell->is_over = true;
@@ -135,7 +134,7 @@ static void run_words(struct shell *shell, struct shell_words *words)
             lockctl_failf(HF_ERR_USAGE, "you are already in the lockctl shell");
         return;
     }
-    for (i = strcmp(first, "help") == 0; i < words->count; i++)
+    for (size_t i = strcmp(first, "help") == 0; i < words->count; i++)
         argv[argc++] = words->words[i];
     if (strcmp(first, "help") == 0)
         argv[argc++] = help;
