@@ -97,4 +97,12 @@ static inline bool hf_class_is_risk(const struct hf_class *class)
  * name. */
 enum hf_err hf_class_check_name(const char *name, struct hf_error *error);
 
+/* A class as it was read from its file. */
+struct hf_class_reading {
+    struct hf_class class;
+    bool is_built_in; /* `default` or `batch`, without a file */
+    /* Why the file is not trusted; code OK if it is. */
+    struct hf_error distrust;
+};
+
 #endif

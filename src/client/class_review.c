@@ -8,18 +8,10 @@ const char hf_class_folder[] = HF_CLASSES_FOLDER;
 
 enum hf_err hf_class_review_read(struct hf_sys *sys, const char *folder,
                                  const char *name,
-                                 struct hf_class_review *review,
+                                 struct hf_class_reading *review,
                                  struct hf_error *error)
 {
-    struct hf_class_reading reading;
-    enum hf_err err = hf_class_read(sys, folder, name, true, &reading, error);
-
-    if (err)
-        return err;
-    review->class = reading.class;
-    review->is_built_in = reading.is_built_in;
-    review->distrust = reading.distrust;
-    return HF_ERR_OK;
+    return hf_class_read(sys, folder, name, true, review, error);
 }
 
 bool hf_class_review_field(size_t n, const char **name, const char **meaning)

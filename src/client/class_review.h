@@ -14,12 +14,6 @@
 #include "base/err.h"
 #include "base/sys.h"
 
-struct hf_class_review {
-    struct hf_class class;
-    bool is_built_in;
-    struct hf_error distrust; /* code OK: the file would be trusted */
-};
-
 /* The compiled-in directory of class files. */
 extern const char hf_class_folder[];
 
@@ -29,7 +23,7 @@ extern const char hf_class_folder[];
  */
 enum hf_err hf_class_review_read(struct hf_sys *sys, const char *folder,
                                  const char *name,
-                                 struct hf_class_review *review,
+                                 struct hf_class_reading *review,
                                  struct hf_error *error);
 
 /* Get name and meaning of the nth field of a class; false after the last. */

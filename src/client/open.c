@@ -9,20 +9,6 @@
 #include "client/local.h"
 #include "client/remote.h"
 
-/* The kinds of stores, by the scheme that begins their names. Each gets the
- * whole name. */
-static const struct {
-    const char *scheme;
-    enum hf_err (*open)(struct hf_sys *sys,
-                        const struct hf_open_options *options,
-                        struct hf_transport **transport,
-                        struct hf_error *error);
-} kinds[] = {
-    {"sqlite:", hf_local_open},
-    {"unix:", hf_remote_open},
-    {"https:", hf_remote_open},
-};
-
 struct hf_store_name hf_store_name(const char *given)
 {
     const char *named = getenv("HOLDFAST_STORE");
@@ -32,6 +18,11 @@ struct hf_store_name hf_store_name(const char *given)
     if (named && *named)
         return (struct hf_store_name){named, "HOLDFAST_STORE"};
     return (struct hf_store_name){NULL, NULL};
+}
+
+static bool begins_with(const char *store, const char *scheme)
+{
+    return strncmp(store, scheme, strlen(scheme)) == 0;
 }
 
 /* A colon before the first slash ends a scheme: the name of an unknown one must
@@ -48,12 +39,10 @@ static enum hf_err open_named(struct hf_sys *sys,
 {
     const char *store = options->store;
 
-    if (!store || !has_scheme(store))
+    if (!store || !has_scheme(store) || begins_with(store, "sqlite:"))
         return hf_local_open(sys, options, transport, error);
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        if (strncmp(store, kinds[i].scheme, strlen(kinds[i].scheme)) == 0)
-            return kinds[i].open(sys, options, transport, error);
-    }
+    if (begins_with(store, "unix:") || begins_with(store, "https:"))
+        return hf_remote_open(sys, options, transport, error);
     return hf_error_set(error, HF_ERR_USAGE,
                         "store \"%.200s\": use sqlite:PATH, unix:PATH or "
                         "https://HOST:PORT (if it is a file name with a colon, "
@@ -71,7 +60,7 @@ static bool store_begins(struct hf_sys *sys, const char *given,
 
     if (!store && !hf_config_read(sys, hf_config_file(), &config, &error))
         store = config.store;
-    begins = store && strncmp(store, scheme, strlen(scheme)) == 0;
+    begins = store && begins_with(store, scheme);
     hf_config_clear(&config);
     return begins;
 }

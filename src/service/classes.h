@@ -25,13 +25,6 @@
 /* Classes that one process can have read. It normally needs one or two. */
 enum { HF_CLASSES_MAX = 256 };
 
-struct hf_class_reading {
-    struct hf_class class;
-    bool is_built_in; /* `default` or `batch`, without a file */
-    /* Why the file is not trusted; code OK if it is. */
-    struct hf_error distrust;
-};
-
 /*
  * Read the class `name` from `folder`. A file that is not trusted is read only
  * if `even_so` is set. Errors: USAGE (bad name), CONFIG (the file is missing,

@@ -19,7 +19,7 @@ struct lint {
 
 /* Report one file. `review` is NULL if it could not be read. */
 static void tell(struct lint *lint, const char *where,
-                 const struct hf_class_review *review,
+                 const struct hf_class_reading *review,
                  const struct hf_error *error)
 {
     struct hf_buf *out = &lint->ctl->out;
@@ -48,7 +48,7 @@ static void tell(struct lint *lint, const char *where,
 static void judge(struct lint *lint, const char *folder, const char *name,
                   const char *where)
 {
-    struct hf_class_review review;
+    struct hf_class_reading review;
     struct hf_error error;
 
     if (hf_class_review_read(&lint->ctl->sys, folder, name, &review, &error))

@@ -31,7 +31,7 @@ struct listing {
 };
 
 static void add_row(struct listing *listing,
-                    const struct hf_class_review *review)
+                    const struct hf_class_reading *review)
 {
     table_add(&listing->table, review->class.name);
     for (size_t i = 0; i < sizeof(told) / sizeof(told[0]); i++) {
@@ -50,7 +50,7 @@ static void add_row(struct listing *listing,
 }
 
 static void add_review(struct listing *listing,
-                       const struct hf_class_review *review)
+                       const struct hf_class_reading *review)
 {
     if (!listing->ctl->options.is_json) {
         add_row(listing, review);
@@ -64,7 +64,7 @@ static void add_review(struct listing *listing,
 static void add_policy(struct listing *listing)
 {
     for (size_t i = 0; i < listing->policy.out.risks.count; i++) {
-        const struct hf_class_review review = {
+        const struct hf_class_reading review = {
             .class = listing->policy.out.risks.items[i]};
 
         add_review(listing, &review);
@@ -73,7 +73,7 @@ static void add_policy(struct listing *listing)
 
 static void add(struct listing *listing, const char *name)
 {
-    struct hf_class_review review;
+    struct hf_class_reading review;
     struct hf_error error;
 
     if (hf_class_review_read(&listing->ctl->sys, listing->folder, name, &review,

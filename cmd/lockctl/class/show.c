@@ -13,7 +13,7 @@ static const struct table_column columns[] = {{.title = "FIELD"},
                                               {.title = NULL}};
 
 static void print_text(struct lockctl *ctl,
-                       const struct hf_class_review *review)
+                       const struct hf_class_reading *review)
 {
     struct table table;
     const char *name;
@@ -40,7 +40,8 @@ static void print_text(struct lockctl *ctl,
 }
 
 static enum hf_err fetch(struct lockctl *ctl, const char *name,
-                         struct hf_class_review *review, struct hf_error *error)
+                         struct hf_class_reading *review,
+                         struct hf_error *error)
 {
     struct hf_request request;
     enum hf_err err = hf_class_check_name(name, error);
@@ -64,7 +65,7 @@ static enum hf_err fetch(struct lockctl *ctl, const char *name,
 int lockctl_class_show(struct lockctl *ctl)
 {
     const char *name = ctl->opts.operands[0];
-    struct hf_class_review review;
+    struct hf_class_reading review;
     struct hf_error error;
     struct hf_json json;
 

@@ -120,7 +120,7 @@ static void span_json(struct hf_json *json, const char *name,
     hf_json_i64(json, name, hf_span_to_ms_up(span));
 }
 
-void class_json(struct hf_json *json, const struct hf_class_review *review)
+void class_json(struct hf_json *json, const struct hf_class_reading *review)
 {
     const struct hf_class *class = &review->class;
     const char *name;

@@ -31,7 +31,7 @@ void class_add_value(struct table *table, const struct hf_class *class,
 void class_cost_text(struct hf_buf *to, const struct hf_class *class,
                      const char *indent);
 /* Add origin, rules and cost to the open JSON object. */
-void class_json(struct hf_json *json, const struct hf_class_review *review);
+void class_json(struct hf_json *json, const struct hf_class_reading *review);
 
 enum { CLASS_FILES_MAX = 1024, CLASS_FILE_NAME_SIZE = 256 };
 

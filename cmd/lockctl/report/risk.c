@@ -37,7 +37,7 @@ static enum hf_err read_files(struct lockctl *ctl, struct report *report,
                             folder);
     for (size_t i = 0; i < files.count; i++) {
         char name[HF_CLASS_NAME_SIZE];
-        struct hf_class_review review;
+        struct hf_class_reading review;
 
         if (!class_of_file(files.names[i], name, error) ||
             hf_class_review_read(&ctl->sys, folder, name, &review, error))
