@@ -141,14 +141,12 @@ static enum hf_err read_on(struct filter *filter)
     enum hf_err err = HF_ERR_OK;
 
     while (!err) {
-        ssize_t got = read(STDIN_FILENO, chunk, sizeof(chunk));
-        int code = errno;
+        ssize_t got =
+            TEMP_FAILURE_RETRY(read(STDIN_FILENO, chunk, sizeof(chunk)));
 
-        if (got < 0 && code == EINTR)
-            continue;
         if (got < 0)
-            return hf_error_set_errno(filter->run->error, HF_ERR_REJECTED, code,
-                                      "cannot read standard input");
+            return hf_error_set_errno(filter->run->error, HF_ERR_REJECTED,
+                                      errno, "cannot read standard input");
         if (hf_buf_add(&filter->in, chunk, (size_t)got))
             return hf_error_set(filter->run->error, filter->in.failed,
                                 "line %" PRIu64 " is longer than %d bytes",

@@ -82,7 +82,6 @@ enum lockfence_command {
 #define LOCKFENCE_COMMAND(id, program, function, ...) LOCKFENCE_##id,
 #include "cmd/lockfence/commands.def"
 #undef LOCKFENCE_COMMAND
-    LOCKFENCE_COMMAND_COUNT
 };
 
 /* The tool description for hf_opts_*. */

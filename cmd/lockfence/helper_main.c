@@ -42,8 +42,6 @@ static enum hf_err run_command(enum lockfence_command command,
         return RUN_##part(command_##function);
 #include "cmd/lockfence/commands.def"
 #undef LOCKFENCE_COMMAND
-    case LOCKFENCE_COMMAND_COUNT:
-        break;
     }
     return hf_error_set(run->error, HF_ERR_INTERNAL, "no such command");
 }

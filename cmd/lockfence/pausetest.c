@@ -25,6 +25,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/launch.h"
 #include "base/sys.h"
 #include "cmd/lockfence/frame.h"
@@ -185,14 +186,10 @@ static enum hf_err read_back(struct test *test, bool *have_changed)
     int status = hf_wait_child(start(test, test->run->options->pause.verify,
                                      NULL, AS_GRANTED, output));
     struct hf_buf now = HF_BUF_INIT(CONTENTS_MAX);
-    char chunk[4096];
-    ssize_t got;
+    bool has_failed = lseek(output, 0, SEEK_SET) || hf_read_all(output, &now);
 
-    while ((got = pread(output, chunk, sizeof(chunk), (off_t)now.size)) > 0 &&
-           !hf_buf_add(&now, chunk, (size_t)got))
-        ;
     close(output);
-    if (status || now.failed || got < 0) {
+    if (status || has_failed) {
         hf_buf_clear(&now);
         return status
                    ? hf_error_set(error, HF_ERR_REJECTED,

@@ -341,10 +341,8 @@ static enum hf_err send_input(struct hf_pg *pg, int input, int *why,
 
     *why = 0;
     for (;;) {
-        ssize_t got = read(input, chunk, sizeof(chunk));
+        ssize_t got = TEMP_FAILURE_RETRY(read(input, chunk, sizeof(chunk)));
 
-        if (got < 0 && errno == EINTR)
-            continue;
         if (got < 0)
             *why = errno;
         if (got <= 0)

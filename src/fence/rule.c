@@ -130,7 +130,17 @@ static enum hf_err make_token(const struct hf_fence_words *words,
     const char *text = is_option ? words->token : given(words->env_token);
 
     if (!text)
-        return hf_fence_no_token("LOCK_TOKEN", error);
+        return hf_error_set(
+            error, HF_ERR_NO_TOKEN,
+            "no fencing token: LOCK_TOKEN is not set, so nothing was changed. "
+            "Either "
+            "lockrun did not start this job, or something in between dropped "
+            "the "
+            "environment (sudo: "
+            "--preserve-env=LOCK_TOKEN,LOCK_KEY,LOCK_SESSION,LOCK_STATE; ssh: "
+            "SendEnv and AcceptEnv LOCK_*; docker exec: -e LOCK_TOKEN -e "
+            "LOCK_KEY "
+            "-e LOCK_SESSION)");
     if (!hf_token_parse(text, strlen(text), &claim->token))
         return hf_error_set(error, HF_ERR_USAGE,
                             "%s: \"%.40s\" is not a token: it must be a whole "
@@ -199,17 +209,4 @@ enum hf_err hf_fence_claim_make(const struct hf_fence_words *words,
     if (!err)
         err = make_key(words, claim, error);
     return err;
-}
-
-enum hf_err hf_fence_no_token(const char *variable, struct hf_error *error)
-{
-    return hf_error_set(
-        error, HF_ERR_NO_TOKEN,
-        "no fencing token: %s is not set, so nothing was changed. Either "
-        "lockrun did not start this job, or something in between dropped the "
-        "environment (sudo: "
-        "--preserve-env=LOCK_TOKEN,LOCK_KEY,LOCK_SESSION,LOCK_STATE; ssh: "
-        "SendEnv and AcceptEnv LOCK_*; docker exec: -e LOCK_TOKEN -e LOCK_KEY "
-        "-e LOCK_SESSION)",
-        variable);
 }

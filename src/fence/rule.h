@@ -103,10 +103,6 @@ enum hf_err hf_fence_claim_make(const struct hf_fence_words *words,
                                 struct hf_fence_claim *claim,
                                 struct hf_error *error);
 
-/* Set the error NO_TOKEN because `variable` is missing, and explain how that
- * can happen. */
-enum hf_err hf_fence_no_token(const char *variable, struct hf_error *error);
-
 /* Is it a valid grant id? "" means no id, and is valid too. */
 bool hf_fence_grant_is_valid(const char *grant);
 

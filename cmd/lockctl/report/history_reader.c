@@ -260,6 +260,20 @@ bool history_has_failed(const struct history_run *run)
            result->ending > HF_ENDING_EXIT;
 }
 
+/* How it ended, or its state now. The words for JSON never change. */
+static const char *history_state(const struct history_run *run, bool is_json)
+{
+    enum hold_state state = hold_state_of(&run->info);
+
+    if (run->is_end_unknown)
+        return "unknown";
+    if (run->has_ended)
+        return is_json ? hf_event_names[run->end] : hold_event_text(run->end);
+    if (run->info.kind == HF_WAITER && hold_is_valid(state))
+        return "waiting";
+    return hold_state_name(state);
+}
+
 struct history_text history_outcome(const struct history_run *run)
 {
     static const char *const words[] = {
@@ -325,20 +339,6 @@ struct history_text history_waited(const struct history_run *run)
     if (hold_is_hold(&run->info))
         return (struct history_text){""};
     return lasted(run);
-}
-
-/* How it ended, or its state now. */
-const char *history_state(const struct history_run *run, bool is_json)
-{
-    enum hold_state state = hold_state_of(&run->info);
-
-    if (run->is_end_unknown)
-        return "unknown";
-    if (run->has_ended)
-        return is_json ? hf_event_names[run->end] : hold_event_text(run->end);
-    if (run->info.kind == HF_WAITER && hold_is_valid(state))
-        return "waiting";
-    return hold_state_name(state);
 }
 
 void history_time_json(struct hf_json *json, const char *name, int64_t wall_ms)

@@ -72,13 +72,11 @@ struct history_text {
 
 /* Is it a hold whose job is known to have failed, died or lost its lease? */
 bool history_has_failed(const struct history_run *run);
-/* "ok", "exit 3", "SIGKILL" and so on; history_state if no outcome is known. */
+/* "ok", "exit 3", "SIGKILL" and so on; its state if no outcome is known. */
 struct history_text history_outcome(const struct history_run *run);
 /* How long it has held the key, and how long it waited; "" if unknown. */
 struct history_text history_run_time(const struct history_run *run);
 struct history_text history_waited(const struct history_run *run);
-/* How it ended, or its state now. The words for JSON never change. */
-const char *history_state(const struct history_run *run, bool is_json);
 /* Its program, and who started it where and when; not escaped. */
 struct history_words {
     char text[768];

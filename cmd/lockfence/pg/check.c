@@ -102,44 +102,31 @@ static enum hf_err check_named(struct hf_pg *pg,
     return err;
 }
 
-static enum hf_err look(struct hf_pg *pg, const struct lockfence_run *run,
-                        struct found *found)
-{
-    enum hf_err err =
-        hf_pg_query(pg, guarded_sql, 0, NULL, &found->guarded, run->error);
-
-    if (!err)
-        err =
-            hf_pg_query(pg, problem_sql, 0, NULL, &found->problems, run->error);
-    if (!err)
-        err = hf_pg_query(pg, open_sql, 0, NULL, &found->open, run->error);
-    if (err)
-        return err;
-    if (run->options->json)
-        show_json(found, run->out);
-    else
-        show_text(found, run->out);
-    err = frame_print(run);
-    if (!err)
-        err = check_named(pg, run);
-    if (!err && found->problems.count > 0)
-        err = hf_error_set(
-            run->error, HF_ERR_UNFENCED, "the guard has %d hole%s: %s: %s",
-            found->problems.count, found->problems.count > 1 ? "s" : "",
-            hf_pg_value(&found->problems, 0, 0),
-            hf_pg_value(&found->problems, 0, 1));
-    return err;
-}
-
 enum hf_err command_pg_check(const struct lockfence_run *run)
 {
     struct found found = {{0}, {0}, {0}};
     struct hf_pg *pg = NULL;
     enum hf_err err = hf_pg_open(&pg, run->options->pg.dsn, run->error);
 
-    if (err)
-        return err;
-    err = look(pg, run, &found);
+    if (!err)
+        err = hf_pg_query(pg, guarded_sql, 0, NULL, &found.guarded, run->error);
+    if (!err)
+        err =
+            hf_pg_query(pg, problem_sql, 0, NULL, &found.problems, run->error);
+    if (!err)
+        err = hf_pg_query(pg, open_sql, 0, NULL, &found.open, run->error);
+    if (!err) {
+        (run->options->json ? show_json : show_text)(&found, run->out);
+        err = frame_print(run);
+    }
+    if (!err)
+        err = check_named(pg, run);
+    if (!err && found.problems.count > 0)
+        err = hf_error_set(
+            run->error, HF_ERR_UNFENCED, "the guard has %d hole%s: %s: %s",
+            found.problems.count, found.problems.count > 1 ? "s" : "",
+            hf_pg_value(&found.problems, 0, 0),
+            hf_pg_value(&found.problems, 0, 1));
     hf_pg_rows_clear(&found.guarded);
     hf_pg_rows_clear(&found.problems);
     hf_pg_rows_clear(&found.open);
