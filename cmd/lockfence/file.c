@@ -3,7 +3,6 @@
 #include "fence/file.h"
 
 #include <inttypes.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "base/escape.h"
