@@ -6,6 +6,7 @@
  * interruption a new one begins at the newest revision. A request that begins
  * further back gets an older feed, until that has caught up.
  */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -586,8 +587,8 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_task *task)
     struct hf_feed *feed = has_feeds ? feed_for(etcd->feeds, request) : NULL;
 
     if (has_feeds && !feed && is_crowded(etcd->feeds)) {
-        strcpy(failure.why,
-               "too many clients read old changes; try again later");
+        snprintf(failure.why, sizeof(failure.why),
+                 "too many clients read old changes; try again later");
     } else if (has_feeds && !feed) {
         feed = feed_new(etcd, request->after, request->until != 0);
         if (feed)
