@@ -192,6 +192,27 @@ static bool is_busy(const struct handle *handle)
     return !etcd->is_ready || etcd->calls || etcd->waiting.first;
 }
 
+/* Has another handle asked for its heartbeat, and its watch has yet to tell it?
+ * If the clock of the test went on now, it would be taken for dead. */
+static bool is_behind(const struct handle *handle)
+{
+    const struct bench *bench = handle->bench;
+
+    for (size_t i = 0; i < HANDLES_MAX; i++) {
+        const struct hf_etcd *other =
+            bench->handles[i] ? bench->handles[i]->etcd : NULL;
+
+        if (!other || hf_time_reached(other->ask_until, bench->now))
+            continue;
+        for (const struct hf_etcd_peer *peer = other->peers; peer;
+             peer = peer->next) {
+            if (peer->name == handle->etcd->name && peer->missed)
+                return hf_time_reached(handle->etcd->asked_until, bench->now);
+        }
+    }
+    return false;
+}
+
 /* Let all handles go on until etcd has answered everything. */
 static void pump(struct bench *bench)
 {
@@ -202,7 +223,7 @@ static void pump(struct bench *bench)
         if (!handle)
             continue;
         collect(handle, bench->now);
-        while (is_busy(handle) && rounds++ < PUMP_MAX) {
+        while ((is_busy(handle) || is_behind(handle)) && rounds++ < PUMP_MAX) {
             struct pollfd ready = {.fd = fd(&handle->store), .events = POLLIN};
 
             (void)poll(&ready, 1, 1);
