@@ -2,6 +2,7 @@
 /* arbiter: reads the command line, and serves, checks or sets up. */
 #include <errno.h>
 #include <libgen.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -152,6 +153,8 @@ int main(int argc, char **argv)
     struct hf_opts opts;
     int status;
 
+    /* If it is ignored, nobody learns the exit status of a child. */
+    (void)signal(SIGCHLD, SIG_DFL);
     if (hf_opts_parse(&arbiter_tool, argc, argv, &options, &opts, &error))
         return fail(&error);
     if (opts.action != HF_OPTS_RUN)

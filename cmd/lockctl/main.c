@@ -3,6 +3,7 @@
  * lockctl: parses the command line, runs one command and writes its output. A
  * command that fails prints nothing to standard output, except acquire.
  */
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -131,5 +132,7 @@ int lockctl_run(int argc, char **argv, const struct lockctl_options *preset)
 
 int main(int argc, char **argv)
 {
+    /* If it is ignored, nobody learns the exit status of a child. */
+    (void)signal(SIGCHLD, SIG_DFL);
     return lockctl_run(argc, argv, NULL);
 }

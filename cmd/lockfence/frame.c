@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cmd/lockfence/frame.h"
 
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -57,6 +58,8 @@ int frame_main(int argc, char **argv,
     char **words = calloc((size_t)argc + 1, sizeof(*words));
     enum hf_err err = HF_ERR_NOMEM;
 
+    /* If it is ignored, nobody learns the exit status of a child. */
+    (void)signal(SIGCHLD, SIG_DFL);
     hf_buf_init(&out, OUT_BYTES_MAX);
     if (words) {
         memcpy(words, argv, (size_t)argc * sizeof(*words));

@@ -387,7 +387,6 @@ static enum hf_err run_test(struct test *test, bool *has_hole)
 enum hf_err command_pausetest(const struct lockfence_run *run)
 {
     const struct lockfence_options *options = run->options;
-    const struct sigaction as_usual = {.sa_handler = SIG_DFL};
     struct test test = {.run = run,
                         .nothing = open("/dev/null", O_RDWR | O_CLOEXEC)};
     bool has_hole = false;
@@ -397,8 +396,6 @@ enum hf_err command_pausetest(const struct lockfence_run *run)
         return hf_error_set(run->error, HF_ERR_USAGE,
                             "pausetest: --%s LINE is missing",
                             options->pause.write ? "verify" : "write");
-    /* If it is ignored, nobody learns the exit status of a child. */
-    sigaction(SIGCHLD, &as_usual, NULL);
     hf_buf_init(&test.contents, CONTENTS_MAX);
     err = run_test(&test, &has_hole);
     hf_buf_clear(&test.contents);

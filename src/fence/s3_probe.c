@@ -6,9 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/launch.h"
 #include "blob/s3_body.h"
 #include "fence/s3_put.h"
 
@@ -225,15 +225,6 @@ static int write_in_child(struct prober *prober, const struct attempt *attempt,
     return fate == HF_S3_DONE ? CHILD_DONE : CHILD_REFUSED;
 }
 
-static int wait_for(pid_t child)
-{
-    int status = 0;
-
-    while (waitpid(child, &status, 0) < 0 && errno == EINTR)
-        ;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : CHILD_FAILED;
-}
-
 static enum hf_err no_child(int errnum, struct hf_error *error)
 {
     return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
@@ -298,7 +289,7 @@ static enum hf_err race_once(struct prober *prober, int round, bool *is_right,
     close(ends[0]);
     close(ends[1]);
     for (int i = 0; i < started; i++)
-        if (wait_for(children[i]) == CHILD_DONE) {
+        if (hf_wait_child(children[i]) == CHILD_DONE) {
             taken = i;
             count++;
         }
@@ -368,7 +359,7 @@ static enum hf_err overtake(struct prober *prober, const char *slow,
     }
     send(ends[0], "", 1, MSG_NOSIGNAL);
     close(ends[0]);
-    slow_status = child > 0 ? wait_for(child) : CHILD_FAILED;
+    slow_status = child > 0 ? hf_wait_child(child) : CHILD_FAILED;
     if (failed)
         return failed;
     /* The store may also block the second writer until the first one is done.

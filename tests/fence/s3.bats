@@ -514,7 +514,7 @@ END
     expect 0 lockfence s3 probe s3://fence/folder/
     contains 'This store can be fenced.'
     [ "$(requests '^DELETE .* 204')" = 2 ]
-    expect 0 lockfence s3 probe s3://fence --json
+    expect 0 env --ignore-signal=CHLD lockfence s3 probe s3://fence --json
     contains '"fence":true'
     contains '"race":true'
 }

@@ -196,7 +196,6 @@ static int acquire_for(struct lockctl *ctl, const char *key, int owner)
         return fail("cannot send signals to the process of --pid");
     if (pipe2(ends, O_CLOEXEC))
         return fail("cannot make a pipe");
-    (void)sigaction(SIGCHLD, &usual, NULL);
     watcher = fork();
     if (!watcher)
         _exit(watch(&ctl->options, key, owner, ends[1]));

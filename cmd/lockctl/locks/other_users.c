@@ -262,14 +262,11 @@ bool others_are_seen(const struct lockctl *ctl)
 void others_read(struct lockctl *ctl, others_read_fn *reader,
                  struct history *history)
 {
-    const struct sigaction usual = {.sa_handler = SIG_DFL};
     DIR *folder = others_are_seen(ctl) ? opendir(HF_USER_STORES) : NULL;
     const struct dirent *entry;
 
     if (!folder)
         return;
-    /* If it is ignored, the pid of a child may be reused before we kill it. */
-    (void)sigaction(SIGCHLD, &usual, NULL);
     while (waitpid(-1, NULL, WNOHANG) > 0)
         continue;
     while ((entry = readdir(folder))) {
