@@ -104,3 +104,45 @@ END
     answers 200 GET "/v1/events?prefix=t/n/&after=$start"
     grep '"granted"' "$D/body"
 }
+
+# The arbiter loses its connection, and misses what COMMAND does.
+unheard() {
+    kill -STOP "$arbiter_pid"
+    etcd_kill one 0
+    etcd_member one 0
+    within 60 etcd_answers
+    "$@"
+    last=$(revision)
+    kill -CONT "$arbiter_pid"
+}
+
+@test "after a new connection, a reader gets past what other programs have written" {
+    etcd_cluster one 1
+    serve
+    first_epoch
+    play "$(revision)" "$D/asked" 3>&- <<'END' &
+import sys
+from client import Client
+client, after = Client(sys.argv[1]), int(sys.argv[2])
+client.send("GET", f"events?prefix=t/n/&after={after}&until={after + 1}")
+Client(sys.argv[1]).ask(200, "GET", "epoch")
+open(sys.argv[3], "w").close()
+assert client.receive(200)["revision"] > after
+END
+    local reader=$!
+    within 60 test -e "$D/asked"
+    unheard ctl put x 1
+    wait "$reader"
+}
+
+@test "a lease that ends around a new connection has not released its keys" {
+    etcd_cluster one 1
+    serve
+    first_epoch
+    answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
+    # As by an arbiter that dies before it has revoked the lease.
+    unheard ctl del --prefix /holdfast/lease/
+    within 60 eval '[ -z "$(ctl get --keys-only /holdfast/kv/holdfast/hold/t/n/k)" ]'
+    answers 200 GET "/v1/events?prefix=t/n/&after=$last"
+    grep '"ended"' "$D/body"
+}

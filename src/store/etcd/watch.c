@@ -3,12 +3,13 @@
  * Watches. All of them share one stream from etcd, and nearly always one watch
  * of etcd, the live feed. It reports every change below the prefix, also to
  * cache.c, and keeps the last ones. It never falls behind or pauses: after an
- * interruption a new one begins at the newest revision. A request that begins
+ * interruption a new one begins near the newest revision. A request that begins
  * further back gets an older feed, until that has caught up.
  */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/hex.h"
 #include "store/etcd/feed.h"
@@ -32,6 +33,7 @@ struct hf_feeds {
     struct hf_feed *first;
     struct hf_feed *live;   /* one of them, or NULL */
     uint64_t live_from;     /* the revision at which it began */
+    uint64_t live_told;     /* how far the one before it has got */
     struct hf_time live_at; /* do not open another one before */
     struct hf_task *stream;
     struct hf_time stream_at; /* the same */
@@ -101,6 +103,7 @@ static void feed_stop(struct hf_etcd *etcd, struct hf_feed *feed)
     hf_feed_rewind(etcd, feed);
     if (feed == etcd->feeds->live) {
         etcd->feeds->live = NULL;
+        etcd->feeds->live_told = feed->told;
         hf_etcd_cache_reset(etcd);
     }
 }
@@ -505,27 +508,30 @@ void hf_etcd_watch_answer(struct hf_etcd *etcd, struct hf_task *task)
         hf_grpc_cancel(etcd->grpc, &task->call);
         etcd->feeds->stream_at = hf_time_add(etcd->now, TEND_EVERY);
     }
-    etcd->feeds->is_heavy |= task->call.is_broken;
-    hf_task_free(task);
     etcd->feeds->stream = NULL;
     etcd->feeds->asked_id = 0;
     for (struct hf_feed *feed = etcd->feeds->first; feed; feed = feed->next)
         feed_stop(etcd, feed);
+    if (task->call.is_broken) {
+        etcd->feeds->is_heavy = true;
+        etcd->feeds->live_told = UINT64_MAX; /* the next one skips that */
+    }
+    hf_task_free(task);
 }
 
 /* ---- requests ------------------------------------------------------------ */
 
-/* It is not open yet. NULL: no memory. */
+/* It is not open yet, and looks back as far as `known`. NULL: no memory. */
 static struct hf_feed *feed_new(struct hf_etcd *etcd, uint64_t after,
-                                bool looks_back)
+                                uint64_t known)
 {
     struct hf_feed *feed = calloc(1, sizeof(*feed));
 
     if (!feed)
         return NULL;
     feed->from = feed->told = after < etcd->revision ? after : etcd->revision;
-    if (looks_back)
-        feed->told -= LOOK_BACK < feed->told ? LOOK_BACK : feed->told;
+    if (known < feed->from)
+        feed->told -= MIN(feed->from - known, LOOK_BACK);
     feed->heard = feed->told;
     feed->used_at = etcd->now;
     feed->waiting.end = &feed->waiting.first;
@@ -554,8 +560,10 @@ static bool start_live(struct hf_etcd *etcd)
         return feeds != NULL;
     feeds->live_at = hf_time_add(etcd->now, TEND_EVERY);
     feeds->live_from = etcd->revision;
-    /* If there are others, then readers of the history come from those. */
-    feeds->live = feed_new(etcd, etcd->revision, !feeds->first);
+    /* A lease may have ended in the gap. And etcd reports no progress at all
+     * while one watch of the stream begins in the future. */
+    feeds->live =
+        feed_new(etcd, etcd->revision, feeds->first ? feeds->live_told : 0);
     if (!feeds->live)
         return true;
     feed_start(etcd, feeds->live);
@@ -590,7 +598,7 @@ void hf_etcd_watch_add(struct hf_etcd *etcd, struct hf_task *task)
         snprintf(failure.why, sizeof(failure.why),
                  "too many clients read old changes; try again later");
     } else if (has_feeds && !feed) {
-        feed = feed_new(etcd, request->after, request->until != 0);
+        feed = feed_new(etcd, request->after, request->until ? 0 : UINT64_MAX);
         if (feed)
             feed_start(etcd, feed);
     }
