@@ -323,7 +323,8 @@ func crowd(c *cluster) {
 		all.Wait()
 	}
 	measure(refused, 1e6*int64(len(c.find(func(e event) bool {
-		return e.From > from && e.What == "renew" && (e.Answer == "refused" || e.Answer == "gone") && !strings.HasPrefix(e.Key, "gate/load/")
+		mayLapse := strings.HasPrefix(e.Key, "gate/load/") || strings.HasPrefix(e.Key, "gate/alternating/")
+		return e.From > from && e.What == "renew" && (e.Answer == "refused" || e.Answer == "gone") && !mayLapse
 	}))))
 }
 
