@@ -154,7 +154,7 @@ int main(int argc, char **argv)
     int status;
 
     /* If it is ignored, nobody learns the exit status of a child. */
-    (void)signal(SIGCHLD, SIG_DFL);
+    (void)sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     if (hf_opts_parse(&arbiter_tool, argc, argv, &options, &opts, &error))
         return fail(&error);
     if (opts.action != HF_OPTS_RUN)

@@ -133,6 +133,6 @@ int lockctl_run(int argc, char **argv, const struct lockctl_options *preset)
 int main(int argc, char **argv)
 {
     /* If it is ignored, nobody learns the exit status of a child. */
-    (void)signal(SIGCHLD, SIG_DFL);
+    (void)sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     return lockctl_run(argc, argv, NULL);
 }

@@ -59,7 +59,7 @@ int frame_main(int argc, char **argv,
     enum hf_err err = HF_ERR_NOMEM;
 
     /* If it is ignored, nobody learns the exit status of a child. */
-    (void)signal(SIGCHLD, SIG_DFL);
+    (void)sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     hf_buf_init(&out, OUT_BYTES_MAX);
     if (words) {
         memcpy(words, argv, (size_t)argc * sizeof(*words));
