@@ -10,9 +10,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "store/check.h"
 
-enum { ROOM_MIN = 64, LOOKUPS_MAX = 4 };
+enum { LOOKUPS_MAX = 4 };
 
 /* NULL: no memory. */
 static struct hf_feed_change *copy_of(const struct hf_change *change)
@@ -50,16 +51,8 @@ bool hf_feed_add(struct hf_etcd *etcd, struct hf_feed *feed,
         full.record = put->of.record;
         is_known = true;
     }
-    if (feed->count == feed->room) {
-        size_t room = feed->room ? 2 * feed->room : ROOM_MIN;
-        struct hf_feed_change **changes =
-            realloc(feed->changes, room * sizeof(struct hf_feed_change *));
-
-        if (!changes)
-            return false;
-        feed->changes = changes;
-        feed->room = room;
-    }
+    if (!HF_ARRAY_RESERVE(feed->changes, feed->count, feed->room))
+        return false;
     copy = copy_of(&full);
     if (!copy)
         return false;

@@ -32,7 +32,6 @@ enum {
 struct hf_feeds {
     struct hf_feed *first;
     struct hf_feed *live;   /* one of them, or NULL */
-    uint64_t live_from;     /* the revision at which it began */
     uint64_t live_told;     /* how far the one before it has got */
     struct hf_time live_at; /* do not open another one before */
     struct hf_task *stream;
@@ -343,7 +342,7 @@ static bool take_event(struct hf_etcd *etcd, struct hf_feed *feed,
     change.revision = (uint64_t)kv->mod_revision;
     if (change.revision <= feed->heard)
         return true;
-    if (feed == etcd->feeds->live && change.revision > etcd->feeds->live_from)
+    if (feed == etcd->feeds->live && change.revision > feed->from)
         hf_etcd_cache_take(etcd, event);
     if (hf_etcd_record(etcd, kv, &change.record))
         return hf_feed_add(etcd, feed, &change);
@@ -559,7 +558,6 @@ static bool start_live(struct hf_etcd *etcd)
     if (!feeds || feeds->live || !hf_time_reached(feeds->live_at, etcd->now))
         return feeds != NULL;
     feeds->live_at = hf_time_add(etcd->now, TEND_EVERY);
-    feeds->live_from = etcd->revision;
     /* A lease may have ended in the gap. And etcd reports no progress at all
      * while one watch of the stream begins in the future. */
     feeds->live =
