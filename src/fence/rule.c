@@ -133,14 +133,11 @@ static enum hf_err make_token(const struct hf_fence_words *words,
         return hf_error_set(
             error, HF_ERR_NO_TOKEN,
             "no fencing token: LOCK_TOKEN is not set, so nothing was changed. "
-            "Either "
-            "lockrun did not start this job, or something in between dropped "
-            "the "
-            "environment (sudo: "
+            "Either lockrun did not start this job, or something in between "
+            "dropped the environment (sudo: "
             "--preserve-env=LOCK_TOKEN,LOCK_KEY,LOCK_SESSION,LOCK_STATE; ssh: "
-            "SendEnv and AcceptEnv LOCK_*; docker exec: -e LOCK_TOKEN -e "
-            "LOCK_KEY "
-            "-e LOCK_SESSION)");
+            "SendEnv and AcceptEnv LOCK_*; docker exec: -e LOCK_TOKEN "
+            "-e LOCK_KEY -e LOCK_SESSION)");
     if (!hf_token_parse(text, strlen(text), &claim->token))
         return hf_error_set(error, HF_ERR_USAGE,
                             "%s: \"%.40s\" is not a token: it must be a whole "
