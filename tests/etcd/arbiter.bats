@@ -10,15 +10,11 @@ setup() {
     arbiter_setup
     etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
 }
-teardown() {
-    arbiter_teardown
-    etcd_end
-}
+teardown() { etcd_teardown; }
 
 # serve [OPTION...]: start an arbiter of the cluster.
 serve() {
-    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" \
-        --classes="$D/classes" "$@"
+    etcd_serve "$@"
     export HOLDFAST_STORE=unix:$socket
 }
 

@@ -11,6 +11,22 @@ etcd_find() {
     etcd=$place/etcd etcdctl=$place/etcdctl etcdutl=$place/etcdutl
 }
 
+# For tests that also load arbiter.bash, and have one arbiter on $socket.
+etcd_setup() {
+    arbiter_setup
+    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
+    export HOLDFAST_STORE=unix:$socket
+}
+etcd_teardown() {
+    arbiter_teardown
+    etcd_end
+}
+# etcd_serve [OPTION...]: start that arbiter.
+etcd_serve() {
+    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" \
+        --classes="$D/classes" "$@"
+}
+
 port_is_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
 
 # etcd_cluster NAME COUNT [OPTION...]: start a cluster of COUNT members and wait until

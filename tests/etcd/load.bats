@@ -5,19 +5,11 @@
 load ../arbiter/arbiter
 load etcd
 
-setup() {
-    arbiter_setup
-    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
-    export HOLDFAST_STORE=unix:$socket
-}
-teardown() {
-    arbiter_teardown
-    etcd_end
-}
+setup() { etcd_setup; }
+teardown() { etcd_teardown; }
 
 serve() {
-    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" \
-        --classes="$D/classes" "$@"
+    etcd_serve "$@"
     first_epoch
 }
 

@@ -3,15 +3,10 @@
 load ../arbiter/arbiter
 load etcd
 
-setup() {
-    arbiter_setup
-    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
-    export HOLDFAST_STORE=unix:$socket
-}
+setup() { etcd_setup; }
 teardown() {
     cat "$D/log"
-    arbiter_teardown
-    etcd_end
+    etcd_teardown
 }
 
 cluster() { etcd_cluster one 1 --heartbeat-interval=20 --election-timeout=200 "$@"; }

@@ -4,15 +4,10 @@ load ../arbiter/arbiter
 load etcd
 
 setup() {
-    arbiter_setup
-    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
-    export HOLDFAST_STORE=unix:$socket
+    etcd_setup
     etcd_cluster one 1 --unsafe-no-fsync --heartbeat-interval=20 --election-timeout=200
 }
-teardown() {
-    arbiter_teardown
-    etcd_end
-}
+teardown() { etcd_teardown; }
 
 ctl() { "$etcdctl" --endpoints="$etcd_urls" --command-timeout=60s "$@"; }
 serve() { arbiter_run --store="etcd:${1:-$etcd_urls}" --listen="unix:$socket" --classes="$D/classes"; }

@@ -4,20 +4,9 @@
 load ../arbiter/arbiter
 load etcd
 
-setup() {
-    arbiter_setup
-    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
-    export HOLDFAST_STORE=unix:$socket
-}
-teardown() {
-    arbiter_teardown
-    etcd_end
-}
+setup() { etcd_setup; }
+teardown() { etcd_teardown; }
 
-serve() {
-    arbiter_run --store="etcd:$etcd_urls" --listen="unix:$socket" \
-        --classes="$D/classes" "$@"
-}
 ctl() { "$etcdctl" --endpoints="$etcd_urls" "$@"; }
 revision() { ctl get x -w fields "$@" | sed -n 's/^"Revision" : //p'; }
 play() { PYTHONPATH=$HF_SRC/tests/etcd python3 -B - "$socket" "$@"; }
@@ -25,7 +14,7 @@ play() { PYTHONPATH=$HF_SRC/tests/etcd python3 -B - "$socket" "$@"; }
 # Hold 450 keys in one session, and start an arbiter that cannot have seen their grants.
 old_holds() {
     etcd_cluster one 1 --unsafe-no-fsync
-    serve
+    etcd_serve
     first_epoch
     play >"$D/holds" <<'END'
 import json, sys
@@ -37,13 +26,13 @@ END
     ctl put x 2
     start=$(revision)
     ctl compact "$start"
-    serve
+    etcd_serve
     within 20 answers 200 GET /readyz
 }
 
 @test "an arbiter has one watch" {
     etcd_cluster one 1 --unsafe-no-fsync
-    serve
+    etcd_serve
     first_epoch
     lockrun --key=t/n/k -- true
     lockctl history t/n/k | grep -w ok
@@ -90,13 +79,13 @@ END
     ctl user grant-role root root
     ctl auth enable
     echo r >"$D/password"
-    serve --etcd-user=root --etcd-password-file="$D/password"
+    etcd_serve --etcd-user=root --etcd-password-file="$D/password"
     first_epoch
     start=$(revision --user=root:r)
     lockrun --key=t/n/k -- true
     lockctl history t/n/k
     arbiter_stop
-    serve --etcd-user=root --etcd-password-file="$D/password"
+    etcd_serve --etcd-user=root --etcd-password-file="$D/password"
     lockctl history t/n/k
     # A new password ends all logins of the user.
     echo r | ctl --user=root:r user passwd root --interactive=false
@@ -118,7 +107,7 @@ unheard() {
 
 @test "after a new connection, a reader gets past what other programs have written" {
     etcd_cluster one 1
-    serve
+    etcd_serve
     first_epoch
     play "$(revision)" "$D/asked" 3>&- <<'END' &
 import sys
@@ -137,7 +126,7 @@ END
 
 @test "a lease that ends around a new connection has not released its keys" {
     etcd_cluster one 1
-    serve
+    etcd_serve
     first_epoch
     answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
     # As by an arbiter that dies before it has revoked the lease.
