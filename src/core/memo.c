@@ -24,6 +24,15 @@ static uint64_t name_of(const struct hf_core *core, const char *path,
                sizeof(core->seal.identity));
 }
 
+struct hf_holder_cache *hf_memo_holders(struct hf_core *core)
+{
+    if (!core->memo.holders && core->options.is_shared)
+        core->memo.holders = calloc(1, sizeof(*core->memo.holders));
+    if (core->memo.holders)
+        core->memo.holders->key = core->options.session_key_at;
+    return core->memo.holders;
+}
+
 void hf_memo_put_grant(struct hf_op *op)
 {
     struct hf_core *core = op->core;
@@ -38,6 +47,9 @@ void hf_memo_put_grant(struct hf_op *op)
     memcpy(hold.grant, acquire->grant, sizeof(hold.grant));
     hf_memo_put_renewal(&core->memo,
                         hf_memo_digest(core, acquire->session.id, &first, 1));
+    hf_holder_cache_put(hf_memo_holders(core),
+                        hf_bytes_of(acquire->holder_value.text),
+                        &op->request->in.acquire.holder);
     if (!core->memo.grants)
         core->memo.grants = calloc(GRANTS, sizeof(*slot));
     if (!core->memo.grants)
@@ -101,6 +113,7 @@ void hf_memo_clear(struct hf_memo *memo)
     for (size_t i = 0; memo->grants && i < GRANTS; i++)
         hf_value_clear(&memo->grants[i].holder);
     free(memo->grants);
+    free(memo->holders);
     hf_table_clear(&memo->renewals);
     hf_table_clear(&memo->old_renewals);
 }

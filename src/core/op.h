@@ -145,6 +145,7 @@ struct hf_memo_grant {
 /* Starts zeroed. */
 struct hf_memo {
     struct hf_memo_grant *grants;
+    struct hf_holder_cache *holders;
     struct hf_table renewals; /* a set of digests */
     struct hf_table old_renewals;
 };
@@ -155,6 +156,8 @@ void hf_memo_put_grant(struct hf_op *op);
 /* NULL: unknown. Valid until the next hf_memo_put_grant. */
 const struct hf_memo_grant *hf_memo_grant(const struct hf_core *core,
                                           const char *path, uint64_t token);
+/* NULL: the service is not shared, or there is no memory. */
+struct hf_holder_cache *hf_memo_holders(struct hf_core *core);
 
 /* Stands for "all holds of this renewal exist, and the session is not revoked,
  * as long as the lease has this version". 0 if `version` is. */

@@ -300,7 +300,8 @@ static enum hf_err see_action(struct seen *seen)
 }
 
 /* Errors: NOMEM. */
-static enum hf_err see(const struct hf_change *change, struct seen *seen)
+static enum hf_err see(struct hf_core *core, const struct hf_change *change,
+                       struct seen *seen)
 {
     static const char epoch[] = HF_PATH_ROOT "epoch";
     struct hf_bytes key = change->record.key;
@@ -314,7 +315,8 @@ static enum hf_err see(const struct hf_change *change, struct seen *seen)
     seen->is_epoch =
         key.size == sizeof(epoch) - 1 && memcmp(key.data, epoch, key.size) == 0;
     /* Leave out records that cannot be parsed: somebody else put them there. */
-    err = hf_record_info(&change->record, &seen->info, NULL);
+    err = hf_holder_cache_info(hf_memo_holders(core), &change->record,
+                               &seen->info, NULL);
     seen->is_record = !err;
     if (err == HF_ERR_DAMAGED && !change->is_delete) {
         err = hf_last_run_info(&change->record, &seen->info);
@@ -338,7 +340,7 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
     is_whole = seen && request->out.watch.events;
     for (i = 0; is_whole && !request->out.watch.more && i < store->change_count;
          i++) {
-        is_whole = !see(&store->changes[i], &seen[i]);
+        is_whole = !see(op->core, &store->changes[i], &seen[i]);
         if (seen[i].force_kind == HF_EVENT_POLICY
                 ? !hf_policy_shows_rules(op)
                 : !hf_policy_shows(op, seen[i].info.key))

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/hex.h"
+#include "base/siphash.h"
 
 static const struct hf_field holder_fields[] = {
     HF_FIELD(struct hf_holder, version, U32, ALWAYS),
@@ -227,6 +228,43 @@ enum hf_err hf_record_decode_holder(struct hf_bytes value,
                   error);
 }
 
+/* Never 0. */
+static uint64_t hash_of(const struct hf_holder_cache *cache,
+                        struct hf_bytes value)
+{
+    return hf_siphash(cache->key, value.size ? value.data : "", value.size) |
+           UINT64_C(1) << 63;
+}
+
+void hf_holder_cache_put(struct hf_holder_cache *cache, struct hf_bytes value,
+                         const struct hf_holder *holder)
+{
+    uint64_t hash = cache ? hash_of(cache, value) : 0;
+
+    if (!hash)
+        return;
+    cache->hashes[hash % HF_HOLDERS_CACHED] = hash;
+    cache->holders[hash % HF_HOLDERS_CACHED] = *holder;
+}
+
+enum hf_err hf_holder_cache_decode(struct hf_holder_cache *cache,
+                                   struct hf_bytes value,
+                                   struct hf_holder *holder,
+                                   struct hf_error *error)
+{
+    uint64_t hash = cache ? hash_of(cache, value) : 0;
+    enum hf_err err;
+
+    if (hash && cache->hashes[hash % HF_HOLDERS_CACHED] == hash) {
+        *holder = cache->holders[hash % HF_HOLDERS_CACHED];
+        return HF_ERR_OK;
+    }
+    err = hf_record_decode_holder(value, holder, error);
+    if (!err)
+        hf_holder_cache_put(cache, value, holder);
+    return err;
+}
+
 enum hf_err hf_record_decode_epoch(struct hf_bytes value,
                                    struct hf_epoch_record *epoch,
                                    struct hf_error *error)
@@ -271,6 +309,14 @@ static enum hf_err no_holds_key(struct hf_error *error)
 enum hf_err hf_record_info(const struct hf_record *record,
                            struct hf_hold_info *info, struct hf_error *error)
 {
+    return hf_holder_cache_info(NULL, record, info, error);
+}
+
+enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
+                                 const struct hf_record *record,
+                                 struct hf_hold_info *info,
+                                 struct hf_error *error)
+{
     static const struct {
         const char *root;
         enum hf_hold_kind kind;
@@ -306,7 +352,7 @@ enum hf_err hf_record_info(const struct hf_record *record,
         return no_holds_key(error);
     info->created = record->created;
     info->lease = record->lease;
-    err = hf_record_decode_holder(record->value, &info->who, error);
+    err = hf_holder_cache_decode(cache, record->value, &info->who, error);
     if (err)
         return err;
     if (has_tail(info->kind) && !is_tail_of(&info->who, key.data + key.size))

@@ -122,6 +122,30 @@ enum hf_err hf_record_decode_map(const struct hf_record *found,
 enum hf_err hf_record_info(const struct hf_record *record,
                            struct hf_hold_info *info, struct hf_error *error);
 
+/*
+ * The holders that were decoded last, by a keyed hash of their JSON. A release
+ * and each watcher read the same record, and to parse it is the largest part
+ * of their work. Starts zeroed, with `key` set.
+ */
+enum { HF_HOLDERS_CACHED = 1024 };
+struct hf_holder_cache {
+    const uint8_t *key; /* 16 secret bytes */
+    uint64_t hashes[HF_HOLDERS_CACHED];
+    struct hf_holder holders[HF_HOLDERS_CACHED];
+};
+/* `value` is what `holder` encodes to. In all three, `cache` may be NULL. */
+void hf_holder_cache_put(struct hf_holder_cache *cache, struct hf_bytes value,
+                         const struct hf_holder *holder);
+/* Like hf_record_decode_holder and hf_record_info. */
+enum hf_err hf_holder_cache_decode(struct hf_holder_cache *cache,
+                                   struct hf_bytes value,
+                                   struct hf_holder *holder,
+                                   struct hf_error *error);
+enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
+                                 const struct hf_record *record,
+                                 struct hf_hold_info *info,
+                                 struct hf_error *error);
+
 /* DAMAGED, with both versions, if a newer program wrote this record; otherwise
  * OK, whatever is in it. */
 enum hf_err hf_record_check_version(const struct hf_record *record,
