@@ -176,6 +176,7 @@ static void release_alone(struct hf_op *op, bool even_if_awaited)
         hf_txn_if_prefix_absent(&op->txn, op->paths.waits);
     hf_txn_delete(&op->txn, HF_THEN, mine(op));
     update_session(op);
+    op->txn.branch.is_weak = op->u.release.is_blind;
     if (!op->u.release.is_blind)
         reads(op, HF_OTHERWISE);
     put_result(op);
@@ -251,9 +252,8 @@ static bool recall(struct hf_op *op)
 
     if (!grant || hf_op_may_exist(op, op->paths.waits) ||
         !hf_op_may_exist(op, mine(op)) ||
-        hf_record_decode_holder(
-            (struct hf_bytes){grant->holder.text, grant->holder.size}, &who,
-            NULL) ||
+        hf_holder_cache_decode(hf_memo_holders(op->core),
+                               hf_bytes_of(grant->holder.text), &who, NULL) ||
         strcmp(who.session, release->session.id) != 0)
         return false;
     release->is_blind = true;
@@ -387,7 +387,8 @@ static void looked(struct hf_op *op)
     enum hf_err err = HF_ERR_NOT_HELD;
 
     if (hold && hold->changed == my_revision(op))
-        err = hf_record_decode_holder(hold->value, &who, &error);
+        err = hf_holder_cache_decode(hf_memo_holders(op->core), hold->value,
+                                     &who, &error);
     if (err == HF_ERR_NOMEM) {
         hf_op_fail_with(op, &error);
     } else if (!err && who.epoch == hf_token_epoch(release->hold.token) &&

@@ -210,6 +210,9 @@ struct hf_branch {
     hf_lease_id disturbs;
     /* A hint: that lease is about to be revoked. */
     bool is_last;
+    /* The store may treat its conditions as failed although they hold, as in a
+     * weak compare-and-swap. The caller then asks again without this. */
+    bool is_weak;
 
     /* Answer. */
     bool held; /* all conditions held: `then` was executed */

@@ -34,8 +34,8 @@ costs() {
     costs lockrun_again 2 3 11 2
 }
 
-@test "64 jobs at once cost a tenth of a commit each, at most" {
-    costs jobs 6
+@test "64 jobs at once cost a tenth of a commit each, at most, and share a condition" {
+    costs jobs 6 128 $((64 * 8 + 12))
 }
 
 @test "32 contenders for one key cost 34 commits" {

@@ -338,6 +338,40 @@ static void branches_are_decided_separately_at_one_revision(void **state)
     assert_int_equal(get(kit, kit->b, "z").changed, revision);
 }
 
+static void a_condition_of_two_branches_decides_only_those(void **state)
+{
+    struct kit *kit = *state;
+    uint64_t guard = put(kit, kit->a, "guard", "v", 0);
+    struct txn txn;
+
+    for (int is_stale = 0; is_stale < 2; is_stale++) {
+        uint64_t revision;
+
+        txn_begin(&txn);
+        txn_if_unchanged(&txn, "guard", guard);
+        txn_put(&txn, "x", "v", 0);
+        txn_branch(&txn);
+        txn_if_unchanged(&txn, "guard", guard);
+        txn_put(&txn, "y", "v", 0);
+        txn_put_else(&txn, "else", "v", 0);
+        txn_branch(&txn);
+        txn_if_unchanged(&txn, "guard", guard + 1000000);
+        txn_put(&txn, "never", "v", 0);
+        txn_branch(&txn);
+        txn_put(&txn, "z", "v", 0);
+        revision = txn_commit(kit, kit->a, &txn);
+        assert_int_equal(txn.branches[0].held, !is_stale);
+        assert_int_equal(txn.branches[1].held, !is_stale);
+        assert_false(txn.branches[2].held);
+        assert_true(txn.branches[3].held);
+        txn_end(&txn);
+        assert_int_equal(get(kit, kit->b, "x").changed == revision, !is_stale);
+        assert_int_equal(exists(kit, kit->b, "else"), is_stale);
+        assert_int_equal(get(kit, kit->b, "z").changed, revision);
+        put(kit, kit->b, "guard", "w", 0);
+    }
+}
+
 /* ---- refused transactions ---- */
 
 static void one_bad_lease_refuses_the_whole_transaction(void **state)
@@ -476,6 +510,7 @@ const struct CMUnitTest suite_txn[] = {
     KIT_TEST(a_branch_without_conditions_holds),
     KIT_TEST(conditions_and_reads_see_the_state_before),
     KIT_TEST(branches_are_decided_separately_at_one_revision),
+    KIT_TEST(a_condition_of_two_branches_decides_only_those),
     KIT_TEST(one_bad_lease_refuses_the_whole_transaction),
     KIT_TEST(a_bad_lease_on_the_unused_side_is_ignored),
     KIT_TEST(a_key_written_twice_fails_and_changes_nothing),

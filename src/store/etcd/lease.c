@@ -299,7 +299,7 @@ void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task)
 
     if (answer) {
         hf_etcd_lease_drop(etcd, task->lease);
-        if (hf_etcd_has_deleted(answer))
+        if (hf_etcd_has_deleted(answer, 0))
             hf_etcd_revoke_send(etcd, task->lease, task);
         else
             hf_task_refuse(etcd, task, HF_REFUSED_LEASE);

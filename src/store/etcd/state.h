@@ -134,6 +134,7 @@ struct hf_task {
     bool is_reading;   /* it changes nothing, so it may be asked again */
     bool is_flat;      /* see txn.c */
     bool is_split;     /* the reads of all branches come first, see txn.c */
+    bool has_failed;   /* a condition of the whole has, see txn.c */
     bool is_compared;  /* a renewal: by a condition, not by a read */
     uint32_t narrowed; /* a bit for each read; see hf_etcd_narrow */
     bool is_wide;      /* ask for longer lists, see txn.c */
@@ -525,8 +526,8 @@ const Hf__RangeResponse *hf_etcd_range_at(const Hf__TxnResponse *answer,
 /* The same for a transaction; `answer` may be NULL. */
 const Hf__TxnResponse *hf_etcd_txn_at(const Hf__TxnResponse *answer,
                                       size_t index);
-/* Was its first operation a delete that found a key? */
-bool hf_etcd_has_deleted(const Hf__TxnResponse *answer);
+/* Was that operation, or the first one in it, a delete that found a key? */
+bool hf_etcd_has_deleted(const Hf__TxnResponse *answer, size_t index);
 /* The record of the store, where a transaction has read it last; or NULL. */
 const Hf__KeyValue *hf_etcd_identity_in(const Hf__TxnResponse *answer);
 /* A record as the user knows it. False: it is none of the user's. */

@@ -17,6 +17,10 @@
  * Otherwise they put something on an etcd lease that cannot exist, so that etcd
  * refuses the whole transaction, as the contract wants it.
  *
+ * Each grant has the condition that the epoch is unchanged. If several branches
+ * begin with the same condition, it is checked once, with the record of the
+ * store. If it fails nothing is executed, and the next try leaves it in place.
+ *
  * A transaction that only reads must not have children, because etcd would
  * commit it. It is flat: CONDITIONS, reads, and the record of the store last.
  */
@@ -36,6 +40,7 @@ struct plan {
     struct hf_etcd *etcd;
     struct hf_task *task;
     struct hf_build *build;
+    const struct hf_condition *common; /* that is checked once, or NULL */
 };
 
 /* ---- size ---------------------------------------------------------------- */
@@ -98,10 +103,36 @@ static void add_condition(struct plan *plan, Hf__TxnRequest *txn,
     }
 }
 
+static bool begins_with(const struct hf_branch *branch,
+                        const struct hf_condition *condition)
+{
+    const struct hf_condition *first = branch->conditions;
+
+    return condition && branch->condition_count &&
+           first->kind == condition->kind &&
+           first->revision == condition->revision &&
+           hf_bytes_compare(first->key, condition->key) == 0;
+}
+
+/* A condition with which two neighbours begin, or NULL. */
+static const struct hf_condition *
+common_condition(const struct hf_store_request *request)
+{
+    for (size_t i = 1; i < request->branch_count; i++) {
+        const struct hf_branch *branch = &request->branches[i];
+
+        if (branch->condition_count &&
+            begins_with(branch - 1, branch->conditions))
+            return branch->conditions;
+    }
+    return NULL;
+}
+
 static void add_conditions(struct plan *plan, Hf__TxnRequest *txn,
                            const struct hf_branch *branch)
 {
-    for (size_t i = 0; i < branch->condition_count; i++)
+    for (size_t i = begins_with(branch, plan->common);
+         i < branch->condition_count; i++)
         add_condition(plan, txn, &branch->conditions[i]);
 }
 
@@ -266,18 +297,25 @@ static void add_touches(struct plan *plan, Hf__TxnRequest *to)
         to->success[to->n_success++] = hf_build_txn_op(plan->build, txn);
 }
 
-/* "If nobody else has put anything on it, delete the record of the lease." */
-static Hf__Op *close_lease(struct plan *plan, const struct hf_etcd_use *use)
+/* "If nobody else has put anything on it, delete the record of the lease." A
+ * weak branch takes that condition itself, which spares etcd two children. */
+static Hf__Op *close_lease(struct plan *plan, Hf__TxnRequest *parent,
+                           const struct hf_etcd_use *use)
 {
     struct hf_build *build = plan->build;
     ProtobufCBinaryData more = hf_build_lease_key(build, "more/", use->lease);
-    Hf__TxnRequest *txn = hf_build_txn(build, 1, 1, 1);
+    Hf__Op *delete =
+        hf_build_delete(build, hf_build_lease_key(build, "lease/", use->lease));
+    bool is_weak = plan->task->request->branches[use->branch].is_weak &&
+                   !plan->task->is_split;
+    Hf__TxnRequest *txn = is_weak ? parent : hf_build_txn(build, 1, 1, 1);
 
     hf_build_if(build, txn, more, HF__COMPARE_TARGET__COMPARE_CREATE,
                 HF__COMPARE_RESULT__COMPARE_EQUAL, 0);
-    txn->compare[0]->range_end = hf_build_end(build, more);
-    txn->success[txn->n_success++] =
-        hf_build_delete(build, hf_build_lease_key(build, "lease/", use->lease));
+    txn->compare[txn->n_compare - 1]->range_end = hf_build_end(build, more);
+    if (is_weak)
+        return delete;
+    txn->success[txn->n_success++] = delete;
     txn->failure[txn->n_failure++] = touch(build, use);
     return hf_build_txn_op(build, txn);
 }
@@ -298,9 +336,11 @@ static bool raises_epoch(const struct plan *plan)
     return hf_etcd_is_new_epoch(plan->etcd, plan->task->request->epoch);
 }
 
-static void add_writes(struct plan *plan, Hf__Op **ops, size_t *count,
-                       size_t branch, bool is_otherwise)
+static void add_writes(struct plan *plan, Hf__TxnRequest *txn, size_t branch,
+                       bool is_otherwise)
 {
+    Hf__Op **ops = is_otherwise ? txn->failure : txn->success;
+    size_t *count = is_otherwise ? &txn->n_failure : &txn->n_success;
     const struct hf_branch *of = &plan->task->request->branches[branch];
     const struct hf_action *actions = is_otherwise ? of->otherwise : of->then;
     size_t action_count = is_otherwise ? of->otherwise_count : of->then_count;
@@ -338,7 +378,7 @@ static void add_writes(struct plan *plan, Hf__Op **ops, size_t *count,
             use->is_otherwise != is_otherwise)
             continue;
         use->index = *count;
-        ops[(*count)++] = close_lease(plan, use);
+        ops[(*count)++] = close_lease(plan, txn, use);
     }
     if (writes && plan->task->request->branch_count == 1 && raises_epoch(plan))
         ops[(*count)++] = put_identity(plan);
@@ -348,8 +388,8 @@ static Hf__Op *child(struct plan *plan, size_t branch, bool reads, bool writes)
 {
     const struct hf_branch *of = &plan->task->request->branches[branch];
     Hf__TxnRequest *txn =
-        hf_build_txn(plan->build, of->condition_count, 2 * of->then_count + 2,
-                     2 * of->otherwise_count + 2);
+        hf_build_txn(plan->build, of->condition_count + 1,
+                     2 * of->then_count + 2, 2 * of->otherwise_count + 2);
 
     add_conditions(plan, txn, of);
     if (reads) {
@@ -359,8 +399,8 @@ static Hf__Op *child(struct plan *plan, size_t branch, bool reads, bool writes)
                   of->otherwise_count);
     }
     if (writes) {
-        add_writes(plan, txn->success, &txn->n_success, branch, false);
-        add_writes(plan, txn->failure, &txn->n_failure, branch, true);
+        add_writes(plan, txn, branch, false);
+        add_writes(plan, txn, branch, true);
     }
     return hf_build_txn_op(plan->build, txn);
 }
@@ -388,12 +428,16 @@ static Hf__TxnRequest *build_nested(struct plan *plan)
 {
     struct hf_build *build = plan->build;
     bool is_single = plan->task->request->branch_count == 1;
-    Hf__TxnRequest *txn = hf_build_txn(build, 1, 4 + plan->task->use_count, 1);
+    Hf__TxnRequest *txn = hf_build_txn(build, 2, 4 + plan->task->use_count, 1);
 
     hf_build_if(build, txn, hf_build_key(build, "store", (struct hf_bytes){0}),
                 HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_EQUAL,
                 plan->etcd->identity_revision);
+    if (!plan->task->has_failed)
+        plan->common = common_condition(plan->task->request);
+    if (plan->common)
+        add_condition(plan, txn, plan->common);
     if (plan->task->is_split)
         txn->success[txn->n_success++] = children(plan, true, false);
     txn->success[txn->n_success++] =

@@ -58,11 +58,15 @@ const Hf__RangeResponse *hf_etcd_range_at(const Hf__TxnResponse *answer,
                : NULL;
 }
 
-bool hf_etcd_has_deleted(const Hf__TxnResponse *answer)
+bool hf_etcd_has_deleted(const Hf__TxnResponse *answer, size_t index)
 {
-    return answer && answer->n_responses &&
-           answer->responses[0]->is_case == HF__OP_RESPONSE__IS_DELETE &&
-           answer->responses[0]->delete_->deleted > 0;
+    const Hf__OpResponse *response =
+        answer && index < answer->n_responses ? answer->responses[index] : NULL;
+
+    if (response && response->is_case == HF__OP_RESPONSE__IS_TXN)
+        return hf_etcd_has_deleted(response->txn, 0);
+    return response && response->is_case == HF__OP_RESPONSE__IS_DELETE &&
+           response->delete_->deleted > 0;
 }
 
 /* ---- records ------------------------------------------------------------- */
@@ -205,7 +209,7 @@ static enum reading read_branches(struct hf_etcd *etcd, struct hf_task *task,
         const Hf__TxnResponse *last = hf_etcd_branch_of(task, answer, i, true);
         enum reading one;
 
-        branch->held = !branch->condition_count || (last && last->succeeded);
+        branch->held = last && last->succeeded;
         if (!task->is_flat)
             at = 0;
         one = read_branch(etcd, task, branch,
@@ -302,7 +306,8 @@ static void understood(struct hf_etcd *etcd, struct hf_task *task,
     if (task->is_flat || !answer->succeeded)
         is_same = hf_etcd_identify(etcd, hf_etcd_identity_in(answer));
     if (!is_same || (!task->is_flat && !answer->succeeded)) {
-        /* Another arbiter has changed the record of the store. */
+        /* The record of the store has changed, or the common condition. */
+        task->has_failed = true;
         hf_etcd_uses_end(etcd, task, NULL, false);
         hf_task_again(etcd, task);
     } else if (task->probe) {

@@ -220,9 +220,9 @@ static void end_use(struct hf_etcd *etcd, const struct hf_task *task,
         hf_etcd_lease_written(etcd, lease, task);
         if (is_new)
             lease->version = 1;
-    } else if (hf_etcd_has_deleted(hf_etcd_txn_at(
+    } else if (hf_etcd_has_deleted(
                    hf_etcd_branch_of(task, answer, use->branch, true),
-                   use->index))) {
+                   use->index)) {
         lease->has_record = lease->has_lapsed = false;
         lease->kept = 0;
         hf_etcd_restart_timer(etcd, lease);
