@@ -52,6 +52,32 @@ begin_with() {
     [ "$(wc -l <"$D/faults")" -gt 3 ]
 }
 
+@test "a connection to etcd that has used up its stream ids is replaced" {
+    local i
+    ${CC:-cc} -shared -fPIC -o "$D/shim.so" "$BATS_TEST_DIRNAME/few_streams.c" -ldl -lnghttp2
+    LD_PRELOAD=$D/shim.so begin
+    hold
+    for i in {1..100}; do
+        timeout 30 lockrun --key=t/n/short -- true
+        renews
+    done
+    i=$(curl -sS "$etcd_urls/metrics" | awk '/^grpc_server_started_total.*"etcdserverpb.Watch"/ { print $2 }')
+    ((i > 3))
+}
+
+@test "the last release ends its session also if another arbiter has granted it a key" {
+    begin
+    hold
+    local first=$socket token=$(sed 's/.*"token":"\([^"]*\)".*/\1/' "$D/body")
+    socket=$D/second
+    XDG_STATE_HOME=$D/state serve
+    within 30 answers 201 POST /v1/locks/t/n/other "{\"session\":\"$session\"}"
+    socket=$first
+    answers 204 DELETE "/v1/locks/t/n/k?token=$token&session=$session&last=true"
+    # Its etcd lease is revoked. Another session would inherit that key.
+    within 30 eval '[ -z "$(ctl get --prefix --keys-only /holdfast/ | grep "/hold/\|/more/")" ]'
+}
+
 @test "K14: a key goes to its waiter in one commit, without a gap" {
     begin
     hold

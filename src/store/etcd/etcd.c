@@ -144,7 +144,8 @@ static enum hf_outcome judge(const struct hf_task *task,
             return HF_OUTCOME_FAILED;
         case HF_RPC_RESOURCE_EXHAUSTED:
             /* etcd can say this although it has executed the request. */
-            *err = HF_ERR_NOSPACE;
+            if (!strstr(call->why, "too many requests"))
+                *err = HF_ERR_NOSPACE;
             break;
         default:
             break;

@@ -310,7 +310,7 @@ static void check_times(struct hf_grpc *grpc, struct hf_time now)
     if (call && hf_time_reached(limit_of(grpc, call), now)) {
         give_up(grpc, call);
     } else if (grpc->state == ENDING && !call) {
-        hf_grpc_fail(grpc, "the server is going away", now);
+        hf_grpc_fail(grpc, "the connection takes no more calls", now);
     } else if (grpc->h2 && hf_time_reached(ping_at(grpc), now)) {
         if (grpc->has_pinged) {
             hf_grpc_fail(grpc, "it does not answer a ping", now);
@@ -496,9 +496,11 @@ void hf_grpc_start(struct hf_grpc *grpc, struct hf_rpc *call,
     call->term = grpc->term;
     call_append(grpc, call);
     grpc->has_new = true;
-    if (grpc->state == UP && !call->out.failed &&
-        hf_h2_start(grpc->h2, call, grpc->token ? grpc->token : ""))
-        return;
+    if (grpc->state == UP && !call->out.failed) {
+        if (hf_h2_start(grpc->h2, call, grpc->token ? grpc->token : ""))
+            return;
+        move(grpc, ENDING); /* the stream ids are used up after 2^30 calls */
+    }
     snprintf(call->why, sizeof(call->why), "%.255s",
              call->out.failed ? "the request is too long" : grpc->why);
     hf_rpc_close(call, true);

@@ -14,7 +14,7 @@ enum grpc_state {
     WAITING,    /* for the next attempt */
     CONNECTING, /* TCP, then TLS */
     UP,
-    ENDING /* after GOAWAY: open calls finish, and no new one starts */
+    ENDING /* after GOAWAY or the last stream id: open calls only finish */
 };
 
 /* While the member makes no progress, each address is probed beside it. */
