@@ -54,14 +54,9 @@ void run_wait(struct run *run, struct hf_time at, int events_fd)
         {.fd = slots_fd(&run->slots, TURN_OF_HOST), .events = POLLIN},
         {.fd = slots_fd(&run->slots, TURN_OF_ALL), .events = POLLIN},
     };
-    struct hf_span left;
-    struct timespec limit;
 
-    at = hf_time_min(at, hf_session_wake_at(run->session));
-    left = hf_time_since(at, run->now);
-    limit = hf_span_to_timespec(left);
-    (void)ppoll(ready, sizeof(ready) / sizeof(ready[0]),
-                at.ns == INT64_MAX ? NULL : &limit, NULL);
+    hf_sys_poll(run->sys, ready, sizeof(ready) / sizeof(ready[0]),
+                hf_time_min(at, hf_session_wake_at(run->session)));
     run_turn(run);
 }
 

@@ -86,10 +86,8 @@ static void end_turn(struct run *run, struct turn *turn)
     while (turn_news(run, turn) != HF_NEWS_RELEASED) {
         struct pollfd ready = {.fd = hf_session_fd(turn->session),
                                .events = POLLIN};
-        struct timespec left = hf_span_to_timespec(
-            hf_time_since(hf_session_wake_at(turn->session), run->now));
 
-        (void)ppoll(&ready, 1, &left, NULL);
+        hf_sys_poll(run->sys, &ready, 1, hf_session_wake_at(turn->session));
     }
     hf_session_free(turn->session, run->now, run->wall);
     turn->transport->ops->close(turn->transport);

@@ -11,11 +11,13 @@
 #include <sys/file.h>
 #include <sys/random.h>
 #include <sys/time.h>
+#include <sys/timerfd.h>
 #include <sys/timex.h>
 #include <sys/vfs.h>
 #include <time.h>
 #include <unistd.h>
 
+#include "base/err.h"
 #include "base/hex.h"
 
 #define NS_PER_S INT64_C(1000000000)
@@ -107,6 +109,27 @@ void hf_sys_count_suspension(struct hf_sys *sys)
 {
     sys->counts_suspension = true;
     sys->offset_is_known = false;
+}
+
+void hf_sys_poll(struct hf_sys *sys, struct pollfd *fds, size_t count,
+                 struct hf_time at)
+{
+    struct itimerspec timer = {
+        .it_value = hf_span_to_timespec(hf_time_since(at, sys->steady(sys)))};
+    bool has_limit = at.ns != INT64_MAX;
+    struct pollfd all[8] = {{.fd = -1, .events = POLLIN}};
+
+    hf_assert(count < 8);
+    if (has_limit && sys->counts_suspension)
+        all->fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
+    if (all->fd >= 0)
+        (void)timerfd_settime(all->fd, 0, &timer, NULL);
+    for (size_t i = 0; i < count; i++)
+        all[i + 1] = (struct pollfd){fds[i].fd, fds[i].events, 0};
+    (void)ppoll(all, count + 1, has_limit ? &timer.it_value : NULL, NULL);
+    memcpy(fds, all + 1, count * sizeof(*fds));
+    if (all->fd >= 0)
+        (void)close(all->fd);
 }
 
 static struct hf_wall real_wall(struct hf_sys *sys)

@@ -13,6 +13,7 @@
 #ifndef HF_BASE_SYS_H
 #define HF_BASE_SYS_H
 
+#include <poll.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -97,5 +98,12 @@ void hf_sys_init_real(struct hf_sys *sys);
 /* From now on `steady` is a clock that goes on while the machine is suspended,
  * as that of an arbiter does. Earlier times cannot be compared with it. */
 void hf_sys_count_suspension(struct hf_sys *sys);
+/*
+ * poll(2) for at most 7 descriptors, until `steady` reaches `at`, which may be
+ * HF_TIME_NEVER. The time limit of poll itself stands still during a
+ * suspension. A signal ends the wait; `revents` are then 0.
+ */
+void hf_sys_poll(struct hf_sys *sys, struct pollfd *fds, size_t count,
+                 struct hf_time at);
 
 #endif

@@ -196,12 +196,8 @@ static void watch_start(void *context, int fd, pid_t child)
 
     for (;;) {
         struct hf_time kill_at = {page->kill_at};
-        struct timespec left;
 
-        guard->now = sys->steady(sys);
-        left = hf_span_to_timespec(hf_time_since(kill_at, guard->now));
-        if (ppoll(ready, 3, page->was_late ? NULL : &left, NULL) < 0)
-            continue;
+        hf_sys_poll(sys, ready, 3, page->was_late ? HF_TIME_NEVER : kill_at);
         guard->now = sys->steady(sys);
         if (ready[2].revents)
             drain_signals(guard);
@@ -467,12 +463,8 @@ static void wait_until(struct guard *guard, struct hf_time at)
         {.fd = guard->lockrun_fd, .events = POLLIN},
         {.fd = guard->events_fd, .events = POLLPRI},
     };
-    struct hf_span left;
-    struct timespec limit;
 
-    left = hf_time_since(at, sys->steady(sys));
-    limit = hf_span_to_timespec(left);
-    (void)ppoll(ready, 3, at.ns == INT64_MAX ? NULL : &limit, NULL);
+    hf_sys_poll(sys, ready, 3, at);
     guard->now = sys->steady(sys);
     /* A new stall does not extend the time that lockrun gets: that could go on
      * forever. */

@@ -53,6 +53,24 @@ teardown() { lockrun_teardown; }
     [ "$status" = 79 ]
 }
 
+@test "after a suspension beyond its deadline a job dies at once, also while lockrun is stopped" {
+    local round
+    ${CC:-cc} -shared -fPIC -o suspend.so "$BATS_TEST_DIRNAME/suspend.c" -ldl
+    # lockrun itself is linked statically. This is the same program with libcurl.
+    mkdir bin
+    ln -s "$HF_BUILD/lockrun-https" bin/lockrun
+    for round in CONT STOP; do
+        PATH=$D/bin:$PATH LD_PRELOAD=$D/suspend.so SHIM_RESUMED=$D/$round \
+            holds "job$round" "t/n/$round" --ttl=10m
+        kill -$round "$started"
+        touch $round
+        within 30 gone "$job"
+        kill -CONT "$started" || :
+        ended "$started"
+        [ "$status" = 79 ]
+    done
+}
+
 @test "K15: over restarts a wait keeps its length and its place, and a watch goes on" {
     holds a t/n/k
     holder=$started
