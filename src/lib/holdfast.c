@@ -28,6 +28,7 @@ struct holdfast_session {
     struct hf_session_options options;
     holdfast_fence *fence;
     void *context;
+    pid_t pid;       /* that has opened it */
     int news_fd;     /* the thread wakes the program */
     int leave_fd;    /* the program tells the thread to release */
     int timer_fd;    /* unlike the limit of poll(2), it counts a suspension */
@@ -64,6 +65,13 @@ static struct hf_time now_of(struct holdfast_session *session)
 static struct hf_wall wall_of(struct holdfast_session *session)
 {
     return session->sys.wall(&session->sys);
+}
+
+/* A child of fork(2) has no threads, but shares the descriptors with which the
+ * parent's are told to release. And the mutex may be locked for ever. */
+static bool is_inherited(const struct holdfast_session *session)
+{
+    return session->pid != getpid();
 }
 
 static enum holdfast_status status_of(enum hf_err err)
@@ -338,7 +346,8 @@ enum holdfast_status holdfast_open(const struct holdfast_options *options,
 
     if (!session)
         return HOLDFAST_UNAVAILABLE;
-    *session = (struct holdfast_session){.mutex = PTHREAD_MUTEX_INITIALIZER,
+    *session = (struct holdfast_session){.pid = getpid(),
+                                         .mutex = PTHREAD_MUTEX_INITIALIZER,
                                          .changed = PTHREAD_COND_INITIALIZER};
     hf_sys_init_real(&session->sys);
     session->result = set_up(session, options);
@@ -356,7 +365,7 @@ static void join(struct holdfast_session *session)
 
 void holdfast_close(struct holdfast_session *session)
 {
-    if (!session)
+    if (!session || is_inherited(session))
         return;
     (void)holdfast_release(session);
     join(session);
@@ -433,6 +442,8 @@ enum holdfast_status holdfast_begin_wait(struct holdfast_session *session,
 {
     enum hf_err err;
 
+    if (is_inherited(session))
+        return HOLDFAST_INVALID;
     pthread_mutex_lock(&session->mutex);
     err = session->result = begin_wait(session, key, mode, wait_ms);
     pthread_mutex_unlock(&session->mutex);
@@ -443,6 +454,8 @@ enum holdfast_status holdfast_begin_release(struct holdfast_session *session)
 {
     enum holdfast_status status;
 
+    if (is_inherited(session))
+        return HOLDFAST_INVALID;
     pthread_mutex_lock(&session->mutex);
     (void)current_status(session); /* has the lease lasted? */
     if (session->stage == ASKING || session->stage == HOLDING) {
@@ -501,6 +514,8 @@ enum holdfast_status holdfast_status(struct holdfast_session *session)
     enum holdfast_status status;
     eventfd_t count;
 
+    if (is_inherited(session))
+        return HOLDFAST_INVALID;
     pthread_mutex_lock(&session->mutex);
     (void)eventfd_read(session->news_fd, &count);
     status = current_status(session);
@@ -512,6 +527,8 @@ int64_t holdfast_left_ms(struct holdfast_session *session)
 {
     int64_t ms = 0;
 
+    if (is_inherited(session))
+        return 0;
     pthread_mutex_lock(&session->mutex);
     if (session->stage == HOLDING)
         ms = hf_time_since(session->deadline, now_of(session)).ns / 1000000;
@@ -533,6 +550,9 @@ const char *holdfast_error(struct holdfast_session *session)
 {
     if (!session)
         return hf_err_text(HF_ERR_NOMEM);
+    if (is_inherited(session))
+        return "this session belongs to the parent process; after a fork, open "
+               "a new one";
     pthread_mutex_lock(&session->mutex);
     session->shown = session->error;
     pthread_mutex_unlock(&session->mutex);

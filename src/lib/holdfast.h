@@ -7,7 +7,8 @@
  *
  * Threads. holdfast_status and holdfast_left_ms may be called from any thread.
  * The other calls on one session must not overlap. Sessions are independent.
- * A child of fork(2) must not use the sessions of its parent.
+ * A child of fork(2) holds nothing: with a session of its parent, calls fail
+ * with HOLDFAST_INVALID, no time is left, and holdfast_close does nothing.
  */
 #ifndef HOLDFAST_H
 #define HOLDFAST_H

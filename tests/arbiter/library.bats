@@ -46,6 +46,10 @@ teardown() { arbiter_teardown; }
     library silence "$arbiter_pid"
 }
 
+@test "a child of fork cannot release the key of its parent, and does not believe in it" {
+    library forked
+}
+
 @test "a program that was stopped knows at once that its key is gone" {
     library stopped 3>&- &
     pids+=($!)

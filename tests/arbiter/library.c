@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 #define KEY "t/n/k", HOLDFAST_EXCLUSIVE
@@ -142,6 +143,31 @@ static void stopped(void)
     holdfast_close(session);
 }
 
+/* Whatever a child calls, in an atexit handler for one, the parent holds on. */
+static void forked(void)
+{
+    struct holdfast_session *session = opened(0), *other = opened(0);
+    int status;
+
+    assert(holdfast_try(session, KEY) == HOLDFAST_OK);
+    if (fork() == 0) {
+        alarm(30);
+        assert(holdfast_left_ms(session) == 0);
+        assert(holdfast_status(session) == HOLDFAST_INVALID);
+        assert(holdfast_release(session) == HOLDFAST_INVALID);
+        assert(holdfast_try(other, KEY) == HOLDFAST_INVALID);
+        assert(strstr(holdfast_error(session), "fork"));
+        holdfast_close(session);
+        holdfast_close(other);
+        _exit(0);
+    }
+    assert(wait(&status) > 0 && status == 0);
+    assert(holdfast_wait(other, KEY, 200) == HOLDFAST_BUSY);
+    assert(holdfast_release(session) == HOLDFAST_OK);
+    holdfast_close(session);
+    holdfast_close(other);
+}
+
 int main(int argc, char **argv)
 {
     alarm(120);
@@ -149,6 +175,8 @@ int main(int argc, char **argv)
         silence((pid_t)strtol(argv[2], NULL, 10));
     } else if (strcmp(argv[1], "stopped") == 0) {
         stopped();
+    } else if (strcmp(argv[1], "forked") == 0) {
+        forked();
     } else {
         mistakes();
         turns();
