@@ -260,6 +260,18 @@ opens() {
     opens 1002
 }
 
+@test "another store with a later epoch is taken for a rebuilt one, with a warning" {
+    begin
+    arbiter_stop
+    mkdir -m 700 "$D/nothing" "$D/new"
+    put_back nothing
+    socket=$D/second serve --etcd-state="$D/new"
+    HOLDFAST_STORE=unix:$D/second first_epoch
+    HOLDFAST_STORE=unix:$D/second lockctl epoch advance --yes --now --why test
+    serve
+    within 30 logged 'another store than before'
+}
+
 @test "healthy members with equal revisions and different data" {
     cluster 3
     snapshot

@@ -232,6 +232,12 @@ static void adopt(struct hf_etcd *etcd, const struct record *record,
 {
     struct hf_etcd_memory *memory = &etcd->last_seen.memory;
 
+    if (memory->identity.epoch_min && !record->seal.failed[0] &&
+        !is_same_store(etcd, record))
+        snprintf(etcd->notice, sizeof(etcd->notice),
+                 "this is another store than before, with a later epoch; if "
+                 "other arbiters still use the former one, two jobs can hold "
+                 "one key");
     if (record->seal.failed[0] || etcd->round.passed_on != etcd->connection) {
         forget_data(etcd);
         etcd->revision = etcd->round.revision;
