@@ -68,6 +68,7 @@ void hf_exchange_may_wait(struct hf_exchange *exchange, struct hf_time now)
 
     hf_assert(conn->is_with_caller);
     conn->may_wait = true;
+    hf_http_reader_drop_body(&conn->reader);
     if (!conn->is_lost)
         (void)hf_table_add(&server->waited, exchange->connection, conn);
     hf_conn_settle(conn, now);

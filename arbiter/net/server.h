@@ -170,7 +170,8 @@ void hf_exchange_answer(struct hf_exchange *exchange, int status,
                         size_t body_size, struct hf_time now);
 /*
  * The answer may take long, and the client can cope with being cut off: it may
- * be told to come back later (503) to make room for others.
+ * be told to come back later (503) to make room for others. The body of the
+ * request is freed.
  */
 void hf_exchange_may_wait(struct hf_exchange *exchange, struct hf_time now);
 

@@ -33,7 +33,7 @@ static bool grow(struct hf_table *table)
     struct hf_table more = {.room = table->room ? table->room * 2 : ROOM_MIN,
                             .count = table->count};
 
-    if (table->count * 2 < table->room)
+    if (table->count * 4 < table->room * 3)
         return true;
     more.rows = calloc(more.room, sizeof(*more.rows));
     if (!more.rows)

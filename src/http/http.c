@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "http/http.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -272,6 +273,22 @@ static void set_message(struct hf_http_reader *reader)
         .body_size = reader->body_size,
         .is_kept = head->is_kept,
     };
+}
+
+void hf_http_reader_drop_body(struct hf_http_reader *reader)
+{
+    struct hf_buf *bytes = &reader->bytes;
+    char *data;
+
+    hf_assert(reader->phase == COMPLETE);
+    cut(bytes, reader->head_size, reader->head_size + reader->body_size);
+    reader->body_size = 0;
+    data = realloc(bytes->data, bytes->size + 1);
+    if (data) {
+        bytes->data = data;
+        bytes->capacity = bytes->size + 1;
+    }
+    set_message(reader);
 }
 
 enum hf_http_got hf_http_read(struct hf_http_reader *reader,

@@ -111,6 +111,8 @@ enum hf_http_got hf_http_read(struct hf_http_reader *reader,
 bool hf_http_reader_must_continue(struct hf_http_reader *reader);
 /* Is there no part of a message, after hf_http_read returned MORE? */
 bool hf_http_reader_is_empty(const struct hf_http_reader *reader);
+/* After WHOLE: free the body. The other pointers in the message may change. */
+void hf_http_reader_drop_body(struct hf_http_reader *reader);
 
 /* ---- writing ------------------------------------------------------------ */
 

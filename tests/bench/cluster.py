@@ -224,8 +224,9 @@ row("leader killed (once): s until the first grant", [ms(insist, "bench/new/k") 
 holds = client.ask(200, "PUT", f"sessions/{session}", holds=holds)["holds"]
 row("leader killed (once): holds lost", [sum(not hold.get("stands") for hold in holds)], most=0)
 resource.setrlimit(resource.RLIMIT_NOFILE, (resource.getrlimit(resource.RLIMIT_NOFILE)[1],) * 2)
-row(f"bytes in the arbiter for each of {10 * args.size:,} idle waiters, Unix socket",
-    [bytes_of_waiter(10 * args.size)], most=2048)
+crowd = min(25 * args.size, 10000)  # with fewer, the steps in which tables grow would decide
+row(f"bytes in the arbiter for each of {crowd:,} idle waiters, Unix socket",
+    [bytes_of_waiter(crowd)], most=2048)
 
 head("One job under lockrun, by the store of the arbiter and the way to it.",
      "tool", "ms", "ratio to flock")

@@ -112,6 +112,33 @@ static void expect_rows(enum hf_http_kind kind, const struct row *rows)
 
 /* ---- requests ----------------------------------------------------------- */
 
+static void a_dropped_body_leaves_the_head_and_the_next_request(void **state)
+{
+    static const char text[] =
+        "POST /a?b=c HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nabc"
+        "PUT /d HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\ne";
+    const struct hf_http_limits limits = {1000, 1000};
+    const struct hf_http_message *message;
+    struct hf_http_reader reader;
+
+    (void)state;
+    hf_http_reader_init(&reader, HF_HTTP_REQUEST, &limits);
+    assert_int_equal(hf_http_reader_add(&reader, text, strlen(text)), 0);
+    assert_int_equal(hf_http_read(&reader, &message), HF_HTTP_WHOLE);
+    hf_http_reader_drop_body(&reader);
+    hf_http_reader_drop_body(&reader);
+    assert_int_equal(message->body_size, 0);
+    assert_string_equal(message->path, "/a");
+    assert_string_equal(hf_http_header(message, "Host"), "a");
+    assert_int_equal(hf_http_read(&reader, &message), HF_HTTP_WHOLE);
+    assert_string_equal(message->path, "/d");
+    assert_memory_equal(message->body, "e", 1);
+    hf_http_reader_drop_body(&reader);
+    assert_int_equal(hf_http_read(&reader, &message), HF_HTTP_MORE);
+    assert_true(hf_http_reader_is_empty(&reader));
+    hf_http_reader_clear(&reader);
+}
+
 static void valid_requests_are_read(void **state)
 {
     static const struct row rows[] = {
@@ -539,6 +566,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(valid_requests_are_read),
+        cmocka_unit_test(a_dropped_body_leaves_the_head_and_the_next_request),
         cmocka_unit_test(invalid_first_lines_are_refused),
         cmocka_unit_test(smuggled_requests_are_refused),
         cmocka_unit_test(long_messages_are_refused),
