@@ -18,6 +18,7 @@ enum { GAP = 2 };
 void table_init(struct table *table, const struct table_column *columns)
 {
     memset(table, 0, sizeof(*table));
+    hf_buf_init(&table->text, SIZE_MAX / 4);
     table->columns = columns;
     while (columns[table->column_count].title)
         table->column_count++;
@@ -26,25 +27,23 @@ void table_init(struct table *table, const struct table_column *columns)
 
 void table_clear(struct table *table)
 {
-    for (size_t i = 0; i < table->cell_count; i++)
-        free(table->cells[i]);
+    hf_buf_clear(&table->text);
     free(table->cells);
     memset(table, 0, sizeof(*table));
 }
 
 void table_add(struct table *table, const char *text)
 {
-    struct hf_buf cell = HF_BUF_INIT(8192);
+    size_t start = table->text.size;
 
     if (table->failed ||
         table->cell_count >= TABLE_ROWS_MAX * table->column_count ||
         !HF_ARRAY_RESERVE(table->cells, table->cell_count, table->capacity) ||
-        hf_escape_add(&cell, text, strlen(text))) {
-        hf_buf_clear(&cell);
+        hf_escape_add(&table->text, text, strlen(text)) ||
+        hf_buf_add(&table->text, "", 1))
         table->failed = true;
-        return;
-    }
-    table->cells[table->cell_count++] = hf_buf_take(&cell);
+    else
+        table->cells[table->cell_count++] = start;
 }
 
 void table_addf(struct table *table, const char *format, ...)
@@ -83,9 +82,9 @@ struct layout {
     size_t last; /* column shown */
 };
 
-static const char *cell_of(const struct table *table, size_t row, size_t column)
+const char *table_cell(const struct table *table, size_t row, size_t column)
 {
-    return table->cells[row * table->column_count + column];
+    return table->text.data + table->cells[row * table->column_count + column];
 }
 
 static size_t total_of(const struct table *table, const struct layout *layout)
@@ -133,7 +132,7 @@ static void lay_out(const struct table *table, size_t rows, size_t width,
         size_t widest = 0;
 
         for (size_t row = 0; row < rows; row++) {
-            size_t cell = text_width(cell_of(table, row, i));
+            size_t cell = text_width(table_cell(table, row, i));
 
             if (cell > widest)
                 widest = cell;
@@ -198,7 +197,7 @@ enum hf_err table_print(struct table *table, size_t width, bool is_bold,
     for (size_t row = 0; row < rows; row++) {
         for (size_t i = 0; i < table->column_count; i++) {
             if (layout.is_shown[i])
-                print_cell(table, &layout, i, cell_of(table, row, i), to);
+                print_cell(table, &layout, i, table_cell(table, row, i), to);
         }
         (void)hf_buf_add(to, "\n", 1);
     }

@@ -30,8 +30,9 @@ struct table {
     size_t column_count;
     size_t cell_count;
     size_t capacity;
-    char **cells; /* row after row */
-    bool failed;  /* no memory, or too many rows */
+    size_t *cells; /* where each begins in `text`, row after row */
+    struct hf_buf text;
+    bool failed; /* no memory, or too many rows */
 };
 
 void table_init(struct table *table, const struct table_column *columns);
@@ -41,6 +42,8 @@ void table_add(struct table *table, const char *text);
 /* The same for numbers and other short texts: up to 255 bytes. */
 void table_addf(struct table *table, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* Valid until the next cell is added. */
+const char *table_cell(const struct table *table, size_t row, size_t column);
 /*
  * Append the table. `width` 0: no limit. If it still does not fit, it stays too
  * wide: cells are never cut, because people copy keys and tokens from them.

@@ -175,7 +175,7 @@ static void add_row(struct hf_buf *to, const struct report *report,
 
     (void)hf_buf_add_str(to, is_overdue ? "<tr class='overdue'>" : "<tr>");
     for (size_t i = 0; i < table->column_count; i++) {
-        const char *cell = table->cells[row * table->column_count + i];
+        const char *cell = table_cell(table, row, i);
 
         (void)hf_buf_add_str(
             to, table->columns[i].is_right ? "<td class='number'>" : "<td>");
