@@ -92,10 +92,8 @@ static void ask_all(struct doctor *doctor)
     for (size_t i = 0; i < count; i++) {
         while (calls[i].conn && !hf_time_reached(until, sys->steady(sys))) {
             struct pollfd ready = {.fd = http->fd, .events = POLLIN};
-            struct timespec wait = hf_span_to_timespec(hf_time_since(
-                hf_time_min(until, http->wake_at), sys->steady(sys)));
 
-            (void)ppoll(&ready, 1, &wait, NULL);
+            hf_sys_poll(sys, &ready, 1, hf_time_min(until, http->wake_at));
             http->ops->run(http, sys->steady(sys));
         }
         if (calls[i].conn) {

@@ -3,15 +3,12 @@
 
 #include <stdbool.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum { WORD_MAX = 63, BEGINNING_MIN = 3 };
 
-static unsigned int least(unsigned int a, unsigned int b)
-{
-    return a < b ? a : b;
-}
-
-/* The usual dynamic programming; keeps only three rows of the table. */
+/* The letters to insert, delete, replace or swap with their neighbor (optimal
+ * string alignment); `limit` + 1 if that is more, or a word is too long. */
 static unsigned int distance(const char *a, size_t a_size, const char *b,
                              size_t b_size, unsigned int limit)
 {
@@ -29,32 +26,22 @@ static unsigned int distance(const char *a, size_t a_size, const char *b,
 
         row[0] = (unsigned int)i;
         for (size_t j = 1; j <= b_size; j++) {
-            row[j] = least(last[j - 1] + (a[i - 1] != b[j - 1]),
-                           least(last[j], row[j - 1]) + 1);
+            row[j] = MIN(last[j - 1] + (a[i - 1] != b[j - 1]),
+                         MIN(last[j], row[j - 1]) + 1);
             if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
-                row[j] = least(row[j], before_last[j - 2] + 1);
+                row[j] = MIN(row[j], before_last[j - 2] + 1);
         }
         before_last = last;
         last = row;
         row = free_row;
     }
-    return least(last[b_size], limit + 1);
-}
-
-unsigned int hf_spelling_distance(const char *a, const char *b,
-                                  unsigned int limit)
-{
-    return distance(a, strlen(a), b, strlen(b), limit);
+    return MIN(last[b_size], limit + 1);
 }
 
 void hf_spelling_begin(struct hf_spelling *spelling, const char *word)
 {
-    size_t near = strlen(word) / 3;
+    size_t near = MAX(1, MIN(3, strlen(word) / 3));
 
-    if (near < 1)
-        near = 1;
-    if (near > 3)
-        near = 3;
     *spelling =
         (struct hf_spelling){.word = word, .distance = (unsigned int)near + 1};
 }
@@ -64,7 +51,7 @@ void hf_spelling_begin(struct hf_spelling *spelling, const char *word)
 static bool is_longer(const char *a, size_t a_size, const char *b,
                       size_t b_size)
 {
-    size_t common = a_size < b_size ? a_size : b_size;
+    size_t common = MIN(a_size, b_size);
 
     return common >= BEGINNING_MIN && memcmp(a, b, common) == 0;
 }
@@ -77,7 +64,7 @@ void hf_spelling_offer_bytes(struct hf_spelling *spelling, const char *known,
         distance(spelling->word, word_size, known, size, spelling->distance);
 
     if (!spelling->best && is_longer(spelling->word, word_size, known, size))
-        found = least(found, spelling->distance - 1);
+        found = MIN(found, spelling->distance - 1);
     if (found < spelling->distance) {
         spelling->distance = found;
         spelling->best = known;

@@ -14,14 +14,6 @@
 
 #include <stddef.h>
 
-/*
- * The number of letters to insert, delete, replace or swap with their neighbor
- * to turn `a` into `b`; `limit` + 1 if it exceeds `limit`. Words of more than
- * 63 bytes never match.
- */
-unsigned int hf_spelling_distance(const char *a, const char *b,
-                                  unsigned int limit);
-
 struct hf_spelling {
     const char *word;
     const char *best; /* the best match so far, the first of equals; or NULL */

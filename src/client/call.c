@@ -17,18 +17,6 @@ void hf_call_begin(struct hf_sys *sys, struct hf_transport *transport,
                            sys->wall(sys));
 }
 
-/* Timeout for poll(2), in milliseconds, rounded up; -1 is none. */
-static int patience(struct hf_time then, struct hf_time now)
-{
-    int64_t ms = hf_span_to_ms_up(hf_time_since(then, now));
-
-    if (ms == INT64_MAX)
-        return -1;
-    if (ms < 0)
-        return 0;
-    return ms > 60000 ? 60000 : (int)ms;
-}
-
 bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
                   const struct hf_request *request, struct hf_time until)
 {
@@ -45,8 +33,8 @@ bool hf_call_wait(struct hf_sys *sys, struct hf_transport *transport,
             continue;
         if (hf_time_reached(until, now))
             return false;
-        (void)poll(&watched, 1,
-                   patience(hf_time_min(until, ops->wake_at(transport)), now));
+        hf_sys_poll(sys, &watched, 1,
+                    hf_time_min(until, ops->wake_at(transport)));
     }
 }
 

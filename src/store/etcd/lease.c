@@ -7,6 +7,7 @@
  */
 #include <stdlib.h>
 
+#include "base/array.h"
 #include "store/etcd/state.h"
 
 enum {
@@ -34,20 +35,11 @@ struct hf_etcd_lease *hf_etcd_lease_own(struct hf_etcd *etcd, hf_lease_id id)
 
 static void add_backing(struct hf_etcd *etcd, hf_lease_id id)
 {
-    if (etcd->backing_count == etcd->backing_room) {
-        size_t room = etcd->backing_room ? 2 * etcd->backing_room
-                                         : HF_ETCD_BACKINGS_FIRST;
-        hf_lease_id *backings =
-            room <= BACKINGS_KEPT
-                ? realloc(etcd->backings, room * sizeof(*backings))
-                : NULL;
-
-        if (!backings) {
-            hf_etcd_revoke_send(etcd, id, NULL);
-            return;
-        }
-        etcd->backings = backings;
-        etcd->backing_room = room;
+    if (etcd->backing_count == BACKINGS_KEPT ||
+        !HF_ARRAY_RESERVE(etcd->backings, etcd->backing_count,
+                          etcd->backing_room)) {
+        hf_etcd_revoke_send(etcd, id, NULL);
+        return;
     }
     etcd->backings[etcd->backing_count++] = id;
     etcd->has_news = true;

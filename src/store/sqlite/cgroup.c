@@ -128,11 +128,9 @@ static bool wait_until_empty(struct hf_sqlite *sq, int events)
     struct pollfd change = {.fd = events, .events = POLLPRI};
 
     while (!says_empty(sq, events)) {
-        struct hf_span left = hf_time_since(until, sys->steady(sys));
-
-        if (left.ns <= 0)
+        if (hf_time_reached(until, sys->steady(sys)))
             return false;
-        (void)poll(&change, 1, (int)hf_span_to_ms_up(left));
+        hf_sys_poll(sys, &change, 1, until);
     }
     return true;
 }
