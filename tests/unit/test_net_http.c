@@ -117,7 +117,6 @@ static void a_dropped_body_leaves_the_head_and_the_next_request(void **state)
     static const char text[] =
         "POST /a?b=c HTTP/1.1\r\nHost: a\r\nContent-Length: 3\r\n\r\nabc"
         "PUT /d HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\n\r\ne";
-    const struct hf_http_limits limits = {1000, 1000};
     const struct hf_http_message *message;
     struct hf_http_reader reader;
 
