@@ -364,5 +364,6 @@ _Noreturn void run_command(struct hf_sys *sys,
             end(&run, status);
         signals = run.signals;
         program_clear(&run.program);
+        hf_sys_init_real(sys); /* the next store may have another clock */
     }
 }

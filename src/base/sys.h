@@ -84,6 +84,7 @@ struct hf_sys {
 
     /* Does `steady` go on while the machine is suspended? */
     bool counts_suspension;
+    bool has_store; /* hf_open has chosen the clock */
     /* Private to the real implementation: the offset of this time namespace,
      * read when `steady` is first called. */
     bool offset_is_known;

@@ -38,8 +38,15 @@ static enum hf_err open_named(struct hf_sys *sys,
                               struct hf_error *error)
 {
     const char *store = options->store;
+    bool is_local =
+        !store || !has_scheme(store) || begins_with(store, "sqlite:");
 
-    if (!store || !has_scheme(store) || begins_with(store, "sqlite:"))
+    /* A lease that is timed with the other kind's clock ends too early. */
+    if (sys->has_store && sys->counts_suspension == is_local)
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "the configuration now names another kind of store; start again");
+    if (is_local)
         return hf_local_open(sys, options, transport, error);
     if (begins_with(store, "unix:") || begins_with(store, "https:"))
         return hf_remote_open(sys, options, transport, error);
@@ -91,6 +98,7 @@ enum hf_err hf_open(struct hf_sys *sys, const struct hf_open_options *options,
         with.store = config.store;
     if (!err)
         err = open_named(sys, &with, transport, error);
+    sys->has_store |= !err;
     hf_config_clear(&config);
     return err;
 }

@@ -53,15 +53,36 @@ teardown() { lockrun_teardown; }
     [ "$status" = 79 ]
 }
 
+# resumed_by FILE COMMAND...: its lockrun wakes from a suspension when FILE appears.
+resumed_by() {
+    if mkdir bin 2>/dev/null; then
+        ${CC:-cc} -shared -fPIC -o suspend.so "$BATS_TEST_DIRNAME/suspend.c" -ldl
+        # lockrun itself is linked statically. This is the same program with libcurl.
+        ln -s "$HF_BUILD/lockrun-https" bin/lockrun
+    fi
+    PATH=$D/bin:$PATH LD_PRELOAD=$D/suspend.so SHIM_RESUMED=$D/$1 "${@:2}"
+}
+
+@test "--restart: from an arbiter to a local store, an earlier suspension ends nobody's lease" {
+    local arbiter=$HOLDFAST_STORE holder
+    unset HOLDFAST_STORE
+    export HOLDFAST_CONFIG=$D/config.yaml
+    mkdir -m 700 local
+    touch resumed
+    echo "store: $arbiter" >config.yaml
+    holds a t/n/k --store="$D/local/lock.db" --ttl=10m
+    holder=$started
+    resumed_by resumed starts b --restart --key=t/n/k -- \
+        sh -c "echo 'store: $D/local/lock.db' >config.yaml"
+    within 30 says '"waiting":1' lockctl ls --store="$D/local/lock.db" --json
+    ends a "$holder"
+    wait "$holder"
+}
+
 @test "after a suspension beyond its deadline a job dies at once, also while lockrun is stopped" {
     local round
-    ${CC:-cc} -shared -fPIC -o suspend.so "$BATS_TEST_DIRNAME/suspend.c" -ldl
-    # lockrun itself is linked statically. This is the same program with libcurl.
-    mkdir bin
-    ln -s "$HF_BUILD/lockrun-https" bin/lockrun
     for round in CONT STOP; do
-        PATH=$D/bin:$PATH LD_PRELOAD=$D/suspend.so SHIM_RESUMED=$D/$round \
-            holds "job$round" "t/n/$round" --ttl=10m
+        resumed_by $round holds "job$round" "t/n/$round" --ttl=10m
         kill -$round "$started"
         touch $round
         within 30 gone "$job"
