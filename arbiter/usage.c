@@ -140,7 +140,7 @@ void usage_note(struct arbiter_admission *all, struct arbiter_account *account,
     case HF_REQUEST_ACQUIRE:
         if (!session)
             session = extend(all, account, id, now, UNKNOWN_TTL_MS);
-        if (session)
+        if (session && !request->out.acquire.is_repeat)
             set_amount(session, USAGE_RECORDS,
                        session->amounts[USAGE_RECORDS] + 1);
         break;

@@ -373,6 +373,7 @@ struct hf_acquire_out {
     uint8_t grant[HF_GRANT_ID_SIZE];
     int64_t ttl_ms; /* of the session, if the arbiter has opened it */
     bool waited;    /* it was granted after a wait in the queue */
+    bool is_repeat; /* it was granted before; only known to the service */
 };
 
 /* RELEASE and MIN_HOLD: one hold of `key`; see hf_request_set_hold. */

@@ -367,6 +367,7 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
     memcpy(request->out.acquire.grant, acquire->grant,
            sizeof(request->out.acquire.grant));
     request->out.acquire.waited = acquire->waits;
+    request->out.acquire.is_repeat = op->state == HF_ACQUIRE_READ;
     acquire->has_key = true;
     if (op->core->options.is_shared && op->state == HF_ACQUIRE_TRY &&
         op->txn.branch.held)

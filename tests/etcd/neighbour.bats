@@ -70,6 +70,13 @@ others_are_served() {
     for key in 1 2 3; do answers 201 POST /v1/locks/root/n/$key; done
 }
 
+@test "a request that is repeated counts as one hold" {
+    serve --identity-records=2
+    bad 200 POST sessions '{"ttl_ms":600000}'
+    local body="{\"session\":\"$(value session)\",\"grant\":\"$(printf %032d 7)\"}"
+    for _ in 1 2 3 4; do bad 201 POST locks/t/n/1 "$body"; done
+}
+
 @test "an identity has a limit of records that outlast its sessions" {
     serve --identity-records=2
     for key in 1 2 1; do bad 204 POST not-started/t/n/$key; done
