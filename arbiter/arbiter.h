@@ -142,7 +142,7 @@ struct arbiter_metrics {
     uint64_t answers[ARBITER_KINDS][ARBITER_STATUSES];
     /* Requests that did not wait for a key, by how long they took. */
     uint64_t took[ARBITER_KINDS][ARBITER_BUCKETS + 1];
-    int64_t took_ns[ARBITER_KINDS];
+    double took_s[ARBITER_KINDS];
     uint64_t over_quota[HF_QUOTA_KINDS];
     uint64_t full;     /* refused because of overload */
     uint64_t limited;  /* refused by the limit of an identity */

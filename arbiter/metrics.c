@@ -50,7 +50,7 @@ void arbiter_count_time(struct arbiter_metrics *metrics,
     while (i < ARBITER_BUCKETS && took.ns > limits_us[i] * 1000)
         i++;
     metrics->took[kind][i]++;
-    metrics->took_ns[kind] += took.ns;
+    metrics->took_s[kind] += (double)took.ns / 1e9;
 }
 
 void arbiter_count_acquire(struct arbiter *arbiter,
@@ -142,7 +142,7 @@ static void print_times(const struct arbiter_metrics *metrics,
             "%" PRIu64 "\n"
             "holdfast_request_seconds_sum{request=\"%s\"} %.9f\n"
             "holdfast_request_seconds_count{request=\"%s\"} %" PRIu64 "\n",
-            kind, sum, kind, (double)metrics->took_ns[k] / 1e9, kind, sum);
+            kind, sum, kind, metrics->took_s[k], kind, sum);
     }
 }
 
