@@ -40,6 +40,7 @@ struct step {
     /* It has a result or a force-release. An advance of the epoch has neither,
      * and too many changes to search for them. */
     bool has_details;
+    bool advances_epoch;
 };
 
 static void watch_on(struct hf_op *op, uint64_t after)
@@ -131,17 +132,6 @@ static bool is_forced(const struct step *step, const struct seen *of)
     return false;
 }
 
-static bool advances_epoch(const struct step *step)
-{
-    size_t i;
-
-    for (i = 0; i < step->count; i++) {
-        if (step->seen[i].is_epoch)
-            return true;
-    }
-    return false;
-}
-
 /* Find the meaning of a put. False if there is nothing to report. */
 static bool judge_put(const struct step *step, const struct seen *seen,
                       enum hf_event_kind *kind)
@@ -184,7 +174,7 @@ static bool judge_delete(const struct step *step, const struct seen *seen,
         *kind = HF_EVENT_FREED;
     else if (seen->change->by_lease)
         *kind = is_waiter ? HF_EVENT_WAIT_ENDED : HF_EVENT_ENDED;
-    else if (advances_epoch(step))
+    else if (step->advances_epoch)
         *kind = HF_EVENT_OUTDATED;
     else
         *kind = is_waiter ? HF_EVENT_LEFT : HF_EVENT_RELEASED;
@@ -351,13 +341,12 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
             seen[i].is_force = false;
         step.count++;
         step.has_details |= seen[i].is_result || seen[i].is_force;
+        step.advances_epoch |= seen[i].is_epoch;
         if (i + 1 < store->change_count &&
             store->changes[i + 1].revision == store->changes[i].revision)
             continue;
         judge_step(request, &step, &bytes);
-        step.seen = &seen[i + 1];
-        step.count = 0;
-        step.has_details = false;
+        step = (struct step){.seen = &seen[i + 1]};
     }
     free(seen);
     return is_whole;
