@@ -5,7 +5,7 @@
 
 #include "tests/lib/cmocka_all.h"
 
-static unsigned int distance(const char *a, const char *b, unsigned int limit)
+static unsigned int edits(const char *a, const char *b, unsigned int limit)
 {
     struct hf_spelling spelling = {
         .word = a, .best = "", .distance = limit + 1};
@@ -16,8 +16,8 @@ static unsigned int distance(const char *a, const char *b, unsigned int limit)
 
 static void distance(const char *a, const char *b, unsigned int wanted)
 {
-    assert_int_equal(distance(a, b, 9), wanted);
-    assert_int_equal(distance(b, a, 9), wanted);
+    assert_int_equal(edits(a, b, 9), wanted);
+    assert_int_equal(edits(b, a, 9), wanted);
 }
 
 static void slips_of_the_finger_count_one_each(void **state)
@@ -38,9 +38,9 @@ static void slips_of_the_finger_count_one_each(void **state)
 static void a_distance_beyond_the_limit_is_not_counted_out(void **state)
 {
     (void)state;
-    assert_int_equal(distance("abc", "xyz", 2), 3);
-    assert_int_equal(distance("abc", "xyz", 3), 3);
-    assert_int_equal(distance("abc", "xyz", 0), 1);
+    assert_int_equal(edits("abc", "xyz", 2), 3);
+    assert_int_equal(edits("abc", "xyz", 3), 3);
+    assert_int_equal(edits("abc", "xyz", 0), 1);
 }
 
 static void very_long_words_are_near_nothing(void **state)
@@ -50,9 +50,9 @@ static void very_long_words_are_near_nothing(void **state)
     (void)state;
     memset(word, 'a', sizeof(word));
     word[64] = '\0';
-    assert_int_equal(distance(word, word, 3), 4);
+    assert_int_equal(edits(word, word, 3), 4);
     word[63] = '\0';
-    assert_int_equal(distance(word, word, 3), 0);
+    assert_int_equal(edits(word, word, 3), 0);
 }
 
 static void suggests(const char *word, const char *wanted)
