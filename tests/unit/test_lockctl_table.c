@@ -152,10 +152,11 @@ static void without_memory_nothing_is_printed(void **state)
         struct hf_buf to;
         enum hf_err err;
 
-        hf_buf_init(&to, 1000);
+        hf_buf_init(&to, 10000);
         table_init(&table, columns);
         nth_malloc_fail(n);
-        add_row(&table, "t/n/k", "nightly", "1s", "7");
+        for (int row = 0; row < 40; row++)
+            add_row(&table, "t/n/k", "nightly", "1s", "7");
         err = table_print(&table, 0, false, &to);
         if (!nth_malloc_end()) {
             assert_int_equal(err, HF_ERR_OK);
