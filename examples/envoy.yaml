@@ -54,7 +54,9 @@ static_resources:
                             retry_policy:
                               retry_on: 5xx
                               per_try_timeout: 1s
-                              host_selection_retry_max_attempts: 20
+                              # Maglev tries neighbouring entries of its table, and
+                              # hundreds of them can name the same arbiter.
+                              host_selection_retry_max_attempts: 2000
                               retry_host_predicate: &another_arbiter
                                 - name: envoy.retry_host_predicates.previous_hosts
                                   typed_config:
@@ -72,7 +74,7 @@ static_resources:
                             # Repeat only what no arbiter has seen.
                             retry_policy:
                               retry_on: connect-failure
-                              host_selection_retry_max_attempts: 20
+                              host_selection_retry_max_attempts: 2000
                               retry_host_predicate: *another_arbiter
   clusters:
     - name: arbiters

@@ -124,6 +124,7 @@ is_busy() { [ "$(socket=$D/$1 ask GET /metrics | sed -n 's/^holdfast_operations 
         within 30 is_busy 2
         etcd_kill one 0 CONT
         wait $!
+        cat "$D/got$i" "$D/body"
         [ "$(cat "$D/got$i")" = 201 ]
         tokens[i]=$(member token)
     done
