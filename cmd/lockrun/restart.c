@@ -37,7 +37,10 @@ static int sleep_for(struct run *run, struct hf_span span)
     int number = 0;
 
     while (!number && !hf_time_reached(until, run->now)) {
-        hf_sys_poll(run->sys, &ready, 1, until);
+        struct timespec left =
+            hf_span_to_timespec(hf_time_since(until, run->now));
+
+        (void)ppoll(&ready, 1, &left, NULL);
         number = run_take_ending_signal(run);
         /* Hooks, and in a container all orphans, are our children. */
         while (waitpid(-1, NULL, WNOHANG) > 0)
