@@ -228,18 +228,16 @@ enum hf_err hf_record_decode_holder(struct hf_bytes value,
                   error);
 }
 
-/* Never 0. */
-static uint64_t hash_of(const struct hf_holder_cache *cache,
-                        struct hf_bytes value)
+/* 0 without a cache. */
+static uint64_t hash_of(const struct hf_holder_cache *cache, struct hf_bytes of)
 {
-    return hf_siphash(cache->key, value.size ? value.data : "", value.size) |
-           UINT64_C(1) << 63;
+    return cache && of.size ? hf_siphash(cache->key, of.data, of.size) : 0;
 }
 
 void hf_holder_cache_put(struct hf_holder_cache *cache, struct hf_bytes value,
                          const struct hf_holder *holder)
 {
-    uint64_t hash = cache ? hash_of(cache, value) : 0;
+    uint64_t hash = hash_of(cache, value);
 
     if (!hash)
         return;
@@ -252,7 +250,7 @@ enum hf_err hf_holder_cache_decode(struct hf_holder_cache *cache,
                                    struct hf_holder *holder,
                                    struct hf_error *error)
 {
-    uint64_t hash = cache ? hash_of(cache, value) : 0;
+    uint64_t hash = hash_of(cache, value);
     enum hf_err err;
 
     if (hash && cache->hashes[hash % HF_HOLDERS_CACHED] == hash) {

@@ -122,11 +122,9 @@ enum hf_err hf_record_decode_map(const struct hf_record *found,
 enum hf_err hf_record_info(const struct hf_record *record,
                            struct hf_hold_info *info, struct hf_error *error);
 
-/*
- * The holders that were decoded last, by a keyed hash of their JSON. A release
+/* The holders that were decoded last, by a keyed hash of their JSON. A release
  * and each watcher read the same record, and to parse it is the largest part
- * of their work. Starts zeroed, with `key` set.
- */
+ * of their work. Starts zeroed, with `key` set. */
 enum { HF_HOLDERS_CACHED = 1024 };
 struct hf_holder_cache {
     const uint8_t *key; /* 16 secret bytes */
