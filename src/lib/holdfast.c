@@ -31,8 +31,7 @@ struct holdfast_session {
     pid_t pid;       /* that has opened it */
     int news_fd;     /* the thread wakes the program */
     int leave_fd;    /* the program tells the thread to release */
-    int timer_fd;    /* unlike the limit of poll(2), it counts a suspension */
-    int watchdog_fd; /* the timer of the watchdog */
+    int watchdog_fd; /* its timer, which counts a suspension */
 
     /* The program's. */
     pthread_t thread;
@@ -233,19 +232,14 @@ static void finish(struct holdfast_session *session, enum hf_news news)
 /* Sleep until the dialogue has something to do, or the program leaves. */
 static void rest(struct holdfast_session *session)
 {
-    struct hf_time now = now_of(session);
-    struct hf_span span =
-        hf_time_since(hf_session_wake_at(session->dialogue), now);
-    const struct itimerspec timer = {.it_value = hf_span_to_timespec(span)};
     struct pollfd fds[] = {
         {.fd = hf_session_fd(session->dialogue), .events = POLLIN},
         {.fd = session->leave_fd, .events = POLLIN},
-        {.fd = session->timer_fd, .events = POLLIN},
     };
     eventfd_t count;
 
-    if (span.ns > 0 && timerfd_settime(session->timer_fd, 0, &timer, NULL) == 0)
-        (void)poll(fds, sizeof(fds) / sizeof(fds[0]), -1);
+    hf_sys_poll(&session->sys, fds, sizeof(fds) / sizeof(fds[0]),
+                hf_session_wake_at(session->dialogue));
     if (eventfd_read(session->leave_fd, &count) != 0)
         return;
     if (session->token)
@@ -316,10 +310,9 @@ static enum hf_err set_up(struct holdfast_session *session,
 
     session->news_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     session->leave_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    session->timer_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
     session->watchdog_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
     if (session->news_fd < 0 || session->watchdog_fd < 0 ||
-        session->leave_fd < 0 || session->timer_fd < 0)
+        session->leave_fd < 0)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot open a session");
     if (!options->fence)
@@ -373,7 +366,6 @@ void holdfast_close(struct holdfast_session *session)
         session->transport->ops->close(session->transport);
     close(session->news_fd);
     close(session->leave_fd);
-    close(session->timer_fd);
     close(session->watchdog_fd);
     free(session);
 }
