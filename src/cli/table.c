@@ -14,6 +14,7 @@
 
 /* Blanks between columns. */
 enum { GAP = 2 };
+enum { CELL_BYTES_MAX = 8192 }; /* when it is escaped */
 
 void table_init(struct table *table, const struct table_column *columns)
 {
@@ -40,6 +41,7 @@ void table_add(struct table *table, const char *text)
         table->cell_count >= TABLE_ROWS_MAX * table->column_count ||
         !HF_ARRAY_RESERVE(table->cells, table->cell_count, table->capacity) ||
         hf_escape_add(&table->text, text, strlen(text)) ||
+        table->text.size - start > CELL_BYTES_MAX ||
         hf_buf_add(&table->text, "", 1))
         table->failed = true;
     else
