@@ -61,7 +61,8 @@ begin_with() {
         timeout 30 lockrun --key=t/n/short -- true
         renews
     done
-    i=$(curl -sS "$etcd_urls/metrics" | awk '/^grpc_server_started_total.*"etcdserverpb.Watch"/ { print $2 }')
+    i=$(etcd_metric "$etcd_urls" \
+        'grpc_server_started_total{grpc_method="Watch",grpc_service="etcdserverpb.Watch",grpc_type="bidi_stream"}')
     ((i > 3))
 }
 
