@@ -125,15 +125,15 @@ static void leave(const struct guard *guard)
 /*
  * Records in the session file that no process of the job is left. With a cgroup
  * this is not needed, as the empty cgroup proves it, unless that is inside the
- * cgroup of another job and goes away with it. If processes were left running,
- * it is always recorded, so that the next holder does not take them for the job
- * and kill them.
+ * cgroup of another job and goes away with it, or the next holder is waiting
+ * and cannot see it. If processes were left running, it is always recorded, so
+ * that the next holder does not take them for the job and kill them.
  */
 static void tell_gone(const struct guard *guard)
 {
     if (guard->orders->state_fd >= 0 &&
         (guard->tree->cgroup.fd < 0 || guard->page->has_let_go ||
-         guard->lockrun_fd < 0))
+         guard->lockrun_fd < 0 || guard->page->deed != GUARDIAN_DID_NOTHING))
         (void)hf_local_job_phase(guard->orders->sys, guard->orders->state_fd,
                                  HF_PHASE_GONE);
 }

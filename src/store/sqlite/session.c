@@ -4,6 +4,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -15,6 +16,9 @@
 /* The offset of a part in the file. */
 #define AT(part)                                                               \
     (HF_STORE_STATE_BYTES + (off_t)offsetof(struct hf_sqlite_session, part))
+
+/* How long to wait for the guardian of an expired lease, and in which steps. */
+enum { GUARDIAN_MS = 1000, LOOK_MS = 5 };
 
 struct hf_sqlite_run_name hf_sqlite_run_name(char letter, uint64_t number)
 {
@@ -347,16 +351,49 @@ struct hf_buf hf_sqlite_session_read_cache(struct hf_sqlite *sq, int fd)
 
 /* ---- the end of a lease ---- */
 
+/* Whether the job is proven gone in time. The limit is for the whole
+ * transaction, since others wait for the store lock. */
+static bool wait_for_guardian(struct hf_sqlite *sq, hf_lease_id lease)
+{
+    struct hf_time until = hf_time_add(sq->db.now, hf_span_ms(GUARDIAN_MS));
+    struct hf_sqlite_evidence found;
+    const struct hf_sqlite_job *job = &found.session.job;
+
+    for (int waited_ms = 0;; waited_ms += LOOK_MS) {
+        hf_sqlite_session_prove(sq, lease, &found);
+        if (found.is_valid &&
+            (!may_have_job(sq, job) ||
+             hf_sqlite_cgroup_is_empty(sq, found.session.cgroup, job)))
+            return true;
+        if (found.proof != HF_PROOF_LIVES || waited_ms >= GUARDIAN_MS ||
+            hf_time_reached(until, sq->sys->steady(sq->sys)))
+            return false;
+        (void)poll(NULL, 0, LOOK_MS);
+    }
+}
+
+static void mark_ended(struct hf_sqlite *sq, hf_lease_id lease)
+{
+    hf_sqlite_session_announce(sq, lease, HF_SQLITE_ENDED);
+    hf_db_clear_error(&sq->db);
+}
+
 /* Normally the job is dead by now. It may still be running if the processes
- * that should have killed it were killed or stopped. */
+ * that should have killed it are late, stopped or dead. */
 void hf_sqlite_session_stop(struct hf_sqlite *sq,
                             const struct hf_sqlite_evidence *found)
 {
     const struct hf_sqlite_session *session = &found->session;
+    bool is_empty;
 
-    if (found->is_valid && may_have_job(sq, &session->job) &&
-        !hf_sqlite_cgroup_kill(sq, session->cgroup, &session->job,
-                               &found->about))
+    if (!hf_db_ok(&sq->db) || !found->is_valid ||
+        !may_have_job(sq, &session->job))
+        return;
+    /* A late guardian then no longer waits for a renewal. */
+    mark_ended(sq, session->job.lease);
+    is_empty = hf_sqlite_cgroup_kill(sq, session->cgroup, &session->job,
+                                     &found->about);
+    if (!wait_for_guardian(sq, session->job.lease) && !is_empty)
         hf_db_notify(
             &sq->db,
             "the lease of the previous holder has expired, but its job could "
@@ -368,8 +405,7 @@ void hf_sqlite_session_end(struct hf_sqlite *sq, hf_lease_id lease)
 {
     if (!hf_db_ok(&sq->db))
         return;
-    hf_sqlite_session_announce(sq, lease, HF_SQLITE_ENDED);
-    hf_db_clear_error(&sq->db);
+    mark_ended(sq, lease);
     hf_sqlite_session_unlink(sq, lease);
 }
 

@@ -99,7 +99,8 @@ bool hf_sqlite_session_write_cache(struct hf_sqlite *sq, int fd,
                                    const struct hf_buf *cache);
 /* Empty if it is damaged or cannot be read. The caller clears it. */
 struct hf_buf hf_sqlite_session_read_cache(struct hf_sqlite *sq, int fd);
-/* The keys of the lease are about to be taken: kill the cgroup of its job. */
+/* The keys of the lease are about to be taken: kill the cgroup of its job, or
+ * give its guardian up to a second to kill the job. */
 void hf_sqlite_session_stop(struct hf_sqlite *sq,
                             const struct hf_sqlite_evidence *found);
 /* Mark the file as ended, for those who have it open, and delete it. */
