@@ -131,6 +131,25 @@ sweeps() {
     sweeps
 }
 
+@test "an expiry tells the other arbiters, and they finish it without a sweep" {
+    ctl() { "$etcdctl" --endpoints="$etcd_urls" "$@"; }
+    etcd_cluster one 1
+    serve
+    first_epoch
+    answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
+    # The first step of an expiry, as another arbiter takes it. The keys stay for now.
+    id=$(ctl get --prefix --keys-only /holdfast/lease/ | sed -n 's|.*/||p')
+    printf '\nput --lease=%s /holdfast/ended/%s ""\ndel /holdfast/lease/%s\n\n\n' \
+        "${id:0:12}" "$id" "$id" | ctl txn
+    within 20 lockrun -n --key=t/n/k -- true
+    [ -z "$(ctl get --prefix --keys-only /holdfast/ended/)" ]
+    # Its own expiries put that key too.
+    "$etcdctl" --endpoints="$etcd_urls" watch --prefix --rev=1 /holdfast/ended/ >"$D/ended" 3>&- &
+    pids+=($!)
+    answers 201 POST /v1/locks/t/n/k '{"ttl_ms":5000}'
+    within 30 eval '[ "$(grep -c PUT "$D/ended")" = 2 ]'
+}
+
 @test "reports count waits, holds and keys" {
     etcd_cluster one 1
     serve

@@ -191,10 +191,15 @@ static Hf__Op *end_or_adopt(struct hf_build *build,
                             const struct hf_etcd_lease *lease)
 {
     ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", lease->id);
-    Hf__TxnRequest *txn = hf_build_txn(build, 1, 1, 1);
+    Hf__TxnRequest *txn = hf_build_txn(build, 1, 2, 1);
 
     hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
                 HF__COMPARE_RESULT__COMPARE_EQUAL, lease->changed);
+    /* Tells the other handles, in case we die before we have revoked it. */
+    if (lease->has_lapsed && !build->etcd->has_alarm)
+        txn->success[txn->n_success++] =
+            hf_build_put(build, hf_build_lease_key(build, "ended/", lease->id),
+                         (ProtobufCBinaryData){0, NULL}, lease->id);
     txn->success[txn->n_success++] = lease->has_lapsed
                                          ? hf_build_delete(build, key)
                                          : hf_build_lease_put(build, lease);
