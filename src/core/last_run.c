@@ -48,28 +48,44 @@ void hf_last_run_path(char to[HF_PATH_SIZE], struct hf_wall now,
     snprintf(to, HF_PATH_SIZE, "%s%s", hf_last_run_prefix(now, period), key);
 }
 
-enum hf_err hf_last_run_encode(const struct hf_hold_info *info,
+enum hf_err hf_last_run_encode(struct hf_holder_cache *cache,
+                               const struct hf_hold_info *info,
                                struct hf_value *to)
 {
-    return hf_value_encode(fields, info, HF_RECORD_SIZE - 1, to) ? HF_ERR_NOMEM
-                                                                 : HF_ERR_OK;
+    struct hf_hold_info *entry;
+
+    if (hf_value_encode(fields, info, HF_RECORD_SIZE - 1, to))
+        return HF_ERR_NOMEM;
+    entry = hf_holder_cache_put(cache, hf_bytes_of(to->text), &info->who);
+    if (entry) {
+        entry->token = info->token;
+        entry->age_ms = info->age_ms;
+        entry->result = info->result;
+    }
+    return HF_ERR_OK;
 }
 
-enum hf_err hf_last_run_info(const struct hf_record *record,
+enum hf_err hf_last_run_info(const struct hf_holder_cache *cache,
+                             const struct hf_record *record,
                              struct hf_hold_info *info)
 {
     const size_t skip = strlen(ROOT "0/");
     struct hf_bytes path = record->key;
+    const struct hf_hold_info *entry;
     struct hf_error error;
-    enum hf_err err;
+    enum hf_err err = HF_ERR_OK;
 
     if (path.size <= skip || path.size - skip >= HF_KEY_SIZE ||
         memcmp(path.data, ROOT, strlen(ROOT)) != 0)
         return HF_ERR_DAMAGED;
+    entry = hf_holder_cache_find(cache, record->value);
     memset(info, 0, sizeof(*info));
+    if (entry && entry->result.ending)
+        *info = *entry;
+    else
+        err = hf_field_decode(fields, record->value.data, record->value.size,
+                              info, &error);
     memcpy(info->key, path.data + skip, path.size - skip);
-    err = hf_field_decode(fields, record->value.data, record->value.size, info,
-                          &error);
     if (err == HF_ERR_NOMEM)
         return err;
     if (err || info->who.version != HF_RECORD_VERSION ||

@@ -20,11 +20,14 @@ const char *hf_last_run_prefix(struct hf_wall now, enum hf_period period);
 /* `key` may be the start of keys. */
 void hf_last_run_path(char to[HF_PATH_SIZE], struct hf_wall now,
                       enum hf_period period, const char *key);
-/* Uses `who`, `token`, `age_ms` and `result`. Errors: NOMEM. */
-enum hf_err hf_last_run_encode(const struct hf_hold_info *info,
+/* Uses `who`, `token`, `age_ms` and `result`. Errors: NOMEM. In both, `cache`
+ * may be NULL. With it, `who` may come back with more than the record has. */
+enum hf_err hf_last_run_encode(struct hf_holder_cache *cache,
+                               const struct hf_hold_info *info,
                                struct hf_value *to);
 /* Errors: DAMAGED (it is no such record), NOMEM. */
-enum hf_err hf_last_run_info(const struct hf_record *record,
+enum hf_err hf_last_run_info(const struct hf_holder_cache *cache,
+                             const struct hf_record *record,
                              struct hf_hold_info *info);
 
 #endif

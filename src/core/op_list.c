@@ -196,7 +196,7 @@ static bool add_record(struct hf_op *op, const struct hf_record *record)
     struct hf_error error = {.code = HF_ERR_NOMEM,
                              .text = "out of memory for the list"};
     bool ended = op->request->in.list.ended;
-    enum hf_err err = ended ? hf_last_run_info(record, info)
+    enum hf_err err = ended ? hf_last_run_info(NULL, record, info)
                             : hf_record_info(record, info, &error);
 
     /* Fail, because a list must not omit a valid record. */

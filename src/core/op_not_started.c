@@ -30,7 +30,7 @@ static void start(struct hf_op *op)
            sizeof(info.who.class_name));
     hf_policy_name_grant(op, info.who.grant);
     hf_since_now(op->core, &info.who);
-    if (hf_last_run_encode(&info, value)) {
+    if (hf_last_run_encode(NULL, &info, value)) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
         return;
     }

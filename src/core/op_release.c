@@ -57,7 +57,7 @@ static void note_result(struct hf_op *op, const struct hf_holder *who)
         info.age_ms = op->core->wall.ns / 1000000 - who->since_wall_ms;
     hf_last_run_path(release->ran_path, op->core->wall, HF_PERIOD_CURRENT,
                      release->hold.key);
-    (void)hf_last_run_encode(&info, &release->ran);
+    (void)hf_last_run_encode(hf_memo_holders(op->core), &info, &release->ran);
 }
 
 /* For a release that does not read the hold: the client says who it is. */

@@ -309,7 +309,8 @@ static enum hf_err see(struct hf_core *core, const struct hf_change *change,
                                &seen->info, NULL);
     seen->is_record = !err;
     if (err == HF_ERR_DAMAGED && !change->is_delete) {
-        err = hf_last_run_info(&change->record, &seen->info);
+        err = hf_last_run_info(hf_memo_holders(core), &change->record,
+                               &seen->info);
         seen->is_result = !err;
     }
     return err == HF_ERR_NOMEM ? err : HF_ERR_OK;

@@ -228,21 +228,34 @@ enum hf_err hf_record_decode_holder(struct hf_bytes value,
                   error);
 }
 
-/* 0 without a cache. */
-static uint64_t hash_of(const struct hf_holder_cache *cache, struct hf_bytes of)
+struct hf_hold_info *hf_holder_cache_put(struct hf_holder_cache *cache,
+                                         struct hf_bytes value,
+                                         const struct hf_holder *holder)
 {
-    return cache && of.size ? hf_siphash(cache->key, of.data, of.size) : 0;
+    struct hf_hold_info *entry;
+    uint64_t hash;
+
+    if (!cache || !value.size)
+        return NULL;
+    hash = hf_siphash(cache->key, value.data, value.size);
+    cache->newest = (cache->newest + 1) % HF_HOLDERS_CACHED;
+    cache->places[hash % HF_HOLDER_PLACES] = cache->newest;
+    cache->hashes[cache->newest] = hash;
+    entry = &cache->infos[cache->newest];
+    entry->who = *holder;
+    entry->result.ending = HF_ENDING_UNKNOWN;
+    return entry;
 }
 
-void hf_holder_cache_put(struct hf_holder_cache *cache, struct hf_bytes value,
-                         const struct hf_holder *holder)
+const struct hf_hold_info *
+hf_holder_cache_find(const struct hf_holder_cache *cache, struct hf_bytes value)
 {
-    uint64_t hash = hash_of(cache, value);
+    uint64_t hash = cache && value.size
+                        ? hf_siphash(cache->key, value.data, value.size)
+                        : 0;
+    size_t place = hash ? cache->places[hash % HF_HOLDER_PLACES] : 0;
 
-    if (!hash)
-        return;
-    cache->hashes[hash % HF_HOLDERS_CACHED] = hash;
-    cache->holders[hash % HF_HOLDERS_CACHED] = *holder;
+    return hash && cache->hashes[place] == hash ? &cache->infos[place] : NULL;
 }
 
 enum hf_err hf_holder_cache_decode(struct hf_holder_cache *cache,
@@ -250,16 +263,16 @@ enum hf_err hf_holder_cache_decode(struct hf_holder_cache *cache,
                                    struct hf_holder *holder,
                                    struct hf_error *error)
 {
-    uint64_t hash = hash_of(cache, value);
+    const struct hf_hold_info *entry = hf_holder_cache_find(cache, value);
     enum hf_err err;
 
-    if (hash && cache->hashes[hash % HF_HOLDERS_CACHED] == hash) {
-        *holder = cache->holders[hash % HF_HOLDERS_CACHED];
+    if (entry && !entry->result.ending) {
+        *holder = entry->who;
         return HF_ERR_OK;
     }
     err = hf_record_decode_holder(value, holder, error);
     if (!err)
-        hf_holder_cache_put(cache, value, holder);
+        (void)hf_holder_cache_put(cache, value, holder);
     return err;
 }
 

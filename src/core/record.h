@@ -122,18 +122,26 @@ enum hf_err hf_record_decode_map(const struct hf_record *found,
 enum hf_err hf_record_info(const struct hf_record *record,
                            struct hf_hold_info *info, struct hf_error *error);
 
-/* The holders that were decoded last, by a keyed hash of their JSON. A release
- * and each watcher read the same record, and to parse it is the largest part
- * of their work. Starts zeroed, with `key` set. */
-enum { HF_HOLDERS_CACHED = 1024 };
+/* What the last records said, by a keyed hash of their JSON. A release and each
+ * watcher read the same record, and to parse it is the largest part of their
+ * work. Starts zeroed, with `key` set. */
+enum { HF_HOLDERS_CACHED = 1024, HF_HOLDER_PLACES = 16384 };
 struct hf_holder_cache {
     const uint8_t *key; /* 16 secret bytes */
+    uint16_t newest;
+    uint16_t places[HF_HOLDER_PLACES]; /* by hash */
     uint64_t hashes[HF_HOLDERS_CACHED];
-    struct hf_holder holders[HF_HOLDERS_CACHED];
+    /* `who`; for a last run also `token`, `age_ms` and `result`. */
+    struct hf_hold_info infos[HF_HOLDERS_CACHED];
 };
-/* `value` is what `holder` encodes to. In all three, `cache` may be NULL. */
-void hf_holder_cache_put(struct hf_holder_cache *cache, struct hf_bytes value,
-                         const struct hf_holder *holder);
+/* `value` is what `holder` encodes to. Returns the entry, which has no result.
+ * In all four, `cache` may be NULL, and then has no entries. */
+struct hf_hold_info *hf_holder_cache_put(struct hf_holder_cache *cache,
+                                         struct hf_bytes value,
+                                         const struct hf_holder *holder);
+const struct hf_hold_info *
+hf_holder_cache_find(const struct hf_holder_cache *cache,
+                     struct hf_bytes value);
 /* Like hf_record_decode_holder and hf_record_info. */
 enum hf_err hf_holder_cache_decode(struct hf_holder_cache *cache,
                                    struct hf_bytes value,
