@@ -294,16 +294,24 @@ static int64_t close_found(struct trail *trail, sqlite3_stmt *find, int64_t id,
     return ms;
 }
 
-/* End the hold or wait of this row. Returns its start, or 0. */
+/* End the hold or wait of this row. Returns its start, or 0. "is_hold IN (0,
+ * 1)" would cost a temporary table too. */
 static int64_t close_own(struct trail *trail, int64_t id,
                          const struct hf_audit_row *row)
 {
-    return close_found(
-        trail,
-        query(trail,
-              FIND_OPEN " AND key = ? AND is_hold IN (0, 1) AND grant_id = ?",
-              "tg", row->key, row->who.grant),
-        id, row);
+    int64_t ms = 0;
+
+    for (int64_t is_hold = 0; is_hold < 2; is_hold++) {
+        int64_t found_ms = close_found(
+            trail,
+            query(trail,
+                  FIND_OPEN " AND key = ? AND is_hold = ? AND grant_id = ?",
+                  "tig", row->key, is_hold, row->who.grant),
+            id, row);
+
+        ms = found_ms ? found_ms : ms;
+    }
+    return ms;
 }
 
 /* End the hold that an exclusive one replaces. Returns its start, or 0. A share
