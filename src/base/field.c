@@ -56,11 +56,12 @@ static bool is_empty(const struct hf_field *field, const uint8_t *at)
 static enum hf_err add_hex(struct hf_buf *to, const uint8_t *bytes, size_t size)
 {
     hf_buf_add(to, "\"", 1);
-    for (size_t i = 0; i < size; i++) {
-        char pair[3];
+    for (size_t i = 0; i < size; i += 16) {
+        size_t count = size - i < 16 ? size - i : 16;
+        char digits[2 * 16 + 1];
 
-        hf_hex(bytes + i, 1, pair);
-        hf_buf_add(to, pair, 2);
+        hf_hex(bytes + i, count, digits);
+        hf_buf_add(to, digits, 2 * count);
     }
     return hf_buf_add(to, "\"", 1);
 }
@@ -90,7 +91,7 @@ static enum hf_err add_decimal(struct hf_buf *to, uint64_t number)
  */
 static size_t that_fits(const char *text, size_t size, size_t room)
 {
-    size_t at = 0;
+    size_t at = 2 * size <= room ? size : 0;
 
     while (at < size) {
         uint32_t code;
@@ -179,9 +180,9 @@ enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
         const uint8_t *at = (const uint8_t *)record + field->offset;
         enum hf_err err;
 
-        hf_assert(hf_field_is_sound(field));
         if (field->need == HF_FIELD_OPTIONAL && is_empty(field, at))
             continue;
+        hf_assert(hf_field_is_sound(field));
         hf_buf_add_str(to, before);
         hf_buf_add_str(to, field->name);
         hf_buf_add_str(to, "\":");

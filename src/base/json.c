@@ -12,11 +12,14 @@ enum hf_err hf_json_add_string(struct hf_buf *to, const char *text, size_t size)
 
     hf_buf_add(to, "\"", 1);
     while (at < size) {
-        uint32_t code;
-        size_t length = hf_utf8_read(text + at, size - at, &code);
+        uint32_t code = (uint8_t)text[at];
+        bool is_ascii = code >= ' ' && code <= '~';
+        size_t length =
+            is_ascii ? 1 : hf_utf8_read(text + at, size - at, &code);
         bool is_quoted = length == 1 && (code == '"' || code == '\\');
 
-        if (length > 0 && !is_quoted && !hf_utf8_is_unsafe(code)) {
+        if (length > 0 && !is_quoted &&
+            (is_ascii || !hf_utf8_is_unsafe(code))) {
             at += length;
             continue;
         }
