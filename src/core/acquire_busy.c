@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* What an ACQUIRE tells a client that does not get the key, or not yet. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "core/acquire.h"
 
@@ -9,15 +8,13 @@
 static uint64_t position_of(const struct hf_op *op,
                             const struct hf_acquire_seen *seen)
 {
-    size_t size = strlen(op->paths.wait);
+    struct hf_bytes mine = hf_bytes_of(op->paths.wait);
     size_t i;
 
     if (!seen->wait)
         return seen->waits->count + 1;
     for (i = 0; i < seen->waits->record_count; i++) {
-        const struct hf_bytes *key = &seen->waits->records[i].key;
-
-        if (key->size == size && memcmp(key->data, op->paths.wait, size) == 0)
+        if (hf_bytes_is_equal(seen->waits->records[i].key, mine))
             return i + 1;
     }
     return seen->waits->count;

@@ -33,8 +33,7 @@ enum hf_err hf_action_encode(const struct hf_op *op, enum hf_event_kind kind,
 
 static bool is_at(const struct hf_record *record, const char *path)
 {
-    return record->key.size == strlen(path) &&
-           memcmp(record->key.data, path, record->key.size) == 0;
+    return hf_bytes_is_equal(record->key, hf_bytes_of(path));
 }
 
 bool hf_action_is_news(const struct hf_change *change)

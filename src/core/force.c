@@ -68,17 +68,13 @@ enum hf_err hf_force_decode(const struct hf_record *record,
     return HF_ERR_OK;
 }
 
-static bool starts_with(struct hf_bytes path, const char *root)
-{
-    return path.size >= strlen(root) &&
-           memcmp(path.data, root, strlen(root)) == 0;
-}
-
 bool hf_force_is_news(const struct hf_change *change)
 {
     return !change->is_delete &&
-           (starts_with(change->record.key, HF_PATH_REQUESTS) ||
-            starts_with(change->record.key, HF_PATH_FORCED));
+           (hf_bytes_has_prefix(change->record.key,
+                                hf_bytes_of(HF_PATH_REQUESTS)) ||
+            hf_bytes_has_prefix(change->record.key,
+                                hf_bytes_of(HF_PATH_FORCED)));
 }
 
 bool hf_force_has_revoked(const struct hf_action_result *list,

@@ -10,13 +10,6 @@
 #include "base/hex.h"
 #include "core/op.h"
 
-static bool is_row(const struct hf_record *row, const char *path)
-{
-    size_t size = strlen(path);
-
-    return row->key.size == size && memcmp(row->key.data, path, size) == 0;
-}
-
 /* Does the key of this row fit into a path? If not, somebody else put it there.
  * It still blocks, like any row that cannot be parsed. */
 static bool is_path(const struct hf_record *row)
@@ -55,7 +48,7 @@ void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
     for (i = 0; i < rows->record_count; i++) {
         const struct hf_record *row = &rows->records[i];
 
-        if (is_row(row, mine))
+        if (hf_bytes_is_equal(row->key, hf_bytes_of(mine)))
             return;
         if (mode == HF_SHARED && is_shared(row, &who))
             continue;

@@ -141,12 +141,9 @@ static const struct hf_action *write_at(struct place *place)
 static bool covers(const struct hf_action *action,
                    const struct hf_action *other)
 {
-    size_t size = action->key.size;
-
-    if (other->key.size < size ||
-        (size && memcmp(action->key.data, other->key.data, size) != 0))
-        return false;
-    return action->kind == HF_DO_DELETE_PREFIX || other->key.size == size;
+    return action->kind == HF_DO_DELETE_PREFIX
+               ? hf_bytes_has_prefix(other->key, action->key)
+               : hf_bytes_is_equal(other->key, action->key);
 }
 
 /* Compare all pairs: there are only a handful, and this needs no memory. */

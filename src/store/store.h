@@ -39,6 +39,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include "base/err.h"
 #include "base/time.h"
@@ -63,6 +64,18 @@ struct hf_bytes {
     const char *data;
     size_t size;
 };
+
+static inline bool hf_bytes_has_prefix(struct hf_bytes key,
+                                       struct hf_bytes prefix)
+{
+    return key.size >= prefix.size &&
+           (!prefix.size || !memcmp(key.data, prefix.data, prefix.size));
+}
+
+static inline bool hf_bytes_is_equal(struct hf_bytes a, struct hf_bytes b)
+{
+    return a.size == b.size && hf_bytes_has_prefix(a, b);
+}
 
 /* Identifies a lease within one store; 0 means "no lease". */
 typedef uint64_t hf_lease_id;

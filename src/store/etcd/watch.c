@@ -202,12 +202,8 @@ static void open_stream(struct hf_etcd *etcd)
 static bool concerns(const struct hf_store_request *request,
                      const struct hf_feed_change *change)
 {
-    const struct hf_bytes *key = &change->of.record.key;
-
     return change->of.revision > request->after &&
-           key->size >= request->prefix.size &&
-           (!request->prefix.size ||
-            memcmp(key->data, request->prefix.data, request->prefix.size) == 0);
+           hf_bytes_has_prefix(change->of.record.key, request->prefix);
 }
 
 /* Copy a change to the memory of the answer. */

@@ -150,7 +150,7 @@ static bool has_answer(struct hf_db *db, struct hf_store_request *watch)
         return true;
     return watch->wake == HF_WAKE_CHANGED_OR_FIRST &&
            hf_db_first_in_queue(db, watch->prefix, &row) &&
-           hf_db_is_equal(row.record.key, watch->prefix);
+           hf_bytes_is_equal(row.record.key, watch->prefix);
 }
 
 void hf_db_check_watches(struct hf_db *db, uint32_t tag)

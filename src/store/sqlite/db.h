@@ -136,17 +136,6 @@ static inline void hf_db_clear_error(struct hf_db *db)
     db->is_unknown = false;
 }
 
-static inline bool hf_db_has_prefix(struct hf_bytes key, struct hf_bytes prefix)
-{
-    return key.size >= prefix.size &&
-           (!prefix.size || !memcmp(key.data, prefix.data, prefix.size));
-}
-
-static inline bool hf_db_is_equal(struct hf_bytes a, struct hf_bytes b)
-{
-    return a.size == b.size && hf_db_has_prefix(a, b);
-}
-
 /* ---- db.c: statements, commits and recovery ---- */
 
 /* A parameter of a statement. PREFIX_END is above all keys with that prefix. */

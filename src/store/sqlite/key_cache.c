@@ -51,7 +51,7 @@ bool hf_sqlite_cache_find(const struct hf_buf *cache, struct hf_bytes key,
                           struct hf_record *record)
 {
     for (size_t at = 0; hf_sqlite_cache_next(cache, &at, record);) {
-        if (hf_db_is_equal(record->key, key))
+        if (hf_bytes_is_equal(record->key, key))
             return true;
     }
     return false;
@@ -69,7 +69,7 @@ static void update(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
     while (hf_db_next(&sq->db, rows, &row))
         hf_sqlite_cache_add(&cache, &row.record);
     if (hf_db_check(&sq->db, cache.failed ? SQLITE_NOMEM : SQLITE_OK) &&
-        !hf_db_is_equal(old, (struct hf_bytes){cache.data, cache.size}) &&
+        !hf_bytes_is_equal(old, (struct hf_bytes){cache.data, cache.size}) &&
         hf_sqlite_session_write_cache(sq, own->fd, &cache)) {
         hf_buf_clear(&own->cache);
         own->cache = cache;

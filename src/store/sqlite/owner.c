@@ -150,7 +150,7 @@ static void find_due_watches(struct hf_db *db)
          watch = watch->link) {
         for (const struct hf_db_change *change = db->changes;
              change && watch->tag == HF_DB_WATCH_IDLE; change = change->next) {
-            if (hf_db_has_prefix(change->key, watch->prefix))
+            if (hf_bytes_has_prefix(change->key, watch->prefix))
                 watch->tag = HF_DB_WATCH_DUE;
         }
     }

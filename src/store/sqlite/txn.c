@@ -92,7 +92,7 @@ static void read_many(struct hf_db *db, struct hf_store_request *request,
     struct hf_db_row row;
 
     while (hf_db_next(db, rows, &row)) {
-        if (is_range && hf_db_is_equal(row.record.key, action->value))
+        if (is_range && hf_bytes_is_equal(row.record.key, action->value))
             continue;
         if (++result->count > action->limit)
             break;

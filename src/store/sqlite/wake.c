@@ -92,12 +92,12 @@ static void wake_key(struct hf_sqlite *sq, struct hf_bytes key, size_t least)
     while (key.size >= least && hf_db_step(&sq->db, rows)) {
         struct hf_bytes prefix = hf_db_column(rows, 0);
 
-        if (hf_db_has_prefix(key, prefix)) {
+        if (hf_bytes_has_prefix(key, prefix)) {
             visit(sq, rows, prefix.size >= least);
         } else if (key.size) {
             do
                 key.size--;
-            while (!hf_db_has_prefix(prefix, key));
+            while (!hf_bytes_has_prefix(prefix, key));
             rows = HF_QUERY(&sq->db, sql, HF_BLOB(key));
         }
     }
