@@ -9,9 +9,13 @@
 #include "arbiter/oidc.h"
 #include "arbiter/persons.h"
 #include "base/fnv.h"
+#include "base/proc.h"
 #include "base/spelling.h"
 
 enum { LIST_BYTES_MAX = 4096 };
+/* A NUL, and one byte more than is allowed, so that the parser notices a file
+ * that is too long. */
+enum { FILE_ROOM = HF_YAML_BYTES_MAX + 2 };
 
 enum kind { TEXT, LIST, NUMBER, PERSONS, READERS };
 
@@ -299,44 +303,22 @@ static enum hf_err read_group(struct arbiter_config *config, const char *group,
     return err;
 }
 
-/* Returns the size, or -1 with errno. One byte more than is allowed is read, so
- * that the parser notices a file that is too long. */
-static ssize_t slurp(const char *path, char *to, size_t room)
-{
-    FILE *file = fopen(path, "re");
-    size_t size;
-    int errnum;
-
-    if (!file)
-        return -1;
-    size = fread(to, 1, room, file);
-    errnum = ferror(file) ? errno : 0;
-    (void)fclose(file);
-    errno = errnum;
-    return errnum ? -1 : (ssize_t)size;
-}
-
 static enum hf_err read_file(struct arbiter_config *config, const char *path,
                              bool is_needed, struct arbiter_options *options,
                              struct hf_error *error)
 {
-    size_t room = HF_YAML_BYTES_MAX + 1;
-    ssize_t size;
+    char bytes[FILE_ROOM];
+    ssize_t size = hf_proc_read(path, bytes, sizeof(bytes));
     enum hf_err err;
 
-    config->bytes = malloc(room);
-    if (!config->bytes)
-        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    size = slurp(path, config->bytes, room);
-    if (size < 0 && errno == ENOENT && !is_needed)
+    if (size == -ENOENT && !is_needed)
         return HF_ERR_OK;
     if (size < 0)
         return hf_error_set_errno(
-            error, errno == EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, errno,
+            error, size == -EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, (int)-size,
             "cannot read %s", path);
-    options->file_hash = hf_fnv(HF_FNV_START, config->bytes, (size_t)size);
-    err =
-        hf_yaml_parse(&config->yaml, path, config->bytes, (size_t)size, error);
+    options->file_hash = hf_fnv(HF_FNV_START, bytes, (size_t)size);
+    err = hf_yaml_parse(&config->yaml, path, bytes, (size_t)size, error);
     if (err)
         return err;
     if (config->yaml.root->kind != HF_YAML_MAP)
@@ -388,8 +370,8 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
 const char *arbiter_config_changed(const struct arbiter_options *options)
 {
     const char *path = options->config ? options->config : ARBITER_CONFIG;
-    char bytes[HF_YAML_BYTES_MAX + 1];
-    ssize_t size = slurp(path, bytes, sizeof(bytes));
+    char bytes[FILE_ROOM];
+    ssize_t size = hf_proc_read(path, bytes, sizeof(bytes));
     uint64_t hash = size < 0 ? 0 : hf_fnv(HF_FNV_START, bytes, (size_t)size);
 
     return hash == options->file_hash ? NULL : path;
@@ -402,6 +384,4 @@ void arbiter_config_clear(struct arbiter_config *config)
     hf_buf_clear(&config->arbiters);
     hf_buf_clear(&config->listen);
     hf_buf_clear(&config->proxies);
-    free(config->bytes);
-    config->bytes = NULL;
 }

@@ -66,7 +66,6 @@ struct arbiter_options {
 
 /* The memory behind the settings that came from the file. */
 struct arbiter_config {
-    char *bytes;
     struct hf_yaml yaml;
     struct hf_buf store;
     struct hf_buf arbiters;
