@@ -7,6 +7,7 @@
 #include "arbiter/arbiter.h"
 #include "arbiter/net/tls_name.h"
 #include "base/utc.h"
+#include "base/words.h"
 #include "service/names.h"
 
 #define FORWARDED "X-Forwarded-Client-Cert"
@@ -48,18 +49,6 @@ bool arbiter_identify(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE])
     }
     /* A name that was cut off could be that of somebody else. */
     return size > 0 && size < HF_IDENTITY_SIZE;
-}
-
-static bool is_listed(const char *list, const char *name)
-{
-    while (list && *list) {
-        size_t size = strcspn(list, ",");
-
-        if (size == strlen(name) && memcmp(list, name, size) == 0)
-            return true;
-        list += size + (list[size] == ',');
-    }
-    return false;
 }
 
 bool arbiter_is_certificate_name(const char *name, size_t size)
@@ -146,7 +135,7 @@ int arbiter_authenticate(const struct arbiter *arbiter,
     if (is_named && check_revoked(arbiter, to, exchange->peer->issued, error))
         return 403;
     /* A proxy never acts in its own name: all its clients would share it. */
-    if (is_named && is_listed(arbiter->proxies, to))
+    if (is_named && hf_word_index(arbiter->proxies, ",", to) >= 0)
         return name_forwarded(arbiter, header, to, error);
     if (header) {
         (void)hf_error_set(

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/file.h"
+#include "base/words.h"
 #include "base/yaml.h"
 
 static const struct {
@@ -46,18 +47,6 @@ void hf_config_clear(struct hf_config *config)
     for (size_t i = 0; i < MEMBERS; i++)
         free(*member_of(config, i));
     *config = (struct hf_config){.store = NULL};
-}
-
-static bool is_one_of(const char *text, const char *words)
-{
-    while (*words) {
-        size_t size = strcspn(words, ",");
-
-        if (strlen(text) == size && memcmp(text, words, size) == 0)
-            return true;
-        words += size + strspn(words + size, ", ");
-    }
-    return false;
 }
 
 /* A list of strings, with commas in between. NULL: it is none, or too long. */
@@ -104,7 +93,8 @@ static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
         if (node->kind != HF_YAML_SCALAR || !node->text[0])
             return hf_yaml_error(yaml, node->mark, error, "%s must be a string",
                                  node->name);
-        if (members[i].words && !is_one_of(node->text, members[i].words))
+        if (members[i].words &&
+            hf_word_index(members[i].words, ", ", node->text) < 0)
             return hf_yaml_error(yaml, node->mark, error,
                                  "%s must be one of: %s", node->name,
                                  members[i].words);

@@ -6,6 +6,7 @@
 
 #include "base/duration.h"
 #include "base/spelling.h"
+#include "base/words.h"
 #include "base/yaml.h"
 
 #define MEMBER(name) offsetof(struct hf_class, name)
@@ -118,30 +119,13 @@ static enum hf_err read_count(struct reader *reader,
     return HF_ERR_OK;
 }
 
-/* Index of `word` in a list separated by blanks, or -1. */
-static int place_in(const char *list, const char *word)
-{
-    size_t size = strlen(word);
-    int place = 0;
-
-    while (list && *list) {
-        size_t next = strcspn(list, " ");
-
-        if (next == size && memcmp(list, word, size) == 0)
-            return place;
-        list += next + strspn(list + next, " ");
-        place++;
-    }
-    return -1;
-}
-
 static enum hf_err refuse_value(const struct reader *reader,
                                 const struct hf_class_field *field,
                                 const struct hf_yaml_node *node)
 {
     bool one = !strchr(field->values, ' ');
 
-    if (place_in(field->later, node->text) >= 0)
+    if (hf_word_index(field->later, " ", node->text) >= 0)
         return hf_yaml_error(&reader->yaml, node->mark, reader->error,
                              "%s: this version does not support %s; use %s",
                              field->path, node->text, field->values);
@@ -278,7 +262,7 @@ static enum hf_err read_value(struct reader *reader,
         return read_count(reader, field, node, to);
     case HF_CLASS_FIELD_CHOICE:
     case HF_CLASS_FIELD_FIXED:
-        place = place_in(field->values, node->text);
+        place = hf_word_index(field->values, " ", node->text);
         if (place < 0)
             return refuse_value(reader, field, node);
         if (field->kind == HF_CLASS_FIELD_CHOICE)
