@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/array.h"
 
@@ -19,11 +20,6 @@ struct hf_span_store {
     int64_t last_ms;
     uint32_t restored_epoch; /* the last one that began with a restore */
 };
-
-static int64_t later(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
 
 static bool is(const struct hf_audit_row *row, const char *change)
 {
@@ -90,8 +86,8 @@ static struct hf_audit_span span_of(const struct hf_audit_row *row)
 static void set_end(struct hf_audit_span *span, const char *end,
                     int64_t sure_ms, int64_t ms)
 {
-    span->until_ms = later(ms, span->since_ms);
-    span->sure_ms = later(sure_ms < ms ? sure_ms : ms, span->since_ms);
+    span->until_ms = MAX(ms, span->since_ms);
+    span->sure_ms = MAX(MIN(sure_ms, ms), span->since_ms);
     span->is_bound = sure_ms < ms;
     snprintf(span->end, sizeof(span->end), "%s", end);
 }
@@ -115,7 +111,7 @@ static struct hf_audit_span *find(const struct hf_spans *spans,
 static void check_clock(struct hf_spans *spans,
                         const struct hf_audit_span *span, int64_t end_ms)
 {
-    int64_t ran_ms = later(span->result.ran_ms, 0);
+    int64_t ran_ms = MAX(span->result.ran_ms, 0);
 
     if (span->token && hf_sum_ns(end_ms, HF_AUDIT_SKEW_MS) < span->since_ms)
         keep_gap(spans, span->lineage, "clock", hf_sum_ns(end_ms, -ran_ms),
@@ -184,7 +180,7 @@ static void displace(struct hf_spans *spans, const struct hf_audit_row *row,
     /* It got the key in a gap, and handing over leaves no row about it. */
     if (needs_previous_holder && row->who.mode == HF_EXCLUSIVE) {
         struct hf_audit_span previous_holder = {
-            .since_ms = later(resumed_ms, row->previous_ms)};
+            .since_ms = MAX(resumed_ms, row->previous_ms)};
 
         memcpy(previous_holder.key, row->key, sizeof(previous_holder.key));
         set_end(&previous_holder, "handed-on", at_ms, at_ms);
@@ -287,7 +283,7 @@ void hf_spans_add(struct hf_spans *spans, const struct hf_audit_row *row)
         /* Beside a share or a slot, an older one may have lasted. */
         store->has_hold |=
             row->who.mode == HF_EXCLUSIVE && !hf_key_slot(row->key);
-        store->last_ms = later(store->last_ms, hf_audit_row_reach(row));
+        store->last_ms = MAX(store->last_ms, hf_audit_row_reach(row));
         if (!store->first_ms)
             store->first_ms = row->time_ms;
     }
@@ -353,7 +349,7 @@ static void add_edges(struct hf_spans *spans, const struct hf_span_store *store)
         if (other == store)
             continue;
         if (other->last_ms < store->began_ms)
-            came_ms = later(came_ms, other->last_ms);
+            came_ms = MAX(came_ms, other->last_ms);
         if (other->first_ms > store->last_ms && other->first_ms < left_ms)
             left_ms = other->first_ms;
     }
@@ -365,7 +361,7 @@ static void add_edges(struct hf_spans *spans, const struct hf_span_store *store)
 
         if (open->end[0] || strcmp(open->lineage, store->lineage) != 0)
             continue;
-        open->sure_ms = later(store->reached_ms, open->since_ms);
+        open->sure_ms = MAX(store->reached_ms, open->since_ms);
         if (open->sure_ms < left_ms && left_ms != INT64_MAX)
             set_end(open, "unknown", open->sure_ms, left_ms);
     }

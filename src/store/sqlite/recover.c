@@ -4,6 +4,7 @@
  * where revisions continue. If it may not, apply hf_db_recover.
  */
 #include <string.h>
+#include <sys/param.h>
 
 #include "store/sqlite/session.h"
 
@@ -42,11 +43,6 @@ struct plan {
 };
 
 #define HOUR (UINT64_C(3600) << 14)
-
-static uint64_t max_u64(uint64_t a, uint64_t b)
-{
-    return a > b ? a : b;
-}
 
 static uint64_t folder_of(const struct hf_sqlite *sq)
 {
@@ -123,19 +119,19 @@ static void find_known(struct hf_sqlite *sq, struct plan *plan)
     /* Strangers may be able to set liveness locks, and must not use up the
      * revisions. */
     if (plan->live < hf_db_clock(&sq->db) + 24 * HOUR)
-        plan->known = max_u64(plan->known, plan->live);
+        plan->known = MAX(plan->known, plan->live);
     if (plan->db_ok) {
-        plan->known = max_u64(plan->known, sq->db.meta.revision);
-        plan->epoch_min = max_u64(plan->epoch_min, sq->db.meta.epoch_min);
+        plan->known = MAX(plan->known, sq->db.meta.revision);
+        plan->epoch_min = MAX(plan->epoch_min, sq->db.meta.epoch_min);
     }
     if (plan->commit_ok) {
-        plan->known = max_u64(plan->known, sq->commit.highest);
-        plan->epoch_min = max_u64(plan->epoch_min, sq->commit.epoch_min);
+        plan->known = MAX(plan->known, sq->commit.highest);
+        plan->epoch_min = MAX(plan->epoch_min, sq->commit.epoch_min);
     }
     if (plan->super_ok)
-        plan->epoch_min = max_u64(plan->epoch_min, sq->super.epoch_min);
+        plan->epoch_min = MAX(plan->epoch_min, sq->super.epoch_min);
     plan->is_before = sq->seen_epoch > plan->epoch_min;
-    plan->epoch_min = max_u64(plan->epoch_min, sq->seen_epoch);
+    plan->epoch_min = MAX(plan->epoch_min, sq->seen_epoch);
 }
 
 /* A liveness lock keeps its directory open, so no new one gets that inode
@@ -218,14 +214,14 @@ static void find_floor(struct hf_sqlite *sq, struct plan *plan)
     plan->jumps = !(plan->commit_now && plan->super_ok &&
                     hf_sqlite_is_same(sq->super.boot, sq->boot));
     if (plan->jumps || !plan->is_current)
-        plan->floor = max_u64(plan->floor, clock);
+        plan->floor = MAX(plan->floor, clock);
     /* Above everything that was ever answered, so that all watches end. */
     if (!plan->is_current && !plan->is_first)
-        plan->floor = max_u64(plan->floor, plan->known + 1);
+        plan->floor = MAX(plan->floor, plan->known + 1);
     if (plan->jumps && plan->super_ok &&
         !(is_clock_good && !sq->super.jumped_to &&
           clock + HOUR > sq->super.bound))
-        plan->floor = max_u64(plan->floor, sq->super.bound);
+        plan->floor = MAX(plan->floor, sq->super.bound);
     plan->raises = !plan->super_ok && !plan->is_first && !plan->commit_now &&
                    !is_clock_good;
     plan->is_before = plan->is_before ||
@@ -267,9 +263,11 @@ static void update_superblock(struct hf_sqlite *sq, const struct plan *plan)
         super.jumped_to = plan->floor;
         super.jumped_at = sq->sys->steady(sq->sys).ns;
     }
-    if (plan->floor >= super.bound || plan->jumps)
-        super.bound =
-            max_u64(super.bound, hf_sqlite_bound(sq, plan->floor + 1));
+    if (plan->floor >= super.bound || plan->jumps) {
+        uint64_t bound = hf_sqlite_bound(sq, plan->floor + 1);
+
+        super.bound = MAX(super.bound, bound);
+    }
     memcpy(super.id, plan->id, sizeof(super.id));
     memcpy(super.boot, sq->boot, sizeof(super.boot));
     memcpy(super.generation, plan->generation, sizeof(super.generation));
@@ -423,13 +421,13 @@ static void update_commit_record(struct hf_sqlite *sq, const struct plan *plan)
 
     /* A number that no earlier commit record had. */
     commit->recovery =
-        max_u64(plan->commit_ok ? commit->recovery : 0, plan->floor) + 1;
+        MAX(plan->commit_ok ? commit->recovery : 0, plan->floor) + 1;
     memcpy(commit->id, plan->id, sizeof(commit->id));
     memcpy(commit->boot, sq->boot, sizeof(commit->boot));
     memcpy(commit->generation, plan->generation, sizeof(commit->generation));
     commit->sequence = sq->super.sequence;
     commit->epoch_min = plan->epoch_min;
-    commit->highest = max_u64(sq->db.meta.revision, plan->known);
+    commit->highest = MAX(sq->db.meta.revision, plan->known);
     commit->folder = folder_of(sq);
     sq->recovery = commit->recovery;
     (void)hf_sqlite_is_in_place(sq);
