@@ -389,11 +389,6 @@ void job_look(struct job *job, struct hf_time now)
         begin_leftovers(job);
 }
 
-void job_set_limits(struct job *job, const struct guardian_limits *limits)
-{
-    guardian_set_limits(&job->guardian, limits);
-}
-
 void job_terminate(struct job *job, struct hf_time kill_at)
 {
     job->kill_at = hf_time_min(job->kill_at, kill_at);

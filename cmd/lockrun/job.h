@@ -93,9 +93,6 @@ void job_drop_cgroup(struct job *job);
 int job_start(struct job *job, const struct guardian_orders *orders,
               struct spawn *spawn, size_t words_added, bool *needs_no_cgroup,
               struct hf_error *error);
-/* The deadlines that the guardian enforces if it does not hear from lockrun
- * again. */
-void job_set_limits(struct job *job, const struct guardian_limits *limits);
 
 /* Handles a signal that lockrun received (other than SIGCHLD). */
 void job_signal(struct job *job, const struct arrived *arrived,

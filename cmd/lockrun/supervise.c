@@ -278,7 +278,7 @@ static void hear_all(struct run *run)
     limits = limits_of(run);
     /* Once the lease is lost the guardian keeps the old deadline. */
     if (!run->is_stopping)
-        job_set_limits(&run->job, &limits);
+        guardian_set_limits(&run->job.guardian, &limits);
     if (hf_session_token(run->session))
         keeper_write(&run->keeper, run->session, run->sys, &run->say);
 }

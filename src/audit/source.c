@@ -166,11 +166,6 @@ static enum hf_err give_change(struct reading *reading,
 
 /* ---- the trail of an arbiter ---- */
 
-static int64_t wall_ms_of(struct hf_sys *sys)
-{
-    return sys->wall(sys).ns / 1000000;
-}
-
 /* How much a trail lacks of what was asked. */
 static int64_t lack_of(const struct hf_request *page)
 {
@@ -227,7 +222,8 @@ static bool note_skew(struct reading *reading, int64_t arbiter_ms)
 {
     struct hf_source *source = reading->source;
     struct hf_time_range *window = source->window;
-    int64_t behind_ms = arbiter_ms - wall_ms_of(source->sys);
+    int64_t behind_ms =
+        arbiter_ms - source->sys->wall(source->sys).ns / 1000000;
     int64_t ahead_ms = reading->now_ms - arbiter_ms;
     int64_t skew_ms = behind_ms > ahead_ms ? behind_ms : ahead_ms;
 

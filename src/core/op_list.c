@@ -155,11 +155,6 @@ static void show_start(struct hf_op *op)
     read_send(op);
 }
 
-static void finish(struct hf_op *op)
-{
-    hf_op_finish(op, HF_ANSWER_DONE);
-}
-
 /* Read the lease of the next record that has one; finish if there is none. */
 static void next_lease(struct hf_op *op)
 {
@@ -171,7 +166,7 @@ static void next_lease(struct hf_op *op)
            request->out.records.infos[*next].lease == 0)
         (*next)++;
     if (*next == request->out.records.info_count) {
-        finish(op);
+        hf_op_finish(op, HF_ANSWER_DONE);
         return;
     }
     hf_store_request_clear(store);

@@ -25,11 +25,6 @@ static void read_record(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
-static void seal_start(struct hf_op *op)
-{
-    read_record(op);
-}
-
 static void finish(struct hf_op *op)
 {
     struct hf_core *core = op->core;
@@ -194,7 +189,7 @@ static void seal_answer(struct hf_op *op, struct hf_send *send)
 const struct hf_op_kind hf_op_seal = {
     .name = "SEAL",
     .size = sizeof(((struct hf_op *)0)->u.seal),
-    .start = seal_start,
+    .start = read_record,
     .answer = seal_answer,
 };
 

@@ -92,6 +92,7 @@ void guardian_changed(struct guardian *guardian,
 struct hf_time guardian_wake_at(const struct guardian *guardian);
 void guardian_tick(struct guardian *guardian, struct hf_time now);
 
+/* The deadlines that it enforces if it does not hear from lockrun again. */
 void guardian_set_limits(struct guardian *guardian,
                          const struct guardian_limits *limits);
 /* lockrun has sent SIGTERM or SIGKILL to the job. */

@@ -8,17 +8,12 @@
 static const char *const names[ACTIVATION_MAX] = {"LISTEN_PID=",
                                                   "WATCHDOG_PID="};
 
-static bool begins_with(const char *text, const char *start)
-{
-    return strncmp(text, start, strlen(start)) == 0;
-}
-
 static void drop(char **environment, const char *name)
 {
     char **to = environment;
 
     for (char **from = environment; *from; from++) {
-        if (!begins_with(*from, name))
+        if (strncmp(*from, name, strlen(name)) != 0)
             *to++ = *from;
     }
     *to = NULL;

@@ -20,11 +20,6 @@
 /* Enough for the longest key, or for the record of the store. */
 enum { QUESTION_SIZE = 16 * HF_BUILD_OP };
 
-static void say(struct hf_etcd *etcd, const char *what)
-{
-    snprintf(etcd->notice, sizeof(etcd->notice), "%s", what);
-}
-
 /* If requests wait for this round, try another member. */
 static void give_up(struct hf_etcd *etcd, const char *why)
 {
@@ -229,7 +224,7 @@ static void check_version(struct hf_etcd *etcd,
                      : "etcd %.40s has known faults in its access control: "
                        "please update it",
                  answer->version);
-        say(etcd, text);
+        snprintf(etcd->notice, sizeof(etcd->notice), "%s", text);
     }
     ask_first(etcd);
 }
