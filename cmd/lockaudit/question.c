@@ -21,8 +21,7 @@ static enum hf_err find_key(const char *operand, struct hf_source *source,
         return hf_command_key(source->sys, source->transport, operand,
                               source->key, error);
     if (source->is_whole)
-        return hf_key_complete(operand, HF_KEY_DEFAULT_HOME, source->key,
-                               error);
+        return hf_key_complete(operand, source->key, error);
     if (size >= sizeof(source->key))
         return hf_error_set(error, HF_ERR_USAGE, "the prefix is too long");
     memcpy(source->key, operand, size + 1);

@@ -27,7 +27,7 @@ enum hf_err operand_key(struct lockctl *ctl, const char *operand,
 {
     if (operand[0] == '/')
         return key_of_command(ctl, operand, key, error);
-    return hf_key_complete(operand, HF_KEY_DEFAULT_HOME, key, error);
+    return hf_key_complete(operand, key, error);
 }
 
 /* A prefix is valid if it can be extended to a valid key. */

@@ -163,8 +163,8 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
                       "used with --nested=join or --leftover=leave");
     if (strlen(options->class_name) >= HF_CLASS_NAME_SIZE)
         return refuse(error, "--class: the name is too long");
-    if (options->key && hf_key_complete(options->key, HF_KEY_DEFAULT_HOME,
-                                        options->whole_key, error))
+    if (options->key &&
+        hf_key_complete(options->key, options->whole_key, error))
         return error->code;
     return read_command(options, opts, error);
 }

@@ -92,8 +92,8 @@ bool hf_key_is_below(const char *key, const char *prefix)
             (prefix[size - 1] == '/' || !key[size] || key[size] == '/'));
 }
 
-enum hf_err hf_key_complete(const char *text, const char *home,
-                            char key[HF_KEY_SIZE], struct hf_error *error)
+enum hf_err hf_key_complete(const char *text, char key[HF_KEY_SIZE],
+                            struct hf_error *error)
 {
     char whole[HF_KEY_SIZE];
     enum hf_err err;
@@ -107,8 +107,8 @@ enum hf_err hf_key_complete(const char *text, const char *home,
     err = check_segment(text, 0, strlen(text), error);
     if (err)
         return err;
-    if ((size_t)snprintf(whole, sizeof(whole), "%s/%s", home, text) >=
-        sizeof(whole))
+    if ((size_t)snprintf(whole, sizeof(whole), HF_KEY_DEFAULT_HOME "/%s",
+                         text) >= sizeof(whole))
         return hf_error_set(error, HF_ERR_USAGE, "key: too long");
     err = hf_key_check(whole, error);
     if (!err)

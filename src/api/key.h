@@ -26,11 +26,11 @@ enum { HF_KEY_SIZE = HF_KEY_BYTES_MAX + 1 };
 enum hf_err hf_key_check(const char *text, struct hf_error *error);
 
 /*
- * Complete a key as a user types it: a name without a slash gets `home`, which
- * is "tenant/namespace", in front. Errors: USAGE.
+ * Complete a key as a user types it: a name without a slash gets
+ * HF_KEY_DEFAULT_HOME in front. Errors: USAGE.
  */
-enum hf_err hf_key_complete(const char *text, const char *home,
-                            char key[HF_KEY_SIZE], struct hf_error *error);
+enum hf_err hf_key_complete(const char *text, char key[HF_KEY_SIZE],
+                            struct hf_error *error);
 
 /* Does the key begin with these whole segments? "a/b" covers a/b and a/b/c, but
  * not a/bc; "a/b/" only a/b/c; "" all keys. */

@@ -181,7 +181,7 @@ static enum hf_err make_key(const struct hf_fence_words *words,
 
     claim->key[0] = '\0';
     if (words->key) {
-        if (hf_key_complete(words->key, HF_KEY_DEFAULT_HOME, claim->key, error))
+        if (hf_key_complete(words->key, claim->key, error))
             return hf_error_wrap(error, "--key");
     } else if (env) {
         if (hf_key_check(env, error))

@@ -423,7 +423,7 @@ static enum hf_err begin_wait(struct holdfast_session *session, const char *key,
     join(session);
     session->want.mode = mode == HOLDFAST_SHARED ? HF_SHARED : HF_EXCLUSIVE;
     session->want.wait_ms = wait_ms;
-    err = hf_key_complete(key, HF_KEY_DEFAULT_HOME, session->want.key, error);
+    err = hf_key_complete(key, session->want.key, error);
     return err ? err : start_thread(session);
 }
 

@@ -54,7 +54,7 @@ static void complete(const char *text)
     char whole[HF_KEY_SIZE + sizeof(HF_KEY_DEFAULT_HOME)];
     struct hf_error error = {.code = HF_ERR_OK};
     char key[HF_KEY_SIZE] = "untouched";
-    enum hf_err err = hf_key_complete(text, HF_KEY_DEFAULT_HOME, key, &error);
+    enum hf_err err = hf_key_complete(text, key, &error);
 
     snprintf(whole, sizeof(whole), "%s%.*s",
              strchr(text, '/') ? "" : HF_KEY_DEFAULT_HOME "/",

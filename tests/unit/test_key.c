@@ -83,15 +83,13 @@ static void a_name_without_slash_gets_the_default_namespace(void **state)
     struct hf_error error;
 
     (void)state;
-    assert_int_equal(
-        hf_key_complete("nightly", HF_KEY_DEFAULT_HOME, key, &error),
-        HF_ERR_OK);
+    assert_int_equal(hf_key_complete("nightly", key, &error), HF_ERR_OK);
     assert_string_equal(key, "local/default/nightly");
-    assert_int_equal(hf_key_complete("t/n/k", "x/y", key, &error), HF_ERR_OK);
+    assert_int_equal(hf_key_complete("t/n/k", key, &error), HF_ERR_OK);
     assert_string_equal(key, "t/n/k");
-    assert_int_equal(hf_key_complete("t/", "x/y", key, &error), HF_ERR_USAGE);
-    assert_int_equal(hf_key_complete("", "x/y", key, &error), HF_ERR_USAGE);
-    assert_int_equal(hf_key_complete("..", "x/y", key, &error), HF_ERR_USAGE);
+    assert_int_equal(hf_key_complete("t/", key, &error), HF_ERR_USAGE);
+    assert_int_equal(hf_key_complete("", key, &error), HF_ERR_USAGE);
+    assert_int_equal(hf_key_complete("..", key, &error), HF_ERR_USAGE);
     assert_string_equal(key, "t/n/k");
 }
 

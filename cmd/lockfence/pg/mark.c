@@ -107,8 +107,7 @@ static enum hf_err compare(const struct key_status *answer, uint64_t mark,
 static enum hf_err named_key(const struct lockfence_run *run,
                              char key[HF_KEY_SIZE])
 {
-    return hf_key_complete(run->operands[0], HF_KEY_DEFAULT_HOME, key,
-                           run->error);
+    return hf_key_complete(run->operands[0], key, run->error);
 }
 
 static enum hf_err status(const struct lockfence_run *run, struct hf_pg *pg,
