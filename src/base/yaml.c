@@ -220,7 +220,6 @@ static enum hf_err add_node(struct builder *builder, const yaml_event_t *event,
         if (err)
             return err;
         node->size = event->data.scalar.length;
-        node->is_plain = event->data.scalar.style == YAML_PLAIN_SCALAR_STYLE;
     }
     attach(builder, node);
     if (kind == HF_YAML_SCALAR)

@@ -37,10 +37,9 @@ struct hf_yaml_node {
     enum hf_yaml_kind kind;
     struct hf_yaml_mark mark;
     /* SCALAR: the text without quotes and escapes, and without any NUL; "" if
-     * the value is missing. `is_plain`: neither quoted nor a block. */
+     * the value is missing. */
     const char *text;
     size_t size;
-    bool is_plain;
     /* For a member of a MAP: its key. */
     const char *name;
     struct hf_yaml_mark name_mark;

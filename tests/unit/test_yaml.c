@@ -88,13 +88,11 @@ static void a_class_file_becomes_a_tree_with_places(void **state)
     node = node->next;
     assert_string_equal(node->name, "mode");
     assert_string_equal(node->text, "exclusive");
-    assert_false(node->is_plain);
 
     node = node->next;
     assert_int_equal(node->kind, HF_YAML_LIST);
     assert_int_equal(node->count, 2);
     assert_string_equal(node->first->text, "root");
-    assert_true(node->first->is_plain);
     assert_null(node->first->name);
     stands_at(node->first->mark, 6, 7);
     assert_string_equal(node->first->next->text, "backup");
@@ -103,7 +101,6 @@ static void a_class_file_becomes_a_tree_with_places(void **state)
     node = node->next;
     assert_string_equal(node->text, "two\nlines\n");
     assert_int_equal(node->size, 10);
-    assert_false(node->is_plain);
     assert_null(node->next);
     hf_yaml_clear(&yaml);
     assert_null(yaml.root);
@@ -129,9 +126,7 @@ static void missing_values_are_empty_texts(void **state)
     (void)state;
     parses(&yaml, "a:\nb: ''\n");
     assert_string_equal(hf_yaml_find(yaml.root, "a")->text, "");
-    assert_true(hf_yaml_find(yaml.root, "a")->is_plain);
     assert_string_equal(hf_yaml_find(yaml.root, "b")->text, "");
-    assert_false(hf_yaml_find(yaml.root, "b")->is_plain);
     hf_yaml_clear(&yaml);
 }
 
