@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockctl class show CLASS: shows the rules of a class, with their meaning and
  * cost. */
-#include <stdio.h>
 #include <string.h>
 
 #include "cli/table.h"

@@ -2,7 +2,6 @@
 /* lockctl top [PREFIX]: shows what is held and keeps it up to date; or, for
  * programs and logs, prints it as plain text at intervals. */
 #include <inttypes.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/escape.h"

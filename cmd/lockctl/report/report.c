@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "client/open.h"
 #include "cmd/lockctl/class/text.h"
 #include "cmd/lockctl/lockctl.h"
 
