@@ -54,8 +54,7 @@ static void pause_at_half(struct transfer *transfer)
 
     transfer->has_paused = true;
     if (send(fd, &byte, 1, MSG_NOSIGNAL) == 1)
-        while (read(fd, &byte, 1) < 0 && errno == EINTR)
-            ;
+        (void)TEMP_FAILURE_RETRY(read(fd, &byte, 1));
 }
 
 static size_t give_body(char *to, size_t size, size_t count, void *context)

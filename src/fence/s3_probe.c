@@ -195,8 +195,7 @@ static void wait_for_end(int fd)
 {
     char byte;
 
-    while (read(fd, &byte, 1) < 0 && errno == EINTR)
-        ;
+    (void)TEMP_FAILURE_RETRY(read(fd, &byte, 1));
 }
 
 /*

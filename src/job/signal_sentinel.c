@@ -60,8 +60,7 @@ void sentinel_stop(struct sentinel *sentinel)
         return;
     if (sentinel->pid > 0) {
         (void)kill(sentinel->pid, SIGKILL);
-        while (waitpid(sentinel->pid, NULL, __WCLONE) < 0 && errno == EINTR)
-            continue;
+        (void)TEMP_FAILURE_RETRY(waitpid(sentinel->pid, NULL, __WCLONE));
     }
     (void)munmap(sentinel->received, sizeof(*sentinel->received));
     *sentinel = (struct sentinel){.received = NULL};

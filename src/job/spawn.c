@@ -258,7 +258,6 @@ int spawn_command(const struct spawn *spawn, const struct spawn_watch *watch,
 
     if (errnum || *exec_errno != ENOEXEC)
         return errnum;
-    while (waitpid(*pid, NULL, 0) < 0 && errno == EINTR)
-        continue;
+    (void)TEMP_FAILURE_RETRY(waitpid(*pid, NULL, 0));
     return spawn_as_script(spawn, watch, pid, exec_errno);
 }

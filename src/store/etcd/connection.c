@@ -215,9 +215,7 @@ ssize_t hf_connection_read(struct hf_connection *connection, void *to,
 
     if (connection->ssl)
         return hf_connection_tls_read(connection->ssl, to, size);
-    do {
-        got = recv(connection->fd, to, size, 0);
-    } while (got < 0 && errno == EINTR);
+    got = TEMP_FAILURE_RETRY(recv(connection->fd, to, size, 0));
     return got < 0 ? -errno : got;
 }
 
@@ -228,9 +226,7 @@ ssize_t hf_connection_write(struct hf_connection *connection, const void *from,
 
     if (connection->ssl)
         return hf_connection_tls_write(connection->ssl, from, size);
-    do {
-        put = send(connection->fd, from, size, MSG_NOSIGNAL);
-    } while (put < 0 && errno == EINTR);
+    put = TEMP_FAILURE_RETRY(send(connection->fd, from, size, MSG_NOSIGNAL));
     return put < 0 ? -errno : put;
 }
 
