@@ -224,7 +224,7 @@ static void revocations_by_clients_hold_up_no_expiry(void **state)
     (void)state;
     for (hf_lease_id other = 1; other <= 100; other++)
         hf_etcd_revoke_send(etcd, other << 16,
-                            hf_task_new(etcd, HF_TASK_END, "", false));
+                            hf_task_new(etcd, HF_TASK_END, ""));
     pass(2 * HALF_MS);
     send_only(a);
     assert_true(etcd->has_timers_out);

@@ -38,7 +38,7 @@ static void ask(struct hf_etcd *etcd, enum hf_etcd_step step, const char *path,
 
     round->step = step;
     round->task =
-        hf_task_new(etcd, writes ? HF_TASK_BIND : HF_TASK_CHECK, path, false);
+        hf_task_new(etcd, writes ? HF_TASK_BIND : HF_TASK_CHECK, path);
     if (round->task)
         (void)hf_task_once(etcd, round->task, message);
     else

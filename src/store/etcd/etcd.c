@@ -22,23 +22,23 @@ static struct hf_etcd *etcd_of(struct hf_store *store)
 /* ---- tasks --------------------------------------------------------------- */
 
 void hf_task_reset(struct hf_task *task, enum hf_task_kind kind,
-                   const char *path, bool is_stream)
+                   const char *path)
 {
     hf_rpc_clear(&task->call);
-    hf_rpc_init(&task->call, path, is_stream);
+    hf_rpc_init(&task->call, path, false);
     hf_etcd_free(&task->memory);
     task->kind = kind;
     task->revision = 0;
 }
 
 struct hf_task *hf_task_new(struct hf_etcd *etcd, enum hf_task_kind kind,
-                            const char *path, bool is_stream)
+                            const char *path)
 {
     struct hf_task *task = calloc(1, sizeof(*task));
 
     if (!task)
         return NULL;
-    hf_rpc_init(&task->call, path, is_stream);
+    hf_rpc_init(&task->call, path, false);
     task->kind = kind;
     task->since = etcd->now;
     return task;
@@ -484,7 +484,7 @@ static void submit(struct hf_store *store, struct hf_store_request *request,
 
     etcd->now = now;
     hf_store_answer_reset(request);
-    task = hf_task_new(etcd, HF_TASK_TXN, "", false);
+    task = hf_task_new(etcd, HF_TASK_TXN, "");
     if (!task) {
         request->outcome = HF_OUTCOME_FAILED;
         (void)hf_error_set(&request->error, HF_ERR_NOMEM, "out of memory");

@@ -151,7 +151,7 @@ void hf_feed_look_up(struct hf_etcd *etcd, struct hf_feed *feed)
 
         feed->asked = next_lacking(feed, feed->asked);
         task = feed->asked < feed->complete
-                   ? hf_task_new(etcd, HF_TASK_LOOKUP, "", false)
+                   ? hf_task_new(etcd, HF_TASK_LOOKUP, "")
                    : NULL;
         if (!task)
             return;

@@ -79,8 +79,7 @@ static void beat(struct hf_etcd *etcd)
     uint8_t ask[] = "ask";
     struct hf_build build;
     Hf__TxnRequest *txn = hf_build_guarded(etcd, &build, 3);
-    struct hf_task *task =
-        txn ? hf_task_new(etcd, HF_TASK_BEAT, "", false) : NULL;
+    struct hf_task *task = txn ? hf_task_new(etcd, HF_TASK_BEAT, "") : NULL;
     uint64_t gone;
 
     if (!task)

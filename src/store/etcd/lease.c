@@ -47,8 +47,8 @@ static void add_backing(struct hf_etcd *etcd, hf_lease_id id)
 
 static void ask_for_backing(struct hf_etcd *etcd)
 {
-    struct hf_task *task = hf_task_new(etcd, HF_TASK_BACKING,
-                                       "/etcdserverpb.Lease/LeaseGrant", false);
+    struct hf_task *task =
+        hf_task_new(etcd, HF_TASK_BACKING, "/etcdserverpb.Lease/LeaseGrant");
     Hf__LeaseGrantRequest grant;
     uint64_t id = 0;
 
@@ -112,8 +112,8 @@ void hf_etcd_keep_answer(struct hf_etcd *etcd, struct hf_task *task)
 
 static struct hf_task *keep_begin(struct hf_etcd *etcd)
 {
-    return hf_task_new(etcd, HF_TASK_KEEP, "/etcdserverpb.Lease/LeaseKeepAlive",
-                       false);
+    return hf_task_new(etcd, HF_TASK_KEEP,
+                       "/etcdserverpb.Lease/LeaseKeepAlive");
 }
 
 static void keep(struct hf_task *task, uint64_t backing)
@@ -311,9 +311,9 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
     bool is_chore = !task;
 
     if (task)
-        hf_task_reset(task, HF_TASK_REVOKE, path, false);
+        hf_task_reset(task, HF_TASK_REVOKE, path);
     else
-        task = hf_task_new(etcd, HF_TASK_REVOKE, path, false);
+        task = hf_task_new(etcd, HF_TASK_REVOKE, path);
     if (!task)
         return; /* the next sweep will find the keys */
     task->is_chore = is_chore;

@@ -278,7 +278,7 @@ Hf__TxnRequest *hf_build_guarded(struct hf_etcd *etcd, struct hf_build *build,
 void hf_task_send_txn(struct hf_etcd *etcd, struct hf_task *task,
                       const Hf__TxnRequest *txn)
 {
-    hf_task_reset(task, task->kind, "/etcdserverpb.KV/Txn", false);
+    hf_task_reset(task, task->kind, "/etcdserverpb.KV/Txn");
     if (txn)
         (void)hf_etcd_pack(&task->call, &txn->base);
     else

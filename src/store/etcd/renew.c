@@ -172,8 +172,7 @@ static bool send_page(struct hf_etcd *etcd, int which)
     struct hf_build build;
     Hf__TxnRequest *txn =
         hf_build_guarded(etcd, &build, HF_ETCD_TOGETHER_MAX + 1);
-    struct hf_task *task =
-        txn ? hf_task_new(etcd, HF_TASK_RENEW, "", false) : NULL;
+    struct hf_task *task = txn ? hf_task_new(etcd, HF_TASK_RENEW, "") : NULL;
 
     if (!task)
         return false;

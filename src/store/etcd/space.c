@@ -81,8 +81,7 @@ void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task)
     hf_task_free(task);
     if (!to)
         return;
-    task =
-        hf_task_new(etcd, HF_TASK_COMPACT, "/etcdserverpb.KV/Compact", false);
+    task = hf_task_new(etcd, HF_TASK_COMPACT, "/etcdserverpb.KV/Compact");
     if (!task)
         return;
     hf__compact_request__init(&message);
@@ -110,7 +109,7 @@ static struct hf_time compact(struct hf_etcd *etcd)
     etcd->compact_to = etcd->revision;
     txn = hf_build_guarded(etcd, &build, 1);
     if (txn && etcd->compact_now && !hf_etcd_watch_is_behind(etcd))
-        task = hf_task_new(etcd, HF_TASK_GUARD, "", false);
+        task = hf_task_new(etcd, HF_TASK_GUARD, "");
     if (task)
         hf_task_send_txn(etcd, task, txn);
     return hf_time_add(etcd->now, every);
@@ -125,8 +124,7 @@ struct hf_time hf_etcd_space_tend(struct hf_etcd *etcd)
         return hf_time_min(etcd->space_at, compact(etcd));
     etcd->space_at = hf_time_add(etcd->now, ASK_EVERY);
     hf__status_request__init(&message);
-    task = hf_task_new(etcd, HF_TASK_SPACE, "/etcdserverpb.Maintenance/Status",
-                       false);
+    task = hf_task_new(etcd, HF_TASK_SPACE, "/etcdserverpb.Maintenance/Status");
     if (task)
         (void)hf_task_once(etcd, task, &message.base);
     return hf_time_min(etcd->space_at, compact(etcd));

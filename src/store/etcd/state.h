@@ -404,10 +404,10 @@ struct hf_etcd {
 /* ---- etcd.c: requests ---------------------------------------------------- */
 
 struct hf_task *hf_task_new(struct hf_etcd *etcd, enum hf_task_kind kind,
-                            const char *path, bool is_stream);
+                            const char *path);
 /* Make it ready for another call. */
 void hf_task_reset(struct hf_task *task, enum hf_task_kind kind,
-                   const char *path, bool is_stream);
+                   const char *path);
 void hf_task_free(struct hf_task *task);
 void hf_task_append(struct hf_task_list *list, struct hf_task *task);
 struct hf_task *hf_task_take(struct hf_task_list *list);

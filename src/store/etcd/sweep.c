@@ -73,7 +73,7 @@ static void read_page(struct hf_etcd *etcd)
     Hf__TxnRequest *txn = hf_build_guarded(etcd, &build, 1);
     Hf__RangeRequest *range;
 
-    sweep->task = txn ? hf_task_new(etcd, HF_TASK_SWEEP, "", false) : NULL;
+    sweep->task = txn ? hf_task_new(etcd, HF_TASK_SWEEP, "") : NULL;
     if (!sweep->task) {
         hf_etcd_sweep_abort(etcd);
         return;

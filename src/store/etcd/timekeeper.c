@@ -221,7 +221,7 @@ struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
     if (!hf_time_reached(hf_timers_next(&etcd->timers), etcd->now))
         return hf_timers_next(&etcd->timers);
     txn = hf_build_guarded(etcd, &build, HF_ETCD_TOGETHER_MAX);
-    task = hf_task_new(etcd, HF_TASK_TIMERS, "", false);
+    task = hf_task_new(etcd, HF_TASK_TIMERS, "");
     if (task)
         task->uses = calloc(HF_ETCD_TOGETHER_MAX, sizeof(*task->uses));
     if (!txn || !task || !task->uses) {

@@ -189,9 +189,10 @@ static void open_stream(struct hf_etcd *etcd)
         !hf_time_reached(feeds->stream_at, etcd->now))
         return;
     feeds->stream =
-        hf_task_new(etcd, HF_TASK_WATCH, "/etcdserverpb.Watch/Watch", true);
+        hf_task_new(etcd, HF_TASK_WATCH, "/etcdserverpb.Watch/Watch");
     if (!feeds->stream)
         return;
+    feeds->stream->call.is_stream = true;
     for (struct hf_feed *feed = feeds->first; feed; feed = feed->next)
         feed_open(etcd, feed);
     hf_task_send(etcd, feeds->stream);
