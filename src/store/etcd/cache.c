@@ -51,16 +51,6 @@ void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
         lease->version = ++etcd->versions;
 }
 
-/* The put of ended/ID proves that the delete of its record was committed (rule
- * 4), and the backing lease of an expired lease is never used again. */
-static void help_to_end(struct hf_etcd *etcd, hf_lease_id id)
-{
-    const struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, id);
-
-    if (lease && !lease->has_lapsed)
-        hf_etcd_revoke_send(etcd, id, NULL);
-}
-
 void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event)
 {
     const Hf__KeyValue *kv = event->kv;
@@ -70,8 +60,8 @@ void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event)
     hf_etcd_sample(etcd, kv);
     if (hf_etcd_record(etcd, kv, &record))
         hf_etcd_cache_set(etcd, record.key, record.lease);
-    else if (!event->is_delete && hf_etcd_id_of(etcd, kv, "ended/", &id))
-        help_to_end(etcd, id);
+    else if (hf_etcd_id_of(etcd, kv, "ended/", &id))
+        hf_etcd_ended_seen(etcd, id, event->is_delete);
     else if (!event->is_delete && !hf_etcd_lease_seen(etcd, kv))
         hf_etcd_beat_seen(etcd, kv);
     else if (event->is_delete && hf_etcd_id_of(etcd, kv, "lease/", &id))

@@ -230,6 +230,19 @@ void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
         hf_etcd_revoke_send(etcd, id, NULL);
 }
 
+/* ended/ID proves that the delete of the record was committed (rule 4), and the
+ * backing lease of an expired lease is never used again. So anybody may revoke
+ * it. Normally its timekeeper does, which removes this key too. */
+void hf_etcd_ended_seen(struct hf_etcd *etcd, hf_lease_id id, bool is_gone)
+{
+    if (!etcd->ended.count)
+        etcd->ended_at = hf_time_add(etcd->now, RETRY_AFTER);
+    if (is_gone)
+        (void)hf_table_remove(&etcd->ended, id);
+    else
+        (void)hf_table_add(&etcd->ended, id, (void *)(uintptr_t)id);
+}
+
 struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd)
 {
     need_backings(etcd);
@@ -237,7 +250,15 @@ struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd)
         etcd->keep_at = hf_time_add(etcd->now, KEEP_EVERY);
         keep_all(etcd);
     }
-    return etcd->keep_at;
+    if (etcd->ended.count && hf_time_reached(etcd->ended_at, etcd->now)) {
+        const void *id;
+
+        for (size_t at = 0; (id = hf_table_next(&etcd->ended, &at));)
+            hf_etcd_revoke_send(etcd, (uintptr_t)id, NULL);
+        hf_table_clear(&etcd->ended);
+    }
+    return etcd->ended.count ? hf_time_min(etcd->ended_at, etcd->keep_at)
+                             : etcd->keep_at;
 }
 
 void hf_etcd_leases_clear(struct hf_etcd *etcd)
@@ -248,6 +269,7 @@ void hf_etcd_leases_clear(struct hf_etcd *etcd)
     while ((lease = hf_table_next(&etcd->leases, &at)))
         free(lease);
     hf_table_clear(&etcd->leases);
+    hf_table_clear(&etcd->ended);
     hf_timers_clear(&etcd->timers);
     etcd->backing_count = 0;
     while (etcd->peers) {

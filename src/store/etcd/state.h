@@ -384,6 +384,8 @@ struct hf_etcd {
     size_t backing_goal;        /* how many to have ready */
     struct hf_time backings_at; /* not before: etcd gave none */
     struct hf_time keep_at;     /* keep the backing leases alive */
+    struct hf_table ended;   /* leases that have expired, but still have keys */
+    struct hf_time ended_at; /* revoke them */
 
     struct hf_etcd_sweep sweep;
 
@@ -551,6 +553,8 @@ bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task);
  * the request that wants it, or is NULL. */
 void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
                          struct hf_task *task);
+/* The watch has seen the put or the delete of ended/ID. */
+void hf_etcd_ended_seen(struct hf_etcd *etcd, hf_lease_id id, bool is_gone);
 /* Keep the backing leases of these records alive. */
 void hf_etcd_keep_alive(struct hf_etcd *etcd, const Hf__RangeResponse *records);
 void hf_etcd_backing_answer(struct hf_etcd *etcd, struct hf_task *task);
