@@ -58,6 +58,7 @@ enum hf_err hf_last_run_encode(struct hf_holder_cache *cache,
         return HF_ERR_NOMEM;
     entry = hf_holder_cache_put(cache, hf_bytes_of(to->text), &info->who);
     if (entry) {
+        entry->who.session[0] = '\0';
         entry->token = info->token;
         entry->age_ms = info->age_ms;
         entry->result = info->result;

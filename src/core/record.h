@@ -135,7 +135,7 @@ struct hf_holder_cache {
     struct hf_hold_info infos[HF_HOLDERS_CACHED];
 };
 /* `value` is what `holder` encodes to. Returns the entry, which has no result.
- * In all four, `cache` may be NULL, and then has no entries. */
+ * Here and below, `cache` may be NULL, and then has no entries. */
 struct hf_hold_info *hf_holder_cache_put(struct hf_holder_cache *cache,
                                          struct hf_bytes value,
                                          const struct hf_holder *holder);
