@@ -125,8 +125,8 @@ static void leave(const struct guard *guard)
 /*
  * Records in the session file that no process of the job is left. With a cgroup
  * this is not needed, as the empty cgroup proves it, unless that is inside the
- * cgroup of another job and goes away with it, or the next holder is waiting
- * and cannot see it. If processes were left running, it is always recorded, so
+ * cgroup of another job and goes away with it, or the next holder is due
+ * and may not see it. If processes were left running, it is always recorded, so
  * that the next holder does not take them for the job and kill them.
  */
 static void tell_gone(const struct guard *guard)

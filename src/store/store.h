@@ -260,7 +260,8 @@ struct hf_change {
  *
  * When. Not before the TTL has passed since the store received the last
  * renewal; or immediately, if the kernel proves that every process of the lease
- * is dead (see hf_lease_phase).
+ * is dead (see hf_lease_phase). While a job may still be running on this
+ * kernel, the lease may lapse up to a second late.
  *
  * Who removes a lapsed lease depends on the store:
  *   - Without a server process, the next client that wants the keys does.

@@ -185,28 +185,6 @@ alone_stopped() {
     each_way alone_stopped
 }
 
-# On a busy machine the guardian may not run until the lease has expired.
-guardian_is_late() {
-    launch tardy --ttl 5s --grace 300ms -- bash "$D/hiding" "$D/w" "$D/mark"
-    appears "$D/w.up"
-    within 10 has_guardian "$started"
-    guardian=$(guardian_of "$started")
-    kill -STOP "$started" "$guardian"
-    exec 8<"$(echo "$D"/store/tardy.run/s-*)"
-    # Whoever takes the key writes HF_SQLITE_ENDED to the session file.
-    {
-        within 20 grep -qa 'EDNE\|ENDE' /proc/self/fd/8 || :
-        pause 100000
-        kill -CONT "$guardian" 2>/dev/null || :
-    } 3>&- &
-    next tardy -w 20 -- bash -c 'exec 9>>"$1"; flock -n 9' x "$D/w"
-    wait $!
-    [ "$status" = 0 ]
-}
-@test "if the guardian is late, the next holder waits until it has killed the job" {
-    each_way guardian_is_late
-}
-
 asks_in_time() {
     cat >"$D/polite" <<'END'
 trap 'echo asked >>"$1"; exit 0' TERM

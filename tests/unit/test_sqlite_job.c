@@ -117,6 +117,48 @@ static void the_phase_of_the_job_counts_when_its_client_is_dead(void **state)
     lab_close(store);
 }
 
+/* C29: on a busy machine the guardian may still be killing the job. */
+static void a_running_job_keeps_its_key_for_one_more_second(void **state)
+{
+    struct lab *lab = *state;
+    struct hf_store *holder = lab_open(lab);
+    struct hf_store *other = lab_open(lab);
+    hf_lease_id late = lab_hold(lab, holder, "late");
+    hf_lease_id stuck = lab_hold(lab, holder, "stuck");
+
+    lab_phase(lab, holder, late, HF_PHASE_STARTED, NULL);
+    lab_phase(lab, holder, stuck, HF_PHASE_STARTED, NULL);
+    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 999));
+    assert_false(lab_take(lab, other, "late", 0));
+    lab_phase(lab, holder, late, HF_PHASE_GONE, NULL);
+    assert_true(lab_take(lab, other, "late", 0));
+    assert_false(lab_take(lab, other, "stuck", 0));
+    sys_fake_pass(&lab->fake, hf_span_ms(1));
+    assert_true(lab_take(lab, other, "stuck", 0));
+    lab_close(other);
+    lab_close(holder);
+}
+
+static void a_minimum_hold_has_no_guardian_to_wait_for(void **state)
+{
+    struct lab *lab = *state;
+    struct hf_store *holder = lab_open(lab);
+    struct hf_store *other = lab_open(lab);
+    struct hf_store_request grant = {
+        .kind = HF_STORE_LEASE_GRANT, .ttl_ms = TTL_MS, .is_fixed = true};
+    hf_lease_id lease;
+
+    lab_run(lab, holder, &grant);
+    lease = grant.lease;
+    hf_store_request_clear(&grant);
+    assert_true(lab_take(lab, holder, "held", lease));
+    lab_phase(lab, holder, lease, HF_PHASE_STARTED, NULL);
+    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS));
+    assert_true(lab_take(lab, other, "held", 0));
+    lab_close(other);
+    lab_close(holder);
+}
+
 /* ---- which cgroup is killed ---- */
 
 /* A directory that looks like a cgroup, and the entry in a session file for it.
@@ -315,6 +357,8 @@ int main(void)
         LAB_TEST(a_taken_lease_is_known_to_have_ended),
         LAB_TEST(a_file_that_was_removed_or_spoilt_tells_nothing),
         LAB_TEST(the_phase_of_the_job_counts_when_its_client_is_dead),
+        LAB_TEST(a_running_job_keeps_its_key_for_one_more_second),
+        LAB_TEST(a_minimum_hold_has_no_guardian_to_wait_for),
         LAB_TEST(the_cgroup_of_the_job_is_killed),
         LAB_TEST(a_cgroup_of_another_owner_is_not_killed),
         LAB_TEST(a_cgroup_that_lockrun_did_not_create_is_not_killed),

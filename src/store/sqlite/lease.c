@@ -90,6 +90,7 @@ static bool add_lease(struct hf_sqlite *sq, struct hf_store_request *request)
         return hf_db_check(&sq->db, SQLITE_NOMEM);
     *own = (struct hf_sqlite_lease){.next = sq->leases,
                                     .ttl_ms = request->ttl_ms,
+                                    .is_fixed = request->is_fixed,
                                     .expires = from_now(sq, request->ttl_ms),
                                     .fd = -1};
     /* With the first lease, there is nothing to claim. */
@@ -323,7 +324,8 @@ void hf_sqlite_remove_ended(struct hf_sqlite *sq,
         if (found.proof != HF_PROOF_DEAD &&
             !hf_time_reached(found.expires, db->now))
             return;
-        hf_sqlite_session_stop(sq, &found);
+        if (!hf_sqlite_session_stop(sq, &found))
+            return;
         hf_db_remove_lease(db, row.record.lease);
         if (!db->revision) /* the index does not have this key */
             hf_db_check(db, SQLITE_CORRUPT);

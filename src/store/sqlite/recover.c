@@ -317,7 +317,7 @@ static void claim_for(struct hf_sqlite *sq, hf_lease_id id, void *argument)
             hf_sqlite_claim(sq, &lease);
         }
         if (hf_time_reached(lease.expires, sq->db.now))
-            hf_sqlite_session_stop(sq, &found);
+            (void)hf_sqlite_session_stop(sq, &found);
         if (hf_db_stored_ttl_ms(&sq->db, id))
             plan->claimed++;
         else /* the next recovery must not count it for a missing file */

@@ -4,7 +4,6 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/param.h>
@@ -13,12 +12,11 @@
 #include "store/sqlite/sqlite.h"
 
 #define MAGIC UINT64_C(0x4846534553530001)
+/* How long after the expiry a guardian may still be killing its job. */
+#define GUARDIAN_DELAY hf_span_ms(1000)
 /* The offset of a part in the file. */
 #define AT(part)                                                               \
     (HF_STORE_STATE_BYTES + (off_t)offsetof(struct hf_sqlite_session, part))
-
-/* How long to wait for the guardian of an expired lease, and in which steps. */
-enum { GUARDIAN_MS = 1000, LOOK_MS = 5 };
 
 struct hf_sqlite_run_name hf_sqlite_run_name(char letter, uint64_t number)
 {
@@ -208,6 +206,7 @@ static void describe_job(struct hf_sqlite *sq,
                                   .lease = lease->id,
                                   .pid = sq->pid,
                                   .phase = lease->phase,
+                                  .is_fixed = lease->is_fixed,
                                   .left_wall_ms = lease->left.wall_ms,
                                   .left_status = lease->left.status};
     memcpy(job->id, sq->super.id, sizeof(job->id));
@@ -351,61 +350,38 @@ struct hf_buf hf_sqlite_session_read_cache(struct hf_sqlite *sq, int fd)
 
 /* ---- the end of a lease ---- */
 
-/* Whether the job is proven gone in time. The limit is for the whole
- * transaction, since others wait for the store lock. */
-static bool wait_for_guardian(struct hf_sqlite *sq, hf_lease_id lease)
-{
-    struct hf_time until = hf_time_add(sq->db.now, hf_span_ms(GUARDIAN_MS));
-    struct hf_sqlite_evidence found;
-    const struct hf_sqlite_job *job = &found.session.job;
-
-    for (int waited_ms = 0;; waited_ms += LOOK_MS) {
-        hf_sqlite_session_prove(sq, lease, &found);
-        if (found.is_valid &&
-            (!may_have_job(sq, job) ||
-             hf_sqlite_cgroup_is_empty(sq, found.session.cgroup, job)))
-            return true;
-        if (found.proof != HF_PROOF_LIVES || waited_ms >= GUARDIAN_MS ||
-            hf_time_reached(until, sq->sys->steady(sq->sys)))
-            return false;
-        (void)poll(NULL, 0, LOOK_MS);
-    }
-}
-
-static void mark_ended(struct hf_sqlite *sq, hf_lease_id lease)
-{
-    hf_sqlite_session_announce(sq, lease, HF_SQLITE_ENDED);
-    hf_db_clear_error(&sq->db);
-}
-
 /* Normally the job is dead by now. It may still be running if the processes
  * that should have killed it are late, stopped or dead. */
-void hf_sqlite_session_stop(struct hf_sqlite *sq,
+bool hf_sqlite_session_stop(struct hf_sqlite *sq,
                             const struct hf_sqlite_evidence *found)
 {
     const struct hf_sqlite_session *session = &found->session;
+    const struct hf_sqlite_job *job = &session->job;
     bool is_empty;
 
-    if (!hf_db_ok(&sq->db) || !found->is_valid ||
-        !may_have_job(sq, &session->job))
-        return;
-    /* A late guardian then no longer waits for a renewal. */
-    mark_ended(sq, session->job.lease);
-    is_empty = hf_sqlite_cgroup_kill(sq, session->cgroup, &session->job,
-                                     &found->about);
-    if (!wait_for_guardian(sq, session->job.lease) && !is_empty)
+    if (!found->is_valid || !may_have_job(sq, job))
+        return true;
+    is_empty = hf_sqlite_cgroup_kill(sq, session->cgroup, job, &found->about);
+    if (found->proof == HF_PROOF_LIVES && !job->is_fixed &&
+        !hf_time_reached(hf_time_add(found->expires, GUARDIAN_DELAY),
+                         sq->db.now) &&
+        !hf_sqlite_cgroup_is_empty(sq, session->cgroup, job))
+        return false;
+    if (!is_empty)
         hf_db_notify(
             &sq->db,
             "the lease of the previous holder has expired, but its job could "
             "not be killed: processes are still running, see %s/cgroup.procs",
             session->cgroup);
+    return true;
 }
 
 void hf_sqlite_session_end(struct hf_sqlite *sq, hf_lease_id lease)
 {
     if (!hf_db_ok(&sq->db))
         return;
-    mark_ended(sq, lease);
+    hf_sqlite_session_announce(sq, lease, HF_SQLITE_ENDED);
+    hf_db_clear_error(&sq->db);
     hf_sqlite_session_unlink(sq, lease);
 }
 

@@ -29,9 +29,10 @@ struct hf_sqlite_session {
         uint64_t cgroup_parent_ino; /* of its parent; 0: unknown */
         int64_t left_wall_ms;       /* struct hf_lease_left */
         int64_t left_status;
-        uint64_t sum; /* of everything above and of `cgroup` */
+        uint64_t is_fixed; /* never renewed, so no guardian ends its job */
+        uint64_t sum;      /* of everything above and of `cgroup` */
     } job;
-    uint8_t unused[80];
+    uint8_t unused[72];
     uint64_t changed; /* revision at which others last changed its keys */
     /* Written by each renewal. */
     struct hf_sqlite_term {
@@ -99,9 +100,9 @@ bool hf_sqlite_session_write_cache(struct hf_sqlite *sq, int fd,
                                    const struct hf_buf *cache);
 /* Empty if it is damaged or cannot be read. The caller clears it. */
 struct hf_buf hf_sqlite_session_read_cache(struct hf_sqlite *sq, int fd);
-/* The keys of the lease are about to be taken: kill the cgroup of its job, or
- * give its guardian up to a second to kill the job. */
-void hf_sqlite_session_stop(struct hf_sqlite *sq,
+/* The keys of the lease are about to be taken: kill the cgroup of its job.
+ * False: leave them for now, because its guardian may be a moment late. */
+bool hf_sqlite_session_stop(struct hf_sqlite *sq,
                             const struct hf_sqlite_evidence *found);
 /* Mark the file as ended, for those who have it open, and delete it. */
 void hf_sqlite_session_end(struct hf_sqlite *sq, hf_lease_id lease);

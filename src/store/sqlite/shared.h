@@ -59,9 +59,10 @@ struct hf_sqlite_lease {
     hf_lease_id id;
     int64_t ttl_ms;
     struct hf_time expires;
-    int fd;        /* its session file, locked; the number never changes */
-    ino_t ino;     /* of that file */
-    char *path;    /* of that file */
+    int fd;     /* its session file, locked; the number never changes */
+    ino_t ino;  /* of that file */
+    char *path; /* of that file */
+    bool is_fixed;
     bool has_keys; /* after our last change of them */
     struct hf_buf cache;
     enum hf_lease_phase phase;
