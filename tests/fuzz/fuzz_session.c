@@ -77,7 +77,8 @@ static void read_any(struct bed *bed)
     free(cache.data);
     if (!hf_sqlite_lease_has_ended(&bed->memory.sys, FUZZ_MEMORY_FD,
                                    &has_ended))
-        must(!has_ended || found.session.changed == HF_SQLITE_ENDED);
+        must(!has_ended || found.session.changed == HF_SQLITE_ENDED ||
+             found.session.wanted == found.session.term.expires);
     if (hf_sqlite_job_phase(&bed->memory.sys, FUZZ_MEMORY_FD, HF_PHASE_GONE))
         return;
     must(hf_sqlite_session_read(bed->sq->sys, FUZZ_MEMORY_FD, &session));

@@ -139,6 +139,31 @@ static void a_running_job_keeps_its_key_for_one_more_second(void **state)
     lab_close(holder);
 }
 
+static void
+the_guardian_is_told_until_a_renewal_that_the_key_is_wanted(void **state)
+{
+    struct lab *lab = *state;
+    struct hf_store *holder = lab_open(lab);
+    struct hf_store *other = lab_open(lab);
+    bool has_ended;
+    int fd;
+    hf_lease_id lease = lab_grant_fd(lab, holder, TTL_MS, &fd);
+
+    assert_true(lab_take(lab, holder, "held", lease));
+    lab_phase(lab, holder, lease, HF_PHASE_STARTED, NULL);
+    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
+    must(!hf_sqlite_lease_has_ended(&lab->fake.sys, fd, &has_ended));
+    assert_false(has_ended);
+    assert_false(lab_take(lab, other, "held", 0));
+    must(!hf_sqlite_lease_has_ended(&lab->fake.sys, fd, &has_ended));
+    assert_true(has_ended);
+    assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
+    must(!hf_sqlite_lease_has_ended(&lab->fake.sys, fd, &has_ended));
+    assert_false(has_ended);
+    lab_close(other);
+    lab_close(holder);
+}
+
 static void a_minimum_hold_has_no_guardian_to_wait_for(void **state)
 {
     struct lab *lab = *state;
@@ -358,6 +383,7 @@ int main(void)
         LAB_TEST(a_file_that_was_removed_or_spoilt_tells_nothing),
         LAB_TEST(the_phase_of_the_job_counts_when_its_client_is_dead),
         LAB_TEST(a_running_job_keeps_its_key_for_one_more_second),
+        LAB_TEST(the_guardian_is_told_until_a_renewal_that_the_key_is_wanted),
         LAB_TEST(a_minimum_hold_has_no_guardian_to_wait_for),
         LAB_TEST(the_cgroup_of_the_job_is_killed),
         LAB_TEST(a_cgroup_of_another_owner_is_not_killed),

@@ -365,8 +365,16 @@ bool hf_sqlite_session_stop(struct hf_sqlite *sq,
     if (found->proof == HF_PROOF_LIVES && !job->is_fixed &&
         !hf_time_reached(hf_time_add(found->expires, GUARDIAN_DELAY),
                          sq->db.now) &&
-        !hf_sqlite_cgroup_is_empty(sq, session->cgroup, job))
+        !hf_sqlite_cgroup_is_empty(sq, session->cgroup, job)) {
+        int fd = hf_sqlite_session_open(sq, job->lease, HF_SQLITE_IF_USABLE);
+
+        /* The guardian then stops waiting for a renewal. */
+        if (fd >= 0)
+            (void)sq->sys->pwrite(sq->sys, fd, &session->term.expires,
+                                  sizeof(session->wanted), AT(wanted));
+        hf_sqlite_close_fd(sq->sys, &fd);
         return false;
+    }
     if (!is_empty)
         hf_db_notify(
             &sq->db,
@@ -395,7 +403,8 @@ int hf_sqlite_lease_has_ended(struct hf_sys *sys, int state_fd, bool *has_ended)
 
     if (!hf_sqlite_session_read(sys, state_fd, &session))
         return -EBADMSG;
-    *has_ended = session.changed == HF_SQLITE_ENDED;
+    *has_ended = session.changed == HF_SQLITE_ENDED ||
+                 session.wanted == session.term.expires;
     if (*has_ended)
         return 0;
     got = sys->fstat(sys, state_fd, &about);

@@ -32,7 +32,8 @@ struct hf_sqlite_session {
         uint64_t is_fixed; /* never renewed, so no guardian ends its job */
         uint64_t sum;      /* of everything above and of `cgroup` */
     } job;
-    uint8_t unused[72];
+    uint8_t unused[64];
+    int64_t wanted;   /* the `expires` after which others asked for its keys */
     uint64_t changed; /* revision at which others last changed its keys */
     /* Written by each renewal. */
     struct hf_sqlite_term {

@@ -81,7 +81,7 @@ enum hf_err hf_sqlite_open_beside(struct hf_store *store, const char *suffix,
  * database. Both return 0 or -errno: -EBADMSG if the file is damaged, -ESTALE
  * if it was deleted but not marked as ended, so that it proves nothing.
  *
- * Has somebody ended the lease: revoked it, or taken its keys after it lapsed?
+ * Has somebody revoked the lease, or asked for its keys since it lapsed?
  */
 int hf_sqlite_lease_has_ended(struct hf_sys *sys, int state_fd,
                               bool *has_ended);
