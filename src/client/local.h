@@ -30,7 +30,7 @@ const char *hf_local_trace(struct hf_transport *transport);
  */
 enum hf_local_lease {
     HF_LOCAL_STANDS, /* nobody else has the key; the lease may have expired */
-    HF_LOCAL_ENDED,  /* taken over by another job, revoked, or released */
+    HF_LOCAL_ENDED,  /* revoked, released, or expired and asked for */
     HF_LOCAL_UNKNOWN
 };
 enum hf_local_lease hf_local_lease_stands(struct hf_sys *sys, int state_fd);
