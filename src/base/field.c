@@ -180,9 +180,9 @@ enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
         const uint8_t *at = (const uint8_t *)record + field->offset;
         enum hf_err err;
 
+        hf_assert(hf_field_is_sound(field));
         if (field->need == HF_FIELD_OPTIONAL && is_empty(field, at))
             continue;
-        hf_assert(hf_field_is_sound(field));
         hf_buf_add_str(to, before);
         hf_buf_add_str(to, field->name);
         hf_buf_add_str(to, "\":");
