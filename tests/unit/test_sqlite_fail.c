@@ -165,6 +165,67 @@ static void any_call_may_fail_while_a_store_is_created(void **state)
     walk_failures(*state, EIO, true);
 }
 
+/*
+ * Put the first key of a lease while one call fails, and let `then` go on if
+ * the outcome is unknown but the key is there.
+ */
+static void walk_unknown_puts(struct lab *lab,
+                              void (*then)(struct lab *, struct hf_store *,
+                                           hf_lease_id))
+{
+    unsigned int found = 0;
+    bool has_failed = true;
+
+    make_first(lab);
+    for (unsigned int n = 1; has_failed; n++) {
+        struct hf_store *store = lab_open(lab);
+        struct hf_store *other = lab_open(lab);
+        hf_lease_id lease = lab_grant(lab, store, TTL_MS);
+        enum hf_outcome outcome;
+
+        sys_fake_fail(&lab->fake, FAKE_ANY, n, EIO);
+        outcome = lab_try_take(lab, store, "one", lease, NULL, NULL);
+        has_failed = sys_fake_end(&lab->fake);
+        if (outcome == HF_OUTCOME_UNKNOWN && lab_exists(lab, other, "one")) {
+            then(lab, store, lease);
+            found++;
+        }
+        (void)lab_revoke(lab, store, lease);
+        assert_false(lab_exists(lab, other, "one"));
+        lab_close(other);
+        lab_close(store);
+    }
+    assert_true(found > 0);
+}
+
+static void revoke_it(struct lab *lab, struct hf_store *store,
+                      hf_lease_id lease)
+{
+    assert_int_equal(lab_revoke(lab, store, lease), HF_OUTCOME_COMMITTED);
+    assert_false(lab_exists(lab, store, "one"));
+}
+
+static void a_key_whose_put_was_unknown_goes_with_its_lease(void **state)
+{
+    walk_unknown_puts(*state, revoke_it);
+}
+
+static void lose_it(struct lab *lab, struct hf_store *store, hf_lease_id lease)
+{
+    struct hf_store *other = lab_open(lab);
+
+    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 2000));
+    assert_true(lab_take(lab, other, "one", 0));
+    assert_int_equal(lab_release(lab, other, "one"), HF_OUTCOME_COMMITTED);
+    assert_int_equal(lab_renew(lab, store, lease), HF_OUTCOME_REFUSED);
+    lab_close(other);
+}
+
+static void a_lease_whose_put_was_unknown_can_expire(void **state)
+{
+    walk_unknown_puts(*state, lose_it);
+}
+
 static void walk_deaths(struct lab *lab, bool is_fresh)
 {
     unsigned int n;
@@ -286,6 +347,8 @@ int main(void)
         LAB_TEST(any_call_may_find_no_space),
         LAB_TEST(any_call_may_be_denied),
         LAB_TEST(any_call_may_fail_while_a_store_is_created),
+        LAB_TEST(a_key_whose_put_was_unknown_goes_with_its_lease),
+        LAB_TEST(a_lease_whose_put_was_unknown_can_expire),
         LAB_TEST(any_call_may_be_the_last),
         LAB_TEST(the_process_may_die_while_it_creates_a_store),
         LAB_TEST(the_process_may_die_during_a_repair),
