@@ -294,6 +294,48 @@ static void the_process_may_die_during_a_repair(void **state)
     }
 }
 
+static void put_back(struct lab *lab, const char *copy)
+{
+    char moving[sizeof(lab->path) + 16];
+
+    snprintf(moving, sizeof(moving), "%s-moving", lab->path);
+    lab_copy(lab_file(lab, copy), moving);
+    assert_int_equal(rename(moving, lab->path), 0);
+}
+
+/* The session file is the proof, so it must outlast the keys. */
+static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
+{
+    struct lab *lab = *state;
+    bool was_cut = true;
+
+    make_first(lab);
+    for (unsigned int n = 1; was_cut; n++) {
+        struct hf_store *store = lab_open(lab);
+
+        lab_copy(lab->path, lab_file(lab, "-older"));
+        assert_true(
+            lab_take(lab, store, "held", lab_grant(lab, store, TTL_MS)));
+        lab_close(store);
+        lab_copy(lab->path, lab_file(lab, "-newer"));
+        put_back(lab, "-older");
+        sys_fake_die(&lab->fake, FAKE_ANY, n);
+        store = lab_try_open(lab);
+        if (store) {
+            (void)lab_release(lab, store, "other");
+            lab_close(store);
+        }
+        was_cut = sys_fake_end(&lab->fake);
+        if (!was_cut) /* ".", ".." and the commit record */
+            assert_int_equal(folder_count(lab_file(lab, ".run")), 3);
+        put_back(lab, "-newer");
+        store = lab_open(lab);
+        assert_true(lab_take(lab, store, "held", 0));
+        assert_int_equal(lab_release(lab, store, "held"), HF_OUTCOME_COMMITTED);
+        lab_close(store);
+    }
+}
+
 static void any_allocation_may_fail(void **state)
 {
     struct lab *lab = *state;
@@ -352,6 +394,7 @@ int main(void)
         LAB_TEST(any_call_may_be_the_last),
         LAB_TEST(the_process_may_die_while_it_creates_a_store),
         LAB_TEST(the_process_may_die_during_a_repair),
+        LAB_TEST(an_interrupted_repair_keeps_the_proof_of_a_death),
         LAB_TEST(any_allocation_may_fail),
     };
 

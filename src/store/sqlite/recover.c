@@ -321,12 +321,24 @@ static void claim_for(struct hf_sqlite *sq, hf_lease_id id, void *argument)
         if (hf_db_stored_ttl_ms(&sq->db, id))
             plan->claimed++;
         else /* the next recovery must not count it for a missing file */
-            hf_sqlite_session_end(sq, id);
+            hf_sqlite_session_mark_ended(sq, id);
     } else if (found.proof == HF_PROOF_DEAD) {
-        hf_sqlite_session_unlink(sq, id);
+        hf_sqlite_session_mark_ended(sq, id);
     }
     hf_buf_clear(&lease.cache);
     hf_sqlite_close_fd(sq->sys, &fd);
+}
+
+/* Only when the repair is complete: without its file, the keys of a dead holder
+ * would stay for a whole TTL. */
+static void unlink_ended(struct hf_sqlite *sq, hf_lease_id lease, void *unused)
+{
+    struct hf_sqlite_evidence found;
+
+    (void)unused;
+    hf_sqlite_session_prove(sq, lease, &found);
+    if (found.session.changed == HF_SQLITE_ENDED)
+        hf_sqlite_session_unlink(sq, lease);
 }
 
 /* How long holders may need to claim their keys; 0: all of them have. */
@@ -487,8 +499,11 @@ static void repair(struct hf_sqlite *sq, struct plan *plan)
         super.parent_ino = hf_sqlite_parent_ino(sq);
         hf_sqlite_write_superblock(sq, super);
     }
-    if (hf_sqlite_write_commit_record(sq))
-        notify(sq, plan);
+    if (!hf_sqlite_write_commit_record(sq))
+        return;
+    notify(sq, plan);
+    if (!plan->is_current && !plan->is_first)
+        hf_sqlite_sessions(sq, unlink_ended, NULL);
 }
 
 void hf_sqlite_recover(struct hf_sqlite *sq)

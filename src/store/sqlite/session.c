@@ -350,6 +350,19 @@ struct hf_buf hf_sqlite_session_read_cache(struct hf_sqlite *sq, int fd)
 
 /* ---- the end of a lease ---- */
 
+/* Write one word of the file, if that is possible. Never an error. */
+static void tell(struct hf_sqlite *sq, hf_lease_id lease, uint64_t word,
+                 off_t at)
+{
+    int fd = hf_db_ok(&sq->db)
+                 ? hf_sqlite_session_open(sq, lease, HF_SQLITE_IF_USABLE)
+                 : -1;
+
+    if (fd >= 0)
+        (void)sq->sys->pwrite(sq->sys, fd, &word, sizeof(word), at);
+    hf_sqlite_close_fd(sq->sys, &fd);
+}
+
 /* Normally the job is dead by now. It may still be running if the processes
  * that should have killed it are late, stopped or dead. */
 bool hf_sqlite_session_stop(struct hf_sqlite *sq,
@@ -366,13 +379,8 @@ bool hf_sqlite_session_stop(struct hf_sqlite *sq,
         !hf_time_reached(hf_time_add(found->expires, GUARDIAN_DELAY),
                          sq->db.now) &&
         !hf_sqlite_cgroup_is_empty(sq, session->cgroup, job)) {
-        int fd = hf_sqlite_session_open(sq, job->lease, HF_SQLITE_IF_USABLE);
-
         /* The guardian then stops waiting for a renewal. */
-        if (fd >= 0)
-            (void)sq->sys->pwrite(sq->sys, fd, &session->term.expires,
-                                  sizeof(session->wanted), AT(wanted));
-        hf_sqlite_close_fd(sq->sys, &fd);
+        tell(sq, job->lease, (uint64_t)session->term.expires, AT(wanted));
         return false;
     }
     if (!is_empty)
@@ -384,13 +392,16 @@ bool hf_sqlite_session_stop(struct hf_sqlite *sq,
     return true;
 }
 
+void hf_sqlite_session_mark_ended(struct hf_sqlite *sq, hf_lease_id lease)
+{
+    tell(sq, lease, HF_SQLITE_ENDED, AT(changed));
+}
+
 void hf_sqlite_session_end(struct hf_sqlite *sq, hf_lease_id lease)
 {
-    if (!hf_db_ok(&sq->db))
-        return;
-    hf_sqlite_session_announce(sq, lease, HF_SQLITE_ENDED);
-    hf_db_clear_error(&sq->db);
-    hf_sqlite_session_unlink(sq, lease);
+    hf_sqlite_session_mark_ended(sq, lease);
+    if (hf_db_ok(&sq->db))
+        hf_sqlite_session_unlink(sq, lease);
 }
 
 /* ---- functions that need no handle ---- */
