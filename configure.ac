@@ -98,7 +98,7 @@ m4_foreach_w([hf_flag],
      -Wnested-externs -Wredundant-decls -Wpointer-arith -Wcast-align
      -Wwrite-strings -Wformat=2 -Wundef -Wvla -Winit-self -Wfloat-equal
      -Wdate-time -Wendif-labels -Wimplicit-fallthrough=5 -Wlogical-op
-     -Wduplicated-cond -Wlogical-not-parentheses],
+     -Wduplicated-cond -Wlogical-not-parentheses -fno-plt],
     [HF_TRY_CFLAG([HF_CFLAGS], hf_flag)])
 # snprintf truncates on purpose; whether gcc warns depends on inlining.
 HF_TRY_CFLAG([HF_CFLAGS], [-Wno-format-truncation])

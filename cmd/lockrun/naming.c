@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/buf.h"
+#include "base/hex.h"
 #include "base/proc.h"
 #include "base/siphash.h"
 #include "base/utf8.h"
@@ -108,9 +109,8 @@ static enum hf_err hash_line(char *const *command, bool is_of_host, char to[17],
             error, err,
             "cannot hash the command line: out of memory, or too long");
     else
-        snprintf(to, 17, "%016llx",
-                 (unsigned long long)hf_siphash(key, all.size ? all.data : "",
-                                                all.size));
+        hf_hex_number(hf_siphash(key, all.size ? all.data : "", all.size), 16,
+                      to);
     hf_buf_clear(&all);
     return err;
 }

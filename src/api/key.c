@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/fnv.h"
+#include "base/hex.h"
 
 static bool is_key_byte(char c)
 {
@@ -116,14 +117,9 @@ enum hf_err hf_key_complete(const char *text, char key[HF_KEY_SIZE],
     return err;
 }
 
-static void print_hash(uint64_t hash, char to[17])
-{
-    snprintf(to, 17, "%016llx", (unsigned long long)hash);
-}
-
 void hf_key_hash(const void *bytes, size_t size, char to[HF_KEY_HASH_SIZE])
 {
-    print_hash(hf_fnv(HF_FNV_START, bytes, size), to);
+    hf_hex_number(hf_fnv(HF_FNV_START, bytes, size), 16, to);
 }
 
 #define LINE_SEGMENT "/line-"
@@ -295,7 +291,7 @@ enum hf_err hf_key_expand(const char *template,
         /* Keep the first half, and add a hash of the whole. */
         char hash[17];
 
-        print_hash(f.hash, hash);
+        hf_hex_number(f.hash, 16, hash);
         f.size = HF_KEY_BYTES_MAX / 2;
         while (f.size > 0 && filled[f.size - 1] != '/')
             f.size--;

@@ -123,9 +123,11 @@ enum hf_err hf_wire_add_request(const struct hf_request *request,
 static bool fits(const struct hf_wire_row *row, const char *path,
                  const char **rest)
 {
-    size_t fixed = strcspn(row->path, "/");
+    size_t fixed = 0;
 
-    if (!row->method[0] || strncmp(path, row->path, fixed) != 0)
+    while (path[fixed] && path[fixed] != '/' && path[fixed] == row->path[fixed])
+        fixed++;
+    if (!row->method[0] || (row->path[fixed] && row->path[fixed] != '/'))
         return false;
     *rest = path + fixed;
     if (!row->path[fixed])

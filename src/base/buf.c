@@ -30,7 +30,7 @@ void hf_buf_reset(struct hf_buf *buf)
 }
 
 /* Make room for `more` bytes and a NUL. */
-static enum hf_err reserve(struct hf_buf *buf, size_t more)
+static inline enum hf_err reserve(struct hf_buf *buf, size_t more)
 {
     size_t capacity = buf->capacity;
     size_t wanted;

@@ -183,9 +183,9 @@ enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
         hf_assert(hf_field_is_sound(field));
         if (field->need == HF_FIELD_OPTIONAL && is_empty(field, at))
             continue;
-        hf_buf_add_str(to, before);
+        hf_buf_add(to, before, 2);
         hf_buf_add_str(to, field->name);
-        hf_buf_add_str(to, "\":");
+        hf_buf_add(to, "\":", 2);
         err = add_value(field, at, to);
         if (err)
             return err;

@@ -12,6 +12,12 @@ void hf_hex(const uint8_t *bytes, size_t size, char *to)
     to[2 * size] = '\0';
 }
 
+void hf_hex_number(uint64_t number, size_t digits, char *to)
+{
+    for (to[digits] = '\0'; digits--; number >>= 4)
+        to[digits] = "0123456789abcdef"[number & 15];
+}
+
 int hf_hex_digit(char c)
 {
     if (c >= '0' && c <= '9')

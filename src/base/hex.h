@@ -9,6 +9,8 @@
 
 /* `to` needs room for 2 * size digits and a NUL. */
 void hf_hex(const uint8_t *bytes, size_t size, char *to);
+/* The last `digits` digits of a number, with leading zeros, and a NUL. */
+void hf_hex_number(uint64_t number, size_t digits, char *to);
 /* The value of a digit, 0 to 15; -1 for anything else. */
 int hf_hex_digit(char c);
 /* The same, but A to F count too. */

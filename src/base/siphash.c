@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/siphash.h"
 
+#include <endian.h>
+#include <string.h>
+
 struct state {
     uint64_t a, b, c, d;
 };
@@ -15,12 +18,12 @@ static uint64_t word_at(const uint8_t *bytes, size_t size)
 {
     uint64_t word = 0;
 
-    for (size_t i = 0; i < size; i++)
-        word |= (uint64_t)bytes[i] << (8 * i);
-    return word;
+    if (size)
+        memcpy(&word, bytes, size);
+    return le64toh(word);
 }
 
-static void stir(struct state *s, int rounds)
+static inline void stir(struct state *s, int rounds)
 {
     while (rounds-- > 0) {
         s->a += s->b;
@@ -35,7 +38,7 @@ static void stir(struct state *s, int rounds)
     }
 }
 
-static void take(struct state *s, uint64_t word)
+static inline void take(struct state *s, uint64_t word)
 {
     s->d ^= word;
     stir(s, 2);

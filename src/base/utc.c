@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/utc.h"
 
-#include <inttypes.h>
-#include <stdio.h>
-
 #define NS_PER_S INT64_C(1000000000)
 #define S_PER_DAY INT64_C(86400)
 
@@ -35,10 +32,19 @@ static struct date date_of(int64_t days)
     };
 }
 
+/* The last `digits` decimal digits of `number`, and then `behind`. */
+static char *print(char *to, int64_t number, unsigned int digits, char behind)
+{
+    for (unsigned int i = digits; i--; number /= 10)
+        to[i] = (char)('0' + number % 10);
+    to[digits] = behind;
+    return to + digits + 1;
+}
+
 struct hf_utc_text hf_utc_print(struct hf_wall wall, unsigned int digits)
 {
     struct hf_utc_text out;
-    char fraction[16] = "";
+    char *to = out.text;
     int64_t seconds = wall.ns / NS_PER_S;
     int64_t ns = wall.ns % NS_PER_S;
     int64_t second;
@@ -52,15 +58,16 @@ struct hf_utc_text hf_utc_print(struct hf_wall wall, unsigned int digits)
     if (second < 0)
         second += S_PER_DAY;
     date = date_of((seconds - second) / S_PER_DAY);
-    if (digits > 9)
-        digits = 9;
-    if (digits > 0) {
-        snprintf(fraction, sizeof(fraction), ".%09" PRId64, ns);
-        fraction[1 + digits] = '\0';
-    }
-    snprintf(out.text, sizeof(out.text), "%04d-%02d-%02dT%02d:%02d:%02d%sZ",
-             (int)date.year, date.month, date.day, (int)(second / 3600),
-             (int)(second / 60 % 60), (int)(second % 60), fraction);
+    to = print(to, date.year, 4, '-');
+    to = print(to, date.month, 2, '-');
+    to = print(to, date.day, 2, 'T');
+    to = print(to, second / 3600, 2, ':');
+    to = print(to, second / 60 % 60, 2, ':');
+    to = print(to, second % 60, 2, '.');
+    (void)print(to, ns, 9, '\0');
+    to += digits > 9 ? 9 : digits ? (int)digits : -1;
+    to[0] = 'Z';
+    to[1] = '\0';
     return out;
 }
 

@@ -35,19 +35,19 @@ static void name_session(const struct hf_core *core,
 {
     static const uint8_t none[HF_SECRET_SIZE];
     char text[18 + HF_IDENTITY_SIZE + HF_SECRET_SIZE];
-    int size =
-        snprintf(text, sizeof(text), "%016llx%02x%s", (unsigned long long)lease,
-                 level, request->caller.identity);
-    uint64_t proof;
+    size_t size = 18 + strlen(request->caller.identity);
 
     hf_assert(size < 18 + HF_IDENTITY_SIZE);
+    hf_hex_number(lease, 16, text);
+    hf_hex_number(level, 2, text + 16);
+    memcpy(text + 18, request->caller.identity, size - 18 + 1);
     if (memcmp(request->secret, none, sizeof(none)) != 0) {
         memcpy(text + size + 1, request->secret, HF_SECRET_SIZE);
         size += 1 + HF_SECRET_SIZE;
     }
-    proof = hf_siphash(core->options.session_key_at, text, (size_t)size);
-    snprintf(id, HF_SESSION_ID_SIZE, "%.18s%014llx", text,
-             (unsigned long long)(proof >> 8));
+    memcpy(id, text, 18);
+    hf_hex_number(hf_siphash(core->options.session_key_at, text, size) >> 8, 14,
+                  id + 18);
 }
 
 void hf_policy_name_session(const struct hf_op *op, hf_lease_id lease,

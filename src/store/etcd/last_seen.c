@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "base/field.h"
+#include "base/hex.h"
 #include "base/siphash.h"
 #include "store/etcd/state.h"
 
@@ -292,7 +293,7 @@ void hf_etcd_last_seen_renewal(struct hf_etcd *etcd, hf_lease_id lease,
 
     if (!etcd->is_ready)
         return;
-    snprintf(name, sizeof(name), "%016llx", (unsigned long long)lease);
+    hf_hex_number(lease, 16, name);
     hf_etcd_last_seen_put(etcd, "lease/", (struct hf_bytes){name, 16},
                           (struct hf_bytes){0}, revision);
 }

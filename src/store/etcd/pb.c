@@ -140,7 +140,7 @@ ProtobufCBinaryData hf_build_lease_key(struct hf_build *build, const char *area,
 {
     char name[17];
 
-    snprintf(name, sizeof(name), "%016llx", (unsigned long long)lease);
+    hf_hex_number(lease, 16, name);
     return join(build, area, name, 16);
 }
 
