@@ -47,9 +47,6 @@ void hf_memo_put_grant(struct hf_op *op)
     memcpy(hold.grant, acquire->grant, sizeof(hold.grant));
     hf_memo_put_renewal(&core->memo,
                         hf_memo_digest(core, acquire->session.id, &first, 1));
-    (void)hf_holder_cache_put(hf_memo_holders(core),
-                              hf_bytes_of(acquire->holder_value.text),
-                              &op->request->in.acquire.holder);
     if (!core->memo.grants)
         core->memo.grants = calloc(GRANTS, sizeof(*slot));
     if (!core->memo.grants)

@@ -235,6 +235,10 @@ static void send_grant(struct hf_op *op)
 
     if (!hf_policy_allows_here(op) || !hf_acquire_encode(op))
         return;
+    /* Now, because the watch may show the record before the answer comes. */
+    (void)hf_holder_cache_put(hf_memo_holders(op->core),
+                              hf_bytes_of(acquire->holder_value.text),
+                              &op->request->in.acquire.holder);
     hf_txn_begin(&op->txn);
     hf_acquire_guard(op);
     hf_txn_if_absent(&op->txn, op->paths.hold);

@@ -251,6 +251,7 @@ static void judge_step(struct hf_request *request, const struct step *step,
             event->wall_ms = seen->change->wall_ms;
             event->info = seen->info;
             event->force = seen->force;
+            event->result = (struct hf_result){0};
             add_result(step, event);
             request->out.watch.event_count++;
         }
@@ -297,7 +298,7 @@ static enum hf_err see(struct hf_core *core, const struct hf_change *change,
     struct hf_bytes key = change->record.key;
     enum hf_err err;
 
-    seen->change = change;
+    *seen = (struct seen){.change = change};
     if (hf_force_is_news(change))
         return see_force(seen);
     if (hf_action_is_news(change))
@@ -320,34 +321,35 @@ static enum hf_err see(struct hf_core *core, const struct hf_change *change,
 static bool judge(struct hf_op *op, const struct hf_store_request *store)
 {
     struct hf_request *request = op->request;
-    struct seen *seen = calloc(store->change_count, sizeof(*seen));
+    struct seen *seen = malloc(store->change_count * sizeof(*seen));
     struct step step = {.seen = seen};
     size_t bytes = 0;
     bool is_whole;
     size_t i;
 
     request->out.watch.events =
-        calloc(store->change_count, sizeof(*request->out.watch.events));
+        malloc(store->change_count * sizeof(*request->out.watch.events));
     is_whole = seen && request->out.watch.events;
     for (i = 0; is_whole && !request->out.watch.more && i < store->change_count;
          i++) {
-        is_whole = !see(op->core, &store->changes[i], &seen[i]);
-        if (seen[i].force_kind == HF_EVENT_POLICY
+        struct seen *one = &seen[step.count++];
+
+        is_whole = !see(op->core, &store->changes[i], one);
+        if (one->force_kind == HF_EVENT_POLICY
                 ? !hf_policy_shows_rules(op)
-                : !hf_policy_shows(op, seen[i].info.key))
-            seen[i].is_record = seen[i].is_force = false;
+                : !hf_policy_shows(op, one->info.key))
+            one->is_record = one->is_force = false;
         else if (request->in.watch.not_started)
-            seen[i].is_not_started = seen[i].is_result && !seen[i].info.token;
-        else if (seen[i].force_kind >= HF_EVENT_FROZEN)
-            seen[i].is_force = false;
-        step.count++;
-        step.has_details |= seen[i].is_result || seen[i].is_force;
-        step.advances_epoch |= seen[i].is_epoch;
+            one->is_not_started = one->is_result && !one->info.token;
+        else if (one->force_kind >= HF_EVENT_FROZEN)
+            one->is_force = false;
+        step.has_details |= one->is_result || one->is_force;
+        step.advances_epoch |= one->is_epoch;
         if (i + 1 < store->change_count &&
             store->changes[i + 1].revision == store->changes[i].revision)
             continue;
         judge_step(request, &step, &bytes);
-        step = (struct step){.seen = &seen[i + 1]};
+        step = (struct step){.seen = seen};
     }
     free(seen);
     return is_whole;
