@@ -134,6 +134,7 @@ struct hf_task {
     bool is_reading;   /* it changes nothing, so it may be asked again */
     bool is_flat;      /* see txn.c */
     bool is_split;     /* the reads of all branches come first, see txn.c */
+    bool is_wrapped;   /* its branches are children of one child */
     bool has_failed;   /* a condition of the whole has, see txn.c */
     bool is_compared;  /* a renewal: by a condition, not by a read */
     uint32_t narrowed; /* a bit for each read; see hf_etcd_narrow */

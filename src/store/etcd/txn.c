@@ -27,12 +27,16 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/hex.h"
 #include "store/check.h"
 #include "store/etcd/state.h"
 
 /* As many keys as one transaction of ours can create for one queue: see
  * HF_DO_LIST in txn_read.c. */
 enum { SLACK = HF_STORE_BRANCHES_MAX, SLACK_WIDE = 2048 };
+/* etcd checks all writes again at each level, so a level costs time. But its
+ * limit of 128 operations is for the sum of the longest lists of all levels. */
+enum { UNWRAPPED_MAX = 48 };
 /* No backing lease has this id. */
 #define NO_BACKING (UINT64_C(0x7fffffffffff) << 16)
 
@@ -188,8 +192,8 @@ static ProtobufCBinaryData value_of(struct plan *plan,
     value = hf_build_take(plan->build, size + 6);
     if (size)
         memcpy(value, action->value.data, size);
-    snprintf(value + size, 6, "\n%04x",
-             (unsigned int)(action->lease & UINT16_MAX));
+    value[size] = '\n';
+    hf_hex_number(action->lease, 4, value + size + 1);
     return (ProtobufCBinaryData){size + 5, (uint8_t *)value};
 }
 
@@ -405,17 +409,18 @@ static Hf__Op *child(struct plan *plan, size_t branch, bool reads, bool writes)
     return hf_build_txn_op(plan->build, txn);
 }
 
-static Hf__Op *children(struct plan *plan, bool reads, bool writes)
+static void add_children(struct plan *plan, Hf__TxnRequest *to, bool reads,
+                         bool writes)
 {
     size_t count = plan->task->request->branch_count;
-    Hf__TxnRequest *txn;
+    Hf__TxnRequest *txn = to;
 
-    if (count == 1)
-        return child(plan, 0, reads, writes);
-    txn = hf_build_txn(plan->build, 0, count, 0);
+    if (plan->task->is_wrapped) {
+        txn = hf_build_txn(plan->build, 0, count, 0);
+        to->success[to->n_success++] = hf_build_txn_op(plan->build, txn);
+    }
     for (size_t i = 0; i < count; i++)
         txn->success[txn->n_success++] = child(plan, i, reads, writes);
-    return hf_build_txn_op(plan->build, txn);
 }
 
 static Hf__Op *read_identity(struct hf_build *build)
@@ -427,8 +432,9 @@ static Hf__Op *read_identity(struct hf_build *build)
 static Hf__TxnRequest *build_nested(struct plan *plan)
 {
     struct hf_build *build = plan->build;
-    bool is_single = plan->task->request->branch_count == 1;
-    Hf__TxnRequest *txn = hf_build_txn(build, 2, 4 + plan->task->use_count, 1);
+    size_t count = plan->task->request->branch_count;
+    Hf__TxnRequest *txn =
+        hf_build_txn(build, 2, 4 + count + plan->task->use_count, 1);
 
     hf_build_if(build, txn, hf_build_key(build, "store", (struct hf_bytes){0}),
                 HF__COMPARE_TARGET__COMPARE_MOD,
@@ -439,11 +445,10 @@ static Hf__TxnRequest *build_nested(struct plan *plan)
     if (plan->common)
         add_condition(plan, txn, plan->common);
     if (plan->task->is_split)
-        txn->success[txn->n_success++] = children(plan, true, false);
-    txn->success[txn->n_success++] =
-        children(plan, !plan->task->is_split, true);
+        add_children(plan, txn, true, false);
+    add_children(plan, txn, !plan->task->is_split, true);
     add_touches(plan, txn);
-    if (!is_single && raises_epoch(plan))
+    if (count != 1 && raises_epoch(plan))
         txn->success[txn->n_success++] = put_identity(plan);
     for (size_t i = 0; i < plan->task->use_count; i++) {
         if (plan->task->uses[i].branch == HF_USE_BY_MANY)
@@ -520,6 +525,7 @@ bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_task *task)
     task->branch_count = task->request->branch_count;
     task->is_reading = !hf_store_txn_writes(task->request);
     task->is_split = task->branch_count != 1 && !task->request->are_independent;
+    task->is_wrapped = task->is_split || task->branch_count > UNWRAPPED_MAX;
     task->is_flat = task->is_reading && is_flat(task->request);
     if (!task->is_reading) {
         if (!hf_etcd_uses_find(etcd, task))

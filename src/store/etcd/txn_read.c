@@ -26,8 +26,8 @@ const Hf__TxnResponse *hf_etcd_branch_of(const struct hf_task *task,
 {
     if (task->is_flat)
         return answer;
-    if (task->branch_count == 1)
-        return hf_etcd_txn_at(answer, 0);
+    if (!task->is_wrapped)
+        return hf_etcd_txn_at(answer, branch);
     return hf_etcd_txn_at(hf_etcd_txn_at(answer, is_last && task->is_split),
                           branch);
 }
