@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "arbiter/arbiter.h"
+#include "base/array.h"
 
 /* The first 202 comes soon, so that the client learns who is in its way. */
 #define ASK_FIRST hf_span_ms(500)
@@ -379,13 +380,6 @@ static void take_up(struct arbiter *arbiter, struct hf_exchange_work *work,
     pack(work);
 }
 
-static bool is_zero(const uint8_t *bytes, size_t size)
-{
-    while (size && !bytes[size - 1])
-        size--;
-    return size == 0;
-}
-
 /* False: it was refused, and the work is freed. */
 static bool admit(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
@@ -404,7 +398,7 @@ static void take_acquire(struct arbiter *arbiter, struct hf_exchange_work *work)
     struct hf_exchange_work *earlier;
     uint64_t name;
 
-    if (is_zero(request->in.acquire.grant, sizeof(request->in.acquire.grant)))
+    if (hf_is_zero(request->in.acquire.grant, HF_GRANT_ID_SIZE))
         (void)arbiter->sys->random(arbiter->sys, request->in.acquire.grant,
                                    sizeof(request->in.acquire.grant));
     name = name_of(arbiter, request, request->in.acquire.grant);

@@ -85,7 +85,6 @@ struct hf_server {
     int epoll;
     struct hf_listener listeners[HF_LISTENERS_MAX];
     unsigned int listener_count;
-    uint16_t port;
     struct hf_conn_list states[HF_CONN_STATES];
     struct hf_conn_list ready[HF_RANKS]; /* have something to do */
     int spent[HF_RANKS];                 /* in this turn; see next_ready */

@@ -229,19 +229,13 @@ static enum hf_err add_tcp(struct hf_server *server, int fd, struct hf_tls *tls,
 {
     union address address = {0};
     socklen_t size = sizeof(address);
-    enum hf_err err;
 
     if (getsockname(fd, &address.any, &size) != 0)
         return explain(errno, "a socket", error);
     if (!tls && check_plain(&address, error))
         return error->code;
     set_tcp_options(fd);
-    err = add_listener(server, fd, tls, NULL, error);
-    if (!err)
-        server->port =
-            ntohs(address.any.sa_family == AF_INET ? address.in.sin_port
-                                                   : address.in6.sin6_port);
-    return err;
+    return add_listener(server, fd, tls, NULL, error);
 }
 
 enum hf_err hf_server_listen_tls(struct hf_server *server, const char *text,
@@ -271,11 +265,6 @@ enum hf_err hf_server_listen_tls(struct hf_server *server, const char *text,
     if (err)
         (void)close(fd);
     return err;
-}
-
-uint16_t hf_server_port(const struct hf_server *server)
-{
-    return server->port;
 }
 
 /* ---- sockets from systemd ----------------------------------------------- */

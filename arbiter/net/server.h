@@ -87,8 +87,6 @@ enum hf_err hf_server_listen_fd(struct hf_server *server, int fd,
  * descriptor 3. Removes the variables, so that children do not believe them.
  */
 int hf_server_handed(void);
-/* The port of the TCP socket that was added last; 0 if there is none. */
-uint16_t hf_server_port(const struct hf_server *server);
 
 /* ---- the loop ----------------------------------------------------------- */
 

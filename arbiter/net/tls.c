@@ -61,16 +61,6 @@ static enum hf_err check_readable(const char *path, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-/* Without this, OpenSSL asks for the password of a key on the terminal. */
-static int no_password(char *to, int size, int is_writing, void *data)
-{
-    (void)to;
-    (void)size;
-    (void)is_writing;
-    (void)data;
-    return 0;
-}
-
 static enum hf_err load_own(const struct hf_tls *tls, SSL_CTX *context,
                             struct hf_error *error)
 {
@@ -80,7 +70,8 @@ static enum hf_err load_own(const struct hf_tls *tls, SSL_CTX *context,
         err = check_readable(tls->key, error);
     if (err)
         return err;
-    SSL_CTX_set_default_passwd_cb(context, no_password);
+    /* Or OpenSSL asks for the password of a key on the terminal. */
+    SSL_CTX_set_default_passwd_cb_userdata(context, (void *)(uintptr_t) "");
     if (SSL_CTX_use_certificate_chain_file(context, tls->chain) != 1)
         return refuse(tls->chain, "this is not a certificate in PEM", error);
     /* This also compares the key with the certificate. */

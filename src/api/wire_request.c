@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "api/fields.h"
+#include "base/array.h"
 #include "base/hex.h"
 #include "base/json.h"
 
@@ -216,13 +217,6 @@ static enum hf_err read_members(const struct hf_wire_row *row,
     return err;
 }
 
-static bool has_grant(const struct hf_hold_in *hold)
-{
-    static const uint8_t none[HF_GRANT_ID_SIZE];
-
-    return memcmp(hold->grant, none, sizeof(none)) != 0;
-}
-
 /* Set what the members imply. */
 static enum hf_err complete(struct hf_request *request, struct hf_error *error)
 {
@@ -232,7 +226,7 @@ static enum hf_err complete(struct hf_request *request, struct hf_error *error)
     if (request->kind == HF_REQUEST_LIST && !request->in.list.limit)
         request->in.list.limit = LIST_LIMIT;
     if (request->kind == HF_REQUEST_RELEASE && !request->in.hold.token &&
-        !has_grant(&request->in.hold))
+        hf_is_zero(request->in.hold.grant, HF_GRANT_ID_SIZE))
         return hf_error_set(
             error, HF_ERR_USAGE,
             "\"token\" is missing: which grant do you release?");

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "base/array.h"
 #include "base/hex.h"
 #include "base/json.h"
 #include "base/utf8.h"
@@ -39,18 +40,6 @@ bool hf_field_is_sound(const struct hf_field *field)
             return false;
     }
     return size_is_right(field);
-}
-
-static bool is_empty(const struct hf_field *field, const uint8_t *at)
-{
-    /* What follows the NUL of a text does not matter. */
-    size_t size = field->kind == HF_FIELD_TEXT ? 1 : field->size;
-
-    for (size_t i = 0; i < size; i++) {
-        if (at[i])
-            return false;
-    }
-    return true;
 }
 
 static enum hf_err add_hex(struct hf_buf *to, const uint8_t *bytes, size_t size)
@@ -181,7 +170,9 @@ enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
         enum hf_err err;
 
         hf_assert(hf_field_is_sound(field));
-        if (field->need == HF_FIELD_OPTIONAL && is_empty(field, at))
+        /* What follows the NUL of a text does not matter. */
+        if (field->need == HF_FIELD_OPTIONAL &&
+            hf_is_zero(at, field->kind == HF_FIELD_TEXT ? 1 : field->size))
             continue;
         hf_buf_add(to, before, 2);
         hf_buf_add_str(to, field->name);

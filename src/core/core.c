@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "core/op.h"
 
@@ -132,17 +133,12 @@ void hf_core_free(struct hf_core *core)
     free(core);
 }
 
-static size_t most(size_t a, size_t b)
-{
-    return a > b ? a : b;
-}
-
 /* Reserve space for the output of a step in advance, so that a step cannot
  * fail: for these operations, besides what the step has put out so far. */
 static enum hf_err reserve(struct hf_core *core, size_t ops)
 {
     size_t used =
-        most(core->reply_count, most(core->cancel_count, core->send_count));
+        MAX(core->reply_count, MAX(core->cancel_count, core->send_count));
     size_t capacity = used + OUTPUTS_PER_OP * (ops + 2);
     void *cancels;
     void *sends;

@@ -294,8 +294,6 @@ static enum hf_err see_action(struct seen *seen)
 static enum hf_err see(struct hf_core *core, const struct hf_change *change,
                        struct seen *seen)
 {
-    static const char epoch[] = HF_PATH_ROOT "epoch";
-    struct hf_bytes key = change->record.key;
     enum hf_err err;
 
     *seen = (struct seen){.change = change};
@@ -303,8 +301,8 @@ static enum hf_err see(struct hf_core *core, const struct hf_change *change,
         return see_force(seen);
     if (hf_action_is_news(change))
         return see_action(seen);
-    seen->is_epoch =
-        key.size == sizeof(epoch) - 1 && memcmp(key.data, epoch, key.size) == 0;
+    seen->is_epoch = hf_bytes_is_equal(change->record.key,
+                                       hf_bytes_of(HF_PATH_ROOT "epoch"));
     /* Leave out records that cannot be parsed: somebody else put them there. */
     err = hf_holder_cache_info(hf_memo_holders(core), &change->record,
                                &seen->info, NULL);

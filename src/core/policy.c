@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/duration.h"
 #include "base/hex.h"
 #include "core/op.h"
@@ -33,7 +34,6 @@ static void name_session(const struct hf_core *core,
                          const struct hf_request *request, hf_lease_id lease,
                          uint8_t level, char id[HF_SESSION_ID_SIZE])
 {
-    static const uint8_t none[HF_SECRET_SIZE];
     char text[18 + HF_IDENTITY_SIZE + HF_SECRET_SIZE];
     size_t size = 18 + strlen(request->caller.identity);
 
@@ -41,7 +41,7 @@ static void name_session(const struct hf_core *core,
     hf_hex_number(lease, 16, text);
     hf_hex_number(level, 2, text + 16);
     memcpy(text + 18, request->caller.identity, size - 18 + 1);
-    if (memcmp(request->secret, none, sizeof(none)) != 0) {
+    if (!hf_is_zero(request->secret, HF_SECRET_SIZE)) {
         memcpy(text + size + 1, request->secret, HF_SECRET_SIZE);
         size += 1 + HF_SECRET_SIZE;
     }

@@ -12,6 +12,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "arbiter/net/conn.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/folder.h"
 
@@ -55,6 +56,21 @@ int net_lab_connect(struct net_lab *lab)
     assert_int_equal(
         connect(fd, (const struct sockaddr *)&address, sizeof(address)), 0);
     return fd;
+}
+
+uint16_t net_lab_port(const struct hf_server *server)
+{
+    for (unsigned int i = server->listener_count; i--;) {
+        struct sockaddr_in address = {0};
+        socklen_t size = sizeof(address);
+
+        assert_int_equal(getsockname(server->listeners[i].fd,
+                                     (struct sockaddr *)&address, &size),
+                         0);
+        if (address.sin_family == AF_INET)
+            return ntohs(address.sin_port);
+    }
+    return 0;
 }
 
 int net_lab_connect_port(uint16_t port, char address[64])

@@ -26,6 +26,8 @@ void net_lab_stop(struct net_lab *lab);
 int net_lab_connect(struct net_lab *lab);
 /* Connect to 127.0.0.1. `address` becomes that of the client. */
 int net_lab_connect_port(uint16_t port, char address[64]);
+/* The port of the TCP socket that was added last; 0 if there is none. */
+uint16_t net_lab_port(const struct hf_server *server);
 /* A new socket that listens on lab->path, in place of the server's. */
 int net_lab_listener(struct net_lab *lab);
 void net_lab_send(int fd, const char *text);

@@ -482,10 +482,10 @@ static void only_loopback_works_without_tls(void **state)
     assert_int_equal(
         hf_server_listen_tls(lab->server, "localhost", 0, NULL, &error),
         HF_ERR_USAGE);
-    assert_int_equal(hf_server_port(lab->server), 0);
+    assert_int_equal(net_lab_port(lab->server), 0);
     assert_int_equal(
         hf_server_listen_tls(lab->server, "127.0.0.1", 0, NULL, &error), 0);
-    fd = net_lab_connect_port(hf_server_port(lab->server), address);
+    fd = net_lab_connect_port(net_lab_port(lab->server), address);
     net_lab_send(fd, GET("/a"));
     exchange = net_lab_request(lab, "GET /a");
     assert_int_equal(exchange->peer->kind, HF_PEER_TCP);

@@ -110,7 +110,7 @@ static struct client client_new(const char *name, int version,
                          1);
     }
     client.ssl = SSL_new(client.context);
-    client.fd = net_lab_connect_port(hf_server_port(lab.server), address);
+    client.fd = net_lab_connect_port(net_lab_port(lab.server), address);
     assert_int_equal(SSL_set_fd(client.ssl, client.fd), 1);
     assert_int_equal(SSL_set1_host(client.ssl, "localhost"), 1);
     if (session)

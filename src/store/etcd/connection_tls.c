@@ -43,16 +43,6 @@ static enum hf_err check_readable(const char *path, struct hf_error *error)
                               errno, "cannot open %s", path);
 }
 
-/* Without this, OpenSSL asks for the password of a key on the terminal. */
-static int no_password(char *to, int size, int is_writing, void *data)
-{
-    (void)to;
-    (void)size;
-    (void)is_writing;
-    (void)data;
-    return 0;
-}
-
 static enum hf_err load(SSL_CTX *context, const char *ca,
                         const char *certificate, const char *key,
                         struct hf_error *error)
@@ -75,7 +65,8 @@ static enum hf_err load(SSL_CTX *context, const char *ca,
                       "this is not a certificate in PEM", error);
     if (!certificate)
         return HF_ERR_OK;
-    SSL_CTX_set_default_passwd_cb(context, no_password);
+    /* Or OpenSSL asks for the password of a key on the terminal. */
+    SSL_CTX_set_default_passwd_cb_userdata(context, (void *)(uintptr_t) "");
     if (SSL_CTX_use_certificate_chain_file(context, certificate) != 1)
         return refuse(certificate, "this is not a certificate in PEM", error);
     /* This also compares the key with the certificate. */
