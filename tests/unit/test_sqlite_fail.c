@@ -5,6 +5,8 @@
  * true.
  */
 #include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -218,6 +220,8 @@ static void lose_it(struct lab *lab, struct hf_store *store, hf_lease_id lease)
     assert_true(lab_take(lab, other, "one", 0));
     assert_int_equal(lab_release(lab, other, "one"), HF_OUTCOME_COMMITTED);
     assert_int_equal(lab_renew(lab, store, lease), HF_OUTCOME_REFUSED);
+    assert_false(lab_exists(lab, store, "one")); /* this empties its cache */
+    assert_int_equal(lab_renew(lab, store, lease), HF_OUTCOME_REFUSED);
     lab_close(other);
 }
 
@@ -303,6 +307,20 @@ static void put_back(struct lab *lab, const char *copy)
     assert_int_equal(rename(moving, lab->path), 0);
 }
 
+/* A process uses the store, and dies at its nth call. False: it made fewer. */
+static bool cut_repair(struct lab *lab, unsigned int n)
+{
+    struct hf_store *store;
+
+    sys_fake_die(&lab->fake, FAKE_ANY, n);
+    store = lab_try_open(lab);
+    if (store) {
+        (void)lab_release(lab, store, "other");
+        lab_close(store);
+    }
+    return sys_fake_end(&lab->fake);
+}
+
 /* The session file is the proof, so it must outlast the keys. */
 static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
 {
@@ -319,13 +337,7 @@ static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
         lab_close(store);
         lab_copy(lab->path, lab_file(lab, "-newer"));
         put_back(lab, "-older");
-        sys_fake_die(&lab->fake, FAKE_ANY, n);
-        store = lab_try_open(lab);
-        if (store) {
-            (void)lab_release(lab, store, "other");
-            lab_close(store);
-        }
-        was_cut = sys_fake_end(&lab->fake);
+        was_cut = cut_repair(lab, n);
         if (!was_cut) /* ".", ".." and the commit record */
             assert_int_equal(folder_count(lab_file(lab, ".run")), 3);
         put_back(lab, "-newer");
@@ -334,6 +346,221 @@ static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
         assert_int_equal(lab_release(lab, store, "held"), HF_OUTCOME_COMMITTED);
         lab_close(store);
     }
+}
+
+/* Run `step` for n = 1, 2, ..., each on a new store with a holder whose lease
+ * has no keys yet, until it says that there was no nth call. */
+static void walk(bool (*step)(struct lab *, struct hf_store *, hf_lease_id,
+                              unsigned int))
+{
+    bool was_cut = true;
+
+    for (unsigned int n = 1; was_cut; n++) {
+        struct hf_store *holder;
+        void *lab;
+
+        assert_int_equal(lab_setup(&lab), 0);
+        make_first(lab);
+        holder = lab_open(lab);
+        was_cut = step(lab, holder, lab_grant(lab, holder, TTL_MS), n);
+        lab_close(holder);
+        assert_int_equal(lab_teardown(&lab), 0);
+    }
+}
+
+/* If the holder is told that it has the key, a loss must not give it away. */
+static void check_is_protected(struct lab *lab, struct hf_store *holder,
+                               hf_lease_id lease)
+{
+    struct hf_store *other;
+    bool held = false;
+
+    if (lab_renew(lab, holder, lease) != HF_OUTCOME_COMMITTED ||
+        !lab_exists(lab, holder, "held"))
+        return;
+    assert_int_equal(unlink(lab->path), 0);
+    other = lab_open(lab);
+    (void)lab_try_take(lab, other, "held", 0, &held, NULL);
+    assert_false(held);
+    assert_true(lab_exists(lab, holder, "held"));
+    lab_close(other);
+}
+
+static bool renew_after_cut_repair(struct lab *lab, struct hf_store *holder,
+                                   hf_lease_id lease, unsigned int n)
+{
+    bool was_cut;
+
+    lab_copy(lab->path, lab_file(lab, "-older"));
+    (void)lab_put(lab, holder, "held", lease);
+    lab_copy(lab->path, lab_file(lab, "-newer"));
+    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
+    put_back(lab, "-older");
+    was_cut = cut_repair(lab, n);
+    put_back(lab, "-newer");
+    check_is_protected(lab, holder, lease);
+    return was_cut;
+}
+
+static void a_late_holder_that_renews_after_half_a_repair_is_safe(void **state)
+{
+    (void)state;
+    walk(renew_after_cut_repair);
+}
+
+/* An outage: all calls fail from the nth on, until the store is unlocked. */
+static struct {
+    struct lab *lab;
+    struct hf_sys sys;
+    bool was_cut;
+} outage;
+
+static int unlock_after_outage(struct hf_sys *sys, int fd)
+{
+    outage.was_cut |= sys_fake_end(&outage.lab->fake);
+    return outage.sys.unlock(sys, fd);
+}
+
+static void begin_outage(struct lab *lab, unsigned int n)
+{
+    outage.lab = lab;
+    outage.sys = lab->fake.sys;
+    outage.was_cut = false;
+    lab->fake.sys.unlock = unlock_after_outage;
+    sys_fake_die(&lab->fake, FAKE_ANY, n);
+}
+
+static bool end_outage(struct lab *lab)
+{
+    lab->fake.sys = outage.sys;
+    return sys_fake_end(&lab->fake) || outage.was_cut;
+}
+
+static bool put_in_outage(struct lab *lab, struct hf_store *holder,
+                          hf_lease_id lease, unsigned int n)
+{
+    struct hf_store *other = lab_open(lab);
+    uint64_t revision = 0;
+    bool held = false;
+    bool was_cut;
+
+    begin_outage(lab, n);
+    (void)lab_try_take(lab, holder, "held", lease, NULL, NULL);
+    was_cut = end_outage(lab);
+    (void)lab_proof(lab, holder, lease); /* locks, but leaves the cache */
+    (void)lab_try_take(lab, other, "held", 0, &held, &revision);
+    if (held && lab_renew(lab, holder, lease) == HF_OUTCOME_COMMITTED)
+        assert_int_equal(lab_changed(lab, holder, "held"), revision);
+    lab_close(other);
+    return was_cut;
+}
+
+static void a_put_that_cannot_be_undone_leaves_no_key_in_the_cache(void **state)
+{
+    (void)state;
+    walk(put_in_outage);
+}
+
+static bool delete_in_outage(struct lab *lab, struct hf_store *holder,
+                             hf_lease_id lease, unsigned int n)
+{
+    bool was_cut;
+
+    (void)lab_put(lab, holder, "held", lease);
+    begin_outage(lab, n);
+    (void)lab_release(lab, holder, "held");
+    was_cut = end_outage(lab);
+    check_is_protected(lab, holder, lease);
+    return was_cut;
+}
+
+static void a_key_whose_delete_cannot_be_undone_stays_safe(void **state)
+{
+    (void)state;
+    walk(delete_in_outage);
+}
+
+static bool revoke_and_put_back(struct lab *lab, struct hf_store *holder,
+                                hf_lease_id unused, unsigned int n)
+{
+    struct hf_store *store = lab_open(lab);
+    hf_lease_id lease = lab_grant(lab, store, TTL_MS);
+    bool was_cut;
+
+    (void)unused;
+    (void)lab_put(lab, store, "held", lease);
+    lab_copy(lab->path, lab_file(lab, "-older"));
+    sys_fake_fail(&lab->fake, FAKE_ANY, n, EIO);
+    (void)lab_revoke(lab, store, lease);
+    was_cut = sys_fake_end(&lab->fake);
+    lab_close(store);
+    put_back(lab, "-older");
+    assert_true(lab_take(lab, holder, "held", 0));
+    return was_cut;
+}
+
+static void a_copy_does_not_bring_back_a_revoked_key(void **state)
+{
+    (void)state;
+    walk(revoke_and_put_back);
+}
+
+/* A newcomer whose session file is still empty when a repair tidies up. */
+static struct {
+    struct lab *lab;
+    struct sys_fake repairer;
+    struct hf_store *store;
+    hf_lease_id lease;
+} newcomer;
+
+static int open_for_repair(struct hf_sys *sys, int dir, const char *name,
+                           int flags, mode_t mode)
+{
+    struct lab *lab = newcomer.lab;
+    bool lists = !strcmp(name, ".") && !faccessat(dir, "head", F_OK, 0);
+    char file[32];
+
+    if (lists && newcomer.store) {
+        sys_fake_die(&newcomer.repairer, FAKE_ANY, 1);
+    } else if (lists) {
+        newcomer.store = lab_open(lab);
+        newcomer.lease = lab_grant(lab, newcomer.store, TTL_MS);
+        snprintf(file, sizeof(file), "s-%016" PRIx64, newcomer.lease);
+        assert_int_equal(unlinkat(dir, file, 0), 0);
+    }
+    return lab->fake.sys.open(sys, dir, name, flags, mode);
+}
+
+static void half_a_repair_is_never_taken_for_a_whole_one(void **state)
+{
+    struct lab *lab = newcomer.lab = *state;
+    struct hf_sqlite_options options = {.path = lab->path,
+                                        .lock_limit = hf_span_ms(1000)};
+    struct hf_store *dying, *store;
+    hf_lease_id lease;
+
+    /* Its liveness lock outlasts its store lock, which causes the repair. */
+    make_first(lab);
+    dying = lab_open(lab);
+    lease = lab_grant(lab, dying, TTL_MS);
+    sys_fake_die(&lab->fake, FAKE_PWRITE, 3);
+    (void)lab_try_take(lab, dying, "held", lease, NULL, NULL);
+    assert_true(sys_fake_end(&lab->fake));
+
+    newcomer.repairer = lab->fake;
+    newcomer.repairer.sys.open = open_for_repair;
+    assert_int_equal(
+        hf_sqlite_open(&newcomer.repairer.sys, &options, &store, NULL), 0);
+    (void)lab_release(lab, store, "other");
+    assert_true(sys_fake_end(&newcomer.repairer));
+    lab_close(store);
+    lab_close(dying);
+
+    assert_true(lab_take(lab, newcomer.store, "held", newcomer.lease));
+    lab_close(newcomer.store);
+    store = lab_open(lab);
+    assert_true(lab_take(lab, store, "held", 0));
+    lab_close(store);
 }
 
 static void any_allocation_may_fail(void **state)
@@ -395,6 +622,12 @@ int main(void)
         LAB_TEST(the_process_may_die_while_it_creates_a_store),
         LAB_TEST(the_process_may_die_during_a_repair),
         LAB_TEST(an_interrupted_repair_keeps_the_proof_of_a_death),
+        cmocka_unit_test(a_late_holder_that_renews_after_half_a_repair_is_safe),
+        cmocka_unit_test(
+            a_put_that_cannot_be_undone_leaves_no_key_in_the_cache),
+        cmocka_unit_test(a_key_whose_delete_cannot_be_undone_stays_safe),
+        cmocka_unit_test(a_copy_does_not_bring_back_a_revoked_key),
+        LAB_TEST(half_a_repair_is_never_taken_for_a_whole_one),
         LAB_TEST(any_allocation_may_fail),
     };
 

@@ -61,7 +61,7 @@ static void undo(struct hf_sqlite *sq, bool was_begun)
 bool hf_sqlite_commit(struct hf_sqlite *sq)
 {
     struct hf_db *db = &sq->db;
-    bool was_begun;
+    bool was_begun, is_recorded;
 
     if (!hf_db_ok(db))
         return false;
@@ -70,10 +70,14 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
     was_begun = hf_db_ok(db);
     if (!hf_db_commit(db))
         undo(sq, was_begun);
-    if (!hf_db_ok(db) || !hf_sqlite_check_in_place(sq, true))
+    if (!hf_db_ok(db) || !hf_sqlite_check_in_place(sq, true)) {
+        for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next)
+            own->has_keys |= own->cache.size != 0;
         return false;
-    /* If this fails, the next process sees that the commit is complete. */
-    hf_sqlite_record_commit(sq);
+    }
+    /* If this fails, the next process sees that the commit is complete. But an
+     * older copy would pass too, so the session files stay. */
+    is_recorded = hf_sqlite_record_commit(sq);
     hf_db_clear_error(db);
     for (const struct hf_db_change *change = db->changes; change;
          change = change->next) {
@@ -82,9 +86,12 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
                 own->has_keys = own->cache.size != 0;
         }
         /* Once for each lease: its keys follow each other. */
-        if (change->kind == HF_DB_LEASE_ENDED &&
-            (!change->next || change->next->old_lease != change->old_lease))
-            hf_sqlite_session_end(sq, change->old_lease);
+        if (change->kind != HF_DB_LEASE_ENDED ||
+            (change->next && change->next->old_lease == change->old_lease))
+            continue;
+        hf_sqlite_session_end(sq, change->old_lease);
+        if (is_recorded)
+            hf_sqlite_session_unlink(sq, change->old_lease);
     }
     return true;
 }

@@ -105,8 +105,10 @@ bool hf_sqlite_cache_refresh(struct hf_sqlite *sq)
 {
     uint64_t before = sq->liveness;
 
-    /* Without keys our leases are known to nobody else. */
-    if (!before || sq->cached == sq->commit.highest)
+    /* Without keys our leases are known to nobody else. But a commit that has
+     * failed may have emptied the cache, and left the keys. */
+    if ((!before && (sq->cached || !sq->leases)) ||
+        sq->cached == sq->commit.highest)
         return hf_db_ok(&sq->db);
     /* Whoever recovers the store meanwhile may miss the new liveness lock. */
     return hf_sqlite_cache_update(sq) &&

@@ -38,12 +38,6 @@ void hf_sqlite_forget(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
         hf_sqlite_liveness_unlock(sq);
 }
 
-/* After a commit with an unknown outcome, only the key cache has them. */
-static bool may_have_keys(const struct hf_sqlite_lease *own)
-{
-    return own->has_keys || own->cache.size;
-}
-
 /* Our lease has no keys any more. Was it removed, or were they only deleted? */
 static bool was_ended(struct hf_sqlite *sq, const struct hf_sqlite_lease *own)
 {
@@ -66,8 +60,7 @@ int64_t hf_sqlite_lease_ttl_ms(struct hf_db *db, hf_lease_id id)
 
     if (!own)
         return ttl_ms;
-    return !ttl_ms && may_have_keys(own) && was_ended(sq, own) ? 0
-                                                               : own->ttl_ms;
+    return !ttl_ms && own->has_keys && was_ended(sq, own) ? 0 : own->ttl_ms;
 }
 
 /* ---- without the store lock ---- */
@@ -169,7 +162,7 @@ static bool renew_unlocked(struct hf_sqlite *sq,
                            struct hf_store_request *request,
                            struct hf_sqlite_lease *own)
 {
-    struct hf_time until = may_have_keys(own) ? own->expires : HF_TIME_NEVER;
+    struct hf_time until = own->has_keys ? own->expires : HF_TIME_NEVER;
     struct hf_time expires = from_now(sq, own->ttl_ms);
 
     if (hf_time_reached(until, from_now(sq, 0)) ||
@@ -195,7 +188,7 @@ bool hf_sqlite_lease_unlocked(struct hf_sqlite *sq,
     if (request->kind == HF_STORE_LEASE_RENEW)
         return own && renew_unlocked(sq, request, own);
     if (request->kind == HF_STORE_LEASE_REVOKE) {
-        if (!own || may_have_keys(own) || !sq->is_attached ||
+        if (!own || own->has_keys || !sq->is_attached ||
             !hf_db_is_expected(&sq->db, request))
             return false;
         /* A lease without keys is known to nobody else. */
@@ -283,10 +276,12 @@ void hf_sqlite_lease_locked(struct hf_sqlite *sq,
         hf_db_refuse(request, HF_REFUSED_LEASE);
     if (request->kind == HF_STORE_LEASE_REVOKE) {
         hf_db_remove_lease(&sq->db, request->lease);
-        if (sq->db.changes)
+        if (sq->db.changes) {
             hf_sqlite_commit(sq);
-        else if (own)
+        } else if (own && hf_db_ok(&sq->db)) {
             hf_sqlite_session_end(sq, own->id);
+            hf_sqlite_session_unlink(sq, own->id);
+        }
         if (own && hf_db_ok(&sq->db))
             hf_sqlite_forget(sq, own);
     } else if (ttl_ms && request->kind == HF_STORE_LEASE_RENEW) {

@@ -69,12 +69,13 @@ bool hf_sqlite_is_in_order(const struct hf_sqlite *sq)
 }
 
 /* Everything agrees, except that a process was killed during a commit, or
- * somebody has touched the database. */
+ * somebody has touched the database. Not during a repair: see file_id there. */
 static bool was_only_interrupted(const struct hf_sqlite *sq)
 {
     uint64_t revision = sq->db.meta.revision;
 
-    return files_agree(sq) && sq->super.folder_ino == sq->folder.st_ino &&
+    return files_agree(sq) && sq->commit.file_id &&
+           sq->super.folder_ino == sq->folder.st_ino &&
            sq->commit.folder == folder_of(sq) &&
            (revision == sq->commit.revision || revision == sq->commit.highest);
 }
@@ -321,9 +322,9 @@ static void claim_for(struct hf_sqlite *sq, hf_lease_id id, void *argument)
         if (hf_db_stored_ttl_ms(&sq->db, id))
             plan->claimed++;
         else /* the next recovery must not count it for a missing file */
-            hf_sqlite_session_mark_ended(sq, id);
+            hf_sqlite_session_end(sq, id);
     } else if (found.proof == HF_PROOF_DEAD) {
-        hf_sqlite_session_mark_ended(sq, id);
+        hf_sqlite_session_end(sq, id);
     }
     hf_buf_clear(&lease.cache);
     hf_sqlite_close_fd(sq->sys, &fd);

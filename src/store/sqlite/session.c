@@ -87,6 +87,7 @@ bool hf_sqlite_session_is_intact(struct hf_sqlite *sq,
 
     return read_ours(sq, own->fd, session) &&
            session->job.phase >= own->phase &&
+           session->changed != HF_SQLITE_ENDED &&
            !sq->sys->lstat(sq->sys, sq->run_fd,
                            hf_sqlite_run_name('s', own->id).text, &about) &&
            about.st_ino == own->ino;
@@ -392,16 +393,9 @@ bool hf_sqlite_session_stop(struct hf_sqlite *sq,
     return true;
 }
 
-void hf_sqlite_session_mark_ended(struct hf_sqlite *sq, hf_lease_id lease)
-{
-    tell(sq, lease, HF_SQLITE_ENDED, AT(changed));
-}
-
 void hf_sqlite_session_end(struct hf_sqlite *sq, hf_lease_id lease)
 {
-    hf_sqlite_session_mark_ended(sq, lease);
-    if (hf_db_ok(&sq->db))
-        hf_sqlite_session_unlink(sq, lease);
+    tell(sq, lease, HF_SQLITE_ENDED, AT(changed));
 }
 
 /* ---- functions that need no handle ---- */

@@ -105,9 +105,8 @@ struct hf_buf hf_sqlite_session_read_cache(struct hf_sqlite *sq, int fd);
  * False: leave them for now, because its guardian may be a moment late. */
 bool hf_sqlite_session_stop(struct hf_sqlite *sq,
                             const struct hf_sqlite_evidence *found);
-/* Mark the file as ended, for those who have it open. Never an error. */
-void hf_sqlite_session_mark_ended(struct hf_sqlite *sq, hf_lease_id lease);
-/* The same, and delete it. Only after the commit that removed its keys. */
+/* Mark the file as ended, for those who have it open. Never an error. Delete it
+ * only when the commit record knows that its keys are gone. */
 void hf_sqlite_session_end(struct hf_sqlite *sq, hf_lease_id lease);
 /* Call `visit` for the lease of each file. */
 bool hf_sqlite_sessions(struct hf_sqlite *sq,
