@@ -5,7 +5,6 @@
 #include <malloc.h>
 #include <poll.h>
 #include <signal.h>
-#include <sqlite3.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -379,8 +378,6 @@ int arbiter_serve(const struct arbiter_options *options)
     (void)mallopt(M_TOP_PAD, 8 << 20);
     (void)mallopt(M_MMAP_THRESHOLD, 4 << 20);
 #endif
-    /* Its memory statistics take a lock for each allocation. */
-    (void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
     hf_sys_init_real(&sys);
     arbiter.sys = &sys;
     arbiter.options = options;
