@@ -17,6 +17,7 @@ import (
 	"log"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -84,6 +85,8 @@ func each(clients, count int, do func(int)) {
 
 // sustain opens all sessions, and then runs 20 short jobs a second.
 func sustain(open func(int), job func()) {
+	// Collecting 42,000 stacks takes 100 ms, which would show as the server's latency.
+	debug.SetGCPercent(600)
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGUSR1, syscall.SIGTERM)
 	go func() {
