@@ -3,13 +3,9 @@
 
 void hf_hex(const uint8_t *bytes, size_t size, char *to)
 {
-    static const char digits[] = "0123456789abcdef";
-
-    for (size_t i = 0; i < size; i++) {
-        to[2 * i] = digits[bytes[i] >> 4];
-        to[2 * i + 1] = digits[bytes[i] & 15];
-    }
-    to[2 * size] = '\0';
+    *to = '\0';
+    for (size_t i = 0; i < size; i++)
+        hf_hex_number(bytes[i], 2, to + 2 * i);
 }
 
 void hf_hex_number(uint64_t number, size_t digits, char *to)

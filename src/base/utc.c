@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "base/utc.h"
 
+#include <sys/param.h>
+
 #define NS_PER_S INT64_C(1000000000)
 #define S_PER_DAY INT64_C(86400)
 
@@ -65,7 +67,7 @@ struct hf_utc_text hf_utc_print(struct hf_wall wall, unsigned int digits)
     to = print(to, second / 60 % 60, 2, ':');
     to = print(to, second % 60, 2, '.');
     (void)print(to, ns, 9, '\0');
-    to += digits > 9 ? 9 : digits ? (int)digits : -1;
+    to = digits ? to + MIN(digits, 9) : to - 1; /* without them, no point */
     to[0] = 'Z';
     to[1] = '\0';
     return out;

@@ -77,7 +77,7 @@ enum hf_err hf_last_run_info(const struct hf_holder_cache *cache,
     enum hf_err err = HF_ERR_OK;
 
     if (path.size <= skip || path.size - skip >= HF_KEY_SIZE ||
-        memcmp(path.data, ROOT, strlen(ROOT)) != 0)
+        !hf_bytes_has_prefix(path, hf_bytes_of(ROOT)))
         return HF_ERR_DAMAGED;
     entry = hf_holder_cache_find(cache, record->value);
     memset(info, 0, sizeof(*info));

@@ -4,7 +4,6 @@
  * runs under it. Opening a session costs no commit, because its record is
  * written with its first hold.
  */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -54,7 +53,6 @@ static void open_answer(struct hf_op *op, struct hf_send *send)
 {
     struct hf_store_request *store = &send->store;
     struct hf_request *request = op->request;
-    char random[17];
 
     if (!request) {
         open_unwanted(op, send);
@@ -68,10 +66,9 @@ static void open_answer(struct hf_op *op, struct hf_send *send)
         hf_policy_name_session(op, store->lease, op->u.open_ttl_ms,
                                request->session.id);
     } else {
+        hf_hex_number(store->lease, 16, request->session.id);
         hf_hex(request->in.open.random, sizeof(request->in.open.random),
-               random);
-        snprintf(request->session.id, sizeof(request->session.id), "%016llx%s",
-                 (unsigned long long)store->lease, random);
+               request->session.id + 16);
     }
     request->session.lease = store->lease;
     request->session.revision = 0;

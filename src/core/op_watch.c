@@ -83,9 +83,7 @@ static bool is_hold(const struct hf_hold_info *info)
  */
 static bool has_other_half(const struct step *step, const struct seen *of)
 {
-    size_t i;
-
-    for (i = 0; i < step->count; i++) {
+    for (size_t i = 0; i < step->count; i++) {
         const struct seen *other = &step->seen[i];
 
         if (other->is_record &&
@@ -101,12 +99,10 @@ static bool has_other_half(const struct step *step, const struct seen *of)
 /* Did a holder lose the key in the same step? */
 static bool has_previous_holder(const struct step *step, const struct seen *of)
 {
-    size_t i;
-
     if (of->info.kind == HF_HOLD &&
         of->change->record.created < of->change->record.changed)
         return true;
-    for (i = 0; i < step->count; i++) {
+    for (size_t i = 0; i < step->count; i++) {
         const struct seen *other = &step->seen[i];
 
         if (other->is_record && other->change->is_delete &&

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* From messages to bytes and back, and the parts of a transaction. */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
