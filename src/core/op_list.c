@@ -89,6 +89,7 @@ void hf_list_count_refusal(const struct hf_op *op)
 static void list_refused(struct hf_op *op)
 {
     struct hf_request *request = op->request;
+    struct hf_records *out = &request->out.records;
     size_t shown = 0;
 
     for (size_t i = 0; op->core->refusals && i < HF_REFUSALS_SETS; i++) {
@@ -97,14 +98,17 @@ static void list_refused(struct hf_op *op)
             return;
         }
     }
-    for (size_t i = 0; i < request->out.records.info_count; i++) {
-        if (hf_policy_shows(op, request->out.records.infos[i].key) &&
-            strcmp(request->out.records.infos[i].key, request->in.list.after) >
-                0)
-            request->out.records.infos[shown++] = request->out.records.infos[i];
+    for (size_t i = 0; i < out->info_count; i++) {
+        char cursor[HF_CURSOR_SIZE];
+
+        /* They are sorted like waiters, so "a-b" comes before "a". */
+        snprintf(cursor, sizeof(cursor), "%s//", out->infos[i].key);
+        if (hf_policy_shows(op, out->infos[i].key) &&
+            strcmp(cursor, request->in.list.after) > 0)
+            out->infos[shown++] = out->infos[i];
     }
-    request->out.records.info_count = shown;
-    hf_page_cut(&request->out.records, &request->in.list);
+    out->info_count = shown;
+    hf_page_cut(out, &request->in.list);
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 

@@ -67,6 +67,18 @@ as() {
     [[ $(lockrun --dry-run --class=everywhere -- /bin/true) == *" local/everywhere/bin/true"* ]]
 }
 
+@test "the pages of the refusals leave out no key that begins like another" {
+    local key page next= seen=
+    arbiter_start
+    for key in a a a-b a-b; do ask POST /v1/locks/t/n/$key -d '{}' >/dev/null; done
+    for key in 1 2; do
+        page=$(ask GET "/v1/locks?refused_ms=3600000&limit=1${next:+&after=$next}")
+        seen+=" $(grep -o '"key":"[^"]*"' <<<"$page" | cut -d'"' -f4)"
+        next=$(sed -n 's/.*"next":"\([^"]*\)".*/\1/p' <<<"$page")
+    done
+    [ "$seen" = ' t/n/a-b t/n/a' ]
+}
+
 @test "a reserved key cannot be locked with another class, and strangers learn nothing" {
     local before
     printf '%s\n' 'allow: [unix:daemon]' 'operators: [unix:games]' 'reserves: [pay/*]' \
