@@ -461,6 +461,33 @@ static void a_put_that_cannot_be_undone_leaves_no_key_in_the_cache(void **state)
     walk(put_in_outage);
 }
 
+/* Once others have seen it absent, they may hold what conflicts with it. */
+static bool repair_after_outage(struct lab *lab, struct hf_store *holder,
+                                hf_lease_id lease, unsigned int n)
+{
+    struct hf_store *other = lab_open(lab);
+    bool was_cut, was_there;
+
+    lab_copy(lab->path, lab_file(lab, "-older"));
+    begin_outage(lab, n);
+    (void)lab_try_take(lab, holder, "held", lease, NULL, NULL);
+    was_cut = end_outage(lab);
+    (void)lab_proof(lab, holder, lease);
+    was_there = lab_exists(lab, other, "held");
+    (void)lab_put(lab, other, "rival", 0);
+    put_back(lab, "-older");
+    assert_true(was_there || !lab_exists(lab, other, "held"));
+    assert_true(was_there || !lab_exists(lab, holder, "held"));
+    lab_close(other);
+    return was_cut;
+}
+
+static void a_key_that_was_never_put_is_not_claimed(void **state)
+{
+    (void)state;
+    walk(repair_after_outage);
+}
+
 static bool delete_in_outage(struct lab *lab, struct hf_store *holder,
                              hf_lease_id lease, unsigned int n)
 {
@@ -626,6 +653,7 @@ int main(void)
         cmocka_unit_test(
             a_put_that_cannot_be_undone_leaves_no_key_in_the_cache),
         cmocka_unit_test(a_key_whose_delete_cannot_be_undone_stays_safe),
+        cmocka_unit_test(a_key_that_was_never_put_is_not_claimed),
         cmocka_unit_test(a_copy_does_not_bring_back_a_revoked_key),
         LAB_TEST(half_a_repair_is_never_taken_for_a_whole_one),
         LAB_TEST(any_allocation_may_fail),

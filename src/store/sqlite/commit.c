@@ -83,7 +83,7 @@ bool hf_sqlite_commit(struct hf_sqlite *sq)
          change = change->next) {
         for (struct hf_sqlite_lease *own = sq->leases; own; own = own->next) {
             if (own->id == change->old_lease || own->id == change->new_lease)
-                own->has_keys = own->cache.size != 0;
+                own->may_claim = own->has_keys = own->cache.size != 0;
         }
         /* Once for each lease: its keys follow each other. */
         if (change->kind != HF_DB_LEASE_ENDED ||

@@ -216,7 +216,7 @@ static void restore(struct hf_sqlite *sq, struct hf_sqlite_lease *own)
 
     if (!hf_db_ok(&sq->db))
         return;
-    own->has_keys = has_keys;
+    own->may_claim = own->has_keys = has_keys;
     if (!hf_sqlite_session_is_intact(sq, own, &session)) {
         sq->cached = 0; /* nobody could tell us about changes */
         hf_sqlite_session_create(sq, own);
@@ -345,7 +345,7 @@ bool hf_sqlite_reclaim(struct hf_sqlite *sq)
             continue;
         /* In a grace period its keys may come from an older session file. */
         if (hf_db_stored_ttl_ms(db, own->id) ? db->meta.grace_until > db->now.ns
-                                             : own->has_keys)
+                                             : own->may_claim)
             hf_sqlite_claim(sq, own);
         restore(sq, own);
     }

@@ -514,10 +514,13 @@ void hf_sqlite_recover(struct hf_sqlite *sq)
     if (!hf_sqlite_read_superblock(sq))
         return;
     look(sq, &plan);
-    if (plan.is_current && was_only_interrupted(sq))
-        hf_sqlite_record_commit(sq);
-    else if (plan.db_ok && !hf_sqlite_is_same(plan.id, sq->db.meta.id))
+    if (plan.is_current && was_only_interrupted(sq)) {
+        /* If the commit was ours, our session files may list what it put. */
+        if (sq->reclaimed != sq->recovery || hf_sqlite_cache_update(sq))
+            hf_sqlite_record_commit(sq);
+    } else if (plan.db_ok && !hf_sqlite_is_same(plan.id, sq->db.meta.id)) {
         hf_sqlite_quarantine(sq, "foreign", "belonged to another store");
-    else
+    } else {
         repair(sq, &plan);
+    }
 }

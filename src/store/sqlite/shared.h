@@ -63,7 +63,8 @@ struct hf_sqlite_lease {
     ino_t ino;  /* of that file */
     char *path; /* of that file */
     bool is_fixed;
-    bool has_keys; /* after our last change of them; or it may have */
+    bool has_keys;  /* after our last change of them; or it may have */
+    bool may_claim; /* it certainly has */
     struct hf_buf cache;
     enum hf_lease_phase phase;
     struct hf_lease_left left; /* of the phase */
