@@ -78,13 +78,12 @@ bool hf_class_has_quota(const struct hf_class *class)
 enum hf_err hf_class_check_name(const char *name, struct hf_error *error)
 {
     size_t size = strlen(name);
-    size_t i;
 
     if (size == 0 || size >= HF_CLASS_NAME_SIZE)
         return hf_error_set(error, HF_ERR_USAGE,
                             "class: a name has 1 to %d characters",
                             HF_CLASS_NAME_SIZE - 1);
-    for (i = 0; i < size; i++) {
+    for (size_t i = 0; i < size; i++) {
         char c = name[i];
         bool letter = c >= 'a' && c <= 'z';
         bool inner = (c >= '0' && c <= '9') || c == '-';

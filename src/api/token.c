@@ -24,11 +24,10 @@ uint64_t hf_token_revision(uint64_t token)
 bool hf_token_parse(const char *text, size_t size, uint64_t *token)
 {
     uint64_t value = 0;
-    size_t i;
 
     if (size == 0 || size > HF_TOKEN_TEXT_SIZE - 1 || text[0] == '0')
         return false;
-    for (i = 0; i < size; i++) {
+    for (size_t i = 0; i < size; i++) {
         if (text[i] < '0' || text[i] > '9')
             return false;
         value = value * 10 + (uint64_t)(text[i] - '0');

@@ -9,11 +9,10 @@ static uint64_t position_of(const struct hf_op *op,
                             const struct hf_acquire_seen *seen)
 {
     struct hf_bytes mine = hf_bytes_of(op->paths.wait);
-    size_t i;
 
     if (!seen->wait)
         return seen->waits->count + 1;
-    for (i = 0; i < seen->waits->record_count; i++) {
+    for (size_t i = 0; i < seen->waits->record_count; i++) {
         if (hf_bytes_is_equal(seen->waits->records[i].key, mine))
             return i + 1;
     }

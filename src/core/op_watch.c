@@ -218,10 +218,9 @@ static void judge_step(struct hf_request *request, const struct step *step,
                         ? request->in.watch.skip
                         : 0;
     int is_put;
-    size_t i;
 
     for (is_put = 0; is_put < 2; is_put++) {
-        for (i = 0; i < step->count; i++) {
+        for (size_t i = 0; i < step->count; i++) {
             const struct seen *seen = &step->seen[i];
             struct hf_event *event =
                 &request->out.watch.events[request->out.watch.event_count];
@@ -319,13 +318,12 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
     struct step step = {.seen = seen};
     size_t bytes = 0;
     bool is_whole;
-    size_t i;
 
     request->out.watch.events =
         malloc(store->change_count * sizeof(*request->out.watch.events));
     is_whole = seen && request->out.watch.events;
-    for (i = 0; is_whole && !request->out.watch.more && i < store->change_count;
-         i++) {
+    for (size_t i = 0;
+         is_whole && !request->out.watch.more && i < store->change_count; i++) {
         struct seen *one = &seen[step.count++];
 
         is_whole = !see(op->core, &store->changes[i], one);

@@ -147,9 +147,7 @@ void hf_classes_init(struct hf_classes *classes, struct hf_sys *sys,
 
 void hf_classes_clear(struct hf_classes *classes)
 {
-    size_t i;
-
-    for (i = 0; i < classes->known.count; i++) {
+    for (size_t i = 0; i < classes->known.count; i++) {
         if (classes->list[i] != hf_class_built_in(classes->list[i]->name))
             free((void *)(uintptr_t)classes->list[i]);
     }

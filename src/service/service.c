@@ -34,7 +34,6 @@ static void step(struct hf_service *service, const struct hf_input *input)
     const struct hf_store_ops *ops = service->store->ops;
     struct hf_request *request = input->request;
     struct hf_output output;
-    size_t i;
 
     if (hf_core_step(service->core, input, &output) && request) {
         (void)hf_error_set(&request->error, HF_ERR_NOMEM,
@@ -43,11 +42,11 @@ static void step(struct hf_service *service, const struct hf_input *input)
         hf_request_push(&service->answered, request);
     }
     service->wake_at = output.wake_at;
-    for (i = 0; i < output.cancel_count; i++)
+    for (size_t i = 0; i < output.cancel_count; i++)
         ops->cancel(service->store, output.cancels[i]);
-    for (i = 0; i < output.send_count; i++)
+    for (size_t i = 0; i < output.send_count; i++)
         ops->submit(service->store, output.sends[i], input->now);
-    for (i = 0; i < output.reply_count; i++)
+    for (size_t i = 0; i < output.reply_count; i++)
         hf_request_push(&service->answered, output.replies[i]);
 }
 
