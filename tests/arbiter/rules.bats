@@ -70,7 +70,7 @@ as() {
 @test "the pages of the refusals leave out no key that begins like another" {
     local key page next= seen=
     arbiter_start
-    for key in a a a-b a-b; do ask POST /v1/locks/t/n/$key -d '{}' >/dev/null; done
+    for key in a a a-b a-b; do ask POST /v1/locks/t/n/$key '{}' >/dev/null; done
     for key in 1 2; do
         page=$(ask GET "/v1/locks?refused_ms=3600000&limit=1${next:+&after=$next}")
         seen+=" $(grep -o '"key":"[^"]*"' <<<"$page" | cut -d'"' -f4)"
