@@ -45,7 +45,7 @@ static char *print(char *to, int64_t number, unsigned int digits, char behind)
 
 struct hf_utc_text hf_utc_print(struct hf_wall wall, unsigned int digits)
 {
-    struct hf_utc_text out;
+    struct hf_utc_text out = {""};
     char *to = out.text;
     int64_t seconds = wall.ns / NS_PER_S;
     int64_t ns = wall.ns % NS_PER_S;
