@@ -7,7 +7,7 @@ AM_CFLAGS = $(HF_CFLAGS) $(WARNINGS)
 AM_LDFLAGS = $(HF_LDFLAGS)
 ARFLAGS = cr
 
-CLEANFILES = tests/suites.list
+CLEANFILES = tests/suites.list last-port-*
 MAINTAINERCLEANFILES =
 bin_PROGRAMS =
 # Programs that the others start when they need a large library.

@@ -47,7 +47,7 @@ loses_power() {
 }
 
 say 'One host runs the arbiter, and gives each of the others a file.'
-port=$((20000 + $$ % 10000))
+port=$((22000 + $$ % 2000))
 store=sqlite:$work/lock.db
 for host in alpha beta; do
     echo "  \$ arbiter enroll $host"

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Starts arbiters for tests, each on a Unix socket in a temporary folder, and ends them
 # by their pid. Sourced: `load arbiter`, or from elsewhere `load ../arbiter/arbiter`.
+. "$HF_SRC/tests/lib/port.bash"
 
 # Creates $D, the folder of the test. The class files are in $D/classes.
 arbiter_setup() {
@@ -56,24 +57,16 @@ arbiter_run() {
 
 # https_start [DATABASE [OTHER-ADDRESS]]: an arbiter on a free port, which is in $port.
 https_start() {
-    local try
-    for try in 1 2 3 4 5; do
-        port=$((20000 + RANDOM % 10000))
-        ! arbiter_run --store="sqlite:$D/state/${1:-lock.db}" --classes="$D/classes" \
-            --listen="${2:+$2,}https:127.0.0.1:$port" --address="localhost:$port" || return 0
-    done
-    return 1
+    port=$(free_port)
+    arbiter_run --store="sqlite:$D/state/${1:-lock.db}" --classes="$D/classes" \
+        --listen="${2:+$2,}https:127.0.0.1:$port" --address="localhost:$port"
 }
 
 # http_start [OPTION...]: arbiter_start, with a read-only address. Its port is in $port.
 http_start() {
-    local try
-    for try in 1 2 3 4 5; do
-        port=$((20000 + RANDOM % 10000))
-        ! arbiter_run --store="sqlite:$D/lock.db" --classes="$D/classes" \
-            --listen="unix:$socket,http:127.0.0.1:$port" "$@" || return 0
-    done
-    return 1
+    port=$(free_port)
+    arbiter_run --store="sqlite:$D/lock.db" --classes="$D/classes" \
+        --listen="unix:$socket,http:127.0.0.1:$port" "$@"
 }
 
 arbiter_has_started() { gone "$arbiter_pid" || logged ready; }

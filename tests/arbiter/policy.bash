@@ -39,12 +39,8 @@ gets() {
 
 # tls_start OPTION...: an arbiter on $socket and on a free port, which is in $port.
 tls_start() {
-    local try
-    for try in 1 2 3 4 5; do
-        port=$((20000 + RANDOM % 10000))
-        ! arbiter_run --listen="unix:$socket,https:127.0.0.1:$port" "${tls[@]}" "$@" || return 0
-    done
-    return 1
+    port=$(free_port)
+    arbiter_run --listen="unix:$socket,https:127.0.0.1:$port" "${tls[@]}" "$@"
 }
 
 revoke() { arbiter revoke "$@" --listen="unix:$socket"; }

@@ -7,9 +7,7 @@ house_has_started() { gone "$house_pid" || sql 'SELECT 1' &>/dev/null; }
 # house_start 18|26: start it, or start it again, and make it the sink.
 house_start() {
     local chdb
-    until [ -n "${house_port-}" ] && port_is_free "$house_port"; do
-        house_port=$((20000 + RANDOM % 12000))
-    done
+    : "${house_port:=$(free_port)}"
     house_url=http://127.0.0.1:$house_port/
     export HOLDFAST_AUDIT=clickhouse:$house_url
     if [ "$1" = 26 ]; then

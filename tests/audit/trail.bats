@@ -32,14 +32,11 @@ settle() { lockctl jobs >/dev/null; }
 
 # on_https NAME: one more arbiter, with the CA of all others. It is added to $addresses.
 on_https() {
-    local port try
+    local port=$(free_port)
     mkdir -p "$D/$1"
-    for try in 1 2 3 4 5; do
-        port=$((20000 + RANDOM % 10000))
-        arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" --etcd-state="$D/$1" \
-            --listen="unix:$socket,https:127.0.0.1:$port" --tls-certificate="$D/cert.pem" \
-            --tls-key="$D/key.pem" --tls-client-ca="$D/cert.pem" && break
-    done
+    arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" --etcd-state="$D/$1" \
+        --listen="unix:$socket,https:127.0.0.1:$port" --tls-certificate="$D/cert.pem" \
+        --tls-key="$D/key.pem" --tls-client-ca="$D/cert.pem"
     addresses=https://localhost:$port${addresses:+,$addresses}
 }
 make_certificate() {

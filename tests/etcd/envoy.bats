@@ -29,12 +29,6 @@ teardown() {
     etcd_end
 }
 
-free_port() {
-    local port
-    until port=$((20000 + RANDOM % 12000)) && port_is_free $port; do :; done
-    echo $port
-}
-
 # as CERTIFICATE PATH [CURL-OPTION...]: ask at $port and print the status. The answer is
 # in $D/body.
 as() {

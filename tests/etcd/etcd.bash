@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Starts real etcd clusters for tests, in folders below $D, and ends them by their pids.
 # Sourced.
+. "$HF_SRC/tests/lib/port.bash"
 
 # etcd_find [VERSION]: sets $etcd, $etcdctl and $etcdutl to the programs that
 # tests/peers/etcd/build has got. VERSION is 3.4 to 3.7; by default HF_ETCD_VERSION, or
@@ -27,18 +28,13 @@ etcd_serve() {
         --classes="$D/classes" "$@"
 }
 
-port_is_free() { ! (exec 3<>"/dev/tcp/127.0.0.1/$1") 2>/dev/null; }
-
 # etcd_cluster NAME COUNT [OPTION...]: start a cluster of COUNT members and wait until
 # it works. Its data is in $D/NAME, its addresses are in $etcd_urls.
 etcd_cluster() {
-    local name=$1 count=$2 i port tries=0 initial='' scheme=${etcd_scheme:-http}
+    local name=$1 count=$2 i tries=0 initial='' scheme=${etcd_scheme:-http}
     local -a ports=()
     shift 2
-    while [ ${#ports[@]} -lt $((2 * count)) ]; do
-        port=$((20000 + RANDOM % 12000))
-        ! port_is_free $port || [[ " ${ports[*]} " == *" $port "* ]] || ports+=($port)
-    done
+    for ((i = 0; i < 2 * count; i++)); do ports+=("$(free_port)"); done
     mkdir -p "$D/$name"
     etcd_urls=
     for ((i = 0; i < count; i++)); do

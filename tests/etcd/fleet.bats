@@ -18,14 +18,10 @@ teardown() {
 
 # serve NAME: an arbiter on a free port, which is in $port.
 serve() {
-    local try
-    for try in 1 2 3 4 5; do
-        port=$((20000 + RANDOM % 10000))
-        ! arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \
-            --listen="unix:$D/$1,https:127.0.0.1:$port" --tls-certificate=server.pem \
-            --tls-key=server.key --tls-client-ca=ca.pem || return 0
-    done
-    return 1
+    port=$(free_port)
+    arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \
+        --listen="unix:$D/$1,https:127.0.0.1:$port" --tls-certificate=server.pem \
+        --tls-key=server.key --tls-client-ca=ca.pem
 }
 
 certificate() {

@@ -18,7 +18,7 @@ teardown() {
 # The tools are the good host from now on.
 serve() {
     local part
-    until port=$((20000 + RANDOM % 12000)) && port_is_free $port; do :; done
+    port=$(free_port)
     arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \
         --listen="unix:$socket,https:127.0.0.1:$port" --tls-client-ca="$D/ca.pem" \
         --tls-certificate="$D/server.pem" --tls-key="$D/key.pem" "$@"

@@ -36,6 +36,7 @@ END
 }
 teardown() {
     cat "$D/log"
+    tail -n 5 "$D"/c/*.log || :
     all stop
     stub_stop
     arbiter_teardown

@@ -5,6 +5,7 @@
 
 load lib
 load pg
+load ../lib/port
 
 setup() {
     T=$(mktemp -d)
@@ -175,7 +176,7 @@ manual_update() { sed -n '/^UPDATE job/,/;$/p' "$HF_SRC/man/lockfence.1.in"; }
 @test "a REST service" {
     command -v python3 >/dev/null || skip 'no Python here'
     snippet rest
-    port=$((10000 + RANDOM % 2000)) # below the range of automatic ports
+    port=$(free_port)
     { cat snippet; echo "serve($port)"; } >service.py
     python3 service.py >"$T/log" 2>&1 3>&- &
     server=$!

@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # S3 stores for the tests of the S3 fence: SeaweedFS, a real one, and s3_server.py, which
 # can simulate faults. Sourced after lib.
+. "$HF_SRC/tests/lib/port.bash"
 
 # Was the S3 fence built? (setup can skip a test, setup_file cannot.)
 has_s3() { [ -x "$HF_BUILD/lockrun-https" ]; }
@@ -30,9 +31,8 @@ weed_start() {
     weed_folder=$(mktemp -d)
     export AWS_ACCESS_KEY_ID=fencekey AWS_SECRET_ACCESS_KEY=fencesecret
     for try in 1 2 3 4 5; do
-        # It also uses each port + 10000. Keep those below 32768 as well, where the
-        # kernel's range of automatic ports begins.
-        base=$((12000 + RANDOM % 1250 * 8))
+        # It also uses each port + 10000. Keep those out of the range of other tests.
+        base=$(free_port 10000 250 8)
         "$peers/bin/weed" mini -dir="$weed_folder" -ip=127.0.0.1 \
             -ip.bind=127.0.0.1 -bucket=fence -admin.ui=false -webdav=false \
             -master.telemetry=false -master.port=$base -volume.port=$((base + 1)) \

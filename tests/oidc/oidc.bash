@@ -1,10 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # What the tests of logins share. Load ../arbiter/arbiter before.
 
-free_port() {
-    python3 -c 'import socket; s = socket.create_server(("127.0.0.1", 0)); print(s.getsockname()[1])'
-}
-
 # Sets $provider, the address of a provider that is still to be started with tls.pem.
 oidc_setup() {
     arbiter_setup
