@@ -323,6 +323,15 @@ void lab_copy(const char *from, const char *to)
     close(out);
 }
 
+void lab_put_back(const struct lab *lab, const char *suffix)
+{
+    char moving[sizeof(lab->path) + 16];
+
+    snprintf(moving, sizeof(moving), "%s-moving", lab->path);
+    lab_copy(lab_file(lab, suffix), moving);
+    assert_int_equal(rename(moving, lab->path), 0);
+}
+
 void lab_scribble(const char *path, off_t at, const void *bytes_, size_t size)
 {
     int fd = open(path, O_WRONLY | O_CLOEXEC);

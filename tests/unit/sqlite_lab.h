@@ -101,6 +101,8 @@ void lab_expect_notice(struct hf_store *store, const char *part);
  * "-journal", ".run/head". The result is static. */
 const char *lab_file(const struct lab *lab, const char *suffix);
 void lab_copy(const char *from, const char *to);
+/* Replace the database with a copy of lab_file(suffix), by a rename. */
+void lab_put_back(const struct lab *lab, const char *suffix);
 /* Overwrite part of a file; `at` below 0 counts from the end. */
 void lab_scribble(const char *path, off_t at, const void *bytes, size_t size);
 void lab_remove_tree(const char *path);

@@ -298,15 +298,6 @@ static void the_process_may_die_during_a_repair(void **state)
     }
 }
 
-static void put_back(struct lab *lab, const char *copy)
-{
-    char moving[sizeof(lab->path) + 16];
-
-    snprintf(moving, sizeof(moving), "%s-moving", lab->path);
-    lab_copy(lab_file(lab, copy), moving);
-    assert_int_equal(rename(moving, lab->path), 0);
-}
-
 /* A process uses the store, and dies at its nth call. False: it made fewer. */
 static bool cut_repair(struct lab *lab, unsigned int n)
 {
@@ -336,11 +327,11 @@ static void an_interrupted_repair_keeps_the_proof_of_a_death(void **state)
             lab_take(lab, store, "held", lab_grant(lab, store, TTL_MS)));
         lab_close(store);
         lab_copy(lab->path, lab_file(lab, "-newer"));
-        put_back(lab, "-older");
+        lab_put_back(lab, "-older");
         was_cut = cut_repair(lab, n);
         if (!was_cut) /* ".", ".." and the commit record */
             assert_int_equal(folder_count(lab_file(lab, ".run")), 3);
-        put_back(lab, "-newer");
+        lab_put_back(lab, "-newer");
         store = lab_open(lab);
         assert_true(lab_take(lab, store, "held", 0));
         assert_int_equal(lab_release(lab, store, "held"), HF_OUTCOME_COMMITTED);
@@ -395,9 +386,9 @@ static bool renew_after_cut_repair(struct lab *lab, struct hf_store *holder,
     (void)lab_put(lab, holder, "held", lease);
     lab_copy(lab->path, lab_file(lab, "-newer"));
     sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
-    put_back(lab, "-older");
+    lab_put_back(lab, "-older");
     was_cut = cut_repair(lab, n);
-    put_back(lab, "-newer");
+    lab_put_back(lab, "-newer");
     check_is_protected(lab, holder, lease);
     return was_cut;
 }
@@ -475,7 +466,7 @@ static bool repair_after_outage(struct lab *lab, struct hf_store *holder,
     (void)lab_proof(lab, holder, lease);
     was_there = lab_exists(lab, other, "held");
     (void)lab_put(lab, other, "rival", 0);
-    put_back(lab, "-older");
+    lab_put_back(lab, "-older");
     assert_true(was_there || !lab_exists(lab, other, "held"));
     assert_true(was_there || !lab_exists(lab, holder, "held"));
     lab_close(other);
@@ -521,7 +512,7 @@ static bool revoke_and_put_back(struct lab *lab, struct hf_store *holder,
     (void)lab_revoke(lab, store, lease);
     was_cut = sys_fake_end(&lab->fake);
     lab_close(store);
-    put_back(lab, "-older");
+    lab_put_back(lab, "-older");
     assert_true(lab_take(lab, holder, "held", 0));
     return was_cut;
 }

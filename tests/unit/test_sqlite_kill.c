@@ -158,8 +158,7 @@ static void put_back(struct lab *lab, trouble *take_copy)
         take_copy(lab);
         return;
     }
-    lab_copy(lab_file(lab, "-older"), lab_file(lab, "-moving"));
-    assert_int_equal(rename(lab_file(lab, "-moving"), lab->path), 0);
+    lab_put_back(lab, "-older");
 }
 
 static void copy_at_once(struct lab *lab)

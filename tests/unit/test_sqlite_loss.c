@@ -15,16 +15,6 @@ enum { TTL_MS = 60000 };
 
 enum way { IN_PLACE, BY_RENAME };
 
-static void put_back(struct lab *lab, const char *copy, enum way way)
-{
-    if (way == IN_PLACE) {
-        lab_copy(copy, lab->path);
-    } else {
-        lab_copy(copy, lab_file(lab, "-moving"));
-        assert_int_equal(rename(lab_file(lab, "-moving"), lab->path), 0);
-    }
-}
-
 static void check_older(struct lab *lab, enum way way, unsigned int later,
                         bool holder_finds_it)
 {
@@ -42,7 +32,10 @@ static void check_older(struct lab *lab, enum way way, unsigned int later,
         assert_true(lab_take(lab, holder, key, lease));
     }
     before = lab_changed(lab, holder, "held");
-    put_back(lab, lab_file(lab, "-copy"), way);
+    if (way == IN_PLACE)
+        lab_copy(lab_file(lab, "-copy"), lab->path);
+    else
+        lab_put_back(lab, "-copy");
     if (holder_finds_it) {
         assert_int_equal(lab_changed(lab, holder, "held"), before);
         lab_expect_notice(holder, "older copy");
