@@ -197,6 +197,22 @@ sweeps() {
     lockrun --key=t/n/k -- true
 }
 
+@test "a key with a password is refused, without a question on the terminal" {
+    local options
+    cd "$D"
+    "$HF_SRC/tests/lib/certificates" "$D"
+    openssl pkey -in key.pem -aes128 -passout pass:secret -out encrypted.pem
+    for options in \
+        '--store=etcd:https://localhost:1 --etcd-certificate=host.pem --etcd-key=encrypted.pem' \
+        "--store=sqlite:$D/lock.db --listen=https:127.0.0.1:$(free_port) --tls-client-ca=ca.pem \
+            --tls-certificate=server.pem --tls-key=encrypted.pem"; do
+        run timeout 20 script -qec "arbiter --listen=unix:$socket $options" /dev/null <<<secret
+        echo "$status: $output"
+        [[ $status == 78 && $output == *encrypted.pem*'without a password'* ]]
+        [[ $output != *'pass phrase'* ]]
+    done
+}
+
 # api PATH JSON: etcd's interface for curl.
 api() { curl -fsS "$etcd_urls/v3/auth/$1" -d "$2" >/dev/null; }
 
