@@ -168,14 +168,17 @@ END
     kill -CONT "$arbiter_pid"
 }
 
-@test "the README's lines of curl take a lock, show it and release it" {
+@test "the README's lines of curl take a lock, show, renew and release it" {
     sed -n '/^ask() /,/^```/{/^```/d; s|/run/holdfast-arbiter/socket|arbiter.socket|; p}' "$HF_SRC/README.md" >lines
-    [ "$(wc -l <lines)" = 4 ]
+    [ "$(wc -l <lines)" = 5 ]
     . <(head -n 3 lines) >answers
     [ "$(grep -o '"token"' answers | wc -l)" = 2 ]
     TOKEN=$(grep -o '"token":"[^"]*' answers | head -n 1 | cut -d '"' -f 4)
     SESSION=$(grep -o '"session":"[^"]*' answers | head -n 1 | cut -d '"' -f 4)
+    GRANT=$(grep -o '"grant":"[^"]*' answers | head -n 1 | cut -d '"' -f 4)
     [ "$(token_of jobs/nightly)" = "$TOKEN" ]
+    . <(sed -n 4p lines) | grep '"ttl_ms":120000'
     . <(tail -n 1 lines)
+    lockctl jobs --check
     lockrun -n --key=jobs/nightly -- true
 }
