@@ -39,7 +39,7 @@ static const enum hf_err errors[] = {
     HF_ERR_USAGE,   HF_ERR_UNAVAILABLE, HF_ERR_SEALED,   HF_ERR_NOMEM,
     HF_ERR_NOSPACE, HF_ERR_DAMAGED,     HF_ERR_INTERNAL, HF_ERR_BUSY,
     HF_ERR_DENIED,  HF_ERR_CONFIG,      HF_ERR_LOST,     HF_ERR_FROZEN,
-    HF_ERR_QUOTA,   HF_ERR_OK,
+    HF_ERR_QUOTA,   HF_ERR_OVERLOADED,  HF_ERR_OK,
 };
 
 static const struct hf_exit exits[] = {
