@@ -360,11 +360,7 @@ static void blocked(struct hf_op *op)
         return;
     }
     op->state = HANDOFF;
-    if (!op->core->seal.known && !op->request) {
-        release_alone(op, true);
-        return;
-    }
-    if (op->core->seal.known && op->core->seal.sealed)
+    if (op->core->seal.known ? op->core->seal.sealed : !op->request)
         release_alone(op, true);
     else if (hf_seal_need(op))
         hand_off(op);
@@ -395,8 +391,10 @@ static void looked(struct hf_op *op)
                may_release(op, &who)) {
         release->expect = op->txn.send.store.identity;
         release->lease = hold->lease;
-        if (op->request && !release->session.id[0])
-            op->request->session.lease = hold->lease; /* say whose it was */
+        /* Say whose it was, unless the named session is to be closed next. */
+        if (op->request && (!release->session.id[0] ||
+                            (op->core->options.is_shared && !release->last)))
+            op->request->session.lease = hold->lease;
         if (op->txn.then[READ_WAITS].kind == HF_DO_COUNT) {
             release->is_verified = true;
             look(op);

@@ -70,6 +70,18 @@ others_are_served() {
     for key in 1 2 3; do answers 201 POST /v1/locks/root/n/$key; done
 }
 
+@test "a release counts for the session of the hold, whichever the request names" {
+    serve --identity-records=2
+    bad 201 POST locks/t/n/1 '{"ttl_ms":600000}'
+    local first=$(value session)
+    bad 201 POST locks/t/n/other '{"ttl_ms":600000}'
+    local second=$(value session)
+    bad 204 DELETE "locks/t/n/other?token=$(value token)&session=$first"
+    bad 204 DELETE "sessions/$second"
+    bad 201 POST locks/t/n/2 "{\"session\":\"$first\"}"
+    bad 503 POST locks/t/n/3 "{\"session\":\"$first\"}"
+}
+
 @test "a request that is repeated counts as one hold" {
     serve --identity-records=2
     bad 200 POST sessions '{"ttl_ms":600000}'
