@@ -415,7 +415,7 @@ struct hf_watch_in {
      */
     uint64_t until;
     /* Leave out the first `skip` events of the revision `after` + 1, and return
-     * up to `most` (0: any number). */
+     * up to `most` (0: any number; at an arbiter, as many as fit). */
     uint32_t skip;
     uint32_t most;
     bool not_started;  /* also HF_EVENT_NOT_STARTED, and operators' actions */

@@ -210,16 +210,24 @@ static size_t bytes_of(const struct seen *seen)
            (seen->is_force ? 6 * sizeof(seen->force) : 0);
 }
 
-/* Report first what has ended, then what has started. */
-static void judge_step(struct hf_request *request, const struct step *step,
-                       size_t *bytes)
+/* Is this one of the events that the client has had? Then it is counted off. */
+static bool skips(const struct hf_request *request,
+                  const struct hf_change *change, uint32_t *skip)
 {
-    uint32_t skip = step->seen->change->revision == request->in.watch.after + 1
-                        ? request->in.watch.skip
-                        : 0;
-    int is_put;
+    bool is_old = *skip && change->revision == request->in.watch.after + 1;
 
-    for (is_put = 0; is_put < 2; is_put++) {
+    *skip -= is_old;
+    return is_old;
+}
+
+/* Report first what has ended, then what has started. */
+static void judge_step(const struct hf_op *op, const struct step *step,
+                       uint32_t *skip, size_t *bytes)
+{
+    struct hf_request *request = op->request;
+    uint32_t most = request->in.watch.most;
+
+    for (int is_put = 0; is_put < 2; is_put++) {
         for (size_t i = 0; i < step->count; i++) {
             const struct seen *seen = &step->seen[i];
             struct hf_event *event =
@@ -229,16 +237,13 @@ static void judge_step(struct hf_request *request, const struct step *step,
                 seen->change->is_delete == (is_put == 1) ||
                 !is_asked_for(request, &seen->info) ||
                 !(is_put ? judge_put(step, seen, &event->kind)
-                         : judge_delete(step, seen, &event->kind)))
+                         : judge_delete(step, seen, &event->kind)) ||
+                skips(request, seen->change, skip))
                 continue;
-            if (skip) {
-                skip--;
-                continue;
-            }
             *bytes += bytes_of(seen);
             request->out.watch.more =
-                request->in.watch.most &&
-                (request->out.watch.event_count == request->in.watch.most ||
+                (most && request->out.watch.event_count == most) ||
+                ((most || op->core->options.is_shared) &&
                  *bytes > PAGE_BYTES_MAX);
             if (request->out.watch.more)
                 return;
@@ -310,23 +315,46 @@ static enum hf_err see(struct hf_core *core, const struct hf_change *change,
     return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
 }
 
+/* Is the revision that begins at `at` the removal of a lease, and no more? */
+static bool is_removal(const struct hf_store_request *store, size_t at)
+{
+    uint64_t revision = store->changes[at].revision;
+
+    while (at < store->change_count && store->changes[at].revision == revision)
+        if (!store->changes[at++].by_lease)
+            return false;
+    return true;
+}
+
 /* Fill request->events. False if out of memory. */
 static bool judge(struct hf_op *op, const struct hf_store_request *store)
 {
     struct hf_request *request = op->request;
     struct seen *seen = malloc(store->change_count * sizeof(*seen));
     struct step step = {.seen = seen};
+    uint32_t skip = request->in.watch.skip;
     size_t bytes = 0;
-    bool is_whole;
+    bool is_whole, is_alone = false;
 
     request->out.watch.events =
         malloc(store->change_count * sizeof(*request->out.watch.events));
     is_whole = seen && request->out.watch.events;
     for (size_t i = 0;
          is_whole && !request->out.watch.more && i < store->change_count; i++) {
-        struct seen *one = &seen[step.count++];
+        const struct hf_change *change = &store->changes[i];
+        struct seen *one = &seen[step.count];
 
-        is_whole = !see(op->core, &store->changes[i], one);
+        if (!i || change[-1].revision != change->revision)
+            is_alone = is_removal(store, i);
+        /* A lease may end with very many keys. Each of them is a step of its
+         * own, and is decoded only for the page that reports it. */
+        if (is_alone && hf_path_parse(change->record.key, &one->info) &&
+            (!is_asked_for(request, &one->info) ||
+             !hf_policy_shows(op, one->info.key) ||
+             skips(request, change, &skip)))
+            continue;
+        step.count++;
+        is_whole = !see(op->core, change, one);
         if (one->force_kind == HF_EVENT_POLICY
                 ? !hf_policy_shows_rules(op)
                 : !hf_policy_shows(op, one->info.key))
@@ -337,10 +365,10 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
             one->is_force = false;
         step.has_details |= one->is_result || one->is_force;
         step.advances_epoch |= one->is_epoch;
-        if (i + 1 < store->change_count &&
-            store->changes[i + 1].revision == store->changes[i].revision)
+        if (!is_alone && i + 1 < store->change_count &&
+            change[1].revision == change->revision)
             continue;
-        judge_step(request, &step, &bytes);
+        judge_step(op, &step, &skip, &bytes);
         step = (struct step){.seen = seen};
     }
     free(seen);
