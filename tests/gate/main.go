@@ -169,6 +169,20 @@ func (v verdict) passed() bool {
 	return v.violation() == nil && v.trouble == ""
 }
 
+// isTight tells whether a fault leaves the long jobs only about a second for their renewal. On
+// a crowded machine each answer takes that long, and the manual does not promise both at once.
+func (p plan) isTight() bool {
+	return p.Mutant == "" && (slices.Contains(p.Faults, "blackout") || slices.Contains(p.Faults, "answers-slow"))
+}
+
+// weight is the number of places that a history takes.
+func (p plan) weight() int {
+	if p.isTight() {
+		return max(*jobs/2, 1)
+	}
+	return 1
+}
+
 func runAll(all []plan) []verdict {
 	ctx, stop := signal.NotifyContext(context.Background(), unix.SIGINT, unix.SIGTERM)
 	defer stop()
@@ -177,8 +191,12 @@ func runAll(all []plan) []verdict {
 	makeDatabase(database)
 	verdicts, places := make([]verdict, len(all)), make(chan bool, max(*jobs, 1))
 	var running sync.WaitGroup
+	slices.SortStableFunc(all, func(a, b plan) int { return b.weight() - a.weight() })
 	for i, p := range all {
-		if places <- true; ctx.Err() != nil {
+		for range p.weight() {
+			places <- true
+		}
+		if ctx.Err() != nil {
 			break
 		}
 		running.Go(func() {
@@ -193,9 +211,12 @@ func runAll(all []plan) []verdict {
 			if p.Mutant != "" {
 				word += ", mutant"
 			}
-			fmt.Println(word, v)
+			// Each line begins with the word, because tests/run shows only such lines.
+			fmt.Println(word, strings.ReplaceAll(v.String(), "\n", "\n"+word))
 			verdicts[i] = v
-			<-places
+			for range p.weight() {
+				<-places
+			}
 		})
 		time.Sleep(500 * time.Millisecond) // starting is the most work
 	}
