@@ -51,6 +51,50 @@ void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
         lease->version = ++etcd->versions;
 }
 
+int64_t hf_etcd_count_keys(const void *context, hf_lease_id lease)
+{
+    const struct hf_etcd *etcd = context;
+
+    if (etcd->sweep.fills_cache)
+        return -1;
+    return (intptr_t)hf_table_find(&etcd->key_counts, lease);
+}
+
+static void add_to_count(struct hf_etcd *etcd, hf_lease_id lease, int change)
+{
+    intptr_t count = (intptr_t)hf_table_remove(&etcd->key_counts, lease);
+
+    if (count + change > 0)
+        (void)hf_table_add(&etcd->key_counts, lease, (void *)(count + change));
+}
+
+static void attach(struct hf_etcd *etcd, const struct hf_record *record)
+{
+    uint64_t hash = hf_etcd_key_hash(etcd, record->key);
+
+    hf_etcd_cache_set(etcd, record->key, record->lease);
+    add_to_count(etcd, (uintptr_t)hf_table_remove(&etcd->attached, hash), -1);
+    if (record->lease &&
+        hf_table_add(&etcd->attached, hash, (void *)(uintptr_t)record->lease))
+        add_to_count(etcd, record->lease, 1);
+}
+
+/* A sweep reads an older revision, so the live feed knows better. */
+void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record)
+{
+    if (!hf_table_find(&etcd->sweep.changed,
+                       hf_etcd_key_hash(etcd, record->key)))
+        attach(etcd, record);
+}
+
+static void take_change(struct hf_etcd *etcd, const struct hf_record *record)
+{
+    attach(etcd, record);
+    if (etcd->sweep.fills_cache && etcd->sweep.step != HF_SWEEP_IDLE)
+        (void)hf_table_add(&etcd->sweep.changed,
+                           hf_etcd_key_hash(etcd, record->key), etcd);
+}
+
 void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event)
 {
     const Hf__KeyValue *kv = event->kv;
@@ -59,7 +103,7 @@ void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event)
 
     hf_etcd_sample(etcd, kv);
     if (hf_etcd_record(etcd, kv, &record))
-        hf_etcd_cache_set(etcd, record.key, record.lease);
+        take_change(etcd, &record);
     else if (hf_etcd_id_of(etcd, kv, "ended/", &id))
         hf_etcd_ended_seen(etcd, id, event->is_delete);
     else if (!event->is_delete && !hf_etcd_lease_seen(etcd, kv))
@@ -71,6 +115,8 @@ void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event)
 void hf_etcd_cache_reset(struct hf_etcd *etcd)
 {
     hf_table_clear(&etcd->seen);
+    hf_table_clear(&etcd->attached);
+    hf_table_clear(&etcd->key_counts);
     hf_etcd_sweep_abort(etcd);
     etcd->sweep.fills_cache = true;
 }

@@ -550,10 +550,10 @@ static void close_handle(struct hf_store *store)
     free_list(&etcd->renewals[1].list);
     free_list(&etcd->sweep.waiting);
     free_list(&etcd->sweep.served);
+    free_list(&etcd->large_revokes);
     free_list(&etcd->answered);
     hf_etcd_leases_clear(etcd);
-    hf_table_clear(&etcd->seen);
-    hf_table_clear(&etcd->sweep.backings);
+    hf_etcd_cache_reset(etcd);
     free(etcd->backings);
     hf_etcd_samples_free(etcd);
     free(etcd->scratch);
@@ -648,6 +648,7 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->store.traits.status = &etcd->status;
     etcd->store.traits.shows_all_leases = true;
     etcd->store.traits.has_seen = hf_etcd_has_seen;
+    etcd->store.traits.count_keys = hf_etcd_count_keys;
     etcd->store.traits.context = etcd;
     etcd->sys = sys;
     etcd->versions = 1;
@@ -661,6 +662,7 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->sweep.waiting.end = &etcd->sweep.waiting.first;
     etcd->sweep.served.end = &etcd->sweep.served.first;
     etcd->sweep.fills_cache = true;
+    etcd->large_revokes.end = &etcd->large_revokes.first;
     etcd->answered.end = &etcd->answered.first;
     err = set_up(etcd, options, error);
     if (err)

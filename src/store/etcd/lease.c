@@ -12,8 +12,13 @@
 
 enum {
     BACKING_TTL_S = 24 * 60 * 60,
-    BACKINGS_MOST = 256, /* that are granted ahead */
-    BACKINGS_KEPT = 4096 /* more than these are revoked */
+    BACKINGS_MOST = 256,  /* that are granted ahead */
+    BACKINGS_KEPT = 4096, /* more than these are revoked */
+    /* etcd does nothing else while it deletes keys, at 15 us each. So leases
+     * with more than a few wait until fewer than REVOKING_MAX are on the way.
+     */
+    KEYS_FEW = 16,
+    REVOKING_MAX = 2000
 };
 
 #define KEEP_EVERY hf_span_ms(60 * 60 * 1000)
@@ -325,12 +330,24 @@ void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task)
     }
 }
 
+static void send_large_revokes(struct hf_etcd *etcd)
+{
+    struct hf_task *task;
+
+    while (etcd->keys_revoking < REVOKING_MAX &&
+           (task = hf_task_take(&etcd->large_revokes))) {
+        etcd->keys_revoking += task->keys;
+        hf_task_send(etcd, task);
+    }
+}
+
 void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
                          struct hf_task *task)
 {
     const char *path = "/etcdserverpb.Lease/LeaseRevoke";
     Hf__LeaseRevokeRequest revoke;
-    bool is_chore = !task;
+    int64_t keys = hf_etcd_count_keys(etcd, lease);
+    bool is_chore = !task && keys <= KEYS_FEW;
 
     if (task)
         hf_task_reset(task, HF_TASK_REVOKE, path);
@@ -342,7 +359,15 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
     etcd->revokes += is_chore;
     hf__lease_revoke_request__init(&revoke);
     revoke.id = (int64_t)(lease >> 16);
-    (void)hf_task_once(etcd, task, &revoke.base);
+    if (keys <= KEYS_FEW) {
+        (void)hf_task_once(etcd, task, &revoke.base);
+        return;
+    }
+    (void)hf_etcd_pack(&task->call, &revoke.base);
+    task->call.is_out_over = true;
+    task->keys = (size_t)keys;
+    hf_task_append(&etcd->large_revokes, task);
+    send_large_revokes(etcd);
 }
 
 void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
@@ -351,6 +376,8 @@ void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
     const Hf__LeaseRevokeResponse *answer;
 
     etcd->revokes -= task->is_chore;
+    etcd->keys_revoking -= task->keys;
+    send_large_revokes(etcd);
     if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_OK) {
         answer = hf_etcd_unpack(
             &task->call, &hf__lease_revoke_response__descriptor, &task->memory);

@@ -140,6 +140,7 @@ struct hf_task {
     uint32_t narrowed; /* a bit for each read; see hf_etcd_narrow */
     bool is_wide;      /* ask for longer lists, see txn.c */
     bool is_chore;     /* a revocation that counts in `revokes` */
+    size_t keys;       /* of one that counts in `keys_revoking` instead */
     enum hf_task_probe {
         HF_PROBE_NOT,
         HF_PROBE_AGAIN,  /* read who the store is, then start again */
@@ -236,6 +237,7 @@ struct hf_etcd_sweep {
     char after[HF_STORE_KEY_BYTES_MAX]; /* the last key that was read */
     size_t after_size;
     struct hf_table backings; /* that have a record, or were revoked */
+    struct hf_table changed;  /* hashes of keys that the live feed has had */
     struct hf_time began;
     struct hf_time page_at;
     struct hf_time leases_at; /* when the next one begins */
@@ -359,7 +361,9 @@ struct hf_etcd {
     struct hf_timers timers; /* of leases */
     uint64_t versions;       /* the last lease_version; 1 is reserved */
     bool has_timers_out;
-    unsigned int revokes; /* on the way, and not for a request */
+    unsigned int revokes;              /* on the way, and not for a request */
+    struct hf_task_list large_revokes; /* that wait for their turn */
+    size_t keys_revoking;              /* of those that are on the way */
 
     /* heartbeat.c */
     struct hf_etcd_peer *peers;
@@ -374,6 +378,9 @@ struct hf_etcd {
 
     /* cache.c */
     struct hf_table seen; /* the lease of a key, by its hash */
+    /* The same from the live feed alone, whose order is that of the commits. */
+    struct hf_table attached;
+    struct hf_table key_counts; /* of those, by lease */
 
     /* lease.c */
     struct hf_table leases; /* struct hf_etcd_lease by id */
@@ -612,9 +619,12 @@ void hf_etcd_beat_answer(struct hf_etcd *etcd, struct hf_task *task);
 uint64_t hf_etcd_key_hash(const struct hf_etcd *etcd, struct hf_bytes key);
 /* See struct hf_store_traits. */
 bool hf_etcd_has_seen(const void *etcd, struct hf_bytes key);
+int64_t hf_etcd_count_keys(const void *etcd, hf_lease_id lease);
 /* The key is on this lease; 0: on none, or it does not exist. */
 void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
                        hf_lease_id lease);
+/* The sweep has read this record. */
+void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record);
 /* The live feed has this event. */
 void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event);
 /* Events may have been missed. Nothing is known until all keys were read. */

@@ -31,6 +31,7 @@ static void stop(struct hf_etcd_sweep *sweep)
     sweep->step = HF_SWEEP_IDLE;
     sweep->task = NULL; /* its answer is ignored */
     hf_table_clear(&sweep->backings);
+    hf_table_clear(&sweep->changed);
 }
 
 void hf_etcd_sweep_abort(struct hf_etcd *etcd)
@@ -130,7 +131,7 @@ static bool take_record(struct hf_etcd *etcd, const Hf__KeyValue *kv)
     } else if (!hf_table_find(&sweep->backings, backing)) {
         hf_etcd_revoke_send(etcd, backing << 16, NULL);
     } else if (sweep->fills_cache && hf_etcd_record(etcd, kv, &record)) {
-        hf_etcd_cache_set(etcd, record.key, record.lease);
+        hf_etcd_cache_fill(etcd, &record);
     }
     return !sweep->reads_keys || hf_table_add(&sweep->backings, backing, etcd);
 }
