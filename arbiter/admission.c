@@ -190,6 +190,16 @@ enum hf_err admission_check(struct arbiter *arbiter,
         return count_refusal(arbiter, &arbiter->metrics.full, error);
     if (account->is_exempt)
         return HF_ERR_OK;
+    /* A renewal could not check more, and its end would stall the store. */
+    if (request->kind == HF_REQUEST_ACQUIRE && request->session.id[0] &&
+        usage_session_is_full(arbiter, ticket->account,
+                              request->session.lease)) {
+        (void)hf_error_set(error, HF_ERR_OVERLOADED,
+                           "a session can have at most %d holds; release some, "
+                           "or open another session",
+                           HF_SESSION_HOLDS_MAX);
+        return count_refusal(arbiter, &arbiter->metrics.limited, error);
+    }
     option = ticket->priority == HF_PRIORITY_GRANT &&
                      flow_of(ticket)->requests > all->requests_max
                  ? "requests"
@@ -233,7 +243,7 @@ void admission_answered(struct arbiter *arbiter,
         request->out.records.info_count > SCAN_RECORDS)
         ticket->account->scans_until = hf_time_add(arbiter->now, FORGET_EVERY);
     if (!ticket->account->is_exempt)
-        usage_note(&arbiter->admission, ticket->account, request, arbiter->now);
+        usage_note(arbiter, ticket->account, request);
 }
 
 /* ---- queues -------------------------------------------------------------- */
@@ -425,7 +435,7 @@ void admission_serve(struct arbiter *arbiter)
 
     all->has_news = false;
     all->is_overloaded &= !hf_time_reached(all->slow_until, arbiter->now);
-    usage_expire(all, arbiter->now);
+    usage_expire(arbiter);
     for (int i = 0; i < HF_PRIORITIES; i++)
         serve_level(arbiter, (enum hf_priority)i);
     if (hf_time_reached(all->forget_at, arbiter->now)) {
@@ -466,9 +476,7 @@ void admission_clear(struct arbiter *arbiter)
                 arbiter,
                 TAILQ_FIRST(&TAILQ_FIRST(&all->levels[i].flows)->queue));
     }
-    usage_expire(all, (struct hf_time){HF_TIME_NEVER.ns - 1});
+    usage_clear(all);
     forget_idle(all);
     hf_table_clear(&all->accounts);
-    hf_table_clear(&all->charges);
-    hf_timers_clear(&all->timers);
 }

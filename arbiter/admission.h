@@ -114,9 +114,14 @@ void admission_answered(struct arbiter *arbiter,
 const char *usage_check(const struct arbiter_admission *all,
                         const struct arbiter_account *account,
                         struct hf_request *request);
-void usage_note(struct arbiter_admission *all, struct arbiter_account *account,
-                const struct hf_request *request, struct hf_time now);
-/* Forget what has expired by `now`. */
-void usage_expire(struct arbiter_admission *all, struct hf_time now);
+/* Does the session with this lease have as many holds as it may? */
+bool usage_session_is_full(const struct arbiter *arbiter,
+                           const struct arbiter_account *account,
+                           hf_lease_id lease);
+void usage_note(struct arbiter *arbiter, struct arbiter_account *account,
+                const struct hf_request *request);
+/* Forget what is gone from the store by now. */
+void usage_expire(struct arbiter *arbiter);
+void usage_clear(struct arbiter_admission *all);
 
 #endif

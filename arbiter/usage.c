@@ -2,16 +2,21 @@
 /*
  * Counts what each identity has left in the store through this arbiter:
  * sessions, their holds, and records that outlast them. It is in memory, so
- * each arbiter counts by itself, and from its start. Without memory, something
- * is not counted.
+ * each arbiter counts by itself. But a session may move between arbiters, or
+ * outlive one, so its holds are compared with the count of the store. Without
+ * memory, something is not counted.
  */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "arbiter/admission.h"
+#include "arbiter/arbiter.h"
 
 enum {
     UNKNOWN_TTL_MS = 60000, /* of a session that was not renewed here yet */
+    LAG_MS = 1000,          /* by then the store has counted a change */
+    LAG_HOLDS = 16          /* until then it may count so many too many */
 };
 #define RESULT_MS (INT64_C(64) * 86400000) /* see core/last_run.h */
 
@@ -21,6 +26,7 @@ struct charge {
     uint64_t id;
     struct arbiter_account *account;
     uint64_t amounts[USAGES];
+    struct hf_time settled_at; /* LAG_MS after its last change here */
 };
 
 static void set_amount(struct charge *charge, enum arbiter_usage usage,
@@ -42,12 +48,63 @@ static void drop(struct arbiter_admission *all, struct charge *charge)
     free(hf_table_remove(&all->charges, charge->id));
 }
 
-void usage_expire(struct arbiter_admission *all, struct hf_time now)
+/* The holds and waiters of a session, and perhaps its own record. -1: not
+ * known. */
+static int64_t count_keys(const struct arbiter *arbiter, hf_lease_id lease)
 {
+    int64_t least = 0;
+
+    for (size_t i = 0; i < arbiter->shard_count; i++) {
+        const struct hf_store_traits *traits =
+            &hf_service_store(arbiter->shards[i].service)->traits;
+        int64_t count = traits->count_keys
+                            ? traits->count_keys(traits->context, lease)
+                            : -1;
+
+        if (count > 0)
+            return count;
+        least = MIN(least, count);
+    }
+    return least;
+}
+
+/* False: it is no session, or the store does not know of it. */
+static bool recount(const struct arbiter *arbiter, struct charge *session)
+{
+    int64_t keys, holds;
+
+    if (!session || !session->amounts[USAGE_SESSIONS])
+        return false;
+    keys = count_keys(arbiter, session->id - session->account->id);
+    holds = (int64_t)session->amounts[USAGE_RECORDS];
+    if (keys >= 0 && hf_time_reached(session->settled_at, arbiter->now))
+        holds = MAX(keys - 1, MIN(holds, keys));
+    set_amount(session, USAGE_RECORDS, (uint64_t)MAX(holds, keys - LAG_HOLDS));
+    return keys > 0;
+}
+
+void usage_expire(struct arbiter *arbiter)
+{
+    struct arbiter_admission *all = &arbiter->admission;
     struct hf_timer *timer;
 
-    while ((timer = hf_timers_ring(&all->timers, now, UINT64_MAX)))
-        drop(all, (struct charge *)timer);
+    while ((timer = hf_timers_ring(&all->timers, arbiter->now, UINT64_MAX))) {
+        if (recount(arbiter, (struct charge *)timer))
+            hf_timers_set(&all->timers, timer,
+                          hf_time_add(arbiter->now, hf_span_ms(LAG_MS)));
+        else
+            drop(all, (struct charge *)timer);
+    }
+}
+
+void usage_clear(struct arbiter_admission *all)
+{
+    struct charge *charge;
+
+    for (size_t at = 0; (charge = hf_table_next(&all->charges, &at)); at--)
+        drop(all, charge);
+    hf_table_clear(&all->charges);
+    hf_timers_clear(&all->timers);
 }
 
 /* Find or add it, and let it last for `ms` from now. */
@@ -90,6 +147,18 @@ static uint64_t result_weight(const struct hf_request *request)
             request->in.hold.result.ending);
 }
 
+bool usage_session_is_full(const struct arbiter *arbiter,
+                           const struct arbiter_account *account,
+                           hf_lease_id lease)
+{
+    struct charge *session =
+        hf_table_find(&arbiter->admission.charges, account->id + lease);
+
+    (void)recount(arbiter, session);
+    return count_keys(arbiter, lease) > HF_SESSION_HOLDS_MAX ||
+           (session && session->amounts[USAGE_RECORDS] >= HF_SESSION_HOLDS_MAX);
+}
+
 const char *usage_check(const struct arbiter_admission *all,
                         const struct arbiter_account *account,
                         struct hf_request *request)
@@ -117,9 +186,20 @@ const char *usage_check(const struct arbiter_admission *all,
     return NULL;
 }
 
-void usage_note(struct arbiter_admission *all, struct arbiter_account *account,
-                const struct hf_request *request, struct hf_time now)
+static void add_holds(struct charge *session, int change, struct hf_time now)
 {
+    if (!session || (change < 0 && !session->amounts[USAGE_RECORDS]))
+        return;
+    set_amount(session, USAGE_RECORDS,
+               session->amounts[USAGE_RECORDS] + (uint64_t)change);
+    session->settled_at = hf_time_add(now, hf_span_ms(LAG_MS));
+}
+
+void usage_note(struct arbiter *arbiter, struct arbiter_account *account,
+                const struct hf_request *request)
+{
+    struct arbiter_admission *all = &arbiter->admission;
+    struct hf_time now = arbiter->now;
     uint64_t id = account->id + request->session.lease;
     struct charge *session = hf_table_find(&all->charges, id);
 
@@ -140,14 +220,10 @@ void usage_note(struct arbiter_admission *all, struct arbiter_account *account,
     case HF_REQUEST_ACQUIRE:
         if (!session)
             session = extend(all, account, id, now, UNKNOWN_TTL_MS);
-        if (session && !request->out.acquire.is_repeat)
-            set_amount(session, USAGE_RECORDS,
-                       session->amounts[USAGE_RECORDS] + 1);
+        add_holds(session, !request->out.acquire.is_repeat, now);
         break;
     case HF_REQUEST_RELEASE:
-        if (session && session->amounts[USAGE_RECORDS])
-            set_amount(session, USAGE_RECORDS,
-                       session->amounts[USAGE_RECORDS] - 1);
+        add_holds(session, -1, now);
         return;
     case HF_REQUEST_SESSION_CLOSE:
         drop(all, session);
@@ -165,4 +241,5 @@ void usage_note(struct arbiter_admission *all, struct arbiter_account *account,
         return;
     }
     set_amount(session, USAGE_SESSIONS, 1);
+    (void)recount(arbiter, session);
 }

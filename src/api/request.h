@@ -104,7 +104,7 @@ enum {
     HF_CURSOR_SIZE = HF_KEY_SIZE + 2 + 2 * HF_GRANT_ID_SIZE, /* api/page.h */
     HF_AUDIT_LINEAGE_SIZE = 33,
     HF_TRAIL_LAST_MAX = 50,
-    HF_RENEW_HOLDS_MAX = 500
+    HF_SESSION_HOLDS_MAX = 500
 };
 
 /*

@@ -59,9 +59,9 @@ static void renew_start(struct hf_op *op)
     const struct hf_request *request = op->request;
     size_t i;
 
-    if (request->in.renew.hold_count > HF_RENEW_HOLDS_MAX) {
+    if (request->in.renew.hold_count > HF_SESSION_HOLDS_MAX) {
         hf_op_fail(op, HF_ERR_USAGE, "a renewal can check at most %d holds",
-                   HF_RENEW_HOLDS_MAX);
+                   HF_SESSION_HOLDS_MAX);
         return;
     }
     for (i = 0; i < request->in.renew.hold_count; i++)

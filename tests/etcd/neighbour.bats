@@ -15,13 +15,19 @@ teardown() {
     etcd_end
 }
 
+# One more arbiter, on $socket and a new $port.
+serve_again() {
+    port=$(free_port)
+    STATE_DIRECTORY=$(mktemp -d -p "$D") \
+        arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \
+        --listen="unix:$socket,https:127.0.0.1:$port" --tls-client-ca="$D/ca.pem" \
+        --tls-certificate="$D/server.pem" --tls-key="$D/key.pem" "$@"
+}
+
 # The tools are the good host from now on.
 serve() {
     local part
-    port=$(free_port)
-    arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \
-        --listen="unix:$socket,https:127.0.0.1:$port" --tls-client-ca="$D/ca.pem" \
-        --tls-certificate="$D/server.pem" --tls-key="$D/key.pem" "$@"
+    serve_again "$@"
     HOLDFAST_STORE=unix:$socket first_epoch
     export HOLDFAST_CONFIG=$D/good.yaml
     echo "store: https://127.0.0.1:$port" >"$HOLDFAST_CONFIG"
@@ -80,6 +86,77 @@ others_are_served() {
     bad 204 DELETE "sessions/$second"
     bad 201 POST locks/t/n/2 "{\"session\":\"$first\"}"
     bad 503 POST locks/t/n/3 "{\"session\":\"$first\"}"
+}
+
+# holds RANGE: the other host asks for the keys t/n/RANGE, in its session.
+holds() {
+    curl -sS --cacert "$D/ca.pem" --cert "$D/spiffe.pem" --key "$D/key.pem" -o /dev/null \
+        -w '%{stderr}%{http_code}\n' -d "{\"session\":\"$session\"}" \
+        "https://localhost:$port/v1/locks/t/n/$1" 2>&1 >/dev/null | uniq -c | xargs
+}
+
+@test "a session has at most 500 holds, whichever arbiters have granted them" {
+    serve
+    local first=$port
+    socket=$D/second serve_again
+    port=$first bad 200 POST sessions '{"ttl_ms":600000}'
+    session=$(value session)
+    [ "$(port=$first holds '[1-502]')" = '500 201 2 503' ]
+    # The other arbiter learns of them a moment later; this tries 200 times.
+    is_refused() { bad 503 POST locks/t/n/more$RANDOM "{\"session\":\"$session\"}"; }
+    within 10 is_refused
+    grep 'a session can have at most 500 holds' "$D/body"
+    bad 201 POST locks/t/n/more
+}
+
+@test "a session counts for as long as it exists, wherever it is renewed" {
+    serve --identity-records=2
+    local first=$port
+    socket=$D/second serve_again
+    port=$first bad 201 POST locks/t/n/1 '{"ttl_ms":5000}'
+    session=$(value session)
+    port=$first bad 200 PUT "sessions/$session"
+    port=$first bad 201 POST locks/t/n/2 "{\"session\":\"$session\"}"
+    local token=$(value token) until=$((SECONDS + 7))
+    while ((SECONDS < until)); do bad 200 PUT "sessions/$session" && sleep 0.2; done
+    port=$first bad 503 POST locks/t/n/3
+    bad 204 DELETE "locks/t/n/2?token=$token"
+    is_granted() {
+        bad 200 PUT "sessions/$session" && port=$first bad 201 POST locks/t/n/3
+    }
+    within 30 is_granted
+    bad 200 PUT "sessions/$session"
+}
+
+@test "large sessions that end together all free their keys" {
+    serve
+    for n in {1..8}; do
+        bad 200 POST sessions '{"ttl_ms":600000}'
+        session=$(value session)
+        echo "url = https://localhost:$port/v1/sessions/$session" >>"$D/urls"
+        [ "$(holds "$n-[1-400]")" = '400 201' ]
+    done
+    curl -sSf --cacert "$D/ca.pem" --cert "$D/spiffe.pem" --key "$D/key.pem" \
+        --parallel --parallel-immediate -X DELETE --config "$D/urls"
+    bad 200 GET locks
+    lacks "$D/body" t/n/
+}
+
+@test "a watch that names no limit gets a large revision in pages, and each event once" {
+    serve
+    answers 200 POST /v1/sessions '{"ttl_ms":600000}'
+    local session=$(value session) skip=0 pages=0
+    curl -sSf --unix-socket "$socket" -d "{\"session\":\"$session\"}" \
+        'http://localhost/v1/locks/t/n/[1-1500]' >/dev/null
+    answers 201 POST /v1/locks/t/other/k '{"ttl_ms":600000}'
+    local after=$(($(value token) % (1 << 48)))
+    answers 204 DELETE "/v1/sessions/$session"
+    while ((pages++ == 0)) || grep -q '"more":true' "$D/body"; do
+        bad 200 GET "events?after=$after&skip=$skip" >/dev/null
+        grep -o '"t/n/[0-9]*"' "$D/body" >>"$D/keys"
+        after=$(sed 's/.*"revision":\([0-9]*\).*/\1/' "$D/body") skip=$(wc -l <"$D/keys")
+    done
+    ((pages > 2 && skip == 1500 && $(sort -u "$D/keys" | wc -l) == 1500))
 }
 
 @test "a request that is repeated counts as one hold" {
