@@ -210,22 +210,15 @@ static size_t bytes_of(const struct seen *seen)
            (seen->is_force ? 6 * sizeof(seen->force) : 0);
 }
 
-/* Is this one of the events that the client has had? Then it is counted off. */
-static bool skips(const struct hf_request *request,
-                  const struct hf_change *change, uint32_t *skip)
-{
-    bool is_old = *skip && change->revision == request->in.watch.after + 1;
-
-    *skip -= is_old;
-    return is_old;
-}
-
 /* Report first what has ended, then what has started. */
 static void judge_step(const struct hf_op *op, const struct step *step,
-                       uint32_t *skip, size_t *bytes)
+                       size_t *bytes)
 {
     struct hf_request *request = op->request;
     uint32_t most = request->in.watch.most;
+    uint32_t skip = step->seen->change->revision == request->in.watch.after + 1
+                        ? request->in.watch.skip
+                        : 0;
 
     for (int is_put = 0; is_put < 2; is_put++) {
         for (size_t i = 0; i < step->count; i++) {
@@ -237,9 +230,12 @@ static void judge_step(const struct hf_op *op, const struct step *step,
                 seen->change->is_delete == (is_put == 1) ||
                 !is_asked_for(request, &seen->info) ||
                 !(is_put ? judge_put(step, seen, &event->kind)
-                         : judge_delete(step, seen, &event->kind)) ||
-                skips(request, seen->change, skip))
+                         : judge_delete(step, seen, &event->kind)))
                 continue;
+            if (skip) {
+                skip--;
+                continue;
+            }
             *bytes += bytes_of(seen);
             request->out.watch.more =
                 (most && request->out.watch.event_count == most) ||
@@ -315,46 +311,23 @@ static enum hf_err see(struct hf_core *core, const struct hf_change *change,
     return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
 }
 
-/* Is the revision that begins at `at` the removal of a lease, and no more? */
-static bool is_removal(const struct hf_store_request *store, size_t at)
-{
-    uint64_t revision = store->changes[at].revision;
-
-    while (at < store->change_count && store->changes[at].revision == revision)
-        if (!store->changes[at++].by_lease)
-            return false;
-    return true;
-}
-
 /* Fill request->events. False if out of memory. */
 static bool judge(struct hf_op *op, const struct hf_store_request *store)
 {
     struct hf_request *request = op->request;
     struct seen *seen = malloc(store->change_count * sizeof(*seen));
     struct step step = {.seen = seen};
-    uint32_t skip = request->in.watch.skip;
     size_t bytes = 0;
-    bool is_whole, is_alone = false;
+    bool is_whole;
 
     request->out.watch.events =
         malloc(store->change_count * sizeof(*request->out.watch.events));
     is_whole = seen && request->out.watch.events;
     for (size_t i = 0;
          is_whole && !request->out.watch.more && i < store->change_count; i++) {
-        const struct hf_change *change = &store->changes[i];
-        struct seen *one = &seen[step.count];
+        struct seen *one = &seen[step.count++];
 
-        if (!i || change[-1].revision != change->revision)
-            is_alone = is_removal(store, i);
-        /* A lease may end with very many keys. Each of them is a step of its
-         * own, and is decoded only for the page that reports it. */
-        if (is_alone && hf_path_parse(change->record.key, &one->info) &&
-            (!is_asked_for(request, &one->info) ||
-             !hf_policy_shows(op, one->info.key) ||
-             skips(request, change, &skip)))
-            continue;
-        step.count++;
-        is_whole = !see(op->core, change, one);
+        is_whole = !see(op->core, &store->changes[i], one);
         if (one->force_kind == HF_EVENT_POLICY
                 ? !hf_policy_shows_rules(op)
                 : !hf_policy_shows(op, one->info.key))
@@ -365,10 +338,10 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
             one->is_force = false;
         step.has_details |= one->is_result || one->is_force;
         step.advances_epoch |= one->is_epoch;
-        if (!is_alone && i + 1 < store->change_count &&
-            change[1].revision == change->revision)
+        if (i + 1 < store->change_count &&
+            store->changes[i + 1].revision == store->changes[i].revision)
             continue;
-        judge_step(op, &step, &skip, &bytes);
+        judge_step(op, &step, &bytes);
         step = (struct step){.seen = seen};
     }
     free(seen);

@@ -302,9 +302,8 @@ static bool has_tail(enum hf_hold_kind kind)
 }
 
 /* Does the path end with the grant id of the record? */
-static bool is_tail_of(const struct hf_holder *who, struct hf_bytes path)
+static bool is_tail_of(const struct hf_holder *who, const char *tail)
 {
-    const char *tail = path.data + path.size - TAIL_SIZE;
     char id[2 * HF_GRANT_ID_SIZE + 1];
 
     hf_hex(who->grant, HF_GRANT_ID_SIZE, id);
@@ -324,7 +323,10 @@ enum hf_err hf_record_info(const struct hf_record *record,
     return hf_holder_cache_info(NULL, record, info, error);
 }
 
-bool hf_path_parse(struct hf_bytes key, struct hf_hold_info *info)
+enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
+                                 const struct hf_record *record,
+                                 struct hf_hold_info *info,
+                                 struct hf_error *error)
 {
     static const struct {
         const char *root;
@@ -335,39 +337,36 @@ bool hf_path_parse(struct hf_bytes key, struct hf_hold_info *info)
         {HF_PATH_ROOT "wait/", HF_WAITER},
         {HF_PATH_ROOT "floor/", HF_MIN_HOLD},
     };
-
-    for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
-        size_t root = strlen(kinds[i].root);
-        size_t size =
-            key.size - root - (has_tail(kinds[i].kind) ? TAIL_SIZE : 0);
-
-        /* If the path is too short, `size` has wrapped around. */
-        if (size >= HF_KEY_SIZE || memcmp(key.data, kinds[i].root, root) != 0)
-            continue;
-        info->kind = kinds[i].kind;
-        memcpy(info->key, key.data + root, size);
-        info->key[size] = '\0';
-        return strlen(info->key) == size && !hf_key_check(info->key, NULL);
-    }
-    return false;
-}
-
-enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
-                                 const struct hf_record *record,
-                                 struct hf_hold_info *info,
-                                 struct hf_error *error)
-{
+    struct hf_bytes key = record->key;
     enum hf_err err;
+    size_t i;
 
     memset(info, 0, sizeof(*info));
-    if (!hf_path_parse(record->key, info))
+    for (i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        size_t root = strlen(kinds[i].root);
+
+        if (key.size < root || memcmp(key.data, kinds[i].root, root) != 0)
+            continue;
+        info->kind = kinds[i].kind;
+        key.data += root;
+        key.size -= root;
+        break;
+    }
+    if (i == sizeof(kinds) / sizeof(kinds[0]))
+        return no_holds_key(error);
+    if (has_tail(info->kind))
+        key.size = key.size > TAIL_SIZE ? key.size - TAIL_SIZE : 0;
+    if (key.size >= HF_KEY_SIZE)
+        return no_holds_key(error);
+    memcpy(info->key, key.data, key.size);
+    if (strlen(info->key) != key.size || hf_key_check(info->key, NULL))
         return no_holds_key(error);
     info->created = record->created;
     info->lease = record->lease;
     err = hf_holder_cache_decode(cache, record->value, &info->who, error);
     if (err)
         return err;
-    if (has_tail(info->kind) && !is_tail_of(&info->who, record->key))
+    if (has_tail(info->kind) && !is_tail_of(&info->who, key.data + key.size))
         return no_holds_key(error);
     if (info->kind == HF_HOLD || info->kind == HF_SHARE)
         (void)hf_token_make(info->who.epoch, record->changed, &info->token);

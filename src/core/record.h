@@ -117,8 +117,6 @@ enum hf_err hf_record_decode_map(const struct hf_record *found,
                                  struct hf_map_record *map,
                                  struct hf_error *error);
 
-/* Set only `kind` and `key`. False: it is not the path of such a record. */
-bool hf_path_parse(struct hf_bytes key, struct hf_hold_info *info);
 /* Decode a hold, share, waiter or minimum hold, and check that its path is
  * right. Errors: DAMAGED, NOMEM. */
 enum hf_err hf_record_info(const struct hf_record *record,

@@ -109,7 +109,7 @@ void load_pass(struct load *load, struct hf_span span)
     }
 }
 
-void load_ask(struct load *load, struct hf_request *request)
+static void ask(struct load *load, struct hf_request *request)
 {
     struct hf_input event = {.kind = HF_INPUT_REQUEST, .request = request};
 
@@ -127,7 +127,7 @@ void load_acquire(struct load *load, struct load_client *client,
         (struct hf_request){.kind = HF_REQUEST_SESSION_OPEN,
                             .class_name = "batch",
                             .in.open.ttl_ms = hf_class_batch.ttl_max_ms};
-    load_ask(load, &client->open);
+    ask(load, &client->open);
     hf_assert(client->open.answer == HF_ANSWER_DONE);
     *acquire =
         (struct hf_request){.kind = HF_REQUEST_ACQUIRE,
@@ -141,7 +141,7 @@ void load_acquire(struct load *load, struct load_client *client,
     snprintf(acquire->key, sizeof(acquire->key), "%s", key);
     load->grants++;
     memcpy(acquire->in.acquire.grant, &load->grants, sizeof(load->grants));
-    load_ask(load, acquire);
+    ask(load, acquire);
 }
 
 bool load_has_key(const struct load_client *client)
@@ -161,7 +161,7 @@ void load_release(struct load *load, struct load_client *client)
     memcpy(client->hold.grant, client->acquire.out.acquire.grant,
            sizeof(client->hold.grant));
     hf_request_set_hold(&release, &client->hold);
-    load_ask(load, &release);
+    ask(load, &release);
     hf_assert(release.answer == HF_ANSWER_DONE);
     hf_request_clear(&release);
 }

@@ -40,8 +40,6 @@ size_t load_weigh(struct load *load);
 /* Let time pass; everything that is due happens at its time. */
 void load_pass(struct load *load, struct hf_span span);
 
-/* Submit any request, and let the core do what it can at once. */
-void load_ask(struct load *load, struct hf_request *request);
 /* Open a session, request the key, and let the core do what it can at once. */
 void load_acquire(struct load *load, struct load_client *client,
                   const char *key, int64_t wait_ms);

@@ -3,7 +3,6 @@
  * What the core does must not depend on how many clients wait: the same steps
  * and the same requests to the store, whether there are three or a thousand.
  */
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -186,60 +185,6 @@ static void a_client_that_leaves_without_memory_leaves_later(void **state)
     clear(&bed);
 }
 
-/* They are removed in one revision. To decode a record takes many allocations.
- */
-static void a_page_of_a_watch_decodes_only_its_own_holds(void **state)
-{
-    enum { HOLDS = 2 * HF_HOLDERS_CACHED, PAGE = 128, ALLOCATIONS = 100 };
-    struct hf_request request;
-    struct bed bed;
-    bool was_told[HOLDS] = {false};
-    uint64_t token = 0;
-
-    (void)state;
-    make_wait(&bed, 1);
-    load_acquire(&bed.load, &bed.other, "t/n/first", 0);
-    for (unsigned int i = 0; i < HOLDS; i++) {
-        request =
-            (struct hf_request){.kind = HF_REQUEST_ACQUIRE,
-                                .class_name = "batch",
-                                .session = bed.other.acquire.session,
-                                .in.acquire = bed.other.acquire.in.acquire};
-        snprintf(request.key, sizeof(request.key), "t/many/%04u", i);
-        memcpy(request.in.acquire.grant + 8, &i, sizeof(i));
-        load_ask(&bed.load, &request);
-        assert_int_equal(request.answer, HF_ANSWER_GRANTED);
-        token = request.out.acquire.token;
-    }
-    request = (struct hf_request){.kind = HF_REQUEST_SESSION_CLOSE,
-                                  .session = request.session};
-    load_ask(&bed.load, &request);
-    for (unsigned int skip = 0; skip < HOLDS; skip += PAGE) {
-        request = (struct hf_request){
-            .kind = HF_REQUEST_WATCH,
-            .key = "t/many/",
-            .in.watch = {
-                .after = hf_token_revision(token), .skip = skip, .most = PAGE}};
-        nth_malloc_fail(0);
-        load_ask(&bed.load, &request);
-        assert_in_range(nth_malloc_count(), 1, 2 * HOLDS + ALLOCATIONS * PAGE);
-        (void)nth_malloc_end();
-        assert_int_equal(request.out.watch.event_count, PAGE);
-        assert_int_equal(request.out.watch.more, skip + PAGE < HOLDS);
-        for (unsigned int i = 0; i < PAGE; i++) {
-            const struct hf_event *event = &request.out.watch.events[i];
-            size_t number =
-                strtoul(event->info.key + strlen(request.key), NULL, 10);
-
-            assert_int_equal(event->kind, HF_EVENT_ENDED);
-            assert_false(was_told[number]);
-            was_told[number] = true;
-        }
-        hf_request_clear(&request);
-    }
-    clear(&bed);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -249,7 +194,6 @@ int main(void)
         cmocka_unit_test(many_idle_waiters_look_as_often_as_few),
         cmocka_unit_test(every_waiter_gets_the_key_in_its_turn),
         cmocka_unit_test(a_client_that_leaves_without_memory_leaves_later),
-        cmocka_unit_test(a_page_of_a_watch_decodes_only_its_own_holds),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
