@@ -191,11 +191,8 @@ enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
 int64_t hf_tls_expires(const struct hf_tls *tls)
 {
     const X509 *own = SSL_CTX_get0_certificate(tls->context);
-    struct tm tm;
 
-    if (!own || ASN1_TIME_to_tm(X509_get0_notAfter(own), &tm) != 1)
-        return 0;
-    return timegm(&tm);
+    return own ? hf_tls_expiry_of(own) : 0;
 }
 
 void hf_tls_free(struct hf_tls *tls)

@@ -16,6 +16,7 @@
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
 
+#include "arbiter/net/tls_name.h"
 #include "base/file.h"
 
 /*
@@ -407,15 +408,6 @@ enum hf_err hf_tls_ca_prepare(const char *path, const char *name,
 
 /* ---- hosts --------------------------------------------------------------- */
 
-static int64_t expiry_of(const X509 *certificate)
-{
-    struct tm tm;
-
-    return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &tm) == 1
-               ? timegm(&tm)
-               : 0;
-}
-
 enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
                              struct hf_buf *to, int64_t *expires,
                              struct hf_error *error)
@@ -453,7 +445,7 @@ enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
          hf_buf_add(to, trusted.data, trusted.size) || add_key(pair.key, to)))
         err = failed(error, "a certificate");
     if (!err)
-        *expires = expiry_of(pair.certificate);
+        *expires = hf_tls_expiry_of(pair.certificate);
     hf_buf_clear(&trusted);
     pair_clear(&authority);
     pair_clear(&pair);

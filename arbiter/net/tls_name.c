@@ -141,10 +141,19 @@ static enum hf_err read_issuer(const X509 *certificate, char **to)
     return err;
 }
 
+time_t hf_tls_expiry_of(const X509 *certificate)
+{
+    struct tm tm;
+
+    return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &tm) == 1
+               ? timegm(&tm)
+               : 0;
+}
+
 enum hf_err hf_tls_names_read(X509 *certificate, struct hf_tls_names *names)
 {
     enum hf_err err;
-    struct tm begin, end;
+    struct tm begin;
 
     /* The handshake has checked this, unless it resumed an older session. */
     if (X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0 ||
@@ -152,8 +161,7 @@ enum hf_err hf_tls_names_read(X509 *certificate, struct hf_tls_names *names)
         return HF_ERR_DENIED;
     if (ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &begin) == 1)
         names->issued = timegm(&begin);
-    if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &end) == 1)
-        names->expires = timegm(&end);
+    names->expires = hf_tls_expiry_of(certificate);
     err = read_alternatives(certificate, names);
     if (!err && !names->name)
         err = read_common_name(certificate, &names->name);

@@ -18,6 +18,8 @@ struct hf_tls_names {
     time_t expires;
 };
 
+/* Seconds since 1970; 0 if the date cannot be read. */
+time_t hf_tls_expiry_of(const struct x509_st *certificate);
 /*
  * Errors: NOMEM, DENIED (it has expired, belongs to a CA, or has a SPIFFE name
  * that is invalid or not its only URI).
