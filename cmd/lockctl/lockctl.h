@@ -74,7 +74,6 @@ enum lockctl_id {
 #define LOCKCTL_COMMAND(id, function, ...) LOCKCTL_##id,
 #include "cmd/lockctl/commands.def"
 #undef LOCKCTL_COMMAND
-    LOCKCTL_COMMANDS
 };
 
 /* The functions of all commands. */

@@ -142,8 +142,7 @@ static enum hf_err check_blob_url(const struct cluster_config *config,
                                   const struct hf_yaml_node *node,
                                   struct hf_error *error)
 {
-    if (is_text(node) && (node->text[0] == '/' ||
-                          strncmp(node->text, "s3://", strlen("s3://")) == 0))
+    if (is_text(node) && (node->text[0] == '/' || hf_blob_is_s3(node->text)))
         return HF_ERR_OK;
     return hf_yaml_error(&config->yaml, node->mark, error,
                          "expected an absolute path or s3://BUCKET/PREFIX");
