@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <string.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "client/refusals.h"
 #include "cmd/lockrun/busy.h"
