@@ -520,7 +520,8 @@ struct hf_store_traits {
      */
     bool (*has_seen)(const void *context, struct hf_bytes key);
     /* May be NULL. The same kind of guess: how many keys are on this lease,
-     * whichever handles have put them there? -1: not known at the moment. */
+     * whichever handles have put them there? At least 1 while it exists. -1:
+     * not known at the moment. */
     int64_t (*count_keys)(const void *context, hf_lease_id lease);
     const void *context;
     /* May be NULL. The store owns it and keeps it up to date. */

@@ -128,6 +128,20 @@ holds() {
     bad 200 PUT "sessions/$session"
 }
 
+@test "a session without holds counts for as long as it exists, too" {
+    serve --identity-sessions=1
+    local first=$port
+    socket=$D/second serve_again
+    port=$first bad 201 POST locks/t/n/1 '{"ttl_ms":5000}'
+    session=$(value session)
+    port=$first bad 204 DELETE "locks/t/n/1?token=$(value token)"
+    port=$first bad 200 PUT "sessions/$session"
+    local until=$((SECONDS + 7))
+    while ((SECONDS < until)); do bad 200 PUT "sessions/$session" && sleep 0.2; done
+    port=$first bad 503 POST sessions
+    port=$first within 30 bad 200 POST sessions
+}
+
 @test "large sessions that end together all free their keys" {
     serve
     for n in {1..8}; do

@@ -54,10 +54,12 @@ void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
 int64_t hf_etcd_count_keys(const void *context, hf_lease_id lease)
 {
     const struct hf_etcd *etcd = context;
+    int64_t count;
 
     if (etcd->sweep.fills_cache)
         return -1;
-    return (intptr_t)hf_table_find(&etcd->key_counts, lease);
+    count = (intptr_t)hf_table_find(&etcd->key_counts, lease);
+    return count ? count : hf_table_find(&etcd->leases, lease) != NULL;
 }
 
 static void add_to_count(struct hf_etcd *etcd, hf_lease_id lease, int change)

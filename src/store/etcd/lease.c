@@ -14,11 +14,11 @@ enum {
     BACKING_TTL_S = 24 * 60 * 60,
     BACKINGS_MOST = 256,  /* that are granted ahead */
     BACKINGS_KEPT = 4096, /* more than these are revoked */
-    /* etcd does nothing else while it deletes keys, at 15 us each. So leases
-     * with more than a few wait until fewer than REVOKING_MAX are on the way.
-     */
-    KEYS_FEW = 16,
-    REVOKING_MAX = 2000
+    /* etcd does nothing else while it revokes, and then each handle reads the
+     * deleted records. The unit is what one key costs. */
+    REVOKE_COST = 32,   /* besides its keys */
+    REVOKING_MAX = 500, /* on the way; further revocations wait */
+    KEYS_FEW = 16 /* an expired lease with no more than these need not wait */
 };
 
 #define KEEP_EVERY hf_span_ms(60 * 60 * 1000)
@@ -330,13 +330,14 @@ void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task)
     }
 }
 
-static void send_large_revokes(struct hf_etcd *etcd)
+static void send_revokes(struct hf_etcd *etcd)
 {
+    bool are_renewals_slow = !hf_time_reached(etcd->slow_until, etcd->now);
     struct hf_task *task;
 
-    while (etcd->keys_revoking < REVOKING_MAX &&
-           (task = hf_task_take(&etcd->large_revokes))) {
-        etcd->keys_revoking += task->keys;
+    while (etcd->revoking < (are_renewals_slow ? 1 : REVOKING_MAX) &&
+           (task = hf_task_take(&etcd->queued_revokes))) {
+        etcd->revoking += task->cost;
         hf_task_send(etcd, task);
     }
 }
@@ -359,15 +360,15 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
     etcd->revokes += is_chore;
     hf__lease_revoke_request__init(&revoke);
     revoke.id = (int64_t)(lease >> 16);
-    if (keys <= KEYS_FEW) {
+    if (is_chore) {
         (void)hf_task_once(etcd, task, &revoke.base);
         return;
     }
     (void)hf_etcd_pack(&task->call, &revoke.base);
     task->call.is_out_over = true;
-    task->keys = (size_t)keys;
-    hf_task_append(&etcd->large_revokes, task);
-    send_large_revokes(etcd);
+    task->cost = (size_t)(REVOKE_COST + keys);
+    hf_task_append(&etcd->queued_revokes, task);
+    send_revokes(etcd);
 }
 
 void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
@@ -376,8 +377,8 @@ void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
     const Hf__LeaseRevokeResponse *answer;
 
     etcd->revokes -= task->is_chore;
-    etcd->keys_revoking -= task->keys;
-    send_large_revokes(etcd);
+    etcd->revoking -= task->cost;
+    send_revokes(etcd);
     if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_OK) {
         answer = hf_etcd_unpack(
             &task->call, &hf__lease_revoke_response__descriptor, &task->memory);

@@ -140,7 +140,7 @@ struct hf_task {
     uint32_t narrowed; /* a bit for each read; see hf_etcd_narrow */
     bool is_wide;      /* ask for longer lists, see txn.c */
     bool is_chore;     /* a revocation that counts in `revokes` */
-    size_t keys;       /* of one that counts in `keys_revoking` instead */
+    size_t cost;       /* of one that counts in `revoking` instead */
     enum hf_task_probe {
         HF_PROBE_NOT,
         HF_PROBE_AGAIN,  /* read who the store is, then start again */
@@ -361,9 +361,9 @@ struct hf_etcd {
     struct hf_timers timers; /* of leases */
     uint64_t versions;       /* the last lease_version; 1 is reserved */
     bool has_timers_out;
-    unsigned int revokes;              /* on the way, and not for a request */
-    struct hf_task_list large_revokes; /* that wait for their turn */
-    size_t keys_revoking;              /* of those that are on the way */
+    unsigned int revokes;               /* on the way, and not for a request */
+    struct hf_task_list queued_revokes; /* that wait for their turn */
+    size_t revoking;                    /* the cost of those that have had it */
 
     /* heartbeat.c */
     struct hf_etcd_peer *peers;

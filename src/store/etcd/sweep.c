@@ -119,6 +119,7 @@ static bool take_record(struct hf_etcd *etcd, const Hf__KeyValue *kv)
     struct hf_etcd_sweep *sweep = &etcd->sweep;
     uint64_t backing = (uint64_t)kv->lease;
     struct hf_record record;
+    bool is_record = hf_etcd_record(etcd, kv, &record);
 
     hf_etcd_sample(etcd, kv);
     if (!backing)
@@ -129,8 +130,9 @@ static bool take_record(struct hf_etcd *etcd, const Hf__KeyValue *kv)
         if (lease)
             lease->sweep = sweep->number;
     } else if (!hf_table_find(&sweep->backings, backing)) {
-        hf_etcd_revoke_send(etcd, backing << 16, NULL);
-    } else if (sweep->fills_cache && hf_etcd_record(etcd, kv, &record)) {
+        hf_etcd_revoke_send(etcd, is_record ? record.lease : backing << 16,
+                            NULL);
+    } else if (sweep->fills_cache && is_record) {
         hf_etcd_cache_fill(etcd, &record);
     }
     return !sweep->reads_keys || hf_table_add(&sweep->backings, backing, etcd);
