@@ -95,16 +95,20 @@ static void set_end(struct hf_audit_span *span, const char *end,
 static struct hf_audit_span *find(const struct hf_spans *spans,
                                   const struct hf_audit_row *row)
 {
+    struct hf_audit_span *wait = NULL;
+
     for (size_t i = 0; i < spans->open.count; i++) {
         struct hf_audit_span *open = &spans->open.list[i];
 
-        /* A client may use a grant id again. */
-        if ((!open->token || open->token == row->token) &&
-            memcmp(open->who.grant, row->who.grant, HF_GRANT_ID_SIZE) == 0 &&
-            strcmp(open->key, row->key) == 0)
+        if (memcmp(open->who.grant, row->who.grant, HF_GRANT_ID_SIZE) != 0 ||
+            strcmp(open->key, row->key) != 0)
+            continue;
+        /* A client may use a grant id again, even while it holds. */
+        if (open->token == row->token)
             return open;
+        wait = open->token ? wait : open;
     }
-    return NULL;
+    return wait;
 }
 
 /* A hold that ends before it began was held at times outside of its span. */

@@ -294,14 +294,18 @@ static int64_t close_found(struct trail *trail, sqlite3_stmt *find, int64_t id,
     return ms;
 }
 
-/* End the hold or wait of this row. Returns its start, or 0. "is_hold IN (0,
- * 1)" would cost a temporary table too. */
+/* End the hold or wait of this row. Returns its start, or 0. A waiter may have
+ * the grant id of the holder. "is_hold IN (0, 1)" would cost a temporary table
+ * too. */
 static int64_t close_own(struct trail *trail, int64_t id,
                          const struct hf_audit_row *row)
 {
+    bool begins = hf_audit_row_begins(row);
+    /* An exclusive hold is ended by close_previous, whoever had it. */
+    int64_t is_hold = row->token && !(begins && row->who.mode == HF_EXCLUSIVE);
     int64_t ms = 0;
 
-    for (int64_t is_hold = 0; is_hold < 2; is_hold++) {
+    for (; is_hold >= 0 && (begins || !ms); is_hold--) {
         int64_t found_ms = close_found(
             trail,
             query(trail,
@@ -309,7 +313,7 @@ static int64_t close_own(struct trail *trail, int64_t id,
                   "tig", row->key, is_hold, row->who.grant),
             id, row);
 
-        ms = found_ms ? found_ms : ms;
+        ms = ms ? ms : found_ms;
     }
     return ms;
 }

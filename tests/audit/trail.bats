@@ -159,6 +159,21 @@ hand_over() {
     exits 2 'grant is not in the history' lockaudit who t/n/ --at "$during"
 }
 
+@test "a waiter with the grant id of the holder invents no earlier holder" {
+    local before
+    begin
+    settle
+    before=$(now)
+    cycle t/n/k
+    take t/n/k "$(printf '"grant":"%032d"' 7)"
+    waits_for t/n/k 7 "$(printf '"secret":"%032d"' 1)"
+    pids+=($!)
+    within 60 prints '"waiter"' ask GET '/v1/locks?prefix=t/n/k'
+    release t/n/k
+    settle
+    exits 1 nobody lockaudit who t/n/k --at "$before"
+}
+
 @test "a question about a key that is always handed over reads only the holds nearby" {
     local during
     begin
