@@ -109,6 +109,12 @@ holds() {
     bad 201 POST locks/t/n/more
 }
 
+# renew_for SECONDS: the other host keeps renewing its session.
+renew_for() {
+    local until=$((SECONDS + $1))
+    while ((SECONDS < until)); do bad 200 PUT "sessions/$session" && sleep 0.2; done
+}
+
 @test "a session counts for as long as it exists, wherever it is renewed" {
     serve --identity-records=2
     local first=$port
@@ -117,8 +123,8 @@ holds() {
     session=$(value session)
     port=$first bad 200 PUT "sessions/$session"
     port=$first bad 201 POST locks/t/n/2 "{\"session\":\"$session\"}"
-    local token=$(value token) until=$((SECONDS + 7))
-    while ((SECONDS < until)); do bad 200 PUT "sessions/$session" && sleep 0.2; done
+    local token=$(value token)
+    renew_for 7
     port=$first bad 503 POST locks/t/n/3
     bad 204 DELETE "locks/t/n/2?token=$token"
     is_granted() {
@@ -136,8 +142,7 @@ holds() {
     session=$(value session)
     port=$first bad 204 DELETE "locks/t/n/1?token=$(value token)"
     port=$first bad 200 PUT "sessions/$session"
-    local until=$((SECONDS + 7))
-    while ((SECONDS < until)); do bad 200 PUT "sessions/$session" && sleep 0.2; done
+    renew_for 7
     port=$first bad 503 POST sessions
     port=$first within 30 bad 200 POST sessions
 }
