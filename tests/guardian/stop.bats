@@ -18,7 +18,7 @@ stopped_once() {
     local first=$started
     pause $(((RANDOM * 32768 + RANDOM) % 120000))
     kill -STOP "$first"
-    next "s$n" -w 20 -- bash -c 'exec 9>>"$1"; flock -n 9 || echo two >>"$1.two"; sleep 0.2' x "$w"
+    next "s$n" -w 20 -- bash -c 'exec 9>>"$1"; flock -n 9 || echo "the next one at $EPOCHREALTIME" >>"$1.two"; sleep 0.2' x "$w"
     # If it is stopped in a transaction, it blocks the store, and the message says so.
     if [ "$status" = 69 ] && [[ $output == *"is stopped, resume or kill it"* ]]; then
         kill -CONT "$first"
@@ -31,7 +31,7 @@ stopped_once() {
     [ "$status" = 0 ] || { echo "try $n: the next one: $status $output"; return 1; }
     within 20 no_shell_runs "$mark" || { echo "try $n: some of the job lives"; return 1; }
     within 20 all_gone "$w" || { echo "try $n: the witness is taken"; return 1; }
-    [ ! -e "$w.two" ] || { echo "try $n: two at once"; return 1; }
+    [ ! -e "$w.two" ] || { echo "try $n: two at once: $(cat "$w.two"); beats: $(sed -n '1p;$p' "$w.beat" | xargs)"; return 1; }
     local ran= beats=0
     [ ! -e "$w.up" ] || ran=yes
     [ ! -e "$w.beat" ] || beats=$(wc -l <"$w.beat")
@@ -233,6 +233,31 @@ taken() {
 }
 @test "C19: if everything was stopped and the key was taken, the job is dead within 50 ms after it continues" {
     each_way taken
+}
+
+# As after a stall of the whole machine: the next holder happens to run first.
+guardian_is_late() {
+    launch tardy --ttl 5s --grace 300ms -- bash "$D/hiding" "$D/w" "$D/mark"
+    appears "$D/w.up"
+    within 10 has_guardian "$started"
+    guardian=$(guardian_of "$started")
+    kill -STOP "$started" "$guardian"
+    exec 8<"$(echo "$D"/store/tardy.run/s-*)"
+    before=$(cksum </proc/self/fd/8)
+    pause 7500000
+    # Whoever wants the key, or takes it, says so in the session file.
+    is_asked() { [ "$(cksum </proc/self/fd/8)" != "$before" ]; }
+    {
+        within 20 is_asked || :
+        pause 100000
+        kill -CONT "$guardian" 2>/dev/null || :
+    } 3>&- &
+    next tardy -n -- bash -c 'exec 9>>"$1"; flock -n 9' x "$D/w"
+    wait $!
+    [ "$status" = 0 ]
+}
+@test "C29: however long the lease has been over, the next holder gives the guardian time to kill the job" {
+    each_way guardian_is_late
 }
 
 taken_by_none() {

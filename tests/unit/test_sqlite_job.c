@@ -117,51 +117,87 @@ static void the_phase_of_the_job_counts_when_its_client_is_dead(void **state)
     lab_close(store);
 }
 
+/* An expired lease, for the functions that act between two tries. */
+static struct {
+    struct lab *lab;
+    struct hf_store *holder;
+    hf_lease_id lease;
+    int fd;
+    int locks;
+    int (*lock)(struct hf_sys *, int, enum hf_lock_mode, struct hf_span);
+} late;
+
+static int lock_and_end_job(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
+                            struct hf_span limit)
+{
+    /* The store lock has two halves. */
+    if (++late.locks == 6)
+        must(!hf_sqlite_job_phase(sys, late.fd, HF_PHASE_GONE));
+    return late.lock(sys, fd, mode, limit);
+}
+
 /* C29: on a busy machine the guardian may still be killing the job. */
-static void a_running_job_keeps_its_key_for_one_more_second(void **state)
+static void
+the_next_holder_waits_for_a_running_job_but_not_forever(void **state)
 {
     struct lab *lab = *state;
     struct hf_store *holder = lab_open(lab);
     struct hf_store *other = lab_open(lab);
-    hf_lease_id late = lab_hold(lab, holder, "late");
     hf_lease_id stuck = lab_hold(lab, holder, "stuck");
+    hf_lease_id lease = lab_grant_fd(lab, holder, TTL_MS, &late.fd);
 
-    lab_phase(lab, holder, late, HF_PHASE_STARTED, NULL);
+    assert_true(lab_take(lab, holder, "late", lease));
+    lab_phase(lab, holder, lease, HF_PHASE_STARTED, NULL);
     lab_phase(lab, holder, stuck, HF_PHASE_STARTED, NULL);
-    sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 999));
-    assert_false(lab_take(lab, other, "late", 0));
-    lab_phase(lab, holder, late, HF_PHASE_GONE, NULL);
+    sys_fake_pass(&lab->fake, hf_span_ms(10 * TTL_MS));
+    late.locks = 0;
+    late.lock = lab->fake.sys.lock;
+    lab->fake.sys.lock = lock_and_end_job;
     assert_true(lab_take(lab, other, "late", 0));
-    assert_false(lab_take(lab, other, "stuck", 0));
-    sys_fake_pass(&lab->fake, hf_span_ms(1));
+    assert_int_equal(late.locks, 2 * 3);
     assert_true(lab_take(lab, other, "stuck", 0));
+    assert_int_equal(late.locks, 2 * (3 + 12));
     lab_close(other);
     lab_close(holder);
+}
+
+/* Before the second try of `other`, the holder renews after all. */
+static int lock_and_renew(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
+                          struct hf_span limit)
+{
+    bool has_ended;
+
+    if (++late.locks == 3) {
+        must(!hf_sqlite_lease_has_ended(sys, late.fd, &has_ended));
+        assert_true(has_ended);
+        assert_int_equal(lab_renew(late.lab, late.holder, late.lease),
+                         HF_OUTCOME_COMMITTED);
+    }
+    return late.lock(sys, fd, mode, limit);
 }
 
 static void
 the_guardian_is_told_until_a_renewal_that_the_key_is_wanted(void **state)
 {
-    struct lab *lab = *state;
-    struct hf_store *holder = lab_open(lab);
+    struct lab *lab = late.lab = *state;
     struct hf_store *other = lab_open(lab);
     bool has_ended;
-    int fd;
-    hf_lease_id lease = lab_grant_fd(lab, holder, TTL_MS, &fd);
 
-    assert_true(lab_take(lab, holder, "held", lease));
-    lab_phase(lab, holder, lease, HF_PHASE_STARTED, NULL);
+    late.holder = lab_open(lab);
+    late.lease = lab_grant_fd(lab, late.holder, TTL_MS, &late.fd);
+    assert_true(lab_take(lab, late.holder, "held", late.lease));
+    lab_phase(lab, late.holder, late.lease, HF_PHASE_STARTED, NULL);
     sys_fake_pass(&lab->fake, hf_span_ms(TTL_MS + 1));
-    must(!hf_sqlite_lease_has_ended(&lab->fake.sys, fd, &has_ended));
+    must(!hf_sqlite_lease_has_ended(&lab->fake.sys, late.fd, &has_ended));
     assert_false(has_ended);
+    late.locks = 0;
+    late.lock = lab->fake.sys.lock;
+    lab->fake.sys.lock = lock_and_renew;
     assert_false(lab_take(lab, other, "held", 0));
-    must(!hf_sqlite_lease_has_ended(&lab->fake.sys, fd, &has_ended));
-    assert_true(has_ended);
-    assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);
-    must(!hf_sqlite_lease_has_ended(&lab->fake.sys, fd, &has_ended));
+    must(!hf_sqlite_lease_has_ended(&lab->fake.sys, late.fd, &has_ended));
     assert_false(has_ended);
     lab_close(other);
-    lab_close(holder);
+    lab_close(late.holder);
 }
 
 static void a_minimum_hold_has_no_guardian_to_wait_for(void **state)
@@ -382,7 +418,7 @@ int main(void)
         LAB_TEST(a_taken_lease_is_known_to_have_ended),
         LAB_TEST(a_file_that_was_removed_or_spoilt_tells_nothing),
         LAB_TEST(the_phase_of_the_job_counts_when_its_client_is_dead),
-        LAB_TEST(a_running_job_keeps_its_key_for_one_more_second),
+        LAB_TEST(the_next_holder_waits_for_a_running_job_but_not_forever),
         LAB_TEST(the_guardian_is_told_until_a_renewal_that_the_key_is_wanted),
         LAB_TEST(a_minimum_hold_has_no_guardian_to_wait_for),
         LAB_TEST(the_cgroup_of_the_job_is_killed),

@@ -308,8 +308,8 @@ static void add_placeholder(struct hf_sqlite *sq, const struct hf_db_row *row)
 
 /* Stop at the first key that stays: a prefix is not absent then, whatever
  * follows. With a thousand waiters this saves a thousand checks. */
-void hf_sqlite_remove_ended(struct hf_sqlite *sq,
-                            const struct hf_condition *condition)
+hf_lease_id hf_sqlite_remove_ended(struct hf_sqlite *sq,
+                                   const struct hf_condition *condition)
 {
     struct hf_db *db = &sq->db;
     struct hf_sqlite_evidence found;
@@ -320,18 +320,19 @@ void hf_sqlite_remove_ended(struct hf_sqlite *sq,
         hf_sqlite_session_prove(sq, row.record.lease, &found);
         if (!found.expires.ns) {
             add_placeholder(sq, &row);
-            return;
+            break;
         }
         /* `now` was read before the expiry, see renew_unlocked. */
         if (found.proof != HF_PROOF_DEAD &&
             !hf_time_reached(found.expires, db->now))
-            return;
+            break;
         if (!hf_sqlite_session_stop(sq, &found))
-            return;
+            return row.record.lease;
         hf_db_remove_lease(db, row.record.lease);
         if (!db->revision) /* the index does not have this key */
             hf_db_check(db, SQLITE_CORRUPT);
     }
+    return 0;
 }
 
 bool hf_sqlite_reclaim(struct hf_sqlite *sq)

@@ -12,8 +12,6 @@
 #include "store/sqlite/sqlite.h"
 
 #define MAGIC UINT64_C(0x4846534553530001)
-/* How long after the expiry a guardian may still be killing its job. */
-#define GUARDIAN_DELAY hf_span_ms(1000)
 /* The offset of a part in the file. */
 #define AT(part)                                                               \
     (HF_STORE_STATE_BYTES + (off_t)offsetof(struct hf_sqlite_session, part))
@@ -375,10 +373,11 @@ bool hf_sqlite_session_stop(struct hf_sqlite *sq,
 
     if (!found->is_valid || !may_have_job(sq, job))
         return true;
-    is_empty = hf_sqlite_cgroup_kill(sq, session->cgroup, job, &found->about);
-    if (found->proof == HF_PROOF_LIVES && !job->is_fixed &&
-        !hf_time_reached(hf_time_add(found->expires, GUARDIAN_DELAY),
-                         sq->db.now) &&
+    /* This may take a second, so not at each try. */
+    is_empty = (sq->waits_for_jobs && sq->late_job == job->lease) ||
+               hf_sqlite_cgroup_kill(sq, session->cgroup, job, &found->about);
+    if (sq->waits_for_jobs && found->proof == HF_PROOF_LIVES &&
+        !job->is_fixed &&
         !hf_sqlite_cgroup_is_empty(sq, session->cgroup, job)) {
         /* The guardian then stops waiting for a renewal. */
         tell(sq, job->lease, (uint64_t)session->term.expires, AT(wanted));

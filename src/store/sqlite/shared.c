@@ -34,11 +34,17 @@ static bool writes(const struct hf_store_request *request)
 static void run_txn(struct hf_sqlite *sq, struct hf_store_request *request)
 {
     bool is_writing = writes(request);
+    hf_lease_id late = 0;
 
     for (size_t i = 0; is_writing && i < request->branch_count; i++) {
-        for (size_t j = 0; j < request->branches[i].condition_count; j++)
-            hf_sqlite_remove_ended(sq, &request->branches[i].conditions[j]);
+        const struct hf_branch *branch = &request->branches[i];
+
+        for (size_t j = 0; !late && j < branch->condition_count; j++)
+            late = hf_sqlite_remove_ended(sq, &branch->conditions[j]);
     }
+    sq->late_job = late;
+    if (late)
+        return;
     hf_db_txn(&sq->db, request);
     if (!hf_db_ok(&sq->db) || request->outcome != HF_OUTCOME_COMMITTED)
         return;
@@ -69,14 +75,30 @@ static void attempt(struct hf_sqlite *sq, struct hf_store_request *request,
         hf_sqlite_unlock(sq);
 }
 
+/* A late guardian gets two seconds, without the store lock. They are counted in
+ * tries, since whatever has stalled it may stall us as well. */
+static void attempt_and_wait(struct hf_sqlite *sq,
+                             struct hf_store_request *request)
+{
+    for (int ms = 1;; ms *= 2) {
+        sq->waits_for_jobs = ms <= 1024;
+        attempt(sq, request, false);
+        if (!sq->late_job || request->outcome != HF_OUTCOME_COMMITTED)
+            break;
+        (void)poll(NULL, 0, ms);
+    }
+    sq->waits_for_jobs = false;
+    sq->late_job = 0;
+}
+
 static void run_locked(struct hf_sqlite *sq, struct hf_store_request *request)
 {
     struct hf_db *db = &sq->db;
 
-    attempt(sq, request, false);
+    attempt_and_wait(sq, request);
     /* Taking the lock again quarantines a damaged file. */
     if (db->error.code == HF_ERR_DAMAGED && !db->is_unknown && !db->read_only)
-        attempt(sq, request, false);
+        attempt_and_wait(sq, request);
     if (db->error.code == HF_ERR_NOSPACE && !db->is_unknown &&
         writes(request)) {
         struct hf_error first = db->error; /* it names the file */

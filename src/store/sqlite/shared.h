@@ -85,6 +85,8 @@ struct hf_sqlite {
     bool trusts; /* read even files that a writer would refuse */
     struct hf_span lock_limit;
     struct hf_time stand_until; /* of the current request; 0: none */
+    bool waits_for_jobs;        /* it can try again */
+    hf_lease_id late_job;       /* for which it does; 0: none */
     struct hf_sqlite_paths paths;
     char run[HF_SQLITE_PATH_MAX + 8];          /* the session directory, RUN */
     char commit_path[HF_SQLITE_PATH_MAX + 16]; /* RUN/head */
@@ -242,9 +244,10 @@ bool hf_sqlite_lease_unlocked(struct hf_sqlite *sq,
                               struct hf_store_request *request);
 void hf_sqlite_lease_locked(struct hf_sqlite *sq,
                             struct hf_store_request *request);
-/* Remove the leases of others that are over and in the way of a condition. */
-void hf_sqlite_remove_ended(struct hf_sqlite *sq,
-                            const struct hf_condition *condition);
+/* Remove the leases of others that are over and in the way of a condition.
+ * Returns one that stays for now, see hf_sqlite_session_stop, or 0. */
+hf_lease_id hf_sqlite_remove_ended(struct hf_sqlite *sq,
+                                   const struct hf_condition *condition);
 /* After a recovery: claim the keys of our leases. A transaction stays open. */
 bool hf_sqlite_reclaim(struct hf_sqlite *sq);
 /* Free our lease. If it has keys, it continues. Needs no lock. */
