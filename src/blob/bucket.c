@@ -76,19 +76,14 @@ static enum hf_err send_call(struct bucket *bucket, const char *name,
 static enum hf_err bucket_get(struct hf_blob_store *store, const char *name,
                               size_t limit, int fd, struct hf_error *error)
 {
-    struct hf_s3_headers headers = {.count = 0};
-    struct hf_s3_call call = {
-        .method = "GET", .headers = &headers, .to_fd = fd};
-    enum hf_err err = HF_ERR_OK;
     char range[32];
+    struct hf_s3_call call = {
+        .method = "GET",
+        .own_headers = {{"range", limit == SIZE_MAX ? NULL : range}},
+        .to_fd = fd};
 
     snprintf(range, sizeof(range), "bytes=0-%zu", limit - 1);
-    if (limit != SIZE_MAX)
-        err = hf_s3_headers_add(&headers, "range", range, error);
-    if (!err)
-        err = send_call((struct bucket *)store, name, call, error);
-    hf_s3_headers_clear(&headers);
-    return err;
+    return send_call((struct bucket *)store, name, call, error);
 }
 
 /* Some stores ignore If-None-Match. Sending a new file twice finds that out. */
@@ -114,26 +109,22 @@ static enum hf_err bucket_put(struct hf_blob_store *store, const char *name,
 {
     struct bucket *bucket = (struct bucket *)store;
     struct hf_sys *sys = hf_s3_sys(bucket->s3);
-    struct hf_s3_headers headers = {.count = 0};
+    const char *if_none_match = how == HF_BLOB_CREATE ? "*" : NULL;
     struct hf_s3_bytes bytes;
     struct hf_s3_call call = {.method = "PUT",
-                              .headers = &headers,
+                              .own_headers = {{"if-none-match", if_none_match}},
                               .body = &bytes.body,
                               .payload_hash = bytes.hash,
                               .to_fd = -1};
-    enum hf_err err = HF_ERR_OK;
+    enum hf_err err;
     char path[32];
 
     snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
     if (hf_s3_bytes_take(sys, path, NULL, &bytes, error))
         return error->code;
-    if (how == HF_BLOB_CREATE)
-        err = hf_s3_headers_add(&headers, "if-none-match", "*", error);
-    if (!err)
-        err = send_call(bucket, name, call, error);
+    err = send_call(bucket, name, call, error);
     if (!err && how == HF_BLOB_CREATE && !bucket->is_proved)
         err = prove(bucket, name, call, error);
-    hf_s3_headers_clear(&headers);
     hf_s3_bytes_clear(sys, &bytes);
     return err;
 }

@@ -360,6 +360,10 @@ static enum hf_err sign(struct hf_s3 *s3, const struct hf_s3_call *call,
          i++)
         failed = hf_s3_headers_add(headers, call->headers->names[i],
                                    call->headers->values[i], error);
+    for (size_t i = 0; i < HF_S3_OWN_HEADERS && !failed; i++)
+        if (call->own_headers[i][1])
+            failed = hf_s3_headers_add(headers, call->own_headers[i][0],
+                                       call->own_headers[i][1], error);
     if (failed)
         return failed;
     return hf_s3_sign(

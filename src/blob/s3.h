@@ -92,12 +92,16 @@ struct hf_s3_answer {
     char why[HF_S3_WHY_SIZE]; /* the network error, if there was no answer */
 };
 
+enum { HF_S3_OWN_HEADERS = 5 };
+
 /* One request. */
 struct hf_s3_call {
     const char *method;
     const struct hf_s3_name *name;
     const struct hf_s3_headers *headers; /* additional headers; NULL: none */
-    const struct hf_s3_body *body;       /* NULL: none */
+    /* Name and value of more headers, borrowed. Value NULL: it is left out. */
+    const char *own_headers[HF_S3_OWN_HEADERS][2];
+    const struct hf_s3_body *body; /* NULL: none */
     const char *payload_hash; /* SHA-256 of the body in hex; NULL: no body */
     int to_fd; /* for the body of a 2xx answer; -1: keep it in the answer */
     const char *query; /* as for hf_s3_sign; NULL: none */

@@ -74,16 +74,13 @@ static enum hf_err explain_look(struct hf_s3 *s3, const struct hf_s3_name *name,
                                 const struct hf_s3_answer *refusal,
                                 struct hf_error *error)
 {
-    struct hf_s3_headers headers = {.count = 0};
-    const struct hf_s3_call call = {
-        .method = "GET", .name = name, .headers = &headers, .to_fd = -1};
+    const struct hf_s3_call call = {.method = "GET",
+                                    .name = name,
+                                    .own_headers = {{"range", "bytes=0-0"}},
+                                    .to_fd = -1};
     struct hf_s3_answer answer;
-    enum hf_err failed =
-        hf_s3_headers_add(&headers, "range", "bytes=0-0", error);
+    enum hf_err failed = hf_s3_do(s3, &call, &answer, error);
 
-    if (!failed)
-        failed = hf_s3_do(s3, &call, &answer, error);
-    hf_s3_headers_clear(&headers);
     if (failed)
         return failed;
     failed = hf_s3_explain(

@@ -64,27 +64,6 @@ struct attempt {
     int pause_fd;
 };
 
-static enum hf_err add_headers(const struct prober *prober,
-                               const struct attempt *attempt,
-                               struct hf_s3_headers *headers,
-                               struct hf_error *error)
-{
-    enum hf_err failed =
-        !attempt->etag
-            ? hf_s3_headers_add(headers, "if-none-match", "*", error)
-            : hf_s3_headers_add(headers, "if-match", attempt->etag, error);
-
-    if (!failed)
-        failed =
-            hf_s3_headers_add(headers, HF_S3_META_TOKEN, attempt->token, error);
-    if (!failed)
-        failed =
-            hf_s3_headers_add(headers, HF_S3_META_GRANT, "lockfence", error);
-    if (!failed)
-        failed = hf_s3_headers_add(headers, HF_S3_META_PUT, prober->id, error);
-    return failed;
-}
-
 /* Try one conditional write. If this returns OK, *fate is the result, and
  * `etag` (may be NULL) is the ETag of the answer. */
 static enum hf_err try_write(struct prober *prober, struct hf_s3 *s3,
@@ -92,8 +71,19 @@ static enum hf_err try_write(struct prober *prober, struct hf_s3 *s3,
                              enum hf_s3_fate *fate, char *etag,
                              struct hf_error *error)
 {
-    struct hf_s3_headers headers = {.count = 0};
     struct hf_s3_bytes bytes;
+    const struct hf_s3_call call = {
+        .method = "PUT",
+        .name = attempt->name,
+        .own_headers = {{"if-match", attempt->etag},
+                        {"if-none-match", attempt->etag ? NULL : "*"},
+                        {HF_S3_META_TOKEN, attempt->token},
+                        {HF_S3_META_GRANT, "lockfence"},
+                        {HF_S3_META_PUT, prober->id}},
+        .body = &bytes.body,
+        .payload_hash = bytes.hash,
+        .to_fd = -1,
+    };
     struct hf_s3_answer answer;
     const char *found;
     enum hf_err failed = hf_s3_bytes_make(hf_s3_sys(s3), &bytes, attempt->text,
@@ -101,21 +91,8 @@ static enum hf_err try_write(struct prober *prober, struct hf_s3 *s3,
 
     if (failed)
         return failed;
-    failed = add_headers(prober, attempt, &headers, error);
-    if (!failed) {
-        const struct hf_s3_call call = {
-            .method = "PUT",
-            .name = attempt->name,
-            .headers = &headers,
-            .body = &bytes.body,
-            .payload_hash = bytes.hash,
-            .to_fd = -1,
-        };
-
-        bytes.body.pause_fd = attempt->pause_fd;
-        failed = hf_s3_do(s3, &call, &answer, error);
-    }
-    hf_s3_headers_clear(&headers);
+    bytes.body.pause_fd = attempt->pause_fd;
+    failed = hf_s3_do(s3, &call, &answer, error);
     hf_s3_bytes_clear(hf_s3_sys(s3), &bytes);
     if (failed)
         return failed;

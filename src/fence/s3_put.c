@@ -39,39 +39,6 @@ enum hf_err hf_s3_put_id(struct hf_sys *sys, char id[HF_S3_PUT_ID_SIZE],
 
 /* ---- one round ---------------------------------------------------------- */
 
-static enum hf_err make_headers(const struct attempt *attempt,
-                                struct hf_s3_headers *headers,
-                                struct hf_error *error)
-{
-    const struct hf_s3_put *put = attempt->put;
-    const struct hf_s3_headers *given = put->headers;
-    char token[HF_TOKEN_TEXT_SIZE + 1];
-    enum hf_err failed = HF_ERR_OK;
-
-    for (size_t i = 0; given && i < given->count && !failed; i++)
-        failed = hf_s3_headers_add(headers, given->names[i], given->values[i],
-                                   error);
-    snprintf(token, sizeof(token), "%" PRIu64, put->claim->token);
-    if (!failed)
-        failed = hf_s3_headers_add(headers, HF_S3_META_TOKEN, token, error);
-    if (!failed && put->claim->grant[0])
-        failed = hf_s3_headers_add(headers, HF_S3_META_GRANT, put->claim->grant,
-                                   error);
-    if (!failed && (put->claim->key[0] || attempt->object.mark.key[0]))
-        failed = hf_s3_headers_add(
-            headers, HF_S3_META_KEY,
-            put->claim->key[0] ? put->claim->key : attempt->object.mark.key,
-            error);
-    if (!failed)
-        failed = hf_s3_headers_add(headers, HF_S3_META_PUT, put->id, error);
-    if (!failed && attempt->object.exists)
-        failed =
-            hf_s3_headers_add(headers, "if-match", attempt->object.etag, error);
-    if (!failed && !attempt->object.exists)
-        failed = hf_s3_headers_add(headers, "if-none-match", "*", error);
-    return failed;
-}
-
 /* Write on the condition that the object has not changed since we looked. If
  * this returns OK, *fate is the result. */
 static enum hf_err write_once(struct attempt *attempt, enum hf_s3_fate *fate,
@@ -79,22 +46,31 @@ static enum hf_err write_once(struct attempt *attempt, enum hf_s3_fate *fate,
                               struct hf_error *error)
 {
     const struct hf_s3_put *put = attempt->put;
-    struct hf_s3_headers headers = {.count = 0};
+    const struct hf_fence_claim *claim = put->claim;
+    const struct hf_s3_object *object = &attempt->object;
+    const char *key = claim->key[0] ? claim->key : object->mark.key;
+    char token[HF_TOKEN_TEXT_SIZE + 1];
     const struct hf_s3_call call = {
         .method = "PUT",
         .name = put->name,
-        .headers = &headers,
+        .headers = put->headers,
+        .own_headers = {{HF_S3_META_TOKEN, token},
+                        {HF_S3_META_GRANT,
+                         claim->grant[0] ? claim->grant : NULL},
+                        {HF_S3_META_KEY, key[0] ? key : NULL},
+                        {HF_S3_META_PUT, put->id},
+                        {object->exists ? "if-match" : "if-none-match",
+                         object->exists ? object->etag : "*"}},
         .body = &put->bytes->body,
         .payload_hash = put->bytes->hash,
         .to_fd = -1,
     };
     struct hf_s3_answer answer;
     const char *etag;
-    enum hf_err failed = make_headers(attempt, &headers, error);
+    enum hf_err failed;
 
-    if (!failed)
-        failed = hf_s3_do(attempt->s3, &call, &answer, error);
-    hf_s3_headers_clear(&headers);
+    snprintf(token, sizeof(token), "%" PRIu64, claim->token);
+    failed = hf_s3_do(attempt->s3, &call, &answer, error);
     if (failed)
         return failed;
     *fate = hf_s3_judge(&answer);

@@ -47,22 +47,17 @@ static enum hf_err fetch_once(const struct lockfence_run *run,
                               const struct hf_s3_object *object,
                               const struct hf_temp_file *target, bool *again)
 {
-    struct hf_s3_headers headers = {.count = 0};
     const struct hf_s3_call call = {
         .method = "GET",
         .name = &session->name,
-        .headers = &headers,
+        .own_headers = {{"if-match", object->etag}},
         .to_fd = target->fd,
     };
     struct hf_s3_answer answer;
     enum hf_s3_fate fate;
-    enum hf_err failed =
-        hf_s3_headers_add(&headers, "if-match", object->etag, run->error);
+    enum hf_err failed = hf_s3_do(session->s3, &call, &answer, run->error);
 
     *again = false;
-    if (!failed)
-        failed = hf_s3_do(session->s3, &call, &answer, run->error);
-    hf_s3_headers_clear(&headers);
     if (failed)
         return failed;
     fate = hf_s3_judge(&answer);
