@@ -56,25 +56,30 @@ void line_add(struct hf_buf *to, const char *name, const char *format, ...)
     hf_escape_line(to, "%-9s %s", name, text);
 }
 
-struct age_text age_print(int64_t ms)
+struct phrase phrase_of(const char *format, ...)
 {
-    struct age_text age;
+    struct phrase phrase;
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(phrase.text, sizeof(phrase.text), format, args);
+    va_end(args);
+    return phrase;
+}
+
+struct phrase age_print(int64_t ms)
+{
     int64_t seconds = ms / 1000;
     int64_t minutes = seconds / 60;
     int64_t hours = minutes / 60;
 
     if (minutes == 0)
-        snprintf(age.text, sizeof(age.text), "%" PRId64 "s", seconds);
-    else if (hours == 0)
-        snprintf(age.text, sizeof(age.text), "%" PRId64 "m%02ds", minutes,
-                 (int)(seconds % 60));
-    else if (hours < 24)
-        snprintf(age.text, sizeof(age.text), "%" PRId64 "h%02dm", hours,
-                 (int)(minutes % 60));
-    else
-        snprintf(age.text, sizeof(age.text), "%" PRId64 "d%02dh", hours / 24,
-                 (int)(hours % 24));
-    return age;
+        return phrase_of("%" PRId64 "s", seconds);
+    if (hours == 0)
+        return phrase_of("%" PRId64 "m%02ds", minutes, (int)(seconds % 60));
+    if (hours < 24)
+        return phrase_of("%" PRId64 "h%02dm", hours, (int)(minutes % 60));
+    return phrase_of("%" PRId64 "d%02dh", hours / 24, (int)(hours % 24));
 }
 
 struct hf_utc_text time_print(int64_t wall_ms)
@@ -82,16 +87,14 @@ struct hf_utc_text time_print(int64_t wall_ms)
     return wall_ms ? hf_date_print(wall_ms) : (struct hf_utc_text){""};
 }
 
-struct user_text user_print(uint32_t uid)
+struct phrase user_print(uint32_t uid)
 {
     struct hf_user_name name = hf_user_name(uid);
-    struct user_text text;
+    struct phrase number = phrase_of("%" PRIu32, uid);
 
-    snprintf(text.text, sizeof(text.text), "%" PRIu32, uid);
-    if (strcmp(name.text, text.text) != 0)
-        snprintf(text.text, sizeof(text.text), "%" PRIu32 " (%s)", uid,
-                 name.text);
-    return text;
+    if (strcmp(name.text, number.text) == 0)
+        return number;
+    return phrase_of("%s (%s)", number.text, name.text);
 }
 
 struct hf_utc_text hold_kept_until(const struct hf_hold_info *info,
@@ -103,37 +106,27 @@ struct hf_utc_text hold_kept_until(const struct hf_hold_info *info,
     return time_print(until.ns / 1000000);
 }
 
-struct lease_text lease_left(const struct hf_hold_info *info)
+struct phrase lease_left(const struct hf_hold_info *info)
 {
-    struct lease_text left;
-
-    snprintf(left.text, sizeof(left.text), "%s%s",
-             info->is_upper_bound ? "at most " : "",
-             age_print(info->lease_remaining_ms).text);
-    return left;
+    return phrase_of("%s%s", info->is_upper_bound ? "at most " : "",
+                     age_print(info->lease_remaining_ms).text);
 }
 
-struct lease_text lease_print(const struct hf_hold_info *info)
+struct phrase lease_print(const struct hf_hold_info *info)
 {
     int64_t left = info->lease_remaining_ms;
     int64_t since = info->lease_ttl_ms - left;
-    struct lease_text lease = {"unknown"};
 
     if (!info->lease_known)
-        return lease;
-    if (info->is_upper_bound) {
-        snprintf(lease.text, sizeof(lease.text),
-                 "renewed at another arbiter, expires in at most %s",
-                 age_print(left).text);
-        return lease;
-    }
-    snprintf(lease.text, sizeof(lease.text),
-             left < 0 ? "%s, renewed %s ago, expired %s ago"
-                      : "%s, renewed %s ago, expires in %s",
-             hf_duration_print(hf_span_ms(info->lease_ttl_ms)).text,
-             age_print(since > 0 ? since : 0).text,
-             age_print(left < 0 ? -left : left).text);
-    return lease;
+        return phrase_of("unknown");
+    if (info->is_upper_bound)
+        return phrase_of("renewed at another arbiter, expires in at most %s",
+                         age_print(left).text);
+    return phrase_of(left < 0 ? "%s, renewed %s ago, expired %s ago"
+                              : "%s, renewed %s ago, expires in %s",
+                     hf_duration_print(hf_span_ms(info->lease_ttl_ms)).text,
+                     age_print(since > 0 ? since : 0).text,
+                     age_print(left < 0 ? -left : left).text);
 }
 
 void hold_json(struct hf_json *json, const struct hf_hold_info *info,
@@ -197,15 +190,13 @@ void hold_force_json(struct hf_json *json, const struct hf_force_words *force)
     hf_json_text(json, "reason", force->reason);
 }
 
-struct force_text hold_force_text(const struct hf_force_words *force)
+struct phrase hold_force_text(const struct hf_force_words *force)
 {
-    struct force_text to = {""};
-
-    if (force->asked_by[0])
-        snprintf(to.text, sizeof(to.text), "%s%s%s: %s", force->asked_by,
-                 force->approved_by[0] ? " and " : "", force->approved_by,
-                 force->reason);
-    return to;
+    if (!force->asked_by[0])
+        return (struct phrase){""};
+    return phrase_of("%s%s%s: %s", force->asked_by,
+                     force->approved_by[0] ? " and " : "", force->approved_by,
+                     force->reason);
 }
 
 void hold_record_json(struct hf_json *json, const struct hf_hold_info *info)

@@ -34,17 +34,18 @@ const char *hold_state_name(enum hold_state state);
 void line_add(struct hf_buf *to, const char *name, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-/* A duration for people: "41s", "3m12s", "5h07m", "3d04h". */
-struct age_text {
-    char text[32];
+/* A few words that a function returns. There is room for a whole key. */
+struct phrase {
+    char text[768];
 };
-struct age_text age_print(int64_t ms);
+struct phrase phrase_of(const char *format, ...)
+    __attribute__((format(printf, 1, 2)));
+
+/* A duration for people: "41s", "3m12s", "5h07m", "3d04h". */
+struct phrase age_print(int64_t ms);
 
 /* "1000 (alice)", or "1000" if /etc/passwd does not list the user. */
-struct user_text {
-    char text[64];
-};
-struct user_text user_print(uint32_t uid);
+struct phrase user_print(uint32_t uid);
 
 /* When --hold-min stops keeping the key locked, as in RFC 3339. */
 struct hf_utc_text hold_kept_until(const struct hf_hold_info *info,
@@ -52,12 +53,9 @@ struct hf_utc_text hold_kept_until(const struct hf_hold_info *info,
 
 /* "1m, renewed 19s ago, expires in 41s", "1m, renewed 1m12s ago, expired 12s
  * ago", or "unknown". The grant counts as a renewal. */
-struct lease_text {
-    char text[96];
-};
-struct lease_text lease_print(const struct hf_hold_info *info);
+struct phrase lease_print(const struct hf_hold_info *info);
 /* "12s"; or "at most 15s" if another arbiter keeps the time. */
-struct lease_text lease_left(const struct hf_hold_info *info);
+struct phrase lease_left(const struct hf_hold_info *info);
 
 /*
  * Add all fields to the open JSON object. `position` is that of a waiter in the
@@ -73,10 +71,7 @@ void hold_record_json(struct hf_json *json, const struct hf_hold_info *info);
 /* Who has forced a hold, and why: as members of the open JSON object, and as
  * "alice and bob: REASON" (not escaped). Nothing if nobody has. */
 void hold_force_json(struct hf_json *json, const struct hf_force_words *force);
-struct force_text {
-    char text[2 * HF_PERSON_SIZE + HF_NOTE_SIZE + 8];
-};
-struct force_text hold_force_text(const struct hf_force_words *force);
+struct phrase hold_force_text(const struct hf_force_words *force);
 /* The kind of a change, for people: "released", "ended: expired or died". */
 const char *hold_event_text(enum hf_event_kind kind);
 

@@ -5,7 +5,6 @@
  * not lose its lock. The store then compares the token once more.
  */
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -59,41 +58,40 @@ static void find(struct releasing *releasing)
 }
 
 /* Describe the holder: "host, pid 7 (sh), since ..., with token 5". */
-static void describe(const struct hf_hold_info *info, char *to, size_t size)
+static struct phrase describe(const struct hf_hold_info *info)
 {
-    snprintf(to, size,
-             "%s, pid %" PRIu32 " (%s), since %s, with token %" PRIu64,
-             hf_holder_where(&info->who), info->who.pid, info->who.program,
-             time_print(info->who.since_wall_ms).text, info->token);
+    return phrase_of("%s, pid %" PRIu32 " (%s), since %s, with token %" PRIu64,
+                     hf_holder_where(&info->who), info->who.pid,
+                     info->who.program,
+                     time_print(info->who.since_wall_ms).text, info->token);
 }
 
 /* How to end the job: by a signal to its lockrun, or if that is gone, to the
  * processes that it started. */
-static const char *how_to_stop(const struct hf_hold_info *info, char *to,
-                               size_t size)
+static struct phrase how_to_stop(const struct hf_hold_info *info)
 {
+    struct phrase how = {"kill"};
     struct process_tree tree;
-    int at = snprintf(to, size, "kill");
 
     process_tree_read(info, &tree);
     if (tree.count == 0)
-        snprintf(to, size, "%s",
-                 tree.has_lost_holder
-                     ? "its lockrun is gone, and its processes cannot be found "
-                       "from here"
-                 : tree.is_hidden
-                     ? "its processes cannot be seen from here, because /proc "
-                       "hides those of other users"
-                     : "its processes cannot be seen from here, because they "
-                       "are in another pid namespace, such as a container");
-    else if (!tree.has_lost_holder)
-        snprintf(to, size,
-                 "kill %" PRIu32 ", or kill -9 %" PRIu32 " if it ignores that",
-                 info->who.pid, info->who.pid);
-    for (size_t i = 0; tree.has_lost_holder && i < tree.count; i++)
-        at +=
-            snprintf(to + at, size - (size_t)at, " %" PRIu32, tree.list[i].pid);
-    return to;
+        return phrase_of(
+            "%s",
+            tree.has_lost_holder
+                ? "its lockrun is gone, and its processes cannot be found "
+                  "from here"
+            : tree.is_hidden
+                ? "its processes cannot be seen from here, because /proc "
+                  "hides those of other users"
+                : "its processes cannot be seen from here, because they "
+                  "are in another pid namespace, such as a container");
+    if (!tree.has_lost_holder)
+        return phrase_of("kill %" PRIu32 ", or kill -9 %" PRIu32
+                         " if it ignores that",
+                         info->who.pid, info->who.pid);
+    for (size_t i = 0; i < tree.count; i++)
+        how = phrase_of("%s %" PRIu32, how.text, tree.list[i].pid);
+    return how;
 }
 
 static enum hf_err sentence(const struct releasing *releasing,
@@ -102,32 +100,29 @@ static enum hf_err sentence(const struct releasing *releasing,
                             struct hf_error *error)
 {
     const char *key = releasing->show.key;
-    char who[512] = "";
-    char how[256];
+    struct phrase who = info ? describe(info) : (struct phrase){""};
 
-    if (info)
-        describe(info, who, sizeof(who));
     switch (outcome) {
     case RELEASED:
         return hf_error_set(error, HF_ERR_OK, "%s: released; it was held by %s",
-                            key, who);
+                            key, who.text);
     case ENDED:
         return hf_error_set(
             error, HF_ERR_OK, "%s: ended, because %s; it was held by %s", key,
             info->proof == HF_PROOF_DEAD ? "its holder was dead"
                                          : "its lease had expired",
-            who);
+            who.text);
     case WOULD_RELEASE:
         return hf_error_set(error, HF_ERR_OK,
                             "%s: would be released; it is held by %s", key,
-                            who);
+                            who.text);
     case NOT_HELD:
         if (info)
             return hf_error_set(error, HF_ERR_NOT_HELD,
                                 "%s: token %" PRIu64 " does not match the "
                                 "current hold: nothing was changed; it is held "
                                 "by %s",
-                                key, releasing->token, who);
+                                key, releasing->token, who.text);
         return hf_error_set(error, HF_ERR_NOT_HELD,
                             "%s: nobody holds it, with token %" PRIu64
                             " or any other: nothing was changed",
@@ -137,8 +132,7 @@ static enum hf_err sentence(const struct releasing *releasing,
             error, HF_ERR_BUSY,
             "%s: the job is still running: nothing was changed; to free the "
             "key, end the job (on %s: %s); it is held by %s",
-            key, hf_holder_where(&info->who),
-            how_to_stop(info, how, sizeof(how)), who);
+            key, hf_holder_where(&info->who), how_to_stop(info).text, who.text);
     }
     return HF_ERR_INTERNAL;
 }

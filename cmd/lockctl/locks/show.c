@@ -222,15 +222,14 @@ static void add_slots(const struct shown *shown)
 {
     for (size_t i = 0; i < shown->below.count; i++) {
         const struct hf_hold_info *info = slot_of(shown, i);
-        char name[16];
 
         if (!info)
             continue;
-        snprintf(name, sizeof(name), "slot %u", hf_key_slot(info->key));
-        line_add(&shown->ctl->out, name, "%s, pid %" PRIu32 ", %s, for %s (%s)",
-                 hf_holder_where(&info->who), info->who.pid, info->who.program,
-                 age_print(info->age_ms).text,
-                 hold_state_name(hold_state_of(info)));
+        line_add(
+            &shown->ctl->out, phrase_of("slot %u", hf_key_slot(info->key)).text,
+            "%s, pid %" PRIu32 ", %s, for %s (%s)", hf_holder_where(&info->who),
+            info->who.pid, info->who.program, age_print(info->age_ms).text,
+            hold_state_name(hold_state_of(info)));
     }
 }
 

@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <poll.h>
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -66,7 +65,6 @@ static void add_text(const struct watching *watching,
     struct hf_buf *to = &watching->ctl->out;
     size_t width = terminal_width();
     struct hf_buf line = HF_BUF_INIT(8192);
-    char number[32];
 
     (void)hf_buf_printf(&line, "%s  %-*s  %s",
                         time_text(watching, event->wall_ms).text, CAUSE_WIDTH,
@@ -74,10 +72,11 @@ static void add_text(const struct watching *watching,
     if (!line.failed) {
         add_piece(&line, 0, "request ", event->force.id);
         add_piece(&line, 0, "by ", hold_force_text(&event->force).text);
-        snprintf(number, sizeof(number), "%" PRIu32, info->who.pid);
-        add_piece(&line, width, "pid ", number);
-        snprintf(number, sizeof(number), "%" PRIu64, info->token);
-        add_piece(&line, width, "token ", hold_is_hold(info) ? number : "");
+        add_piece(&line, width, "pid ",
+                  phrase_of("%" PRIu32, info->who.pid).text);
+        if (hold_is_hold(info))
+            add_piece(&line, width, "token ",
+                      phrase_of("%" PRIu64, info->token).text);
         add_piece(&line, width, "", hf_holder_where(&info->who));
         add_piece(&line, width, "", info->who.program);
         add_piece(&line, width, "",

@@ -122,7 +122,7 @@ static void say_free(const struct why *why, const struct sum *sum,
 static void say_live(const struct why *why, const struct sum *sum,
                      struct hf_buf *to)
 {
-    struct age_text age = age_print(sum->holder->age_ms);
+    struct phrase age = age_print(sum->holder->age_ms);
 
     if (hold_state_of(sum->holder) == HOLD_LEFT)
         (void)hf_buf_printf(to,

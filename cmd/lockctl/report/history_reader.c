@@ -2,7 +2,6 @@
 #include "cmd/lockctl/report/history_reader.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -274,7 +273,7 @@ static const char *history_state(const struct history_run *run, bool is_json)
     return hold_state_name(state);
 }
 
-struct history_text history_outcome(const struct history_run *run)
+struct phrase history_outcome(const struct history_run *run)
 {
     static const char *const words[] = {
         [HF_ENDING_EXIT] = "ok",
@@ -285,35 +284,25 @@ struct history_text history_outcome(const struct history_run *run)
     };
     const struct hf_result *result = &run->info.result;
     const char *name = sigabbrev_np((int)(result->status % 128));
-    struct history_text out;
 
-    if (run->force.approved_by[0])
-        snprintf(out.text, sizeof(out.text), "%s", history_state(run, false));
-    else if (result->ending == HF_ENDING_EXIT && result->status)
-        snprintf(out.text, sizeof(out.text), "exit %" PRIu32, result->status);
-    else if (result->ending == HF_ENDING_SIGNAL && name)
-        snprintf(out.text, sizeof(out.text), "SIG%s", name);
-    else
-        snprintf(out.text, sizeof(out.text), "%s",
-                 result->ending ? words[result->ending]
-                                : history_state(run, false));
-    return out;
+    if (run->force.approved_by[0] || !result->ending)
+        return phrase_of("%s", history_state(run, false));
+    if (result->ending == HF_ENDING_EXIT && result->status)
+        return phrase_of("exit %" PRIu32, result->status);
+    if (result->ending == HF_ENDING_SIGNAL && name)
+        return phrase_of("SIG%s", name);
+    return phrase_of("%s", words[result->ending]);
 }
 
-static struct history_text span_print(int64_t ms)
+static struct phrase span_print(int64_t ms)
 {
-    struct history_text out;
-
     if (ms >= 100 && ms < 10000)
-        snprintf(out.text, sizeof(out.text), "%d.%ds", (int)(ms / 1000),
-                 (int)(ms / 100 % 10));
-    else
-        snprintf(out.text, sizeof(out.text), "%s", age_print(ms).text);
-    return out;
+        return phrase_of("%d.%ds", (int)(ms / 1000), (int)(ms / 100 % 10));
+    return age_print(ms);
 }
 
 /* Without a result. Nobody knows when a job died, only when it was noticed. */
-static struct history_text lasted(const struct history_run *run)
+static struct phrase lasted(const struct history_run *run)
 {
     int64_t since_ms = run->info.who.since_wall_ms;
 
@@ -322,22 +311,22 @@ static struct history_text lasted(const struct history_run *run)
     if (since_ms > 0 && run->ended_ms >= since_ms &&
         run->end != HF_EVENT_ENDED && run->end != HF_EVENT_WAIT_ENDED)
         return span_print(run->ended_ms - since_ms);
-    return (struct history_text){""};
+    return (struct phrase){""};
 }
 
-struct history_text history_run_time(const struct history_run *run)
+struct phrase history_run_time(const struct history_run *run)
 {
     if (run->info.result.ending)
         return span_print(run->info.result.ran_ms);
-    return hold_is_hold(&run->info) ? lasted(run) : (struct history_text){""};
+    return hold_is_hold(&run->info) ? lasted(run) : (struct phrase){""};
 }
 
-struct history_text history_waited(const struct history_run *run)
+struct phrase history_waited(const struct history_run *run)
 {
     if (run->info.result.ending)
         return span_print(run->info.result.waited_ms);
     if (hold_is_hold(&run->info))
-        return (struct history_text){""};
+        return (struct phrase){""};
     return lasted(run);
 }
 
@@ -368,14 +357,12 @@ void history_json(struct hf_json *json, const char *name,
     hf_json_object_end(json);
 }
 
-struct history_words history_describe(const struct history_run *run)
+struct phrase history_describe(const struct history_run *run)
 {
     const struct hf_holder *who = &run->info.who;
-    struct history_words out;
 
-    snprintf(out.text, sizeof(out.text),
-             "%s, started by %s on %s at %s (pid %" PRIu32 ")", who->program,
-             hf_user_name(who->uid).text, hf_holder_where(who),
-             time_print(who->since_wall_ms).text, who->pid);
-    return out;
+    return phrase_of("%s, started by %s on %s at %s (pid %" PRIu32 ")",
+                     who->program, hf_user_name(who->uid).text,
+                     hf_holder_where(who), time_print(who->since_wall_ms).text,
+                     who->pid);
 }

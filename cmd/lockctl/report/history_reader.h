@@ -66,21 +66,15 @@ void history_note_gaps(const struct history *history);
 void history_add(struct history *history, const struct history_run *run);
 void history_clear(struct history *history);
 
-struct history_text {
-    char text[48];
-};
-
 /* Is it a hold whose job is known to have failed, died or lost its lease? */
 bool history_has_failed(const struct history_run *run);
 /* "ok", "exit 3", "SIGKILL" and so on; its state if no outcome is known. */
-struct history_text history_outcome(const struct history_run *run);
+struct phrase history_outcome(const struct history_run *run);
 /* How long it has held the key, and how long it waited; "" if unknown. */
-struct history_text history_run_time(const struct history_run *run);
-struct history_text history_waited(const struct history_run *run);
+struct phrase history_run_time(const struct history_run *run);
+struct phrase history_waited(const struct history_run *run);
 /* Its program, and who started it where and when; not escaped. */
-struct history_words {
-    char text[768];
-} history_describe(const struct history_run *run);
+struct phrase history_describe(const struct history_run *run);
 /* Add a member with all fields of the run; and a time, or null for 0. */
 void history_json(struct hf_json *json, const char *name,
                   const struct history_run *run);

@@ -255,10 +255,7 @@ static void explain(struct lockctl *ctl, const struct history *history,
 /* Zero is left blank, so that trouble stands out. */
 static void add_count(struct table *table, size_t count)
 {
-    char text[32];
-
-    snprintf(text, sizeof(text), "%zu", count);
-    table_add(table, count ? text : "");
+    table_addf(table, "%.0zu", count);
 }
 
 static void print_text(struct lockctl *ctl, const struct job *jobs,

@@ -79,11 +79,8 @@ bool report_add_up(struct report *report);
 int64_t report_step_ms(const struct report *report);
 
 /* Not escaped. */
-struct report_text {
-    char text[HF_KEY_SIZE];
-};
-struct report_text report_namespace(const struct report_row *row);
-struct report_text report_span(int64_t ms);
+struct phrase report_namespace(const struct report_row *row);
+struct phrase report_span(int64_t ms);
 /* What text and HTML share: a title, the finding in a few lines, and the table,
  * which the caller clears. */
 const char *report_title(enum report_part part);

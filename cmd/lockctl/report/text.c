@@ -47,27 +47,20 @@ const char *report_title(enum report_part part)
     return titles[part];
 }
 
-struct report_text report_namespace(const struct report_row *row)
+struct phrase report_namespace(const struct report_row *row)
 {
     const char *key = row->first->info.key;
-    struct report_text out;
 
-    snprintf(out.text, sizeof(out.text), "%.*s",
-             (int)hf_key_namespace_size(key), key);
-    return out;
+    return phrase_of("%.*s", (int)hf_key_namespace_size(key), key);
 }
 
-struct report_text report_span(int64_t ms)
+struct phrase report_span(int64_t ms)
 {
-    struct report_text out;
-
     if (ms < 1000)
-        snprintf(out.text, sizeof(out.text), "%dms", (int)ms);
-    else if (ms < 60000)
-        snprintf(out.text, sizeof(out.text), "%.1fs", (double)ms / 1000);
-    else
-        snprintf(out.text, sizeof(out.text), "%s", age_print(ms).text);
-    return out;
+        return phrase_of("%dms", (int)ms);
+    if (ms < 60000)
+        return phrase_of("%.1fs", (double)ms / 1000);
+    return age_print(ms);
 }
 
 static const char *plural(int64_t count)
