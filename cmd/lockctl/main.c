@@ -68,7 +68,6 @@ const char *lockctl_ask(struct lockctl *ctl, const char *question, char *to,
 
 bool lockctl_flush(struct lockctl *ctl)
 {
-    struct hf_error error;
     int errnum;
 
     if (ctl->out.failed) {
@@ -78,9 +77,9 @@ bool lockctl_flush(struct lockctl *ctl)
     }
     errnum = hf_write_all(STDOUT_FILENO, ctl->out.data, ctl->out.size);
     if (errnum) {
-        (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, errnum,
-                                 "cannot write to standard output");
-        (void)lockctl_fail(&error);
+        (void)lockctl_failf(HF_ERR_UNAVAILABLE,
+                            "cannot write to standard output: %s",
+                            strerror(errnum));
         return false;
     }
     hf_buf_reset(&ctl->out);

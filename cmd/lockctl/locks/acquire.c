@@ -8,6 +8,7 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/pidfd.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -22,12 +23,8 @@ static const struct sigaction usual = {.sa_handler = SIG_DFL};
 
 static int fail(const char *what)
 {
-    struct hf_error error;
-
-    (void)hf_error_set_errno(
-        &error, errno == EPERM ? HF_ERR_DENIED : HF_ERR_UNAVAILABLE, errno,
-        "acquire: %s", what);
-    return lockctl_fail(&error);
+    return lockctl_failf(errno == EPERM ? HF_ERR_DENIED : HF_ERR_UNAVAILABLE,
+                         "acquire: %s: %s", what, strerror(errno));
 }
 
 /* Never 0: it is asked only if the key is not held. */

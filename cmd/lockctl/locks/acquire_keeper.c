@@ -75,7 +75,6 @@ static void stand_in(int signals)
 
 int lockctl_keeper(struct lockctl *ctl)
 {
-    struct hf_error error;
     pid_t pid = getpid();
     sigset_t set;
     int signals;
@@ -89,11 +88,9 @@ int lockctl_keeper(struct lockctl *ctl)
     sigaddset(&set, SIGUSR1);
     sigaddset(&set, SIGTERM);
     signals = signalfd(-1, &set, SFD_CLOEXEC);
-    if (signals < 0 || write(KEEPER_WATCHER_FD, &pid, sizeof(pid)) < 0) {
-        (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, errno,
-                                 "cannot keep the key");
-        return lockctl_fail(&error);
-    }
+    if (signals < 0 || write(KEEPER_WATCHER_FD, &pid, sizeof(pid)) < 0)
+        return lockctl_failf(HF_ERR_UNAVAILABLE, "cannot keep the key: %s",
+                             strerror(errno));
     (void)hf_buf_add(&ctl->out, "", 1);
     if (ctl->options.is_json)
         add_json(&ctl->out);

@@ -96,16 +96,13 @@ static int wait_for(pid_t child)
 
 static int run(struct shell *shell, int argc, char **argv)
 {
-    struct hf_error error;
     pid_t child;
 
     (void)fflush(stdout);
     child = fork();
-    if (child < 0) {
-        (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, errno,
-                                 "cannot start a process");
-        return lockctl_fail(&error);
-    }
+    if (child < 0)
+        return lockctl_failf(HF_ERR_UNAVAILABLE, "cannot start a process: %s",
+                             strerror(errno));
     if (child == 0) {
         int status;
 
