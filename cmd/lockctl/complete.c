@@ -14,6 +14,12 @@ static bool begins_with(const char *text, const char *prefix)
     return strncmp(text, prefix, strlen(prefix)) == 0;
 }
 
+static void offer_name(const char *name, const char *prefix, struct hf_buf *to)
+{
+    if (begins_with(name, prefix))
+        (void)hf_buf_printf(to, "%s\n", name);
+}
+
 /* The key as people type it: without local/default/ before a plain name. */
 static const char *short_of(const char *key, const char *prefix)
 {
@@ -39,13 +45,11 @@ static void offer_keys(struct lockctl *ctl, const char *prefix,
         return;
     for (size_t i = 0; i < list.count; i++) {
         const char *key = list.lines[i].info->key;
-        const char *shown = short_of(key, prefix);
 
         /* There is one line for each shared hold. */
         if (i > 0 && strcmp(key, list.lines[i - 1].info->key) == 0)
             continue;
-        if (begins_with(shown, prefix))
-            (void)hf_buf_printf(to, "%s\n", shown);
+        offer_name(short_of(key, prefix), prefix, to);
     }
     list_clear(&list);
 }
@@ -58,9 +62,7 @@ static void offer_policy(struct lockctl *ctl, const char *prefix,
 
     if (!class_fetch(ctl, &request, &error))
         for (size_t i = 0; i < request.out.risks.count; i++)
-            if (begins_with(request.out.risks.items[i].name, prefix))
-                (void)hf_buf_printf(to, "%s\n",
-                                    request.out.risks.items[i].name);
+            offer_name(request.out.risks.items[i].name, prefix, to);
     hf_request_clear(&request);
 }
 
@@ -75,15 +77,12 @@ static void offer_classes(struct lockctl *ctl, const char *prefix,
     for (size_t i = 0; i < files.count; i++) {
         char name[HF_CLASS_NAME_SIZE];
 
-        if (!class_of_file(files.names[i], name, &error))
-            continue;
-        if (begins_with(name, prefix) && !hf_class_built_in(name))
-            (void)hf_buf_printf(to, "%s\n", name);
+        if (class_of_file(files.names[i], name, &error) &&
+            !hf_class_built_in(name))
+            offer_name(name, prefix, to);
     }
-    for (size_t i = 0; hf_classes_built_in[i]; i++) {
-        if (begins_with(hf_classes_built_in[i]->name, prefix))
-            (void)hf_buf_printf(to, "%s\n", hf_classes_built_in[i]->name);
-    }
+    for (size_t i = 0; hf_classes_built_in[i]; i++)
+        offer_name(hf_classes_built_in[i]->name, prefix, to);
 }
 
 void lockctl_offer(struct lockctl *ctl, enum hf_opt_offer offer,

@@ -180,23 +180,21 @@ static int print(struct top *top)
     struct lockctl *ctl = top->ctl;
     struct hf_request never = {.kind = HF_REQUEST_LIST};
     uint64_t count = UINT64_MAX;
-    uint64_t done = 0;
-    int status;
 
     if (options->is_once)
         count = 1;
     else if (options->count.is_given)
         count = (uint64_t)options->count.number;
-    do {
-        status = print_once(top, done == 0);
-        if (status || ++done == count)
-            break;
+    for (uint64_t round = 1;; round++) {
+        int status = print_once(top, round == 1);
+
+        if (status || round == count)
+            return status;
         /* `never` was not submitted, so this just waits for the timeout. */
         (void)hf_call_wait(
             &ctl->sys, ctl->transport, &never,
             hf_time_add(ctl->sys.steady(&ctl->sys), hf_span_ms(every_ms(top))));
-    } while (true);
-    return status;
+    }
 }
 
 int lockctl_top(struct lockctl *ctl)

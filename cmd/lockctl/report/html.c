@@ -208,7 +208,7 @@ static void add_part(struct hf_buf *to, const struct report *report,
 {
     struct table table;
 
-    (void)hf_buf_printf(to, "<section>\n<h2>%s</h2>\n<p>", report_title(part));
+    (void)hf_buf_printf(to, "<section>\n<h2>%s</h2>\n<p>", report_titles[part]);
     report_finding(report, part, to); /* only numbers, and words of our own */
     (void)hf_buf_add_str(to, "</p>\n");
     if (part == REPORT_CONTENTION && report->total.waited_ms)

@@ -83,7 +83,7 @@ struct phrase report_namespace(const struct report_row *row);
 struct phrase report_span(int64_t ms);
 /* What text and HTML share: a title, the finding in a few lines, and the table,
  * which the caller clears. */
-const char *report_title(enum report_part part);
+extern const char *const report_titles[REPORT_PARTS];
 void report_finding(const struct report *report, enum report_part part,
                     struct hf_buf *to);
 void report_table(const struct report *report, enum report_part part,

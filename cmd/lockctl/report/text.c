@@ -36,16 +36,11 @@ static const struct table_column namespace_columns[] = {
     {.title = "LOCKED BY", .drop = 2},
     {.title = NULL}};
 
-const char *report_title(enum report_part part)
-{
-    static const char *const titles[] = {
-        [REPORT_RISK] = "Risk",
-        [REPORT_CONTENTION] = "Contention",
-        [REPORT_PER_RECORD] = "One lock per record",
-    };
-
-    return titles[part];
-}
+const char *const report_titles[REPORT_PARTS] = {
+    [REPORT_RISK] = "Risk",
+    [REPORT_CONTENTION] = "Contention",
+    [REPORT_PER_RECORD] = "One lock per record",
+};
 
 struct phrase report_namespace(const struct report_row *row)
 {
@@ -251,7 +246,7 @@ void report_print_text(const struct report *report, struct hf_buf *to)
 
         if (!report->has[part])
             continue;
-        (void)hf_buf_printf(to, "%s%s", gap, report_title(part));
+        (void)hf_buf_printf(to, "%s%s", gap, report_titles[part]);
         if (part != REPORT_RISK)
             (void)hf_buf_printf(to, " since %s",
                                 time_print(report->from_ms).text);
