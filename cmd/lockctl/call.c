@@ -59,6 +59,13 @@ void lockctl_close(struct lockctl *ctl)
     ctl->transport = NULL;
 }
 
+struct hf_request *lockctl_request(struct lockctl *ctl,
+                                   enum hf_request_kind kind)
+{
+    ctl->request.kind = kind;
+    return &ctl->request;
+}
+
 /* An arbiter knows only leases. Of jobs on this host, we can see more. */
 static void look_at_processes(struct hf_request *request)
 {

@@ -65,6 +65,7 @@ struct lockctl {
     struct lockctl_options options;
     struct hf_opts opts; /* command and operands */
     struct hf_transport *transport;
+    struct hf_request request; /* see lockctl_request */
     struct hf_buf out;
     int64_t since_ms; /* how long ago --since was at the start; or a day */
     bool is_quiet;    /* do not print the store's notices */
@@ -93,6 +94,10 @@ enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
                          struct hf_error *error);
 /* Close the store, if it is open. */
 void lockctl_close(struct lockctl *ctl);
+/* The request that the command is about; once only. lockctl_run clears it,
+ * however the command ends. */
+struct hf_request *lockctl_request(struct lockctl *ctl,
+                                   enum hf_request_kind kind);
 /* hf_call (client/call.h). Notes about repairs go to standard error. */
 enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
                          struct hf_error *error);

@@ -125,6 +125,7 @@ int lockctl_run(int argc, char **argv, const struct lockctl_options *preset)
     if (!lockctl_flush(&ctl) && status == 0)
         status = hf_err_status(HF_ERR_UNAVAILABLE);
     lockctl_close(&ctl);
+    hf_request_clear(&ctl.request);
     hf_buf_clear(&ctl.out);
     return status;
 }

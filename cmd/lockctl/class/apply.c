@@ -81,19 +81,16 @@ static void warn(const struct hf_policy_out *out)
 
 int lockctl_policy_apply(struct lockctl *ctl)
 {
-    struct hf_request request = {.kind = HF_REQUEST_POLICY_APPLY,
-                                 .in.policy.dry_run = ctl->options.is_dry_run};
+    struct hf_request *request = lockctl_request(ctl, HF_REQUEST_POLICY_APPLY);
     struct hf_error error;
-    int status = 0;
 
-    if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, &request, &error))
-        status = lockctl_fail(&error);
-    else if (ctl->options.is_json)
-        print_json(ctl, &request.out.policy);
+    request->in.policy.dry_run = ctl->options.is_dry_run;
+    if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, request, &error))
+        return lockctl_fail(&error);
+    if (ctl->options.is_json)
+        print_json(ctl, &request->out.policy);
     else
-        print_text(ctl, &request.out.policy);
-    if (!status)
-        warn(&request.out.policy);
-    hf_request_clear(&request);
-    return status;
+        print_text(ctl, &request->out.policy);
+    warn(&request->out.policy);
+    return 0;
 }

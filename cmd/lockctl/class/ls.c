@@ -26,7 +26,7 @@ struct listing {
     struct table table;
     struct hf_json json;
     struct class_files files;
-    struct hf_request policy; /* instead of the files, from an arbiter */
+    struct hf_request *policy; /* instead of the files, from an arbiter */
     int status;
 };
 
@@ -44,9 +44,9 @@ static void add_row(struct listing *listing,
             n++;
         class_add_value(&listing->table, &review->class, n);
     }
-    table_add(&listing->table, listing->policy.out.risks.count ? "policy"
-                               : review->is_built_in           ? "built in"
-                                                               : "file");
+    table_add(&listing->table, listing->policy->out.risks.count ? "policy"
+                               : review->is_built_in            ? "built in"
+                                                                : "file");
 }
 
 static void add_review(struct listing *listing,
@@ -63,9 +63,9 @@ static void add_review(struct listing *listing,
 
 static void add_policy(struct listing *listing)
 {
-    for (size_t i = 0; i < listing->policy.out.risks.count; i++) {
+    for (size_t i = 0; i < listing->policy->out.risks.count; i++) {
         const struct hf_class_reading review = {
-            .class = listing->policy.out.risks.items[i]};
+            .class = listing->policy->out.risks.items[i]};
 
         add_review(listing, &review);
     }
@@ -110,16 +110,14 @@ static void add_all(struct listing *listing)
 
 int lockctl_class_ls(struct lockctl *ctl)
 {
-    struct listing listing = {.ctl = ctl, .folder = class_folder(ctl)};
+    struct listing listing = {
+        .ctl = ctl, .folder = class_folder(ctl), .policy = &ctl->request};
     bool has_arbiter = class_has_arbiter(ctl);
     struct hf_error error;
 
-    if (has_arbiter
-            ? class_fetch(ctl, &listing.policy, &error)
-            : class_files_read(listing.folder, &listing.files, &error)) {
-        hf_request_clear(&listing.policy);
+    if (has_arbiter ? class_fetch(ctl, listing.policy, &error)
+                    : class_files_read(listing.folder, &listing.files, &error))
         return lockctl_fail(&error);
-    }
     table_init(&listing.table, columns);
     if (ctl->options.is_json) {
         class_begin_json(ctl, &listing.json);
@@ -129,7 +127,6 @@ int lockctl_class_ls(struct lockctl *ctl)
         add_policy(&listing);
     else
         add_all(&listing);
-    hf_request_clear(&listing.policy);
     if (ctl->options.is_json) {
         hf_json_array_end(&listing.json);
         hf_json_end_line(&listing.json);

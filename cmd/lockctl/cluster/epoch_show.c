@@ -94,30 +94,25 @@ void epoch_text(struct hf_buf *to, const char *store_name,
 
 static int run(struct lockctl *ctl, bool is_status)
 {
-    struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW};
+    struct hf_request *show = lockctl_request(ctl, HF_REQUEST_EPOCH_SHOW);
     struct hf_error error;
     struct hf_json json;
-    bool is_sealed;
 
-    if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, &show, &error))
+    if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, show, &error))
         return lockctl_fail(&error);
-    if (is_status && !show.out.epoch.checks.members) {
-        hf_request_clear(&show);
+    if (is_status && !show->out.epoch.checks.members)
         return lockctl_failf(
             HF_ERR_USAGE,
             "%s is not an arbiter of an etcd cluster; see lockctl epoch show",
             ctl->transport->name);
-    }
-    is_sealed = show.out.epoch.sealed;
     if (ctl->options.is_json) {
         lockctl_begin_json(ctl, &json);
-        epoch_json(&json, &show.out.epoch);
+        epoch_json(&json, &show->out.epoch);
         hf_json_end_line(&json);
     } else {
-        epoch_text(&ctl->out, ctl->transport->name, &show.out.epoch);
+        epoch_text(&ctl->out, ctl->transport->name, &show->out.epoch);
     }
-    hf_request_clear(&show);
-    if (!is_status || !is_sealed)
+    if (!is_status || !show->out.epoch.sealed)
         return 0;
     (void)lockctl_flush(ctl);
     return lockctl_failf(

@@ -109,19 +109,19 @@ static enum hf_err send_request(struct lockctl *ctl, struct hf_request *request,
 
 /* ---- force-release ------------------------------------------------------- */
 
-static enum hf_err force_release(struct lockctl *ctl,
-                                 struct hf_request *request,
-                                 struct hf_error *error)
+int lockctl_force_release(struct lockctl *ctl)
 {
+    struct hf_request *request = lockctl_request(ctl, HF_REQUEST_FORCE);
     const struct lockctl_options *options = &ctl->options;
     struct hf_force_in *input = &request->in.force;
+    struct hf_error error;
 
-    if (operand_key(ctl, ctl->opts.operands[0], request->key, error))
-        return error->code;
+    if (operand_key(ctl, ctl->opts.operands[0], request->key, &error))
+        return lockctl_fail(&error);
     if (!options->token || !options->why ||
         !hf_token_parse(options->token, strlen(options->token), &input->token))
-        return hf_error_set(
-            error, HF_ERR_USAGE,
+        return lockctl_failf(
+            HF_ERR_USAGE,
             "force-release needs --reason, and --token with the number of the "
             "hold to end; \"lockctl show %s\" prints it",
             request->key);
@@ -129,14 +129,14 @@ static enum hf_err force_release(struct lockctl *ctl,
     snprintf(input->session, sizeof(input->session), "%s",
              options->session ? options->session : "");
     input->dry_run = options->is_dry_run;
-    if (lockctl_open(ctl, true, error) ||
-        list_find_line(ctl, ctl->opts.operands[0], request->key, error) ||
-        send_request(ctl, request, error))
-        return error->code;
+    if (lockctl_open(ctl, true, &error) ||
+        list_find_line(ctl, ctl->opts.operands[0], request->key, &error) ||
+        send_request(ctl, request, &error))
+        return lockctl_fail(&error);
     if (options->is_json) {
         print_json(ctl, options->is_dry_run ? "would-ask" : "asked",
                    request->out.forces.items);
-        return HF_ERR_OK;
+        return 0;
     }
     describe(ctl, request->out.forces.items, &ctl->out);
     if (options->is_dry_run)
@@ -147,17 +147,7 @@ static enum hf_err force_release(struct lockctl *ctl,
             "\nThe key is still held. Within 10 minutes, another person must "
             "run:\n    lockctl approve %s\n",
             request->out.forces.items->words.id);
-    return HF_ERR_OK;
-}
-
-int lockctl_force_release(struct lockctl *ctl)
-{
-    struct hf_request request = {.kind = HF_REQUEST_FORCE};
-    struct hf_error error;
-    enum hf_err err = force_release(ctl, &request, &error);
-
-    hf_request_clear(&request);
-    return err ? lockctl_fail(&error) : 0;
+    return 0;
 }
 
 /* ---- approve ------------------------------------------------------------- */
@@ -267,33 +257,24 @@ static void tell_approved(struct lockctl *ctl, const struct hf_force *force)
     }
 }
 
-static enum hf_err approve(struct lockctl *ctl, struct hf_request *request,
-                           struct hf_error *error)
+int lockctl_approve(struct lockctl *ctl)
 {
+    struct hf_request *request = lockctl_request(ctl, HF_REQUEST_APPROVE);
     const struct lockctl_options *options = &ctl->options;
+    struct hf_error error;
 
     /* A dry run comes first, so that nobody types in vain. */
     request->in.force.dry_run = true;
-    if (lockctl_open(ctl, true, error) ||
-        find_request(ctl, "", request, error) ||
-        send_request(ctl, request, error))
-        return error->code;
+    if (lockctl_open(ctl, true, &error) ||
+        find_request(ctl, "", request, &error) ||
+        send_request(ctl, request, &error))
+        return lockctl_fail(&error);
     request->in.force.dry_run = options->is_dry_run;
     if ((!options->is_dry_run || options->key || options->digits) &&
-        (confirm(ctl, request, error) || send_request(ctl, request, error)))
-        return error->code;
+        (confirm(ctl, request, &error) || send_request(ctl, request, &error)))
+        return lockctl_fail(&error);
     tell_approved(ctl, request->out.forces.items);
-    return HF_ERR_OK;
-}
-
-int lockctl_approve(struct lockctl *ctl)
-{
-    struct hf_request request = {.kind = HF_REQUEST_APPROVE};
-    struct hf_error error;
-    enum hf_err err = approve(ctl, &request, &error);
-
-    hf_request_clear(&request);
-    return err ? lockctl_fail(&error) : 0;
+    return 0;
 }
 
 /* ---- requests ------------------------------------------------------------ */
@@ -348,20 +329,19 @@ static void print_list(struct lockctl *ctl, const struct hf_request *list)
 int lockctl_requests(struct lockctl *ctl)
 {
     const char *prefix = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
-    struct hf_request list = {.kind = HF_REQUEST_FORCE_LIST,
-                              .in.force.all = ctl->options.is_all};
+    struct hf_request *list = lockctl_request(ctl, HF_REQUEST_FORCE_LIST);
     struct hf_error error;
     int status = 0;
 
-    if (operand_prefix(ctl, prefix, list.key, &error) ||
-        lockctl_open(ctl, true, &error) || lockctl_call(ctl, &list, &error))
+    list->in.force.all = ctl->options.is_all;
+    if (operand_prefix(ctl, prefix, list->key, &error) ||
+        lockctl_open(ctl, true, &error) || lockctl_call(ctl, list, &error))
         status = lockctl_fail(&error);
     else if (ctl->options.is_json)
-        print_list(ctl, &list);
-    else if (list.out.forces.count)
-        print_table(ctl, &list);
-    if (list.out.forces.more)
+        print_list(ctl, list);
+    else if (list->out.forces.count)
+        print_table(ctl, list);
+    if (list->out.forces.more)
         lockctl_note("there are more requests; use a longer PREFIX");
-    hf_request_clear(&list);
     return status;
 }

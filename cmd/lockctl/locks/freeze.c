@@ -137,20 +137,19 @@ enum hf_err freeze_check_clusters(struct lockctl *ctl, struct hf_error *error)
 
 int lockctl_freezes(struct lockctl *ctl)
 {
-    struct hf_request list = {.kind = HF_REQUEST_FREEZE_LIST};
+    struct hf_request *list = lockctl_request(ctl, HF_REQUEST_FREEZE_LIST);
     struct hf_error error;
 
-    if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, &list, &error))
+    if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, list, &error))
         return lockctl_fail(&error);
-    if (check_clusters(&list, &error))
+    if (check_clusters(list, &error))
         lockctl_note("%s", error.text);
     if (ctl->options.is_json)
-        print_json(ctl, &list);
-    else if (list.out.freezes.count)
-        print_table(ctl, &list);
+        print_json(ctl, list);
+    else if (list->out.freezes.count)
+        print_table(ctl, list);
     else
         lockctl_note("nothing is frozen");
-    hf_request_clear(&list);
     return 0;
 }
 
@@ -158,18 +157,17 @@ static int change(struct lockctl *ctl, struct hf_request *request)
 {
     bool is_dry = ctl->options.is_dry_run;
     struct hf_error error;
-    int status = 0;
 
     request->in.freeze.dry_run = is_dry;
     if (read_prefix(ctl, request->key, &error) ||
-        lockctl_open(ctl, is_dry, &error) ||
-        lockctl_call(ctl, request, &error)) {
-        status = lockctl_fail(&error);
-    } else if (!request->out.freezes.count) {
+        lockctl_open(ctl, is_dry, &error) || lockctl_call(ctl, request, &error))
+        return lockctl_fail(&error);
+    if (!request->out.freezes.count) {
         lockctl_note("there is no freeze of %s; see lockctl freezes",
                      name_of(request->key));
-        status = hf_err_status(HF_ERR_NOT_HELD);
-    } else if (ctl->options.is_json) {
+        return hf_err_status(HF_ERR_NOT_HELD);
+    }
+    if (ctl->options.is_json) {
         print_json(ctl, request);
     } else if (request->kind == HF_REQUEST_THAW) {
         (void)hf_buf_printf(&ctl->out, "%s the freeze of %s\n",
@@ -182,14 +180,13 @@ static int change(struct lockctl *ctl, struct hf_request *request)
             ctl->transport->name,
             time_print(request->out.freezes.items->until_wall_ms).text);
     }
-    hf_request_clear(request);
-    return status;
+    return 0;
 }
 
 int lockctl_freeze(struct lockctl *ctl)
 {
-    struct hf_request request = {.kind = HF_REQUEST_FREEZE};
-    struct hf_freeze_in *input = &request.in.freeze;
+    struct hf_request *request = lockctl_request(ctl, HF_REQUEST_FREEZE);
+    struct hf_freeze_in *input = &request->in.freeze;
     int64_t now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000;
     struct hf_error error;
 
@@ -202,12 +199,10 @@ int lockctl_freeze(struct lockctl *ctl)
         return lockctl_failf(error.code, "--until: %s", error.text);
     snprintf(input->why, sizeof(input->why), "%s", ctl->options.why);
     snprintf(input->by, sizeof(input->by), "%s", hf_user_name(geteuid()).text);
-    return change(ctl, &request);
+    return change(ctl, request);
 }
 
 int lockctl_thaw(struct lockctl *ctl)
 {
-    struct hf_request request = {.kind = HF_REQUEST_THAW};
-
-    return change(ctl, &request);
+    return change(ctl, lockctl_request(ctl, HF_REQUEST_THAW));
 }

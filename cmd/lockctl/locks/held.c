@@ -42,38 +42,37 @@ static void print_json(struct lockctl *ctl, const char *key, int status,
 
 int lockctl_held(struct lockctl *ctl)
 {
-    struct hf_request show = {.kind = HF_REQUEST_SHOW};
+    struct hf_request *show = lockctl_request(ctl, HF_REQUEST_SHOW);
     const char *operand = ctl->opts.operands[0];
     const struct hf_hold_info *ours = NULL;
     struct hf_error error;
     int status = STATUS_NOT_HELD;
     uint64_t seen = 0;
 
-    if (operand_key(ctl, operand, show.key, &error) ||
+    if (operand_key(ctl, operand, show->key, &error) ||
         lockctl_open(ctl, true, &error) ||
-        list_find_line(ctl, operand, show.key, &error) ||
-        lockctl_call(ctl, &show, &error)) {
+        list_find_line(ctl, operand, show->key, &error) ||
+        lockctl_call(ctl, show, &error)) {
         if (error.code == HF_ERR_USAGE)
             return lockctl_fail(&error);
         lockctl_note("cannot tell: %s", error.text);
         status = STATUS_UNKNOWN;
     }
-    for (size_t i = 0; i < show.out.records.info_count && !ours; i++) {
-        seen += hold_is_hold(&show.out.records.infos[i]);
-        if (is_ours(&show.out.records.infos[i]))
-            ours = &show.out.records.infos[i];
+    for (size_t i = 0; i < show->out.records.info_count && !ours; i++) {
+        seen += hold_is_hold(&show->out.records.infos[i]);
+        if (is_ours(&show->out.records.infos[i]))
+            ours = &show->out.records.infos[i];
     }
     if (ours) {
         status = STATUS_HELD;
-    } else if (show.out.records.more && show.out.records.held > seen) {
-        lockctl_note("cannot tell: too many jobs share %s", show.key);
+    } else if (show->out.records.more && show->out.records.held > seen) {
+        lockctl_note("cannot tell: too many jobs share %s", show->key);
         status = STATUS_UNKNOWN;
     }
     if (ctl->options.is_json)
-        print_json(ctl, show.key, status, ours);
+        print_json(ctl, show->key, status, ours);
     else if (status != STATUS_UNKNOWN)
-        (void)hf_buf_printf(&ctl->out, "%s is %sheld by this host\n", show.key,
+        (void)hf_buf_printf(&ctl->out, "%s is %sheld by this host\n", show->key,
                             ours ? "" : "not ");
-    hf_request_clear(&show);
     return status;
 }

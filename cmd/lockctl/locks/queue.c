@@ -113,30 +113,29 @@ static void print_text(struct lockctl *ctl, const struct hf_records *answer,
 
 int lockctl_queue(struct lockctl *ctl)
 {
-    struct hf_request answer = {.kind = HF_REQUEST_LIST,
-                                .in.list.limit = HF_STORE_LIST_MAX,
-                                .in.list.all = true};
+    struct hf_request *answer = lockctl_request(ctl, HF_REQUEST_LIST);
     struct hf_error error;
     size_t count;
 
+    answer->in.list.limit = HF_STORE_LIST_MAX;
+    answer->in.list.all = true;
     if (ctl->opts.operand_count) {
-        answer.kind = HF_REQUEST_SHOW;
-        if (operand_key(ctl, ctl->opts.operands[0], answer.key, &error))
+        answer->kind = HF_REQUEST_SHOW;
+        if (operand_key(ctl, ctl->opts.operands[0], answer->key, &error))
             return lockctl_fail(&error);
     }
     if (lockctl_open(ctl, true, &error) ||
         (ctl->opts.operand_count &&
-         list_find_line(ctl, ctl->opts.operands[0], answer.key, &error)) ||
-        lockctl_call(ctl, &answer, &error))
+         list_find_line(ctl, ctl->opts.operands[0], answer->key, &error)) ||
+        lockctl_call(ctl, answer, &error))
         return lockctl_fail(&error);
-    count = sort(&answer.out.records);
+    count = sort(&answer->out.records);
     if (ctl->options.is_json)
-        print_json(ctl, &answer.out.records, count);
+        print_json(ctl, &answer->out.records, count);
     else
-        print_text(ctl, &answer.out.records, count);
-    if (answer.out.records.waiting > count)
+        print_text(ctl, &answer->out.records, count);
+    if (answer->out.records.waiting > count)
         lockctl_note("showing %zu of %llu waiters", count,
-                     (unsigned long long)answer.out.records.waiting);
-    hf_request_clear(&answer);
+                     (unsigned long long)answer->out.records.waiting);
     return 0;
 }

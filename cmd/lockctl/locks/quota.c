@@ -91,26 +91,25 @@ static void print_table(struct lockctl *ctl, const struct hf_request *list)
 
 int lockctl_quota(struct lockctl *ctl)
 {
-    struct hf_request list = {.kind = HF_REQUEST_QUOTA_LIST};
+    struct hf_request *list = lockctl_request(ctl, HF_REQUEST_QUOTA_LIST);
     const char *prefix = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
     struct hf_error error;
 
-    if (operand_prefix(ctl, prefix, list.key, &error) ||
-        lockctl_open(ctl, true, &error) || lockctl_call(ctl, &list, &error))
+    if (operand_prefix(ctl, prefix, list->key, &error) ||
+        lockctl_open(ctl, true, &error) || lockctl_call(ctl, list, &error))
         return lockctl_fail(&error);
-    if (list.out.quotas.count)
-        qsort(list.out.quotas.items, list.out.quotas.count,
-              sizeof(*list.out.quotas.items), by_name);
+    if (list->out.quotas.count)
+        qsort(list->out.quotas.items, list->out.quotas.count,
+              sizeof(*list->out.quotas.items), by_name);
     if (ctl->options.is_json)
-        print_json(ctl, &list);
-    else if (list.out.quotas.count)
-        print_table(ctl, &list);
+        print_json(ctl, list);
+    else if (list->out.quotas.count)
+        print_table(ctl, list);
     else if (*prefix)
-        lockctl_note("no class with a quota is in use in %s", list.key);
+        lockctl_note("no class with a quota is in use in %s", list->key);
     else
         lockctl_note("no class has a quota");
-    if (list.out.quotas.more && !ctl->options.is_json)
+    if (list->out.quotas.more && !ctl->options.is_json)
         lockctl_note("namespaces may be missing; give one as PREFIX to see it");
-    hf_request_clear(&list);
     return 0;
 }
