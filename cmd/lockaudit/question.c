@@ -56,18 +56,11 @@ enum hf_err lockaudit_read(struct lockaudit *audit, const char *operand,
     return err;
 }
 
-static enum hf_err take(struct hf_source *source,
-                        const struct hf_audit_row *row, struct hf_error *error)
-{
-    (void)error;
-    hf_spans_add(&((struct question *)source)->spans, row);
-    return HF_ERR_OK;
-}
-
 enum hf_err question_run(struct lockaudit *audit, struct question *question,
                          struct hf_error *error)
 {
-    question->source.take = take;
+    question->source.take = hf_source_take_span;
+    question->source.spans = &question->spans;
     question->source.window = &question->spans.window;
     audit->out.limit = (size_t)HF_SPANS_MAX * 4096;
     if (lockaudit_read(audit, audit->opts.operands[0], &question->source,

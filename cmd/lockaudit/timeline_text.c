@@ -5,6 +5,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "cli/table.h"
 #include "cmd/lockaudit/timeline.h"
 
 enum { LEFT = LABEL_BYTES + 3, COLUMNS_MIN = 50, COLUMNS_MAX = 400, TICK = 12 };
@@ -38,10 +39,9 @@ static void paint(char *cells, int first, int last, char with)
 static void add_line(const char *label, const char *cells, int count,
                      struct hf_buf *out)
 {
-    int room = LEFT - 2;
+    /* printf pads by bytes, and a character may have several. */
+    int room = LEFT - 2 + (int)(strlen(label) - text_width(label));
 
-    for (const char *at = label; *at; at++)
-        room += (*at & 0xc0) == 0x80; /* within a character */
     while (count && cells[count - 1] == ' ')
         count--;
     if (count)
@@ -110,10 +110,8 @@ static void add_marks(const struct timeline *timeline, int count,
         struct words text = words_of("%s", timeline->marks[i].text);
         int at =
             LEFT + timeline_offset(timeline, timeline->marks[i].ms, count - 1);
-        int width = 1;
+        int width = 1 + (int)text_width(text.text);
 
-        for (const char *c = text.text; *c; c++)
-            width += (*c & 0xc0) != 0x80;
         if (width <= at)
             (void)hf_buf_printf(out, "%*s%s ^\n", at - width, "", text.text);
         else

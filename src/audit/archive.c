@@ -316,9 +316,8 @@ static void archive_close(struct hf_sink *sink)
     free(archive);
 }
 
-/* NULL: see `error`. */
-static struct archive *archive_new(const struct hf_sink_options *options,
-                                   struct hf_error *error)
+enum hf_err hf_sink_archive_open(const struct hf_sink_options *options,
+                                 struct hf_sink **sink, struct hf_error *error)
 {
     static const struct hf_sink_ops ops = {.append = archive_append,
                                            .last = archive_last,
@@ -326,10 +325,9 @@ static struct archive *archive_new(const struct hf_sink_options *options,
                                            .close = archive_close};
     struct archive *archive = calloc(1, sizeof(*archive));
 
-    if (!archive) {
-        hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-        return NULL;
-    }
+    *sink = NULL;
+    if (!archive)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     archive->sink.ops = &ops;
     archive->url = options->url;
     if (!options->read_only && !hf_blob_is_s3(options->url) &&
@@ -338,21 +336,15 @@ static struct archive *archive_new(const struct hf_sink_options *options,
     else
         archive->files = hf_blob_open(options->sys, options->url, 0440, error);
     if (!archive->files) {
-        hf_error_wrap(error, "archive %.300s", options->url);
         free(archive);
-        return NULL;
+        return hf_error_wrap(error, "archive %.300s", options->url);
     }
-    if (!rescan(archive, error))
-        return archive;
-    archive_close((struct hf_sink *)archive);
-    return NULL;
-}
-
-enum hf_err hf_sink_archive_open(const struct hf_sink_options *options,
-                                 struct hf_sink **sink, struct hf_error *error)
-{
-    *sink = (struct hf_sink *)archive_new(options, error);
-    return *sink ? HF_ERR_OK : error->code;
+    if (rescan(archive, error)) {
+        archive_close(&archive->sink);
+        return error->code;
+    }
+    *sink = &archive->sink;
+    return HF_ERR_OK;
 }
 
 static enum hf_err verify(struct archive *archive, const char *head,
@@ -387,13 +379,13 @@ enum hf_err hf_archive_verify(const struct hf_sink_options *options,
                               const char *head, struct hf_archive_proof *proof,
                               struct hf_error *error)
 {
-    struct archive *archive = archive_new(options, error);
-    enum hf_err err;
+    struct hf_sink *sink;
+    enum hf_err err = hf_sink_archive_open(options, &sink, error);
 
     memset(proof, 0, sizeof(*proof));
-    if (!archive)
-        return error->code;
-    err = verify(archive, head, proof, error);
-    archive_close((struct hf_sink *)archive);
+    if (err)
+        return err;
+    err = verify((struct archive *)sink, head, proof, error);
+    archive_close(sink);
     return err;
 }

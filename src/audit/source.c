@@ -27,6 +27,15 @@ struct reading {
     bool is_restore_due; /* its gap lies ahead in the store's changes */
 };
 
+enum hf_err hf_source_take_span(struct hf_source *source,
+                                const struct hf_audit_row *row,
+                                struct hf_error *error)
+{
+    (void)error;
+    hf_spans_add(source->spans, row);
+    return HF_ERR_OK;
+}
+
 static enum hf_err give_fact(struct hf_source *source, const char *change,
                              const struct hf_audit_position *at,
                              int64_t time_ms, struct hf_error *error)

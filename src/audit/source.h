@@ -8,6 +8,7 @@
 #define HF_AUDIT_SOURCE_H
 
 #include "audit/sink.h"
+#include "audit/spans.h"
 #include "cli/time_range.h"
 #include "client/transport.h"
 
@@ -16,6 +17,7 @@ struct hf_source {
     /* Gets each row in order. An error ends the reading. */
     enum hf_err (*take)(struct hf_source *source,
                         const struct hf_audit_row *row, struct hf_error *error);
+    struct hf_spans *spans; /* for hf_source_take_span */
     struct hf_sys *sys;
     struct hf_transport *transport; /* NULL: `away` says why */
     struct hf_sink *sink;           /* or NULL */
@@ -48,6 +50,11 @@ struct hf_source {
     size_t job_count;
     size_t job_room;
 };
+
+/* A `take` that adds the row to source->spans. */
+enum hf_err hf_source_take_span(struct hf_source *source,
+                                const struct hf_audit_row *row,
+                                struct hf_error *error);
 
 /* Errors: those of `take`, of the sink, of a trail and, if neither of these can
  * answer alone, of the store. */

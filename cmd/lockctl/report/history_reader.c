@@ -98,56 +98,43 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
     history_add(history, &run);
 }
 
-struct reader {
-    struct hf_source source; /* first */
-    struct hf_spans spans;
-};
-
-static enum hf_err take(struct hf_source *source,
-                        const struct hf_audit_row *row, struct hf_error *error)
-{
-    (void)error;
-    hf_spans_add(&((struct reader *)source)->spans, row);
-    return HF_ERR_OK;
-}
-
 /* `away`: why the store did not answer, or NULL. */
 static enum hf_err read_past(struct lockctl *ctl, struct history *history,
                              const struct hf_error *away,
                              struct hf_error *error)
 {
-    struct reader reader = {
-        .source = {.take = take,
-                   .sys = &ctl->sys,
-                   .transport = ctl->transport,
-                   .now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000,
-                   .cluster = ctl->options.cluster,
-                   .is_whole = history->is_whole,
-                   .from_ms = history->from_ms,
-                   .last = history->wants_sums},
-        .spans = {.window.last_ms = INT64_MAX, .wants_not_started = true}};
-    struct hf_source *source = &reader.source;
+    struct hf_spans spans = {.window.last_ms = INT64_MAX,
+                             .wants_not_started = true};
+    struct hf_source source = {.take = hf_source_take_span,
+                               .spans = &spans,
+                               .sys = &ctl->sys,
+                               .transport = ctl->transport,
+                               .now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000,
+                               .cluster = ctl->options.cluster,
+                               .is_whole = history->is_whole,
+                               .from_ms = history->from_ms,
+                               .last = history->wants_sums};
     enum hf_err err;
 
-    memcpy(source->key, history->key, strlen(history->key) + 1);
+    memcpy(source.key, history->key, strlen(history->key) + 1);
     if (away)
-        source->away = *away;
-    err = hf_source_read(source, error);
-    if (!err && source->away.code)
+        source.away = *away;
+    err = hf_source_read(&source, error);
+    if (!err && source.away.code)
         lockctl_note("nothing is known after %s: %s",
-                     source->whole_ms ? time_print(source->whole_ms).text
-                                      : "the last change in the trail",
-                     source->away.text);
+                     source.whole_ms ? time_print(source.whole_ms).text
+                                     : "the last change in the trail",
+                     source.away.text);
     if (!err)
-        err = hf_spans_finish(&reader.spans, error);
-    for (size_t i = 0; !err && i < reader.spans.found.count; i++)
-        add_span(history, &reader.spans.found.list[i], source->is_current);
-    history->sums = source->jobs;
-    history->sum_count = source->job_count;
-    history->first_ms = source->is_unused ? 0 : source->began_ms;
-    history->gap_ms = source->is_current ? source->gap_ms : INT64_MAX;
-    history->has_gaps = source->missing_ms || !source->is_current;
-    hf_spans_clear(&reader.spans);
+        err = hf_spans_finish(&spans, error);
+    for (size_t i = 0; !err && i < spans.found.count; i++)
+        add_span(history, &spans.found.list[i], source.is_current);
+    history->sums = source.jobs;
+    history->sum_count = source.job_count;
+    history->first_ms = source.is_unused ? 0 : source.began_ms;
+    history->gap_ms = source.is_current ? source.gap_ms : INT64_MAX;
+    history->has_gaps = source.missing_ms || !source.is_current;
+    hf_spans_clear(&spans);
     return err;
 }
 
