@@ -21,26 +21,12 @@ enum { RACERS = 8, RACE_ROUNDS = 3 };
 /* The size of the write that is overtaken. It must fit into an answer. */
 enum { SLOW_BYTES = 48 * 1024, HALF_LIMIT_MS = 15000, HEAD_START_MS = 500 };
 
-static const struct {
-    const char *word;
-    const char *wanted;
-    const char *meaning;
-} cases[HF_S3_PROBE_COUNT] = {
+const struct hf_s3_probe_texts hf_s3_probe_texts[HF_S3_PROBE_COUNT] = {
 #define HF_PROBE(name, word, wanted, meaning)                                  \
     [HF_S3_PROBE_##name] = {word, wanted, meaning},
 #include "fence/s3_probe.def"
 #undef HF_PROBE
 };
-
-const char *hf_s3_probe_word(enum hf_s3_probe_case which)
-{
-    return cases[which].word;
-}
-
-const char *hf_s3_probe_wanted(enum hf_s3_probe_case which)
-{
-    return cases[which].wanted;
-}
 
 struct prober {
     struct hf_s3 *s3;
@@ -481,6 +467,6 @@ enum hf_err hf_s3_probe_run(struct hf_s3 *s3, const struct hf_s3_config *config,
         if (probe->results[i] == HF_S3_PROBE_FAILED)
             failed = hf_error_set(error, HF_ERR_UNFENCED,
                                   "s3://%s cannot be fenced: %s",
-                                  folder->bucket, cases[i].meaning);
+                                  folder->bucket, hf_s3_probe_texts[i].meaning);
     return failed;
 }

@@ -29,8 +29,12 @@ struct hf_s3_probe {
     bool etag_is_of_bytes_alone;
 };
 
-const char *hf_s3_probe_word(enum hf_s3_probe_case which);
-const char *hf_s3_probe_wanted(enum hf_s3_probe_case which);
+/* The texts of s3_probe.def. */
+extern const struct hf_s3_probe_texts {
+    const char *word;
+    const char *wanted;
+    const char *meaning;
+} hf_s3_probe_texts[HF_S3_PROBE_COUNT];
 
 /*
  * Create test objects FOLDER.lockfence-probe-... and delete them again. Errors:

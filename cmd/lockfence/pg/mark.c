@@ -103,13 +103,6 @@ static enum hf_err compare(const struct key_status *answer, uint64_t mark,
     return HF_ERR_OK;
 }
 
-/* The key that the user names, in its full form. */
-static enum hf_err named_key(const struct lockfence_run *run,
-                             char key[HF_KEY_SIZE])
-{
-    return hf_key_complete(run->operands[0], key, run->error);
-}
-
 static enum hf_err status(const struct lockfence_run *run, struct hf_pg *pg,
                           const char *key)
 {
@@ -153,7 +146,7 @@ enum hf_err command_pg_status(const struct lockfence_run *run)
     enum hf_err err = HF_ERR_OK;
 
     if (run->operand_count > 0)
-        err = named_key(run, key);
+        err = hf_key_complete(run->operands[0], key, run->error);
     if (!err)
         err = hf_pg_open(&pg, run->options->pg.dsn, run->error);
     if (!err)
@@ -219,7 +212,7 @@ enum hf_err command_pg_bump(const struct lockfence_run *run)
     struct hf_pg *pg = NULL;
     struct hf_pg_rows rows = {0};
     uint64_t below = 0;
-    enum hf_err err = named_key(run, key);
+    enum hf_err err = hf_key_complete(run->operands[0], key, run->error);
 
     if (!err)
         err = choose_below(run, key, &below);

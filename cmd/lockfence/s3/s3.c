@@ -124,7 +124,7 @@ static void print_probe(const struct hf_s3_probe *probe, bool is_fence,
 {
     for (int i = 0; i < HF_S3_PROBE_COUNT; i++)
         hf_buf_printf(out, "%-9s  %s\n", result_words[probe->results[i]],
-                      hf_s3_probe_wanted((enum hf_s3_probe_case)i));
+                      hf_s3_probe_texts[i].wanted);
     if (!is_fence)
         return;
     if (probe->etag_is_of_bytes_alone)
@@ -143,7 +143,7 @@ static void print_probe_json(const struct hf_s3_probe *probe, bool is_fence,
     hf_json_bool(&json, "fence", is_fence);
     hf_json_object(&json, "cases");
     for (int i = 0; i < HF_S3_PROBE_COUNT; i++) {
-        const char *word = hf_s3_probe_word((enum hf_s3_probe_case)i);
+        const char *word = hf_s3_probe_texts[i].word;
 
         if (probe->results[i] == HF_S3_PROBE_NOT_TRIED)
             hf_json_null(&json, word);
