@@ -46,7 +46,7 @@ int frame_main(int argc, char **argv,
     struct hf_error error = {HF_ERR_OK, ""};
     struct hf_sys sys;
     struct hf_opts opts = {0};
-    struct hf_buf out;
+    struct hf_buf out = HF_BUF_INIT(OUT_BYTES_MAX);
     int answer = 0;
     struct lockfence_run run = {.sys = &sys,
                                 .argv = argv,
@@ -60,7 +60,6 @@ int frame_main(int argc, char **argv,
 
     /* If it is ignored, nobody learns the exit status of a child. */
     (void)sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
-    hf_buf_init(&out, OUT_BYTES_MAX);
     if (words) {
         memcpy(words, argv, (size_t)argc * sizeof(*words));
         err = hf_opts_parse(&lockfence_tool, argc, words, &options, &opts,

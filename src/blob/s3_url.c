@@ -148,14 +148,13 @@ enum hf_err hf_s3_url_make(const struct hf_s3_config *config,
                            struct hf_s3_url *address, struct hf_error *error)
 {
     struct endpoint endpoint;
-    struct hf_buf path;
+    struct hf_buf path = HF_BUF_INIT(sizeof(address->path) - 1);
     enum hf_err failed =
         config->endpoint ? parse_endpoint(config->endpoint, &endpoint, error)
                          : aws_endpoint(config->region, &endpoint, error);
 
     if (failed)
         return failed;
-    hf_buf_init(&path, sizeof(address->path) - 1);
     hf_s3_encode(&path, endpoint.path, strlen(endpoint.path), true);
     hf_buf_add_str(&path, "/");
     if (is_virtual(config, name->bucket)) {

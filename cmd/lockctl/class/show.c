@@ -42,17 +42,16 @@ static enum hf_err fetch(struct lockctl *ctl, const char *name,
                          struct hf_class_reading *review,
                          struct hf_error *error)
 {
-    struct hf_request request;
+    struct hf_request *request = &ctl->request;
     enum hf_err err = hf_class_check_name(name, error);
 
     if (err)
         return err;
     memset(review, 0, sizeof(*review));
-    err = class_fetch(ctl, &request, error);
-    for (size_t i = 0; !err && i < request.out.risks.count; i++)
-        if (strcmp(request.out.risks.items[i].name, name) == 0)
-            review->class = request.out.risks.items[i];
-    hf_request_clear(&request);
+    err = class_fetch(ctl, request, error);
+    for (size_t i = 0; !err && i < request->out.risks.count; i++)
+        if (strcmp(request->out.risks.items[i].name, name) == 0)
+            review->class = request->out.risks.items[i];
     if (err || review->class.name[0])
         return err;
     return hf_error_set(error, HF_ERR_CONFIG,

@@ -130,9 +130,8 @@ void class_json(struct hf_json *json, const struct hf_class_reading *review)
     hf_json_bool(json, "built_in", review->is_built_in);
     hf_json_object(json, "fields");
     for (size_t n = 0; hf_class_review_field(n, &name, &meaning); n++) {
-        struct hf_buf value;
+        struct hf_buf value = HF_BUF_INIT(1024);
 
-        hf_buf_init(&value, 1024);
         if (hf_class_review_value(&review->class, n, &value))
             json->to->failed = HF_ERR_NOMEM;
         else

@@ -42,9 +42,8 @@ static enum hf_err fetch(struct drill *drill, struct hf_error *error)
     const struct lockctl_options *options = &drill->ctl->options;
 
     if (cluster_config_read(&drill->config, options->cluster, error) ||
-        scratch_init(&drill->scratch, error))
-        return error->code;
-    if (snapshot_fetch(&drill->snapshot, &drill->config, options->snapshot,
+        scratch_init(&drill->scratch, error) ||
+        snapshot_fetch(&drill->snapshot, &drill->config, options->snapshot,
                        &drill->scratch, error))
         return error->code;
     if (drill->snapshot.at_wall_ms > drill->at.ns / 1000000 + SKEW_MOST_MS)

@@ -95,11 +95,10 @@ static enum hf_err run_on(const struct restore *restore,
                           const char *script, struct child *child,
                           struct hf_error *error)
 {
-    struct hf_buf inner, text;
+    struct hf_buf inner = HF_BUF_INIT(1 << 16);
+    struct hf_buf text = HF_BUF_INIT(1 << 17);
     enum hf_err err;
 
-    hf_buf_init(&inner, 1 << 16);
-    hf_buf_init(&text, 1 << 17);
     add_variables(restore, member, &inner);
     (void)hf_buf_printf(&inner, "fail() { echo \"$1\" >&2; exit 1; }\n%s",
                         script);

@@ -203,7 +203,7 @@ static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
     const char *key = ctl->options.key;
     const char *digits = ctl->options.digits;
     char typed[2 * HF_KEY_SIZE];
-    struct hf_buf plan;
+    struct hf_buf plan = HF_BUF_INIT(1 << 20);
 
     if ((!key || !digits) && !isatty(STDIN_FILENO))
         return hf_error_set(
@@ -211,7 +211,6 @@ static enum hf_err confirm(struct lockctl *ctl, struct hf_request *request,
             "without a terminal, approve needs --key and --digits (--dry-run "
             "shows the request); nothing was changed");
     if (!key || !digits) {
-        hf_buf_init(&plan, 1 << 20);
         describe(ctl, request->out.forces.items, &plan);
         if (!plan.failed)
             fprintf(stderr, "%s\n", plan.data);

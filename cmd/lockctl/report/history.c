@@ -105,9 +105,8 @@ int lockctl_history(struct lockctl *ctl)
     if (ctl->options.since)
         history.from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 - ctl->since_ms;
     if (operand_keys(ctl, what, key, &history.is_whole, &error) ||
-        lockctl_open(ctl, true, &error))
-        return lockctl_fail(&error);
-    if (history_read_all(ctl, &history, &error)) {
+        lockctl_open(ctl, true, &error) ||
+        history_read_all(ctl, &history, &error)) {
         history_clear(&history);
         return lockctl_fail(&error);
     }

@@ -225,9 +225,8 @@ static void explain(struct lockctl *ctl, const struct history *history,
 {
     const struct history_run *last = job->last;
     const struct hf_due *due = &job->due;
-    struct hf_buf why;
+    struct hf_buf why = HF_BUF_INIT(4 * sizeof(job->why));
 
-    hf_buf_init(&why, 4 * sizeof(job->why));
     if (due->is_overdue && (!due->every_ms || due->age_ms < 0)) {
         (void)hf_buf_add_str(&why, "may be overdue: its record is damaged, or "
                                    "dated in the future");

@@ -104,12 +104,9 @@ static int run(struct shell *shell, int argc, char **argv)
         return lockctl_failf(HF_ERR_UNAVAILABLE, "cannot start a process: %s",
                              strerror(errno));
     if (child == 0) {
-        int status;
-
         set_interrupt(SIG_DFL);
-        status = lockctl_run(argc, argv, &shell->ctl->options);
         /* Not exit(): the parent's exit handlers must not run here. */
-        _exit(status);
+        _exit(lockctl_run(argc, argv, &shell->ctl->options));
     }
     return wait_for(child);
 }
