@@ -33,30 +33,23 @@ struct setting {
 };
 
 #define AT(member) offsetof(struct arbiter_options, member)
+#define LIST_OF(name, item_, standard_)                                        \
+    {                                                                          \
+        .path = #name, .kind = LIST, .offset = AT(name), .item = item_,        \
+        .list = offsetof(struct arbiter_config, name), .standard = standard_   \
+    }
+#define NUMBER_AT(path_, member, least_, most_, standard_)                     \
+    {                                                                          \
+        .path = path_, .kind = NUMBER, .offset = AT(member), .least = least_,  \
+        .most = most_, .standard_number = standard_                            \
+    }
 
 static const struct setting settings[] = {
-    {.path = "store",
-     .kind = LIST,
-     .offset = AT(store),
-     .item = "a URL",
-     .list = offsetof(struct arbiter_config, store),
-     .standard = "sqlite:" ARBITER_DATABASE},
-    {.path = "listen",
-     .kind = LIST,
-     .offset = AT(listen),
-     .item = "an address",
-     .list = offsetof(struct arbiter_config, listen)},
-    {.path = "proxies",
-     .kind = LIST,
-     .offset = AT(proxies),
-     .item = "a name",
-     .list = offsetof(struct arbiter_config, proxies)},
+    LIST_OF(store, "a URL", "sqlite:" ARBITER_DATABASE),
+    LIST_OF(listen, "an address", NULL),
+    LIST_OF(proxies, "a name", NULL),
     {.path = "address", .offset = AT(address)},
-    {.path = "arbiters",
-     .kind = LIST,
-     .offset = AT(arbiters),
-     .item = "an address",
-     .list = offsetof(struct arbiter_config, arbiters)},
+    LIST_OF(arbiters, "an address", NULL),
     {.path = "classes", .offset = AT(classes)},
     {.path = "persons", .kind = PERSONS},
     {.path = "readers", .kind = READERS},
@@ -79,60 +72,19 @@ static const struct setting settings[] = {
     {.path = "etcd.key", .offset = AT(etcd_key)},
     {.path = "etcd.user", .offset = AT(etcd_user)},
     {.path = "etcd.password_file", .offset = AT(etcd_password_file)},
-    {.path = "etcd.quota",
-     .kind = NUMBER,
-     .offset = AT(etcd_quota),
-     .least = 1,
-     .most = 1048576,
-     .standard_number = 2048},
-    {.path = "trail.days",
-     .kind = NUMBER,
-     .offset = AT(trail_days),
-     .least = 1,
-     .most = 36500,
-     .standard_number = 90},
-    {.path = "trail.size",
-     .kind = NUMBER,
-     .offset = AT(trail_size),
-     .least = 1,
-     .most = 1048576,
-     .standard_number = 2048},
-    {.path = "limits.connections",
-     .kind = NUMBER,
-     .offset = AT(connections),
-     .least = 16,
-     .most = 1000000,
-     .standard_number = 16000},
-    {.path = "limits.operations",
-     .kind = NUMBER,
-     .offset = AT(operations),
-     .least = 1,
-     .most = 500000,
-     .standard_number = 100000},
-    {.path = "limits.identity_connections",
-     .kind = NUMBER,
-     .offset = AT(identity_connections),
-     .least = 1,
-     .most = 100000000,
-     .standard_number = 4000},
-    {.path = "limits.identity_requests",
-     .kind = NUMBER,
-     .offset = AT(identity_requests),
-     .least = 1,
-     .most = 100000000,
-     .standard_number = 4000},
-    {.path = "limits.identity_sessions",
-     .kind = NUMBER,
-     .offset = AT(identity_sessions),
-     .least = 1,
-     .most = 100000000,
-     .standard_number = 20000},
-    {.path = "limits.identity_records",
-     .kind = NUMBER,
-     .offset = AT(identity_records),
-     .least = 1,
-     .most = 100000000,
-     .standard_number = 100000},
+    NUMBER_AT("etcd.quota", etcd_quota, 1, 1048576, 2048),
+    NUMBER_AT("trail.days", trail_days, 1, 36500, 90),
+    NUMBER_AT("trail.size", trail_size, 1, 1048576, 2048),
+    NUMBER_AT("limits.connections", connections, 16, 1000000, 16000),
+    NUMBER_AT("limits.operations", operations, 1, 500000, 100000),
+    NUMBER_AT("limits.identity_connections", identity_connections, 1, 100000000,
+              4000),
+    NUMBER_AT("limits.identity_requests", identity_requests, 1, 100000000,
+              4000),
+    NUMBER_AT("limits.identity_sessions", identity_sessions, 1, 100000000,
+              20000),
+    NUMBER_AT("limits.identity_records", identity_records, 1, 100000000,
+              100000),
 };
 enum { SETTINGS = sizeof(settings) / sizeof(settings[0]) };
 
@@ -177,10 +129,9 @@ static enum hf_err take_number(const struct arbiter_config *config,
                                const struct hf_yaml_node *node,
                                struct hf_opt_number *to, struct hf_error *error)
 {
-    char *end = NULL;
-    long long number = strtoll(node->text, &end, 10);
+    long long number = strtoll(node->text, NULL, 10);
 
-    if (!node->size || strspn(node->text, "0123456789") != node->size || *end ||
+    if (!node->size || strspn(node->text, "0123456789") != node->size ||
         number < setting->least || number > setting->most)
         return hf_yaml_error(
             &config->yaml, node->mark, error,
