@@ -174,7 +174,6 @@ enum { POLICY_PATH_SIZE = 32 };
 
 /* Starts zeroed. */
 struct arbiter_policy {
-    const struct arbiter_options *options;
     struct policy_document current; /* in force, unless its version is 0 */
     struct policy_document stored;  /* what the last read has found */
     struct policy_document next;    /* of an apply that is being written */
@@ -210,12 +209,11 @@ struct arbiter_policy {
 
 /*
  * Read the state file and the files of the policy, before the store is opened.
- * *ttl_max_ms becomes the longest TTL that a running job may have. `options`
- * must outlive the arbiter. Errors: CONFIG, DAMAGED, DENIED, NOMEM.
+ * *ttl_max_ms becomes the longest TTL that a running job may have.
+ * Errors: CONFIG, DAMAGED, DENIED, NOMEM.
  */
-enum hf_err arbiter_policy_open(struct arbiter *arbiter,
-                                const struct arbiter_options *options,
-                                int64_t *ttl_max_ms, struct hf_error *error);
+enum hf_err arbiter_policy_open(struct arbiter *arbiter, int64_t *ttl_max_ms,
+                                struct hf_error *error);
 /* For an arbiter with its own database: the files are in force from now on.
  * Errors: those of policy_document_read; then nothing has changed. */
 enum hf_err arbiter_policy_reload(struct arbiter *arbiter,
@@ -292,7 +290,6 @@ struct arbiter {
     size_t shard_count;
     struct hf_tls *tls; /* NULL: nothing listens with TLS */
     struct arbiter_expiry expiry;
-    const char *proxies; /* names, separated by commas; or NULL */
     struct arbiter_policy policy;
     struct hf_classes classes; /* borrows those of policy.current */
     struct arbiter_oidc oidc;
@@ -305,8 +302,6 @@ struct arbiter {
     struct arbiter_admission admission;
     struct arbiter_metrics metrics;
     bool has_cluster; /* the store is on etcd */
-    bool is_trial;    /* --allow-unsafe-etcd */
-    bool is_verbose;
     bool is_draining;
 };
 

@@ -135,7 +135,7 @@ int arbiter_authenticate(const struct arbiter *arbiter,
     if (is_named && check_revoked(arbiter, to, exchange->peer->issued, error))
         return 403;
     /* A proxy never acts in its own name: all its clients would share it. */
-    if (is_named && hf_word_index(arbiter->proxies, ",", to) >= 0)
+    if (is_named && hf_word_index(arbiter->options->proxies, ",", to) >= 0)
         return name_forwarded(arbiter, header, to, error);
     if (header) {
         (void)hf_error_set(

@@ -12,7 +12,7 @@ static bool is_too_risky(const struct arbiter *arbiter,
 {
     const struct hf_class *class;
 
-    if (!arbiter->has_cluster || !arbiter->is_trial ||
+    if (!arbiter->has_cluster || !arbiter->options->is_unsafe_allowed ||
         request->kind != HF_REQUEST_ACQUIRE)
         return false;
     class = hf_classes_find(&arbiter->classes, request->class_name);

@@ -74,9 +74,10 @@ static void save(struct arbiter_policy *policy, bool waits)
     policy->errnum = 0;
 }
 
-static enum hf_err load(struct arbiter_policy *policy, struct hf_error *error)
+static enum hf_err load(struct arbiter_policy *policy,
+                        const struct arbiter_options *options,
+                        struct hf_error *error)
 {
-    const struct arbiter_options *options = policy->options;
     const char *folder = options->etcd_state;
     const char *path = policy->path;
     char database[PATH_MAX];
@@ -196,8 +197,7 @@ static enum hf_err prepare(struct arbiter *arbiter, const char *by,
                                          .revocation_count =
                                              current->revocation_count};
 
-    if (policy_document_read(arbiter->sys, arbiter->policy.options, next,
-                             error))
+    if (policy_document_read(arbiter->sys, arbiter->options, next, error))
         return error->code;
     next->version = current->version + 1;
     next->at_ms =
@@ -227,20 +227,18 @@ enum hf_err arbiter_policy_reload(struct arbiter *arbiter,
     return err;
 }
 
-enum hf_err arbiter_policy_open(struct arbiter *arbiter,
-                                const struct arbiter_options *options,
-                                int64_t *ttl_max_ms, struct hf_error *error)
+enum hf_err arbiter_policy_open(struct arbiter *arbiter, int64_t *ttl_max_ms,
+                                struct hf_error *error)
 {
     struct arbiter_policy *policy = &arbiter->policy;
     struct policy_document *current = &policy->current;
     enum hf_err err;
 
-    policy->options = options;
     hf_buf_init(&policy->text, POLICY_BYTES_MAX);
     hf_buf_init(&policy->head, HF_STORE_VALUE_BYTES_MAX);
     hf_buf_init(&policy->saving, HF_FIELD_BYTES_MAX);
     hf_classes_init(&arbiter->classes, arbiter->sys, NULL);
-    err = load(policy, error);
+    err = load(policy, arbiter->options, error);
     *ttl_max_ms = current->ttl_max_ms;
     current->ttl_max_ms = 0;
     if (!err && !arbiter->has_cluster)
@@ -252,7 +250,8 @@ enum hf_err arbiter_policy_open(struct arbiter *arbiter,
     }
     /* Until there is a policy, the files say which keys are hidden. */
     if (!err && !current->classes)
-        err = policy_document_read(arbiter->sys, options, current, error);
+        err = policy_document_read(arbiter->sys, arbiter->options, current,
+                                   error);
     publish(arbiter);
     policy->is_unsaved |= current->version && *ttl_max_ms != policy->ttl_max_ms;
     *ttl_max_ms = MAX(*ttl_max_ms, policy->ttl_max_ms);

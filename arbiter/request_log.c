@@ -98,7 +98,7 @@ void arbiter_log_request(struct arbiter *arbiter,
         (kind == HF_REQUEST_FREEZE || kind == HF_REQUEST_THAW) &&
         request->out.freezes.count && !request->in.freeze.dry_run)
         log_freeze(request);
-    if (!arbiter->is_verbose)
+    if (!arbiter->options->is_verbose)
         return;
     if (arbiter_authenticate(arbiter, exchange, who, &ignored))
         memcpy(who, "nobody", sizeof("nobody"));

@@ -131,7 +131,7 @@ static enum hf_err start(struct arbiter *arbiter,
 {
     struct hf_server_options limits;
     int64_t ttl_max_ms;
-    enum hf_err err = arbiter_policy_open(arbiter, options, &ttl_max_ms, error);
+    enum hf_err err = arbiter_policy_open(arbiter, &ttl_max_ms, error);
 
     if (!err)
         err = start_shards(arbiter, options, ttl_max_ms, error);
@@ -239,7 +239,7 @@ static void log_trace(const struct arbiter *arbiter,
                       const struct arbiter_shard *shard)
 {
     const char *line =
-        arbiter->is_verbose ? hf_service_trace(shard->service) : NULL;
+        arbiter->options->is_verbose ? hf_service_trace(shard->service) : NULL;
 
     while (line && *line) {
         int size = (int)strcspn(line, "\n");
@@ -362,9 +362,8 @@ static void stop(struct arbiter *arbiter)
 
 int arbiter_serve(const struct arbiter_options *options)
 {
-    struct arbiter arbiter = {.is_verbose = options->is_verbose,
-                              .is_trial = options->is_unsafe_allowed,
-                              .proxies = options->proxies,
+    struct arbiter arbiter = {.options = options,
+                              .oidc.options = &options->oidc,
                               .has_cluster = arbiter_cluster(options) != NULL};
     struct arbiter_notify notify;
     struct hf_error error;
@@ -380,8 +379,6 @@ int arbiter_serve(const struct arbiter_options *options)
 #endif
     hf_sys_init_real(&sys);
     arbiter.sys = &sys;
-    arbiter.options = options;
-    arbiter.oidc.options = &options->oidc;
     arbiter_notify_open(&notify);
     if (start(&arbiter, options, &error)) {
         arbiter_log(ARBITER_ERROR, "%s", error.text);
