@@ -108,8 +108,7 @@ static enum hf_err load_client_ca(const struct hf_tls *tls, SSL_CTX *context,
     return HF_ERR_OK;
 }
 
-static enum hf_err load(const struct hf_tls *tls, SSL_CTX **to,
-                        struct hf_error *error)
+enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
 {
     static const unsigned char session_id[] = "holdfast";
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
@@ -142,7 +141,9 @@ static enum hf_err load(const struct hf_tls *tls, SSL_CTX **to,
         SSL_CTX_free(context);
         return err;
     }
-    *to = context;
+    /* Existing connections keep the old one alive. */
+    SSL_CTX_free(tls->context);
+    tls->context = context;
     return HF_ERR_OK;
 }
 
@@ -165,25 +166,12 @@ enum hf_err hf_tls_new(const struct hf_tls_files *files, struct hf_tls **to,
                            "client certificates are required, but no CA for "
                            "them is given");
     else
-        err = load(tls, &tls->context, error);
+        err = hf_tls_reload(tls, error);
     if (err) {
         hf_tls_free(tls);
         return err;
     }
     *to = tls;
-    return HF_ERR_OK;
-}
-
-enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
-{
-    SSL_CTX *context;
-    enum hf_err err = load(tls, &context, error);
-
-    if (err)
-        return err;
-    /* Existing connections keep the old one alive. */
-    SSL_CTX_free(tls->context);
-    tls->context = context;
     return HF_ERR_OK;
 }
 
