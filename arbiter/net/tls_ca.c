@@ -89,21 +89,33 @@ static bool set_serial(X509 *certificate)
     return is_done;
 }
 
+static bool is_address(const char *name)
+{
+    ASN1_OCTET_STRING *address = a2i_IPADDRESS(name);
+
+    ASN1_OCTET_STRING_free(address);
+    ERR_clear_error();
+    return address != NULL;
+}
+
 /* What the certificate is for. */
 struct purpose {
     const char *common_name;
-    const char *constraints;
-    const char *usage;
     const char *extended; /* or NULL */
-    const char *names;    /* or NULL */
+    const char *host;     /* name or address of a server, or NULL */
     int days;
+    bool is_ca;
     bool is_exact; /* valid from now, since a revocation goes by that time */
 };
 
 static bool fill(X509 *certificate, const struct purpose *purpose, X509 *issuer)
 {
     X509_NAME *name = X509_get_subject_name(certificate);
+    char names[HOST_NAME_MAX_BYTES + 8];
 
+    if (purpose->host)
+        (void)snprintf(names, sizeof(names), "%s:%s",
+                       is_address(purpose->host) ? "IP" : "DNS", purpose->host);
     return X509_set_version(certificate, 2) == 1 && set_serial(certificate) &&
            X509_gmtime_adj(X509_getm_notBefore(certificate),
                            purpose->is_exact ? 0 : -EARLY_SECONDS) &&
@@ -115,15 +127,18 @@ static bool fill(X509 *certificate, const struct purpose *purpose, X509 *issuer)
            X509_set_issuer_name(certificate, X509_get_subject_name(issuer)) ==
                1 &&
            extend(certificate, issuer, NID_basic_constraints,
-                  purpose->constraints) &&
-           extend(certificate, issuer, NID_key_usage, purpose->usage) &&
+                  purpose->is_ca ? "critical,CA:TRUE,pathlen:0"
+                                 : "critical,CA:FALSE") &&
+           extend(certificate, issuer, NID_key_usage,
+                  purpose->is_ca ? "critical,keyCertSign,cRLSign"
+                                 : "critical,digitalSignature") &&
            extend(certificate, issuer, NID_subject_key_identifier, "hash") &&
            extend(certificate, issuer, NID_authority_key_identifier,
                   "keyid:always") &&
            (!purpose->extended || extend(certificate, issuer, NID_ext_key_usage,
                                          purpose->extended)) &&
-           (!purpose->names ||
-            extend(certificate, issuer, NID_subject_alt_name, purpose->names));
+           (!purpose->host ||
+            extend(certificate, issuer, NID_subject_alt_name, names));
 }
 
 /* `by` NULL: it signs itself. */
@@ -286,11 +301,7 @@ static enum hf_err make_authority(const char *name, struct pair *to,
                                   struct hf_error *error)
 {
     const struct purpose purpose = {
-        .common_name = name,
-        .constraints = "critical,CA:TRUE,pathlen:0",
-        .usage = "critical,keyCertSign,cRLSign",
-        .days = CA_DAYS,
-    };
+        .common_name = name, .days = CA_DAYS, .is_ca = true};
 
     return make(&purpose, NULL, to, error);
 }
@@ -318,15 +329,6 @@ static enum hf_err need_authority(int folder, const char *path,
         return err;
     err = make_authority(HF_TLS_CA_NAME, authority, error);
     return err ? err : save(folder, path, HF_TLS_CA_FILE, authority, error);
-}
-
-static bool is_address(const char *name)
-{
-    ASN1_OCTET_STRING *address = a2i_IPADDRESS(name);
-
-    ASN1_OCTET_STRING_free(address);
-    ERR_clear_error();
-    return address != NULL;
 }
 
 /* Is this certificate still good for the name? */
@@ -358,13 +360,10 @@ static enum hf_err need_own(int folder, const char *path,
                             const struct pair *authority, const char *name,
                             struct hf_error *error)
 {
-    char names[HOST_NAME_MAX_BYTES + 8];
-    struct purpose purpose = {
+    const struct purpose purpose = {
         .common_name = "Holdfast arbiter",
-        .constraints = "critical,CA:FALSE",
-        .usage = "critical,digitalSignature",
         .extended = "serverAuth",
-        .names = names,
+        .host = name,
         .days = OWN_DAYS,
     };
     struct pair own = {NULL, NULL};
@@ -379,8 +378,6 @@ static enum hf_err need_own(int folder, const char *path,
     if (!err &&
         (!own.certificate || !suits(own.certificate, authority, name))) {
         pair_clear(&own);
-        (void)snprintf(names, sizeof(names), "%s:%s",
-                       is_address(name) ? "IP" : "DNS", name);
         err = make(&purpose, authority, &own, error);
         if (!err)
             err = save(folder, path, HF_TLS_OWN_FILE, &own, error);
@@ -414,8 +411,6 @@ enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
 {
     const struct purpose purpose = {
         .common_name = host,
-        .constraints = "critical,CA:FALSE",
-        .usage = "critical,digitalSignature",
         .extended = "clientAuth",
         .days = HOST_DAYS,
         .is_exact = true,
@@ -458,13 +453,10 @@ enum hf_err hf_tls_ca_sign(const char *authority_pem, const char *member,
                            struct hf_buf *ca, struct hf_buf *to,
                            struct hf_error *error)
 {
-    char names[HOST_NAME_MAX_BYTES + 8];
     const struct purpose purpose = {
         .common_name = member ? member : "Holdfast arbiter",
-        .constraints = "critical,CA:FALSE",
-        .usage = "critical,digitalSignature",
         .extended = member ? "serverAuth,clientAuth" : "clientAuth",
-        .names = member ? names : NULL,
+        .host = member,
         .days = OWN_DAYS,
     };
     BIO *bio = BIO_new_mem_buf(authority_pem, -1);
@@ -472,9 +464,6 @@ enum hf_err hf_tls_ca_sign(const char *authority_pem, const char *member,
     struct pair pair = {NULL, NULL};
     enum hf_err err;
 
-    if (member)
-        (void)snprintf(names, sizeof(names), "%s:%s",
-                       is_address(member) ? "IP" : "DNS", member);
     err = read_pair(bio, &authority)
               ? make(&purpose, &authority, &pair, error)
               : hf_error_set(error, HF_ERR_CONFIG,
