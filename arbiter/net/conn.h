@@ -50,7 +50,6 @@ struct hf_conn {
     bool has_asked;      /* at least one request */
     bool is_with_caller; /* the exchange */
     bool may_wait;
-    bool has_body;         /* false after HEAD */
     unsigned int *counter; /* see hf_exchange_count */
 };
 

@@ -22,18 +22,22 @@ static void send_scratch(struct hf_conn *conn, struct hf_time now)
     hf_buf_reset(scratch);
 }
 
-static void add_head(struct hf_conn *conn, int status,
-                     const struct hf_http_header *headers, size_t body_size)
+static void send_answer(struct hf_conn *conn, int status,
+                        const struct hf_http_header *headers, const void *body,
+                        size_t body_size, struct hf_time now)
 {
     const struct hf_http_message *request = conn->exchange.request;
+    bool has_body = status != 204 && status != 304 &&
+                    (!request || strcmp(request->method, "HEAD") != 0);
 
-    conn->has_body = status != 204 && status != 304 &&
-                     (!request || strcmp(request->method, "HEAD") != 0);
     if (!request || !request->is_kept || conn->server->is_draining)
         conn->is_last = true;
     /* A header with a line end is a bug of the caller. */
     hf_assert(hf_http_add_response(&conn->server->scratch, status, headers,
                                    body_size, !conn->is_last) != HF_ERR_USAGE);
+    if (has_body)
+        (void)hf_buf_add(&conn->server->scratch, body, body_size);
+    send_scratch(conn, now);
 }
 
 /* The caller has done its part. */
@@ -54,10 +58,7 @@ void hf_exchange_answer(struct hf_exchange *exchange, int status,
     struct hf_conn *conn = hf_conn_of(exchange);
 
     hf_assert(conn->is_with_caller);
-    add_head(conn, status, headers, body_size);
-    if (conn->has_body)
-        (void)hf_buf_add(&conn->server->scratch, body, body_size);
-    send_scratch(conn, now);
+    send_answer(conn, status, headers, body, body_size, now);
     finish(conn, now);
 }
 
@@ -121,10 +122,8 @@ void hf_exchange_refuse(struct hf_conn *conn, int status, const char *why,
     if (hf_json_end(&json)) {
         hf_conn_lose(conn);
     } else {
-        add_head(conn, status, status == 503 ? later : headers, body.size);
-        if (conn->has_body)
-            (void)hf_buf_add(&conn->server->scratch, body.data, body.size);
-        send_scratch(conn, now);
+        send_answer(conn, status, status == 503 ? later : headers, body.data,
+                    body.size, now);
         hf_conn_set_ready(conn);
     }
     hf_buf_clear(&body);
