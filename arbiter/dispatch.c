@@ -427,14 +427,31 @@ static void take_acquire(struct arbiter *arbiter, struct hf_exchange_work *work)
     submit(arbiter, work);
 }
 
-/* Returns 0, or the HTTP status of the refusal in `error`. */
+/* Read the request and find its shard. Returns 0, or the HTTP status of the
+ * refusal in `error`. */
 static int route(struct arbiter *arbiter, struct hf_exchange_work *work,
                  struct hf_error *error)
 {
+    const struct hf_http_message *message = work->exchange->request;
     struct hf_request *request = work->box.request;
-    int status =
-        arbiter_permit(arbiter, work->exchange, request, &work->client, error);
+    int status;
 
+    switch (hf_wire_read_request(message, request, error)) {
+    case HF_WIRE_REQUEST:
+        break;
+    case HF_WIRE_NO_PATH:
+        (void)hf_error_set(error, HF_ERR_USAGE, "there is nothing at %s",
+                           message->path);
+        return 404;
+    case HF_WIRE_NO_METHOD:
+        (void)hf_error_set(error, HF_ERR_USAGE, "%s cannot be used with %s",
+                           message->method, message->path);
+        return 405;
+    case HF_WIRE_BAD:
+        return 400;
+    }
+    status =
+        arbiter_permit(arbiter, work->exchange, request, &work->client, error);
     if (status)
         return status;
     work->shard = arbiter_route(arbiter, request, error);
@@ -452,40 +469,20 @@ void arbiter_take(struct arbiter *arbiter, struct hf_exchange *exchange,
 {
     struct hf_exchange_work *work = work_new(arbiter);
     struct hf_error error;
-    int status = 503;
+    int status;
 
     if (!work) {
         (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
-    } else {
-        work->exchange = exchange;
-        work->ticket = ticket;
-        ticket->request = work->box.request;
-        switch (hf_wire_read_request(exchange->request, work->box.request,
-                                     &error)) {
-        case HF_WIRE_REQUEST:
-            status = route(arbiter, work, &error);
-            break;
-        case HF_WIRE_NO_PATH:
-            status = 404;
-            (void)hf_error_set(&error, HF_ERR_USAGE, "there is nothing at %s",
-                               exchange->request->path);
-            break;
-        case HF_WIRE_NO_METHOD:
-            status = 405;
-            (void)hf_error_set(
-                &error, HF_ERR_USAGE, "%s cannot be used with %s",
-                exchange->request->method, exchange->request->path);
-            break;
-        case HF_WIRE_BAD:
-            status = 400;
-            break;
-        }
+        admission_end(arbiter, ticket);
+        arbiter_refuse(arbiter, exchange, 503, &error);
+        return;
     }
+    work->exchange = exchange;
+    work->ticket = ticket;
+    ticket->request = work->box.request;
+    status = route(arbiter, work, &error);
     if (status) {
-        if (work)
-            work_free(arbiter, work);
-        else
-            admission_end(arbiter, ticket);
+        work_free(arbiter, work);
         arbiter_refuse(arbiter, exchange, status, &error);
         return;
     }

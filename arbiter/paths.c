@@ -12,7 +12,6 @@ enum hf_err arbiter_database(const struct arbiter_options *options,
     static const char scheme[] = "sqlite:";
     const char *path = options->store + strlen(scheme);
     char folder[PATH_MAX] = "";
-    int size = 0;
 
     if (strncmp(options->store, scheme, strlen(scheme)) != 0 || !*path)
         return hf_error_set(error, HF_ERR_USAGE,
@@ -20,12 +19,9 @@ enum hf_err arbiter_database(const struct arbiter_options *options,
                             "the database of this arbiter, or "
                             "etcd:http://HOST:PORT, a cluster",
                             options->store);
-    if (*path != '/' && !getcwd(folder, sizeof(folder)))
-        size = PATH_MAX;
-    if (!size)
-        size =
-            snprintf(to, PATH_MAX, "%s%s%s", folder, *folder ? "/" : "", path);
-    if (size >= PATH_MAX)
+    if ((*path != '/' && !getcwd(folder, sizeof(folder))) ||
+        snprintf(to, PATH_MAX, "%s%s%s", folder, *folder ? "/" : "", path) >=
+            PATH_MAX)
         return hf_error_set(error, HF_ERR_USAGE,
                             "store: use an absolute path that is shorter");
     return HF_ERR_OK;

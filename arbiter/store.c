@@ -51,16 +51,13 @@ static enum hf_err open_cluster(struct hf_sys *sys,
         .quota_bytes = options->etcd_quota.number * 1024 * 1024,
         .allow_unsafe = options->is_unsafe_allowed,
     };
-    enum hf_err err = HF_ERR_OK;
 
     if (!options->etcd_user != !options->etcd_password_file)
-        err = hf_error_set(error, HF_ERR_CONFIG,
-                           "etcd: a user needs a password_file, and a "
-                           "password_file a user");
-    if (!err)
-        err = hf_etcd_open(sys, &etcd, store, error);
-    if (err)
-        return err;
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "etcd: a user needs a password_file, and a "
+                            "password_file a user");
+    if (hf_etcd_open(sys, &etcd, store, error))
+        return error->code;
     *store = hf_batch_wrap(*store);
     return *store ? HF_ERR_OK
                   : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
