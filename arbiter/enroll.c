@@ -161,8 +161,7 @@ enum hf_err arbiter_enroll(const struct arbiter_options *options,
                "%s: copy it to %s as /etc/holdfast/%s; secret, and valid until "
                "%.10s\n",
                yaml_path, host, pem_path, pem_path, host, pem_path,
-               hf_utc_print((struct hf_wall){expires * INT64_C(1000000000)}, 0)
-                   .text);
+               hf_utc_print_ms(expires * 1000, 0).text);
     hf_buf_clear(&yaml);
     hf_tls_pem_clear(&pem);
     return err;

@@ -89,8 +89,7 @@ static int check_revoked(const struct arbiter *arbiter, const char *identity,
     (void)hf_error_set(
         error, HF_ERR_DENIED,
         "this certificate of %s was revoked at %s; enroll the host again",
-        identity,
-        hf_utc_print((struct hf_wall){revocation->at_ms * 1000000}, 0).text);
+        identity, hf_utc_print_ms(revocation->at_ms, 0).text);
     return 403;
 }
 

@@ -87,8 +87,7 @@ enum hf_err arbiter_revoke(const struct arbiter_options *options,
         /* Certificates count in seconds, and the next one must be later. */
         (void)poll(NULL, 0, (int)(1010 - done->at_ms % 1000));
         printf("%s: all certificates issued until %s %s revoked\n",
-               done->identity,
-               hf_utc_print((struct hf_wall){done->at_ms * 1000000}, 0).text,
+               done->identity, hf_utc_print_ms(done->at_ms, 0).text,
                options->is_dry_run ? "would be" : "are");
         if (report(&sys, transport, done->identity, error))
             arbiter_log(ARBITER_WARNING, "%s", error->text);

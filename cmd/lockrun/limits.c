@@ -60,8 +60,7 @@ struct hf_span limits_hold_min(const struct lockrun_options *options,
     struct hf_span least =
         hf_span_ms(options->mode == HF_SHARED ? 0 : rules->hold_min_ms);
 
-    return options->hold_min.span.ns > least.ns ? options->hold_min.span
-                                                : least;
+    return hf_span_max(options->hold_min.span, least);
 }
 
 unsigned limits_slots(const struct lockrun_options *options,

@@ -7,19 +7,10 @@
 #include <string.h>
 
 #include "base/proc.h"
+#include "base/words.h"
 
 #define VERSION_1 "/sys/fs/cgroup/memory"
 #define VERSION_2 "/sys/fs/cgroup"
-
-/* Whether the comma-separated list contains "memory". It is taken apart. */
-static bool names_memory(char *list)
-{
-    while (list) {
-        if (strcmp(strsep(&list, ","), "memory") == 0)
-            return true;
-    }
-    return false;
-}
 
 /* Reads oom_kill from a file of lines "name number". -1: not there. */
 static int64_t read_count(const char *path)
@@ -79,7 +70,7 @@ void memory_begin(struct memory *memory)
         list = strsep(&group, ":");
         if (group && !*list) {
             group_2 = group;
-        } else if (group && names_memory(list)) {
+        } else if (group && hf_word_index(list, ",", "memory") >= 0) {
             find_one(memory, VERSION_1, group, "memory.oom_control");
             return;
         }

@@ -62,8 +62,7 @@ bool restart_pause(struct run *run, struct hf_span *pause, int *status)
     pause->ns *= 2;
     if (pause->ns == 0 || run->run_time.ns >= HEALTHY.ns)
         *pause = PAUSE_FIRST;
-    if (pause->ns > PAUSE_MOST.ns)
-        *pause = PAUSE_MOST;
+    *pause = hf_span_min(*pause, PAUSE_MOST);
     /* Half of it is random, so that hosts do not come back all at once. */
     (void)run->sys->random(run->sys, &random, sizeof(random));
     span = hf_span_ms(hf_span_to_ms_up(*pause) * (256 + random) / 512);

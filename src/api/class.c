@@ -78,23 +78,20 @@ bool hf_class_has_quota(const struct hf_class *class)
 enum hf_err hf_class_check_name(const char *name, struct hf_error *error)
 {
     size_t size = strlen(name);
+    size_t good = name[0] >= 'a' && name[0] <= 'z'
+                      ? strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-")
+                      : 0;
 
     if (size == 0 || size >= HF_CLASS_NAME_SIZE)
         return hf_error_set(error, HF_ERR_USAGE,
                             "class: a name has 1 to %d characters",
                             HF_CLASS_NAME_SIZE - 1);
-    for (size_t i = 0; i < size; i++) {
-        char c = name[i];
-        bool letter = c >= 'a' && c <= 'z';
-        bool inner = (c >= '0' && c <= '9') || c == '-';
-
-        if (!letter && !(i > 0 && inner))
-            return hf_error_set(error, HF_ERR_USAGE,
-                                "class: byte %zu of the name is not allowed; "
-                                "a name consists of a-z 0-9 - and starts with "
-                                "a letter",
-                                i + 1);
-    }
+    if (good < size)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "class: byte %zu of the name is not allowed; "
+                            "a name consists of a-z 0-9 - and starts with "
+                            "a letter",
+                            good + 1);
     return HF_ERR_OK;
 }
 

@@ -6,6 +6,7 @@
 
 #include "api/key.h"
 #include "base/siphash.h"
+#include "base/words.h"
 
 /* Part of the format: with another hash, keys would have other clusters. */
 static const uint8_t hash_key[HF_SIPHASH_KEY_SIZE] = {0};
@@ -23,12 +24,7 @@ bool hf_map_next(const char **list, char *to, size_t room)
 
 bool hf_map_lists(const char *list, const char *item)
 {
-    char one[HF_MAP_LIST_SIZE];
-
-    while (hf_map_next(&list, one, sizeof(one)))
-        if (strcmp(one, item) == 0)
-            return true;
-    return false;
+    return hf_word_index(list, ",", item) >= 0;
 }
 
 bool hf_map_is_empty(const struct hf_map *map)

@@ -92,15 +92,14 @@ bool hf_is_frozen(const struct hf_op *op)
 enum hf_err hf_freeze_check(const struct hf_op *op, struct hf_error *error)
 {
     const struct hf_freeze *freeze = find(op->core, op->request->key);
-    struct hf_wall until;
 
     if (!freeze)
         return HF_ERR_OK;
-    until.ns = hf_span_ms(freeze->until_wall_ms).ns;
     return hf_error_set(
         error, HF_ERR_FROZEN,
         "%.200s is frozen until %s by %s: %s; see lockctl freezes",
-        op->request->key, hf_utc_print(until, 0).text, freeze->by, freeze->why);
+        op->request->key, hf_utc_print_ms(freeze->until_wall_ms, 0).text,
+        freeze->by, freeze->why);
 }
 
 void hf_freeze_stay_closed(struct hf_op *op)
