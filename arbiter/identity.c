@@ -53,10 +53,9 @@ bool arbiter_identify(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE])
 
 bool arbiter_is_certificate_name(const char *name, size_t size)
 {
-    size_t kind = strncmp(name, "cert:", strlen("cert:")) == 0 ? strlen("cert:")
-                  : strncmp(name, "spiffe://", strlen("spiffe://")) == 0
-                      ? strlen("spiffe://")
-                      : size;
+    size_t kind = hf_begins_with(name, "cert:")       ? strlen("cert:")
+                  : hf_begins_with(name, "spiffe://") ? strlen("spiffe://")
+                                                      : size;
 
     return kind < size && size < HF_IDENTITY_SIZE &&
            strcspn(name, "* \t\n") >= size;

@@ -5,18 +5,14 @@
  */
 #include <string.h>
 
+#include "base/words.h"
 #include "cmd/lockctl/class/text.h"
 #include "cmd/lockctl/lockctl.h"
 #include "cmd/lockctl/locks/list.h"
 
-static bool begins_with(const char *text, const char *prefix)
-{
-    return strncmp(text, prefix, strlen(prefix)) == 0;
-}
-
 static void offer_name(const char *name, const char *prefix, struct hf_buf *to)
 {
-    if (begins_with(name, prefix))
+    if (hf_begins_with(name, prefix))
         (void)hf_buf_printf(to, "%s\n", name);
 }
 
@@ -26,7 +22,7 @@ static const char *short_of(const char *key, const char *prefix)
     static const char home[] = HF_KEY_DEFAULT_HOME "/";
     const char *name = key + sizeof(home) - 1;
 
-    if (strchr(prefix, '/') || !begins_with(key, home) || strchr(name, '/'))
+    if (strchr(prefix, '/') || !hf_begins_with(key, home) || strchr(name, '/'))
         return key;
     return name;
 }

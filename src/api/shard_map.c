@@ -64,7 +64,7 @@ bool hf_map_is_entity(const struct hf_map *map, const char *key)
     char prefix[HF_MAP_LIST_SIZE];
 
     while (hf_map_next(&list, prefix, sizeof(prefix)))
-        if (strncmp(key, prefix, strlen(prefix)) == 0)
+        if (hf_begins_with(key, prefix))
             return true;
     return false;
 }
@@ -107,7 +107,7 @@ bool hf_map_may_own(const struct hf_map *map, const char *cluster,
     if (hf_map_is_empty(map) || hf_map_lists(tier_of(map, prefix), cluster))
         return true;
     while (hf_map_next(&list, longer, sizeof(longer)))
-        if (strncmp(longer, prefix, strlen(prefix)) == 0)
+        if (hf_begins_with(longer, prefix))
             return hf_map_lists(map->entity, cluster);
     return false;
 }

@@ -1,9 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Lists of words in one string, such as "kill, wait, leave". */
+/* Words, and lists of them in one string, such as "kill, wait, leave". */
 #ifndef HF_BASE_WORDS_H
 #define HF_BASE_WORDS_H
 
+#include <stdbool.h>
 #include <string.h>
+
+static inline bool hf_begins_with(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
+}
 
 /* The index of `word` in `list`, which may be NULL, or -1. Between two words
  * are one or more of the `separators`. */

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/words.h"
 #include "client/config.h"
 #include "client/https.h"
 #include "client/local.h"
@@ -20,11 +21,6 @@ struct hf_store_name hf_store_name(const char *given)
     return (struct hf_store_name){NULL, NULL};
 }
 
-static bool begins_with(const char *store, const char *scheme)
-{
-    return strncmp(store, scheme, strlen(scheme)) == 0;
-}
-
 /* A colon before the first slash ends a scheme: the name of an unknown one must
  * not become a file. */
 static bool has_scheme(const char *store)
@@ -39,7 +35,7 @@ static enum hf_err open_named(struct hf_sys *sys,
 {
     const char *store = options->store;
     bool is_local =
-        !store || !has_scheme(store) || begins_with(store, "sqlite:");
+        !store || !has_scheme(store) || hf_begins_with(store, "sqlite:");
 
     /* A lease that is timed with the other kind's clock ends too early. */
     if (sys->has_store && sys->counts_suspension == is_local)
@@ -48,7 +44,7 @@ static enum hf_err open_named(struct hf_sys *sys,
             "the configuration now names another kind of store; start again");
     if (is_local)
         return hf_local_open(sys, options, transport, error);
-    if (begins_with(store, "unix:") || begins_with(store, "https:"))
+    if (hf_begins_with(store, "unix:") || hf_begins_with(store, "https:"))
         return hf_remote_open(sys, options, transport, error);
     return hf_error_set(error, HF_ERR_USAGE,
                         "store \"%.200s\": use sqlite:PATH, unix:PATH or "
@@ -67,7 +63,7 @@ static bool store_begins(struct hf_sys *sys, const char *given,
 
     if (!store && !hf_config_read(sys, hf_config_file(), &config, &error))
         store = config.store;
-    begins = store && begins_with(store, scheme);
+    begins = store && hf_begins_with(store, scheme);
     hf_config_clear(&config);
     return begins;
 }
