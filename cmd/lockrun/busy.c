@@ -101,8 +101,7 @@ bool busy_is_dying(const struct hf_hold_info *info)
 {
     struct hf_proc_about about;
 
-    if ((info->kind != HF_HOLD && info->kind != HF_SHARE) ||
-        !hf_proc_is_ours() || !busy_is_here(info))
+    if (!hf_is_hold(info) || !hf_proc_is_ours() || !busy_is_here(info))
         return false;
     /* /proc may hide other users' processes (hidepid). */
     return hf_proc_about((pid_t)info->who.pid, &about)

@@ -110,8 +110,7 @@ static bool comes_from(const struct hf_hold_info *info)
 
 static bool is_outer(const struct hf_hold_info *info)
 {
-    return (info->kind == HF_HOLD || info->kind == HF_SHARE) &&
-           (is_inside(info) || comes_from(info));
+    return hf_is_hold(info) && (is_inside(info) || comes_from(info));
 }
 
 const struct hf_hold_info *nested_among(const struct hf_request *who)

@@ -23,7 +23,7 @@ static void add_holder(struct hf_json *json, const struct hf_hold_info *info)
 {
     hf_json_object(json, relations[info->kind]);
     hf_json_text(json, "mode", hf_mode_names[info->who.mode]);
-    if (info->kind == HF_HOLD || info->kind == HF_SHARE)
+    if (hf_is_hold(info))
         hf_hold_json_token(json, info->token);
     hf_hold_json_who(json, info);
     hf_hold_json_ids(json, info);

@@ -118,9 +118,7 @@ void hf_page_count(struct hf_records *page)
 {
     page->held = page->waiting = 0;
     for (size_t i = 0; i < page->info_count; i++) {
-        enum hf_hold_kind kind = page->infos[i].kind;
-
-        page->held += kind == HF_HOLD || kind == HF_SHARE;
-        page->waiting += kind == HF_WAITER;
+        page->held += hf_is_hold(&page->infos[i]);
+        page->waiting += page->infos[i].kind == HF_WAITER;
     }
 }

@@ -200,6 +200,12 @@ struct hf_hold_info {
     uint32_t refused;        /* only from a LIST with `refused_ms` */
 };
 
+/* Is it an exclusive or shared hold? Only these have a token. */
+static inline bool hf_is_hold(const struct hf_hold_info *info)
+{
+    return info->kind == HF_HOLD || info->kind == HF_SHARE;
+}
+
 /* Identifies a hold. */
 struct hf_hold_ref {
     char key[HF_KEY_SIZE];

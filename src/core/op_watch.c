@@ -73,11 +73,6 @@ static bool is_same_grant(const struct hf_hold_info *a,
            memcmp(a->who.grant, b->who.grant, sizeof(a->who.grant)) == 0;
 }
 
-static bool is_hold(const struct hf_hold_info *info)
-{
-    return info->kind == HF_HOLD || info->kind == HF_SHARE;
-}
-
 /* Is this half of a move from the queue to a hold? That is: for a new hold, was
  * its row in the queue deleted in the same step; for a row, did it get the key?
  */
@@ -106,7 +101,8 @@ static bool has_previous_holder(const struct step *step, const struct seen *of)
         const struct seen *other = &step->seen[i];
 
         if (other->is_record && other->change->is_delete &&
-            is_hold(&other->info) && strcmp(other->info.key, of->info.key) == 0)
+            hf_is_hold(&other->info) &&
+            strcmp(other->info.key, of->info.key) == 0)
             return true;
     }
     return false;
@@ -116,7 +112,7 @@ static bool has_previous_holder(const struct step *step, const struct seen *of)
 static bool is_forced(const struct step *step, const struct seen *of)
 {
     enum hf_event_kind kind =
-        is_hold(&of->info) ? HF_EVENT_FORCED : HF_EVENT_FREED;
+        hf_is_hold(&of->info) ? HF_EVENT_FORCED : HF_EVENT_FREED;
 
     for (size_t i = 0; step->has_details && i < step->count; i++) {
         const struct seen *other = &step->seen[i];

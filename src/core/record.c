@@ -368,7 +368,7 @@ enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
         return err;
     if (has_tail(info->kind) && !is_tail_of(&info->who, key.data + key.size))
         return no_holds_key(error);
-    if (info->kind == HF_HOLD || info->kind == HF_SHARE)
+    if (hf_is_hold(info))
         (void)hf_token_make(info->who.epoch, record->changed, &info->token);
     return HF_ERR_OK;
 }

@@ -80,7 +80,7 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
     for (size_t i = 0; i < list->info_count; i++) {
         const struct hf_hold_info *hold = &list->infos[i];
 
-        if (!hold_is_hold(hold))
+        if (!hf_is_hold(hold))
             continue;
         if (++named > NAMED_MAX) {
             (void)hf_buf_add_str(to, "  ...\n");
@@ -131,7 +131,7 @@ static void print_json(const struct advancing *advancing, const char *outcome,
     for (size_t i = 0; i < advancing->list.out.records.info_count; i++) {
         const struct hf_hold_info *hold = &advancing->list.out.records.infos[i];
 
-        if (!hold_is_hold(hold) && hold_state_of(hold) != HOLD_KEPT)
+        if (!hf_is_hold(hold) && hold_state_of(hold) != HOLD_KEPT)
             continue;
         hf_json_object(&json, NULL);
         hf_json_text(&json, "key", hold->key);

@@ -15,7 +15,7 @@ static bool is_ours(const struct hf_hold_info *info)
     struct process_tree tree;
     struct utsname here;
 
-    if (!hold_is_hold(info) || !hold_is_valid(hold_state_of(info)) ||
+    if (!hf_is_hold(info) || !hold_is_valid(hold_state_of(info)) ||
         info->is_foreign || uname(&here) ||
         strcmp(info->who.host, here.nodename) != 0)
         return false;
@@ -59,7 +59,7 @@ int lockctl_held(struct lockctl *ctl)
         status = STATUS_UNKNOWN;
     }
     for (size_t i = 0; i < show->out.records.info_count && !ours; i++) {
-        seen += hold_is_hold(&show->out.records.infos[i]);
+        seen += hf_is_hold(&show->out.records.infos[i]);
         if (is_ours(&show->out.records.infos[i]))
             ours = &show->out.records.infos[i];
     }

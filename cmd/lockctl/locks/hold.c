@@ -10,11 +10,6 @@
 #include "cli/date.h"
 #include "cli/user.h"
 
-bool hold_is_hold(const struct hf_hold_info *info)
-{
-    return info->kind == HF_HOLD || info->kind == HF_SHARE;
-}
-
 bool hold_is_valid(enum hold_state state)
 {
     return state == HOLD_LIVE || state == HOLD_LEFT || state == HOLD_LEASE;
@@ -136,7 +131,7 @@ void hold_json(struct hf_json *json, const struct hf_hold_info *info,
     hf_json_text(json, "mode", hf_mode_names[info->who.mode]);
     if (info->kind == HF_WAITER)
         hf_json_u64(json, "place", position);
-    else if (hold_is_hold(info))
+    else if (hf_is_hold(info))
         hf_hold_json_token(json, info->token);
     else if (info->who.kept_token)
         hf_hold_json_token(json, info->who.kept_token);
@@ -202,7 +197,7 @@ struct phrase hold_force_text(const struct hf_force_words *force)
 void hold_record_json(struct hf_json *json, const struct hf_hold_info *info)
 {
     hf_json_text(json, "mode", hf_mode_names[info->who.mode]);
-    if (hold_is_hold(info))
+    if (hf_is_hold(info))
         hf_hold_json_token(json, info->token);
     hf_hold_json_who(json, info);
     hf_hold_json_ids(json, info);

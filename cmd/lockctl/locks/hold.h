@@ -23,8 +23,6 @@ enum hold_state {
     HOLD_FREE    /* nobody holds the key; never the state of a record */
 };
 
-/* Is it an exclusive or shared hold? Only these have a token. */
-bool hold_is_hold(const struct hf_hold_info *info);
 /* Does the hold or wait still count, as far as is known? */
 bool hold_is_valid(enum hold_state state);
 enum hold_state hold_state_of(const struct hf_hold_info *info);

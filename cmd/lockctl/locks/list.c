@@ -30,7 +30,7 @@ static const struct table_column columns[] = {
 /* Order of the records of one key: holds, --hold-min, waiters. */
 static int rank_of(const struct hf_hold_info *info)
 {
-    if (hold_is_hold(info))
+    if (hf_is_hold(info))
         return 0;
     return info->kind == HF_MIN_HOLD ? 1 : 2;
 }
@@ -79,7 +79,7 @@ static enum hf_err make_lines(struct list *list, struct hf_error *error)
         /* Its time is over, so it no longer blocks anybody. */
         if (info->kind == HF_MIN_HOLD && hold_state_of(info) != HOLD_KEPT)
             continue;
-        if (hold_is_hold(info) || of_key == list->count)
+        if (hf_is_hold(info) || of_key == list->count)
             list->lines[list->count++].info = info;
         for (at = of_key; info->kind == HF_WAITER && at < list->count; at++)
             list->lines[at].waiting++;
@@ -119,7 +119,7 @@ static void add_line(struct table *table, const struct list_line *line)
     else
         table_add(table, lease_left(info).text);
     table_addf(table, "%" PRIu64, line->waiting);
-    if (hold_is_hold(info))
+    if (hf_is_hold(info))
         table_addf(table, "%" PRIu64, info->token);
     else
         table_add(table, "");

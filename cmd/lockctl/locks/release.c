@@ -42,7 +42,7 @@ static void find(struct releasing *releasing)
     for (size_t i = 0; i < show->out.records.info_count; i++) {
         const struct hf_hold_info *info = &show->out.records.infos[i];
 
-        if (!hold_is_hold(info))
+        if (!hf_is_hold(info))
             continue;
         if (info->token != releasing->token) {
             releasing->other = info;
@@ -246,7 +246,7 @@ static int release_kept(struct releasing *releasing, pid_t keeper)
         lockctl_call(releasing->ctl, after, &error))
         return lockctl_fail(&error);
     for (size_t i = 0; i < after->out.records.info_count; i++) {
-        if (!hold_is_hold(&after->out.records.infos[i]) ||
+        if (!hf_is_hold(&after->out.records.infos[i]) ||
             strcmp(after->out.records.infos[i].who.session,
                    releasing->hold->who.session) != 0)
             continue;

@@ -269,7 +269,7 @@ static bool judge_slots(struct shown *shown)
             slot_of(shown, i) && (hold_is_valid(state) || state == HOLD_KEPT);
         if (strcmp(line->info->key + size, HF_KEY_SLOT_QUEUE) == 0)
             waiting = line->waiting +
-                      (hold_is_hold(line->info) && hold_is_valid(state));
+                      (hf_is_hold(line->info) && hold_is_valid(state));
     }
     if (taken)
         (void)hf_buf_printf(&shown->why,
@@ -304,7 +304,7 @@ static const struct history_run *last_of(const struct shown *shown)
     size_t i = shown->history.runs.count;
 
     while (i-- > 0) {
-        if (hold_is_hold(&shown->history.runs.list[i].info) &&
+        if (hf_is_hold(&shown->history.runs.list[i].info) &&
             shown->history.runs.list[i].has_ended)
             return &shown->history.runs.list[i];
     }
@@ -343,7 +343,7 @@ static const struct hf_hold_info *other_of(const struct shown *shown, size_t i)
     const struct hf_hold_info *info = shown->all.lines[i].info;
     size_t size = strlen(shown->show.key);
 
-    return info->who.uid != 0 && hold_is_hold(info) &&
+    return info->who.uid != 0 && hf_is_hold(info) &&
                    (!info->key[size] || hf_key_command_size(info->key) == size)
                ? info
                : NULL;
@@ -396,7 +396,7 @@ static void print_text(const struct shown *shown)
     for (size_t i = 0; i < shown->show.out.records.info_count; i++) {
         const struct hf_hold_info *info = &shown->show.out.records.infos[i];
 
-        if (hold_is_hold(info))
+        if (hf_is_hold(info))
             add_holder(shown, info);
         else if (hold_state_of(info) == HOLD_KEPT)
             add_min_hold(shown, info);
@@ -526,7 +526,7 @@ static void judge(struct shown *shown)
     for (size_t i = 0; i < shown->list.count; i++) {
         const struct hf_hold_info *info = shown->list.lines[i].info;
 
-        if (!is_alike(shown, i) || !hold_is_hold(info) ||
+        if (!is_alike(shown, i) || !hf_is_hold(info) ||
             !hold_is_valid(hold_state_of(info)))
             continue;
         why.alike_count++;

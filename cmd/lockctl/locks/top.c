@@ -41,7 +41,7 @@ static size_t count_held(const struct list *list)
     size_t held = 0;
 
     for (size_t i = 0; i < list->count; i++)
-        held += hold_is_hold(list->lines[i].info);
+        held += hf_is_hold(list->lines[i].info);
     return list->request.out.records.more
                ? (size_t)list->request.out.records.held
                : held;

@@ -74,7 +74,7 @@ static void add_text(const struct watching *watching,
         add_piece(&line, 0, "by ", hold_force_text(&event->force).text);
         add_piece(&line, width, "pid ",
                   phrase_of("%" PRIu32, info->who.pid).text);
-        if (hold_is_hold(info))
+        if (hf_is_hold(info))
             add_piece(&line, width, "token ",
                       phrase_of("%" PRIu64, info->token).text);
         add_piece(&line, width, "", hf_holder_where(&info->who));

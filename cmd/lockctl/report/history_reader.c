@@ -238,7 +238,7 @@ bool history_has_failed(const struct history_run *run)
 {
     const struct hf_result *result = &run->info.result;
 
-    if (!hold_is_hold(&run->info) || run->is_end_unknown)
+    if (!hf_is_hold(&run->info) || run->is_end_unknown)
         return false;
     if (!run->has_ended)
         return !hold_is_valid(hold_state_of(&run->info));
@@ -305,14 +305,14 @@ struct phrase history_run_time(const struct history_run *run)
 {
     if (run->info.result.ending)
         return span_print(run->info.result.ran_ms);
-    return hold_is_hold(&run->info) ? lasted(run) : (struct phrase){""};
+    return hf_is_hold(&run->info) ? lasted(run) : (struct phrase){""};
 }
 
 struct phrase history_waited(const struct history_run *run)
 {
     if (run->info.result.ending)
         return span_print(run->info.result.waited_ms);
-    if (hold_is_hold(&run->info))
+    if (hf_is_hold(&run->info))
         return (struct phrase){""};
     return lasted(run);
 }

@@ -103,12 +103,12 @@ static void add_run(struct job *job, const struct history_run *run,
         job->due = run->due;
     else if (!run->is_expectation && job->last->is_expectation)
         job->last = run;
-    if (!hold_is_hold(&run->info)) {
+    if (!hf_is_hold(&run->info)) {
         job->gave_up += counts && is_over;
         return;
     }
     if ((is_over && !is_outlasted(run, job->last)) ||
-        !hold_is_hold(&job->last->info))
+        !hf_is_hold(&job->last->info))
         job->last = run;
     if (!is_over && !job->running)
         job->running = run;
@@ -200,9 +200,8 @@ static void explain_overdue(const struct job *job, int64_t gap_ms,
     if (history_has_failed(run) &&
         (!run->ended_ms || run->ended_ms > due->ok_ms))
         add_failure(run, to);
-    else if (job->running ||
-             (hold_is_hold(&run->info) && since_ms > due->ok_ms &&
-              run->ended_ms >= due->tried_ms))
+    else if (job->running || (hf_is_hold(&run->info) && since_ms > due->ok_ms &&
+                              run->ended_ms >= due->tried_ms))
         (void)hf_buf_printf(to, "%s %s", what, history_describe(run).text);
     else if (gap_ms > MAX(due->ok_ms, due->since_ms))
         (void)hf_buf_add_str(to, "why is not known: the trail has a gap");

@@ -27,13 +27,13 @@ static bool is_turn(const struct history_run *run)
 {
     const char *last = strrchr(run->info.key, '/');
 
-    return hold_is_hold(&run->info) && last &&
+    return hf_is_hold(&run->info) && last &&
            strcmp(last, HF_KEY_SLOT_QUEUE) == 0;
 }
 
 static bool has_held(const struct history_run *run)
 {
-    return hold_is_hold(&run->info) && !is_turn(run);
+    return hf_is_hold(&run->info) && !is_turn(run);
 }
 
 /* 0: unknown. The store knows only when a death was noticed. */
@@ -61,7 +61,7 @@ static struct times times_of(const struct report *report,
 
     if (!has_held(run))
         times.granted = times.ended;
-    if (hold_is_hold(&run->info) && run->queued_ms > 0)
+    if (hf_is_hold(&run->info) && run->queued_ms > 0)
         times.asked = clamp(run->queued_ms, report->from_ms, since);
     return times;
 }
