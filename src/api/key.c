@@ -96,24 +96,16 @@ bool hf_key_is_below(const char *key, const char *prefix)
 enum hf_err hf_key_complete(const char *text, char key[HF_KEY_SIZE],
                             struct hf_error *error)
 {
-    char whole[HF_KEY_SIZE];
-    enum hf_err err;
+    bool is_whole = strchr(text, '/') || text[0] == '\0';
+    enum hf_err err = is_whole ? hf_key_check(text, error)
+                               : check_segment(text, 0, strlen(text), error);
 
-    if (strchr(text, '/') || text[0] == '\0') {
-        err = hf_key_check(text, error);
-        if (!err)
-            memcpy(key, text, strlen(text) + 1);
-        return err;
-    }
-    err = check_segment(text, 0, strlen(text), error);
-    if (err)
-        return err;
-    if ((size_t)snprintf(whole, sizeof(whole), HF_KEY_DEFAULT_HOME "/%s",
-                         text) >= sizeof(whole))
-        return hf_error_set(error, HF_ERR_USAGE, "key: too long");
-    err = hf_key_check(whole, error);
+    _Static_assert(sizeof(HF_KEY_DEFAULT_HOME) + HF_KEY_SEGMENT_MAX <
+                       HF_KEY_SIZE,
+                   "any name fits behind the default home");
     if (!err)
-        memcpy(key, whole, sizeof(whole));
+        snprintf(key, HF_KEY_SIZE, "%s%s",
+                 is_whole ? "" : HF_KEY_DEFAULT_HOME "/", text);
     return err;
 }
 
@@ -199,21 +191,6 @@ static void fill_path(struct filling *f, const char *path)
         fill_segment(f, "%", 1);
 }
 
-static enum hf_err unknown_word(struct hf_error *error, const char *word,
-                                size_t size)
-{
-    return hf_error_set(error, HF_ERR_USAGE,
-                        "key template: unknown word {%.*s}; use {command "
-                        "path}, {user} or {host}",
-                        (int)(size > 40 ? 40 : size), word);
-}
-
-static enum hf_err missing_word(struct hf_error *error, const char *word)
-{
-    return hf_error_set(error, HF_ERR_USAGE,
-                        "key template: {%s} is unknown here; use --key", word);
-}
-
 static bool word_is(const char *word, size_t size, const char *name)
 {
     return size == strlen(name) && memcmp(word, name, size) == 0;
@@ -223,41 +200,34 @@ static enum hf_err fill_word(struct filling *f, const char *word, size_t size,
                              const struct hf_key_words *words,
                              struct hf_error *error)
 {
-    if (word_is(word, size, "command path")) {
-        if (!words->command_path)
-            return missing_word(error, "command path");
-        fill_path(f, words->command_path);
-        if (words->line_hash) {
-            for (const char *p = LINE_SEGMENT; *p; p++)
-                fill_byte(f, *p);
-            fill_segment(f, words->line_hash, strlen(words->line_hash));
-        }
-        return HF_ERR_OK;
-    }
-    if (word_is(word, size, "user")) {
-        if (!words->user)
-            return missing_word(error, "user");
-        fill_segment(f, words->user, strlen(words->user));
-        return HF_ERR_OK;
-    }
-    if (word_is(word, size, "host")) {
-        if (!words->host)
-            return missing_word(error, "host");
-        fill_segment(f, words->host, strlen(words->host));
-        return HF_ERR_OK;
-    }
-    return unknown_word(error, word, size);
-}
+    bool is_path = word_is(word, size, "command path");
+    const char *value;
 
-/* Check the key that a template gave. */
-static enum hf_err judge_filled(const char *template, const char *filled,
-                                struct hf_error *error)
-{
-    enum hf_err err = hf_key_check(filled, error);
-
-    return err && error
-               ? hf_error_wrap(error, "key template \"%.100s\"", template)
-               : err;
+    if (is_path)
+        value = words->command_path;
+    else if (word_is(word, size, "user"))
+        value = words->user;
+    else if (word_is(word, size, "host"))
+        value = words->host;
+    else
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "key template: unknown word {%.*s}; use {command "
+                            "path}, {user} or {host}",
+                            (int)(size > 40 ? 40 : size), word);
+    if (!value)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "key template: {%.*s} is unknown here; use --key",
+                            (int)size, word);
+    if (is_path)
+        fill_path(f, value);
+    else
+        fill_segment(f, value, strlen(value));
+    if (is_path && words->line_hash) {
+        for (const char *p = LINE_SEGMENT; *p; p++)
+            fill_byte(f, *p);
+        fill_segment(f, words->line_hash, strlen(words->line_hash));
+    }
+    return HF_ERR_OK;
 }
 
 enum hf_err hf_key_expand(const char *template,
@@ -267,10 +237,10 @@ enum hf_err hf_key_expand(const char *template,
     char filled[HF_KEY_SIZE];
     struct filling f = {.key = filled, .hash = HF_FNV_START};
     const char *p = template;
+    enum hf_err err;
 
     while (*p) {
         const char *end;
-        enum hf_err err;
 
         if (*p != '{') {
             fill_byte(&f, *p++);
@@ -297,12 +267,10 @@ enum hf_err hf_key_expand(const char *template,
             f.size--;
         memcpy(filled + f.size, hash, sizeof(hash));
     }
-    {
-        enum hf_err err = judge_filled(template, filled, error);
-
-        if (err)
-            return err;
-    }
+    err = hf_key_check(filled, error);
+    if (err)
+        return error ? hf_error_wrap(error, "key template \"%.100s\"", template)
+                     : err;
     memcpy(key, filled, strlen(filled) + 1);
     return HF_ERR_OK;
 }
