@@ -11,30 +11,18 @@
 
 static int status_of(enum hf_err code)
 {
-    switch (code) {
-    case HF_ERR_USAGE:
-        return 400;
-    case HF_ERR_DENIED:
-        return 403;
-    case HF_ERR_CONFIG:
-    case HF_ERR_NOT_HELD:
-        return 404; /* an unknown class; no such hold to force */
-    case HF_ERR_LOST:
-        return 410;
-    case HF_ERR_FROZEN:
-        return 423;
-    case HF_ERR_QUOTA:
-        return 429;
-    case HF_ERR_UNAVAILABLE:
-    case HF_ERR_SEALED:
-    case HF_ERR_OVERLOADED:
-    case HF_ERR_NOMEM:
-    case HF_ERR_NOSPACE:
-    case HF_ERR_DAMAGED:
-        return 503;
-    default:
-        return 500;
-    }
+    static const int statuses[HF_ERR_COUNT] = {
+        [HF_ERR_USAGE] = 400,    [HF_ERR_DENIED] = 403,
+        [HF_ERR_CONFIG] = 404,   /* an unknown class */
+        [HF_ERR_NOT_HELD] = 404, /* no such hold to force */
+        [HF_ERR_LOST] = 410,     [HF_ERR_FROZEN] = 423,
+        [HF_ERR_QUOTA] = 429,    [HF_ERR_UNAVAILABLE] = 503,
+        [HF_ERR_SEALED] = 503,   [HF_ERR_OVERLOADED] = 503,
+        [HF_ERR_NOMEM] = 503,    [HF_ERR_NOSPACE] = 503,
+        [HF_ERR_DAMAGED] = 503,
+    };
+
+    return statuses[code] ? statuses[code] : 500;
 }
 
 static enum hf_err add_problem(const struct hf_error *error,
