@@ -80,25 +80,25 @@ struct reader {
     const struct hf_yaml_node *said[FIELDS];
 };
 
-static enum hf_err read_span(struct reader *reader, const char *text,
+static enum hf_err read_span(struct reader *reader,
                              const struct hf_class_field *field,
-                             struct hf_yaml_mark mark, int64_t *to)
+                             const struct hf_yaml_node *node, char *to)
 {
     struct hf_error inner;
     struct hf_span span;
     int64_t ms;
 
-    if (hf_duration_parse(text, &span, &inner))
-        return hf_yaml_error(&reader->yaml, mark, reader->error, "%s: %s",
+    if (hf_duration_parse(node->text, &span, &inner))
+        return hf_yaml_error(&reader->yaml, node->mark, reader->error, "%s: %s",
                              field->path, inner.text);
     ms = hf_span_to_ms_up(span);
     if (ms < field->least || ms > field->most)
-        return hf_yaml_error(&reader->yaml, mark, reader->error,
+        return hf_yaml_error(&reader->yaml, node->mark, reader->error,
                              "%s: %.64s is out of range (%s to %s)",
-                             field->path, text,
+                             field->path, node->text,
                              hf_duration_print(hf_span_ms(field->least)).text,
                              hf_duration_print(hf_span_ms(field->most)).text);
-    *to = ms;
+    memcpy(to, &ms, sizeof(ms));
     return HF_ERR_OK;
 }
 
@@ -248,16 +248,11 @@ static enum hf_err read_value(struct reader *reader,
                               const struct hf_yaml_node *node)
 {
     char *to = (char *)&reader->class + field->offset;
-    int64_t ms;
-    enum hf_err err;
     int place;
 
     switch (field->kind) {
     case HF_CLASS_FIELD_SPAN:
-        err = read_span(reader, node->text, field, node->mark, &ms);
-        if (!err)
-            memcpy(to, &ms, sizeof(ms));
-        return err;
+        return read_span(reader, field, node, to);
     case HF_CLASS_FIELD_COUNT:
         return read_count(reader, field, node, to);
     case HF_CLASS_FIELD_CHOICE:

@@ -260,17 +260,14 @@ static enum hf_err read_folder(struct hf_classes *classes, DIR *folder,
 enum hf_err hf_classes_read_all(struct hf_classes *classes,
                                 struct hf_buf *findings, struct hf_error *error)
 {
-    struct hf_classes *fresh = malloc(sizeof(*fresh));
-    struct hf_classes old;
+    struct hf_classes fresh;
     DIR *folder;
     enum hf_err err;
 
-    if (!fresh)
-        return hf_error_set(error, HF_ERR_NOMEM, "out of memory for classes");
-    hf_classes_init(fresh, classes->sys, classes->folder);
+    hf_classes_init(&fresh, classes->sys, classes->folder);
     folder = opendir(classes->folder);
     if (folder) {
-        err = read_folder(fresh, folder, findings, error);
+        err = read_folder(&fresh, folder, findings, error);
         (void)closedir(folder);
     } else if (errno == ENOENT) {
         err = HF_ERR_OK;
@@ -280,14 +277,13 @@ enum hf_err hf_classes_read_all(struct hf_classes *classes,
             (void)hf_buf_printf(findings, "%s\n", error->text);
     }
     for (size_t i = 0; !err && hf_classes_built_in[i]; i++)
-        err = hf_classes_need(fresh, hf_classes_built_in[i]->name, error);
-    if (!err) {
-        old = *classes;
-        classes->known.count = fresh->known.count;
-        memcpy(classes->list, fresh->list, sizeof(classes->list));
-        *fresh = old;
+        err = hf_classes_need(&fresh, hf_classes_built_in[i]->name, error);
+    if (err) {
+        hf_classes_clear(&fresh);
+        return err;
     }
-    hf_classes_clear(fresh);
-    free(fresh);
-    return err;
+    hf_classes_clear(classes);
+    classes->known.count = fresh.known.count;
+    memcpy(classes->list, fresh.list, sizeof(classes->list));
+    return HF_ERR_OK;
 }

@@ -10,8 +10,9 @@
 /* Between two looks at a store that has no descriptor to wait for. */
 enum { LOOK_MS = 20 };
 
-static bool is_answered(struct hf_store *store, struct hf_sys *sys,
-                        struct hf_store_request *request)
+/* Submit the request and wait. Fails unless it is committed. */
+static enum hf_err ask(struct hf_store *store, struct hf_sys *sys,
+                       struct hf_store_request *request, struct hf_error *error)
 {
     struct hf_time until = hf_time_add(sys->steady(sys), LIMIT);
     struct pollfd ready = {.fd = store->ops->fd(store), .events = POLLIN};
@@ -20,11 +21,14 @@ static bool is_answered(struct hf_store *store, struct hf_sys *sys,
     while (hf_store_next(store, sys->steady(sys)) != request) {
         if (hf_time_reached(until, sys->steady(sys))) {
             store->ops->cancel(store, request);
-            return false;
+            return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                                "the store does not answer");
         }
         (void)poll(&ready, 1, LOOK_MS);
     }
-    return true;
+    if (request->outcome == HF_OUTCOME_COMMITTED)
+        return HF_ERR_OK;
+    return hf_error_set(error, request->error.code, "%s", request->error.text);
 }
 
 static enum hf_err take(const struct hf_store_request *request,
@@ -64,15 +68,12 @@ enum hf_err hf_secret_need(struct hf_store *store, struct hf_sys *sys,
     if (errnum)
         return hf_error_set_errno(error, err, errnum,
                                   "cannot get random bytes from the kernel");
-    (void)is_answered(store, sys, &request);
+    (void)ask(store, sys, &request, NULL);
     hf_store_request_clear(&request);
     branch = (struct hf_branch){.then = &get, .then_count = 1};
-    if (!is_answered(store, sys, &request))
-        (void)hf_error_set(error, err, "the store does not answer");
-    else if (request.outcome == HF_OUTCOME_COMMITTED)
+    err = ask(store, sys, &request, error);
+    if (!err)
         err = take(&request, key, error);
-    else
-        err = hf_error_set(error, request.error.code, "%s", request.error.text);
     hf_store_request_clear(&request);
     return err;
 }
@@ -85,13 +86,8 @@ enum hf_err hf_secret_wait(struct hf_store *store, struct hf_sys *sys,
     struct hf_branch branch = {.then = &get, .then_count = 1};
     struct hf_store_request request = {
         .kind = HF_STORE_TXN, .branches = &branch, .branch_count = 1};
-    enum hf_err err = HF_ERR_OK;
+    enum hf_err err = ask(store, sys, &request, error);
 
-    if (!is_answered(store, sys, &request))
-        err = hf_error_set(error, HF_ERR_UNAVAILABLE,
-                           "the store does not answer");
-    else if (request.outcome != HF_OUTCOME_COMMITTED)
-        err = hf_error_set(error, request.error.code, "%s", request.error.text);
     hf_store_request_clear(&request);
     return err;
 }
