@@ -407,10 +407,8 @@ enum hf_err arbiter_check_reader(const struct arbiter *arbiter,
 bool arbiter_is_certificate_name(const char *name, size_t size);
 /* Check the setting "proxies", which may be NULL. Errors: CONFIG. */
 enum hf_err arbiter_check_proxies(const char *list, struct hf_error *error);
-/* Does a class say who may use it? */
-bool arbiter_has_rules(const struct hf_classes *classes);
-/* The names of a user of this machine, for such rules; free them. NULL: out of
- * memory. */
+/* The names of a user of this machine, for rules about names; free them.
+ * NULL: out of memory. */
 char *arbiter_names(const struct hf_exchange *exchange);
 /* May it change the store as a whole? */
 bool arbiter_is_operator(const struct hf_peer *peer);

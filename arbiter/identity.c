@@ -184,15 +184,6 @@ bool arbiter_is_operator(const struct hf_peer *peer)
            (peer->uid == 0 || peer->uid == geteuid());
 }
 
-bool arbiter_has_rules(const struct hf_classes *classes)
-{
-    for (size_t i = 0; i < classes->known.count; i++) {
-        if (classes->list[i]->allow[0] || classes->list[i]->operators[0])
-            return true;
-    }
-    return false;
-}
-
 char *arbiter_names(const struct hf_exchange *exchange)
 {
     gid_t groups[GROUPS_MAX];

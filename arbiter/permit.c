@@ -80,7 +80,7 @@ int arbiter_permit(struct arbiter *arbiter, const struct hf_exchange *exchange,
     if (is_too_risky(arbiter, request, error))
         return 403;
     if (peer->kind == HF_PEER_UNIX &&
-        (is_personal || arbiter_has_rules(&arbiter->classes)))
+        (is_personal || hf_classes_have_rules(&arbiter->classes)))
         client->names = arbiter_names(exchange);
     if (is_personal) {
         int refusal = arbiter_oidc_identify(arbiter, exchange, identity,

@@ -24,15 +24,10 @@ static struct hf_local *local_of(struct hf_transport *transport)
  * then the rules fit nobody. */
 static const char *own_names(struct hf_local *local)
 {
-    const struct hf_core_classes *classes = &local->classes.known;
     gid_t groups[GROUPS_MAX];
-    bool has_rules = false;
     int count;
 
-    for (size_t i = 0; i < classes->count; i++)
-        has_rules = has_rules || classes->list[i]->allow[0] ||
-                    classes->list[i]->operators[0];
-    if (local->names || !has_rules)
+    if (local->names || !hf_classes_have_rules(&local->classes))
         return local->names;
     local->names = malloc(HF_NAMES_SIZE);
     groups[0] = getegid();

@@ -177,6 +177,15 @@ const struct hf_class *hf_classes_find(const struct hf_classes *classes,
     return NULL;
 }
 
+bool hf_classes_have_rules(const struct hf_classes *classes)
+{
+    for (size_t i = 0; i < classes->known.count; i++) {
+        if (classes->list[i]->allow[0] || classes->list[i]->operators[0])
+            return true;
+    }
+    return false;
+}
+
 enum hf_err hf_classes_need(struct hf_classes *classes, const char *name,
                             struct hf_error *error)
 {

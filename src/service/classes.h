@@ -51,6 +51,8 @@ void hf_classes_clear(struct hf_classes *classes);
 /* NULL if it has not been read. Valid until the classes are read again. */
 const struct hf_class *hf_classes_find(const struct hf_classes *classes,
                                        const char *name);
+/* Does a class say who may use it? */
+bool hf_classes_have_rules(const struct hf_classes *classes);
 
 /*
  * Read the class unless it is known already. A built-in one costs one
