@@ -373,10 +373,6 @@ static void epoch_answer(struct hf_op *op, struct hf_send *send)
 {
     struct hf_store_request *store = &send->store;
 
-    if (!op->request) {
-        hf_op_end(op);
-        return;
-    }
     if (op->state == LEASES) {
         was_shown(op, store);
         return;
@@ -402,16 +398,10 @@ static void epoch_answer(struct hf_op *op, struct hf_send *send)
 
 static void epoch_timer(struct hf_op *op)
 {
-    if (op->request && op->state == WAITING)
+    if (op->state == WAITING)
         advance(op);
     else if (op->state == PAUSE)
         read_all(op);
-}
-
-static void epoch_gone(struct hf_op *op)
-{
-    /* A seal or an advance that was sent may still commit. */
-    hf_op_end(op);
 }
 
 const struct hf_op_kind hf_op_epoch_show = {
@@ -420,7 +410,7 @@ const struct hf_op_kind hf_op_epoch_show = {
     .start = show_start,
     .answer = epoch_answer,
     .timer = epoch_timer,
-    .gone = epoch_gone,
+    .gone = hf_op_end,
 };
 
 const struct hf_op_kind hf_op_epoch_advance = {
@@ -429,5 +419,6 @@ const struct hf_op_kind hf_op_epoch_advance = {
     .start = advance_start,
     .answer = epoch_answer,
     .timer = epoch_timer,
-    .gone = epoch_gone,
+    /* A seal or an advance that was sent may still commit. */
+    .gone = hf_op_end,
 };

@@ -294,10 +294,6 @@ static void list_answer(struct hf_op *op, struct hf_send *send)
 {
     struct hf_store_request *store = &send->store;
 
-    if (!op->request) {
-        hf_op_end(op);
-        return;
-    }
     if (op->state == LEASES) {
         size_t at = op->u.looking.next++;
         struct hf_hold_info *info = &op->request->out.records.infos[at];

@@ -263,10 +263,6 @@ static void renew_answer(struct hf_op *op, struct hf_send *send)
 {
     struct hf_store_request *store = &send->store;
 
-    if (!op->request) {
-        hf_op_end(op);
-        return;
-    }
     switch (store->outcome) {
     case HF_OUTCOME_COMMITTED:
         if (op->state == KEEPALIVE) {
