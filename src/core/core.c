@@ -201,8 +201,7 @@ void hf_op_prefixes(struct hf_op *op, const char *prefix)
     hf_paths_prefixes(&op->paths, paths_room(op), prefix);
 }
 
-static void dispatch(struct hf_core *core, struct hf_op *op,
-                     struct hf_send *send)
+void hf_send(struct hf_core *core, struct hf_op *op, struct hf_send *send)
 {
     hf_assert(!send->out && !(op && op->ended));
     send->op = op;
@@ -221,7 +220,7 @@ void hf_op_send(struct hf_op *op, struct hf_send *send)
         limit = hf_span_max(limit, core->options.renew_limit);
     send->store.by_operator =
         op->request && hf_request_row(op->request)->sender >= HF_SENDER_PERSON;
-    dispatch(core, op, send);
+    hf_send(core, op, send);
     hf_timers_set(&core->timers, &op->timer, hf_time_add(core->now, limit));
 }
 
@@ -231,11 +230,6 @@ bool hf_op_may_exist(const struct hf_op *op, const char *path)
 
     return !traits->has_seen ||
            traits->has_seen(traits->context, hf_bytes_of(path));
-}
-
-void hf_send_watch(struct hf_core *core, struct hf_op *op, struct hf_send *send)
-{
-    dispatch(core, op, send);
 }
 
 void hf_send_cancel(struct hf_core *core, struct hf_send *send)

@@ -505,10 +505,9 @@ void hf_op_paths(struct hf_op *op, const char *key, const char *session,
 void hf_op_prefixes(struct hf_op *op, const char *prefix);
 /* Send a request, with a deadline for the answer. */
 void hf_op_send(struct hf_op *op, struct hf_send *send);
-/* The same for a watch, which has no deadline. `op` is NULL if it belongs to a
+/* The same without a deadline, for a watch. `op` is NULL if it belongs to a
  * wait queue of core->queues. */
-void hf_send_watch(struct hf_core *core, struct hf_op *op,
-                   struct hf_send *send);
+void hf_send(struct hf_core *core, struct hf_op *op, struct hf_send *send);
 /* Does nothing if the store does not have it. */
 void hf_send_cancel(struct hf_core *core, struct hf_send *send);
 /* Have kind->timer called. Not while an answer is due. */

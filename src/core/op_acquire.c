@@ -77,10 +77,10 @@ void hf_acquire_reads(struct hf_op *op, enum hf_side side)
     (void)hf_txn_get(txn, side, op->paths.wait);
     (void)hf_txn_get(txn, side, op->paths.min_hold);
     if (op->core->options.traits.cheap_conflict)
-        (void)hf_txn_list(txn, side, op->paths.shares, 1);
+        hf_txn_list(txn, side, op->paths.shares, 1);
     else /* any one of them, which saves sorting them */
-        (void)hf_txn_range(txn, side, op->paths.shares, "", 1);
-    (void)hf_txn_list(txn, side, op->paths.waits, WAITS_READ);
+        hf_txn_range(txn, side, op->paths.shares, "", 1);
+    hf_txn_list(txn, side, op->paths.waits, WAITS_READ);
 }
 
 void hf_acquire_see(const struct hf_op *op, struct hf_acquire_seen *seen)

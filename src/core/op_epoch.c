@@ -29,8 +29,8 @@ static void read_all(struct hf_op *op)
     hf_txn_begin(&op->txn);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.epoch);
     if (!ignores_leases(op) && !op->core->options.traits.shows_all_leases)
-        (void)hf_txn_range(&op->txn, HF_THEN, op->paths.session,
-                           op->u.epoch.after, HF_STORE_LIST_MAX);
+        hf_txn_range(&op->txn, HF_THEN, op->paths.session, op->u.epoch.after,
+                     HF_STORE_LIST_MAX);
     op->state = READ;
     hf_op_send(op, &op->txn.send);
 }

@@ -109,14 +109,14 @@ static void start(struct hf_op *op)
     hf_path_of(op->u.expect.path, "expect", request->key);
     hf_txn_begin(&op->txn);
     if (request->kind == HF_REQUEST_EXPECT_LIST) {
-        (void)hf_txn_range(&op->txn, HF_THEN, op->u.expect.path, "",
-                           HF_STORE_LIST_MAX);
-        (void)hf_txn_range(&op->txn, HF_THEN, FORGOTTEN, "", HF_STORE_LIST_MAX);
+        hf_txn_range(&op->txn, HF_THEN, op->u.expect.path, "",
+                     HF_STORE_LIST_MAX);
+        hf_txn_range(&op->txn, HF_THEN, FORGOTTEN, "", HF_STORE_LIST_MAX);
     } else {
         name_sender(op, by);
         (void)hf_txn_get(&op->txn, HF_THEN, op->u.expect.path);
-        (void)hf_txn_count(&op->txn, HF_THEN, EXPECTED);
-        (void)hf_txn_count(&op->txn, HF_THEN, own_path(op, by, ""));
+        hf_txn_count(&op->txn, HF_THEN, EXPECTED);
+        hf_txn_count(&op->txn, HF_THEN, own_path(op, by, ""));
     }
     op->state = READ;
     hf_op_send(op, &op->txn.send);

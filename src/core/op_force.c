@@ -49,9 +49,9 @@ static void look(struct hf_op *op)
     hf_txn_begin(&op->txn);
     op->txn.send.store.expect = forcing->identity;
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.hold);
-    (void)hf_txn_range(&op->txn, HF_THEN, op->paths.shares, forcing->after,
-                       HF_STORE_LIST_MAX);
-    (void)hf_txn_list(&op->txn, HF_THEN, HF_PATH_REVOKED, HF_STORE_LIST_MAX);
+    hf_txn_range(&op->txn, HF_THEN, op->paths.shares, forcing->after,
+                 HF_STORE_LIST_MAX);
+    hf_txn_list(&op->txn, HF_THEN, HF_PATH_REVOKED, HF_STORE_LIST_MAX);
     (void)hf_txn_get(&op->txn, HF_THEN, forcing->request);
     (void)hf_txn_get(&op->txn, HF_THEN, forcing->event);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.min_hold);
@@ -438,8 +438,8 @@ static void list_start(struct hf_op *op)
     hf_path_of(forcing->request, "request", op->request->key);
     hf_txn_begin(&op->txn);
     if (op->request->in.force.all)
-        (void)hf_txn_list(&op->txn, HF_THEN, forcing->event, HF_STORE_LIST_MAX);
-    (void)hf_txn_list(&op->txn, HF_THEN, forcing->request, HF_STORE_LIST_MAX);
+        hf_txn_list(&op->txn, HF_THEN, forcing->event, HF_STORE_LIST_MAX);
+    hf_txn_list(&op->txn, HF_THEN, forcing->request, HF_STORE_LIST_MAX);
     hf_op_send(op, &op->txn.send);
 }
 

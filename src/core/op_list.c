@@ -26,7 +26,7 @@ static void read_begin(struct hf_op *op)
 static void read_send(struct hf_op *op)
 {
     if (op->core->options.is_shared)
-        (void)hf_txn_list(&op->txn, HF_THEN, HF_PATH_REVOKED, SHOW_MAX);
+        hf_txn_list(&op->txn, HF_THEN, HF_PATH_REVOKED, SHOW_MAX);
     hf_op_send(op, &op->txn.send);
 }
 
@@ -41,8 +41,8 @@ static void add_page(struct hf_op *op, const char *prefix)
     snprintf(after, HF_PATH_SIZE, "%.*s%s",
              (int)(strlen(prefix) - strlen(op->request->key)), prefix,
              op->u.looking.cursor);
-    (void)hf_txn_range(&op->txn, HF_THEN, prefix, after,
-                       skips ? HF_STORE_LIST_MAX : in->limit);
+    hf_txn_range(&op->txn, HF_THEN, prefix, after,
+                 skips ? HF_STORE_LIST_MAX : in->limit);
 }
 
 static void read_page(struct hf_op *op)
@@ -64,9 +64,9 @@ static void read_page(struct hf_op *op)
         add_page(op, op->paths.min_hold);
     }
     if (!request->in.list.ended && !request->in.list.after[0]) {
-        (void)hf_txn_count(&op->txn, HF_THEN, op->paths.hold);
-        (void)hf_txn_count(&op->txn, HF_THEN, op->paths.shares);
-        (void)hf_txn_count(&op->txn, HF_THEN, op->paths.waits);
+        hf_txn_count(&op->txn, HF_THEN, op->paths.hold);
+        hf_txn_count(&op->txn, HF_THEN, op->paths.shares);
+        hf_txn_count(&op->txn, HF_THEN, op->paths.waits);
     }
     read_send(op);
 }
@@ -153,8 +153,8 @@ static void show_start(struct hf_op *op)
     hf_op_paths(op, op->request->key, NULL, NULL);
     read_begin(op);
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.hold);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.shares, SHOW_MAX);
-    (void)hf_txn_list(&op->txn, HF_THEN, op->paths.waits, waiters_to_show(op));
+    hf_txn_list(&op->txn, HF_THEN, op->paths.shares, SHOW_MAX);
+    hf_txn_list(&op->txn, HF_THEN, op->paths.waits, waiters_to_show(op));
     (void)hf_txn_get(&op->txn, HF_THEN, op->paths.min_hold);
     read_send(op);
 }

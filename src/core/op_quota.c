@@ -20,12 +20,9 @@ static void quota_start(struct hf_op *op)
     }
     hf_op_prefixes(op, op->request->key);
     hf_txn_begin(&op->txn);
-    (void)hf_txn_range(&op->txn, HF_THEN, op->paths.hold, "",
-                       HF_STORE_LIST_MAX);
-    (void)hf_txn_range(&op->txn, HF_THEN, op->paths.shares, "",
-                       HF_STORE_LIST_MAX);
-    (void)hf_txn_range(&op->txn, HF_THEN, op->paths.waits, "",
-                       HF_STORE_LIST_MAX);
+    hf_txn_range(&op->txn, HF_THEN, op->paths.hold, "", HF_STORE_LIST_MAX);
+    hf_txn_range(&op->txn, HF_THEN, op->paths.shares, "", HF_STORE_LIST_MAX);
+    hf_txn_range(&op->txn, HF_THEN, op->paths.waits, "", HF_STORE_LIST_MAX);
     op->state = FIND;
     hf_op_send(op, &op->txn.send);
 }

@@ -39,7 +39,7 @@ static void reads(struct hf_op *op, enum hf_side side)
 {
     (void)hf_txn_get(&op->txn, side, mine(op));
     (void)hf_txn_get(&op->txn, side, op->paths.epoch);
-    (void)hf_txn_list(&op->txn, side, op->paths.waits, HF_HANDOFF_MAX);
+    hf_txn_list(&op->txn, side, op->paths.waits, HF_HANDOFF_MAX);
     (void)hf_txn_get(&op->txn, side, op->paths.hold);
     (void)hf_txn_get(&op->txn, side, op->paths.min_hold);
 }
@@ -93,9 +93,9 @@ static void put_result(struct hf_op *op)
         hf_txn_put(&op->txn, HF_THEN, release->ran_path, release->ran.text,
                    release->ran.size, 0);
     if (release->sweeps)
-        (void)hf_txn_range(&op->txn, HF_THEN,
-                           hf_last_run_prefix(op->core->wall, HF_PERIOD_STALE),
-                           "", SWEEP_MAX);
+        hf_txn_range(&op->txn, HF_THEN,
+                     hf_last_run_prefix(op->core->wall, HF_PERIOD_STALE), "",
+                     SWEEP_MAX);
 }
 
 /* Delete what put_result has listed. False: there is nothing to do. */

@@ -246,7 +246,7 @@ static void watch(struct hf_core *core, struct hf_wait_queue *queue)
     /* The head of the queue must know that it is, because it polls for all. */
     store->wake =
         queue->first->deep ? HF_WAKE_CHANGED_OR_FIRST : HF_WAKE_CHANGED;
-    hf_send_watch(core, NULL, &queue->watch);
+    hf_send(core, NULL, &queue->watch);
 }
 
 /* Let the first waiter look, in the next step, how things are. */

@@ -52,7 +52,7 @@ static void watch_on(struct hf_op *op, uint64_t after)
     store->prefix = hf_bytes_of(HF_PATH_ROOT);
     store->after = after;
     store->until = op->request->in.watch.until;
-    hf_send_watch(op->core, op, &op->txn.send);
+    hf_send(op->core, op, &op->txn.send);
 }
 
 static void watch_start(struct hf_op *op)

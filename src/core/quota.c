@@ -67,7 +67,7 @@ size_t hf_space_count(struct hf_txn *txn, const char *name,
 
         hf_path_of(path, nouns[i], name);
         memcpy(paths[i], path, strlen(path) + 1);
-        (void)hf_txn_count(txn, HF_THEN, paths[i]);
+        hf_txn_count(txn, HF_THEN, paths[i]);
     }
     return at;
 }

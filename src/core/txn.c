@@ -80,24 +80,16 @@ void hf_txn_delete_prefix(struct hf_txn *txn, enum hf_side side,
     (void)action(txn, side, HF_DO_DELETE_PREFIX, prefix);
 }
 
-static size_t last_place(const struct hf_txn *txn, enum hf_side side)
-{
-    return (side == HF_THEN ? txn->branch.then_count
-                            : txn->branch.otherwise_count) -
-           1;
-}
-
 size_t hf_txn_get(struct hf_txn *txn, enum hf_side side, const char *key)
 {
-    (void)action(txn, side, HF_DO_GET, key);
-    return last_place(txn, side);
+    return (size_t)(action(txn, side, HF_DO_GET, key) -
+                    (side == HF_THEN ? txn->then : txn->otherwise));
 }
 
-size_t hf_txn_list(struct hf_txn *txn, enum hf_side side, const char *prefix,
-                   uint32_t limit)
+void hf_txn_list(struct hf_txn *txn, enum hf_side side, const char *prefix,
+                 uint32_t limit)
 {
     action(txn, side, HF_DO_LIST, prefix)->limit = limit;
-    return last_place(txn, side);
 }
 
 const struct hf_action_result *hf_txn_list_of(const struct hf_txn *txn,
@@ -116,24 +108,18 @@ const struct hf_record *hf_txn_record(const struct hf_txn *txn, size_t index)
     return result->record_count > 0 ? &result->records[0] : NULL;
 }
 
-size_t hf_txn_range(struct hf_txn *txn, enum hf_side side, const char *prefix,
-                    const char *after, uint32_t limit)
+void hf_txn_range(struct hf_txn *txn, enum hf_side side, const char *prefix,
+                  const char *after, uint32_t limit)
 {
-    size_t at = hf_txn_list(txn, side, prefix, limit);
-    struct hf_action *range =
-        side == HF_THEN ? &txn->then[at] : &txn->otherwise[at];
+    struct hf_action *range = action(txn, side, HF_DO_RANGE, prefix);
 
-    range->kind = HF_DO_RANGE;
+    range->limit = limit;
     range->value = hf_bytes_of(after);
-    return at;
 }
 
-size_t hf_txn_count(struct hf_txn *txn, enum hf_side side, const char *prefix)
+void hf_txn_count(struct hf_txn *txn, enum hf_side side, const char *prefix)
 {
-    size_t at = hf_txn_get(txn, side, prefix);
-
-    (side == HF_THEN ? txn->then : txn->otherwise)[at].kind = HF_DO_COUNT;
-    return at;
+    (void)action(txn, side, HF_DO_COUNT, prefix);
 }
 
 bool hf_range_goes_on(const struct hf_action_result *range, char *after,

@@ -41,16 +41,15 @@ void hf_txn_put(struct hf_txn *txn, enum hf_side side, const char *key,
 void hf_txn_delete(struct hf_txn *txn, enum hf_side side, const char *key);
 void hf_txn_delete_prefix(struct hf_txn *txn, enum hf_side side,
                           const char *prefix);
-/* These return the index of the action, for hf_txn_record and hf_txn_list_of.
- */
+/* Returns the index of the action, for hf_txn_record and hf_txn_list_of. */
 size_t hf_txn_get(struct hf_txn *txn, enum hf_side side, const char *key);
-size_t hf_txn_list(struct hf_txn *txn, enum hf_side side, const char *prefix,
-                   uint32_t limit);
+void hf_txn_list(struct hf_txn *txn, enum hf_side side, const char *prefix,
+                 uint32_t limit);
 
 /* In the order of their paths, behind the path `after`, which may be "". */
-size_t hf_txn_range(struct hf_txn *txn, enum hf_side side, const char *prefix,
-                    const char *after, uint32_t limit);
-size_t hf_txn_count(struct hf_txn *txn, enum hf_side side, const char *prefix);
+void hf_txn_range(struct hf_txn *txn, enum hf_side side, const char *prefix,
+                  const char *after, uint32_t limit);
+void hf_txn_count(struct hf_txn *txn, enum hf_side side, const char *prefix);
 /* Has a range more records than it has returned? Then `after` becomes the last
  * path. It has `size` bytes. */
 bool hf_range_goes_on(const struct hf_action_result *range, char *after,
