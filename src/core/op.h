@@ -593,6 +593,8 @@ const struct hf_class *hf_policy_find_class(const struct hf_core *core,
                                             const char *name);
 /* False for a class that is unknown. */
 bool hf_policy_is_fenced(const struct hf_op *op, const char *class_name);
+/* Is the key of the request valid? False: it has failed and ended. */
+bool hf_policy_has_valid_key(struct hf_op *op);
 /* The class of the request. NULL: the operation has failed and ended. */
 const struct hf_class *hf_policy_class(struct hf_op *op);
 /* Does the shard map let the key have a new holder or waiter in this store? The

@@ -63,12 +63,11 @@ static void force_start(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
     const char *reason = request->in.force.reason;
-    struct hf_error error;
 
     if (op->state != START) {
         look(op);
-    } else if (hf_key_check(request->key, &error)) {
-        hf_op_fail_with(op, &error);
+    } else if (!hf_policy_has_valid_key(op)) {
+        return;
     } else if (request->kind == HF_REQUEST_FORCE &&
                !reason[strspn(reason, " \t\n")]) {
         hf_op_fail(op, HF_ERR_USAGE, "a force-release needs a reason");

@@ -142,13 +142,8 @@ static uint32_t waiters_to_show(const struct hf_op *op)
 
 static void show_start(struct hf_op *op)
 {
-    struct hf_error error;
-
-    if (hf_key_check(op->request->key, &error)) {
-        hf_op_fail_with(op, &error);
-        return;
-    }
-    if (!hf_policy_allows_look(op) || !hf_seal_known(op))
+    if (!hf_policy_has_valid_key(op) || !hf_policy_allows_look(op) ||
+        !hf_seal_known(op))
         return;
     hf_op_paths(op, op->request->key, NULL, NULL);
     read_begin(op);

@@ -266,7 +266,6 @@ static void release_start(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
     struct hf_request *request = op->request;
-    struct hf_error error;
 
     if (op->state == HANDOFF || op->state == SHARED_HANDOFF) {
         /* Started again: the epoch is now known. */
@@ -282,10 +281,8 @@ static void release_start(struct hf_op *op)
     release->session = request->session;
     release->lease = request->session.lease;
     release->last = request->in.hold.last;
-    if (hf_key_check(release->hold.key, &error)) {
-        hf_op_fail_with(op, &error);
+    if (!hf_policy_has_valid_key(op))
         return;
-    }
     note_own_result(op);
     hf_op_paths(op, release->hold.key,
                 release->session.id[0] ? release->session.id : NULL,

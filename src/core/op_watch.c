@@ -57,13 +57,8 @@ static void watch_on(struct hf_op *op, uint64_t after)
 
 static void watch_start(struct hf_op *op)
 {
-    struct hf_error error;
-
-    if (op->request->whole && hf_key_check(op->request->key, &error)) {
-        hf_op_fail_with(op, &error);
-        return;
-    }
-    watch_on(op, op->request->in.watch.after);
+    if (!op->request->whole || hf_policy_has_valid_key(op))
+        watch_on(op, op->request->in.watch.after);
 }
 
 static bool is_same_grant(const struct hf_hold_info *a,

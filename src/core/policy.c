@@ -249,6 +249,16 @@ bool hf_policy_shows_rules(const struct hf_op *op)
     return true;
 }
 
+bool hf_policy_has_valid_key(struct hf_op *op)
+{
+    struct hf_error error;
+
+    if (!hf_key_check(op->request->key, &error))
+        return true;
+    hf_op_fail_with(op, &error);
+    return false;
+}
+
 bool hf_policy_allows_look(struct hf_op *op)
 {
     if (hf_policy_shows(op, op->request->key))
@@ -502,12 +512,9 @@ bool hf_policy_allows_forget(struct hf_op *op)
     const struct hf_request *request = op->request;
     const char *names = request->caller.names ? request->caller.names : "";
     bool is_reserved = false, is_allowed = false;
-    struct hf_error error;
 
-    if (hf_key_check(request->key, &error)) {
-        hf_op_fail_with(op, &error);
+    if (!hf_policy_has_valid_key(op))
         return false;
-    }
     if (!op->core->options.is_shared || request->caller.sees_all)
         return true;
     for (size_t i = 0; i < classes->count; i++) {
@@ -531,13 +538,7 @@ bool hf_policy_allows_forget(struct hf_op *op)
 
 static bool allows_lock(struct hf_op *op, const struct hf_class *class)
 {
-    struct hf_error error;
-
-    if (hf_key_check(op->request->key, &error)) {
-        hf_op_fail_with(op, &error);
-        return false;
-    }
-    return allows_mode(op, class) &&
+    return hf_policy_has_valid_key(op) && allows_mode(op, class) &&
            (op->request->kind == HF_REQUEST_MIN_HOLD
                 ? allows_keep(op, class)
                 : allows_wait(op, class)) &&
