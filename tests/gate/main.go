@@ -150,7 +150,10 @@ func carryOut(ctx context.Context, p plan) verdict {
 	for _, name := range []string{"PATH", "HF_SRC", "HF_BUILD", "HF_PEERS"} {
 		cmd.Env = append(cmd.Env, name+"="+os.Getenv(name))
 	}
-	cmd.SysProcAttr = &unix.SysProcAttr{Pdeathsig: unix.SIGKILL,
+	// The kernel shares the processors among sessions (autogroup, see sched(7)), and each server
+	// has its own. In one session, all histories together would carry their packets with the
+	// share of one server.
+	cmd.SysProcAttr = &unix.SysProcAttr{Pdeathsig: unix.SIGKILL, Setsid: true,
 		Cloneflags: unix.CLONE_NEWPID | unix.CLONE_NEWNS | unix.CLONE_NEWNET | unix.CLONE_NEWIPC}
 	if out, err := cmd.CombinedOutput(); err != nil {
 		v.trouble = cmp.Or(strings.TrimSpace(string(out)), err.Error())
