@@ -383,7 +383,7 @@ enum hf_err hf_archive_verify(const struct hf_sink_options *options,
     enum hf_err err = hf_sink_archive_open(options, &sink, error);
 
     memset(proof, 0, sizeof(*proof));
-    if (err)
+    if (!sink)
         return err;
     err = verify((struct archive *)sink, head, proof, error);
     archive_close(sink);
