@@ -53,8 +53,12 @@ static enum hf_err copy(const void *text, int size, char **to)
     for (int i = 0; i < size; i++)
         if (bytes[i] < ' ' || bytes[i] == 0x7f)
             return HF_ERR_DENIED;
-    *to = strndup(text, (size_t)size);
-    return *to ? HF_ERR_OK : HF_ERR_NOMEM;
+    *to = malloc((size_t)size + 1);
+    if (!*to)
+        return HF_ERR_NOMEM;
+    memcpy(*to, bytes, (size_t)size);
+    (*to)[size] = '\0';
+    return HF_ERR_OK;
 }
 
 /* One of the alternative names. */
