@@ -4,6 +4,7 @@ package main
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -11,8 +12,8 @@ import (
 	"log"
 	"math/rand/v2"
 	"net"
+	"runtime"
 	"strconv"
-	"strings"
 	"time"
 )
 
@@ -25,8 +26,12 @@ type connection struct {
 // need more of the two processors than the arbiter does.
 var pools []chan *connection
 
+func request(method, path, body string) []byte {
+	return fmt.Appendf(nil, "%s /v1/%s HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s", method, path, len(body), body)
+}
+
 // call returns the status, or 0 if there was no answer.
-func call(arbiter int, method, path, body string) (status int, answer []byte) {
+func call(arbiter int, request []byte) (status int, answer []byte) {
 	c := <-pools[arbiter]
 	defer func() { pools[arbiter] <- c }()
 	if c == nil {
@@ -37,13 +42,13 @@ func call(arbiter int, method, path, body string) (status int, answer []byte) {
 		c = &connection{conn, bufio.NewReader(conn)}
 	}
 	c.SetDeadline(time.Now().Add(*ttl))
-	fmt.Fprintf(c, "%s /v1/%s HTTP/1.1\r\nHost: a\r\nContent-Length: %d\r\n\r\n%s", method, path, len(body), body)
-	line, err := c.reader.ReadString('\n')
-	for ; err == nil && line != "\r\n"; line, err = c.reader.ReadString('\n') {
+	c.Write(request)
+	line, err := c.reader.ReadSlice('\n')
+	for ; err == nil && string(line) != "\r\n"; line, err = c.reader.ReadSlice('\n') {
 		if status == 0 {
-			status = must(strconv.Atoi(line[9:12]))
-		} else if size, ok := strings.CutPrefix(line, "Content-Length: "); ok {
-			answer = make([]byte, must(strconv.Atoi(strings.TrimSpace(size))))
+			status = must(strconv.Atoi(string(line[9:12])))
+		} else if size, ok := bytes.CutPrefix(line, []byte("Content-Length: ")); ok {
+			answer = make([]byte, must(strconv.Atoi(string(bytes.TrimSpace(size)))))
 		}
 	}
 	if err == nil {
@@ -69,7 +74,7 @@ func acquire(key, member string) grant {
 	body := fmt.Sprintf(`{%s,"grant":"%032x"}`, member, rand.Uint64())
 	for ; ; g.arbiter = (g.arbiter + 1) % len(pools) {
 		g.sent = time.Now()
-		switch status, answer := call(g.arbiter, "POST", "locks/"+key, body); status {
+		switch status, answer := call(g.arbiter, request("POST", "locks/"+key, body)); status {
 		case 201:
 			must(0, json.Unmarshal(answer, &g))
 			return g
@@ -87,12 +92,13 @@ func acquire(key, member string) grant {
 // renew stays with the arbiter that answers, and checks one hold, as lockrun does.
 func renew(g grant) {
 	body := fmt.Sprintf(`{"holds":[{"key":%q,"token":%q,"grant":%q}]}`, g.key, g.Token, g.Grant)
+	renewal := request("PUT", "sessions/"+g.Session, body)
 	for next := g.sent.Add(*ttl / 3); ; {
 		time.Sleep(time.Until(next))
 		sent := time.Now()
-		status, answer := call(g.arbiter, "PUT", "sessions/"+g.Session, body)
+		status, answer := call(g.arbiter, renewal)
 		switch {
-		case time.Since(g.sent) > *ttl, status == 410, status == 200 && !strings.Contains(string(answer), `"stands":true`):
+		case time.Since(g.sent) > *ttl, status == 410, status == 200 && !bytes.Contains(answer, []byte(`"stands":true`)):
 			lost.Add(1)
 			return
 		case status == 200:
@@ -105,6 +111,7 @@ func renew(g grant) {
 }
 
 func hold() {
+	runtime.GOMAXPROCS(1) // a second thread would mostly spin, at the cost of the servers
 	for range flag.Args() {
 		pool := make(chan *connection, *connections)
 		for range cap(pool) {
@@ -124,6 +131,6 @@ func hold() {
 		start := time.Now()
 		g := acquire(fmt.Sprint("short/job/", rand.Uint64()), newSession)
 		grants.since(start)
-		call(g.arbiter, "DELETE", fmt.Sprintf("locks/%s?token=%s&session=%s&last=true", g.key, g.Token, g.Session), "")
+		call(g.arbiter, request("DELETE", fmt.Sprintf("locks/%s?token=%s&session=%s&last=true", g.key, g.Token, g.Session), ""))
 	})
 }

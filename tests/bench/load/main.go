@@ -85,8 +85,9 @@ func each(clients, count int, do func(int)) {
 
 // sustain opens all sessions, and then runs 20 short jobs a second.
 func sustain(open func(int), job func()) {
-	// Collecting 42,000 stacks takes 100 ms, which would show as the server's latency.
-	debug.SetGCPercent(600)
+	// Collecting 42,000 stacks takes 200 ms, which would show as the server's latency.
+	debug.SetGCPercent(-1)
+	debug.SetMemoryLimit(2 << 30)
 	signals := make(chan os.Signal, 4)
 	signal.Notify(signals, syscall.SIGUSR1, syscall.SIGTERM)
 	go func() {
