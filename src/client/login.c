@@ -16,8 +16,8 @@
 #include "base/file.h"
 #include "base/siphash.h"
 #include "client/failover.h"
-#include "client/https.h"
 #include "client/provider.h"
+#include "client/remote.h"
 
 enum { WORD_SIZE = 256, FILE_MAX = 3 * HF_LOGIN_TOKEN_SIZE };
 /* Between two polls, as RFC 8628 says; and the most that we agree to. */
@@ -292,17 +292,13 @@ enum hf_err hf_login(struct hf_sys *sys, const char *store,
     struct welcome welcome = {.issuer = ""};
     struct login login = {.client = ""};
     struct hf_http_client *http;
-    struct hf_config config;
     char path[PATH_MAX];
     enum hf_err err;
 
     if (!path_of(store, path))
         return hf_error_set(error, HF_ERR_CONFIG,
                             "there is no place to keep the login; set HOME");
-    if (hf_config_read(sys, hf_config_file(), &config, error))
-        return error->code;
-    err = hf_https_client_new(store, &config, &http, error);
-    hf_config_clear(&config);
+    err = hf_remote_connect(sys, store, &http, error);
     if (err)
         return err;
     if (greet(sys, http, false, &welcome, error) ||

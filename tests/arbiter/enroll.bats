@@ -38,6 +38,16 @@ from() {
     from web1.yaml /v1/locks | grep -F '"held":1'
 }
 
+@test "lockctl login uses the credentials also if the file names no store" {
+    https_start
+    enroll web1 "$port"
+    sed -i '/^store:/d' web1.yaml
+    HOLDFAST_CONFIG=$D/web1.yaml run lockctl --store="https://localhost:$port" login
+    echo "$output"
+    # Only the arbiter can say that it has no provider.
+    [[ $status == 78 && $output == *oidc* ]]
+}
+
 @test "lockrun uses the file as it is, on several hosts at once" {
     https_start
     enroll web1 "$port"
