@@ -174,7 +174,8 @@ enum hf_err command_filter(const struct lockfence_run *run)
     err = hf_fence_path_find(&filter.location, run->sys,
                              run->options->filter.mark, run->error);
     if (!err)
-        err = hf_fence_path_is_local(&filter.location, run->sys, run->error);
+        err = hf_fence_path_is_local(&filter.location, run->sys,
+                                     "put --mark on a local disk", run->error);
     if (!err)
         err = read_on(&filter);
     hf_fence_path_clear(&filter.location, run->sys);

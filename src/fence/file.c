@@ -24,7 +24,8 @@ enum hf_err hf_fence_file_open(struct hf_fence_file *file, struct hf_sys *sys,
     if (!err)
         err = hf_fence_mark_name(&file->location, "", name, error);
     if (!err && !force)
-        err = hf_fence_path_is_local(&file->location, sys, error);
+        err = hf_fence_path_is_local(&file->location, sys,
+                                     "--force writes anyway", error);
     if (!err)
         err = hf_fence_path_may_write(&file->location, error);
     return err;

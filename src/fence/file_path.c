@@ -194,7 +194,8 @@ enum hf_err hf_fence_path_may_write(const struct hf_fence_path *location,
 }
 
 enum hf_err hf_fence_path_is_local(const struct hf_fence_path *location,
-                                   struct hf_sys *sys, struct hf_error *error)
+                                   struct hf_sys *sys, const char *advice,
+                                   struct hf_error *error)
 {
     uint64_t type;
     int result = sys->fs_type(sys, location->folder, &type);
@@ -209,8 +210,7 @@ enum hf_err hf_fence_path_is_local(const struct hf_fence_path *location,
     return hf_error_set(
         error, HF_ERR_UNFENCED,
         "%s is on a file system (%s) whose locks and renames may not exclude "
-        "writers on other hosts, so it cannot be fenced (--force writes "
-        "anyway)",
-        location->path,
-        i < FS_COUNT ? file_systems[i].name : "of unknown kind");
+        "writers on other hosts, so it cannot be fenced (%s)",
+        location->path, i < FS_COUNT ? file_systems[i].name : "of unknown kind",
+        advice);
 }

@@ -45,9 +45,10 @@ enum hf_err hf_fence_path_may_write(const struct hf_fence_path *location,
                                     struct hf_error *error);
 
 /* Do locks and renames work reliably on this file system? UNFENCED: no, or
- * unknown. */
+ * unknown; the message then ends with `advice`. */
 enum hf_err hf_fence_path_is_local(const struct hf_fence_path *location,
-                                   struct hf_sys *sys, struct hf_error *error);
+                                   struct hf_sys *sys, const char *advice,
+                                   struct hf_error *error);
 
 /*
  * Set the error of a failed system call: NOSPACE, DENIED, NOMEM or UNAVAILABLE.

@@ -28,6 +28,14 @@ lines() { printf '%b\n' "$@" | lockfence filter --mark m >out; }
     contains 'token   9 '
 }
 
+@test "on an unknown file system, only a command that has --force advises it" {
+    expect 84 lockfence filter --mark /proc/m </dev/null
+    contains 'put --mark on a local disk'
+    [[ $output != *--force* ]]
+    expect 84 lockfence file write /proc/m --token 5 </dev/null
+    contains '--force writes anyway'
+}
+
 @test "lines with another grant or key than the mark are dropped, and the message says why" {
     expect 0 lockfence file write m --token 5 --grant a --key t/n/k </dev/null
     expect 81 lines '5\ta'
