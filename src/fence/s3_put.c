@@ -135,16 +135,17 @@ enum hf_err hf_s3_put(struct hf_s3 *s3, const struct hf_s3_put *put,
 {
     struct attempt attempt = {.s3 = s3, .put = put};
     enum hf_s3_fate fate = HF_S3_REFUSED;
+    char before[HF_S3_ETAG_SIZE] = ""; /* of the object that we replace */
 
     *result = (struct hf_s3_put_result){.tries = 0};
     snprintf(attempt.what, sizeof(attempt.what), "s3://%s/%s",
              put->name->bucket, put->name->key);
-    while (result->tries < ROUNDS_MAX) {
+    for (;;) {
         struct hf_error unread;
         enum hf_err failed =
             hf_s3_look(s3, put->name, &attempt.object, &unread);
 
-        if (failed && attempt.is_open)
+        if (failed && (attempt.is_open || result->tries == ROUNDS_MAX))
             return give_up(&attempt, fate, error);
         if (failed)
             return hf_error_set(error, failed, "%s", unread.text);
@@ -153,32 +154,28 @@ enum hf_err hf_s3_put(struct hf_s3 *s3, const struct hf_s3_put *put,
         if (result->tries && is_ours(&attempt)) {
             result->was_settled = true;
             memcpy(result->etag, attempt.object.etag, sizeof(result->etag));
-            return HF_ERR_OK;
+            break;
         }
+        if (result->tries == ROUNDS_MAX)
+            return give_up(&attempt, fate, error);
         failed = judge(&attempt, result, error);
         if (failed)
             return failed;
         result->tries++;
+        memcpy(before, attempt.object.etag, sizeof(before));
         failed = write_once(&attempt, &fate, result, error);
         if (failed)
             return failed;
-        result->is_etag_kept =
-            attempt.object.exists && !strcmp(result->etag, attempt.object.etag);
         if (fate == HF_S3_DONE)
-            return HF_ERR_OK;
+            break;
         if (fate == HF_S3_REFUSED)
             return give_up(&attempt, fate, error);
         if (fate == HF_S3_OPEN)
             attempt.is_open = true;
         hf_s3_wait(s3, result->tries);
     }
-    /* The last write may have succeeded after all. */
-    if (!hf_s3_look(s3, put->name, &attempt.object, NULL) &&
-        is_ours(&attempt)) {
-        result->was_settled = true;
-        return HF_ERR_OK;
-    }
-    return give_up(&attempt, fate, error);
+    result->is_etag_kept = before[0] && !strcmp(result->etag, before);
+    return HF_ERR_OK;
 }
 
 enum hf_err hf_s3_guard_bytes(struct hf_sys *sys,

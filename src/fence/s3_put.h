@@ -24,7 +24,7 @@ struct hf_s3_put {
 struct hf_s3_put_result {
     enum hf_fence_verdict verdict;
     unsigned int tries;
-    char etag[HF_S3_ETAG_SIZE];
+    char etag[HF_S3_ETAG_SIZE]; /* "": the store has sent none */
     bool is_etag_kept; /* the object had the same data before: see --stamp */
     bool was_settled;  /* the answer was lost, but the object is ours */
 };

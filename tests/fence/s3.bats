@@ -182,6 +182,22 @@ END
     [ "$(requests '^PUT')" = 1 ]
 }
 
+@test "a PUT whose answer is lost reports the ETag, also in the last round" {
+    stub fail-put=10:500-after,all:409
+    expect 0 put one s3://fence/o -t 7 --json
+    contains '"settled":true,"tries":10'
+    contains "$(echo one | md5sum | cut -c1-32)"
+    contains '"etag_kept":false'
+}
+
+@test "a PUT whose answer is lost warns of the same bytes, too" {
+    stub fail-put=2:drop-after
+    expect 0 put one s3://fence/o -t 7
+    expect 0 put one s3://fence/o -t 8 --json
+    contains '"etag_kept":true,"settled":true'
+    contains 'the object already had the same bytes'
+}
+
 @test "a failed PUT is repeated with the same condition" {
     local how
     for how in drop-before 500 503 409; do

@@ -17,7 +17,7 @@ Faults:
   not-implemented    answer requests with conditions with 501
   no-bucket          answer writes with "no such bucket"
   cut-get            answer GET with half of the data, then close the connection
-Faults of the Nth PUT (counted from 1, or "all"), as fail-put=N:HOW:
+Faults of the Nth PUT (counted from 1, or "all"), as fail-put=N:HOW[,N:HOW...]:
   drop-after   write, then close the connection without an answer
   drop-before  close the connection without writing
   500-after    write, then answer with 500
@@ -250,8 +250,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         with lock:
             puts += 1
             number = puts
-        which, _, how = options.get("fail-put", "").partition(":")
-        return how if which in (str(number), "all") else ""
+        for fault in options.get("fail-put", "").split(","):
+            which, _, how = fault.partition(":")
+            if which in (str(number), "all"):
+                return how
+        return ""
 
     def keep(self, body):
         headers = [] if "drop-meta" in options else [
