@@ -49,6 +49,14 @@ END
     within 30 eval '! has_metric t/nightly'
 }
 
+@test "--check leaves out what an HTTP client has not said about itself" {
+    arbiter_start
+    ask POST /v1/locks/a/b/c '{"ttl_ms":5000}'
+    within 30 reports 'a/b/c: its last run failed'
+    [[ $output == *'): a program, started by '*' on an unknown host at 20'* ]]
+    [[ $output != *pid* ]]
+}
+
 @test "who may not lock a key can neither see, forget nor complete its job" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     printf 'allow: [unix:daemon]\nreserves: ["pay/*"]\n' >"$D/classes/pay.yaml"
