@@ -7,6 +7,7 @@
 #include "audit/spans.h"
 #include "base/json.h"
 #include "cli/opts.h"
+#include "cli/table.h"
 
 struct lockaudit {
     struct hf_opts opts;
@@ -65,18 +66,14 @@ enum hf_err question_run(struct lockaudit *audit, struct question *question,
 /* Add key, from, until, holds, waits and gaps to the open object. */
 void question_json(const struct question *question, struct hf_json *json);
 
-/* Safe for a terminal. */
-struct words {
-    char text[512];
-};
-
-struct words words_of(const char *format, ...)
-    __attribute__((format(printf, 1, 2)));
+/* These phrases are safe for a terminal. */
+struct phrase words_escape(struct phrase raw);
+#define words_of(...) words_escape(phrase_of(__VA_ARGS__))
 /* "alice's backup (pid 7 on db1)" */
-struct words words_of_holder(const struct hf_audit_span *span);
+struct phrase words_of_holder(const struct hf_audit_span *span);
 /* "released, exit 3" */
-struct words words_of_end(const struct hf_audit_span *span);
+struct phrase words_of_end(const struct hf_audit_span *span);
 /* "the history has a gap between ... and ..." */
-struct words words_of_gap(const struct hf_audit_span *gap);
+struct phrase words_of_gap(const struct hf_audit_span *gap);
 
 #endif

@@ -133,20 +133,15 @@ void question_json(const struct question *question, struct hf_json *json)
     }
 }
 
-struct words words_of(const char *format, ...)
+struct phrase words_escape(struct phrase raw)
 {
-    struct words raw;
-    struct words safe = {""};
-    va_list args;
+    struct phrase safe = {""};
 
-    va_start(args, format);
-    vsnprintf(raw.text, sizeof(raw.text), format, args);
-    va_end(args);
     hf_escape_cut(safe.text, sizeof(safe.text), raw.text, strlen(raw.text));
     return safe;
 }
 
-struct words words_of_holder(const struct hf_audit_span *span)
+struct phrase words_of_holder(const struct hf_audit_span *span)
 {
     const struct hf_holder *who = &span->who;
 
@@ -157,7 +152,7 @@ struct words words_of_holder(const struct hf_audit_span *span)
                     hf_holder_where(who));
 }
 
-struct words words_of_end(const struct hf_audit_span *span)
+struct phrase words_of_end(const struct hf_audit_span *span)
 {
     static const char *const sentences[][2] = {
         {"", "has not ended"},
@@ -182,7 +177,7 @@ struct words words_of_end(const struct hf_audit_span *span)
     return words_of("%s", end);
 }
 
-struct words words_of_gap(const struct hf_audit_span *gap)
+struct phrase words_of_gap(const struct hf_audit_span *gap)
 {
     if (gap->end[0])
         return words_of("%s between %s and %s",

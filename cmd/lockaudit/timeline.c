@@ -19,7 +19,7 @@ int timeline_offset(const struct timeline *timeline, int64_t ms, int width)
 }
 
 bool timeline_tick(const struct timeline *timeline, int most, int64_t *ms,
-                   struct words *label)
+                   struct phrase *label)
 {
     static const int steps_s[] = {1,    2,     5,     10,    30,
                                   60,   120,   300,   600,   1800,
@@ -53,12 +53,12 @@ const char *timeline_heading(const struct timeline *timeline, size_t lane)
                                                                     : key;
 }
 
-struct words timeline_label(const struct timeline *timeline, size_t lane)
+struct phrase timeline_label(const struct timeline *timeline, size_t lane)
 {
     const struct hf_holder *who = &timeline->lanes[lane]->who;
     const char *slash = strrchr(who->program, '/');
     char whole[HF_IDENTITY_SIZE + HF_PROGRAM_SIZE];
-    struct words label = {""};
+    struct phrase label = {""};
 
     snprintf(whole, sizeof(whole), "%.*s %s",
              (int)strcspn(hf_holder_where(who), "."), hf_holder_where(who),

@@ -29,10 +29,10 @@ int timeline_offset(const struct timeline *timeline, int64_t ms, int width);
 /* Move *ms, which starts as 0, to the next of at most `most` round times, and
  * name it in 10 characters at most. False: there is no more. */
 bool timeline_tick(const struct timeline *timeline, int most, int64_t *ms,
-                   struct words *label);
+                   struct phrase *label);
 /* The key if the lane is its first, else NULL; and who is in the lane. */
 const char *timeline_heading(const struct timeline *timeline, size_t lane);
-struct words timeline_label(const struct timeline *timeline, size_t lane);
+struct phrase timeline_label(const struct timeline *timeline, size_t lane);
 /* Did it end against the will of its holder? */
 bool timeline_is_lost(const struct hf_audit_span *span);
 

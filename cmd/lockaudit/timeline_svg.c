@@ -73,11 +73,11 @@ static void add_span(const struct timeline *timeline,
     int x = x_of(timeline, span->since_ms);
     int width = x_of(timeline, span->until_ms) - x - 1;
     enum look look = span->who.mode == HF_SHARED ? SHARED : HELD;
-    struct words token = words_of("token %" PRIu64, span->token);
-    struct words text =
+    struct phrase token = words_of("token %" PRIu64, span->token);
+    struct phrase text =
         words_of("%s%s%s", span->token ? token.text : "",
                  span->token ? ": " : "", words_of_end(span).text);
-    struct words title =
+    struct phrase title =
         words_of("%s since %s; %s", words_of_holder(span).text,
                  hf_local_time_print(span->since_ms).text, text.text);
 
@@ -101,7 +101,7 @@ static void add_ground(const struct timeline *timeline, int bottom,
                        struct hf_buf *out)
 {
     const struct hf_span_list *found = &timeline->question.spans.found;
-    struct words label;
+    struct phrase label;
 
     for (size_t i = 0; i < found->count; i++) {
         const struct hf_audit_span *gap = &found->list[i];

@@ -88,7 +88,7 @@ static void add_axis(const struct timeline *timeline, int count,
 {
     char line[COLUMNS_MAX];
     char labels[COLUMNS_MAX];
-    struct words label;
+    struct phrase label;
 
     memset(line, '-', sizeof(line));
     memset(labels, ' ', sizeof(labels));
@@ -107,7 +107,7 @@ static void add_marks(const struct timeline *timeline, int count,
                       struct hf_buf *out)
 {
     for (size_t i = 0; i < timeline->mark_count; i++) {
-        struct words text = words_of("%s", timeline->marks[i].text);
+        struct phrase text = words_of("%s", timeline->marks[i].text);
         int at =
             LEFT + timeline_offset(timeline, timeline->marks[i].ms, count - 1);
         int width = 1 + (int)text_width(text.text);

@@ -59,6 +59,17 @@ void table_addf(struct table *table, const char *format, ...)
     table_add(table, text);
 }
 
+struct phrase phrase_of(const char *format, ...)
+{
+    struct phrase phrase;
+    va_list args;
+
+    va_start(args, format);
+    vsnprintf(phrase.text, sizeof(phrase.text), format, args);
+    va_end(args);
+    return phrase;
+}
+
 size_t text_width(const char *text)
 {
     size_t left = strlen(text);

@@ -56,6 +56,13 @@ enum hf_err table_print(struct table *table, size_t width, bool is_bold,
  */
 void table_finish(struct table *table, size_t width, struct hf_buf *to);
 
+/* A few words that a function returns, such as a cell. Not escaped. */
+struct phrase {
+    char text[1024];
+};
+struct phrase phrase_of(const char *format, ...)
+    __attribute__((format(printf, 1, 2)));
+
 /* Width of a text, counting each character as one column. */
 size_t text_width(const char *text);
 /* COLUMNS, or the width of the terminal on standard output; 0 if unknown. */

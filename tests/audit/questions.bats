@@ -226,3 +226,10 @@ END
     grep 'died or lost its lease' svg
     grep 'released, exit 0' svg
 }
+
+@test "the timeline shows the longest key whole" {
+    part=$(printf '%0127d' 0)
+    key=$part/$part/$part/${part}z
+    lockrun --key "$key" -- true
+    lockaudit timeline "$part/" | grep -Fx "$key"
+}

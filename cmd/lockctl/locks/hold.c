@@ -10,6 +10,10 @@
 #include "cli/date.h"
 #include "cli/user.h"
 
+_Static_assert(sizeof(struct phrase) >=
+                   HF_KEY_SIZE + sizeof(struct hf_force_words),
+               "a phrase has room for a key, and for who forced it and why");
+
 bool hold_is_valid(enum hold_state state)
 {
     return state == HOLD_LIVE || state == HOLD_LEFT || state == HOLD_LEASE;
@@ -49,17 +53,6 @@ void line_add(struct hf_buf *to, const char *name, const char *format, ...)
     vsnprintf(text, sizeof(text), format, args);
     va_end(args);
     hf_escape_line(to, "%-9s %s", name, text);
-}
-
-struct phrase phrase_of(const char *format, ...)
-{
-    struct phrase phrase;
-    va_list args;
-
-    va_start(args, format);
-    vsnprintf(phrase.text, sizeof(phrase.text), format, args);
-    va_end(args);
-    return phrase;
 }
 
 struct phrase age_print(int64_t ms)

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/sys.h"
 #include "base/utc.h"
+#include "cli/table.h"
 #include "client/hold_json.h"
 
 enum hold_state {
@@ -31,13 +32,6 @@ const char *hold_state_name(enum hold_state state);
 /* Append the line "name      text", with the text escaped. */
 void line_add(struct hf_buf *to, const char *name, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-
-/* A few words that a function returns. There is room for a whole key. */
-struct phrase {
-    char text[768];
-};
-struct phrase phrase_of(const char *format, ...)
-    __attribute__((format(printf, 1, 2)));
 
 /* A duration for people: "41s", "3m12s", "5h07m", "3d04h". */
 struct phrase age_print(int64_t ms);

@@ -8,6 +8,7 @@
 
 #include "base/json.h"
 #include "base/utc.h"
+#include "cli/table.h"
 #include "cmd/lockctl/lockctl.h"
 
 /* As queued_ms: a last run whose changes the history does not have. */

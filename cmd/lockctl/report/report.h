@@ -8,7 +8,6 @@
 #define LOCKCTL_REPORT_REPORT_H
 
 #include "cli/table.h"
-#include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/report/history_reader.h"
 
 enum report_part { REPORT_RISK, REPORT_CONTENTION, REPORT_PER_RECORD };
