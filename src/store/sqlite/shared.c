@@ -78,11 +78,11 @@ static void attempt(struct hf_sqlite *sq, struct hf_store_request *request,
 /* A late guardian gets two seconds, without the store lock. They are counted in
  * tries, since whatever has stalled it may stall us as well. */
 static void attempt_and_wait(struct hf_sqlite *sq,
-                             struct hf_store_request *request)
+                             struct hf_store_request *request, bool is_full)
 {
     for (int ms = 1;; ms *= 2) {
         sq->waits_for_jobs = ms <= 1024;
-        attempt(sq, request, false);
+        attempt(sq, request, is_full);
         if (!sq->late_job || request->outcome != HF_OUTCOME_COMMITTED)
             break;
         (void)poll(NULL, 0, ms);
@@ -95,15 +95,15 @@ static void run_locked(struct hf_sqlite *sq, struct hf_store_request *request)
 {
     struct hf_db *db = &sq->db;
 
-    attempt_and_wait(sq, request);
+    attempt_and_wait(sq, request, false);
     /* Taking the lock again quarantines a damaged file. */
     if (db->error.code == HF_ERR_DAMAGED && !db->is_unknown && !db->read_only)
-        attempt_and_wait(sq, request);
+        attempt_and_wait(sq, request, false);
     if (db->error.code == HF_ERR_NOSPACE && !db->is_unknown &&
         writes(request)) {
         struct hf_error first = db->error; /* it names the file */
 
-        attempt(sq, request, true);
+        attempt_and_wait(sq, request, true);
         if (db->error.code == HF_ERR_NOSPACE && !db->is_unknown)
             request->error = first;
     }
