@@ -237,6 +237,13 @@ AS_IF([test "$with_openssl" != no], [
         [AC_MSG_ERROR([cannot link -ljose (on Debian: apt-get install libjose-dev; without the arbiter: --without-openssl --without-etcd)])])])
 AC_SUBST([JOSE_LIBS])
 
+# The allocator of the arbiter. A sanitizer brings its own.
+JEMALLOC_LIBS=
+AS_IF([test "$with_openssl" != no && test "$enable_sanitizer" = no], [
+    AC_CHECK_LIB([jemalloc], [mallctl], [JEMALLOC_LIBS=-ljemalloc],
+        [AC_MSG_ERROR([cannot link -ljemalloc (on Debian: apt-get install libjemalloc-dev; without the arbiter: --without-openssl --without-etcd)])])])
+AC_SUBST([JEMALLOC_LIBS])
+
 # The line editor of "lockctl shell", a shared library that only lockctl uses: GNU
 # readline (licence: GPL 3), libedit, or none.
 LINE_EDITOR_LIBS=

@@ -18,7 +18,7 @@ sbin_arbiter_SOURCES =
 nodist_sbin_arbiter_SOURCES = sbin/page.c
 CLEANFILES += sbin/page.c
 sbin_arbiter_DEPENDENCIES = $(ARBITER_OBJS) $(ARBITER_LIBS)
-sbin_arbiter_LDADD = $(sbin_arbiter_DEPENDENCIES) \
+sbin_arbiter_LDADD = $(sbin_arbiter_DEPENDENCIES) $(JEMALLOC_LIBS) \
 	$(ETCD_LIBS) $(OPENSSL_LIBS) $(JOSE_LIBS) $(SQLITE_LIBS) $(YAML_LIBS)
 # Put it beside the tools, unless this is a build among the sources.
 all-local: sbin/arbiter

@@ -2,7 +2,6 @@
 /* Opens the store and the sockets, runs the loop, and obeys signals. */
 #include <errno.h>
 #include <inttypes.h>
-#include <malloc.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -371,12 +370,6 @@ int arbiter_serve(const struct arbiter_options *options)
     int signals = take_signals();
     int status;
 
-#ifdef M_TOP_PAD
-    /* Or glibc gives memory back after each group of requests, and has to fault
-     * it in again for the next. */
-    (void)mallopt(M_TOP_PAD, 8 << 20);
-    (void)mallopt(M_MMAP_THRESHOLD, 4 << 20);
-#endif
     hf_sys_init_real(&sys);
     arbiter.sys = &sys;
     arbiter_notify_open(&notify);
