@@ -160,8 +160,8 @@ static enum hf_err over_limit(struct arbiter *arbiter, const char *name,
 static enum hf_err overloaded(struct hf_error *error, const char *why)
 {
     return hf_error_set(error, HF_ERR_OVERLOADED,
-                        "the arbiter is overloaded (%s) and takes no new "
-                        "locks; try again later",
+                        "the arbiter is overloaded (%s) and serves only "
+                        "jobs that are running; try again later",
                         why);
 }
 
@@ -195,17 +195,27 @@ enum hf_err admission_check(struct arbiter *arbiter,
         usage_session_is_full(arbiter, ticket->account,
                               request->session.lease)) {
         (void)hf_error_set(error, HF_ERR_OVERLOADED,
-                           "a session can have at most %d holds; release some, "
-                           "or open another session",
-                           HF_SESSION_HOLDS_MAX);
+                           "a session can have at most %d holds; %s must "
+                           "release some, or open another session",
+                           HF_SESSION_HOLDS_MAX, request->caller.identity);
         return count_refusal(arbiter, &arbiter->metrics.limited, error);
     }
     option = ticket->priority == HF_PRIORITY_GRANT &&
                      flow_of(ticket)->requests > all->requests_max
                  ? "requests"
                  : usage_check(all, account, request);
-    return option ? over_limit(arbiter, request->caller.identity, option, error)
-                  : HF_ERR_OK;
+    if (!option)
+        return HF_ERR_OK;
+    if (request->kind != HF_REQUEST_RELEASE)
+        return over_limit(arbiter, request->caller.identity, option, error);
+    /* The key is released in any case. */
+    request->in.hold.result.ending = HF_ENDING_UNKNOWN;
+    (void)hf_error_set(error, HF_ERR_OVERLOADED,
+                       "%s has reached its limit of records, so the outcome "
+                       "of %s is not recorded; raise --identity-records",
+                       request->caller.identity, request->key);
+    (void)count_refusal(arbiter, &arbiter->metrics.limited, error);
+    return HF_ERR_OK;
 }
 
 /*

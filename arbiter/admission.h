@@ -113,7 +113,7 @@ void admission_answered(struct arbiter *arbiter,
 /* Returns the option whose limit the request would exceed, or NULL. */
 const char *usage_check(const struct arbiter_admission *all,
                         const struct arbiter_account *account,
-                        struct hf_request *request);
+                        const struct hf_request *request);
 /* Does the session with this lease have as many holds as it may? */
 bool usage_session_is_full(const struct arbiter *arbiter,
                            const struct arbiter_account *account,

@@ -31,6 +31,12 @@ groups:
     annotations:
       summary: '{{ $labels.instance }} keeps turning clients away.'
       description: Find the crowd with lockctl top, or add an arbiter.
+  - alert: HoldfastLimitReached
+    expr: increase(holdfast_refused_total{reason="limit"}[15m]) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: An identity has reached one of its limits at {{ $labels.instance }}.
+      description: Its jobs may not start, or fail unseen. The log of the arbiter names it.
   - alert: HoldfastErrors
     expr: |
       sum without (code) (rate(holdfast_requests_total{request=~"acquire|renew|release",code=~"5.."}[5m]))

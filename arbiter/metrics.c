@@ -390,8 +390,10 @@ enum hf_err arbiter_metrics_print(const struct arbiter *arbiter,
         print_etcd(arbiter, to);
     one(to, "operations", "gauge", "Requests in progress.",
         arbiter->work_count);
-    one(to, "overloaded", "gauge", "1 while renewals are slow.",
-        arbiter->admission.is_overloaded);
+    one(to, "overloaded", "gauge",
+        "1 while renewals are slow, or --operations is reached.",
+        admission_check_load(arbiter, arbiter->work_count + 1,
+                             &(struct hf_error){0}) != HF_ERR_OK);
     one(to, "log_lines_dropped_total", "counter",
         "Lines that the reader of the log had no room for.",
         arbiter_log_dropped());

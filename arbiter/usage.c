@@ -161,7 +161,7 @@ bool usage_session_is_full(const struct arbiter *arbiter,
 
 const char *usage_check(const struct arbiter_admission *all,
                         const struct arbiter_account *account,
-                        struct hf_request *request)
+                        const struct hf_request *request)
 {
     enum hf_request_kind kind = request->kind;
     bool is_full[USAGES];
@@ -179,11 +179,7 @@ const char *usage_check(const struct arbiter_admission *all,
     if (!is_full[USAGE_RESULTS] || !result_weight(request) ||
         hf_table_find(&all->charges, record_id(all, account, request)))
         return NULL;
-    if (kind != HF_REQUEST_RELEASE)
-        return "records";
-    request->in.hold.result.ending =
-        HF_ENDING_UNKNOWN; /* it is never refused */
-    return NULL;
+    return "records";
 }
 
 static void add_holds(struct charge *session, int change, struct hf_time now)

@@ -85,16 +85,18 @@ tests:
     - {labels: '{alertname="HoldfastContention"}', value: 1}
     - {labels: '{alertname="HoldfastWaitsTimeOut"}', value: 1}
     - {labels: '{alertname="HoldfastLockPerRecord"}', value: 1}
-- name: a quota refuses jobs
+- name: a quota and a limit refuse jobs
   interval: 1m
   input_series:
   - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
   - {series: 'holdfast_quota_refused_total{quota="holds"}', values: 4x30 5x10}
+  - {series: 'holdfast_refused_total{reason="limit"}', values: 7x30 8x10}
   promql_expr_test:
   - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
   - eval_time: 40m
     expr: count by (alertname) (ALERTS{alertstate="firing"})
     exp_samples:
+    - {labels: '{alertname="HoldfastLimitReached"}', value: 1}
     - {labels: '{alertname="HoldfastQuotaReached"}', value: 1}
 - name: a job stops succeeding, and another one has moved to a second cluster
   interval: 1m

@@ -26,6 +26,7 @@ still_waiting() {
     grep -iE '^Retry-After: [1-8].?$' "$D/headers"
     answers 503 POST /v1/sessions
     has_metric 'holdfast_refused_total{reason="full"} 2'
+    has_metric 'holdfast_overloaded 1'
     # Who waits already may ask again, which ends its former request.
     waiting=$(still_waiting)
     waits_for a/b/c 2

@@ -188,10 +188,12 @@ renew_for() {
 @test "an identity has a limit of records that outlast its sessions" {
     serve --identity-records=2
     for key in 1 2 1; do bad 204 POST not-started/t/n/$key; done
-    bad 503 POST not-started/t/n/3
-    others_are_served records
     bad 201 POST locks/t/n/4
     bad 204 DELETE "locks/t/n/4?token=$(value token)&outcome=exit"
+    within 30 logged 'limit of records, so the outcome of t/n/4 is not recorded'
+    ask GET /metrics | grep -Fx 'holdfast_refused_total{reason="limit"} 1'
+    bad 503 POST not-started/t/n/3
+    others_are_served records
     answers 200 GET '/v1/locks?ended=true'
     lacks "$D/body" t/n/4
 }
