@@ -228,8 +228,22 @@ bool hf_op_may_exist(const struct hf_op *op, const char *path)
 {
     const struct hf_store_traits *traits = &op->core->options.traits;
 
-    return !traits->has_seen ||
-           traits->has_seen(traits->context, hf_bytes_of(path));
+    return !traits->count_seen ||
+           traits->count_seen(traits->context, hf_bytes_of(path));
+}
+
+/* etcd reads a whole queue to find its head. */
+enum { CROWD = 64 };
+
+bool hf_op_is_crowded(const struct hf_op *op, const struct hf_wait_queue *queue)
+{
+    const struct hf_store_traits *traits = &op->core->options.traits;
+
+    return !traits->cheap_conflict &&
+           ((queue && queue->count > CROWD) ||
+            (traits->count_seen &&
+             traits->count_seen(traits->context, hf_bytes_of(op->paths.waits)) >
+                 CROWD));
 }
 
 void hf_send_cancel(struct hf_core *core, struct hf_send *send)

@@ -525,6 +525,10 @@ void hf_trace(struct hf_op *op, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* A guess: might the store have this path, or one with this prefix? */
 bool hf_op_may_exist(const struct hf_op *op, const char *path);
+/* A guess: is the queue of its key costly to read? `queue` has the waiters of
+ * this core, and may be NULL; the store may know of more. */
+bool hf_op_is_crowded(const struct hf_op *op,
+                      const struct hf_wait_queue *queue);
 /* End the operation: cancel its requests, and free it after this step. */
 void hf_op_end(struct hf_op *op);
 /* hf_op_reply, and then hf_op_end. */

@@ -27,8 +27,6 @@ enum {
 /* Rows to read from the head of the queue: enough to see if we are there. */
 enum { WAITS_READ = HF_AHEAD_MAX + 2 };
 
-enum { CROWD = 64 };
-
 void hf_acquire_move(struct hf_op *op, enum hf_acquire_state to)
 {
 #define TO(state) (1u << HF_ACQUIRE_##state)
@@ -57,8 +55,7 @@ bool hf_acquire_is_crowded(const struct hf_op *op)
         : op->request ? hf_queues_find(&op->core->queues, op->request->key)
                       : NULL;
 
-    return !op->core->options.traits.cheap_conflict && queue &&
-           queue->count > CROWD;
+    return hf_op_is_crowded(op, queue);
 }
 
 const char *hf_acquire_mine(const struct hf_op *op)

@@ -18,7 +18,7 @@
 
 enum { START, LOOK, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP };
 enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_MIN_HOLD };
-enum { RETRIES_MAX = 6, LONG_QUEUE = 64 };
+enum { RETRIES_MAX = 6 };
 /* One release in eight removes up to 16 old results: more than they add. */
 enum { SWEEP_EVERY = 8, SWEEP_MAX = HF_STORE_ACTIONS_MAX };
 
@@ -139,10 +139,8 @@ static void look(struct hf_op *op)
 
     hf_txn_begin(&op->txn);
     reads(op, HF_THEN);
-    /* etcd reads a whole queue to find its head. Only the holder may cause
-     * that. */
-    if (queue && queue->count > LONG_QUEUE && !op->u.release.is_verified &&
-        !op->core->options.traits.cheap_conflict)
+    /* Only the holder may cause a long queue to be read. */
+    if (!op->u.release.is_verified && hf_op_is_crowded(op, queue))
         op->txn.then[READ_WAITS].kind = HF_DO_COUNT;
     op->u.release.is_blind = false;
     op->state = LOOK;

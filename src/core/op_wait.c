@@ -137,12 +137,9 @@ void hf_wait_enqueued(struct hf_op *op)
     if (acquire->session.revision == 0)
         acquire->session.revision = store->revision;
     if (!seen.waits) {
-        const struct hf_waiter *first = acquire->waiter->queue->first;
-
         acquire->saw_free = false;
-        /* It looks when it has become the first one here. */
-        if (hf_acquire_is_crowded(op) && first &&
-            first->created < acquire->wait_created)
+        /* In a crowd only the first one here looks, at its first poll. */
+        if (hf_acquire_is_crowded(op))
             hf_wait_stay(op);
         else
             hf_acquire_go(op);

@@ -514,11 +514,11 @@ struct hf_store_traits {
     bool keeps_epoch;
     bool shows_all_leases; /* see HF_LEASE_ALL */
     /*
-     * May be NULL. A guess that costs no request: is this key on a lease, or,
-     * if it ends with "//", any key that begins with it? No decision may rest
-     * on it.
+     * May be NULL. A guess that costs no request: 1 if this key is on a lease;
+     * if it ends with "//", the number of such keys that begin with it. Only
+     * the cost of a request may depend on it, not a decision.
      */
-    bool (*has_seen)(const void *context, struct hf_bytes key);
+    uint64_t (*count_seen)(const void *context, struct hf_bytes key);
     /* May be NULL. The same kind of guess: how many keys are on this lease,
      * whichever handles have put them there? At least 1 while it exists. -1:
      * not known at the moment. */

@@ -64,9 +64,12 @@ static uint32_t draw_faults(struct hf_sim_random *random,
     return allowed & drawn;
 }
 
-static bool guess(const void *context, struct hf_bytes key)
+static uint64_t guess(const void *context, struct hf_bytes key)
 {
     (void)context;
+    /* Of a queue: by the last letter of its key, none, few or very many. */
+    if (key.size > 2 && key.data[key.size - 2] == '/')
+        return key.data[key.size - 3] % 3 * (uint64_t)50;
     return key.data[key.size - 1] % 4 == 0;
 }
 
@@ -82,7 +85,7 @@ static void draw_store(struct hf_sim_random *random, struct sim_plan *plan)
     /* As etcd, but with guesses that are often wrong. */
     if (server && store->seed % 4) {
         store->traits.shows_all_leases = true;
-        store->traits.has_seen = store->seed % 4 == 1 ? NULL : guess;
+        store->traits.count_seen = store->seed % 4 == 1 ? NULL : guess;
     }
     store->expires_by_itself = server;
     store->first_revision = 1 + hf_sim_random_below(random, 1 << 20);

@@ -26,12 +26,14 @@ static uint64_t entry_of(const struct hf_etcd *etcd, struct hf_bytes key)
     return hf_etcd_key_hash(etcd, key);
 }
 
-bool hf_etcd_has_seen(const void *context, struct hf_bytes key)
+uint64_t hf_etcd_count_seen(const void *context, struct hf_bytes key)
 {
     const struct hf_etcd *etcd = context;
+    uint64_t entry = entry_of(etcd, key);
+    uintptr_t rows = (uintptr_t)hf_table_find(&etcd->row_counts, entry);
 
-    return etcd->sweep.fills_cache ||
-           hf_table_find(&etcd->seen, entry_of(etcd, key));
+    return rows ? rows
+                : etcd->sweep.fills_cache || hf_table_find(&etcd->seen, entry);
 }
 
 void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
@@ -62,23 +64,28 @@ int64_t hf_etcd_count_keys(const void *context, hf_lease_id lease)
     return count ? count : hf_table_find(&etcd->leases, lease) != NULL;
 }
 
-static void add_to_count(struct hf_etcd *etcd, hf_lease_id lease, int change)
+static void add_to_count(struct hf_table *counts, uint64_t id, int change)
 {
-    intptr_t count = (intptr_t)hf_table_remove(&etcd->key_counts, lease);
+    intptr_t count = (intptr_t)hf_table_remove(counts, id);
 
     if (count + change > 0)
-        (void)hf_table_add(&etcd->key_counts, lease, (void *)(count + change));
+        (void)hf_table_add(counts, id, (void *)(count + change));
 }
 
 static void attach(struct hf_etcd *etcd, const struct hf_record *record)
 {
     uint64_t hash = hf_etcd_key_hash(etcd, record->key);
+    uint64_t entry = entry_of(etcd, record->key);
+    hf_lease_id former = (uintptr_t)hf_table_remove(&etcd->attached, hash);
+    bool is_attached =
+        record->lease &&
+        hf_table_add(&etcd->attached, hash, (void *)(uintptr_t)record->lease);
 
     hf_etcd_cache_set(etcd, record->key, record->lease);
-    add_to_count(etcd, (uintptr_t)hf_table_remove(&etcd->attached, hash), -1);
-    if (record->lease &&
-        hf_table_add(&etcd->attached, hash, (void *)(uintptr_t)record->lease))
-        add_to_count(etcd, record->lease, 1);
+    add_to_count(&etcd->key_counts, former, -1);
+    add_to_count(&etcd->key_counts, record->lease, is_attached);
+    if (entry != hash)
+        add_to_count(&etcd->row_counts, entry, is_attached - (former != 0));
 }
 
 /* A sweep reads an older revision, so the live feed knows better. */
@@ -119,6 +126,7 @@ void hf_etcd_cache_reset(struct hf_etcd *etcd)
     hf_table_clear(&etcd->seen);
     hf_table_clear(&etcd->attached);
     hf_table_clear(&etcd->key_counts);
+    hf_table_clear(&etcd->row_counts);
     hf_etcd_sweep_abort(etcd);
     etcd->sweep.fills_cache = true;
 }

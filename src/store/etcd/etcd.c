@@ -647,7 +647,7 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->store.traits.lost_leases_end = &etcd->lost_leases_end;
     etcd->store.traits.status = &etcd->status;
     etcd->store.traits.shows_all_leases = true;
-    etcd->store.traits.has_seen = hf_etcd_has_seen;
+    etcd->store.traits.count_seen = hf_etcd_count_seen;
     etcd->store.traits.count_keys = hf_etcd_count_keys;
     etcd->store.traits.context = etcd;
     etcd->sys = sys;

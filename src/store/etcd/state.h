@@ -381,6 +381,7 @@ struct hf_etcd {
     /* The same from the live feed alone, whose order is that of the commits. */
     struct hf_table attached;
     struct hf_table key_counts; /* of those, by lease */
+    struct hf_table row_counts; /* and of those with "//", by entry */
 
     /* lease.c */
     struct hf_table leases; /* struct hf_etcd_lease by id */
@@ -618,7 +619,7 @@ void hf_etcd_beat_answer(struct hf_etcd *etcd, struct hf_task *task);
 /* Never 0. */
 uint64_t hf_etcd_key_hash(const struct hf_etcd *etcd, struct hf_bytes key);
 /* See struct hf_store_traits. */
-bool hf_etcd_has_seen(const void *etcd, struct hf_bytes key);
+uint64_t hf_etcd_count_seen(const void *etcd, struct hf_bytes key);
 int64_t hf_etcd_count_keys(const void *etcd, hf_lease_id lease);
 /* The key is on this lease; 0: on none, or it does not exist. */
 void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
