@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "arbiter/arbiter.h"
+#include "core/record.h"
 
 /* The shares are not strict priorities, or one identity's renewals could keep
  * all others from getting a lock. */
@@ -24,8 +25,9 @@ enum {
     SCAN_SEATS = 4,
     SCAN_RECORDS = 64,    /* an answer with more is as costly as a list */
     BYTES_PER_SEAT = 512, /* of the body: a renewal may list 500 holds */
-    WATCH_WEIGHT = 50,    /* each keeps up to a megabyte of changes */
-    SLOW_PARTS = 60 /* a renewal is slow if it takes this part of its TTL */
+    WAITERS_PER_SEAT = 8,
+    WATCH_WEIGHT = 50, /* each keeps up to a megabyte of changes */
+    SLOW_PARTS = 60    /* a renewal is slow if it takes this part of its TTL */
 };
 
 #define SLOW_LEAST hf_span_ms(250)
@@ -64,7 +66,7 @@ static struct arbiter_account *account_of(struct arbiter *arbiter,
     }
     account->id = id;
     account->is_exempt = arbiter_is_operator(exchange->peer);
-    for (int i = 0; i < HF_PRIORITIES; i++)
+    for (int i = 0; i <= HF_PRIORITIES; i++)
         TAILQ_INIT(&account->flows[i].queue);
     return account;
 }
@@ -77,7 +79,7 @@ static void forget_idle(struct arbiter_admission *all)
     while ((account = hf_table_next(&all->accounts, &at))) {
         uint64_t sum = account->connections;
 
-        for (int i = 0; i < HF_PRIORITIES; i++)
+        for (int i = 0; i <= HF_PRIORITIES; i++)
             sum += account->flows[i].requests;
         for (int i = 0; i < USAGES; i++)
             sum += account->used[i];
@@ -90,9 +92,11 @@ static void forget_idle(struct arbiter_admission *all)
 
 /* ---- tickets ------------------------------------------------------------- */
 
+/* Costly releases queue apart, so that renewals pass them. */
 static struct arbiter_flow *flow_of(const struct hf_exchange_ticket *ticket)
 {
-    return &ticket->account->flows[ticket->priority];
+    return &ticket->account
+                ->flows[ticket->is_costly ? HF_PRIORITIES : ticket->priority];
 }
 
 static void dequeue(struct arbiter_level *level,
@@ -258,11 +262,36 @@ void admission_answered(struct arbiter *arbiter,
 
 /* ---- queues -------------------------------------------------------------- */
 
+/* At all arbiters, as far as the stores know. */
+static uint64_t count_waiters(const struct arbiter *arbiter, const char *key)
+{
+    char room[HF_PATHS_ROOM];
+    struct hf_paths paths;
+    uint64_t count = 0;
+
+    if (hf_key_check(key, NULL))
+        return 0;
+    hf_paths_make(&paths, room, key, NULL, NULL);
+    for (size_t i = 0; i < arbiter->shard_count; i++) {
+        const struct hf_store_traits *traits =
+            &hf_service_store(arbiter->shards[i].service)->traits;
+
+        if (traits->count_seen)
+            count +=
+                traits->count_seen(traits->context, hf_bytes_of(paths.waits));
+    }
+    return count;
+}
+
 /* Health checks, and whatever else needs no store, are urgent. */
-static void classify(struct hf_exchange_ticket *ticket,
+static void classify(const struct arbiter *arbiter,
+                     struct hf_exchange_ticket *ticket,
                      const struct hf_http_message *message)
 {
     enum hf_request_kind kind = hf_wire_kind(message);
+    uint64_t waiters = kind == HF_REQUEST_RELEASE
+                           ? count_waiters(arbiter, hf_wire_name(message))
+                           : 0;
 
     ticket->seats = 1 + (unsigned int)(message->body_size / BYTES_PER_SEAT);
     ticket->weight = kind == HF_REQUEST_WATCH ? WATCH_WEIGHT : ticket->seats;
@@ -271,6 +300,8 @@ static void classify(struct hf_exchange_ticket *ticket,
     ticket->priority = hf_request_rows[kind].priority;
     if (hf_request_rows[kind].effect == HF_EFFECT_SCANS)
         ticket->seats = SCAN_SEATS;
+    ticket->is_costly = waiters >= WAITERS_PER_SEAT;
+    ticket->seats += (unsigned int)(waiters / WAITERS_PER_SEAT);
 }
 
 /* Beyond its connections, an identity can still renew and release, with a new
@@ -315,7 +346,7 @@ void admission_enqueue(struct arbiter *arbiter, struct hf_exchange *exchange)
     }
     ticket->account = account;
     ticket->exchange = exchange;
-    classify(ticket, exchange->request);
+    classify(arbiter, ticket, exchange->request);
     option =
         account->is_exempt ? NULL : exceeded(&arbiter->admission, ticket, name);
     if (option) {
@@ -391,7 +422,7 @@ static void unseat_waiting(struct arbiter_level *level, struct hf_time now)
         } else if (hf_time_reached(hf_time_add(ticket->served_at, SEAT_LIMIT),
                                    now)) {
             /* Or the slower its lists are, the more of them it could run. */
-            if (ticket->priority == HF_PRIORITY_LOOK)
+            if (ticket->priority == HF_PRIORITY_LOOK || ticket->is_costly)
                 ticket->overdue_seats = ticket->seats;
             unseat(level, ticket);
         } else if (ticket->priority == HF_PRIORITY_URGENT) {

@@ -57,6 +57,8 @@ enum hf_wire_found {
 
 /* What kind of request is this? HF_REQUEST_COUNT: none. */
 enum hf_request_kind hf_wire_kind(const struct hf_http_message *message);
+/* The KEY, SESSION or CLASS in its path, unchecked; "" if it has none. */
+const char *hf_wire_name(const struct hf_http_message *message);
 /* After NO_METHOD: the methods that the path has, "GET, PUT". */
 enum { HF_WIRE_METHODS_SIZE = 64 };
 void hf_wire_methods(const struct hf_http_message *message,

@@ -272,6 +272,14 @@ enum hf_request_kind hf_wire_kind(const struct hf_http_message *message)
     return kind;
 }
 
+const char *hf_wire_name(const struct hf_http_message *message)
+{
+    enum hf_request_kind kind;
+    const char *rest = "";
+
+    return find(message, &kind, &rest) == HF_WIRE_REQUEST ? rest : "";
+}
+
 void hf_wire_methods(const struct hf_http_message *message,
                      char to[HF_WIRE_METHODS_SIZE])
 {

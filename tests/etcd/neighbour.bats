@@ -109,6 +109,51 @@ holds() {
     bad 201 POST locks/t/n/more
 }
 
+# A queue of 200 for t/n/k at one arbiter. The other host then talks to a second one.
+long_queue_elsewhere() {
+    serve
+    bad 201 POST locks/t/n/k '{"ttl_ms":600000}'
+    token=$(value token) session=$(value session)
+    for n in {1..200}; do
+        lockrun --store="unix:$socket" --key=t/n/k --ttl=10m --wait=10m -- true 3>&- &
+        pids+=($!)
+    done
+    socket=$D/second
+    serve_again
+    within 60 eval 'ask GET /v1/locks?limit=1 | grep "\"waiting\":200"'
+    within 60 eval '[[ $(ask GET /readyz) == ready* ]]'
+}
+
+@test "a try does not read a long queue that is at another arbiter" {
+    long_queue_elsewhere
+    sent() { etcd_metric "$etcd_urls" etcd_network_client_grpc_sent_bytes_total; }
+    is_cheap() {
+        local before=$(sent)
+        curl -sS --unix-socket "$socket" -d '{}' 'http://localhost/v1/locks/t/n/k#[1-100]' >/dev/null
+        (($(sent) - before < 100 * 2000)) # its head has more than 2,000 bytes
+    }
+    within 30 is_cheap
+}
+
+@test "releases of a key with a long queue take many seats, and renewals pass them" {
+    long_queue_elsewhere
+    bad 200 PUT "sessions/$session"
+    etcd_kill one 0 STOP
+    curl -s --cacert "$D/ca.pem" --cert "$D/spiffe.pem" --key "$D/key.pem" -X DELETE \
+        --parallel --parallel-immediate --parallel-max 60 \
+        "https://localhost:$port/v1/locks/t/n/k?token=[1-60]" >/dev/null 3>&- &
+    pids+=($!)
+    in_progress() { ask GET /metrics | grep -x "holdfast_operations $1"; }
+    # Each takes 26 of 512 seats, also after its first second.
+    within 8 in_progress 20
+    sleep 1.5
+    bad 200 PUT "sessions/$session" 3>&- &
+    pids+=($!)
+    within 5 in_progress 21
+    etcd_kill one 0 CONT
+    wait "${pids[-1]}"
+}
+
 # renew_for SECONDS: the other host keeps renewing its session.
 renew_for() {
     local until=$((SECONDS + $1))
