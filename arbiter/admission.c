@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "arbiter/arbiter.h"
 #include "core/record.h"
@@ -23,11 +24,12 @@ static const struct {
 
 enum {
     SCAN_SEATS = 4,
-    SCAN_RECORDS = 64,    /* an answer with more is as costly as a list */
-    BYTES_PER_SEAT = 512, /* of the body: a renewal may list 500 holds */
-    WAITERS_PER_SEAT = 8,
-    WATCH_WEIGHT = 50, /* each keeps up to a megabyte of changes */
-    SLOW_PARTS = 60    /* a renewal is slow if it takes this part of its TTL */
+    SCAN_RECORDS = 64,      /* an answer with more is as costly as a list */
+    BYTES_PER_SEAT = 512,   /* of the body: a renewal may list 500 holds */
+    ROWS_PER_SEAT = 8,      /* that etcd reads; see weigh_key */
+    COUNTED_PER_SEAT = 256, /* that it only counts */
+    WATCH_WEIGHT = 50,      /* each keeps up to a megabyte of changes */
+    SLOW_PARTS = 60 /* a renewal is slow if it takes this part of its TTL */
 };
 
 #define SLOW_LEAST hf_span_ms(250)
@@ -92,7 +94,7 @@ static void forget_idle(struct arbiter_admission *all)
 
 /* ---- tickets ------------------------------------------------------------- */
 
-/* Costly releases queue apart, so that renewals pass them. */
+/* Costly requests queue apart, so that renewals pass them. */
 static struct arbiter_flow *flow_of(const struct hf_exchange_ticket *ticket)
 {
     return &ticket->account
@@ -262,25 +264,31 @@ void admission_answered(struct arbiter *arbiter,
 
 /* ---- queues -------------------------------------------------------------- */
 
-/* At all arbiters, as far as the stores know. */
-static uint64_t count_waiters(const struct arbiter *arbiter, const char *key)
+/* What a request costs etcd grows with the waiters and shared holds of its key,
+ * whichever arbiters they came through. */
+static void weigh_key(const struct arbiter *arbiter,
+                      struct hf_exchange_ticket *ticket,
+                      enum hf_request_kind kind)
 {
+    const char *key = hf_wire_name(ticket->exchange->request);
     char room[HF_PATHS_ROOM];
     struct hf_paths paths;
-    uint64_t count = 0;
+    uint64_t rows = 0;
 
     if (hf_key_check(key, NULL))
-        return 0;
+        return;
     hf_paths_make(&paths, room, key, NULL, NULL);
     for (size_t i = 0; i < arbiter->shard_count; i++) {
         const struct hf_store_traits *traits =
             &hf_service_store(arbiter->shards[i].service)->traits;
 
-        if (traits->count_seen)
-            count +=
-                traits->count_seen(traits->context, hf_bytes_of(paths.waits));
+        rows += hf_count_seen(traits, paths.waits);
+        if (rows || kind != HF_REQUEST_RELEASE)
+            rows += hf_count_seen(traits, paths.shares);
     }
-    return count;
+    rows /= kind == HF_REQUEST_ACQUIRE ? COUNTED_PER_SEAT : ROWS_PER_SEAT;
+    ticket->is_costly = rows && ticket->priority == HF_PRIORITY_URGENT;
+    ticket->seats += MIN(rows, levels[ticket->priority].identity_seats - 1);
 }
 
 /* Health checks, and whatever else needs no store, are urgent. */
@@ -289,9 +297,6 @@ static void classify(const struct arbiter *arbiter,
                      const struct hf_http_message *message)
 {
     enum hf_request_kind kind = hf_wire_kind(message);
-    uint64_t waiters = kind == HF_REQUEST_RELEASE
-                           ? count_waiters(arbiter, hf_wire_name(message))
-                           : 0;
 
     ticket->seats = 1 + (unsigned int)(message->body_size / BYTES_PER_SEAT);
     ticket->weight = kind == HF_REQUEST_WATCH ? WATCH_WEIGHT : ticket->seats;
@@ -300,8 +305,9 @@ static void classify(const struct arbiter *arbiter,
     ticket->priority = hf_request_rows[kind].priority;
     if (hf_request_rows[kind].effect == HF_EFFECT_SCANS)
         ticket->seats = SCAN_SEATS;
-    ticket->is_costly = waiters >= WAITERS_PER_SEAT;
-    ticket->seats += (unsigned int)(waiters / WAITERS_PER_SEAT);
+    if (kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_RELEASE ||
+        kind == HF_REQUEST_FORCE || kind == HF_REQUEST_APPROVE)
+        weigh_key(arbiter, ticket, kind);
 }
 
 /* Beyond its connections, an identity can still renew and release, with a new

@@ -27,7 +27,7 @@ struct hf_exchange_ticket {
     struct hf_exchange *exchange;     /* while it is queued */
     const struct hf_request *request; /* once the service has it */
     enum hf_priority priority;
-    bool is_costly;       /* a release that may read many waiters */
+    bool is_costly;       /* it is urgent, but may read many rows */
     unsigned int seats;   /* 0: it has given them up */
     unsigned int weight;  /* as how many requests it counts */
     struct hf_time since; /* when it was the next one of its identity */
@@ -53,7 +53,7 @@ struct arbiter_account {
         size_t requests; /* queued or in progress, by weight */
         unsigned int seats;
         struct hf_time served_at;
-    } flows[HF_PRIORITIES + 1]; /* the last one is for costly releases */
+    } flows[HF_PRIORITIES + 1]; /* the last one is for costly requests */
 };
 
 struct arbiter_admission {

@@ -228,8 +228,7 @@ bool hf_op_may_exist(const struct hf_op *op, const char *path)
 {
     const struct hf_store_traits *traits = &op->core->options.traits;
 
-    return !traits->count_seen ||
-           traits->count_seen(traits->context, hf_bytes_of(path));
+    return !traits->count_seen || hf_count_seen(traits, path);
 }
 
 /* etcd reads a whole queue to find its head. */
@@ -241,9 +240,7 @@ bool hf_op_is_crowded(const struct hf_op *op, const struct hf_wait_queue *queue)
 
     return !traits->cheap_conflict &&
            ((queue && queue->count > CROWD) ||
-            (traits->count_seen &&
-             traits->count_seen(traits->context, hf_bytes_of(op->paths.waits)) >
-                 CROWD));
+            hf_count_seen(traits, op->paths.waits) > CROWD);
 }
 
 void hf_send_cancel(struct hf_core *core, struct hf_send *send)

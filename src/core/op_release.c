@@ -19,6 +19,10 @@
 enum { START, LOOK, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP };
 enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_MIN_HOLD };
 enum { RETRIES_MAX = 6 };
+/* With more shared holds, none is taken for the last: to check that, etcd would
+ * read them all, and commit nothing else meanwhile. Waiters poll in any case.
+ */
+enum { SHARES_MAX = 1000 };
 /* One release in eight removes up to 16 old results: more than they add. */
 enum { SWEEP_EVERY = 8, SWEEP_MAX = HF_STORE_ACTIONS_MAX };
 
@@ -415,7 +419,9 @@ static void went(struct hf_op *op)
 
     if (op->state == PLAIN && release->hold.mode == HF_SHARED &&
         release->next_count > 0 && op->core->seal.known &&
-        !op->core->seal.sealed && !hf_is_frozen(op)) {
+        !op->core->seal.sealed && !hf_is_frozen(op) &&
+        hf_count_seen(&op->core->options.traits, op->paths.shares) <=
+            SHARES_MAX) {
         pass_on_shared(op);
         return;
     }

@@ -63,6 +63,15 @@ static inline struct hf_bytes hf_bytes_of(const char *text)
     return (struct hf_bytes){text, __builtin_strlen(text)};
 }
 
+/* traits->count_seen, or 0 if the store has none. */
+static inline uint64_t hf_count_seen(const struct hf_store_traits *traits,
+                                     const char *path)
+{
+    return traits->count_seen
+               ? traits->count_seen(traits->context, hf_bytes_of(path))
+               : 0;
+}
+
 struct hf_epoch_record {
     uint32_t version;
     uint32_t epoch;

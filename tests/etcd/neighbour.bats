@@ -154,6 +154,22 @@ long_queue_elsewhere() {
     wait "${pids[-1]}"
 }
 
+@test "the release of one of very many shared holds is one commit, though somebody waits" {
+    serve
+    readers() { curl -sSf --unix-socket "$socket" -d '{"mode":"shared","ttl_ms":600000}' "$@"; }
+    readers --parallel 'http://localhost/v1/locks/t/n/k#[1-1100]' >"$D/readers" 2>/dev/null
+    lockrun --key=t/n/k --ttl=10m --wait=10m -- true 3>&- &
+    pids+=($!)
+    within 60 eval 'ask GET /v1/locks?limit=1 | grep "\"waiting\":1\b"'
+    commits() { etcd_metric "$etcd_urls" etcd_server_proposals_committed_total; }
+    local before=$(commits)
+    grep -oE '"token":"[0-9]+","grant":"[0-9a-f]+' "$D/readers" | head -n 50 |
+        sed -E 's|.*"([0-9]+)".*"|url=http://localhost/v1/locks/t/n/k?mode=shared\&token=\1\&grant=|' |
+        curl -sSf --unix-socket "$socket" -X DELETE -K -
+    local took=$(($(commits) - before))
+    ((took >= 50 && took < 100)) # some are heartbeats
+}
+
 # renew_for SECONDS: the other host keeps renewing its session.
 renew_for() {
     local until=$((SECONDS + $1))

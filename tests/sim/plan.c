@@ -67,9 +67,9 @@ static uint32_t draw_faults(struct hf_sim_random *random,
 static uint64_t guess(const void *context, struct hf_bytes key)
 {
     (void)context;
-    /* Of a queue: by the last letter of its key, none, few or very many. */
+    /* Of waiters or shares: by the last letter of the key, 0, 1 or a crowd. */
     if (key.size > 2 && key.data[key.size - 2] == '/')
-        return key.data[key.size - 3] % 3 * (uint64_t)50;
+        return (const uint64_t[]){0, 1, 2000}[key.data[key.size - 3] % 3];
     return key.data[key.size - 1] % 4 == 0;
 }
 
