@@ -24,6 +24,7 @@ static const struct {
 
 enum {
     SCAN_SEATS = 4,
+    COUNT_SEATS = 32,       /* of a grant that counts a large namespace */
     SCAN_RECORDS = 64,      /* an answer with more is as costly as a list */
     BYTES_PER_SEAT = 512,   /* of the body: a renewal may list 500 holds */
     ROWS_PER_SEAT = 8,      /* that etcd reads; see weigh_key */
@@ -258,6 +259,8 @@ void admission_answered(struct arbiter *arbiter,
     if (request->kind == HF_REQUEST_SHOW &&
         request->out.records.info_count > SCAN_RECORDS)
         ticket->account->scans_until = hf_time_add(arbiter->now, FORGET_EVERY);
+    if (request->is_near_quota)
+        ticket->account->counts_until = hf_time_add(arbiter->now, FORGET_EVERY);
     if (!ticket->account->is_exempt)
         usage_note(arbiter, ticket->account, request);
 }
@@ -395,6 +398,9 @@ static void serve(struct arbiter *arbiter, struct arbiter_level *level,
     if (!hf_time_reached(ticket->account->scans_until, arbiter->now) &&
         hf_wire_kind(exchange->request) == HF_REQUEST_SHOW)
         ticket->seats += SCAN_SEATS;
+    if (!hf_time_reached(ticket->account->counts_until, arbiter->now) &&
+        ticket->priority == HF_PRIORITY_GRANT)
+        ticket->seats = MAX(ticket->seats, COUNT_SEATS);
     TAILQ_INSERT_TAIL(&level->seated, ticket, entry);
     level->seats += ticket->seats;
     flow->seats += ticket->seats;

@@ -46,7 +46,8 @@ struct arbiter_account {
     bool is_exempt; /* root on the socket has no limits */
     unsigned int connections;
     uint64_t used[USAGES];
-    struct hf_time scans_until; /* each of its SHOWs counts as a list */
+    struct hf_time scans_until;  /* each of its SHOWs counts as a list */
+    struct hf_time counts_until; /* each of its grants counts a namespace */
     struct arbiter_flow {
         TAILQ_ENTRY(arbiter_flow) entry; /* while its queue is not empty */
         struct arbiter_tickets queue;

@@ -170,7 +170,7 @@ static bool needs_count(const struct hf_admission *quota)
 
 /* To count a large namespace takes the store milliseconds. So that is done once
  * a second, while no more than half of the room that was left is used. */
-static bool is_far_below(const struct hf_op *op)
+static bool may_skip_count(struct hf_op *op)
 {
     const struct hf_admission *quota = &op->u.acquire.quota;
     struct hf_space *space = quota->space;
@@ -184,9 +184,9 @@ static bool is_far_below(const struct hf_op *op)
 
         if (quota->limits[kind] &&
             space->counted[kind] + 2 * since >= (uint64_t)quota->limits[kind])
-            return false;
+            op->request->is_near_quota = true;
     }
-    return true;
+    return !op->request->is_near_quota;
 }
 
 void hf_quota_count(struct hf_op *op)
@@ -197,7 +197,7 @@ void hf_quota_count(struct hf_op *op)
     if (!needs_count(quota))
         return;
     quota->counts_at = 0;
-    if (is_far_below(op))
+    if (may_skip_count(op))
         return;
     memcpy(quota->answered, quota->space->answered, sizeof(quota->answered));
     quota->counts_at =

@@ -170,6 +170,24 @@ long_queue_elsewhere() {
     ((took >= 50 && took < 100)) # some are heartbeats
 }
 
+@test "near the quota of a large namespace, few tries of one identity count it at once" {
+    echo 'quota: {holds: 1010}' >"$D/classes/large.yaml"
+    serve
+    local body='{"class":"large","ttl_ms":600000}'
+    curl -sSf --unix-socket "$socket" -d "$body" 'http://localhost/v1/locks/t/n/[1-1010]' >/dev/null
+    try() {
+        curl -s --cacert "$D/ca.pem" --cert "$D/spiffe.pem" --key "$D/key.pem" -d "$body" \
+            "${@:2}" "https://localhost:$port/v1/locks/t/n/more$1" &>/dev/null
+    }
+    try '[1-20]'
+    etcd_kill one 0 STOP
+    try '[1-100]' --parallel --parallel-immediate --parallel-max 100 3>&- &
+    pids+=($!)
+    within 60 logged 'requests queue for too long'
+    etcd_kill one 0 CONT
+    within 60 lockrun --key=good/n/k -- true
+}
+
 # renew_for SECONDS: the other host keeps renewing its session.
 renew_for() {
     local until=$((SECONDS + $1))
