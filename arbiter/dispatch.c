@@ -637,7 +637,7 @@ void arbiter_answered(struct arbiter *arbiter, struct hf_request *request)
 
 static void due(struct arbiter *arbiter, struct hf_exchange_work *work)
 {
-    if (!hf_request_unpack(&work->box)) {
+    if (work->exchange && !hf_request_unpack(&work->box)) {
         due_after(arbiter, work, PATIENCE);
     } else if (work->exchange) {
         work->told_on = work->exchange->connection;
