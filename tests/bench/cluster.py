@@ -6,6 +6,7 @@ import contextlib
 import math
 import os
 import resource
+import selectors
 import signal
 import statistics
 import subprocess
@@ -157,19 +158,26 @@ def bytes_of_waiter(count):
         with open(f"/proc/{args.pids[3]}/status") as file:
             return 1024 * int(file.read().split("RssAnon:")[1].split()[0])
 
-    waiters = []
+    def ask(waiter, grant):
+        waiter.send_acquire("bench/queue/k", wait_ms=600000, grant=grant, pid=1234,
+                            host="web1", program="/usr/local/bin/backup")
+
+    def ask_again(waiter):
+        waiter.receive(202)
+        ask(waiter, waiters.get_key(waiter).data)
+
+    waiters = selectors.DefaultSelector()
     client.acquire("bench/queue/k")
     for step in range(25):
         if step == 5:  # what it needs only while they arrive is there now
             before = memory()
-        new = {Client(arbiter): os.urandom(16).hex() for _ in range(count // 20)}
-        for is_first in True, False:
-            for waiter, grant in new.items():
-                if not is_first:
-                    waiter.receive(202)
-                waiter.send_acquire("bench/queue/k", wait_ms=600000, grant=grant, pid=1234,
-                                    host="web1", program="/usr/local/bin/backup")
-        waiters.extend(new)
+        new = [Client(arbiter) for _ in range(count // 20)]
+        for waiter in new:
+            ask(waiter, waiters.register(waiter, selectors.EVENT_READ, os.urandom(16).hex()).data)
+        for waiter in new:
+            ask_again(waiter)
+        for key, _ in waiters.select(0):  # a long poll has ended
+            ask_again(key.fileobj)
     return (memory() - before) / count
 
 
