@@ -155,12 +155,13 @@ static enum hf_err count_refusal(struct arbiter *arbiter, uint64_t *counter,
 }
 
 static enum hf_err over_limit(struct arbiter *arbiter, const char *name,
-                              const char *option, struct hf_error *error)
+                              const struct arbiter_limit *limit,
+                              struct hf_error *error)
 {
     (void)hf_error_set(error, HF_ERR_OVERLOADED,
-                       "%s has reached its limit of %s; try again later, or "
-                       "raise --identity-%s of the arbiter",
-                       name, option, option);
+                       "%s has reached its limit of %s (%u); try again later, "
+                       "or raise --identity-%s of the arbiter",
+                       name, limit->name, limit->most, limit->name);
     return count_refusal(arbiter, &arbiter->metrics.limited, error);
 }
 
@@ -188,7 +189,7 @@ enum hf_err admission_check(struct arbiter *arbiter,
 {
     const struct arbiter_admission *all = &arbiter->admission;
     const struct arbiter_account *account = ticket->account;
-    const char *option;
+    const struct arbiter_limit *limit;
 
     /* Root may always look, to find out what is wrong. */
     if ((ticket->priority == HF_PRIORITY_GRANT ||
@@ -207,14 +208,14 @@ enum hf_err admission_check(struct arbiter *arbiter,
                            HF_SESSION_HOLDS_MAX, request->caller.identity);
         return count_refusal(arbiter, &arbiter->metrics.limited, error);
     }
-    option = ticket->priority == HF_PRIORITY_GRANT &&
-                     flow_of(ticket)->requests > all->requests_max
-                 ? "requests"
-                 : usage_check(all, account, request);
-    if (!option)
+    limit = ticket->priority == HF_PRIORITY_GRANT &&
+                    flow_of(ticket)->requests > all->requests.most
+                ? &all->requests
+                : usage_check(all, account, request);
+    if (!limit)
         return HF_ERR_OK;
     if (request->kind != HF_REQUEST_RELEASE)
-        return over_limit(arbiter, request->caller.identity, option, error);
+        return over_limit(arbiter, request->caller.identity, limit, error);
     /* The key is released in any case. */
     request->in.hold.result.ending = HF_ENDING_UNKNOWN;
     (void)hf_error_set(error, HF_ERR_OVERLOADED,
@@ -315,9 +316,9 @@ static void classify(const struct arbiter *arbiter,
 
 /* Beyond its connections, an identity can still renew and release, with a new
  * one each time. Those of a proxy belong to nobody. */
-static const char *exceeded(const struct arbiter_admission *all,
-                            const struct hf_exchange_ticket *ticket,
-                            const char *name)
+static const struct arbiter_limit *
+exceeded(const struct arbiter_admission *all,
+         const struct hf_exchange_ticket *ticket, const char *name)
 {
     struct arbiter_account *account = ticket->account;
     char peer[HF_IDENTITY_SIZE];
@@ -326,15 +327,15 @@ static const char *exceeded(const struct arbiter_admission *all,
 
     if (!is_forwarded &&
         !hf_exchange_count(ticket->exchange, &account->connections,
-                           all->connections_max) &&
+                           all->connections.most) &&
         (ticket->priority != HF_PRIORITY_URGENT ||
-         flow_of(ticket)->requests >= all->connections_max))
-        return "connections";
+         flow_of(ticket)->requests >= all->connections.most))
+        return &all->connections;
     /* Twice, since a waiter counts twice while it asks again. */
     return flow_of(ticket)->requests >=
-                   all->requests_max *
+                   all->requests.most *
                        (ticket->priority == HF_PRIORITY_GRANT ? 2 : 1)
-               ? "requests"
+               ? &all->requests
                : NULL;
 }
 
@@ -346,7 +347,7 @@ void admission_enqueue(struct arbiter *arbiter, struct hf_exchange *exchange)
         account ? calloc(1, sizeof(*ticket)) : NULL;
     struct arbiter_level *level;
     struct hf_error error;
-    const char *option;
+    const struct arbiter_limit *limit;
 
     if (!ticket) {
         (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
@@ -356,11 +357,11 @@ void admission_enqueue(struct arbiter *arbiter, struct hf_exchange *exchange)
     ticket->account = account;
     ticket->exchange = exchange;
     classify(arbiter, ticket, exchange->request);
-    option =
+    limit =
         account->is_exempt ? NULL : exceeded(&arbiter->admission, ticket, name);
-    if (option) {
+    if (limit) {
         free(ticket);
-        (void)over_limit(arbiter, name, option, &error);
+        (void)over_limit(arbiter, name, limit, &error);
         arbiter_refuse(arbiter, exchange, 0, &error);
         return;
     }

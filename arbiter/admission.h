@@ -60,9 +60,10 @@ struct arbiter_account {
 struct arbiter_admission {
     /* Limits: of all requests in progress, and for each identity. */
     size_t operations_max;
-    unsigned int connections_max;
-    size_t requests_max;
-    uint64_t used_max[USAGES];
+    struct arbiter_limit {
+        const char *name; /* its option is --identity-NAME */
+        unsigned int most;
+    } connections, requests, used[USAGES];
 
     uint8_t key[HF_SIPHASH_KEY_SIZE];
     struct hf_table accounts;
@@ -112,10 +113,10 @@ void admission_answered(struct arbiter *arbiter,
 
 /* ---- usage.c, for admission.c ---- */
 
-/* Returns the option whose limit the request would exceed, or NULL. */
-const char *usage_check(const struct arbiter_admission *all,
-                        const struct arbiter_account *account,
-                        const struct hf_request *request);
+/* Returns the limit that the request would exceed, or NULL. */
+const struct arbiter_limit *usage_check(const struct arbiter_admission *all,
+                                        const struct arbiter_account *account,
+                                        const struct hf_request *request);
 /* Does the session with this lease have as many holds as it may? */
 bool usage_session_is_full(const struct arbiter *arbiter,
                            const struct arbiter_account *account,

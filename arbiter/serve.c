@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/signalfd.h>
 #include <unistd.h>
@@ -115,13 +116,15 @@ static void set_limits(struct arbiter_admission *to,
                        unsigned int connections)
 {
     to->operations_max = (size_t)options->operations.number;
-    to->connections_max = (unsigned int)options->identity_connections.number;
-    if (to->connections_max > connections / 4)
-        to->connections_max = connections / 4;
-    to->requests_max = (size_t)options->identity_requests.number;
-    to->used_max[USAGE_SESSIONS] = (uint64_t)options->identity_sessions.number;
-    to->used_max[USAGE_RECORDS] = to->used_max[USAGE_RESULTS] =
-        (uint64_t)options->identity_records.number;
+    to->connections = (struct arbiter_limit){
+        "connections", (unsigned int)MIN(options->identity_connections.number,
+                                         connections / 4)};
+    to->requests = (struct arbiter_limit){
+        "requests", (unsigned int)options->identity_requests.number};
+    to->used[USAGE_SESSIONS] = (struct arbiter_limit){
+        "sessions", (unsigned int)options->identity_sessions.number};
+    to->used[USAGE_RECORDS] = to->used[USAGE_RESULTS] = (struct arbiter_limit){
+        "records", (unsigned int)options->identity_records.number};
 }
 
 static enum hf_err start(struct arbiter *arbiter,

@@ -159,27 +159,27 @@ bool usage_session_is_full(const struct arbiter *arbiter,
            (session && session->amounts[USAGE_RECORDS] >= HF_SESSION_HOLDS_MAX);
 }
 
-const char *usage_check(const struct arbiter_admission *all,
-                        const struct arbiter_account *account,
-                        const struct hf_request *request)
+const struct arbiter_limit *usage_check(const struct arbiter_admission *all,
+                                        const struct arbiter_account *account,
+                                        const struct hf_request *request)
 {
     enum hf_request_kind kind = request->kind;
     bool is_full[USAGES];
 
     for (int i = 0; i < USAGES; i++)
-        is_full[i] = account->used[i] >= all->used_max[i];
+        is_full[i] = account->used[i] >= all->used[i].most;
     if (is_full[USAGE_SESSIONS] &&
         (kind == HF_REQUEST_SESSION_OPEN ||
          (kind == HF_REQUEST_ACQUIRE && !request->session.id[0])))
-        return "sessions";
+        return &all->used[USAGE_SESSIONS];
     if (is_full[USAGE_RECORDS] &&
         (kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_MIN_HOLD ||
          kind == HF_REQUEST_FORCE))
-        return "records";
+        return &all->used[USAGE_RECORDS];
     if (!is_full[USAGE_RESULTS] || !result_weight(request) ||
         hf_table_find(&all->charges, record_id(all, account, request)))
         return NULL;
-    return "records";
+    return &all->used[USAGE_RESULTS];
 }
 
 static void add_holds(struct charge *session, int change, struct hf_time now)

@@ -47,7 +47,7 @@ bad() {
 }
 value() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$D/body"; }
 others_are_served() {
-    grep -F "spiffe://example.org/host/a has reached its limit of $1" "$D/body"
+    grep -E "spiffe://example.org/host/a has reached its limit of $1 \([0-9]+\)" "$D/body"
     lockrun --key=good/n/k -- true
 }
 
