@@ -231,6 +231,33 @@ static void revocations_by_clients_hold_up_no_expiry(void **state)
     assert_false(has_key_after(a));
 }
 
+/* As when an identity closes all its sessions, and they have no holds. */
+static void many_unused_leases_are_revoked_one_by_one(void **state)
+{
+    struct hf_etcd *etcd = (struct hf_etcd *)a;
+
+    (void)state;
+    for (hf_lease_id other = 1; other <= 4200; other++)
+        hf_etcd_lease_recycle(etcd, hf_etcd_lease_add(etcd, other << 16));
+    (void)hf_etcd_leases_tend(etcd);
+    assert_int_equal(etcd->revokes, 1);
+    run(a, NULL);
+    assert_int_equal(etcd->backing_count, 4096);
+}
+
+/* Whatever the reason, etcd never gets so many that renewals wait for long. */
+static void revocations_beyond_a_page_wait_for_their_turn(void **state)
+{
+    struct hf_etcd *etcd = (struct hf_etcd *)a;
+
+    (void)state;
+    for (hf_lease_id other = 1; other <= 400; other++)
+        hf_etcd_revoke_send(etcd, other << 16, NULL);
+    assert_in_range(etcd->calls, 100, 200);
+    run(a, NULL);
+    assert_null(etcd->queued_revokes.first);
+}
+
 /* Anybody may ask for that, as often as they like. */
 static void showing_all_leases_does_not_restart_the_first_sweep(void **state)
 {
@@ -282,6 +309,8 @@ int main(void)
         TEST(a_write_brings_no_record_back),
         TEST(the_timer_starts_with_the_answer),
         TEST(revocations_by_clients_hold_up_no_expiry),
+        TEST(many_unused_leases_are_revoked_one_by_one),
+        TEST(revocations_beyond_a_page_wait_for_their_turn),
         TEST(showing_all_leases_does_not_restart_the_first_sweep),
         TEST(an_advance_waits_for_a_grant_without_an_answer),
     };

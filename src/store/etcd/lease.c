@@ -13,7 +13,7 @@
 enum {
     BACKING_TTL_S = 24 * 60 * 60,
     BACKINGS_MOST = 256,  /* that are granted ahead */
-    BACKINGS_KEPT = 4096, /* more than these are revoked */
+    BACKINGS_KEPT = 4096, /* more than these are revoked, one by one */
     /* etcd does nothing else while it revokes, and then each handle reads the
      * deleted records. The unit is what one key costs. */
     REVOKE_COST = 32,   /* besides its keys */
@@ -40,8 +40,7 @@ struct hf_etcd_lease *hf_etcd_lease_own(struct hf_etcd *etcd, hf_lease_id id)
 
 static void add_backing(struct hf_etcd *etcd, hf_lease_id id)
 {
-    if (etcd->backing_count == BACKINGS_KEPT ||
-        !HF_ARRAY_RESERVE(etcd->backings, etcd->backing_count,
+    if (!HF_ARRAY_RESERVE(etcd->backings, etcd->backing_count,
                           etcd->backing_room)) {
         hf_etcd_revoke_send(etcd, id, NULL);
         return;
@@ -251,6 +250,9 @@ void hf_etcd_ended_seen(struct hf_etcd *etcd, hf_lease_id id, bool is_gone)
 struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd)
 {
     need_backings(etcd);
+    if (etcd->backing_count > BACKINGS_KEPT && !etcd->revokes &&
+        !etcd->revoking)
+        hf_etcd_revoke_send(etcd, etcd->backings[--etcd->backing_count], NULL);
     if (hf_time_reached(etcd->keep_at, etcd->now)) {
         etcd->keep_at = hf_time_add(etcd->now, KEEP_EVERY);
         keep_all(etcd);
@@ -348,7 +350,8 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
     const char *path = "/etcdserverpb.Lease/LeaseRevoke";
     Hf__LeaseRevokeRequest revoke;
     int64_t keys = hf_etcd_count_keys(etcd, lease);
-    bool is_chore = !task && keys <= KEYS_FEW;
+    bool is_chore = !task && keys <= KEYS_FEW &&
+                    etcd->revokes < HF_ETCD_REVOKES_MAX + HF_ETCD_TOGETHER_MAX;
 
     if (task)
         hf_task_reset(task, HF_TASK_REVOKE, path);

@@ -92,6 +92,8 @@ enum {
     HF_ETCD_TOGETHER_MAX = 100,
     HF_ETCD_REQUEST_MAX = 1536 * 1024,
     HF_ETCD_MEMBERS_MAX = 16,
+    /* With more revocations on the way, no further page of leases is ended. */
+    HF_ETCD_REVOKES_MAX = 32,
     HF_ETCD_BACKINGS_FIRST = 8 /* leases that can be granted at once */
 };
 

@@ -11,7 +11,7 @@
 #include "base/field.h"
 #include "store/etcd/state.h"
 
-enum { RECORD_VERSION = 2, RECORD_SIZE = 128, REVOKES_MAX = 32 };
+enum { RECORD_VERSION = 2, RECORD_SIZE = 128 };
 
 #define RETRY_AFTER hf_span_ms(1000)
 
@@ -216,7 +216,7 @@ struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
     struct hf_task *task;
     Hf__TxnRequest *txn;
 
-    if (etcd->has_timers_out || etcd->revokes > REVOKES_MAX)
+    if (etcd->has_timers_out || etcd->revokes > HF_ETCD_REVOKES_MAX)
         return HF_TIME_NEVER;
     if (!hf_time_reached(hf_timers_next(&etcd->timers), etcd->now))
         return hf_timers_next(&etcd->timers);
@@ -229,7 +229,7 @@ struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
         return hf_time_add(etcd->now, RETRY_AFTER);
     }
     while (task->use_count < HF_ETCD_TOGETHER_MAX &&
-           etcd->revokes <= REVOKES_MAX &&
+           etcd->revokes <= HF_ETCD_REVOKES_MAX &&
            (timer = hf_timers_ring(&etcd->timers, etcd->now, UINT64_MAX))) {
         struct hf_etcd_lease *lease = (struct hf_etcd_lease *)timer;
 
