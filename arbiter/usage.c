@@ -68,14 +68,16 @@ static int64_t count_keys(const struct arbiter *arbiter, hf_lease_id lease)
     return least;
 }
 
-/* False: it is no session, or the store does not know of it. */
+/* False: it has no lease, or the store does not know of that. */
 static bool recount(const struct arbiter *arbiter, struct charge *session)
 {
     int64_t keys, holds;
 
-    if (!session || !session->amounts[USAGE_SESSIONS])
+    if (!session)
         return false;
     keys = count_keys(arbiter, session->id - session->account->id);
+    if (!session->amounts[USAGE_SESSIONS])
+        return keys > 0;
     holds = (int64_t)session->amounts[USAGE_RECORDS];
     if (keys >= 0 && hf_time_reached(session->settled_at, arbiter->now))
         holds = MAX(keys - 1, MIN(holds, keys));
@@ -224,14 +226,17 @@ void usage_note(struct arbiter *arbiter, struct arbiter_account *account,
     case HF_REQUEST_SESSION_CLOSE:
         drop(all, session);
         return;
-    /* Each of these two has a new lease, even for the same key. */
+    /* Each of these two has a new lease, even for the same key. Minimum holds
+     * can run out faster than the store ends them. */
     case HF_REQUEST_MIN_HOLD:
-    case HF_REQUEST_FORCE:
-        set_amount(extend(all, account, ~all->timers.turns, now,
-                          request->kind == HF_REQUEST_FORCE
-                              ? HF_FORCE_OPEN_MS
-                              : request->in.hold.keep_ms),
+        set_amount(extend(all, account, account->id + request->min_hold_lease,
+                          now, request->in.hold.keep_ms),
                    USAGE_RECORDS, 1);
+        return;
+    case HF_REQUEST_FORCE:
+        set_amount(
+            extend(all, account, ~all->timers.turns, now, HF_FORCE_OPEN_MS),
+            USAGE_RECORDS, 1);
         return;
     default:
         return;

@@ -680,6 +680,7 @@ struct hf_request {
     bool is_overdue;
     uint8_t over; /* FAILED with QUOTA: enum hf_quota_kind; not on the wire */
     bool is_near_quota; /* so a large namespace was counted; not on the wire */
+    hf_lease_id min_hold_lease; /* MIN_HOLD that is DONE; not on the wire */
     /* When the request behind this answer was sent. A local deadline is counted
      * from then. */
     struct hf_time sent_at;

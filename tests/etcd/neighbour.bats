@@ -277,6 +277,18 @@ renew_for() {
     lacks "$D/body" t/n/4
 }
 
+@test "a minimum hold counts until etcd has ended it" {
+    serve --identity-records=2
+    bad 201 POST locks/t/n/1 '{"ttl_ms":600000}'
+    bad 204 PUT locks/t/n/1 "{\"session\":\"$(value session)\",\"token\":\"$(value token)\",\"keep_ms\":2000}"
+    kill -STOP "${etcd_pid[one/0]}"
+    sleep 2.5
+    bad 503 POST locks/t/n/2
+    kill -CONT "${etcd_pid[one/0]}"
+    others_are_served records
+    within 30 bad 201 POST locks/t/n/2
+}
+
 @test "slow lists of one identity do not pile up in etcd" {
     serve
     bad 200 GET locks

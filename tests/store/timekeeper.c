@@ -258,6 +258,25 @@ static void revocations_beyond_a_page_wait_for_their_turn(void **state)
     assert_null(etcd->queued_revokes.first);
 }
 
+/* Each minimum hold has such a lease, and an identity may have 100,000. */
+static void fixed_leases_that_ran_out_before_hold_up_no_session(void **state)
+{
+    struct hf_etcd *etcd = (struct hf_etcd *)a;
+
+    (void)state;
+    for (hf_lease_id id = 1; id <= 2 * HF_ETCD_TOGETHER_MAX; id++) {
+        struct hf_etcd_lease *other = hf_etcd_lease_add(etcd, id << 16);
+
+        other->is_fixed = true;
+        other->changed = 1;
+        hf_etcd_restart_timer(etcd, other);
+    }
+    pass(2 * HALF_MS);
+    send_only(a);
+    assert_true(hf_etcd_lease_find(etcd, lease)->has_lapsed);
+    assert_false(has_key_after(a));
+}
+
 /* Anybody may ask for that, as often as they like. */
 static void showing_all_leases_does_not_restart_the_first_sweep(void **state)
 {
@@ -311,6 +330,7 @@ int main(void)
         TEST(revocations_by_clients_hold_up_no_expiry),
         TEST(many_unused_leases_are_revoked_one_by_one),
         TEST(revocations_beyond_a_page_wait_for_their_turn),
+        TEST(fixed_leases_that_ran_out_before_hold_up_no_session),
         TEST(showing_all_leases_does_not_restart_the_first_sweep),
         TEST(an_advance_waits_for_a_grant_without_an_answer),
     };

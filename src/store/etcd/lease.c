@@ -174,7 +174,8 @@ struct hf_etcd_lease *hf_etcd_lease_add(struct hf_etcd *etcd, hf_lease_id id)
 {
     struct hf_etcd_lease *lease = calloc(1, sizeof(*lease));
 
-    if (!lease || hf_timers_reserve(&etcd->timers, etcd->leases.count + 1) ||
+    if (!lease || hf_timers_reserve(&etcd->timers[0], etcd->leases.count + 1) ||
+        hf_timers_reserve(&etcd->timers[1], etcd->leases.count + 1) ||
         !hf_table_add(&etcd->leases, id, lease)) {
         free(lease);
         return NULL;
@@ -216,7 +217,7 @@ void hf_etcd_lease_drop(struct hf_etcd *etcd, hf_lease_id id)
 
     if (!lease)
         return;
-    hf_timers_set(&etcd->timers, &lease->timer, HF_TIME_NEVER);
+    hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer, HF_TIME_NEVER);
     if (lease->keeper)
         lease->keeper->leases--;
     free(lease);
@@ -277,7 +278,8 @@ void hf_etcd_leases_clear(struct hf_etcd *etcd)
         free(lease);
     hf_table_clear(&etcd->leases);
     hf_table_clear(&etcd->ended);
-    hf_timers_clear(&etcd->timers);
+    hf_timers_clear(&etcd->timers[0]);
+    hf_timers_clear(&etcd->timers[1]);
     etcd->backing_count = 0;
     while (etcd->peers) {
         struct hf_etcd_peer *peer = etcd->peers;

@@ -359,9 +359,9 @@ struct hf_etcd {
     struct hf_time slow_until; /* a renewal was slow: spare etcd until then */
 
     /* timekeeper.c */
-    uint64_t name;           /* random, for each handle */
-    struct hf_timers timers; /* of leases */
-    uint64_t versions;       /* the last lease_version; 1 is reserved */
+    uint64_t name;              /* random, for each handle */
+    struct hf_timers timers[2]; /* of leases, by `is_fixed` */
+    uint64_t versions;          /* the last lease_version; 1 is reserved */
     bool has_timers_out;
     unsigned int revokes;               /* on the way, and not for a request */
     struct hf_task_list queued_revokes; /* that wait for their turn */

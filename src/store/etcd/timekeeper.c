@@ -67,7 +67,8 @@ static void count_from(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
     struct hf_span ttl = hf_span_ms(lease->ttl_ms);
 
     ttl.ns += ttl.ns / 100;
-    hf_timers_set(&etcd->timers, &lease->timer, hf_time_add(start, ttl));
+    hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer,
+                  hf_time_add(start, ttl));
 }
 
 /* Not from etcd->now: the process may have been paused between reading the
@@ -79,7 +80,7 @@ void hf_etcd_restart_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 
 static void look_later(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 {
-    hf_timers_set(&etcd->timers, &lease->timer,
+    hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer,
                   hf_time_add(etcd->now, RETRY_AFTER));
 }
 
@@ -120,6 +121,7 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
     if (!lease)
         return NULL;
     lease->ttl_ms = record.ttl_ms;
+    hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer, HF_TIME_NEVER);
     lease->is_fixed = !record.keeper;
     set_record(lease, changed,
                lease->is_fixed ? NULL : hf_etcd_peer(etcd, record.keeper));
@@ -207,6 +209,21 @@ static Hf__Op *end_or_adopt(struct hf_build *build,
     return hf_build_txn_op(build, txn);
 }
 
+static struct hf_time next_timer(const struct hf_etcd *etcd)
+{
+    return hf_time_min(hf_timers_next(&etcd->timers[0]),
+                       hf_timers_next(&etcd->timers[1]));
+}
+
+/* Sessions and fixed leases take turns, so that very many of one kind do not
+ * hold up the other. */
+static struct hf_timer *ring(struct hf_etcd *etcd, bool is_fixed)
+{
+    if (!hf_time_reached(hf_timers_next(&etcd->timers[is_fixed]), etcd->now))
+        is_fixed = !is_fixed;
+    return hf_timers_ring(&etcd->timers[is_fixed], etcd->now, UINT64_MAX);
+}
+
 /* One page at a time, so that renewals never wait behind much of this. A timer
  * that is looked at late does no harm. */
 struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
@@ -218,8 +235,8 @@ struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
 
     if (etcd->has_timers_out || etcd->revokes > HF_ETCD_REVOKES_MAX)
         return HF_TIME_NEVER;
-    if (!hf_time_reached(hf_timers_next(&etcd->timers), etcd->now))
-        return hf_timers_next(&etcd->timers);
+    if (!hf_time_reached(next_timer(etcd), etcd->now))
+        return next_timer(etcd);
     txn = hf_build_guarded(etcd, &build, HF_ETCD_TOGETHER_MAX);
     task = hf_task_new(etcd, HF_TASK_TIMERS, "");
     if (task)
@@ -230,7 +247,7 @@ struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
     }
     while (task->use_count < HF_ETCD_TOGETHER_MAX &&
            etcd->revokes <= HF_ETCD_REVOKES_MAX &&
-           (timer = hf_timers_ring(&etcd->timers, etcd->now, UINT64_MAX))) {
+           (timer = ring(etcd, task->use_count % 2))) {
         struct hf_etcd_lease *lease = (struct hf_etcd_lease *)timer;
 
         if (!take_timer(etcd, lease))
@@ -245,7 +262,7 @@ struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
         hf_task_send_txn(etcd, task, txn);
     else
         hf_task_free(task);
-    return hf_timers_next(&etcd->timers);
+    return next_timer(etcd);
 }
 
 void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
