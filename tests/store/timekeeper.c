@@ -255,7 +255,23 @@ static void revocations_beyond_a_page_wait_for_their_turn(void **state)
         hf_etcd_revoke_send(etcd, other << 16, NULL);
     assert_in_range(etcd->calls, 100, 200);
     run(a, NULL);
-    assert_null(etcd->queued_revokes.first);
+    assert_null(etcd->queued_revokes[0].first);
+}
+
+static void a_small_session_does_not_wait_for_all_large_ones(void **state)
+{
+    struct hf_etcd *etcd = (struct hf_etcd *)a;
+    struct hf_store_request end = {.kind = HF_STORE_LEASE_REVOKE,
+                                   .lease = lease};
+
+    (void)state;
+    for (hf_lease_id other = 1; other <= 300; other++) {
+        assert_true(hf_table_add(&etcd->key_counts, other << 16, (void *)500));
+        hf_etcd_revoke_send(etcd, other << 16, NULL);
+    }
+    assert_true(ask(a, &end));
+    assert_true(etcd->revoking[1] >= 500);
+    assert_false(has_key_after(a));
 }
 
 /* Each minimum hold has such a lease, and an identity may have 100,000. */
@@ -330,6 +346,7 @@ int main(void)
         TEST(revocations_by_clients_hold_up_no_expiry),
         TEST(many_unused_leases_are_revoked_one_by_one),
         TEST(revocations_beyond_a_page_wait_for_their_turn),
+        TEST(a_small_session_does_not_wait_for_all_large_ones),
         TEST(fixed_leases_that_ran_out_before_hold_up_no_session),
         TEST(showing_all_leases_does_not_restart_the_first_sweep),
         TEST(an_advance_waits_for_a_grant_without_an_answer),

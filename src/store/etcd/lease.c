@@ -17,7 +17,7 @@ enum {
     /* etcd does nothing else while it revokes, and then each handle reads the
      * deleted records. The unit is what one key costs. */
     REVOKE_COST = 32,   /* besides its keys */
-    REVOKING_MAX = 500, /* on the way; further revocations wait */
+    REVOKING_MAX = 500, /* on the way, for small and for large leases */
     KEYS_FEW = 16 /* an expired lease with no more than these need not wait */
 };
 
@@ -252,7 +252,7 @@ struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd)
 {
     need_backings(etcd);
     if (etcd->backing_count > BACKINGS_KEPT && !etcd->revokes &&
-        !etcd->revoking)
+        !etcd->revoking[0] && !etcd->revoking[1])
         hf_etcd_revoke_send(etcd, etcd->backings[--etcd->backing_count], NULL);
     if (hf_time_reached(etcd->keep_at, etcd->now)) {
         etcd->keep_at = hf_time_add(etcd->now, KEEP_EVERY);
@@ -334,14 +334,19 @@ void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task)
     }
 }
 
-static void send_revokes(struct hf_etcd *etcd)
+static bool is_large(const struct hf_task *task)
+{
+    return task->cost > REVOKE_COST + KEYS_FEW;
+}
+
+static void send_revokes(struct hf_etcd *etcd, bool large)
 {
     bool are_renewals_slow = !hf_time_reached(etcd->slow_until, etcd->now);
     struct hf_task *task;
 
-    while (etcd->revoking < (are_renewals_slow ? 1 : REVOKING_MAX) &&
-           (task = hf_task_take(&etcd->queued_revokes))) {
-        etcd->revoking += task->cost;
+    while (etcd->revoking[large] < (are_renewals_slow ? 1 : REVOKING_MAX) &&
+           (task = hf_task_take(&etcd->queued_revokes[large]))) {
+        etcd->revoking[large] += task->cost;
         hf_task_send(etcd, task);
     }
 }
@@ -372,8 +377,8 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
     (void)hf_etcd_pack(&task->call, &revoke.base);
     task->call.is_out_over = true;
     task->cost = (size_t)(REVOKE_COST + keys);
-    hf_task_append(&etcd->queued_revokes, task);
-    send_revokes(etcd);
+    hf_task_append(&etcd->queued_revokes[is_large(task)], task);
+    send_revokes(etcd, is_large(task));
 }
 
 void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
@@ -382,8 +387,8 @@ void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
     const Hf__LeaseRevokeResponse *answer;
 
     etcd->revokes -= task->is_chore;
-    etcd->revoking -= task->cost;
-    send_revokes(etcd);
+    etcd->revoking[is_large(task)] -= task->cost;
+    send_revokes(etcd, is_large(task));
     if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_OK) {
         answer = hf_etcd_unpack(
             &task->call, &hf__lease_revoke_response__descriptor, &task->memory);

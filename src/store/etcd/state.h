@@ -363,9 +363,10 @@ struct hf_etcd {
     struct hf_timers timers[2]; /* of leases, by `is_fixed` */
     uint64_t versions;          /* the last lease_version; 1 is reserved */
     bool has_timers_out;
-    unsigned int revokes;               /* on the way, and not for a request */
-    struct hf_task_list queued_revokes; /* that wait for their turn */
-    size_t revoking;                    /* the cost of those that have had it */
+    unsigned int revokes; /* on the way, and not for a request */
+    /* The other revocations. Those of small leases, [0], pass the large. */
+    struct hf_task_list queued_revokes[2]; /* that wait for their turn */
+    size_t revoking[2]; /* the cost of those that have had it */
 
     /* heartbeat.c */
     struct hf_etcd_peer *peers;
