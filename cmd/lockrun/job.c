@@ -24,7 +24,7 @@
 #define WAKE_AFTER hf_span_ms(50)
 /* How long a command may take to stop itself after a stop signal. */
 #define STOPS_WITHIN hf_span_ms(5000)
-/* A command in vfork(2) cannot stop; it is checked after this time. */
+/* A command in vfork(2) cannot stop; it is checked at this interval. */
 #define STOP_LOOK_AFTER hf_span_ms(100)
 
 void job_init(struct job *job, const struct say *say, enum leftover leftover)
@@ -495,16 +495,19 @@ static bool is_still_stopped(struct job *job)
 }
 
 /* Finds a stop that nobody reports: if a child of the command was stopped
- * before execve(), the command hangs in vfork(2) and cannot stop. */
+ * before execve(), the command hangs in vfork(2) and cannot stop. On a busy
+ * machine the child can take long to stop. */
 static void look_for_stop(struct job *job, struct hf_time now)
 {
     if (!hf_time_reached(job->stop_look_at, now))
         return;
     job->stop_look_at = HF_TIME_NEVER;
-    if (job->is_stopped || job->has_ended || !tree_can_walk(&job->tree) ||
-        !proc_is_to_stop(job->pid))
+    if (job->is_stopped || job->has_ended || !tree_can_walk(&job->tree))
         return;
-    job->is_stopped = job->stops_us = true;
+    if (proc_is_to_stop(job->pid))
+        job->is_stopped = job->stops_us = true;
+    else if (!hf_time_reached(job->stop_until, now))
+        job->stop_look_at = hf_time_add(now, STOP_LOOK_AFTER);
 }
 
 bool job_wants_stop(struct job *job, struct hf_time now)

@@ -357,9 +357,8 @@ static struct hf_time kill_due(const struct guard *guard)
 }
 
 /*
- * SIGTERM is due, but the command has a stop signal pending that it cannot take
- * yet (see proc_is_to_stop). Treat it as stopped: SIGTERM and SIGCONT would
- * make it run.
+ * SIGTERM is due, but the command was told to stop and cannot do so yet (see
+ * proc_is_to_stop). Treat it as stopped: SIGTERM and SIGCONT would make it run.
  */
 static bool is_to_stop(struct guard *guard)
 {

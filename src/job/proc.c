@@ -38,7 +38,7 @@ bool proc_is_pending(pid_t pid, int number)
            signal_mask(text, "\nShdPnd:") & BIT_OF(number);
 }
 
-bool proc_is_to_stop(pid_t pid)
+static bool has_stop_pending(pid_t pid)
 {
     const uint64_t stops =
         BIT_OF(SIGSTOP) | BIT_OF(SIGTSTP) | BIT_OF(SIGTTIN) | BIT_OF(SIGTTOU);
@@ -73,7 +73,16 @@ static pid_t next_number(DIR *dir)
     return 0;
 }
 
-bool proc_children(pid_t pid, struct pids *to)
+static bool is_in_state(pid_t pid, char state)
+{
+    struct hf_proc_about about;
+
+    return hf_proc_about(pid, &about) && about.state == state;
+}
+
+/* Adds the children of the threads in this state, or of all threads if it is 0.
+ */
+static bool add_children(pid_t pid, char state, struct pids *to)
 {
     char path[96];
     char text[65536];
@@ -87,6 +96,8 @@ bool proc_children(pid_t pid, struct pids *to)
     if (!dir)
         return errno == ENOENT;
     while ((thread = next_number(dir))) {
+        if (state && !is_in_state(thread, state))
+            continue;
         snprintf(path, sizeof(path), "/proc/%d/task/%d/children", (int)pid,
                  (int)thread);
         if (hf_proc_read(path, text, sizeof(text)) >= 0) {
@@ -96,6 +107,32 @@ bool proc_children(pid_t pid, struct pids *to)
     }
     closedir(dir);
     return was_read;
+}
+
+bool proc_children(pid_t pid, struct pids *to)
+{
+    return add_children(pid, 0, to);
+}
+
+/*
+ * The signal masks do not show this: dash and posix_spawn(3) block all signals
+ * around vfork(2), and another thread may have taken the stop signal.
+ */
+static bool waits_for_stopped_child(pid_t pid)
+{
+    struct pids children = {.list = NULL};
+    bool is_found = false;
+
+    (void)add_children(pid, 'D', &children);
+    for (size_t i = 0; !is_found && i < children.count; i++)
+        is_found = is_in_state(children.list[i], 'T');
+    pids_clear(&children);
+    return is_found;
+}
+
+bool proc_is_to_stop(pid_t pid)
+{
+    return has_stop_pending(pid) || waits_for_stopped_child(pid);
 }
 
 void proc_scan(struct pids *tree)

@@ -11,10 +11,9 @@
 /* Whether this signal is pending for the process; false if that is unknown. */
 bool proc_is_pending(pid_t pid, int number);
 /*
- * Whether the process has a stop signal pending and will stop as soon as it can
- * handle signals. A process in vfork(2) cannot: it waits for its child to call
- * execve(), and if the child was stopped before that, it waits on, while
- * everything around it is stopped. False if that is unknown.
+ * Whether the process is as good as stopped, though the kernel has not reported
+ * it. Either it will stop as soon as it can handle signals, or it is in
+ * vfork(2) and its child was stopped before execve(). False if that is unknown.
  */
 bool proc_is_to_stop(pid_t pid);
 /* The kernel function in which it waits; "" if unknown. */

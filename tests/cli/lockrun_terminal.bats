@@ -135,8 +135,9 @@ END
     within 10 is_free
 }
 
-@test "C32: ^Z stops lockrun even if the command cannot stop because it is starting another one" {
-    types "lockrun --key t/n/k -- '$HF_BUILD/tests/guardian/in_vfork' up go sh -c 'echo f''in; exit 6'; echo status=\$?"
+# stops_in_vfork [VARIABLE=VALUE]
+stops_in_vfork() {
+    types "${1-} lockrun --key t/n/k -- '$HF_BUILD/tests/guardian/in_vfork' up go sh -c 'echo f''in; exit 6'; echo status=\$?"
     appears up
     presses '\032'
     shows Stopped
@@ -146,6 +147,15 @@ END
     touch go
     shows fin
     shows status=6
+}
+@test "C32: ^Z stops lockrun even if the command cannot stop because it is starting another one" {
+    stops_in_vfork
+}
+@test "C32: ^Z stops lockrun if the command blocks all signals while it starts another one, as dash does" {
+    stops_in_vfork VFORK=blocked
+}
+@test "C32: ^Z stops lockrun if one thread of the command is starting another one" {
+    stops_in_vfork VFORK=thread
 }
 
 @test "C32: if only lockrun is continued after that, the command continues with it" {

@@ -6,13 +6,23 @@
  * before execve(2): the child creates the file UP, and waits until the file GO
  * exists. Until then its parent, this process, can neither stop nor handle
  * signals. The exit status is that of COMMAND, or 6 after SIGTERM.
+ *
+ * With VFORK=blocked the parent blocks all signals meanwhile, as dash and
+ * posix_spawn(3) do. With VFORK=thread it does so in a second thread.
  */
 #include <fcntl.h>
+#include <pthread.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
+
+static sigset_t given;
+static bool blocks;
 
 static void end(int number)
 {
@@ -23,9 +33,9 @@ static void end(int number)
 static void become(char **words)
 {
     const struct timespec moment = {.tv_nsec = 10 * 1000 * 1000};
-    int fd = open(words[1], O_WRONLY | O_CREAT | O_CLOEXEC, 0644);
 
-    if (fd < 0)
+    pthread_sigmask(SIG_SETMASK, &given, NULL);
+    if (open(words[1], O_WRONLY | O_CREAT | O_CLOEXEC, 0644) < 0)
         _exit(126);
     while (access(words[2], F_OK))
         nanosleep(&moment, NULL);
@@ -33,20 +43,37 @@ static void become(char **words)
     _exit(127);
 }
 
-int main(int count, char **words)
+static void *run(void *words)
 {
     int status = 0;
+    sigset_t all;
     pid_t child;
+
+    sigfillset(&all);
+    pthread_sigmask(SIG_BLOCK, blocks ? &all : NULL, &given);
+    child = vfork();
+    if (child == 0)
+        become(words);
+    pthread_sigmask(SIG_SETMASK, &given, NULL);
+    if (child < 0 || waitpid(child, &status, 0) < 0)
+        _exit(126);
+    _exit(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
+}
+
+int main(int count, char **words)
+{
+    const char *way = getenv("VFORK");
+    pthread_t thread;
 
     if (count < 4) {
         fputs("usage: in_vfork UP GO COMMAND [ARGUMENT...]\n", stderr);
         return 64;
     }
     signal(SIGTERM, end);
-    child = vfork();
-    if (child == 0)
-        become(words);
-    if (child < 0 || waitpid(child, &status, 0) < 0)
-        return 126;
-    return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+    blocks = way != NULL;
+    if (!way || strcmp(way, "thread") != 0)
+        run(words);
+    else if (pthread_create(&thread, NULL, run, words) == 0)
+        pthread_join(thread, NULL);
+    return 126;
 }

@@ -6,6 +6,7 @@ suite_guardian = tests/guardian
 needs_guardian = tests/guardian/in_vfork tests/guardian/stand
 check_PROGRAMS += $(needs_guardian)
 tests_guardian_in_vfork_SOURCES = tests/guardian/in_vfork.c
+tests_guardian_in_vfork_LDFLAGS = $(AM_LDFLAGS) -pthread
 tests_guardian_stand_SOURCES = tests/guardian/stand.c
 
 # Runs the loops of this directory with all tries; CI uses fewer.

@@ -143,8 +143,9 @@ all_brought_back() {
         jobs+=($!)
     done
     # These are stopped while a command is being started, when no signal is handled.
-    for n in 5 6; do
-        brought_back "$n" 6 "$HF_BUILD/tests/guardian/in_vfork" "$D/up.$n" "$D/go.$n" sleep 300 &
+    local ways=([5]=-uVFORK [6]=VFORK=blocked [7]=VFORK=thread)
+    for n in 5 6 7; do
+        brought_back "$n" 6 env "${ways[n]}" "$HF_BUILD/tests/guardian/in_vfork" "$D/up.$n" "$D/go.$n" sleep 300 &
         jobs+=($!)
     done
     for job in "${jobs[@]}"; do wait "$job"; done
@@ -167,6 +168,9 @@ asked_in_vfork() {
 }
 @test "a job that was stopped in vfork and gets SIGTERM is also continued" {
     each_way asked_in_vfork
+}
+@test "a job that was stopped in vfork with all signals blocked is also continued" {
+    VFORK=blocked each_way asked_in_vfork
 }
 
 alone_stopped() {
