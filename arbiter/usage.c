@@ -69,19 +69,19 @@ static int64_t count_keys(const struct arbiter *arbiter, hf_lease_id lease)
 }
 
 /* False: it has no lease, or the store does not know of that. */
-static bool recount(const struct arbiter *arbiter, struct charge *session)
+static bool recount(const struct arbiter *arbiter, struct charge *charge)
 {
     int64_t keys, holds;
 
-    if (!session)
+    if (!charge)
         return false;
-    keys = count_keys(arbiter, session->id - session->account->id);
-    if (!session->amounts[USAGE_SESSIONS])
+    keys = count_keys(arbiter, charge->id - charge->account->id);
+    if (!charge->amounts[USAGE_SESSIONS])
         return keys > 0;
-    holds = (int64_t)session->amounts[USAGE_RECORDS];
-    if (keys >= 0 && hf_time_reached(session->settled_at, arbiter->now))
+    holds = (int64_t)charge->amounts[USAGE_RECORDS];
+    if (keys >= 0 && hf_time_reached(charge->settled_at, arbiter->now))
         holds = MAX(keys - 1, MIN(holds, keys));
-    set_amount(session, USAGE_RECORDS, (uint64_t)MAX(holds, keys - LAG_HOLDS));
+    set_amount(charge, USAGE_RECORDS, (uint64_t)MAX(holds, keys - LAG_HOLDS));
     return keys > 0;
 }
 

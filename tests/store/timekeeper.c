@@ -255,7 +255,7 @@ static void revocations_beyond_a_page_wait_for_their_turn(void **state)
         hf_etcd_revoke_send(etcd, other << 16, NULL);
     assert_in_range(etcd->calls, 100, 200);
     run(a, NULL);
-    assert_null(etcd->queued_revokes[0].first);
+    assert_null(etcd->revoke_queues[0].waiting.first);
 }
 
 static void a_small_session_does_not_wait_for_all_large_ones(void **state)
@@ -270,7 +270,7 @@ static void a_small_session_does_not_wait_for_all_large_ones(void **state)
         hf_etcd_revoke_send(etcd, other << 16, NULL);
     }
     assert_true(ask(a, &end));
-    assert_true(etcd->revoking[1] >= 500);
+    assert_true(etcd->revoke_queues[1].sent >= 500);
     assert_false(has_key_after(a));
 }
 

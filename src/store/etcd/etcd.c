@@ -550,8 +550,8 @@ static void close_handle(struct hf_store *store)
     free_list(&etcd->renewals[1].list);
     free_list(&etcd->sweep.waiting);
     free_list(&etcd->sweep.served);
-    free_list(&etcd->queued_revokes[0]);
-    free_list(&etcd->queued_revokes[1]);
+    free_list(&etcd->revoke_queues[0].waiting);
+    free_list(&etcd->revoke_queues[1].waiting);
     free_list(&etcd->answered);
     hf_etcd_leases_clear(etcd);
     hf_etcd_cache_reset(etcd);
@@ -663,8 +663,8 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->sweep.waiting.end = &etcd->sweep.waiting.first;
     etcd->sweep.served.end = &etcd->sweep.served.first;
     etcd->sweep.fills_cache = true;
-    etcd->queued_revokes[0].end = &etcd->queued_revokes[0].first;
-    etcd->queued_revokes[1].end = &etcd->queued_revokes[1].first;
+    etcd->revoke_queues[0].waiting.end = &etcd->revoke_queues[0].waiting.first;
+    etcd->revoke_queues[1].waiting.end = &etcd->revoke_queues[1].waiting.first;
     etcd->answered.end = &etcd->answered.first;
     err = set_up(etcd, options, error);
     if (err)

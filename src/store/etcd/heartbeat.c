@@ -123,8 +123,7 @@ static void declare_dead(struct hf_etcd *etcd, struct hf_etcd_peer *peer)
     peer->is_dead = true;
     while ((lease = hf_table_next(&etcd->leases, &at))) {
         if (lease->keeper == peer)
-            hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer,
-                          etcd->now);
+            hf_etcd_set_timer(etcd, lease, etcd->now);
     }
     hf_etcd_sweep_soon(etcd);
 }

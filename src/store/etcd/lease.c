@@ -217,7 +217,7 @@ void hf_etcd_lease_drop(struct hf_etcd *etcd, hf_lease_id id)
 
     if (!lease)
         return;
-    hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer, HF_TIME_NEVER);
+    hf_etcd_set_timer(etcd, lease, HF_TIME_NEVER);
     if (lease->keeper)
         lease->keeper->leases--;
     free(lease);
@@ -252,7 +252,7 @@ struct hf_time hf_etcd_leases_tend(struct hf_etcd *etcd)
 {
     need_backings(etcd);
     if (etcd->backing_count > BACKINGS_KEPT && !etcd->revokes &&
-        !etcd->revoking[0] && !etcd->revoking[1])
+        !etcd->revoke_queues[0].sent && !etcd->revoke_queues[1].sent)
         hf_etcd_revoke_send(etcd, etcd->backings[--etcd->backing_count], NULL);
     if (hf_time_reached(etcd->keep_at, etcd->now)) {
         etcd->keep_at = hf_time_add(etcd->now, KEEP_EVERY);
@@ -334,19 +334,21 @@ void hf_etcd_end_answer(struct hf_etcd *etcd, struct hf_task *task)
     }
 }
 
-static bool is_large(const struct hf_task *task)
+static struct hf_etcd_revoke_queue *queue_of(struct hf_etcd *etcd,
+                                             const struct hf_task *task)
 {
-    return task->cost > REVOKE_COST + KEYS_FEW;
+    return &etcd->revoke_queues[task->cost > REVOKE_COST + KEYS_FEW];
 }
 
-static void send_revokes(struct hf_etcd *etcd, bool large)
+static void send_revokes(struct hf_etcd *etcd,
+                         struct hf_etcd_revoke_queue *queue)
 {
     bool are_renewals_slow = !hf_time_reached(etcd->slow_until, etcd->now);
     struct hf_task *task;
 
-    while (etcd->revoking[large] < (are_renewals_slow ? 1 : REVOKING_MAX) &&
-           (task = hf_task_take(&etcd->queued_revokes[large]))) {
-        etcd->revoking[large] += task->cost;
+    while (queue->sent < (are_renewals_slow ? 1 : REVOKING_MAX) &&
+           (task = hf_task_take(&queue->waiting))) {
+        queue->sent += task->cost;
         hf_task_send(etcd, task);
     }
 }
@@ -377,8 +379,8 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
     (void)hf_etcd_pack(&task->call, &revoke.base);
     task->call.is_out_over = true;
     task->cost = (size_t)(REVOKE_COST + keys);
-    hf_task_append(&etcd->queued_revokes[is_large(task)], task);
-    send_revokes(etcd, is_large(task));
+    hf_task_append(&queue_of(etcd, task)->waiting, task);
+    send_revokes(etcd, queue_of(etcd, task));
 }
 
 void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
@@ -387,8 +389,8 @@ void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
     const Hf__LeaseRevokeResponse *answer;
 
     etcd->revokes -= task->is_chore;
-    etcd->revoking[is_large(task)] -= task->cost;
-    send_revokes(etcd, is_large(task));
+    queue_of(etcd, task)->sent -= task->cost;
+    send_revokes(etcd, queue_of(etcd, task));
     if (call->end == HF_RPC_ANSWERED && call->status == HF_RPC_OK) {
         answer = hf_etcd_unpack(
             &task->call, &hf__lease_revoke_response__descriptor, &task->memory);

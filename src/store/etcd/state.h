@@ -365,8 +365,10 @@ struct hf_etcd {
     bool has_timers_out;
     unsigned int revokes; /* on the way, and not for a request */
     /* The other revocations. Those of small leases, [0], pass the large. */
-    struct hf_task_list queued_revokes[2]; /* that wait for their turn */
-    size_t revoking[2]; /* the cost of those that have had it */
+    struct hf_etcd_revoke_queue {
+        struct hf_task_list waiting;
+        size_t sent; /* the cost of those on the way */
+    } revoke_queues[2];
 
     /* heartbeat.c */
     struct hf_etcd_peer *peers;
@@ -586,6 +588,9 @@ Hf__Op *hf_build_lease_put(struct hf_build *build,
 /* etcd has answered that put of `task`. */
 void hf_etcd_lease_written(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
                            const struct hf_task *task);
+/* When the timekeeper looks at it next; HF_TIME_NEVER: not at all. */
+void hf_etcd_set_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
+                       struct hf_time at);
 void hf_etcd_restart_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
 /* A read or the watch shows this record. NULL: it is damaged, or no memory. */
 struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,

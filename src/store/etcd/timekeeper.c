@@ -60,6 +60,12 @@ static void set_record(struct hf_etcd_lease *lease, uint64_t changed,
 
 /* ---- timers -------------------------------------------------------------- */
 
+void hf_etcd_set_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
+                       struct hf_time at)
+{
+    hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer, at);
+}
+
 /* A hundredth more than the TTL, because two clocks differ in their rates. */
 static void count_from(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
                        struct hf_time start)
@@ -67,8 +73,7 @@ static void count_from(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
     struct hf_span ttl = hf_span_ms(lease->ttl_ms);
 
     ttl.ns += ttl.ns / 100;
-    hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer,
-                  hf_time_add(start, ttl));
+    hf_etcd_set_timer(etcd, lease, hf_time_add(start, ttl));
 }
 
 /* Not from etcd->now: the process may have been paused between reading the
@@ -80,8 +85,7 @@ void hf_etcd_restart_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 
 static void look_later(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 {
-    hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer,
-                  hf_time_add(etcd->now, RETRY_AFTER));
+    hf_etcd_set_timer(etcd, lease, hf_time_add(etcd->now, RETRY_AFTER));
 }
 
 /* Rule 1: only the answer to its own write makes a handle the timekeeper. */
@@ -121,7 +125,7 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
     if (!lease)
         return NULL;
     lease->ttl_ms = record.ttl_ms;
-    hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer, HF_TIME_NEVER);
+    hf_etcd_set_timer(etcd, lease, HF_TIME_NEVER);
     lease->is_fixed = !record.keeper;
     set_record(lease, changed,
                lease->is_fixed ? NULL : hf_etcd_peer(etcd, record.keeper));
