@@ -13,7 +13,7 @@
 enum { PIDS_MAX = 1 << 22 };
 
 struct pids {
-    pid_t *list; /* unsorted */
+    pid_t *list; /* in the order of adding, until one is removed */
     size_t count;
     size_t room;
     bool is_cut; /* out of memory: some are missing */

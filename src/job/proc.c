@@ -73,66 +73,77 @@ static pid_t next_number(DIR *dir)
     return 0;
 }
 
-static bool is_in_state(pid_t pid, char state)
+static DIR *open_threads(pid_t pid)
 {
-    struct hf_proc_about about;
+    char path[64];
 
-    return hf_proc_about(pid, &about) && about.state == state;
+    snprintf(path, sizeof(path), "/proc/%d/task", (int)pid);
+    return opendir(path);
 }
 
-/* Adds the children of the threads in this state, or of all threads if it is 0.
- */
-static bool add_children(pid_t pid, char state, struct pids *to)
+/* The kernel lists the youngest child last. */
+static bool add_children(pid_t pid, pid_t thread, struct pids *to)
 {
     char path[96];
     char text[65536];
-    DIR *dir;
-    pid_t thread;
-    bool was_read = false;
 
-    snprintf(path, sizeof(path), "/proc/%d/task", (int)pid);
-    dir = opendir(path);
-    /* The process has exited since: that is no error. */
-    if (!dir)
-        return errno == ENOENT;
-    while ((thread = next_number(dir))) {
-        if (state && !is_in_state(thread, state))
-            continue;
-        snprintf(path, sizeof(path), "/proc/%d/task/%d/children", (int)pid,
-                 (int)thread);
-        if (hf_proc_read(path, text, sizeof(text)) >= 0) {
-            pids_add_text(to, text);
-            was_read = true;
-        }
-    }
-    closedir(dir);
-    return was_read;
+    snprintf(path, sizeof(path), "/proc/%d/task/%d/children", (int)pid,
+             (int)thread);
+    if (hf_proc_read(path, text, sizeof(text)) < 0)
+        return false;
+    pids_add_text(to, text);
+    return true;
 }
 
 bool proc_children(pid_t pid, struct pids *to)
 {
-    return add_children(pid, 0, to);
+    DIR *dir = open_threads(pid);
+    pid_t thread;
+    bool was_read = false;
+
+    /* The process has exited since: that is no error. */
+    if (!dir)
+        return errno == ENOENT;
+    while ((thread = next_number(dir)))
+        was_read = add_children(pid, thread, to) || was_read;
+    closedir(dir);
+    return was_read;
 }
 
 /*
- * The signal masks do not show this: dash and posix_spawn(3) block all signals
- * around vfork(2), and another thread may have taken the stop signal.
+ * A thread in vfork(2) waits for its youngest child, in kernel_clone, _do_fork
+ * or wait_for_vfork_done. The signal masks do not show that it was told to
+ * stop: dash and posix_spawn(3) block all signals meanwhile, and another thread
+ * may have taken the signal.
  */
-static bool waits_for_stopped_child(pid_t pid)
+static bool waits_for_stopped_child(pid_t pid, pid_t thread)
 {
     struct pids children = {.list = NULL};
-    bool is_found = false;
+    struct hf_proc_about about;
+    char channel[64];
+    bool waits;
 
-    (void)add_children(pid, 'D', &children);
-    for (size_t i = 0; !is_found && i < children.count; i++)
-        is_found = is_in_state(children.list[i], 'T');
+    proc_wait_channel(thread, channel);
+    waits = (strstr(channel, "clone") || strstr(channel, "fork")) &&
+            add_children(pid, thread, &children) && children.count &&
+            hf_proc_about(children.list[children.count - 1], &about) &&
+            about.state == 'T';
     pids_clear(&children);
-    return is_found;
+    return waits;
 }
 
 bool proc_is_to_stop(pid_t pid)
 {
-    return has_stop_pending(pid) || waits_for_stopped_child(pid);
+    bool is_to_stop = has_stop_pending(pid);
+    DIR *dir = open_threads(pid);
+    pid_t thread;
+
+    if (!dir)
+        return is_to_stop;
+    while (!is_to_stop && (thread = next_number(dir)))
+        is_to_stop = waits_for_stopped_child(pid, thread);
+    closedir(dir);
+    return is_to_stop;
 }
 
 void proc_scan(struct pids *tree)

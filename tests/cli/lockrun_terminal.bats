@@ -158,6 +158,15 @@ stops_in_vfork() {
     stops_in_vfork VFORK=thread
 }
 
+@test "C32: ^Z does not stop lockrun if the command ignores it, even if it has a stopped child" {
+    types "VFORK=sibling lockrun --key t/n/k -- '$HF_BUILD/tests/guardian/in_vfork' up go sh -c 'exit 6'; echo status=\$?"
+    appears up
+    presses '\032'
+    sleep 1
+    touch go
+    shows status=6
+}
+
 @test "C32: if only lockrun is continued after that, the command continues with it" {
     types "lockrun --key t/n/k -- '$HF_BUILD/tests/guardian/in_vfork' up go sh -c 'touch f''in; exit 6'"
     appears up

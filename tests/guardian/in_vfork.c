@@ -8,7 +8,8 @@
  * signals. The exit status is that of COMMAND, or 6 after SIGTERM.
  *
  * With VFORK=blocked the parent blocks all signals meanwhile, as dash and
- * posix_spawn(3) do. With VFORK=thread it does so in a second thread.
+ * posix_spawn(3) do. With VFORK=thread it does so in a second thread. With
+ * VFORK=sibling it ignores SIGTSTP, and has another child that is stopped.
  */
 #include <fcntl.h>
 #include <pthread.h>
@@ -17,6 +18,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -60,6 +62,17 @@ static void *run(void *words)
     _exit(WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status));
 }
 
+static void add_stopped_child(void)
+{
+    signal(SIGTSTP, SIG_IGN);
+    if (fork() == 0) {
+        prctl(PR_SET_PDEATHSIG, SIGKILL);
+        raise(SIGSTOP);
+        _exit(0);
+    }
+    waitpid(-1, NULL, WUNTRACED);
+}
+
 int main(int count, char **words)
 {
     const char *way = getenv("VFORK");
@@ -71,6 +84,8 @@ int main(int count, char **words)
     }
     signal(SIGTERM, end);
     blocks = way != NULL;
+    if (way && strcmp(way, "sibling") == 0)
+        add_stopped_child();
     if (!way || strcmp(way, "thread") != 0)
         run(words);
     else if (pthread_create(&thread, NULL, run, words) == 0)
