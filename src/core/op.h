@@ -66,7 +66,8 @@ struct hf_waiter {
 
 /* Starts zeroed. */
 struct hf_queues {
-    void *tree; /* the wait queues, by key */
+    void *tree;  /* the wait queues, by key */
+    size_t keys; /* how many there are */
     size_t waiters;
     size_t asleep;           /* of them */
     struct hf_timers timers; /* of the waiters that sleep */

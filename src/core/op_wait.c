@@ -26,6 +26,8 @@ enum { DEEP_FACTOR = 4 };
 /* On a local store each waiter is a process that polls by itself. A crowd of
  * them shares this many polls a second. */
 enum { CROWD_POLLS = 64, CROWD_MAX_S = 120 };
+/* All keys of one service share this many polls a second. */
+enum { SERVICE_POLLS = 2000 };
 
 /* The next in the queue polls after 25 ms first, then after 50 and so on. */
 enum { FIRST_POLL_MS = 25, EARLY_POLLS = 5 };
@@ -35,12 +37,14 @@ enum { FIRST_POLL_MS = 25, EARLY_POLLS = 5 };
  * Sooner at first: if the holder was killed just before we came, its last
  * processes are gone within milliseconds.
  */
-static struct hf_span poll_after(struct hf_waiter *waiter)
+static struct hf_span poll_after(struct hf_waiter *waiter, size_t keys)
 {
     int64_t ms = 900 + waiter->grant[0];
 
-    if (waiter->ahead_count == 0 && !waiter->deep &&
-        waiter->early_polls < EARLY_POLLS)
+    if (keys > SERVICE_POLLS)
+        ms = ms * (int64_t)keys / SERVICE_POLLS;
+    else if (waiter->ahead_count == 0 && !waiter->deep &&
+             waiter->early_polls < EARLY_POLLS)
         return hf_span_ms(FIRST_POLL_MS << waiter->early_polls++);
     return hf_span_ms(waiter->deep ? (DEEP_FACTOR + waiter->crowd) * ms : ms);
 }
@@ -276,9 +280,11 @@ void hf_wait_stay(struct hf_op *op)
         hf_send_cancel(core, &queue->watch);
         rouse_first(core, queue);
     } else if (queue->first == waiter) {
-        hf_timers_set(timers_of(core), &waiter->timer,
-                      hf_time_min(waiter->until,
-                                  hf_time_add(core->now, poll_after(waiter))));
+        struct hf_span pause = poll_after(waiter, core->queues.keys);
+
+        hf_timers_set(
+            timers_of(core), &waiter->timer,
+            hf_time_min(waiter->until, hf_time_add(core->now, pause)));
         if (!deaf)
             watch(core, queue);
     }

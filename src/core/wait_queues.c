@@ -64,7 +64,7 @@ struct hf_waiter *hf_queues_add(struct hf_queues *queues, const char *key)
         free(waiter);
         return NULL;
     }
-    waiter->queue->count++;
+    queues->keys += waiter->queue->count++ == 0;
     queues->waiters++;
     return waiter;
 }
@@ -119,6 +119,7 @@ void hf_queues_remove(struct hf_queues *queues, struct hf_waiter *waiter)
     if (--queue->count > 0)
         return;
     (void)tdelete(queue, &queues->tree, compare);
+    queues->keys--;
     queue->buried = queues->graveyard;
     queues->graveyard = queue;
 }

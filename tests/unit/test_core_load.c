@@ -153,6 +153,26 @@ static void many_idle_waiters_look_as_often_as_few(void **state)
     is_same(&counts[0], &counts[1]);
 }
 
+/* The other keys are only counted: the simulated store is too slow for them. */
+static void waiters_for_many_keys_share_2000_polls_a_second(void **state)
+{
+    uint64_t alone;
+    struct bed bed;
+
+    (void)state;
+    make_wait(&bed, FEW);
+    assert_int_equal(bed.load.core->queues.keys, 1);
+    load_pass(&bed.load, hf_span_ms(100000));
+    alone = bed.load.counts.requests;
+    bed.load.core->queues.keys = 8000;
+    load_pass(&bed.load, hf_span_ms(400000));
+    assert_in_range(bed.load.counts.requests - alone, alone - 4, alone + 4);
+    /* A release does not wait for a poll. */
+    load_release(&bed.load, &bed.holder);
+    assert_true(load_has_key(&bed.waiters[0]));
+    clear(&bed);
+}
+
 static void every_waiter_gets_the_key_in_its_turn(void **state)
 {
     struct bed bed;
@@ -167,6 +187,7 @@ static void every_waiter_gets_the_key_in_its_turn(void **state)
     }
     assert_int_equal(bed.load.core->op_count, 0);
     assert_int_equal(bed.load.core->queues.waiters, 0);
+    assert_int_equal(bed.load.core->queues.keys, 0);
     clear(&bed);
 }
 
@@ -192,6 +213,7 @@ int main(void)
         cmocka_unit_test(a_release_wakes_only_the_next_waiter),
         cmocka_unit_test(no_step_visits_the_waiters_behind_the_next),
         cmocka_unit_test(many_idle_waiters_look_as_often_as_few),
+        cmocka_unit_test(waiters_for_many_keys_share_2000_polls_a_second),
         cmocka_unit_test(every_waiter_gets_the_key_in_its_turn),
         cmocka_unit_test(a_client_that_leaves_without_memory_leaves_later),
     };
