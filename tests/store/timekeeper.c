@@ -258,6 +258,22 @@ static void revocations_beyond_a_page_wait_for_their_turn(void **state)
     assert_null(etcd->revoke_queues[0].waiting.first);
 }
 
+/* While the keys are read again, each lease may have 500 of them. */
+static void few_leases_of_unknown_size_are_revoked_at_once(void **state)
+{
+    struct hf_etcd *etcd = (struct hf_etcd *)a;
+    size_t calls = etcd->calls;
+
+    (void)state;
+    etcd->sweep.fills_cache = true;
+    for (hf_lease_id other = 1; other <= 200; other++)
+        hf_etcd_revoke_send(etcd, other << 16, NULL);
+    etcd->sweep.fills_cache = false;
+    assert_in_range(etcd->calls - calls, 1, 4);
+    run(a, NULL);
+    assert_null(etcd->revoke_queues[1].waiting.first);
+}
+
 static void a_small_session_does_not_wait_for_all_large_ones(void **state)
 {
     struct hf_etcd *etcd = (struct hf_etcd *)a;
@@ -346,6 +362,7 @@ int main(void)
         TEST(revocations_by_clients_hold_up_no_expiry),
         TEST(many_unused_leases_are_revoked_one_by_one),
         TEST(revocations_beyond_a_page_wait_for_their_turn),
+        TEST(few_leases_of_unknown_size_are_revoked_at_once),
         TEST(a_small_session_does_not_wait_for_all_large_ones),
         TEST(fixed_leases_that_ran_out_before_hold_up_no_session),
         TEST(showing_all_leases_does_not_restart_the_first_sweep),

@@ -18,6 +18,7 @@ enum {
      * deleted records. The unit is what one key costs. */
     REVOKE_COST = 32,   /* besides its keys */
     REVOKING_MAX = 500, /* on the way, for small and for large leases */
+    KEYS_UNKNOWN = 100, /* assumed while the cache is being filled */
     KEYS_FEW = 16 /* an expired lease with no more than these need not wait */
 };
 
@@ -358,7 +359,8 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
 {
     const char *path = "/etcdserverpb.Lease/LeaseRevoke";
     Hf__LeaseRevokeRequest revoke;
-    int64_t keys = hf_etcd_count_keys(etcd, lease);
+    int64_t counted = hf_etcd_count_keys(etcd, lease);
+    int64_t keys = counted < 0 ? KEYS_UNKNOWN : counted;
     bool is_chore = !task && keys <= KEYS_FEW &&
                     etcd->revokes < HF_ETCD_REVOKES_MAX + HF_ETCD_TOGETHER_MAX;
 
