@@ -143,8 +143,8 @@ all_brought_back() {
         jobs+=($!)
     done
     # These are stopped while a command is being started, when no signal is handled.
-    local ways=([5]=-uVFORK [6]=VFORK=blocked [7]=VFORK=thread)
-    for n in 5 6 7; do
+    local ways=([5]=-uVFORK [6]=-uVFORK [7]=VFORK=blocked [8]=VFORK=thread)
+    for n in 5 6 7 8; do
         brought_back "$n" 6 env "${ways[n]}" "$HF_BUILD/tests/guardian/in_vfork" "$D/up.$n" "$D/go.$n" sleep 300 &
         jobs+=($!)
     done
