@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "cmd/lockrun/run.h"
 
+#include "client/fail_open.h"
 #include "client/remote_rules.h"
 
 void unlocked_learn(struct run *run)
@@ -20,19 +21,16 @@ void unlocked_learn(struct run *run)
 
 bool unlocked_may_start(struct run *run)
 {
-    enum hf_err err = hf_session_error(run->session)->code;
+
     const char *class_name = run->options->class_name;
     const char *store_name = run->transport->name;
 
     if (!hf_supports(run->transport, HF_FEATURE_FAIL_OPEN))
         return false;
-    /* The class is gone, or no longer for us. And a freeze should outlast the
-     * arbiter. */
-    if (err == HF_ERR_CONFIG || err == HF_ERR_DENIED || err == HF_ERR_FROZEN)
+    if (hf_fail_open_is_withdrawn(run->session))
         hf_rules_forget(run->sys, store_name, class_name);
-    /* A holder that we have seen goes on running, since its class is open. And
-     * a second copy of a service would never end. */
-    if (err != HF_ERR_UNAVAILABLE || run->knows_holder ||
+    /* A second copy of a service would never end. */
+    if (!hf_fail_open_may_start(run->session, run->knows_holder) ||
         run->options->restarts)
         return false;
     return run->rules.name[0]
@@ -45,8 +43,7 @@ bool unlocked_may_go_on(const struct run *run)
     return run->rules.fails_open &&
            hf_supports(run->transport, HF_FEATURE_FAIL_OPEN) &&
            !run->options->restarts && !run->is_stopping &&
-           hf_session_in_doubt(run->session) &&
-           hf_session_error(run->session)->code == HF_ERR_UNAVAILABLE;
+           hf_fail_open_may_go_on(run->session);
 }
 
 void unlocked_begin(struct run *run)

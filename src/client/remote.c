@@ -3,12 +3,9 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/un.h>
 
 #include "api/wire.h"
 #include "client/failover.h"
-#include "client/https.h"
-#include "client/lease_file.h"
 
 enum { TARGET_MAX = 8192 };
 
@@ -35,6 +32,7 @@ struct remote {
     struct hf_transport transport; /* first */
     char *store_name;
     struct hf_sys *sys;
+    const struct hf_lease_file_ops *files; /* may be NULL */
     struct hf_lease_file file; /* for LOCK_STATE; made for the first session */
     struct hf_http_client *http;
     struct trip *trips;
@@ -177,8 +175,8 @@ static void open_later(struct remote *remote, struct hf_request *request,
     request->out.open.ttl_ms = remote->ttl_ms;
     request->sent_at = now;
     /* Without a file the job runs all the same, and knows no deadline. */
-    if (remote->file.fd < 0)
-        (void)hf_lease_file_make(&remote->file, remote->sys);
+    if (remote->files && remote->file.fd < 0)
+        (void)remote->files->make(&remote->file, remote->sys);
     request->out.open.state_fd = remote->file.fd;
     request->out.open.state_path =
         remote->file.path ? strdup(remote->file.path) : NULL;
@@ -376,7 +374,8 @@ static void remote_close(struct hf_transport *transport)
     while (remote->trips)
         trip_free(remote, remote->trips);
     remote->http->ops->close(remote->http);
-    hf_lease_file_end(&remote->file, remote->sys);
+    if (remote->files)
+        remote->files->end(&remote->file, remote->sys);
     free(remote->store_name);
     free(remote);
 }
@@ -391,50 +390,9 @@ static const struct hf_transport_ops remote_ops = {
     .end = remote_close,
 };
 
-static enum hf_err connect_socket(const char *store,
-                                  struct hf_http_client **http,
-                                  struct hf_error *error)
-{
-    const char *path = store + strlen("unix:");
-
-    if (!*path || strlen(path) >= sizeof(((struct sockaddr_un *)0)->sun_path))
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "store \"%.200s\": use unix:PATH, the socket of an "
-                            "arbiter; the path may have %zu bytes at most",
-                            store,
-                            sizeof(((struct sockaddr_un *)0)->sun_path) - 1);
-    *http = hf_socket_client_new(path);
-    return *http ? HF_ERR_OK
-                 : hf_error_set(error, HF_ERR_NOMEM,
-                                "out of memory or file descriptors");
-}
-
-static enum hf_err connect_https(struct hf_sys *sys, const char *store,
-                                 struct hf_http_client **http,
-                                 struct hf_error *error)
-{
-    struct hf_config config;
-    enum hf_err err = hf_config_read(sys, hf_config_file(), &config, error);
-
-    if (!err)
-        err = hf_config_read_credentials(hf_config_file(), &config, error);
-    if (!err)
-        err = hf_https_client_new(store, &config, http, error);
-    hf_config_clear(&config);
-    return err;
-}
-
-enum hf_err hf_remote_connect(struct hf_sys *sys, const char *store,
-                              struct hf_http_client **http,
-                              struct hf_error *error)
-{
-    return strncmp(store, "https:", 6) == 0
-               ? connect_https(sys, store, http, error)
-               : connect_socket(store, http, error);
-}
-
 enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
                           struct hf_http_client *http,
+                          const struct hf_lease_file_ops *files,
                           struct hf_transport **transport,
                           struct hf_error *error)
 {
@@ -452,6 +410,7 @@ enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
         (struct hf_transport){.ops = &remote_ops, .name = remote->store_name};
     remote->http = http;
     remote->sys = sys;
+    remote->files = files;
     remote->file.fd = -1;
     if (sys->random(sys, remote->secret, sizeof(remote->secret)) ||
         sys->random(sys, seed, sizeof(*seed))) {
@@ -459,19 +418,7 @@ enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "cannot get random bytes");
     }
-    hf_sys_count_suspension(sys);
+
     *transport = &remote->transport;
     return HF_ERR_OK;
-}
-
-enum hf_err hf_remote_open(struct hf_sys *sys,
-                           const struct hf_open_options *options,
-                           struct hf_transport **transport,
-                           struct hf_error *error)
-{
-    const char *store = options->store;
-    struct hf_http_client *http = NULL;
-    enum hf_err err = hf_remote_connect(sys, store, &http, error);
-
-    return http ? hf_remote_new(sys, store, http, transport, error) : err;
 }

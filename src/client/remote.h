@@ -8,6 +8,7 @@
 
 #include "base/sys.h"
 #include "client/http.h"
+#include "client/lease_file.h"
 #include "client/open.h"
 #include "client/transport.h"
 
@@ -21,9 +22,11 @@ enum hf_err hf_remote_open(struct hf_sys *sys,
                            const struct hf_open_options *options,
                            struct hf_transport **transport,
                            struct hf_error *error);
-/* The same over any HTTP client, which it takes over, also if it fails. */
+/* The same over any HTTP client, which it takes over, also if it fails. This
+ * part does no I/O of its own. Without `files`, sessions have no state file. */
 enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
                           struct hf_http_client *http,
+                          const struct hf_lease_file_ops *files,
                           struct hf_transport **transport,
                           struct hf_error *error);
 

@@ -198,8 +198,9 @@ static void begin(size_t addresses, int64_t ttl)
         .renewed_at = START,
     };
     hf_sys_init_real(&world.sys);
-    assert_int_equal(
-        hf_remote_new(&world.sys, "", &world.http, &world.transport, NULL), 0);
+    assert_int_equal(hf_remote_new(&world.sys, "", &world.http, NULL,
+                                   &world.transport, NULL),
+                     0);
     world.http.endpoints.random = 1;
     world.session = hf_session_new(world.transport, &options);
 }

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* Connects the remote transport to real sockets. */
+#include <string.h>
+#include <sys/un.h>
+
+#include "client/https.h"
+#include "client/remote.h"
+
+static enum hf_err connect_socket(const char *store,
+                                  struct hf_http_client **http,
+                                  struct hf_error *error)
+{
+    const char *path = store + strlen("unix:");
+
+    if (!*path || strlen(path) >= sizeof(((struct sockaddr_un *)0)->sun_path))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "store \"%.200s\": use unix:PATH, the socket of an "
+                            "arbiter; the path may have %zu bytes at most",
+                            store,
+                            sizeof(((struct sockaddr_un *)0)->sun_path) - 1);
+    *http = hf_socket_client_new(path);
+    return *http ? HF_ERR_OK
+                 : hf_error_set(error, HF_ERR_NOMEM,
+                                "out of memory or file descriptors");
+}
+
+static enum hf_err connect_https(struct hf_sys *sys, const char *store,
+                                 struct hf_http_client **http,
+                                 struct hf_error *error)
+{
+    struct hf_config config;
+    enum hf_err err = hf_config_read(sys, hf_config_file(), &config, error);
+
+    if (!err)
+        err = hf_config_read_credentials(hf_config_file(), &config, error);
+    if (!err)
+        err = hf_https_client_new(store, &config, http, error);
+    hf_config_clear(&config);
+    return err;
+}
+
+enum hf_err hf_remote_connect(struct hf_sys *sys, const char *store,
+                              struct hf_http_client **http,
+                              struct hf_error *error)
+{
+    return strncmp(store, "https:", 6) == 0
+               ? connect_https(sys, store, http, error)
+               : connect_socket(store, http, error);
+}
+
+enum hf_err hf_remote_open(struct hf_sys *sys,
+                           const struct hf_open_options *options,
+                           struct hf_transport **transport,
+                           struct hf_error *error)
+{
+    static const struct hf_lease_file_ops files = {hf_lease_file_make,
+                                                   hf_lease_file_end};
+    const char *store = options->store;
+    struct hf_http_client *http = NULL;
+    enum hf_err err = hf_remote_connect(sys, store, &http, error);
+
+    if (!http)
+        return err;
+    err = hf_remote_new(sys, store, http, &files, transport, error);
+    if (!err)
+        hf_sys_count_suspension(sys);
+    return err;
+}
