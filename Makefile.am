@@ -39,10 +39,10 @@ objects = $(patsubst $(top_srcdir)/%.c,obj/%.o,$(foreach file,\
 	$(sort $(wildcard $(addprefix $(top_srcdir)/,$(1)))),\
 	$(if $(filter $(subst *,%,$(2)),$(notdir $(file))),,$(file))))
 EXTRA_DIST += $(wildcard $(foreach name,*.[ch] *.def,\
-	$(addprefix $(top_srcdir)/,$(addsuffix /$(name),src/* src/*/* cmd/* cmd/*/*))))
+	$(addprefix $(top_srcdir)/,$(addsuffix /$(name),src/* src/*/* src/*/*/* cmd/* cmd/*/*))))
 obj/%.o: $(top_srcdir)/%.c
 	$(AM_V_CC)$(MKDIR_P) $(@D) && $(COMPILE) -MMD -MP -c -o $@ $<
--include $(wildcard obj/*/*.d obj/*/*/*.d obj/*/*/*/*.d)
+-include $(wildcard obj/*/*.d obj/*/*/*.d obj/*/*/*/*.d obj/*/*/*/*/*.d)
 
 # From the lowest layer up: a directory may use those above it in this list.
 include src/base/local.mk

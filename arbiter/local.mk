@@ -1,13 +1,25 @@
 # SPDX-License-Identifier: Apache-2.0
-# Every .c file of this directory is built; none needs to be listed.
+# Every .c file of these directories is built; none needs to be listed.
+
+# The decisions of the arbiter, which do no I/O. The simulator links them too.
+noinst_LIBRARIES += obj/libhf_node.a
+obj_libhf_node_a_SOURCES =
+obj_libhf_node_a_LIBADD = $(call objects,$(addprefix arbiter/,$(addsuffix /*.c,\
+	node dispatch admission reply identity policy shard trail platform))) \
+	obj/arbiter/config/persons.o obj/page.o
+obj_libhf_node_a_DEPENDENCIES = $(obj_libhf_node_a_LIBADD)
+$(obj_libhf_node_a_LIBADD): config.status
+CLEANFILES += obj/page.c
+
 if HAVE_OPENSSL
 noinst_LIBRARIES += obj/libhf_net.a
 obj_libhf_net_a_SOURCES =
 obj_libhf_net_a_LIBADD = $(call objects,arbiter/net/*.c)
 obj_libhf_net_a_DEPENDENCIES = $(obj_libhf_net_a_LIBADD)
 
-ARBITER_OBJS = $(filter-out %/keys_main.o,$(call objects,arbiter/*.c))
-ARBITER_LIBS = obj/libhf_net.a src/audit/libhf_audit.a \
+ARBITER_OBJS = $(call objects,$(addprefix arbiter/,\
+	*.c setup/*.c daemon/*.c config/*.c log/*.c),keys_main.c persons.c)
+ARBITER_LIBS = obj/libhf_node.a obj/libhf_net.a src/audit/libhf_audit.a \
 	src/client/libhf_client.a src/client/libhf_https_other.a \
 	src/service/libhf_service.a src/core/libhf_core.a \
 	$(HF_API_LIBS) src/store/libhf_sqlite.a $(ARBITER_ETCD_LIBS) $(HF_STORE_LIBS)
@@ -15,8 +27,6 @@ $(ARBITER_OBJS): private AM_CPPFLAGS += $(ARBITER_ETCD_FLAG)
 $(ARBITER_OBJS): config.status
 sbin_PROGRAMS = sbin/arbiter
 sbin_arbiter_SOURCES =
-nodist_sbin_arbiter_SOURCES = sbin/page.c
-CLEANFILES += sbin/page.c
 sbin_arbiter_DEPENDENCIES = $(ARBITER_OBJS) $(ARBITER_LIBS)
 sbin_arbiter_LDADD = $(sbin_arbiter_DEPENDENCIES) $(JEMALLOC_LIBS) \
 	$(ETCD_LIBS) $(OPENSSL_LIBS) $(JOSE_LIBS) $(SQLITE_LIBS) $(YAML_LIBS)
@@ -27,7 +37,7 @@ all-local: sbin/arbiter
 if HAVE_CURL
 helper_PROGRAMS += arbiter-keys
 arbiter_keys_SOURCES =
-arbiter_keys_LDADD = obj/arbiter/keys_main.o src/client/libhf_https.a \
+arbiter_keys_LDADD = obj/arbiter/daemon/keys_main.o src/client/libhf_https.a \
 	src/http/libhf_http.a $(HF_BASE_LIBS) $(CURL_LIBS) $(JANSSON_LIBS)
 endif
 if HAVE_ETCD
@@ -35,13 +45,16 @@ ARBITER_ETCD_LIBS = src/store/libhf_etcd.a
 ARBITER_ETCD_FLAG = -DARBITER_HAS_ETCD
 endif
 
-sbin/page.c: $(top_srcdir)/arbiter/page.html $(top_srcdir)/arbiter/local.mk
+endif
+
+obj/page.o: obj/page.c
+	$(AM_V_CC)$(COMPILE) -c -o $@ $<
+obj/page.c: $(top_srcdir)/arbiter/node/page.html $(top_srcdir)/arbiter/local.mk
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && { \
-	    echo '#include "arbiter/arbiter.h"'; \
+	    echo 'extern const char arbiter_page[];'; \
 	    echo 'const char arbiter_page[] ='; \
 	    sed -e 's/\\/\\\\/g' -e 's/"/\\"/g' -e 's/^/"/' -e 's/$$/\\n"/' $<; \
 	    echo ';'; } >$@
-endif
 EXTRA_DIST += $(wildcard $(top_srcdir)/arbiter/*)
 alertsdir = $(datadir)/holdfast
 alerts_DATA = $(top_srcdir)/arbiter/alerts.yaml

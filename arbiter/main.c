@@ -9,10 +9,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "arbiter/arbiter.h"
-#include "arbiter/commands.h"
-#include "arbiter/net/tls.h"
-#include "arbiter/paths.h"
+#include "arbiter/config/paths.h"
+#include "arbiter/config/persons.h"
+#include "arbiter/daemon/listen.h"
+#include "arbiter/daemon/serve.h"
+#include "arbiter/log/log.h"
+#include "arbiter/options.h"
+#include "arbiter/setup/commands.h"
+#include "service/classes.h"
 
 static int fail(const struct hf_error *error)
 {

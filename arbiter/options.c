@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/arbiter.h"
-#include "cli/opts.h"
+#include "arbiter/options.h"
+
+#include "arbiter/config/config.h"
 
 #define OPT(member, kind, ...)                                                 \
     HF_OPT(struct arbiter_options, member, kind, __VA_ARGS__)

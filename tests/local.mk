@@ -46,7 +46,7 @@ EXTRA_DIST += tests/run tests/BUDGET \
 SUITES += arch
 suite_arch = tests/arch/layers tests/arch/words tests/arch/symbols \
 	tests/arch/programs tests/arch/cases tests/arch/selftest \
-	tests/arch/runner tests/arch/security
+	tests/arch/runner tests/arch/security tests/arch/cycles
 
 include tests/unit/local.mk
 include tests/fence/local.mk

@@ -152,9 +152,4 @@ void hf_listener_resume(struct hf_server *server);
 void hf_listener_empty_all(struct hf_server *server, struct hf_time now);
 void hf_listener_close_all(struct hf_server *server);
 
-/* ---- server.c ----------------------------------------------------------- */
-
-/* Close the connection that matters least. False: all of them matter. */
-bool hf_server_make_room(struct hf_server *server, struct hf_time now);
-
 #endif

@@ -46,7 +46,7 @@ static void finish(struct hf_conn *conn, struct hf_time now)
     conn->is_with_caller = false;
     conn->may_wait = false;
     conn->exchange.request = NULL;
-    conn->exchange.work = NULL;
+    conn->exchange.pending = NULL;
     hf_conn_settle(conn, now);
     hf_conn_set_ready(conn);
 }

@@ -371,6 +371,44 @@ static void learn_peer(struct hf_conn *conn, const union address *address)
     conn->server->newcomers[conn->peer.source]++;
 }
 
+/* A client that needs longer than this for a request may have to make room. */
+#define SLOW hf_span_ms(1000)
+/* How many silent connections are searched for a source that floods us. */
+enum { SILENT_SEARCHED = 128 };
+
+/* Close the connection that matters least. False: all of them matter. */
+static bool make_room(struct hf_server *server, struct hf_time now)
+{
+    static const enum hf_conn_state order[] = {
+        HF_CONN_ENDING, HF_CONN_IDLE, HF_CONN_RECEIVING, HF_CONN_WAITING};
+
+    /* Before anybody else's, those of a source that only connects. */
+    struct hf_conn *silent = server->states[HF_CONN_RECEIVING].first;
+
+    for (int i = 0; silent && i < SILENT_SEARCHED;
+         i++, silent = silent->after) {
+        if (!silent->has_asked &&
+            server->newcomers[silent->peer.source] >
+                HF_CROWD + server->options.connections_max / 4) {
+            hf_conn_shed(silent, now);
+            return true;
+        }
+    }
+    for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++) {
+        struct hf_conn *conn = server->states[order[i]].first;
+
+        /* Its next request has just arrived. */
+        while (conn && order[i] == HF_CONN_IDLE && conn->can_read)
+            conn = conn->after;
+        if (!conn || (order[i] == HF_CONN_RECEIVING &&
+                      !hf_time_reached(hf_time_add(conn->since, SLOW), now)))
+            continue;
+        hf_conn_shed(conn, now);
+        return true;
+    }
+    return false;
+}
+
 void hf_listener_accept(struct hf_server *server, struct hf_listener *listener,
                         struct hf_time now)
 {
@@ -382,7 +420,7 @@ void hf_listener_accept(struct hf_server *server, struct hf_listener *listener,
 
         if (server->count.connections >= server->options.connections_max) {
             /* Only the first one certainly exists. */
-            if (i == 0 && !hf_server_make_room(server, now))
+            if (i == 0 && !make_room(server, now))
                 pause_all(server, now);
             if (i > 0 || server->is_paused)
                 return;
@@ -394,7 +432,7 @@ void hf_listener_accept(struct hf_server *server, struct hf_listener *listener,
              * that has gone already. */
             if ((errno == EMFILE || errno == ENFILE || errno == ENOBUFS ||
                  errno == ENOMEM) &&
-                !hf_server_make_room(server, now))
+                !make_room(server, now))
                 pause_all(server, now);
             return;
         }

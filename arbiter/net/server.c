@@ -20,8 +20,6 @@ enum {
 
 /* After the last answer, a client has this time to close the connection. */
 #define ENDING_LIMIT hf_span_ms(2000)
-/* A client that needs longer than this for a request may have to make room. */
-#define SLOW hf_span_ms(1000)
 
 void hf_server_options_init(struct hf_server_options *options)
 {
@@ -192,37 +190,6 @@ static void end_late(struct hf_server *server, struct hf_time now)
 }
 
 /* ---- too many ----------------------------------------------------------- */
-
-bool hf_server_make_room(struct hf_server *server, struct hf_time now)
-{
-    static const enum hf_conn_state order[] = {
-        HF_CONN_ENDING, HF_CONN_IDLE, HF_CONN_RECEIVING, HF_CONN_WAITING};
-
-    /* Before anybody else's, those of a source that only connects. */
-    struct hf_conn *silent = server->states[HF_CONN_RECEIVING].first;
-
-    for (int i = 0; silent && i < EVENTS_MAX; i++, silent = silent->after) {
-        if (!silent->has_asked &&
-            server->newcomers[silent->peer.source] >
-                HF_CROWD + server->options.connections_max / 4) {
-            hf_conn_shed(silent, now);
-            return true;
-        }
-    }
-    for (size_t i = 0; i < sizeof(order) / sizeof(order[0]); i++) {
-        struct hf_conn *conn = server->states[order[i]].first;
-
-        /* Its next request has just arrived. */
-        while (conn && order[i] == HF_CONN_IDLE && conn->can_read)
-            conn = conn->after;
-        if (!conn || (order[i] == HF_CONN_RECEIVING &&
-                      !hf_time_reached(hf_time_add(conn->since, SLOW), now)))
-            continue;
-        hf_conn_shed(conn, now);
-        return true;
-    }
-    return false;
-}
 
 void hf_server_drain(struct hf_server *server, struct hf_time now)
 {

@@ -20,7 +20,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "arbiter/net/peer.h"
+#include "arbiter/platform/exchange.h"
 #include "base/err.h"
 #include "base/time.h"
 #include "http/http.h"
@@ -89,30 +89,6 @@ enum hf_err hf_server_listen_fd(struct hf_server *server, int fd,
 int hf_server_handed(void);
 
 /* ---- the loop ----------------------------------------------------------- */
-
-enum hf_exchange_news {
-    HF_EXCHANGE_REQUEST, /* new: answer it, now or later */
-    /* The client has disconnected, reads too slowly, or had to make room.
-     * Forget the exchange: it is valid only until the next hf_server_next. */
-    HF_EXCHANGE_GONE
-};
-
-/* What the caller needs to remember for an exchange. The caller defines them.
- */
-struct hf_exchange_ticket;
-struct hf_exchange_work;
-
-/* One request and its answer. A connection has one at a time. */
-struct hf_exchange {
-    enum hf_exchange_news news;
-    /* Both belong to the server, and last until the exchange is answered. */
-    const struct hf_http_message *request;
-    const struct hf_peer *peer;
-    uint64_t connection;               /* a number that never repeats */
-    struct hf_time asked_at;           /* when the request was complete */
-    struct hf_exchange_work *work;     /* the caller's; NULL at first */
-    struct hf_exchange_ticket *ticket; /* the same */
-};
 
 /*
  * Do what can be done without waiting, and return an exchange with news, or

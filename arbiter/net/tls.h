@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "arbiter/net/peer.h"
+#include "arbiter/platform/peer.h"
 #include "base/err.h"
 
 /* PEM files. The paths are copied. */

@@ -63,7 +63,7 @@ static void list_start(struct hf_op *op)
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 
-/* An arbiter carries these out itself (arbiter/policy.c). */
+/* An arbiter carries these out itself (arbiter/policy/policy.c). */
 static void arbiter_only_start(struct hf_op *op)
 {
     hf_op_fail(

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * TRAIL: the arbiter has read the answer from its trail (arbiter/trail.c). This
- * removes the keys that the client may not see.
+ * TRAIL: the arbiter has read the answer from its trail
+ * (arbiter/trail/trail.c). This removes the keys that the client may not see.
  */
 #include <string.h>
 

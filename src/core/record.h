@@ -7,9 +7,9 @@
  *   epoch              epoch, store id, who advanced it and why
  *   map                which keys this cluster serves, if there are several
  *   freezes            where nothing is granted, see core/freeze.c
- *   policy/...         classes, persons and revocations; arbiter/policy.c
- *   action             the last action of an operator (action.c)
- *   session/ID         identity, user, host, start            (session's lease)
+ *   policy/...         classes, persons and revocations;
+ * arbiter/policy/policy.c action             the last action of an operator
+ * (action.c) session/ID         identity, user, host, start (session's lease)
  *   hold/KEY           the exclusive holder                   (session's lease)
  *   share/KEY//GRANT   a shared holder                        (session's lease)
  *   wait/KEY//GRANT    a waiter; ordered by creation revision (waiter's lease)

@@ -16,7 +16,7 @@ noinst_LIBRARIES += src/store/libhf_etcd.a
 ETCD_INCLUDES = -Isrc/store/etcd -idirafter $(top_srcdir)/src/store/etcd
 src_store_libhf_etcd_a_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
 src_store_libhf_etcd_a_SOURCES = src/store/etcd/etcd.pb-c.c src/store/etcd/etcd.pb-c.h
-src_store_libhf_etcd_a_LIBADD = $(call objects,src/store/etcd/*.c,etcd.pb-c.c)
+src_store_libhf_etcd_a_LIBADD = $(call objects,src/store/etcd/*.c src/store/etcd/*/*.c,etcd.pb-c.c)
 obj/src/store/etcd/%.o: private AM_CPPFLAGS += $(ETCD_INCLUDES)
 
 $(src_store_libhf_etcd_a_LIBADD) $(src_store_libhf_etcd_a_OBJECTS): src/store/etcd/etcd.pb-c.h

@@ -523,6 +523,9 @@ struct hf_store_traits {
      * whichever handles have put them there? At least 1 while it exists. -1:
      * not known at the moment. */
     int64_t (*count_keys)(const void *context, hf_lease_id lease);
+    /* NULL: always. False while a cluster cannot be reached, or has yet to pass
+     * its checks for lost data. */
+    bool (*is_connected)(const void *context);
     const void *context;
     /* May be NULL. The store owns it and keeps it up to date. */
     const struct hf_store_status *status;

@@ -16,6 +16,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "store/etcd/net/open.h"
+#include "store/etcd/pb.h"
 #include "store/etcd/state.h"
 
 enum { CLIENTS_MAX = 64, GRANTS_MAX = 1000000 };
@@ -49,7 +51,7 @@ static void ask_etcd(struct client *client)
                                          ? hf_build_delete(&build, key)
                                          : hf_build_put(&build, key, key, 0);
     hf_rpc_init(&client->call, "/etcdserverpb.KV/Txn", false);
-    (void)hf_etcd_pack(&client->call, &txn->base);
+    (void)hf_rpc_pack(&client->call, &txn->base);
     client->call.is_out_over = true;
     hf_grpc_start(grpc, &client->call, sys.steady(&sys));
 }
@@ -133,12 +135,13 @@ static void hear_arbiter(size_t count)
 
 static void connect_etcd(const char *url)
 {
-    struct hf_endpoint_list endpoints;
+    struct hf_dialer *dialer;
     struct hf_error error;
 
-    if (hf_endpoints_read(url, &endpoints, &error))
+    if (hf_dialer_open(&(struct hf_etcd_options){.endpoints = url}, &dialer,
+                       &error))
         errx(1, "%s", error.text);
-    grpc = hf_grpc_new(&endpoints, NULL);
+    grpc = hf_grpc_new(dialer);
     hf_assert(grpc);
     while (!hf_grpc_connection(grpc))
         hear_etcd();

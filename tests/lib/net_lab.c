@@ -133,7 +133,7 @@ struct hf_exchange *net_lab_request(struct net_lab *lab, const char *what)
 
     assert_non_null(exchange);
     assert_int_equal(exchange->news, HF_EXCHANGE_REQUEST);
-    assert_null(exchange->work);
+    assert_null(exchange->pending);
     (void)snprintf(found, sizeof(found), "%s %s", exchange->request->method,
                    exchange->request->path);
     assert_string_equal(found, what);

@@ -13,6 +13,8 @@
 #include <stdlib.h>
 
 #include "store/batch/batch.h"
+#include "store/etcd/lease/heartbeat.h"
+#include "store/etcd/net/open.h"
 #include "store/etcd/state.h"
 #include "tests/store/kit.h"
 

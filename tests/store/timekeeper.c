@@ -11,7 +11,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "store/etcd/lease/lease.h"
+#include "store/etcd/lease/timekeeper.h"
+#include "store/etcd/net/open.h"
 #include "store/etcd/state.h"
+#include "store/etcd/task.h"
+#include "store/etcd/txn/txn.h"
 #include "tests/lib/cmocka_all.h"
 
 enum { TTL_MS = 1000, HALF_MS = 600 /* two of them end a lease */ };

@@ -96,7 +96,7 @@ tests_unit_test_local_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(JANSSON_LIBS) $(YAML_LIBS)
 tests_unit_test_local_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 # Parts of lockctl that do not use a store.
-tests_unit_test_cardinality_LDADD = obj/arbiter/cardinality.o $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
+tests_unit_test_cardinality_LDADD = obj/arbiter/reply/cardinality.o $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_lockctl_shell_SOURCES = tests/unit/test_lockctl_shell.c \
 	cmd/lockctl/shell/completion.c cmd/lockctl/shell/words.c cmd/lockctl/options.c
 tests_unit_test_lockctl_shell_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)

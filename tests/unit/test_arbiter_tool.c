@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/arbiter.h"
+#include "arbiter/config/config.h"
+#include "arbiter/options.h"
 #include "cli/opts.h"
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/opts_check.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "arbiter/arbiter.h"
+#include "arbiter/reply/cardinality.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -15,7 +15,9 @@
 
 #include <nghttp2/nghttp2.h>
 
-#include "store/etcd/grpc_state.h"
+#include "store/etcd/grpc/grpc_state.h"
+#include "store/etcd/net/connection.h"
+#include "store/etcd/net/open.h"
 #include "tests/lib/cmocka_all.h"
 
 /* How the peer answers. */
@@ -309,7 +311,7 @@ static void peer_turn(struct peer *peer)
 static int setup(void **state)
 {
     struct bench *bench = calloc(1, sizeof(*bench));
-    struct hf_endpoint_list endpoints;
+    struct hf_dialer *dialer;
     struct hf_error error;
     uint16_t ports[2];
     char text[100];
@@ -319,10 +321,11 @@ static int setup(void **state)
     peer_open(&bench->peers[1], &ports[1]);
     snprintf(text, sizeof(text), "http://127.0.0.1:%u,http://127.0.0.1:%u/",
              ports[0], ports[1]);
-    if (hf_endpoints_read(text, &endpoints, &error))
+    if (hf_dialer_open(&(struct hf_etcd_options){.endpoints = text}, &dialer,
+                       &error))
         fail_msg("%s", error.text);
-    assert_int_equal(endpoints.count, 2);
-    bench->grpc = hf_grpc_new(&endpoints, NULL);
+    assert_int_equal(dialer->endpoints.count, 2);
+    bench->grpc = hf_grpc_new(dialer);
     assert_non_null(bench->grpc);
     bench->now = hf_time_add(bench->now, hf_span_ms(1000));
     *state = bench;

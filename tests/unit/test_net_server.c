@@ -11,7 +11,7 @@
 #include "tests/lib/cmocka_all.h"
 #include "tests/lib/net_lab.h"
 
-struct hf_exchange_work {
+struct pending_request {
     int number;
 };
 
@@ -207,7 +207,7 @@ static void an_invalid_request_is_explained(void **state)
 
 static void a_client_that_leaves_is_reported_once(void **state)
 {
-    struct hf_exchange_work work = {7};
+    struct pending_request work = {7};
     struct net_lab *lab = *state;
     struct hf_exchange *exchange;
     int fd;
@@ -216,11 +216,11 @@ static void a_client_that_leaves_is_reported_once(void **state)
     fd = net_lab_connect(lab);
     net_lab_send(fd, GET("/a") GET("/b"));
     exchange = net_lab_request(lab, "GET /a");
-    exchange->work = &work;
+    exchange->pending = &work;
     (void)close(fd);
     assert_ptr_equal(net_lab_next(lab), exchange);
     assert_int_equal(exchange->news, HF_EXCHANGE_GONE);
-    assert_int_equal(exchange->work->number, 7);
+    assert_int_equal(exchange->pending->number, 7);
     assert_string_equal(exchange->request->path, "/a");
     net_lab_quiet(lab);
     /* Once an exchange is answered, it is not reported. */

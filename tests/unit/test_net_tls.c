@@ -19,7 +19,7 @@
 
 #define GET "GET /a HTTP/1.1\r\nHost: a\r\n\r\n"
 
-struct hf_exchange_work {
+struct pending_request {
     int number;
 };
 

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* The password and the certificate that the store shows to etcd. */
+#include "store/etcd/credentials.h"
+
 #include <errno.h>
-#include <stdio.h>
+#include <fcntl.h>
 #include <string.h>
 
 #include "store/etcd/etcd.h"
@@ -11,18 +13,18 @@ enum hf_err hf_etcd_read_password(struct hf_etcd *etcd, struct hf_error *error)
 {
     char line[sizeof(etcd->password)] = "";
     const char *path = etcd->password_file;
-    FILE *file;
+    struct hf_sys *sys = etcd->sys;
+    int fd;
 
     if (!path)
         return HF_ERR_OK;
-    file = fopen(path, "re");
-    if (!file)
-        return hf_error_set_errno(
-            error, errno == EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, errno,
-            "cannot read %s", path);
-    if (!fgets(line, sizeof(line), file))
-        line[0] = '\0';
-    (void)fclose(file);
+    fd = sys->open(sys, AT_FDCWD, path, O_RDONLY, 0);
+    if (fd < 0)
+        return hf_error_set_errno(error,
+                                  fd == -EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG,
+                                  -fd, "cannot read %s", path);
+    (void)sys->pread(sys, fd, line, sizeof(line) - 1, 0);
+    (void)sys->close(sys, fd);
     line[strcspn(line, "\r\n")] = '\0';
     if (!line[0])
         return hf_error_set(error, HF_ERR_CONFIG, "%s: there is no password",

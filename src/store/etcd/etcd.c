@@ -6,7 +6,23 @@
 #include <string.h>
 
 #include "store/check.h"
+#include "store/etcd/credentials.h"
+#include "store/etcd/lease/heartbeat.h"
+#include "store/etcd/lease/lease.h"
+#include "store/etcd/lease/renew.h"
+#include "store/etcd/lease/sweep.h"
+#include "store/etcd/lease/timekeeper.h"
+#include "store/etcd/seal/cluster.h"
+#include "store/etcd/seal/compare_members.h"
+#include "store/etcd/seal/last_seen.h"
+#include "store/etcd/space.h"
 #include "store/etcd/state.h"
+#include "store/etcd/task.h"
+#include "store/etcd/txn/txn.h"
+#include "store/etcd/txn/txn_read.h"
+#include "store/etcd/watch/cache.h"
+#include "store/etcd/watch/sample.h"
+#include "store/etcd/watch/watch.h"
 
 /* The `tag` of a request for which there was no memory at all. */
 enum { STARVED = 1 };
@@ -17,186 +33,6 @@ enum { STARVED = 1 };
 static struct hf_etcd *etcd_of(struct hf_store *store)
 {
     return (struct hf_etcd *)store;
-}
-
-/* ---- tasks --------------------------------------------------------------- */
-
-void hf_task_reset(struct hf_task *task, enum hf_task_kind kind,
-                   const char *path)
-{
-    hf_rpc_clear(&task->call);
-    hf_rpc_init(&task->call, path, false);
-    hf_etcd_free(&task->memory);
-    task->kind = kind;
-    task->revision = 0;
-}
-
-struct hf_task *hf_task_new(struct hf_etcd *etcd, enum hf_task_kind kind,
-                            const char *path)
-{
-    struct hf_task *task = calloc(1, sizeof(*task));
-
-    if (!task)
-        return NULL;
-    hf_rpc_init(&task->call, path, false);
-    task->kind = kind;
-    task->since = etcd->now;
-    return task;
-}
-
-void hf_task_free(struct hf_task *task)
-{
-    if (!task)
-        return;
-    hf_rpc_clear(&task->call);
-    hf_etcd_free(&task->memory);
-    free(task->uses);
-    free(task);
-}
-
-void hf_task_append(struct hf_task_list *list, struct hf_task *task)
-{
-    task->next = NULL;
-    *list->end = task;
-    list->end = &task->next;
-}
-
-struct hf_task *hf_task_take(struct hf_task_list *list)
-{
-    struct hf_task *task = list->first;
-
-    if (!task)
-        return NULL;
-    list->first = task->next;
-    if (!list->first)
-        list->end = &list->first;
-    task->next = NULL;
-    return task;
-}
-
-void hf_task_send(struct hf_etcd *etcd, struct hf_task *task)
-{
-    etcd->calls += !task->call.is_stream;
-    hf_grpc_start(etcd->grpc, &task->call, etcd->now);
-}
-
-bool hf_task_once(struct hf_etcd *etcd, struct hf_task *task,
-                  const ProtobufCMessage *message)
-{
-    bool is_packed = hf_etcd_pack(&task->call, message);
-
-    task->call.is_out_over = true;
-    hf_task_send(etcd, task);
-    return is_packed;
-}
-
-/* ---- answers ------------------------------------------------------------- */
-
-void hf_task_answer(struct hf_etcd *etcd, struct hf_task *task,
-                    enum hf_outcome outcome)
-{
-    struct hf_store_request *request = task->request;
-
-    if (!request) {
-        hf_task_free(task);
-        return;
-    }
-    request->outcome = outcome;
-    request->memory = task->memory;
-    task->memory = NULL;
-    hf_task_append(&etcd->answered, task);
-}
-
-void hf_task_refuse(struct hf_etcd *etcd, struct hf_task *task,
-                    enum hf_refusal refusal)
-{
-    if (task->request) {
-        task->request->refusal = refusal;
-        task->request->revision =
-            task->revision ? task->revision : etcd->revision;
-        task->request->identity = etcd->identity;
-    }
-    hf_task_answer(etcd, task,
-                   refusal ? HF_OUTCOME_REFUSED : HF_OUTCOME_COMMITTED);
-}
-
-/* Which outcome, and which error, does the end of a call mean? */
-static enum hf_outcome judge(const struct hf_task *task,
-                             const struct hf_rpc *call, enum hf_err *err)
-{
-    *err = HF_ERR_UNAVAILABLE;
-    if (call->out.failed) {
-        *err = call->out.failed;
-        return HF_OUTCOME_FAILED;
-    }
-    if (call->end == HF_RPC_UNSENT)
-        return HF_OUTCOME_FAILED;
-    if (call->end == HF_RPC_ANSWERED) {
-        switch (call->status) {
-        case HF_RPC_INVALID_ARGUMENT:
-            *err = HF_ERR_USAGE;
-            return HF_OUTCOME_FAILED;
-        case HF_RPC_PERMISSION_DENIED:
-            *err = HF_ERR_DENIED;
-            return HF_OUTCOME_FAILED;
-        case HF_RPC_UNIMPLEMENTED:
-        case HF_RPC_UNAUTHENTICATED:
-            return HF_OUTCOME_FAILED;
-        case HF_RPC_RESOURCE_EXHAUSTED:
-            /* etcd can say this although it has executed the request. */
-            if (!strstr(call->why, "too many requests"))
-                *err = HF_ERR_NOSPACE;
-            break;
-        default:
-            break;
-        }
-    }
-    return task->is_reading ? HF_OUTCOME_FAILED : HF_OUTCOME_UNKNOWN;
-}
-
-void hf_task_fail(struct hf_etcd *etcd, struct hf_task *task,
-                  const struct hf_rpc *call)
-{
-    enum hf_err err;
-    enum hf_outcome outcome = judge(task, call, &err);
-
-    if (task->use_count)
-        hf_etcd_uses_end(etcd, task, NULL, outcome == HF_OUTCOME_UNKNOWN);
-    if (task->request)
-        (void)hf_error_set(&task->request->error, err, "%s",
-                           call->why[0] ? call->why
-                                        : "the answer of etcd is damaged");
-    hf_task_answer(etcd, task, outcome);
-}
-
-void hf_etcd_see(struct hf_etcd *etcd, struct hf_task *task,
-                 const Hf__Header *header)
-{
-    task->revision = (uint64_t)header->revision;
-    if (task->revision > etcd->revision)
-        etcd->revision = task->revision;
-    if (etcd->is_ready && header->raft_term > etcd->round.term)
-        hf_etcd_doubt(etcd); /* a new leader may bring other data */
-}
-
-bool hf_task_is_expected(const struct hf_etcd *etcd, const struct hf_task *task)
-{
-    const struct hf_store_identity *expect =
-        task->request ? &task->request->expect : NULL;
-
-    return !expect || !expect->epoch_min ||
-           (expect->epoch_min == etcd->identity.epoch_min &&
-            !memcmp(expect->id, etcd->identity.id, sizeof(expect->id)));
-}
-
-void hf_task_again(struct hf_etcd *etcd, struct hf_task *task)
-{
-    if (!task->request) {
-        hf_task_free(task);
-        return;
-    }
-    hf_task_append(&etcd->waiting, task);
-    etcd->has_news = true;
 }
 
 /* ---- from the list of those that wait ------------------------------------ */
@@ -573,28 +409,6 @@ static const struct hf_store_ops ops = {
     .close = close_handle,
 };
 
-static enum hf_err open_grpc(struct hf_etcd *etcd,
-                             const struct hf_etcd_options *options,
-                             struct hf_error *error)
-{
-    struct hf_connection_tls *tls = NULL;
-    struct hf_endpoint_list endpoints;
-    enum hf_err err = hf_endpoints_read(
-        options->endpoints ? options->endpoints : "", &endpoints, error);
-
-    if (!err && endpoints.is_https)
-        err = hf_connection_tls_new(options->ca, options->certificate,
-                                    options->key, &tls, error);
-    if (err)
-        return err;
-    etcd->grpc = hf_grpc_new(&endpoints, tls);
-    if (etcd->grpc)
-        hf_grpc_set_probe_key(etcd->grpc, etcd->prefix);
-    return etcd->grpc ? HF_ERR_OK
-                      : hf_error_set(error, HF_ERR_NOMEM,
-                                     "no memory for a connection to etcd");
-}
-
 static bool copy_text(char **to, const char *from)
 {
     *to = from ? strdup(from) : NULL;
@@ -626,23 +440,37 @@ static enum hf_err set_up(struct hf_etcd *etcd,
         !copy_text(&etcd->user, options->user) ||
         !copy_text(&etcd->password_file, options->password_file))
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    hf_grpc_set_probe_key(etcd->grpc, etcd->prefix);
     if (hf_etcd_read_password(etcd, error))
         return error->code;
-    if (options->state && hf_etcd_last_seen_open(etcd, options->state, error))
-        return error->code;
-    return open_grpc(etcd, options, error);
+    return hf_etcd_last_seen_open(etcd, error);
 }
 
-enum hf_err hf_etcd_open(struct hf_sys *sys,
-                         const struct hf_etcd_options *options,
-                         struct hf_store **store, struct hf_error *error)
+static bool is_connected(const void *etcd)
+{
+    return ((const struct hf_etcd *)etcd)->is_ready;
+}
+
+enum hf_err hf_etcd_new(struct hf_sys *sys,
+                        const struct hf_etcd_options *options,
+                        struct hf_dialer *dialer, struct hf_durable_file *state,
+                        struct hf_store **store, struct hf_error *error)
 {
     struct hf_etcd *etcd = calloc(1, sizeof(*etcd));
+    struct hf_grpc *grpc = hf_grpc_new(dialer);
     enum hf_err err;
 
     *store = NULL;
-    if (!etcd)
+    if (!etcd || !grpc) {
+        if (grpc)
+            hf_grpc_close(grpc);
+        if (state)
+            state->ops->close(state);
+        free(etcd);
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    }
+    etcd->grpc = grpc;
+    etcd->last_seen.file = state;
     etcd->store.ops = &ops;
     etcd->store.traits.checks = &etcd->checks;
     etcd->store.traits.lost_leases_end = &etcd->lost_leases_end;
@@ -650,6 +478,7 @@ enum hf_err hf_etcd_open(struct hf_sys *sys,
     etcd->store.traits.shows_all_leases = true;
     etcd->store.traits.count_seen = hf_etcd_count_seen;
     etcd->store.traits.count_keys = hf_etcd_count_keys;
+    etcd->store.traits.is_connected = is_connected;
     etcd->store.traits.context = etcd;
     etcd->sys = sys;
     etcd->versions = 1;
@@ -691,11 +520,6 @@ uint64_t hf_etcd_commits(const struct hf_store *store)
 const uint8_t *hf_etcd_secret(const struct hf_store *store)
 {
     return ((const struct hf_etcd *)store)->secret;
-}
-
-bool hf_etcd_is_connected(const struct hf_store *store)
-{
-    return ((const struct hf_etcd *)store)->is_ready;
 }
 
 bool hf_etcd_is_unusable(const struct hf_store *store)

@@ -11,26 +11,19 @@
 #ifndef HF_STORE_ETCD_ETCD_H
 #define HF_STORE_ETCD_ETCD_H
 
+#include "base/durable_file.h"
 #include "base/sys.h"
 #include "store/store.h"
 
+struct hf_dialer;
+
 /* NULL stands for "none" or for the default. Everything is copied. */
 struct hf_etcd_options {
-    /* Members of one cluster, which are tried in turn, separated by commas:
-     * "http://192.0.2.1:2379,http://192.0.2.2:2379". All http or all https. */
-    const char *endpoints;
     /* All keys begin with it; "/holdfast/" by default. */
     const char *prefix;
-    /* PEM files, for https. Without `ca`, the system's roots count. */
-    const char *ca;
-    const char *certificate;
-    const char *key;
     /* For a cluster with authentication. */
     const char *user;
     const char *password_file; /* its first line, read for each login */
-    /* The file that remembers the cluster between runs. It is created, and
-     * locked while the handle is open. */
-    const char *state;
     /* The quota of a cluster that does not report it; 0: etcd's default. */
     int64_t quota_bytes;
     /* 0: five minutes. Less is for tests: it weakens the checks for lost data.
@@ -38,17 +31,33 @@ struct hf_etcd_options {
     struct hf_span compact_every;
     /* Use versions of etcd that are known to break locks. */
     bool allow_unsafe;
+
+    /* The rest is only for hf_etcd_open. */
+    /* Members of one cluster, which are tried in turn, separated by commas:
+     * "http://192.0.2.1:2379,http://192.0.2.2:2379". All http or all https. */
+    const char *endpoints;
+    /* PEM files, for https. Without `ca`, the system's roots count. */
+    const char *ca;
+    const char *certificate;
+    const char *key;
+    /* The file that remembers the cluster between runs. It is created, and
+     * locked while the handle is open. */
+    const char *state;
 };
 
 /*
- * Open a handle. The caller owns *store and closes it with ops->close. Errors:
- * USAGE (invalid endpoints or prefix), UNAVAILABLE (the kernel refuses
- * something), CONFIG and DENIED (TLS files, password file, state file),
- * DAMAGED (state file), NOMEM. Whether etcd answers is not known yet.
+ * Make a handle on this network. `state` is the file that remembers the cluster
+ * between runs, or NULL. The handle takes over both, also if this fails. The
+ * caller owns *store and closes it with ops->close. Whether etcd answers is not
+ * known yet. net/open.h does the same with real sockets and files.
+ *
+ * Errors: USAGE (invalid prefix), UNAVAILABLE (no random bytes), CONFIG and
+ * DENIED (password file, state file), DAMAGED (state file), NOMEM.
  */
-enum hf_err hf_etcd_open(struct hf_sys *sys,
-                         const struct hf_etcd_options *options,
-                         struct hf_store **store, struct hf_error *error);
+enum hf_err hf_etcd_new(struct hf_sys *sys,
+                        const struct hf_etcd_options *options,
+                        struct hf_dialer *dialer, struct hf_durable_file *state,
+                        struct hf_store **store, struct hf_error *error);
 
 /* Read the credentials and look up the names again. No call is disturbed.
  * Errors: CONFIG, DENIED, NOMEM; what could not be read stays as it was. */
@@ -66,11 +75,11 @@ const char *hf_etcd_notice(struct hf_store *store);
 /*
  * Random bytes that all handles of one store share. They change in place when
  * the cluster turns out to have other data, before any request is answered from
- * it. They may be outdated unless hf_etcd_is_connected.
+ * it. They may be outdated unless traits.is_connected says yes.
  */
 enum { HF_ETCD_SECRET_SIZE = 16 };
 const uint8_t *hf_etcd_secret(const struct hf_store *store);
-bool hf_etcd_is_connected(const struct hf_store *store);
+
 /* Has a member had an unsafe version, or refused the user or the password? */
 bool hf_etcd_is_unusable(const struct hf_store *store);
 

@@ -1,10 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* From messages to bytes and back, and the parts of a transaction. */
+#include "store/etcd/pb.h"
+
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/hex.h"
+#include "store/etcd/seal/cluster.h"
 #include "store/etcd/state.h"
+#include "store/etcd/task.h"
 
 /* ---- memory -------------------------------------------------------------- */
 
@@ -30,27 +34,6 @@ void hf_etcd_free(void **memory)
 }
 
 /* ---- bytes --------------------------------------------------------------- */
-
-bool hf_etcd_pack(struct hf_rpc *call, const ProtobufCMessage *message)
-{
-    size_t size = protobuf_c_message_get_packed_size(message);
-    const char prefix[] = {0, (char)(size >> 24), (char)(size >> 16),
-                           (char)(size >> 8), (char)size};
-    uint8_t *bytes;
-
-    /* To pack it into a buffer would measure it again at each level. */
-    bytes = size > HF_ETCD_REQUEST_MAX ? NULL : malloc(size + 1);
-    if (!bytes) {
-        call->out.failed =
-            size > HF_ETCD_REQUEST_MAX ? HF_ERR_USAGE : HF_ERR_NOMEM;
-        return false;
-    }
-    (void)hf_buf_add(&call->out, prefix, sizeof(prefix));
-    (void)hf_buf_add(&call->out, bytes,
-                     protobuf_c_message_pack(message, bytes));
-    free(bytes);
-    return !call->out.failed;
-}
 
 /* Empty messages are short as bytes and long as structs, so there is a limit.
  */
@@ -279,7 +262,7 @@ void hf_task_send_txn(struct hf_etcd *etcd, struct hf_task *task,
 {
     hf_task_reset(task, task->kind, "/etcdserverpb.KV/Txn");
     if (txn)
-        (void)hf_etcd_pack(&task->call, &txn->base);
+        (void)hf_rpc_pack(&task->call, &txn->base);
     else
         task->call.out.failed = HF_ERR_NOMEM;
     task->call.is_out_over = true;

@@ -4,11 +4,16 @@
  * so no session could move to another arbiter. From 80 % of the quota on, only
  * operators can add anything.
  */
+#include "store/etcd/space.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "store/etcd/pb.h"
 #include "store/etcd/state.h"
+#include "store/etcd/task.h"
+#include "store/etcd/watch/watch.h"
 
 enum { PERCENT_MAX = 80, MIB = 1024 * 1024 };
 #define ASK_EVERY hf_span_ms(2000)

@@ -1,0 +1,671 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/admission/admission.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+#include <sys/queue.h>
+
+#include "api/wire.h"
+#include "arbiter/admission/usage.h"
+#include "arbiter/config/config.h"
+#include "arbiter/identity/identity.h"
+#include "core/record.h"
+
+/* The shares are not strict priorities, or one identity's renewals could keep
+ * all others from getting a lock. */
+static const struct {
+    int64_t share_ms; /* of one turn of the loop */
+    unsigned int seats;
+    unsigned int identity_seats;
+} levels[HF_PRIORITIES] = {
+    [HF_PRIORITY_URGENT] = {8, UINT_MAX, 512},
+    [HF_PRIORITY_GRANT] = {3, 256, 128}, /* four group commits */
+    [HF_PRIORITY_LOOK] = {1, 16, 8},
+};
+
+enum {
+    SCAN_SEATS = 4,
+    COUNT_SEATS = 32,       /* of a grant that counts a large namespace */
+    SCAN_RECORDS = 64,      /* an answer with more is as costly as a list */
+    BYTES_PER_SEAT = 512,   /* of the body: a renewal may list 500 holds */
+    ROWS_PER_SEAT = 8,      /* that etcd reads; see weigh_key */
+    COUNTED_PER_SEAT = 256, /* that it only counts */
+    WATCH_WEIGHT = 50,      /* each keeps up to a megabyte of changes */
+    SLOW_PARTS = 60 /* a renewal is slow if it takes this part of its TTL */
+};
+
+#define SLOW_LEAST hf_span_ms(250)
+#define QUEUE_LIMIT hf_span_ms(5000)
+/* So that a cluster that is away does not take all seats from the others. */
+#define SEAT_LIMIT hf_span_ms(1000)
+#define LOOK_EVERY hf_span_ms(10)
+#define FORGET_EVERY hf_span_ms(10000)
+#define LOG_EVERY hf_span_ms(10000)
+
+struct admission_ticket {
+    TAILQ_ENTRY(admission_ticket) entry; /* while it is queued or has seats */
+    struct account *account;
+    struct hf_exchange *exchange;     /* while it is queued */
+    const struct hf_request *request; /* once the service has it */
+    enum hf_priority priority;
+    bool is_costly;       /* it is urgent, but may read many rows */
+    unsigned int seats;   /* 0: it has given them up */
+    unsigned int weight;  /* as how many requests it counts */
+    struct hf_time since; /* when it was the next one of its identity */
+    struct hf_time served_at;
+    unsigned int overdue_seats; /* that only its identity still counts */
+};
+TAILQ_HEAD(tickets, admission_ticket);
+TAILQ_HEAD(flows, flow);
+
+/* What one identity has at this arbiter. */
+struct account {
+    struct usage_account usage;
+    bool is_exempt; /* root on the socket has no limits */
+    unsigned int connections;
+    struct hf_time scans_until;  /* each of its SHOWs counts as a list */
+    struct hf_time counts_until; /* each of its grants counts a namespace */
+    struct flow {
+        TAILQ_ENTRY(flow) entry; /* while its queue is not empty */
+        struct tickets queue;
+        size_t requests; /* queued or in progress, by weight */
+        unsigned int seats;
+        struct hf_time served_at;
+    } flows[HF_PRIORITIES + 1]; /* the last one is for costly requests */
+};
+
+struct admission {
+    const struct arbiter_context *context;
+    const struct shard_list *shards;
+    struct policy *policy;
+
+    /* Limits: of all requests in progress, and for each identity. */
+    size_t operations_max;
+    struct identity_limit connections;
+    struct identity_limit requests;
+    struct usage usage;
+
+    struct hf_table accounts;
+    struct hf_time forget_at; /* those that have nothing */
+    struct level {
+        struct flows flows; /* whose turn is next, first */
+        size_t flow_count;
+        struct tickets seated; /* oldest first */
+        unsigned int seats;
+    } levels[HF_PRIORITIES];
+    bool may_have_ready; /* a queued request may have become ready */
+
+    struct hf_time slow_since; /* all renewals since then were slow */
+    struct hf_time slow_until; /* unless more of them follow */
+    bool is_overloaded;
+    struct hf_time log_at; /* log no refusal before */
+    struct admission_refusals refusals;
+
+    /* The current turn: the priority that is being served, and until when. */
+    enum hf_priority serving;
+    struct hf_time share_ends;
+    bool has_served;
+};
+
+/* ---- accounts ------------------------------------------------------------ */
+
+/* NULL: out of memory. */
+static struct account *account_of(struct admission *admission,
+                                  const struct hf_exchange *exchange,
+                                  char name[HF_IDENTITY_SIZE])
+{
+    struct account *account;
+    struct hf_error error;
+    int status = identity_authenticate(admission->context,
+                                       policy_current(admission->policy),
+                                       exchange, name, &error);
+    uint64_t id;
+
+    /* A thief must not use up the limits of the host that was enrolled anew. */
+    if (status == 403 || (status && !identity_of_peer(exchange->peer, name)))
+        snprintf(name, HF_IDENTITY_SIZE, "anonymous:%u",
+                 exchange->peer->source);
+    id = hf_siphash(admission->context->hash_key, name, strlen(name));
+    account = hf_table_find(&admission->accounts, id);
+    if (account)
+        return account;
+    account = calloc(1, sizeof(*account));
+    if (!account || !hf_table_add(&admission->accounts, id, account)) {
+        free(account);
+        return NULL;
+    }
+    account->usage.id = id;
+    account->is_exempt = identity_is_root(admission->context, exchange->peer);
+    for (int i = 0; i <= HF_PRIORITIES; i++)
+        TAILQ_INIT(&account->flows[i].queue);
+    return account;
+}
+
+static void forget_idle(struct admission *admission)
+{
+    struct account *account;
+    size_t at = 0;
+
+    while ((account = hf_table_next(&admission->accounts, &at))) {
+        uint64_t sum = account->connections;
+
+        for (int i = 0; i <= HF_PRIORITIES; i++)
+            sum += account->flows[i].requests;
+        for (int i = 0; i < USAGES; i++)
+            sum += account->usage.used[i];
+        if (!sum) {
+            free(hf_table_remove(&admission->accounts, account->usage.id));
+            at--;
+        }
+    }
+}
+
+/* ---- tickets ------------------------------------------------------------- */
+
+/* Costly requests queue apart, so that renewals pass them. */
+static struct flow *flow_of(const struct admission_ticket *ticket)
+{
+    return &ticket->account
+                ->flows[ticket->is_costly ? HF_PRIORITIES : ticket->priority];
+}
+
+static void dequeue(struct level *level, struct admission_ticket *ticket)
+{
+    struct flow *flow = flow_of(ticket);
+
+    TAILQ_REMOVE(&flow->queue, ticket, entry);
+    ticket->exchange = NULL;
+    if (TAILQ_EMPTY(&flow->queue)) {
+        TAILQ_REMOVE(&level->flows, flow, entry);
+        level->flow_count--;
+    }
+}
+
+static void unseat(struct level *level, struct admission_ticket *ticket)
+{
+    TAILQ_REMOVE(&level->seated, ticket, entry);
+    level->seats -= ticket->seats;
+    flow_of(ticket)->seats -= ticket->seats - ticket->overdue_seats;
+    ticket->seats = 0;
+}
+
+void admission_bind(struct admission_ticket *ticket,
+                    const struct hf_request *request)
+{
+    ticket->request = request;
+}
+
+bool admission_has_seats(const struct admission_ticket *ticket)
+{
+    return ticket->seats != 0;
+}
+
+void admission_end(struct admission *admission, struct admission_ticket *ticket)
+{
+    struct level *level;
+
+    if (!ticket)
+        return;
+    level = &admission->levels[ticket->priority];
+    if (ticket->exchange)
+        dequeue(level, ticket);
+    else if (ticket->seats)
+        unseat(level, ticket);
+    admission->may_have_ready |= level->flow_count > 0;
+    flow_of(ticket)->seats -= ticket->overdue_seats;
+    flow_of(ticket)->requests -= ticket->weight;
+    free(ticket);
+}
+
+/* ---- refusals ------------------------------------------------------------ */
+
+static enum hf_err count_refusal(struct admission *admission, uint64_t *counter,
+                                 const struct hf_error *error)
+{
+    ++*counter;
+    if (hf_time_reached(admission->log_at, admission->context->now)) {
+        admission->log_at = hf_time_add(admission->context->now, LOG_EVERY);
+        context_log(admission->context, ARBITER_WARNING,
+                    "refusing requests: %s", error->text);
+    }
+    return error->code;
+}
+
+static enum hf_err over_limit(struct admission *admission, const char *name,
+                              const struct identity_limit *limit,
+                              struct hf_error *error)
+{
+    (void)hf_error_set(error, HF_ERR_OVERLOADED,
+                       "%s has reached its limit of %s (%u); try again later, "
+                       "or raise --identity-%s of the arbiter",
+                       name, limit->name, limit->most, limit->name);
+    return count_refusal(admission, &admission->refusals.over_limit, error);
+}
+
+static enum hf_err overloaded(struct hf_error *error, const char *why)
+{
+    return hf_error_set(error, HF_ERR_OVERLOADED,
+                        "the arbiter is overloaded (%s) and serves only "
+                        "jobs that are running; try again later",
+                        why);
+}
+
+enum hf_err admission_check_load(const struct admission *admission,
+                                 size_t operations, struct hf_error *error)
+{
+    if (admission->is_overloaded)
+        return overloaded(error, "renewals are slow");
+    if (operations > admission->operations_max)
+        return overloaded(error, "it has reached --operations");
+    return HF_ERR_OK;
+}
+
+enum hf_err admission_check(struct admission *admission,
+                            const struct admission_ticket *ticket,
+                            size_t operations, struct hf_request *request,
+                            struct hf_error *error)
+{
+    const struct account *account = ticket->account;
+    const struct identity_limit *limit;
+
+    /* Root may always look, to find out what is wrong. */
+    if ((ticket->priority == HF_PRIORITY_GRANT ||
+         (ticket->priority == HF_PRIORITY_LOOK && !account->is_exempt)) &&
+        admission_check_load(admission, operations, error))
+        return count_refusal(admission, &admission->refusals.overloaded, error);
+    if (account->is_exempt)
+        return HF_ERR_OK;
+    /* A renewal could not check more, and its end would stall the store. */
+    if (request->kind == HF_REQUEST_ACQUIRE && request->session.id[0] &&
+        usage_session_is_full(&admission->usage, &account->usage,
+                              request->session.lease)) {
+        (void)hf_error_set(error, HF_ERR_OVERLOADED,
+                           "a session can have at most %d holds; %s must "
+                           "release some, or open another session",
+                           HF_SESSION_HOLDS_MAX, request->caller.identity);
+        return count_refusal(admission, &admission->refusals.over_limit, error);
+    }
+    limit = ticket->priority == HF_PRIORITY_GRANT &&
+                    flow_of(ticket)->requests > admission->requests.most
+                ? &admission->requests
+                : usage_check(&admission->usage, &account->usage, request);
+    if (!limit)
+        return HF_ERR_OK;
+    if (request->kind != HF_REQUEST_RELEASE)
+        return over_limit(admission, request->caller.identity, limit, error);
+    /* The key is released in any case. */
+    request->in.hold.result.ending = HF_ENDING_UNKNOWN;
+    (void)hf_error_set(error, HF_ERR_OVERLOADED,
+                       "%s has reached its limit of records, so the outcome "
+                       "of %s is not recorded; raise --identity-records",
+                       request->caller.identity, request->key);
+    (void)count_refusal(admission, &admission->refusals.over_limit, error);
+    return HF_ERR_OK;
+}
+
+/*
+ * As in CoDel (RFC 8289), one slow moment, such as an election, is no overload.
+ * It is one if a renewal that came after it is slow too, and none was quick.
+ */
+static void measure(struct admission *admission, struct hf_time since,
+                    int64_t ttl_ms)
+{
+    struct hf_span took = hf_time_since(admission->context->now, since);
+
+    if (took.ns < SLOW_LEAST.ns ||
+        took.ns < hf_span_ms(ttl_ms).ns / SLOW_PARTS) {
+        /* That of a long TTL says nothing about those of shorter ones. */
+        if (took.ns < SLOW_LEAST.ns)
+            admission->slow_until = admission->context->now;
+        return;
+    }
+    if (hf_time_reached(admission->slow_until, admission->context->now))
+        admission->slow_since = admission->context->now;
+    admission->is_overloaded |= since.ns >= admission->slow_since.ns;
+    admission->slow_until =
+        hf_time_add(admission->context->now, (struct hf_span){2 * took.ns});
+}
+
+void admission_answered(struct admission *admission,
+                        const struct admission_ticket *ticket,
+                        const struct hf_request *request)
+{
+    /* One that lists many holds may be slow by itself. */
+    if (request->kind == HF_REQUEST_RENEW &&
+        request->answer == HF_ANSWER_DONE && request->in.renew.hold_count <= 8)
+        measure(admission, ticket->since, request->out.renew.ttl_ms);
+    if (request->kind == HF_REQUEST_SHOW &&
+        request->out.records.info_count > SCAN_RECORDS)
+        ticket->account->scans_until =
+            hf_time_add(admission->context->now, FORGET_EVERY);
+    if (request->is_near_quota)
+        ticket->account->counts_until =
+            hf_time_add(admission->context->now, FORGET_EVERY);
+    if (!ticket->account->is_exempt)
+        usage_note(&admission->usage, &ticket->account->usage, request);
+}
+
+/* ---- queues -------------------------------------------------------------- */
+
+/* What a request costs etcd grows with the waiters and shared holds of its key,
+ * whichever arbiters they came through. */
+static void weigh_key(const struct admission *admission,
+                      struct admission_ticket *ticket,
+                      enum hf_request_kind kind)
+{
+    const char *key = hf_wire_name(ticket->exchange->request);
+    char room[HF_PATHS_ROOM];
+    struct hf_paths paths;
+    uint64_t rows = 0;
+
+    if (hf_key_check(key, NULL))
+        return;
+    hf_paths_make(&paths, room, key, NULL, NULL);
+    for (size_t i = 0; i < admission->shards->count; i++) {
+        const struct hf_store_traits *traits =
+            shard_traits(&admission->shards->at[i]);
+
+        rows += hf_count_seen(traits, paths.waits);
+        if (rows || kind != HF_REQUEST_RELEASE)
+            rows += hf_count_seen(traits, paths.shares);
+    }
+    rows /= kind == HF_REQUEST_ACQUIRE ? COUNTED_PER_SEAT : ROWS_PER_SEAT;
+    ticket->is_costly = rows && ticket->priority == HF_PRIORITY_URGENT;
+    ticket->seats += MIN(rows, levels[ticket->priority].identity_seats - 1);
+}
+
+/* Health checks, and whatever else needs no store, are urgent. */
+static void classify(const struct admission *admission,
+                     struct admission_ticket *ticket,
+                     const struct hf_http_message *message)
+{
+    enum hf_request_kind kind = hf_wire_kind(message);
+
+    ticket->seats = 1 + (unsigned int)(message->body_size / BYTES_PER_SEAT);
+    ticket->weight = kind == HF_REQUEST_WATCH ? WATCH_WEIGHT : ticket->seats;
+    if (kind == HF_REQUEST_COUNT)
+        return;
+    ticket->priority = hf_request_rows[kind].priority;
+    if (hf_request_rows[kind].effect == HF_EFFECT_SCANS)
+        ticket->seats = SCAN_SEATS;
+    if (kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_RELEASE ||
+        kind == HF_REQUEST_FORCE || kind == HF_REQUEST_APPROVE)
+        weigh_key(admission, ticket, kind);
+}
+
+/* Beyond its connections, an identity can still renew and release, with a new
+ * one each time. Those of a proxy belong to nobody. */
+static const struct identity_limit *
+exceeded(const struct admission *admission,
+         const struct admission_ticket *ticket, const char *name)
+{
+    struct arbiter_platform *platform = admission->context->platform;
+    struct account *account = ticket->account;
+    char peer[HF_IDENTITY_SIZE];
+    bool is_forwarded = identity_of_peer(ticket->exchange->peer, peer) &&
+                        strcmp(peer, name) != 0;
+
+    if (!is_forwarded &&
+        !platform->ops->count_connection(platform, ticket->exchange,
+                                         &account->connections,
+                                         admission->connections.most) &&
+        (ticket->priority != HF_PRIORITY_URGENT ||
+         flow_of(ticket)->requests >= admission->connections.most))
+        return &admission->connections;
+    /* Twice, since a waiter counts twice while it asks again. */
+    return flow_of(ticket)->requests >=
+                   admission->requests.most *
+                       (ticket->priority == HF_PRIORITY_GRANT ? 2 : 1)
+               ? &admission->requests
+               : NULL;
+}
+
+enum hf_err admission_enqueue(struct admission *admission,
+                              struct hf_exchange *exchange,
+                              struct hf_error *error)
+{
+    char name[HF_IDENTITY_SIZE];
+    struct account *account = account_of(admission, exchange, name);
+    struct admission_ticket *ticket =
+        account ? calloc(1, sizeof(*ticket)) : NULL;
+    struct level *level;
+    const struct identity_limit *limit;
+
+    if (!ticket)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    ticket->account = account;
+    ticket->exchange = exchange;
+    classify(admission, ticket, exchange->request);
+    limit = account->is_exempt ? NULL : exceeded(admission, ticket, name);
+    if (limit) {
+        free(ticket);
+        return over_limit(admission, name, limit, error);
+    }
+    level = &admission->levels[ticket->priority];
+    if (TAILQ_EMPTY(&flow_of(ticket)->queue)) {
+        TAILQ_INSERT_TAIL(&level->flows, flow_of(ticket), entry);
+        level->flow_count++;
+    }
+    TAILQ_INSERT_TAIL(&flow_of(ticket)->queue, ticket, entry);
+    flow_of(ticket)->requests += ticket->weight;
+    exchange->ticket = ticket;
+    return HF_ERR_OK;
+}
+
+/* Does its own identity keep it waiting? One whose renewals queue gets nothing
+ * else, so it stops growing before anybody else notices. */
+static bool is_held_back(const struct admission_ticket *ticket)
+{
+    const struct account *account = ticket->account;
+
+    return (ticket->priority != HF_PRIORITY_URGENT &&
+            !TAILQ_EMPTY(&account->flows[HF_PRIORITY_URGENT].queue)) ||
+           (!account->is_exempt &&
+            flow_of(ticket)->seats >= levels[ticket->priority].identity_seats);
+}
+
+/* Give the ticket its seats, and hand it out. */
+static void seat(struct admission *admission, struct level *level,
+                 struct admission_ticket *ticket, bool is_late,
+                 struct admitted *next)
+{
+    struct hf_exchange *exchange = ticket->exchange;
+    struct flow *flow = flow_of(ticket);
+    struct hf_time now = admission->context->now;
+
+    dequeue(level, ticket);
+    exchange->ticket = NULL;
+    if (!hf_time_reached(ticket->account->scans_until, now) &&
+        hf_wire_kind(exchange->request) == HF_REQUEST_SHOW)
+        ticket->seats += SCAN_SEATS;
+    if (!hf_time_reached(ticket->account->counts_until, now) &&
+        ticket->priority == HF_PRIORITY_GRANT)
+        ticket->seats = MAX(ticket->seats, COUNT_SEATS);
+    TAILQ_INSERT_TAIL(&level->seated, ticket, entry);
+    level->seats += ticket->seats;
+    flow->seats += ticket->seats;
+    ticket->since = hf_time_max(exchange->asked_at, flow->served_at);
+    ticket->served_at = flow->served_at = now;
+    next->exchange = exchange;
+    next->ticket = ticket;
+    next->refusal.code = HF_ERR_OK;
+    if (is_late) {
+        (void)overloaded(&next->refusal, "requests queue for too long");
+        (void)count_refusal(admission, &admission->refusals.overloaded,
+                            &next->refusal);
+    }
+}
+
+/* Who only waits for a key or a change needs no seat. */
+static void unseat_waiting(struct level *level, struct hf_time now)
+{
+    struct admission_ticket *next = TAILQ_FIRST(&level->seated);
+
+    while (next) {
+        struct admission_ticket *ticket = next;
+
+        next = TAILQ_NEXT(ticket, entry);
+        if (ticket->request->waiter ||
+            ticket->request->kind == HF_REQUEST_WATCH) {
+            unseat(level, ticket);
+        } else if (hf_time_reached(hf_time_add(ticket->served_at, SEAT_LIMIT),
+                                   now)) {
+            /* Or the slower its lists are, the more of them it could run. */
+            if (ticket->priority == HF_PRIORITY_LOOK || ticket->is_costly)
+                ticket->overdue_seats = ticket->seats;
+            unseat(level, ticket);
+        } else if (ticket->priority == HF_PRIORITY_URGENT) {
+            return; /* the rest is younger, and never waits */
+        }
+    }
+}
+
+/* The identities of one priority take turns. False: none of them can be served
+ * at the moment. */
+static bool next_of_priority(struct admission *admission,
+                             enum hf_priority priority, struct admitted *next)
+{
+    struct level *level = &admission->levels[priority];
+
+    for (size_t skipped = 0; skipped < level->flow_count; skipped++) {
+        struct flow *flow = TAILQ_FIRST(&level->flows);
+        struct admission_ticket *ticket = TAILQ_FIRST(&flow->queue);
+        bool is_late = priority != HF_PRIORITY_URGENT &&
+                       hf_time_reached(
+                           hf_time_add(ticket->exchange->asked_at, QUEUE_LIMIT),
+                           admission->context->now);
+        bool will_be_refused = is_late || (admission->is_overloaded &&
+                                           priority == HF_PRIORITY_GRANT);
+
+        if (!will_be_refused && level->seats >= levels[priority].seats)
+            return false;
+        TAILQ_REMOVE(&level->flows, flow, entry);
+        TAILQ_INSERT_TAIL(&level->flows, flow, entry);
+        if (will_be_refused ||
+            (!is_held_back(ticket) &&
+             !policy_must_wait(admission->policy, ticket->exchange))) {
+            seat(admission, level, ticket, is_late, next);
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Give the rest of the turn to this priority, and to those after it. */
+static void begin_share(struct admission *admission, enum hf_priority priority)
+{
+    struct hf_time now = admission->context->now;
+
+    admission->serving = priority;
+    admission->has_served = false;
+    if (priority == HF_PRIORITIES)
+        return;
+    admission->share_ends =
+        hf_time_add(now, hf_span_ms(levels[priority].share_ms));
+    if (admission->levels[priority].flow_count)
+        unseat_waiting(&admission->levels[priority], now);
+}
+
+void admission_begin_turn(struct admission *admission)
+{
+    struct hf_time now = admission->context->now;
+
+    admission->may_have_ready = false;
+    admission->is_overloaded &= !hf_time_reached(admission->slow_until, now);
+    usage_expire(&admission->usage);
+    if (hf_time_reached(admission->forget_at, now)) {
+        admission->forget_at = hf_time_add(now, FORGET_EVERY);
+        forget_idle(admission);
+    }
+    begin_share(admission, HF_PRIORITY_URGENT);
+}
+
+bool admission_next(struct admission *admission, struct admitted *next)
+{
+    while (admission->serving < HF_PRIORITIES) {
+        if (admission->has_served &&
+            hf_time_reached(admission->share_ends, admission->context->now)) {
+            admission->may_have_ready = true;
+        } else if (next_of_priority(admission, admission->serving, next)) {
+            admission->has_served = true;
+            return true;
+        }
+        begin_share(admission, admission->serving + 1);
+    }
+    return false;
+}
+
+struct hf_time admission_wake_at(const struct admission *admission)
+{
+    for (int i = 0; i < HF_PRIORITIES; i++) {
+        if (admission->levels[i].flow_count)
+            return admission->may_have_ready
+                       ? admission->context->now
+                       : hf_time_add(admission->context->now, LOOK_EVERY);
+    }
+    return HF_TIME_NEVER;
+}
+
+struct admission_refusals admission_refusals(const struct admission *admission)
+{
+    return admission->refusals;
+}
+
+static void set_limits(struct admission *admission, unsigned int connections)
+{
+    const struct arbiter_options *options = admission->context->options;
+    struct identity_limit *used = admission->usage.limits;
+
+    admission->operations_max = (size_t)options->operations.number;
+    admission->connections = (struct identity_limit){
+        "connections", (unsigned int)MIN(options->identity_connections.number,
+                                         connections / 4)};
+    admission->requests = (struct identity_limit){
+        "requests", (unsigned int)options->identity_requests.number};
+    used[USAGE_SESSIONS] = (struct identity_limit){
+        "sessions", (unsigned int)options->identity_sessions.number};
+    used[USAGE_RECORDS] = used[USAGE_RESULTS] = (struct identity_limit){
+        "records", (unsigned int)options->identity_records.number};
+}
+
+struct admission *admission_new(const struct arbiter_context *context,
+                                const struct shard_list *shards,
+                                struct policy *policy, unsigned int connections)
+{
+    struct admission *admission = calloc(1, sizeof(*admission));
+
+    if (!admission)
+        return NULL;
+    admission->context = context;
+    admission->shards = shards;
+    admission->policy = policy;
+    admission->usage.context = context;
+    admission->usage.shards = shards;
+
+    set_limits(admission, connections);
+    for (int i = 0; i < HF_PRIORITIES; i++) {
+        TAILQ_INIT(&admission->levels[i].flows);
+        TAILQ_INIT(&admission->levels[i].seated);
+    }
+    return admission;
+}
+
+void admission_free(struct admission *admission)
+{
+    if (!admission)
+        return;
+
+    for (int i = 0; i < HF_PRIORITIES; i++) {
+        while (admission->levels[i].flow_count)
+            admission_end(
+                admission,
+                TAILQ_FIRST(&TAILQ_FIRST(&admission->levels[i].flows)->queue));
+    }
+    usage_clear(&admission->usage);
+    forget_idle(admission);
+    hf_table_clear(&admission->accounts);
+    free(admission);
+}

@@ -1,0 +1,356 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/config/config.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "arbiter/config/persons.h"
+#include "base/fnv.h"
+#include "base/proc.h"
+#include "base/spelling.h"
+
+enum { LIST_BYTES_MAX = 4096 };
+/* A NUL, and one byte more than is allowed, so that the parser notices a file
+ * that is too long. */
+enum { FILE_ROOM = HF_YAML_BYTES_MAX + 2 };
+
+enum kind { TEXT, LIST, NUMBER, PERSONS, READERS };
+
+/* One setting: "tls.key" is `key` within `tls`. */
+struct setting {
+    const char *path;
+    enum kind kind;
+    size_t offset;
+    const char *standard; /* TEXT, LIST */
+    const char *item;     /* LIST: what it is a list of, */
+    size_t list;          /* and its buffer in struct arbiter_config */
+    int64_t least;        /* NUMBER */
+    int64_t most;
+    int64_t standard_number;
+};
+
+#define AT(member) offsetof(struct arbiter_options, member)
+#define LIST_OF(name, item_, standard_)                                        \
+    {                                                                          \
+        .path = #name, .kind = LIST, .offset = AT(name), .item = item_,        \
+        .list = offsetof(struct arbiter_config, name), .standard = standard_   \
+    }
+#define NUMBER_AT(path_, member, least_, most_, standard_)                     \
+    {                                                                          \
+        .path = path_, .kind = NUMBER, .offset = AT(member), .least = least_,  \
+        .most = most_, .standard_number = standard_                            \
+    }
+
+static const struct setting settings[] = {
+    LIST_OF(store, "a URL", "sqlite:" ARBITER_DATABASE),
+    LIST_OF(listen, "an address", NULL),
+    LIST_OF(proxies, "a name", NULL),
+    {.path = "address", .offset = AT(address)},
+    LIST_OF(arbiters, "an address", NULL),
+    {.path = "classes", .offset = AT(classes)},
+    {.path = "persons", .kind = PERSONS},
+    {.path = "readers", .kind = READERS},
+    {.path = "oidc.issuer", .offset = AT(oidc.issuer)},
+    {.path = "oidc.client", .offset = AT(oidc.client)},
+    {.path = "oidc.algorithm",
+     .offset = AT(oidc.algorithm),
+     .standard = "RS256"},
+    {.path = "oidc.claim", .offset = AT(oidc.claim), .standard = "sub"},
+    {.path = "oidc.scope",
+     .offset = AT(oidc.scope),
+     .standard = "openid profile email"},
+    {.path = "tls.certificate", .offset = AT(certificate)},
+    {.path = "tls.key", .offset = AT(key)},
+    {.path = "tls.client_ca", .offset = AT(client_ca)},
+    {.path = "etcd.prefix", .offset = AT(etcd_prefix)},
+    {.path = "etcd.state", .offset = AT(etcd_state)},
+    {.path = "etcd.ca", .offset = AT(etcd_ca)},
+    {.path = "etcd.certificate", .offset = AT(etcd_certificate)},
+    {.path = "etcd.key", .offset = AT(etcd_key)},
+    {.path = "etcd.user", .offset = AT(etcd_user)},
+    {.path = "etcd.password_file", .offset = AT(etcd_password_file)},
+    NUMBER_AT("etcd.quota", etcd_quota, 1, 1048576, 2048),
+    NUMBER_AT("trail.days", trail_days, 1, 36500, 90),
+    NUMBER_AT("trail.size", trail_size, 1, 1048576, 2048),
+    NUMBER_AT("limits.connections", connections, 16, 1000000, 16000),
+    NUMBER_AT("limits.operations", operations, 1, 500000, 100000),
+    NUMBER_AT("limits.identity_connections", identity_connections, 1, 100000000,
+              4000),
+    NUMBER_AT("limits.identity_requests", identity_requests, 1, 100000000,
+              4000),
+    NUMBER_AT("limits.identity_sessions", identity_sessions, 1, 100000000,
+              20000),
+    NUMBER_AT("limits.identity_records", identity_records, 1, 100000000,
+              100000),
+};
+enum { SETTINGS = sizeof(settings) / sizeof(settings[0]) };
+
+/* ---- values -------------------------------------------------------------- */
+
+static enum hf_err check_oidc(const struct arbiter_oidc_options *options,
+                              const struct hf_yaml *yaml,
+                              struct hf_yaml_mark mark, struct hf_error *error)
+{
+    static const char known[] =
+        "RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512";
+
+    if (!options->client || !options->issuer ||
+        strncmp(options->issuer, "https://", strlen("https://")) != 0)
+        return hf_yaml_error(
+            yaml, mark, error,
+            "oidc needs a client, and an issuer that starts with https://");
+    if (strchr(options->algorithm, ' ') ||
+        !hf_class_names(known, options->algorithm))
+        return hf_yaml_error(yaml, mark, error, "oidc.algorithm is one of %s",
+                             known);
+    return HF_ERR_OK;
+}
+
+static enum hf_err take_list(struct arbiter_config *config,
+                             const struct setting *setting,
+                             const struct hf_yaml_node *node, const char **to,
+                             struct hf_error *error)
+{
+    const struct hf_yaml_node *item = node->first;
+    struct hf_buf *list = (void *)((char *)config + setting->list);
+
+    if (node->kind == HF_YAML_SCALAR) {
+        *to = node->text;
+        return HF_ERR_OK;
+    }
+    for (; node->kind == HF_YAML_LIST && item; item = item->next) {
+        if (item->kind != HF_YAML_SCALAR)
+            return hf_yaml_error(&config->yaml, item->mark, error,
+                                 "%s: each item is %s", node->name,
+                                 setting->item);
+        /* The members of etcd: "etcd:" is optional, and counts once. */
+        if (list == &config->store)
+            (void)hf_buf_printf(list, "%s%s", list->size ? "," : "etcd:",
+                                item->text +
+                                    (strncmp(item->text, "etcd:", 5) ? 0 : 5));
+        else
+            (void)hf_buf_printf(list, "%s%s", list->size ? "," : "",
+                                item->text);
+    }
+    if (list->failed || !list->size)
+        return hf_yaml_error(&config->yaml, node->mark, error,
+                             "%s takes %s, or a list of them", node->name,
+                             setting->item);
+    *to = list->data;
+    return HF_ERR_OK;
+}
+
+static enum hf_err take_number(const struct arbiter_config *config,
+                               const struct setting *setting,
+                               const struct hf_yaml_node *node,
+                               struct hf_opt_number *to, struct hf_error *error)
+{
+    long long number = strtoll(node->text, NULL, 10);
+
+    if (!node->size || strspn(node->text, "0123456789") != node->size ||
+        number < setting->least || number > setting->most)
+        return hf_yaml_error(
+            &config->yaml, node->mark, error,
+            "%s: \"%.64s\" is not a number from %lld to %lld", setting->path,
+            node->text, (long long)setting->least, (long long)setting->most);
+    to->is_given = true;
+    to->number = number;
+    return HF_ERR_OK;
+}
+
+/* Check the value even if an option has set it already. */
+static enum hf_err take(struct arbiter_config *config,
+                        const struct setting *setting,
+                        const struct hf_yaml_node *node,
+                        struct arbiter_options *options, struct hf_error *error)
+{
+    char *at = (char *)options + setting->offset;
+    struct hf_opt_number number = {.is_given = false};
+    const char *text = node->text;
+    enum hf_err err;
+
+    if (setting->kind == PERSONS) {
+        options->persons = node;
+        return arbiter_persons_check(&config->yaml, node, error);
+    }
+    if (setting->kind == READERS) {
+        options->readers = node;
+        return arbiter_readers_check(&config->yaml, node, error);
+    }
+    if (setting->kind != LIST && node->kind != HF_YAML_SCALAR)
+        return hf_yaml_error(&config->yaml, node->mark, error,
+                             "%s takes one value", setting->path);
+    if (setting->kind == NUMBER) {
+        err = take_number(config, setting, node, &number, error);
+        if (!err && !((struct hf_opt_number *)(void *)at)->is_given)
+            memcpy(at, &number, sizeof(number));
+        return err;
+    }
+    err = setting->kind == LIST ? take_list(config, setting, node, &text, error)
+                                : HF_ERR_OK;
+    if (err)
+        return err;
+    if (!*text)
+        return hf_yaml_error(&config->yaml, node->name_mark, error,
+                             "%s has no value", setting->path);
+    if (!*(const char **)(void *)at)
+        memcpy(at, &text, sizeof(text));
+    return HF_ERR_OK;
+}
+
+/* ---- the file ------------------------------------------------------------ */
+
+/* Does the setting belong to `group` ("" at the top, "tls")? Returns the rest
+ * of its path, or NULL. */
+static const char *within(const struct setting *setting, const char *group)
+{
+    size_t size = strlen(group);
+
+    if (!size)
+        return setting->path;
+    return strncmp(setting->path, group, size) == 0 &&
+                   setting->path[size] == '.'
+               ? setting->path + size + 1
+               : NULL;
+}
+
+static enum hf_err unknown(const struct arbiter_config *config,
+                           const char *group, const struct hf_yaml_node *node,
+                           struct hf_error *error)
+{
+    struct hf_spelling spelling;
+
+    hf_spelling_begin(&spelling, node->name);
+    for (size_t i = 0; i < SETTINGS; i++) {
+        const char *rest = within(&settings[i], group);
+
+        if (rest && !strchr(rest, '.'))
+            hf_spelling_offer(&spelling, rest);
+    }
+    return hf_yaml_error(
+        &config->yaml, node->name_mark, error,
+        "\"%s%s%.64s\" is not a setting of the arbiter%s%s%s", group,
+        *group ? "." : "", node->name, spelling.best ? "; did you mean \"" : "",
+        spelling.best ? spelling.best : "", spelling.best ? "\"?" : "");
+}
+
+static enum hf_err read_group(struct arbiter_config *config, const char *group,
+                              const struct hf_yaml_node *map,
+                              struct arbiter_options *options,
+                              struct hf_error *error)
+{
+    enum hf_err err = HF_ERR_OK;
+
+    for (const struct hf_yaml_node *node = map->first; node && !err;
+         node = node->next) {
+        size_t i = 0;
+        bool is_group = false;
+
+        if (!*group && (strcmp(node->name, "clusters") == 0 ||
+                        strcmp(node->name, "tiers") == 0))
+            continue;
+        for (; i < SETTINGS; i++) {
+            const char *rest = within(&settings[i], group);
+
+            if (rest && strcmp(rest, node->name) == 0 && !strchr(rest, '.'))
+                break;
+            is_group =
+                is_group || (!*group && within(&settings[i], node->name));
+        }
+        if (i < SETTINGS)
+            err = take(config, &settings[i], node, options, error);
+        else if (!is_group || !*node->name)
+            err = unknown(config, group, node, error);
+        else if (node->kind != HF_YAML_MAP)
+            err = hf_yaml_error(&config->yaml, node->mark, error,
+                                "%s takes a mapping of settings", node->name);
+        else
+            err = read_group(config, node->name, node, options, error);
+    }
+    return err;
+}
+
+static enum hf_err read_file(struct arbiter_config *config, const char *path,
+                             bool is_needed, struct arbiter_options *options,
+                             struct hf_error *error)
+{
+    char bytes[FILE_ROOM];
+    ssize_t size = hf_proc_read(path, bytes, sizeof(bytes));
+    enum hf_err err;
+
+    if (size == -ENOENT && !is_needed)
+        return HF_ERR_OK;
+    if (size < 0)
+        return hf_error_set_errno(
+            error, size == -EACCES ? HF_ERR_DENIED : HF_ERR_CONFIG, (int)-size,
+            "cannot read %s", path);
+    options->file_hash = hf_fnv(HF_FNV_START, bytes, (size_t)size);
+    err = hf_yaml_parse(&config->yaml, path, bytes, (size_t)size, error);
+    if (err)
+        return err;
+    if (config->yaml.root->kind != HF_YAML_MAP)
+        return hf_yaml_error(&config->yaml, config->yaml.root->mark, error,
+                             "expected a mapping of settings, such as "
+                             "\"listen: unix:/run/holdfast-arbiter/socket\"");
+    err = read_group(config, "", config->yaml.root, options, error);
+    return err ? err : arbiter_config_map(&config->yaml, options, error);
+}
+
+enum hf_err arbiter_config_read(struct arbiter_config *config,
+                                struct arbiter_options *options,
+                                struct hf_error *error)
+{
+    const char *path = options->config ? options->config : ARBITER_CONFIG;
+    enum hf_err err;
+
+    memset(config, 0, sizeof(*config));
+    hf_buf_init(&config->store, LIST_BYTES_MAX);
+    hf_buf_init(&config->arbiters, LIST_BYTES_MAX);
+    hf_buf_init(&config->listen, LIST_BYTES_MAX);
+    hf_buf_init(&config->proxies, LIST_BYTES_MAX);
+    err = read_file(config, path, options->config != NULL, options, error);
+    for (size_t i = 0; i < SETTINGS && !err; i++) {
+        const struct setting *setting = &settings[i];
+        char *at = (char *)options + setting->offset;
+        struct hf_opt_number *number = (struct hf_opt_number *)(void *)at;
+
+        if (setting->kind == PERSONS || setting->kind == READERS)
+            continue;
+        if (setting->kind != NUMBER) {
+            if (!*(const char **)(void *)at)
+                memcpy(at, &setting->standard, sizeof(setting->standard));
+        } else if (!number->is_given) {
+            number->number = setting->standard_number;
+        }
+    }
+    if (!err && config->yaml.root) {
+        const struct hf_yaml_node *oidc =
+            hf_yaml_find(config->yaml.root, "oidc");
+
+        if (oidc)
+            err = check_oidc(&options->oidc, &config->yaml, oidc->name_mark,
+                             error);
+    }
+    return err;
+}
+
+const char *arbiter_config_changed(const struct arbiter_options *options)
+{
+    const char *path = options->config ? options->config : ARBITER_CONFIG;
+    char bytes[FILE_ROOM];
+    ssize_t size = hf_proc_read(path, bytes, sizeof(bytes));
+    uint64_t hash = size < 0 ? 0 : hf_fnv(HF_FNV_START, bytes, (size_t)size);
+
+    return hash == options->file_hash ? NULL : path;
+}
+
+void arbiter_config_clear(struct arbiter_config *config)
+{
+    hf_yaml_clear(&config->yaml);
+    hf_buf_clear(&config->store);
+    hf_buf_clear(&config->arbiters);
+    hf_buf_clear(&config->listen);
+    hf_buf_clear(&config->proxies);
+}

@@ -1,0 +1,236 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/daemon/daemon.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+
+#include "arbiter/daemon/store.h"
+#include "arbiter/daemon/worker.h"
+#include "arbiter/identity/identity.h"
+#include "arbiter/log/log.h"
+#include "arbiter/net/tls_name.h"
+#include "arbiter/node/metrics.h"
+#include "service/names.h"
+
+enum { GROUPS_MAX = 256 };
+
+static struct daemon *daemon_of(struct arbiter_platform *platform)
+{
+    return (struct daemon *)platform;
+}
+
+/* ---- connections --------------------------------------------------------- */
+
+static void answer(struct arbiter_platform *platform,
+                   struct hf_exchange *exchange, int status,
+                   const struct hf_http_header *headers,
+                   const struct hf_buf *body, struct hf_time now)
+{
+    arbiter_expiry_see(&daemon_of(platform)->expiry, exchange->peer,
+                       platform->sys->wall(platform->sys));
+    hf_exchange_answer(exchange, status, headers, body->data, body->size, now);
+}
+
+static void mark_long_poll(struct arbiter_platform *platform,
+                           struct hf_exchange *exchange, struct hf_time now)
+{
+    (void)platform;
+    hf_exchange_may_wait(exchange, now);
+}
+
+static bool count_connection(struct arbiter_platform *platform,
+                             struct hf_exchange *exchange,
+                             unsigned int *counter, unsigned int most)
+{
+    (void)platform;
+    return hf_exchange_count(exchange, counter, most);
+}
+
+static bool is_connection_open(struct arbiter_platform *platform,
+                               uint64_t connection)
+{
+    return hf_server_is_open(daemon_of(platform)->server, connection);
+}
+
+/* ---- identities ---------------------------------------------------------- */
+
+static char *unix_names(struct arbiter_platform *platform,
+                        const struct hf_exchange *exchange)
+{
+    gid_t groups[GROUPS_MAX] = {exchange->peer->gid};
+    size_t count = 1 + hf_exchange_groups(exchange, groups + 1, GROUPS_MAX - 1);
+    char *names = malloc(HF_NAMES_SIZE);
+
+    (void)platform;
+    if (names)
+        hf_names_of(exchange->peer->uid, groups, count, names);
+    return names;
+}
+
+static enum hf_err read_forwarded(struct arbiter_platform *platform,
+                                  const char *header,
+                                  char identity[HF_IDENTITY_SIZE],
+                                  time_t *issued)
+{
+    struct hf_tls_names names = {NULL};
+    enum hf_err err = hf_tls_names_forwarded(header, &names);
+    struct hf_peer client = {
+        .kind = HF_PEER_TLS, .spiffe = names.spiffe, .name = names.name};
+
+    (void)platform;
+    if (!err && !identity_of_peer(&client, identity))
+        err = HF_ERR_DENIED;
+    *issued = names.issued;
+    hf_tls_names_clear(&names);
+    return err;
+}
+
+static enum hf_err verify_login(struct arbiter_platform *platform,
+                                const char *header,
+                                char identity[HF_IDENTITY_SIZE],
+                                struct hf_buf *names, struct hf_error *error)
+{
+    return arbiter_oidc_verify(&daemon_of(platform)->oidc, platform->sys,
+                               header, identity, names, error);
+}
+
+/* ---- files, threads and the log ------------------------------------------ */
+
+static enum hf_err read_policy_files(struct arbiter_platform *platform,
+                                     struct policy_document *to,
+                                     struct hf_error *error)
+{
+    const struct arbiter_options *options = daemon_of(platform)->options;
+    struct arbiter_options settings = {.config = options->config};
+    struct arbiter_member *members = NULL;
+    size_t member_count = 0;
+    struct arbiter_config config;
+    struct hf_classes classes;
+    enum hf_err err = arbiter_config_read(&config, &settings, error);
+
+    hf_classes_init(&classes, platform->sys, options->classes);
+    if (!err)
+        err = hf_classes_read_all(&classes, NULL, error);
+    if (!err) {
+        bool has_members = arbiter_members(settings.persons, settings.readers,
+                                           &members, &member_count);
+
+        if (!policy_document_fill(to, &classes.known, members, member_count) ||
+            !has_members) {
+            policy_document_clear(to);
+            err = hf_error_set(error, HF_ERR_NOMEM,
+                               "out of memory for the policy");
+        }
+    }
+    hf_classes_clear(&classes);
+    arbiter_config_clear(&config);
+    return err;
+}
+
+static struct arbiter_worker *start_worker(struct arbiter_platform *platform,
+                                           arbiter_worker_function *function,
+                                           void *argument)
+{
+    return worker_start(function, argument, daemon_of(platform)->worker_event);
+}
+
+static void log_line(struct arbiter_platform *platform,
+                     enum arbiter_priority priority, const char *line)
+{
+    (void)platform;
+    arbiter_log(priority, "%s", line);
+}
+
+/* ---- metrics ------------------------------------------------------------- */
+
+static void print_connections(const struct daemon *daemon, struct hf_buf *to)
+{
+    struct hf_server_count count;
+
+    hf_server_count(daemon->server, &count);
+    (void)hf_buf_printf(to,
+                        "holdfast_refused_total{reason=\"invalid\"} %" PRIu64
+                        "\n"
+                        "holdfast_refused_total{reason=\"late\"} %" PRIu64 "\n"
+                        "holdfast_refused_total{reason=\"shed\"} %" PRIu64 "\n",
+                        count.refused, count.late, count.shed);
+    metrics_head(to, "connections", "gauge", "Clients that are connected.");
+    (void)hf_buf_printf(to,
+                        "holdfast_connections{state=\"idle\"} %u\n"
+                        "holdfast_connections{state=\"waiting\"} %u\n"
+                        "holdfast_connections{state=\"active\"} %u\n",
+                        count.idle, count.waiting,
+                        count.connections - count.idle - count.waiting);
+    metrics_one(to, "connections_accepted_total", "counter",
+                "Clients that have connected.", count.accepted);
+}
+
+/* When holdfast-snapshot.service last succeeded on this machine, or 0. */
+static uint64_t snapshot_time(const struct arbiter_options *options)
+{
+    const char *folder = options->etcd_state;
+    char path[PATH_MAX];
+    struct stat about;
+
+    (void)snprintf(path, sizeof(path), "%s/snapshot.stamp",
+                   folder ? folder : "");
+    return folder && stat(path, &about) == 0 ? (uint64_t)about.st_mtime : 0;
+}
+
+static void print_stores(const struct daemon *daemon, struct hf_buf *to)
+{
+    uint64_t commits[HF_CLUSTERS_MAX] = {0};
+
+    for (size_t i = 0; i < daemon->store_count; i++)
+        commits[i] =
+            arbiter_store_commits(daemon->is_on_etcd, daemon->stores[i].store);
+    metrics_for_shards(daemon->node, to, "store_commits_total", "counter",
+                       "Transactions that were written to the store.", commits);
+    if (daemon->is_on_etcd)
+        metrics_one(
+            to, "snapshot_timestamp_seconds", "gauge",
+            "When holdfast-snapshot.service last succeeded here; 0: never.",
+            snapshot_time(daemon->options));
+}
+
+static void print_metrics(struct arbiter_platform *platform, struct hf_buf *to)
+{
+    const struct daemon *daemon = daemon_of(platform);
+
+    print_connections(daemon, to);
+    print_stores(daemon, to);
+    metrics_one(to, "log_lines_dropped_total", "counter",
+                "Lines that the reader of the log had no room for.",
+                arbiter_log_dropped());
+    metrics_one(to, "reloads_total", "counter",
+                "Reloads of classes and certificates.", daemon->reloads);
+    metrics_one(to, "reload_failures_total", "counter",
+                "Reloads that changed nothing, because a file is wrong.",
+                daemon->reload_failures);
+    if (!daemon->tls)
+        return;
+    metrics_one(to, "certificate_expires_seconds", "gauge",
+                "When the certificate of the arbiter expires, since 1970.",
+                (uint64_t)hf_tls_expires(daemon->tls));
+    metrics_one(
+        to, "client_certificates_expiring", "gauge",
+        "Clients whose certificates expire within 30 days; the log names "
+        "them.",
+        daemon->expiry.count);
+}
+
+const struct arbiter_platform_ops daemon_platform_ops = {
+    .answer = answer,
+    .mark_long_poll = mark_long_poll,
+    .count_connection = count_connection,
+    .is_connection_open = is_connection_open,
+    .unix_names = unix_names,
+    .read_forwarded = read_forwarded,
+    .verify_login = verify_login,
+    .read_policy_files = read_policy_files,
+    .start_worker = start_worker,
+    .log = log_line,
+    .print_metrics = print_metrics,
+};

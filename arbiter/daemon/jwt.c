@@ -1,0 +1,247 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/daemon/jwt.h"
+
+#include <jansson.h>
+#include <jose/jose.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+enum { TOKEN_MAX = 12 * 1024, HEADER_MAX = 1024 };
+/* How far the clocks of provider and arbiter may differ. */
+enum { SKEW_S = 60 };
+
+static bool is_text(const json_t *value, const char *text)
+{
+    return json_is_string(value) && strcmp(json_string_value(value), text) == 0;
+}
+
+static bool has(const json_t *object, const char *name, const char *text)
+{
+    return is_text(json_object_get(object, name), text);
+}
+
+static bool lacks_or_has(const json_t *object, const char *name,
+                         const char *text)
+{
+    return !json_object_get(object, name) || has(object, name, text);
+}
+
+/* ---- keys ---------------------------------------------------------------- */
+
+json_t *arbiter_jwt_keys_new(const char *text, size_t size,
+                             const char *algorithm)
+{
+    json_t *set = json_loadb(text, size, JSON_REJECT_DUPLICATES, NULL);
+    const json_t *all = json_object_get(set, "keys");
+    json_t *keys = json_is_array(all) ? json_array() : NULL;
+
+    for (size_t i = 0; keys && i < json_array_size(all); i++) {
+        json_t *key = json_array_get(all, i);
+
+        if (has(key, "kty", algorithm[0] == 'E' ? "EC" : "RSA") &&
+            lacks_or_has(key, "use", "sig") &&
+            lacks_or_has(key, "alg", algorithm))
+            (void)json_array_append(keys, key);
+    }
+    json_decref(set);
+    return keys;
+}
+
+void arbiter_jwt_keys_free(json_t *keys)
+{
+    json_decref(keys);
+}
+
+/* The id only selects among the keys that we have. What else a header may say
+ * about keys (jku, jwk, x5u) is never looked at. */
+static const json_t *find_key(const json_t *keys, const json_t *header)
+{
+    const char *id = json_string_value(json_object_get(header, "kid"));
+
+    if (!id)
+        return json_array_size(keys) == 1 ? json_array_get(keys, 0) : NULL;
+    for (size_t i = 0; i < json_array_size(keys); i++) {
+        if (has(json_array_get(keys, i), "kid", id))
+            return json_array_get(keys, i);
+    }
+    return NULL;
+}
+
+/* ---- the signature ------------------------------------------------------- */
+
+/* The token as libjose takes it, or NULL. */
+static json_t *split(const char *token)
+{
+    const char *first = strchr(token, '.');
+    const char *second = first ? strchr(first + 1, '.') : NULL;
+
+    if (!second || strchr(second + 1, '.') || strlen(token) >= TOKEN_MAX ||
+        first - token > HEADER_MAX)
+        return NULL;
+    return json_pack("{s:s%,s:s%,s:s}", "protected", token,
+                     (size_t)(first - token), "payload", first + 1,
+                     (size_t)(second - first - 1), "signature", second + 1);
+}
+
+static json_t *decode(const json_t *jws, const char *name)
+{
+    const json_t *part = json_object_get(jws, name);
+    char text[TOKEN_MAX];
+    size_t size = part ? jose_b64_dec(part, text, sizeof(text)) : SIZE_MAX;
+
+    return size == SIZE_MAX
+               ? NULL
+               : json_loadb(text, size, JSON_REJECT_DUPLICATES, NULL);
+}
+
+/* libjose would write to standard error. */
+static void ignore(void *with, const char *file, int line, uint64_t code,
+                   const char *format, va_list args)
+{
+    (void)with;
+    (void)file;
+    (void)line;
+    (void)code;
+    (void)format;
+    (void)args;
+}
+
+static bool is_signed(const json_t *jws, const json_t *key)
+{
+    jose_cfg_t *jose = jose_cfg();
+    bool is_good;
+
+    if (!jose)
+        return false;
+    jose_cfg_set_err_func(jose, ignore, NULL);
+    is_good = jose_jws_ver(jose, jws, NULL, key, true);
+    jose_cfg_decref(jose);
+    return is_good;
+}
+
+/* What is wrong, or NULL. So too in the next ones. */
+static const char *judge_header(const struct arbiter_oidc_options *rules,
+                                const json_t *header)
+{
+    const json_t *type = json_object_get(header, "typ");
+
+    if (!json_is_object(header))
+        return "it is not a signed JWT of up to 12 KB";
+    if (!has(header, "alg", rules->algorithm))
+        return "its algorithm is not oidc.algorithm";
+    if (json_object_get(header, "crit"))
+        return "it needs extensions";
+    if (type && (!json_is_string(type) ||
+                 strcasecmp(json_string_value(type), "JWT") != 0))
+        return "it is not an ID token";
+    return NULL;
+}
+
+/* ---- the claims ---------------------------------------------------------- */
+
+static bool is_for(const json_t *claims, const char *client)
+{
+    const json_t *audience = json_object_get(claims, "aud");
+    bool is_named = is_text(audience, client);
+
+    for (size_t i = 0; i < json_array_size(audience); i++)
+        is_named = is_named || is_text(json_array_get(audience, i), client);
+    return is_named && (json_array_size(audience) > 1
+                            ? has(claims, "azp", client)
+                            : lacks_or_has(claims, "azp", client));
+}
+
+static bool is_ahead(const json_t *time, double now_s)
+{
+    return time &&
+           (!json_is_number(time) || json_number_value(time) > now_s + SKEW_S);
+}
+
+/* A blank would make two names of one. */
+static bool is_name(const char *name)
+{
+    if (!name || !*name || strlen(name) + sizeof("oidc:") > HF_IDENTITY_SIZE)
+        return false;
+    while (*name > ' ' && *name <= '~')
+        name++;
+    return !*name;
+}
+
+static const char *judge_claims(const struct arbiter_oidc_options *rules,
+                                const json_t *claims, double now_s)
+{
+    const json_t *expiry = json_object_get(claims, "exp");
+
+    if (!json_is_object(claims))
+        return "its claims cannot be parsed";
+    if (!has(claims, "iss", rules->issuer))
+        return "it is from another issuer";
+    if (!is_for(claims, rules->client))
+        return "it is for another client";
+    /* Keycloak tells its tokens apart here; a logout token has events. */
+    if (!lacks_or_has(claims, "typ", "ID") || json_object_get(claims, "events"))
+        return "it is not an ID token";
+    if (!json_is_number(expiry))
+        return "it has no expiry";
+    if (json_number_value(expiry) <= now_s - SKEW_S)
+        return "it has expired";
+    if (is_ahead(json_object_get(claims, "nbf"), now_s) ||
+        is_ahead(json_object_get(claims, "iat"), now_s))
+        return "it is not valid yet, by the arbiter's clock";
+    if (!is_name(json_string_value(json_object_get(claims, rules->claim))))
+        return "it has no usable name in oidc.claim";
+    if (strcmp(rules->claim, "email") == 0 &&
+        !json_is_true(json_object_get(claims, "email_verified")))
+        return "its email address is not verified";
+    return NULL;
+}
+
+static void add_groups(const json_t *groups, struct hf_buf *names)
+{
+    for (size_t i = 0; i < json_array_size(groups); i++) {
+        const char *group = json_string_value(json_array_get(groups, i));
+
+        if (is_name(group))
+            (void)hf_buf_printf(names, " oidc-group:%s", group);
+    }
+}
+
+enum hf_err arbiter_jwt_check(const struct arbiter_oidc_options *rules,
+                              const json_t *keys, const char *token,
+                              struct hf_wall now,
+                              char identity[HF_IDENTITY_SIZE],
+                              struct hf_buf *names, struct hf_error *error)
+{
+    json_t *jws = split(token);
+    json_t *header = decode(jws, "protected");
+    json_t *claims = NULL;
+    const json_t *key = find_key(keys, header);
+    const char *wrong = judge_header(rules, header);
+    enum hf_err err = HF_ERR_OK;
+
+    if (!wrong && key && is_signed(jws, key)) {
+        claims = decode(jws, "payload");
+        wrong = judge_claims(rules, claims, (double)now.ns / 1e9);
+    } else if (!wrong && key) {
+        wrong = "its signature is wrong";
+    }
+    if (wrong) {
+        err = hf_error_set(
+            error, HF_ERR_DENIED,
+            "the token of your login is refused: %s; run lockctl login", wrong);
+    } else if (!key) {
+        err = hf_error_set(error, HF_ERR_UNAVAILABLE,
+                           "the arbiter does not have the key that signed your "
+                           "login; try again in 10 s, then see its log");
+    } else {
+        snprintf(identity, HF_IDENTITY_SIZE, "oidc:%s",
+                 json_string_value(json_object_get(claims, rules->claim)));
+        (void)hf_buf_add_str(names, identity);
+        add_groups(json_object_get(claims, "groups"), names);
+    }
+    json_decref(claims);
+    json_decref(header);
+    json_decref(jws);
+    return err;
+}

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/daemon/oidc.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "arbiter/log/log.h"
+#include "base/launch.h"
+
+#define FETCH_EVERY hf_span_ms(5 * 60000)
+#define FETCH_AFTER_FAILURE hf_span_ms(60000)
+/* However many tokens name an unknown key. */
+#define FETCH_PAUSE hf_span_ms(10000)
+/* Whoever cuts us off from the provider must not keep a withdrawn key alive. */
+#define KEYS_LAST hf_span_ms(60 * 60000)
+#define LOOK_EVERY hf_span_ms(50)
+enum { TEXT_MAX = 512 * 1024 };
+
+/* ---- keys ---------------------------------------------------------------- */
+
+/* Returns 0 or an errno. */
+static int spawn(struct arbiter_oidc *oidc, char *path)
+{
+    char *words[] = {path, (char *)(uintptr_t)oidc->options->issuer, NULL};
+    posix_spawn_file_actions_t actions;
+    int errnum = posix_spawn_file_actions_init(&actions);
+
+    if (errnum)
+        return errnum;
+    errnum =
+        posix_spawn_file_actions_adddup2(&actions, oidc->output, STDOUT_FILENO);
+    if (!errnum)
+        errnum =
+            posix_spawn(&oidc->child, path, &actions, NULL, words, environ);
+    (void)posix_spawn_file_actions_destroy(&actions);
+    return errnum;
+}
+
+static void begin_fetch(struct arbiter_oidc *oidc, struct hf_time now)
+{
+    struct hf_error error;
+    char path[PATH_MAX];
+    int errnum;
+
+    oidc->not_before = hf_time_add(now, FETCH_PAUSE);
+    oidc->fetch_at = hf_time_add(now, FETCH_AFTER_FAILURE);
+    (void)hf_helper_path("arbiter-keys", path);
+    oidc->output = memfd_create("keys", MFD_CLOEXEC);
+    errnum = oidc->output < 0 ? errno : spawn(oidc, path);
+    if (!errnum)
+        return;
+    oidc->child = 0;
+    if (oidc->output >= 0)
+        (void)close(oidc->output);
+    (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, errnum,
+                             "oidc: cannot run %s", path);
+    arbiter_log(ARBITER_ERROR, "%s", error.text);
+}
+
+/* The child has written a key set, or a line that says why not. */
+static void end_fetch(struct arbiter_oidc *oidc, struct hf_time now)
+{
+    char *text = calloc(1, TEXT_MAX + 1);
+    ssize_t size = text ? pread(oidc->output, text, TEXT_MAX, 0) : -1;
+    const char *said = size > 0 ? text : "no answer";
+    struct json_t *keys =
+        arbiter_jwt_keys_new(said, strlen(said), oidc->options->algorithm);
+
+    if (keys) {
+        if (!oidc->keys)
+            arbiter_log(ARBITER_NOTICE, "oidc: got the keys of %s",
+                        oidc->options->issuer);
+        arbiter_jwt_keys_free(oidc->keys);
+        oidc->keys = keys;
+        oidc->keys_until = hf_time_add(now, KEYS_LAST);
+        oidc->fetch_at = hf_time_add(now, FETCH_EVERY);
+    } else {
+        arbiter_log(ARBITER_WARNING, "oidc: got no keys: %.*s",
+                    (int)strcspn(said, "\n"), said);
+    }
+    free(text);
+    (void)close(oidc->output);
+    oidc->child = 0;
+}
+
+struct hf_time arbiter_oidc_tick(struct arbiter_oidc *oidc, struct hf_time now)
+{
+    if (!oidc->options->issuer)
+        return HF_TIME_NEVER;
+    if (oidc->child && waitpid(oidc->child, NULL, WNOHANG) != 0)
+        end_fetch(oidc, now);
+    if (!oidc->child && hf_time_reached(oidc->fetch_at, now))
+        begin_fetch(oidc, now);
+    return oidc->child ? hf_time_add(now, LOOK_EVERY) : oidc->fetch_at;
+}
+
+void arbiter_oidc_clear(struct arbiter_oidc *oidc)
+{
+    if (oidc->child) {
+        (void)kill(oidc->child, SIGKILL);
+        (void)waitpid(oidc->child, NULL, 0);
+        (void)close(oidc->output);
+    }
+    arbiter_jwt_keys_free(oidc->keys);
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
+enum hf_err arbiter_oidc_verify(struct arbiter_oidc *oidc, struct hf_sys *sys,
+                                const char *header,
+                                char identity[HF_IDENTITY_SIZE],
+                                struct hf_buf *names, struct hf_error *error)
+{
+    static const char scheme[] = "Bearer ";
+    bool is_stale = hf_time_reached(oidc->keys_until, sys->steady(sys));
+    enum hf_err err;
+
+    if (!oidc->options->issuer ||
+        strncasecmp(header, scheme, strlen(scheme)) != 0)
+        return hf_error_set(
+            error, HF_ERR_DENIED,
+            "the arbiter takes no such login; run lockctl logout");
+    err = arbiter_jwt_check(oidc->options, is_stale ? NULL : oidc->keys,
+                            header + strlen(scheme), sys->wall(sys), identity,
+                            names, error);
+    if (err == HF_ERR_UNAVAILABLE)
+        oidc->fetch_at = oidc->not_before;
+    return err;
+}

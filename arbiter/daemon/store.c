@@ -1,0 +1,287 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/daemon/store.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "arbiter/config/paths.h"
+#include "arbiter/log/log.h"
+#include "base/fnv.h"
+#include "service/secret.h"
+#include "store/batch/batch.h"
+#include "store/etcd/net/open.h"
+#include "store/sqlite/sqlite.h"
+
+#ifdef ARBITER_HAS_ETCD
+/* The state file of a cluster, or NULL. One that is too long fails to open. */
+static const char *state_file(const struct arbiter_options *options,
+                              char to[PATH_MAX])
+{
+    const char *folder = options->etcd_state;
+
+    if (!folder || !*folder) {
+        arbiter_log(ARBITER_WARNING,
+                    "without --etcd-state, this arbiter may not notice data "
+                    "that etcd loses while the arbiter is stopped");
+        return NULL;
+    }
+    snprintf(to, PATH_MAX, "%s/etcd%s%s.json", folder,
+             options->shards.name[0] ? "-" : "", options->shards.name);
+    return to;
+}
+
+static enum hf_err open_cluster(struct hf_sys *sys,
+                                const struct arbiter_options *options,
+                                struct hf_store **store, struct hf_error *error)
+{
+    char state[PATH_MAX];
+    const struct hf_etcd_options etcd = {
+        .state = state_file(options, state),
+        .endpoints = arbiter_cluster(options),
+        .prefix = options->etcd_prefix,
+        .ca = options->etcd_ca,
+        .certificate = options->etcd_certificate,
+        .key = options->etcd_key,
+        .user = options->etcd_user,
+        .password_file = options->etcd_password_file,
+        .compact_every = options->etcd_compact_every.span,
+        .quota_bytes = options->etcd_quota.number * 1024 * 1024,
+        .allow_unsafe = options->is_unsafe_allowed,
+    };
+
+    if (!options->etcd_user != !options->etcd_password_file)
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "etcd: a user needs a password_file, and a "
+                            "password_file a user");
+    if (hf_etcd_open(sys, &etcd, store, error))
+        return error->code;
+    *store = hf_batch_wrap(*store);
+    return *store ? HF_ERR_OK
+                  : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+}
+
+enum hf_err arbiter_cluster_reload(struct hf_store *store,
+                                   struct hf_error *error)
+{
+    return hf_etcd_reload(hf_batch_inner(store), error);
+}
+
+int64_t arbiter_cluster_certificate_expires(const struct hf_store *store)
+{
+    return hf_etcd_certificate_expires(hf_batch_inner(store));
+}
+#else
+enum hf_err arbiter_cluster_reload(struct hf_store *store,
+                                   struct hf_error *error)
+{
+    (void)store;
+    (void)error;
+    return HF_ERR_OK;
+}
+
+int64_t arbiter_cluster_certificate_expires(const struct hf_store *store)
+{
+    (void)store;
+    return 0;
+}
+
+static enum hf_err open_cluster(struct hf_sys *sys,
+                                const struct arbiter_options *options,
+                                struct hf_store **store, struct hf_error *error)
+{
+    (void)sys;
+    (void)options;
+    (void)store;
+    return hf_error_set(error, HF_ERR_USAGE,
+                        "store: this arbiter was built without etcd");
+}
+#endif
+
+/* Empty files, NAME.used, show that the database NAME has existed. One is with
+ * the CA, which people save even if they give up the locks. */
+static const char *const marker_folders[] = {"", "tls/", NULL};
+
+enum { MARKER_SIZE = PATH_MAX + sizeof("tls/.used") };
+
+static void marker_path(const char *database, const char *folder,
+                        char to[MARKER_SIZE])
+{
+    const char *name = strrchr(database, '/') + 1;
+
+    snprintf(to, MARKER_SIZE, "%.*s%s%s.used", (int)(name - database), database,
+             folder, name);
+}
+
+static bool was_used(const char *database)
+{
+    char path[MARKER_SIZE];
+
+    for (size_t i = 0; marker_folders[i]; i++) {
+        marker_path(database, marker_folders[i], path);
+        if (access(path, F_OK) == 0)
+            return true;
+    }
+    return false;
+}
+
+void arbiter_store_mark_used(const struct arbiter_options *options)
+{
+    char database[PATH_MAX];
+    char path[MARKER_SIZE];
+    struct hf_error error;
+
+    if (arbiter_database(options, database, &error))
+        return;
+    for (size_t i = 0; marker_folders[i]; i++) {
+        int fd;
+
+        marker_path(database, marker_folders[i], path);
+        fd = open(path, O_RDONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+        if (fd >= 0)
+            (void)close(fd);
+        else if (errno != ENOENT)
+            arbiter_log(
+                ARBITER_WARNING,
+                "cannot create %s: %s; a loss of the database may go unnoticed",
+                path, strerror(errno));
+    }
+}
+
+enum hf_err arbiter_store_open(struct hf_sys *sys,
+                               const struct arbiter_options *options,
+                               int64_t ttl_max_ms, struct hf_store **store,
+                               struct hf_error *error)
+{
+    char path[PATH_MAX];
+    struct hf_owner_options owner = {.path = path, .ttl_max_ms = ttl_max_ms};
+    enum hf_err err;
+
+    if (arbiter_cluster(options))
+        return open_cluster(sys, options, store, error);
+    err = arbiter_database(options, path, error);
+    if (err)
+        return err;
+    owner.was_used = was_used(path);
+    err = hf_owner_open(sys, &owner, store, error);
+    if (!err)
+        arbiter_store_notice(false, "", *store);
+    return err;
+}
+
+void arbiter_store_notice(bool is_cluster, const char *label,
+                          struct hf_store *store)
+{
+    const char *notice = NULL;
+
+#ifdef ARBITER_HAS_ETCD
+    if (is_cluster)
+        notice = hf_etcd_notice(hf_batch_inner(store));
+#endif
+    if (!is_cluster)
+        notice = hf_sqlite_notice(store);
+    if (notice)
+        arbiter_log(ARBITER_WARNING, "%s%s", label, notice);
+}
+
+enum hf_err arbiter_store_secret(bool is_cluster, struct hf_store *store,
+                                 struct hf_sys *sys, struct shard_setup *to,
+                                 struct hf_error *error)
+{
+    if (!is_cluster)
+        return hf_secret_need(store, sys, to->session_key, error);
+#ifdef ARBITER_HAS_ETCD
+    _Static_assert(sizeof(to->session_key) == HF_ETCD_SECRET_SIZE, "key size");
+    to->session_key_at = hf_etcd_secret(hf_batch_inner(store));
+    if (!hf_secret_wait(store, sys, error))
+        return HF_ERR_OK;
+    if (hf_etcd_is_unusable(hf_batch_inner(store)))
+        return error->code;
+    arbiter_log(ARBITER_ERROR, "%s; starting anyway, and trying again",
+                error->text);
+#endif
+    return HF_ERR_OK;
+}
+
+uint64_t arbiter_store_commits(bool is_cluster, const struct hf_store *store)
+{
+#ifdef ARBITER_HAS_ETCD
+    if (is_cluster)
+        return hf_etcd_commits(hf_batch_inner(store));
+#endif
+    return is_cluster ? 0 : hf_owner_commits(store);
+}
+
+static enum hf_err open_policy_file(const char *folder, const char *name,
+                                    struct hf_durable_file **file,
+                                    struct hf_error *error)
+{
+    char path[2 * PATH_MAX];
+    int errnum;
+
+    snprintf(path, sizeof(path), "%s%s", folder, name);
+    errnum = hf_durable_file_open(path, false, file);
+    if (!errnum)
+        return HF_ERR_OK;
+    return hf_error_set_errno(error, HF_ERR_CONFIG, errnum, "cannot open %s",
+                              path);
+}
+
+enum hf_err arbiter_policy_files(const struct arbiter_options *options,
+                                 struct policy_files *files,
+                                 struct hf_error *error)
+{
+    const char *folder = options->etcd_state;
+    char database[PATH_MAX];
+
+    *files = (struct policy_files){NULL, NULL};
+    if (!arbiter_cluster(options)) {
+        if (arbiter_database(options, database, error))
+            return error->code;
+        return open_policy_file(database, ".policy", &files->state, error);
+    }
+    if (!folder || !*folder)
+        return HF_ERR_OK;
+    if (open_policy_file(folder, "/policy.json", &files->state, error) ||
+        open_policy_file(folder, "/lock.db.policy", &files->former, error)) {
+        policy_files_close(files);
+        return error->code;
+    }
+    return HF_ERR_OK;
+}
+
+/* Beside the database or the state file. An arbiter that has neither keeps it
+ * with the state of its user, under a name of its own. */
+void arbiter_trail_path(const struct arbiter_options *options,
+                        char to[ARBITER_TRAIL_PATH_SIZE])
+{
+    const char *state = options->etcd_state;
+    const char *user = getenv("XDG_STATE_HOME");
+    const char *home = getenv("HOME");
+    const char *name = options->shards.name;
+    char text[PATH_MAX];
+    struct hf_error error;
+
+    if (!arbiter_cluster(options) && !arbiter_database(options, text, &error)) {
+        snprintf(to, ARBITER_TRAIL_PATH_SIZE, "%s.trail", text);
+    } else if (state && *state) {
+        snprintf(to, ARBITER_TRAIL_PATH_SIZE, "%s/etcd%s%s.trail", state,
+                 *name ? "-" : "", name);
+    } else {
+        snprintf(text, sizeof(text), "%s %s %s", name,
+                 options->listen ? options->listen : "",
+                 options->etcd_prefix ? options->etcd_prefix : "");
+        snprintf(to, ARBITER_TRAIL_PATH_SIZE,
+                 "%s%s/holdfast-arbiter/%016" PRIx64 ".trail",
+                 user && *user ? user
+                 : home        ? home
+                               : "",
+                 user && *user ? "" : "/.local/state",
+                 hf_fnv(HF_FNV_START, text, strlen(text)));
+        arbiter_log(ARBITER_NOTICE, "keeping the trail in %s", to);
+    }
+}

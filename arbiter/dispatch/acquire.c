@@ -1,0 +1,348 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/dispatch/acquire.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/wire.h"
+#include "base/array.h"
+
+/* The first 202 comes soon, so that the client learns who is in its way. */
+#define FIRST_POLL hf_span_ms(500)
+/* How long to wait for the next long poll, or for a client to connect again. */
+#define PATIENCE hf_span_ms(2000)
+
+/* Two requests have the same name if the same client asks for the same grant.
+ * Never 0. */
+static uint64_t name_of(const struct dispatcher *dispatcher,
+                        const struct hf_request *request, const uint8_t *grant)
+{
+    const uint8_t *key = dispatcher->context->hash_key;
+    const char *identity = request->caller.identity;
+    const uint64_t parts[] = {
+        hf_siphash(key, grant, HF_GRANT_ID_SIZE),
+        hf_siphash(key, request->key, strlen(request->key)),
+        hf_siphash(key, identity, strlen(identity))};
+
+    return hf_siphash(key, parts, sizeof(parts)) | 1;
+}
+
+static void set_timer(struct dispatcher *dispatcher,
+                      struct pending_request *pending, struct hf_span span)
+{
+    hf_timers_set(&dispatcher->timers, &pending->timer,
+                  hf_time_add(dispatcher->context->now, span));
+}
+
+static void fail_for_memory(struct dispatcher *dispatcher,
+                            struct pending_request *pending)
+{
+    pending->box.request->answer = HF_ANSWER_FAILED;
+    (void)hf_error_set(&pending->box.request->error, HF_ERR_NOMEM,
+                       "out of memory");
+    pending_reply(dispatcher, pending, 0);
+    pending_free(dispatcher, pending);
+}
+
+/* ---- the session that the arbiter opens ---------------------------------- */
+
+static void close_own_session(struct dispatcher *dispatcher,
+                              struct pending_request *pending)
+{
+    if (pending->has_own_session)
+        pending_submit_for(dispatcher, pending, HF_REQUEST_SESSION_CLOSE,
+                           &pending->opened);
+    pending->has_own_session = false;
+}
+
+/*
+ * The session that was opened here may have the key, and the client was not
+ * told. It may have asked another arbiter of the cluster, which found the grant
+ * and told it: then its job is running. So only an arbiter that is alone with
+ * its store may close the session. Otherwise the lease runs out, unless the
+ * client renews it.
+ */
+static void abandon_own_session(struct dispatcher *dispatcher,
+                                struct pending_request *pending)
+{
+    if (!dispatcher->context->is_on_etcd)
+        close_own_session(dispatcher, pending);
+}
+
+/* ---- long polls ---------------------------------------------------------- */
+
+/* The request of a waiter is packed until the service or its client needs it.
+ * Admission reads the requests that have seats, so those stay as they are. */
+static void pack(struct pending_request *pending)
+{
+    if (pending->box.request->waiter &&
+        !(pending->ticket && admission_has_seats(pending->ticket)))
+        hf_request_pack(&pending->box);
+}
+
+static void begin_poll(struct dispatcher *dispatcher,
+                       struct pending_request *pending, struct hf_span span)
+{
+    struct arbiter_platform *platform = dispatcher->context->platform;
+
+    set_timer(dispatcher, pending, span);
+    platform->ops->mark_long_poll(platform, pending->exchange,
+                                  dispatcher->context->now);
+}
+
+/* Answer 202: the client is still waiting, and has to ask again. */
+static void reply_still_waiting(struct dispatcher *dispatcher,
+                                struct pending_request *pending)
+{
+    /* The core may have an answer that it has not handed over yet. */
+    enum hf_answer answer = pending->box.request->answer;
+
+    pending->box.request->answer = HF_ANSWER_BUSY;
+    pending_reply(dispatcher, pending, 202);
+    pending->box.request->answer = answer;
+}
+
+void acquire_end_poll(struct dispatcher *dispatcher,
+                      struct pending_request *pending)
+{
+    const struct hf_acquire_in *in;
+
+    if (!pending->exchange || !hf_request_unpack(&pending->box))
+        return;
+    in = pending->asked ? pending->asked : &pending->box.request->in.acquire;
+    if (in->wait_ms)
+        reply_still_waiting(dispatcher, pending);
+}
+
+void acquire_give_up(struct dispatcher *dispatcher,
+                     struct pending_request *pending)
+{
+    if (!hf_request_unpack(&pending->box)) {
+        set_timer(dispatcher, pending, PATIENCE);
+        return;
+    }
+    if (pending->stage != PENDING_GRANTED)
+        pending_cancel(dispatcher, pending);
+    abandon_own_session(dispatcher, pending);
+    pending_free(dispatcher, pending);
+}
+
+void acquire_disconnected(struct dispatcher *dispatcher,
+                          struct pending_request *pending)
+{
+    pending->told_on = 0;
+    set_timer(dispatcher, pending, PATIENCE);
+}
+
+/* Is the client still connected, so that its next poll may only be slow? */
+static bool may_be_slow(const struct dispatcher *dispatcher,
+                        const struct pending_request *pending)
+{
+    struct arbiter_platform *platform = dispatcher->context->platform;
+    struct hf_span silence =
+        hf_time_since(dispatcher->context->now, pending->told_at);
+
+    return platform->ops->is_connection_open(platform, pending->told_on) &&
+           silence.ns < hf_span_ms(pending->ttl_ms / 3).ns;
+}
+
+void acquire_timer(struct dispatcher *dispatcher,
+                   struct pending_request *pending)
+{
+    if (!pending->exchange && !may_be_slow(dispatcher, pending)) {
+        acquire_give_up(dispatcher, pending);
+        return;
+    }
+    set_timer(dispatcher, pending, PATIENCE);
+    if (pending->exchange && hf_request_unpack(&pending->box)) {
+        pending->told_on = pending->exchange->connection;
+        pending->told_at = dispatcher->context->now;
+        reply_still_waiting(dispatcher, pending);
+        pack(pending);
+    }
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
+static void submit_acquire(struct dispatcher *dispatcher,
+                           struct pending_request *pending)
+{
+    struct hf_request *request = pending->box.request;
+
+    request->in.acquire.tell_early = true;
+    /* A client that has chosen no id needs it to ask again. */
+    memcpy(request->out.acquire.grant, request->in.acquire.grant,
+           HF_GRANT_ID_SIZE);
+    pending->stage = PENDING_SUBMITTED;
+    if (pending->exchange && request->in.acquire.wait_ms)
+        begin_poll(dispatcher, pending, FIRST_POLL);
+    pending_submit(dispatcher, pending);
+}
+
+static void open_session(struct dispatcher *dispatcher,
+                         struct pending_request *pending)
+{
+    struct hf_request *request = pending->box.request;
+
+    pending->asked = malloc(sizeof(*pending->asked));
+    if (!pending->asked) {
+        fail_for_memory(dispatcher, pending);
+        return;
+    }
+    pending->stage = PENDING_OPENING;
+    *pending->asked = request->in.acquire;
+    request->kind = HF_REQUEST_SESSION_OPEN;
+    request->in.open = (struct hf_open_in){.ttl_ms = pending->asked->ttl_ms};
+    pending_submit(dispatcher, pending);
+}
+
+/*
+ * The client repeats an ACQUIRE that is still known here. There must never be
+ * two operations for one grant: when the first one is given up it would release
+ * what the second one got. So the new exchange takes the place of the old one.
+ */
+static void resume(struct dispatcher *dispatcher,
+                   struct pending_request *pending,
+                   struct pending_request *again)
+{
+    if (!hf_request_unpack(&pending->box)) {
+        fail_for_memory(dispatcher, again);
+        return;
+    }
+    if (pending->exchange)
+        reply_still_waiting(dispatcher, pending);
+    pending->exchange = again->exchange;
+    pending->exchange->pending = pending;
+    /* Only a sign of life keeps the lease, so that a client that has vanished
+     * is out of the queue after one TTL. */
+    memcpy(again->box.request->secret, pending->box.request->secret,
+           HF_SECRET_SIZE);
+    again->shard = pending->shard;
+    if (pending->has_own_session)
+        pending_submit_for(dispatcher, again, HF_REQUEST_RENEW,
+                           &pending->box.request->session);
+    pending_free(dispatcher, again);
+    if (pending->stage == PENDING_GRANTED) {
+        pending_reply(dispatcher, pending, 0);
+        pending_free(dispatcher, pending);
+        return;
+    }
+    begin_poll(dispatcher, pending, hf_wire_poll_span(pending->ttl_ms));
+    pack(pending);
+}
+
+void acquire_begin(struct dispatcher *dispatcher,
+                   struct pending_request *pending)
+{
+    struct hf_request *request = pending->box.request;
+    uint8_t *grant = request->in.acquire.grant;
+    struct pending_request *earlier;
+    uint64_t name;
+
+    if (hf_is_zero(grant, HF_GRANT_ID_SIZE))
+        (void)context_random(dispatcher->context, grant, HF_GRANT_ID_SIZE,
+                             NULL);
+    name = name_of(dispatcher, request, grant);
+    earlier = hf_table_find(&dispatcher->acquires, name);
+    if (earlier) {
+        resume(dispatcher, earlier, pending);
+        return;
+    }
+    if (!pending_admit(dispatcher, pending))
+        return;
+    if (!hf_table_add(&dispatcher->acquires, name, pending)) {
+        fail_for_memory(dispatcher, pending);
+        return;
+    }
+    pending->name = name;
+    if (request->session.id[0])
+        submit_acquire(dispatcher, pending);
+    else
+        open_session(dispatcher, pending);
+}
+
+void acquire_withdraw(struct dispatcher *dispatcher,
+                      struct pending_request *pending)
+{
+    struct hf_request *request = pending->box.request;
+    struct pending_request *waiting =
+        hf_table_find(&dispatcher->acquires,
+                      name_of(dispatcher, request, request->in.hold.grant));
+
+    if (waiting && !hf_request_unpack(&waiting->box)) {
+        fail_for_memory(dispatcher, pending);
+        return;
+    }
+    if (waiting) {
+        if (waiting->exchange)
+            reply_still_waiting(dispatcher, waiting);
+        if (waiting->stage == PENDING_GRANTED)
+            pending_submit_for(dispatcher, waiting, HF_REQUEST_RELEASE,
+                               &waiting->box.request->session);
+        close_own_session(dispatcher, waiting);
+        acquire_give_up(dispatcher, waiting);
+    }
+    request->answer = HF_ANSWER_DONE;
+    pending_reply(dispatcher, pending, 0);
+    pending_free(dispatcher, pending);
+}
+
+/* ---- what the service says ----------------------------------------------- */
+
+static void session_opened(struct dispatcher *dispatcher,
+                           struct pending_request *pending)
+{
+    struct hf_request *request = pending->box.request;
+
+    pending->ttl_ms = request->out.open.ttl_ms;
+    memset(&request->out, 0, sizeof(request->out));
+    request->kind = HF_REQUEST_ACQUIRE;
+    request->in.acquire = *pending->asked;
+    request->out.acquire.ttl_ms = pending->ttl_ms;
+    free(pending->asked);
+    pending->asked = NULL;
+    if (request->answer != HF_ANSWER_DONE) {
+        if (pending->exchange)
+            pending_reply(dispatcher, pending, 0);
+        pending_free(dispatcher, pending);
+        return;
+    }
+    pending->has_own_session = true;
+    pending->opened = request->session;
+    submit_acquire(dispatcher, pending);
+}
+
+/* Is it certain that the ACQUIRE has got nothing? */
+static bool has_got_nothing(const struct hf_request *request)
+{
+    return request->answer == HF_ANSWER_BUSY ||
+           (request->answer == HF_ANSWER_FAILED && !request->unsettled &&
+            (request->error.code == HF_ERR_FROZEN ||
+             request->error.code == HF_ERR_QUOTA));
+}
+
+void acquire_answered(struct dispatcher *dispatcher,
+                      struct pending_request *pending)
+{
+    const struct hf_request *request = pending->box.request;
+    bool is_granted = request->answer == HF_ANSWER_GRANTED;
+
+    if (pending->stage == PENDING_OPENING) {
+        session_opened(dispatcher, pending);
+        return;
+    }
+    /* The key had been granted to an earlier session, whose answer got lost. */
+    if (is_granted && strcmp(request->session.id, pending->opened.id) != 0)
+        close_own_session(dispatcher, pending);
+    if (is_granted && !pending->exchange) {
+        pending->stage = PENDING_GRANTED;
+        return;
+    }
+    if (pending->exchange)
+        pending_reply(dispatcher, pending, 0);
+    if (has_got_nothing(request))
+        close_own_session(dispatcher, pending);
+    else if (!is_granted)
+        abandon_own_session(dispatcher, pending);
+    pending_free(dispatcher, pending);
+}

@@ -1,0 +1,350 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/dispatch/dispatch.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/wire.h"
+#include "arbiter/config/config.h"
+#include "arbiter/dispatch/acquire.h"
+#include "arbiter/dispatch/route.h"
+#include "arbiter/identity/identity.h"
+
+struct dispatcher *dispatch_new(const struct dispatch_modules *modules)
+{
+    struct dispatcher *dispatcher = calloc(1, sizeof(*dispatcher));
+
+    if (!dispatcher)
+        return NULL;
+    dispatcher->context = modules->context;
+    dispatcher->admission = modules->admission;
+    dispatcher->policy = modules->policy;
+    dispatcher->shards = modules->shards;
+    dispatcher->replier = modules->replier;
+    return dispatcher;
+}
+
+void dispatch_free(struct dispatcher *dispatcher)
+{
+    if (!dispatcher)
+        return;
+    while (dispatcher->all)
+        pending_free(dispatcher, dispatcher->all);
+    hf_timers_clear(&dispatcher->timers);
+    hf_table_clear(&dispatcher->acquires);
+    free(dispatcher);
+}
+
+size_t dispatch_count(const struct dispatcher *dispatcher)
+{
+    return dispatcher->count;
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
+/* Read the request, check its sender, and find its shard. Returns 0, or the
+ * HTTP status of the refusal in `error`. */
+static int prepare(struct dispatcher *dispatcher,
+                   struct pending_request *pending, struct hf_error *error)
+{
+    const struct hf_http_message *message = pending->exchange->request;
+    struct hf_request *request = pending->box.request;
+    int status;
+
+    switch (hf_wire_read_request(message, request, error)) {
+    case HF_WIRE_REQUEST:
+        break;
+    case HF_WIRE_NO_PATH:
+        (void)hf_error_set(error, HF_ERR_USAGE, "there is nothing at %s",
+                           message->path);
+        return 404;
+    case HF_WIRE_NO_METHOD:
+        (void)hf_error_set(error, HF_ERR_USAGE, "%s cannot be used with %s",
+                           message->method, message->path);
+        return 405;
+    case HF_WIRE_BAD:
+        return 400;
+    }
+    status =
+        permit_request(dispatcher->context, dispatcher->policy,
+                       pending->exchange, request, &pending->caller, error);
+    if (status)
+        return status;
+    pending->shard = route_request(dispatcher->shards, request, error);
+    if (!pending->shard)
+        return error->code == HF_ERR_USAGE ? 400 : 503;
+    /* Say whose revision it is, for a WATCH that starts there. */
+    if (request->kind == HF_REQUEST_EPOCH_SHOW)
+        memcpy(request->cluster, pending->shard->config.name,
+               sizeof(request->cluster));
+    return 0;
+}
+
+/* A question about the past goes to the trail first. */
+static void submit(struct dispatcher *dispatcher,
+                   struct pending_request *pending)
+{
+    if (pending->box.request->kind == HF_REQUEST_TRAIL)
+        trail_ask(pending->shard->trail, pending->box.request);
+    else
+        pending_submit(dispatcher, pending);
+}
+
+static bool is_withdrawal(const struct hf_request *request)
+{
+    return request->kind == HF_REQUEST_RELEASE && !request->in.hold.token &&
+           !hf_key_check(request->key, NULL);
+}
+
+void dispatch_request(struct dispatcher *dispatcher,
+                      struct hf_exchange *exchange,
+                      struct admission_ticket *ticket)
+{
+    struct pending_request *pending = pending_new(dispatcher);
+    struct hf_request *request;
+    struct hf_error error;
+    int status;
+
+    if (!pending) {
+        (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
+        admission_end(dispatcher->admission, ticket);
+        reply_error(dispatcher->replier, exchange, 503, &error);
+        return;
+    }
+    request = pending->box.request;
+    pending->exchange = exchange;
+    exchange->pending = pending;
+    pending->ticket = ticket;
+    admission_bind(ticket, request);
+    status = prepare(dispatcher, pending, &error);
+    if (status) {
+        pending_refuse(dispatcher, pending, status, &error);
+        pending_free(dispatcher, pending);
+    } else if (request->kind == HF_REQUEST_ACQUIRE) {
+        acquire_begin(dispatcher, pending);
+    } else if (is_withdrawal(request)) {
+        acquire_withdraw(dispatcher, pending);
+    } else if (pending_admit(dispatcher, pending) &&
+               !policy_take(dispatcher->policy, request, pending->shard)) {
+        submit(dispatcher, pending);
+    }
+}
+
+/* ---- waits and watches that end early ------------------------------------ */
+
+static bool is_acquire(const struct pending_request *pending)
+{
+    return pending->name != 0;
+}
+
+static bool is_watch(const struct pending_request *pending)
+{
+    return !is_acquire(pending) &&
+           pending->box.request->kind == HF_REQUEST_WATCH;
+}
+
+/* End an ACQUIRE or a WATCH that has no exchange any more. */
+static void give_up(struct dispatcher *dispatcher,
+                    struct pending_request *pending)
+{
+    if (is_acquire(pending)) {
+        acquire_give_up(dispatcher, pending);
+        return;
+    }
+    pending_cancel(dispatcher, pending);
+    pending_free(dispatcher, pending);
+}
+
+void dispatch_disconnect(struct dispatcher *dispatcher,
+                         struct hf_exchange *exchange)
+{
+    struct pending_request *pending = exchange->pending;
+
+    admission_end(dispatcher->admission, exchange->ticket);
+    if (!pending)
+        return;
+    exchange->pending = NULL;
+    pending->exchange = NULL;
+    /* Other requests go on, and keep their seats while the store works on them.
+     */
+    if (is_acquire(pending))
+        acquire_disconnected(dispatcher, pending);
+    else if (is_watch(pending))
+        give_up(dispatcher, pending);
+}
+
+/* End the waits and watches of clients whose certificates are revoked. */
+static void dismiss_revoked(struct dispatcher *dispatcher)
+{
+    const struct policy_document *policy = policy_current(dispatcher->policy);
+    struct pending_request *next;
+    char identity[HF_IDENTITY_SIZE];
+    struct hf_error error;
+
+    for (struct pending_request *pending = dispatcher->all; pending;
+         pending = next) {
+        next = pending->next;
+        if ((!is_acquire(pending) && !is_watch(pending)) ||
+            !policy_document_revocation(policy, pending->caller.identity))
+            continue;
+        if (!pending->exchange) {
+            pending->told_on = 0; /* its next poll will be refused */
+        } else if (identity_authenticate(dispatcher->context, policy,
+                                         pending->exchange, identity,
+                                         &error) == 403) {
+            pending_refuse(dispatcher, pending, 403, &error);
+            give_up(dispatcher, pending);
+        }
+    }
+}
+
+/* The arbiter is about to stop: tell everybody who waits to ask again. */
+static void dismiss_all(struct dispatcher *dispatcher)
+{
+    struct pending_request *next;
+    struct hf_error error;
+
+    (void)hf_error_set(&error, HF_ERR_UNAVAILABLE,
+                       "the arbiter is stopping; ask again");
+    for (struct pending_request *pending = dispatcher->all; pending;
+         pending = next) {
+        next = pending->next;
+        if (is_acquire(pending)) {
+            acquire_end_poll(dispatcher, pending);
+        } else if (is_watch(pending) && pending->exchange) {
+            pending_refuse(dispatcher, pending, 503, &error);
+            give_up(dispatcher, pending);
+        }
+    }
+}
+
+/* ---- answers ------------------------------------------------------------- */
+
+/* The shard that has to see the request after the one that has just answered;
+ * NULL if the answer is final. */
+static struct shard *next_shard(struct dispatcher *dispatcher,
+                                struct pending_request *pending)
+{
+    struct hf_request *request = pending->box.request;
+    struct shard *next =
+        route_to_former_owner(dispatcher->shards, pending->shard, request);
+
+    if (next && pending->exchange) {
+        hf_request_clear(request);
+        return next;
+    }
+    if (!route_is_joined(request))
+        return NULL;
+    next = route_to_next_shard(dispatcher->shards, pending->shard, request,
+                               &pending->listed);
+    /* A freeze is finished even if its client has gone. */
+    if (pending->exchange ||
+        hf_request_row(request)->effect == HF_EFFECT_WRITES)
+        return next;
+    return NULL;
+}
+
+static void take_answer(struct dispatcher *dispatcher,
+                        struct hf_request *request)
+{
+    struct pending_request *pending = pending_of(request);
+    struct shard *next;
+
+    if (pending->ticket)
+        admission_answered(dispatcher->admission, pending->ticket, request);
+    if (request->answer == HF_ANSWER_FAILED &&
+        request->error.code == HF_ERR_QUOTA)
+        dispatcher->replier->counters.over_quota[request->over]++;
+    if (is_acquire(pending)) {
+        acquire_answered(dispatcher, pending);
+        return;
+    }
+    next = next_shard(dispatcher, pending);
+    if (next) {
+        pending->shard = next;
+        submit(dispatcher, pending);
+        return;
+    }
+    if (request->kind == HF_REQUEST_MAP_MOVE)
+        probe_refresh(pending->shard->probe);
+    if (pending->exchange)
+        pending_reply(dispatcher, pending, 0);
+    if (request->kind == HF_REQUEST_RELEASE && request->in.hold.last &&
+        request->answer == HF_ANSWER_DONE)
+        pending_submit_for(dispatcher, pending, HF_REQUEST_SESSION_CLOSE,
+                           &request->session);
+    pending_free(dispatcher, pending);
+}
+
+/* With --verbose: what the lock service has decided, and why. */
+static void log_trace(const struct arbiter_context *context,
+                      const struct shard *shard)
+{
+    const char *line =
+        context->options->is_verbose ? hf_service_trace(shard->service) : NULL;
+
+    while (line && *line) {
+        int size = (int)strcspn(line, "\n");
+
+        context_log(context, ARBITER_INFO, "%s%.*s", shard->label, size, line);
+        line += size + 1;
+    }
+}
+
+static void run_shard(struct dispatcher *dispatcher, struct shard *shard)
+{
+    struct hf_request *request;
+
+    probe_tick(shard->probe);
+    trail_tick(shard->trail);
+    /* The service removes the rows that the client may not see. */
+    while ((request = trail_next_answer(shard->trail))) {
+        if (request->answer == HF_ANSWER_FAILED)
+            take_answer(dispatcher, request);
+        else
+            pending_submit(dispatcher, pending_of(request));
+    }
+    while ((request = shard_next_answer(shard, dispatcher->context)))
+        take_answer(dispatcher, request);
+    log_trace(dispatcher->context, shard);
+}
+
+static struct hf_time run_policy(struct dispatcher *dispatcher)
+{
+    struct hf_time wake_at = policy_tick(dispatcher->policy);
+    struct hf_request *request;
+    bool goes_on;
+
+    if (policy_take_new_revocations(dispatcher->policy))
+        dismiss_revoked(dispatcher);
+    while ((request = policy_next_done(dispatcher->policy, &goes_on))) {
+        if (goes_on) {
+            hf_request_clear(request);
+            submit(dispatcher, pending_of(request));
+        } else {
+            take_answer(dispatcher, request);
+        }
+    }
+    return wake_at;
+}
+
+struct hf_time dispatch_tick(struct dispatcher *dispatcher)
+{
+    struct shard_list *shards = dispatcher->shards;
+    struct hf_timer *timer;
+    struct hf_time wake_at;
+
+    while ((timer = hf_timers_ring(&dispatcher->timers,
+                                   dispatcher->context->now, UINT64_MAX)))
+        acquire_timer(
+            dispatcher,
+            (void *)((char *)timer - offsetof(struct pending_request, timer)));
+    for (size_t i = 0; i < shards->count; i++)
+        run_shard(dispatcher, &shards->at[i]);
+    wake_at = run_policy(dispatcher);
+    if (dispatcher->context->is_draining)
+        dismiss_all(dispatcher);
+    for (size_t i = 0; i < shards->count; i++)
+        wake_at = hf_time_min(wake_at, shard_wake_at(&shards->at[i]));
+    return hf_time_min(wake_at, hf_timers_next(&dispatcher->timers));
+}

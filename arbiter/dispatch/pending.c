@@ -1,0 +1,147 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/dispatch/pending.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/wire.h"
+
+struct pending_request *pending_new(struct dispatcher *dispatcher)
+{
+    struct pending_request *pending = calloc(1, sizeof(*pending));
+    struct hf_request *request = calloc(1, sizeof(*request));
+
+    if (!pending || !request ||
+        hf_timers_reserve(&dispatcher->timers, dispatcher->count + 1)) {
+        free(pending);
+        free(request);
+        return NULL;
+    }
+    pending->box.request = request;
+    request->box = &pending->box;
+    pending->next = dispatcher->all;
+    pending->link = &dispatcher->all;
+    if (pending->next)
+        pending->next->link = &pending->next;
+    dispatcher->all = pending;
+    dispatcher->count++;
+    return pending;
+}
+
+void pending_free(struct dispatcher *dispatcher,
+                  struct pending_request *pending)
+{
+    admission_end(dispatcher->admission, pending->ticket);
+    if (pending->name)
+        (void)hf_table_remove(&dispatcher->acquires, pending->name);
+    hf_timers_set(&dispatcher->timers, &pending->timer, HF_TIME_NEVER);
+    dispatcher->count--;
+    *pending->link = pending->next;
+    if (pending->next)
+        pending->next->link = pending->link;
+    if (pending->box.request)
+        hf_wire_clear(pending->box.request);
+    free(pending->box.request);
+    free(pending->box.packed);
+    if (pending->listed)
+        hf_request_clear(pending->listed);
+    free(pending->listed);
+    free(pending->caller.identity);
+    free(pending->caller.person);
+    free(pending->caller.names);
+    free(pending->asked);
+    free(pending);
+}
+
+bool pending_admit(struct dispatcher *dispatcher,
+                   struct pending_request *pending)
+{
+    struct hf_error error;
+
+    if (!admission_check(dispatcher->admission, pending->ticket,
+                         dispatcher->count, pending->box.request, &error))
+        return true;
+    pending_refuse(dispatcher, pending, 0, &error);
+    pending_free(dispatcher, pending);
+    return false;
+}
+
+void pending_submit(struct dispatcher *dispatcher,
+                    struct pending_request *pending)
+{
+    hf_service_submit(pending->shard->service, pending->box.request,
+                      dispatcher->context->now, dispatcher->context->wall);
+}
+
+void pending_cancel(struct dispatcher *dispatcher,
+                    struct pending_request *pending)
+{
+    hf_service_cancel(pending->shard->service, pending->box.request,
+                      dispatcher->context->now, dispatcher->context->wall);
+}
+
+void pending_submit_for(struct dispatcher *dispatcher,
+                        struct pending_request *from, enum hf_request_kind kind,
+                        const struct hf_session_ref *session)
+{
+    char *identity = strdup(from->caller.identity);
+    struct pending_request *pending = identity ? pending_new(dispatcher) : NULL;
+    const struct hf_request *asked = from->box.request;
+    struct hf_request *request;
+
+    if (!pending) {
+        free(identity);
+        return;
+    }
+    pending->shard = from->shard;
+    pending->caller.identity = identity;
+    request = pending->box.request;
+    request->caller.identity = request->caller.names = identity;
+    if (from->ticket) {
+        pending->ticket = from->ticket;
+        admission_bind(pending->ticket, request);
+        from->ticket = NULL;
+    }
+    request->kind = kind;
+    request->caller.uid = asked->caller.uid;
+    request->session = *session;
+    memcpy(request->secret, asked->secret, sizeof(request->secret));
+    if (kind == HF_REQUEST_RELEASE) {
+        memcpy(request->key, asked->key, sizeof(request->key));
+        memcpy(request->in.hold.grant, asked->out.acquire.grant,
+               sizeof(request->in.hold.grant));
+        request->in.hold.mode = asked->in.acquire.mode;
+        request->in.hold.token = asked->out.acquire.token;
+    }
+    pending_submit(dispatcher, pending);
+}
+
+static struct hf_exchange *detach_exchange(struct pending_request *pending)
+{
+    struct hf_exchange *exchange = pending->exchange;
+
+    pending->exchange = NULL;
+    exchange->pending = NULL;
+    return exchange;
+}
+
+void pending_reply(struct dispatcher *dispatcher,
+                   struct pending_request *pending, int status)
+{
+    struct hf_request *request = pending->box.request;
+    struct hf_session_ref session = request->session;
+
+    /* Without the grant, the client has no use for the session. */
+    if (pending->has_own_session && request->answer != HF_ANSWER_GRANTED)
+        memset(&request->session, 0, sizeof(request->session));
+    reply_answer(dispatcher->replier, detach_exchange(pending), status,
+                 request);
+    request->session = session;
+}
+
+void pending_refuse(struct dispatcher *dispatcher,
+                    struct pending_request *pending, int status,
+                    const struct hf_error *error)
+{
+    reply_error(dispatcher->replier, detach_exchange(pending), status, error);
+}

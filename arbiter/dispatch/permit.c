@@ -1,0 +1,110 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+
+#include "arbiter/dispatch/permit.h"
+
+#include <string.h>
+
+#include "arbiter/config/config.h"
+#include "arbiter/identity/identity.h"
+
+/* An old etcd can grant a lock twice, and only a fence would notice. */
+static bool is_too_risky(const struct arbiter_context *context,
+                         const struct hf_classes *classes,
+                         const struct hf_request *request,
+                         struct hf_error *error)
+{
+    const struct hf_class *class;
+
+    if (!context->is_on_etcd || !context->options->is_unsafe_allowed ||
+        request->kind != HF_REQUEST_ACQUIRE)
+        return false;
+    class = hf_classes_find(classes, request->class_name);
+    return class && hf_class_is_risk(class) &&
+           hf_error_set(error, HF_ERR_DENIED,
+                        "class %s needs correctness and has no fence; upgrade "
+                        "etcd, and run the arbiter without --allow-unsafe-etcd",
+                        class->name);
+}
+
+/* Only the client knows which user of another host it is. */
+static uint32_t claimed_uid(const struct hf_request *request)
+{
+    if (request->kind == HF_REQUEST_ACQUIRE ||
+        request->kind == HF_REQUEST_NOT_STARTED)
+        return request->in.acquire.holder.uid;
+    return request->kind == HF_REQUEST_MIN_HOLD ? request->in.hold.holder.uid
+                                                : 0;
+}
+
+static enum hf_err check_class(const struct hf_classes *classes,
+                               const char *name, struct hf_error *error)
+{
+    if (hf_classes_find(classes, name))
+        return HF_ERR_OK;
+    if (hf_class_check_name(name, error))
+        return error->code;
+    return hf_error_set(error, HF_ERR_CONFIG,
+                        "unknown class \"%s\": the arbiter's policy has none; "
+                        "a new %s.yaml there needs lockctl policy apply",
+                        name, name);
+}
+
+int permit_request(const struct arbiter_context *context,
+                   const struct policy *policy,
+                   const struct hf_exchange *exchange,
+                   struct hf_request *request, struct caller_texts *texts,
+                   struct hf_error *error)
+{
+    const struct policy_document *document = policy_current(policy);
+    const struct hf_classes *classes = policy_classes(policy);
+    struct arbiter_platform *platform = context->platform;
+    const struct hf_peer *peer = exchange->peer;
+    char identity[HF_IDENTITY_SIZE];
+    bool names_class = hf_request_row(request)->names_class;
+    bool is_personal = hf_request_row(request)->sender == HF_SENDER_PERSON;
+    int status =
+        identity_authenticate(context, document, exchange, identity, error);
+
+    if (status)
+        return status;
+    if (identity_check_reader(document, identity, request, error))
+        return peer->kind == HF_PEER_TCP ? 401 : 403;
+    request->caller.sees_all = identity_is_root(context, peer);
+    request->caller.uid =
+        peer->kind == HF_PEER_UNIX ? peer->uid : claimed_uid(request);
+    if (hf_request_row(request)->sender == HF_SENDER_ROOT &&
+        !identity_is_root(context, peer)) {
+        (void)hf_error_set(error, HF_ERR_DENIED,
+                           "only root on the arbiter's machine may %s",
+                           hf_request_row(request)->meaning);
+        return 403;
+    }
+    if ((names_class || is_personal ||
+         request->kind == HF_REQUEST_CLASS_LIST) &&
+        policy_need(policy, error))
+        return 503;
+    if (names_class && check_class(classes, request->class_name, error))
+        return 404;
+    if (is_too_risky(context, classes, request, error))
+        return 403;
+    if (peer->kind == HF_PEER_UNIX &&
+        (is_personal || hf_classes_have_rules(classes)))
+        texts->names = platform->ops->unix_names(platform, exchange);
+    if (is_personal) {
+        int refusal = identity_of_login(context, exchange, identity,
+                                        &texts->names, error);
+
+        if (refusal)
+            return refusal;
+        texts->person = arbiter_person(
+            document->members, document->member_count, identity, texts->names);
+        request->caller.person = texts->person;
+    }
+    texts->identity = strdup(identity);
+    request->caller.identity = texts->identity;
+    request->caller.names = texts->names ? texts->names : texts->identity;
+    if (texts->identity)
+        return 0;
+    (void)hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    return 503;
+}

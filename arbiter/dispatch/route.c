@@ -1,0 +1,268 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/dispatch/route.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/page.h"
+
+/* Every cluster has every freeze, so that keys stay frozen when they move. */
+static bool is_for_all(const struct hf_request *request)
+{
+    const struct hf_request_row *row = hf_request_row(request);
+
+    return row->route == HF_ROUTE_ALL &&
+           (row->effect == HF_EFFECT_WRITES || !request->key[0]);
+}
+
+bool route_is_joined(const struct hf_request *request)
+{
+    return hf_request_row(request)->route == HF_ROUTE_MERGE ||
+           is_for_all(request);
+}
+
+/* The first shard from `from` on that may have keys of the request, or NULL. */
+static struct shard *by_key(struct shard_list *shards, struct shard *from,
+                            const struct hf_request *request)
+{
+    bool is_prefix =
+        !request->whole && (!request->key[0] || route_is_joined(request) ||
+                            hf_request_row(request)->route == HF_ROUTE_PREFIX);
+
+    for (; from < shards->at + shards->count; from++) {
+        const struct hf_map_config *config = &from->config;
+
+        if (is_for_all(request))
+            return from;
+        /* A list must also show what has not been drained yet. */
+        if (route_is_joined(request) && !probe_report(from->probe)->is_settled)
+            return from;
+        if (is_prefix ? hf_map_may_own(&config->map, config->name, request->key)
+                      : hf_map_owns(&config->map, config->name, request->key))
+            return from;
+    }
+    return NULL;
+}
+
+/* Each cluster signs the ids of its sessions with a secret of its own. */
+static struct shard *by_session(struct shard_list *shards,
+                                const struct hf_request *request)
+{
+    for (size_t i = 0; i < shards->count; i++)
+        if (hf_service_has_session(shards->at[i].service, request))
+            return &shards->at[i];
+    return NULL;
+}
+
+static struct shard *by_name(struct shard_list *shards, const char *name,
+                             struct hf_error *error)
+{
+    const char *all = shards->at->config.clusters;
+
+    for (size_t i = 0; i < shards->count; i++)
+        if (strcmp(shards->at[i].config.name, name) == 0)
+            return &shards->at[i];
+    (void)hf_error_set(error, HF_ERR_USAGE,
+                       "the arbiter has no cluster \"%s\"; it has %s", name,
+                       *all ? all : "only one store, so leave out the name");
+    return NULL;
+}
+
+/* An arbiter with an old map must not serve even a cluster that was restored to
+ * that map. */
+static bool has_other_map(const struct shard_list *shards,
+                          struct hf_error *error)
+{
+    for (size_t i = 0; i < shards->count; i++) {
+        const struct probe_report *probe = probe_report(shards->at[i].probe);
+
+        if (probe->has_map && probe->mismatch.code && !probe->is_sealed) {
+            *error = probe->mismatch;
+            return true;
+        }
+    }
+    return false;
+}
+
+/* During and after a move there may be clusters that we do not have. */
+static bool knows_all(const struct shard_list *shards, struct hf_error *error)
+{
+    for (size_t i = 0; i < shards->count; i++) {
+        const struct probe_report *probe = probe_report(shards->at[i].probe);
+
+        if (!shard_is_connected(&shards->at[i])) {
+            (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
+                               "%sthis arbiter cannot reach etcd to check the "
+                               "session; ask another one",
+                               shards->at[i].label);
+            return false;
+        }
+        if (probe->has_map && !probe->is_settled) {
+            (void)hf_error_set(
+                error, HF_ERR_UNAVAILABLE,
+                "this arbiter does not know the session, but its shard map may "
+                "be outdated; ask another one");
+            return false;
+        }
+    }
+    return true;
+}
+
+struct shard *route_request(struct shard_list *shards,
+                            const struct hf_request *request,
+                            struct hf_error *error)
+{
+    enum hf_request_kind kind = request->kind;
+    struct shard *of_session;
+    struct shard *shard;
+
+    if (request->cluster[0])
+        return by_name(shards, request->cluster, error);
+    /* "Gone" would stop a job that an arbiter with the right map can renew. */
+    of_session = by_session(shards, request);
+    if (request->session.id[0] && !of_session && !knows_all(shards, error))
+        return NULL;
+    if (shards->count == 1 || hf_request_row(request)->route == HF_ROUTE_ANY)
+        return shards->at;
+    if (kind == HF_REQUEST_ACQUIRE && has_other_map(shards, error))
+        return NULL;
+    shard = by_key(shards, shards->at, request);
+    hf_assert(shard);
+    if (kind == HF_REQUEST_ACQUIRE && of_session && of_session != shard) {
+        (void)hf_error_set(error, HF_ERR_USAGE,
+                           "the key is in cluster %s, but the session is in "
+                           "cluster %s; use another session for this key",
+                           shard->config.name, of_session->config.name);
+        return NULL;
+    }
+    if (of_session)
+        return of_session;
+    if (request->session.id[0] || route_is_joined(request) ||
+        !by_key(shards, shard + 1, request))
+        return shard;
+    (void)hf_error_set(error, HF_ERR_USAGE,
+                       "this concerns several clusters (%s); %s",
+                       shard->config.clusters,
+                       kind == HF_REQUEST_SESSION_OPEN
+                           ? "give the key of the session as \"for_key\""
+                           : "choose one with --cluster");
+    return NULL;
+}
+
+/* Did a request about the holder of one key find none? */
+static bool has_missed(const struct hf_request *request)
+{
+    enum hf_err code = request->error.code;
+
+    switch (request->kind) {
+    case HF_REQUEST_SHOW:
+        return request->answer == HF_ANSWER_DONE &&
+               !request->out.records.info_count;
+    case HF_REQUEST_RELEASE:
+        return request->answer == HF_ANSWER_NOT_HELD;
+    case HF_REQUEST_FORCE:
+    case HF_REQUEST_APPROVE:
+        return request->answer == HF_ANSWER_FAILED &&
+               (code == HF_ERR_NOT_HELD || code == HF_ERR_SEALED);
+    default:
+        return false;
+    }
+}
+
+struct shard *route_to_former_owner(struct shard_list *shards,
+                                    const struct shard *asked,
+                                    const struct hf_request *request)
+{
+    if (request->cluster[0] || request->session.id[0] || !has_missed(request) ||
+        !hf_map_owns(&asked->config.map, asked->config.name, request->key))
+        return NULL;
+    for (size_t i = 0; i < shards->count; i++) {
+        struct shard *shard = &shards->at[i];
+        const struct hf_map *map = &probe_report(shard->probe)->map;
+
+        if (shard != asked && !hf_map_is_empty(map) &&
+            hf_map_owns(map, shard->config.name, request->key))
+            return shard;
+    }
+    return NULL;
+}
+
+/* The same freeze in several clusters is listed once. */
+static bool add_freezes(struct hf_request *sum, const struct hf_request *part,
+                        size_t clusters)
+{
+    struct hf_freeze *all = reallocarray(
+        sum->out.freezes.items,
+        sum->out.freezes.count + part->out.freezes.count + 1, sizeof(*all));
+
+    if (!all)
+        return false;
+    sum->out.freezes.items = all;
+    for (size_t i = 0; i < part->out.freezes.count; i++) {
+        const struct hf_freeze *one = &part->out.freezes.items[i];
+        size_t at = 0;
+
+        while (at < sum->out.freezes.count &&
+               (strcmp(all[at].prefix, one->prefix) != 0 ||
+                all[at].until_wall_ms != one->until_wall_ms))
+            at++;
+        if (at == sum->out.freezes.count) {
+            all[sum->out.freezes.count++] = *one;
+            all[at].clusters_without = (uint32_t)clusters;
+        }
+        all[at].clusters_without--;
+    }
+    return true;
+}
+
+static bool add_list(struct hf_request *sum, const struct hf_request *part)
+{
+    struct hf_records *all = &sum->out.records;
+
+    if (!hf_request_merge(sum, part))
+        return false;
+    all->held += part->out.records.held;
+    all->waiting += part->out.records.waiting;
+    hf_page_end_at(all, part->out.records.next);
+    hf_page_cut(all, &part->in.list);
+    return true;
+}
+
+static bool merge(struct hf_request *sum, const struct hf_request *part,
+                  size_t clusters)
+{
+    sum->kind = part->kind;
+    if (part->kind == HF_REQUEST_LIST)
+        return add_list(sum, part);
+    if (is_for_all(part))
+        return add_freezes(sum, part, clusters);
+    return hf_request_merge(sum, part);
+}
+
+struct shard *route_to_next_shard(struct shard_list *shards,
+                                  struct shard *shard,
+                                  struct hf_request *request,
+                                  struct hf_request **sum)
+{
+    if (shards->count == 1 || request->cluster[0])
+        return NULL;
+    if (request->answer != HF_ANSWER_DONE) {
+        (void)hf_error_wrap(&request->error, "cluster %s", shard->config.name);
+        return NULL;
+    }
+    if (!*sum)
+        *sum = calloc(1, sizeof(**sum));
+    if (!*sum || !merge(*sum, request, shards->count)) {
+        request->answer = HF_ANSWER_FAILED;
+        (void)hf_error_set(&request->error, HF_ERR_NOMEM,
+                           "out of memory for the list");
+        return NULL;
+    }
+    hf_request_clear(request);
+    shard = by_key(shards, shard + 1, request);
+    if (shard)
+        return shard;
+    request->out = (*sum)->out;
+    memset(&(*sum)->out, 0, sizeof((*sum)->out));
+    return NULL;
+}

@@ -1,0 +1,186 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/identity/identity.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "arbiter/config/config.h"
+
+#include "base/utc.h"
+#include "base/words.h"
+
+#define FORWARDED "X-Forwarded-Client-Cert"
+#define NOT_AUTHENTICATED                                                      \
+    "not authenticated: the arbiter needs a client certificate, "              \
+    "or a connection to its Unix socket"
+
+enum { NAMES_BYTES_MAX = 512 * 1024 };
+
+/* A blank separates the names of a client, so it becomes %20. */
+static int name_certificate(const char *name, char to[HF_IDENTITY_SIZE])
+{
+    int size = snprintf(to, HF_IDENTITY_SIZE, "cert:");
+
+    for (; *name && size < HF_IDENTITY_SIZE; name++)
+        size += snprintf(to + size, (size_t)(HF_IDENTITY_SIZE - size),
+                         strchr(" %", *name) ? "%%%02X" : "%c", *name);
+    return size;
+}
+
+bool identity_of_peer(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE])
+{
+    int size = -1;
+
+    switch (peer->kind) {
+    case HF_PEER_UNIX:
+        if (peer->uid != (uid_t)-1)
+            size = snprintf(to, HF_IDENTITY_SIZE, "unix:%u", peer->uid);
+        break;
+    case HF_PEER_TLS:
+        if (peer->spiffe)
+            size = snprintf(to, HF_IDENTITY_SIZE, "%s", peer->spiffe);
+        else if (peer->name)
+            size = name_certificate(peer->name, to);
+        break;
+    case HF_PEER_TCP:
+        size = snprintf(to, HF_IDENTITY_SIZE, ARBITER_ANONYMOUS);
+        break;
+    }
+    /* A name that was cut off could be that of somebody else. */
+    return size > 0 && size < HF_IDENTITY_SIZE;
+}
+
+/* Returns 0 or 403. `issued` is when its certificate became valid. */
+static int check_revoked(const struct policy_document *policy,
+                         const char *identity, time_t issued,
+                         struct hf_error *error)
+{
+    const struct hf_revocation *revocation =
+        policy_document_revocation(policy, identity);
+
+    if (!revocation || issued > revocation->at_ms / 1000)
+        return 0;
+    (void)hf_error_set(
+        error, HF_ERR_DENIED,
+        "this certificate of %s was revoked at %s; enroll the host again",
+        identity, hf_utc_print_ms(revocation->at_ms, 0).text);
+    return 403;
+}
+
+static int name_forwarded(const struct arbiter_context *context,
+                          const struct policy_document *policy,
+                          const char *header, char to[HF_IDENTITY_SIZE],
+                          struct hf_error *error)
+{
+    struct arbiter_platform *platform = context->platform;
+    time_t issued = 0;
+    enum hf_err err =
+        header ? platform->ops->read_forwarded(platform, header, to, &issued)
+               : HF_ERR_DENIED;
+
+    if (!err)
+        return check_revoked(policy, to, issued, error);
+    if (err == HF_ERR_NOMEM) {
+        (void)hf_error_set(error, err, "out of memory");
+        return 503;
+    }
+    if (err == HF_ERR_USAGE) {
+        (void)hf_error_set(
+            error, err,
+            FORWARDED " must have one certificate and no other details; in "
+                      "Envoy use SANITIZE_SET with \"cert: true\" alone");
+        return 400;
+    }
+    (void)hf_error_set(error, HF_ERR_DENIED,
+                       "not authenticated: the proxy has forwarded no valid "
+                       "client certificate");
+    return 401;
+}
+
+int identity_authenticate(const struct arbiter_context *context,
+                          const struct policy_document *policy,
+                          const struct hf_exchange *exchange,
+                          char to[HF_IDENTITY_SIZE], struct hf_error *error)
+{
+    const char *header = hf_http_header(exchange->request, FORWARDED);
+    bool is_named = identity_of_peer(exchange->peer, to);
+
+    if (is_named && check_revoked(policy, to, exchange->peer->issued, error))
+        return 403;
+    /* A proxy never acts in its own name: all its clients would share it. */
+    if (is_named && hf_word_index(context->options->proxies, ",", to) >= 0)
+        return name_forwarded(context, policy, header, to, error);
+    if (header) {
+        (void)hf_error_set(
+            error, HF_ERR_DENIED,
+            "%s may not send " FORWARDED
+            ": it is not in the setting \"proxies\" of the arbiter",
+            is_named ? to : "a client without a name");
+        return 400;
+    }
+    if (is_named)
+        return 0;
+    (void)hf_error_set(error, HF_ERR_DENIED, NOT_AUTHENTICATED);
+    return 401;
+}
+
+int identity_of_login(const struct arbiter_context *context,
+                      const struct hf_exchange *exchange,
+                      char identity[HF_IDENTITY_SIZE], char **names,
+                      struct hf_error *error)
+{
+    struct arbiter_platform *platform = context->platform;
+    const char *header = hf_http_header(exchange->request, "Authorization");
+    struct hf_buf found = HF_BUF_INIT(NAMES_BYTES_MAX);
+    enum hf_err err;
+
+    if (!header)
+        return 0;
+    err =
+        platform->ops->verify_login(platform, header, identity, &found, error);
+    if (!err && found.failed)
+        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    if (err) {
+        hf_buf_clear(&found);
+        return err == HF_ERR_DENIED ? 401 : 503;
+    }
+    free(*names);
+    *names = hf_buf_take(&found);
+    return 0;
+}
+
+enum hf_err identity_check_reader(const struct policy_document *policy,
+                                  const char *identity,
+                                  const struct hf_request *request,
+                                  struct hf_error *error)
+{
+    enum hf_request_kind kind = request->kind;
+
+    /* What the page reads. Each of these leaves out reserved keys. */
+    if (strcmp(identity, ARBITER_ANONYMOUS) == 0)
+        return kind == HF_REQUEST_LIST || kind == HF_REQUEST_TRAIL ||
+                       kind == HF_REQUEST_EXPECT_LIST ||
+                       kind == HF_REQUEST_FORCE_LIST ||
+                       kind == HF_REQUEST_FREEZE_LIST
+                   ? HF_ERR_OK
+                   : hf_error_set(error, HF_ERR_DENIED, NOT_AUTHENTICATED);
+    /* It can own a session only from before it became a reader. That job keeps
+     * its lock. */
+    if (hf_request_row(request)->effect != HF_EFFECT_WRITES ||
+        kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_SESSION_CLOSE ||
+        !arbiter_is_reader(policy->members, policy->member_count, identity))
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_DENIED,
+        "%s is among the readers of the arbiter, and can change "
+        "nothing",
+        identity);
+}
+
+bool identity_is_root(const struct arbiter_context *context,
+                      const struct hf_peer *peer)
+{
+    return peer->kind == HF_PEER_UNIX &&
+           (peer->uid == 0 || peer->uid == context->platform->uid);
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Who has sent a request? An identity is "unix:UID", "cert:NAME",
+ * "spiffe://ID", "oidc:NAME" or ARBITER_ANONYMOUS. It comes from the kernel, a
+ * verified certificate or a verified login, never from what a client claims.
+ *
+ * A function that returns an int returns 0, or else the HTTP status of the
+ * refusal that it has put into `error`.
+ */
+#ifndef ARBITER_IDENTITY_IDENTITY_H
+#define ARBITER_IDENTITY_IDENTITY_H
+
+#include "arbiter/platform/context.h"
+#include "arbiter/policy/document.h"
+
+/* The name of the peer itself. False: it has none. */
+bool identity_of_peer(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE]);
+/* The identity of the client; behind a listed proxy, that of the proxy's
+ * client. 403: its certificate is revoked. */
+int identity_authenticate(const struct arbiter_context *context,
+                          const struct policy_document *policy,
+                          const struct hf_exchange *exchange,
+                          char to[HF_IDENTITY_SIZE], struct hf_error *error);
+/* If the request has the token of a login, replace `identity` and *names (from
+ * malloc, or NULL) with those of the person. Refusals: 401, 503. */
+int identity_of_login(const struct arbiter_context *context,
+                      const struct hf_exchange *exchange,
+                      char identity[HF_IDENTITY_SIZE], char **names,
+                      struct hf_error *error);
+/* Error: DENIED if this client may only look, and the request does more. */
+enum hf_err identity_check_reader(const struct policy_document *policy,
+                                  const char *identity,
+                                  const struct hf_request *request,
+                                  struct hf_error *error);
+/* Is it root or the arbiter's own user, on the Unix socket? Only they may
+ * change the store as a whole. */
+bool identity_is_root(const struct arbiter_context *context,
+                      const struct hf_peer *peer);
+
+#endif

@@ -1,0 +1,69 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/log/log.h"
+
+#include <poll.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "base/err.h"
+
+/* Lines, and how many of them the log itself has told of. */
+static uint64_t dropped, reported;
+
+/* systemd says which socket or pipe leads to the journal. */
+static bool is_journal(void)
+{
+    const char *stream = getenv("JOURNAL_STREAM");
+    struct stat about;
+    char ours[64];
+
+    if (!stream || fstat(STDERR_FILENO, &about) != 0)
+        return false;
+    (void)snprintf(ours, sizeof(ours), "%ju:%ju", (uintmax_t)about.st_dev,
+                   (uintmax_t)about.st_ino);
+    return strcmp(stream, ours) == 0;
+}
+
+/* A line is shorter than PIPE_BUF, so it fits if there is room at all.
+ * O_NONBLOCK is no choice: other processes may share the open file. */
+static bool write_line(enum arbiter_priority priority, const char *text)
+{
+    struct pollfd log = {.fd = STDERR_FILENO, .events = POLLOUT};
+
+    if (poll(&log, 1, 0) != 1)
+        return false;
+    if (is_journal())
+        return fprintf(stderr, "<%d>%s\n", (int)priority, text) > 0;
+    return fprintf(stderr, "arbiter: %s\n", text) > 0;
+}
+
+void arbiter_log(enum arbiter_priority priority, const char *format, ...)
+{
+    char text[HF_ERROR_TEXT_MAX];
+    struct hf_error line;
+    va_list args;
+
+    va_start(args, format);
+    (void)vsnprintf(text, sizeof(text), format, args);
+    va_end(args);
+    (void)hf_error_set(&line, HF_ERR_OK, "%s", text); /* makes it safe */
+    if (dropped > reported) {
+        (void)snprintf(
+            text, sizeof(text),
+            "%ju lines of the log were dropped, because nobody read them",
+            (uintmax_t)(dropped - reported));
+        if (write_line(ARBITER_WARNING, text))
+            reported = dropped;
+    }
+    dropped += !write_line(priority, line.text);
+}
+
+uint64_t arbiter_log_dropped(void)
+{
+    return dropped;
+}

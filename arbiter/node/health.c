@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/node/health.h"
+
+enum hf_err health_check_load(const struct arbiter_node *node,
+                              struct hf_error *error)
+{
+    return admission_check_load(node->admission,
+                                dispatch_count(node->dispatcher) + 1, error);
+}
+
+bool health_can_grant(const struct arbiter_node *node, struct hf_error *why)
+{
+    for (size_t i = 0; i < node->shards.count; i++) {
+        const struct shard *shard = &node->shards.at[i];
+
+        if (!probe_check(shard->probe, true, why))
+            continue;
+        if (shard->config.name[0])
+            (void)hf_error_wrap(why, "cluster %s", shard->config.name);
+        return false;
+    }
+    return !policy_need(node->policy, why) && !health_check_load(node, why);
+}
+
+/* One shard is enough. A cluster that is away is most likely away for all
+ * arbiters, and the jobs in the other clusters still need an arbiter. */
+bool health_can_renew(const struct arbiter_node *node, struct hf_error *why)
+{
+    for (size_t i = 0; i < node->shards.count; i++) {
+        if (!probe_check(node->shards.at[i].probe, false, why))
+            return true;
+    }
+    return false;
+}

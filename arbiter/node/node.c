@@ -1,0 +1,138 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/node/node.h"
+
+#include <stdlib.h>
+
+#include "arbiter/node/pages.h"
+#include "arbiter/node/state.h"
+
+static void read_clocks(struct arbiter_context *context)
+{
+    struct hf_sys *sys = context->platform->sys;
+
+    context->now = sys->steady(sys);
+    context->wall = sys->wall(sys);
+}
+
+enum hf_err arbiter_node_new(struct arbiter_platform *platform,
+                             const struct arbiter_options *options,
+                             bool is_on_etcd, const struct policy_files *files,
+                             struct arbiter_node **made, struct hf_error *error)
+{
+    struct arbiter_node *node = calloc(1, sizeof(*node));
+
+    *made = node;
+    if (!node) {
+        policy_files_close(files);
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    }
+    node->context.platform = platform;
+    node->context.options = options;
+    node->context.is_on_etcd = is_on_etcd;
+    read_clocks(&node->context);
+    if (policy_open(&node->context, &node->shards, files, &node->policy, error))
+        return error->code;
+    node->replier.context = &node->context;
+    node->replier.policy = node->policy;
+    return context_random(&node->context, node->context.hash_key,
+                          sizeof(node->context.hash_key), error);
+}
+
+int64_t arbiter_node_ttl_max_ms(const struct arbiter_node *node)
+{
+    return policy_ttl_max_ms(node->policy);
+}
+
+enum hf_err arbiter_node_add_shard(struct arbiter_node *node,
+                                   const struct shard_setup *setup,
+                                   struct hf_error *error)
+{
+    return shard_list_add(&node->shards, &node->context,
+                          &policy_classes(node->policy)->known, setup, error);
+}
+
+enum hf_err arbiter_node_start(struct arbiter_node *node,
+                               unsigned int connections, struct hf_error *error)
+{
+    struct dispatch_modules modules = {
+        .context = &node->context,
+        .policy = node->policy,
+        .shards = &node->shards,
+        .replier = &node->replier,
+    };
+
+    node->admission =
+        admission_new(&node->context, &node->shards, node->policy, connections);
+    modules.admission = node->admission;
+    node->dispatcher = dispatch_new(&modules);
+    if (!node->admission || !node->dispatcher)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    return HF_ERR_OK;
+}
+
+void arbiter_node_close(struct arbiter_node *node)
+{
+    if (!node)
+        return;
+    shard_list_close(&node->shards);
+    dispatch_free(node->dispatcher);
+    admission_free(node->admission);
+    policy_close(node->policy);
+    free(node);
+}
+
+void arbiter_node_receive(struct arbiter_node *node,
+                          struct hf_exchange *exchange, struct hf_time now)
+{
+    struct hf_error error;
+
+    node->context.now = now;
+    if (exchange->news == HF_EXCHANGE_GONE)
+        dispatch_disconnect(node->dispatcher, exchange);
+    else if (admission_enqueue(node->admission, exchange, &error))
+        reply_error(&node->replier, exchange, 0, &error);
+}
+
+static void serve(struct arbiter_node *node, const struct admitted *admitted)
+{
+    if (admitted->refusal.code) {
+        reply_error(&node->replier, admitted->exchange, 0, &admitted->refusal);
+        admission_end(node->admission, admitted->ticket);
+    } else if (pages_serve(node, admitted->exchange)) {
+        admission_end(node->admission, admitted->ticket);
+    } else {
+        dispatch_request(node->dispatcher, admitted->exchange,
+                         admitted->ticket);
+    }
+}
+
+struct hf_time arbiter_node_step(struct arbiter_node *node)
+{
+    struct hf_sys *sys = node->context.platform->sys;
+    struct admitted admitted;
+    struct hf_time wake_at;
+
+    /* The process may have been paused since the requests were received. A
+     * lease that counted from before its request was sent would end before the
+     * deadline of its holder. */
+    read_clocks(&node->context);
+    admission_begin_turn(node->admission);
+    while (admission_next(node->admission, &admitted)) {
+        serve(node, &admitted);
+        node->context.now = sys->steady(sys);
+    }
+    wake_at = dispatch_tick(node->dispatcher);
+    return hf_time_min(wake_at, admission_wake_at(node->admission));
+}
+
+void arbiter_node_drain(struct arbiter_node *node)
+{
+    node->context.is_draining = true;
+}
+
+enum hf_err arbiter_node_reload_policy(struct arbiter_node *node,
+                                       struct hf_error *error)
+{
+    read_clocks(&node->context);
+    return policy_reload(node->policy, error);
+}

@@ -1,0 +1,253 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/policy/document.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "api/fields.h"
+#include "service/class_file.h"
+#include "service/classes.h"
+
+/* Strict: a rule that this version does not know must not be ignored. */
+static const struct hf_field class_fields[] = {HF_CLASS_FIELDS, HF_FIELD_END};
+static const struct hf_field member_fields[] = {
+    HF_FIELD(struct arbiter_member, identity, TEXT, ALWAYS),
+    HF_FIELD(struct arbiter_member, person, TEXT, OPTIONAL),
+    HF_FIELD(struct arbiter_member, is_reader, BOOL, OPTIONAL),
+    HF_FIELD_END,
+};
+static const struct hf_field revocation_fields[] = {
+    HF_FIELD(struct hf_revocation, identity, TEXT, ALWAYS),
+    HF_FIELD(struct hf_revocation, by, TEXT, ALWAYS),
+    HF_FIELD(struct hf_revocation, at_ms, I64, ALWAYS),
+    HF_FIELD_END,
+};
+
+#define LIST(items, count, of)                                                 \
+    HF_FIELD_LIST_AS(#items, struct policy_document, items, count, OPTIONAL, of)
+const struct hf_field policy_document_fields[] = {
+    HF_FIELD(struct policy_document, version, U64, ALWAYS),
+    HF_FIELD(struct policy_document, at_ms, I64, ALWAYS),
+    HF_FIELD(struct policy_document, by, TEXT, ALWAYS),
+    LIST(classes, class_count, class_fields),
+    LIST(members, member_count, member_fields),
+    LIST(revocations, revocation_count, revocation_fields),
+    HF_FIELD(struct policy_document, ttl_max_ms, I64, OPTIONAL),
+    HF_FIELD_END,
+};
+
+/* Each kind of item begins with its name. */
+static int by_name(const void *left, const void *right)
+{
+    return strcmp(left, right);
+}
+
+static int by_any_case(const void *left, const void *right)
+{
+    return strcasecmp(left, right);
+}
+
+static const void *find(const char *name, const void *list, size_t count,
+                        size_t size)
+{
+    return count ? bsearch(name, list, count, size, by_name) : NULL;
+}
+
+void policy_document_clear(struct policy_document *document)
+{
+    free(document->classes);
+    free(document->members);
+    free(document->revocations);
+    memset(document, 0, sizeof(*document));
+}
+
+enum hf_err policy_document_decode(const struct hf_buf *text,
+                                   struct policy_document *to,
+                                   struct hf_error *error)
+{
+    enum hf_err err =
+        hf_field_decode(policy_document_fields, text->size ? text->data : "",
+                        text->size, to, error);
+
+    if (!err && to->class_count > HF_CLASSES_MAX) {
+        policy_document_clear(to);
+        err = hf_error_set(error, HF_ERR_DAMAGED, "too many classes");
+    }
+    if (err == HF_ERR_USAGE)
+        err = error->code = HF_ERR_DAMAGED;
+    return err;
+}
+
+bool policy_document_fill(struct policy_document *to,
+                          const struct hf_core_classes *classes,
+                          struct arbiter_member *members, size_t member_count)
+{
+    to->members = members;
+    to->member_count = member_count;
+    to->classes = calloc(classes->count, sizeof(*to->classes));
+    if (!to->classes)
+        return false;
+    for (; to->class_count < classes->count; to->class_count++)
+        to->classes[to->class_count] = *classes->list[to->class_count];
+    qsort(to->classes, to->class_count, sizeof(*to->classes), by_name);
+    if (member_count)
+        qsort(to->members, member_count, sizeof(*to->members), by_name);
+    return true;
+}
+
+/* ---- revocations --------------------------------------------------------- */
+
+static struct hf_revocation *revocation_in(struct hf_revocation *list,
+                                           size_t count, const char *identity)
+{
+    return count ? bsearch(identity, list, count, sizeof(*list), by_any_case)
+                 : NULL;
+}
+
+const struct hf_revocation *
+policy_document_revocation(const struct policy_document *document,
+                           const char *identity)
+{
+    return revocation_in(document->revocations, document->revocation_count,
+                         identity);
+}
+
+int policy_document_revoke(struct policy_document *document,
+                           const struct hf_revocation *list, size_t count)
+{
+    size_t sorted = document->revocation_count;
+    struct hf_revocation *all =
+        reallocarray(document->revocations, sorted + count + 1, sizeof(*all));
+    int changed = 0;
+
+    if (!all)
+        return -1;
+    document->revocations = all;
+    for (size_t i = 0; i < count; i++) {
+        struct hf_revocation *known =
+            revocation_in(all, sorted, list[i].identity);
+
+        if (known && known->at_ms >= list[i].at_ms)
+            continue;
+        *(known ? known : &all[document->revocation_count++]) = list[i];
+        changed++;
+    }
+    qsort(all, document->revocation_count, sizeof(*all), by_any_case);
+    return changed;
+}
+
+/* ---- the difference ------------------------------------------------------ */
+
+/* Nothing is added if the two values are the same. */
+static bool add(struct hf_policy_out *to, const char *kind, const char *name,
+                const char *field, const char *before, const char *after)
+{
+    struct hf_policy_change *change;
+
+    if (strcmp(before, after) == 0)
+        return true;
+    change = reallocarray(to->items, to->count + 1, sizeof(*change));
+    if (!change)
+        return false;
+    to->items = change;
+    change += to->count++;
+    snprintf(change->kind, sizeof(change->kind), "%s", kind);
+    snprintf(change->name, sizeof(change->name), "%s", name);
+    snprintf(change->field, sizeof(change->field), "%s", field);
+    snprintf(change->before, sizeof(change->before), "%s", before);
+    snprintf(change->after, sizeof(change->after), "%s", after);
+    return true;
+}
+
+/* A new class is compared with one whose file sets nothing. */
+static bool compare_class(const struct hf_class *before,
+                          const struct hf_class *after,
+                          struct hf_policy_out *to)
+{
+    struct hf_class plain;
+    struct hf_error error;
+    bool is_whole =
+        before || (add(to, "class", after->name, "", "absent", "present") &&
+                   !hf_class_parse(after->name, "", "{}", 2, &plain, &error));
+
+    for (const struct hf_class_field *field = hf_class_fields;
+         is_whole && field->path; field++) {
+        struct hf_buf old, new;
+
+        hf_buf_init(&old, 1024);
+        hf_buf_init(&new, 1024);
+        is_whole =
+            !hf_class_field_print(field, before ? before : &plain, &old) &&
+            !hf_class_field_print(field, after, &new) &&
+            add(to, "class", after->name, field->path, old.data, new.data);
+        hf_buf_clear(&old);
+        hf_buf_clear(&new);
+    }
+    return is_whole;
+}
+
+/* One of the two may be NULL. */
+static bool compare_member(const char *identity,
+                           const struct arbiter_member *before,
+                           const struct arbiter_member *after,
+                           struct hf_policy_out *to)
+{
+    return add(to, "identity", identity, "person",
+               before && before->person[0] ? before->person : "(none)",
+               after && after->person[0] ? after->person : "(none)") &&
+           add(to, "identity", identity, "reader",
+               before && before->is_reader ? "true" : "false",
+               after && after->is_reader ? "true" : "false");
+}
+
+static const struct hf_class *class_in(const struct policy_document *document,
+                                       const struct hf_class *like)
+{
+    return find(like->name, document->classes, document->class_count,
+                sizeof(*like));
+}
+
+static const struct arbiter_member *
+member_in(const struct policy_document *document,
+          const struct arbiter_member *like)
+{
+    return find(like->identity, document->members, document->member_count,
+                sizeof(*like));
+}
+
+bool policy_document_compare(const struct policy_document *before,
+                             const struct policy_document *after,
+                             struct hf_policy_out *to)
+{
+    bool is_whole = true;
+
+    for (size_t i = 0; is_whole && i < after->revocation_count; i++) {
+        const struct hf_revocation *now = &after->revocations[i];
+        const struct hf_revocation *then =
+            policy_document_revocation(before, now->identity);
+        char state[HF_CLASS_TEMPLATE_SIZE];
+
+        snprintf(state, sizeof(state), "revoked by %.200s", now->by);
+        if (!then || then->at_ms < now->at_ms)
+            is_whole = add(to, "identity", now->identity, "certificates",
+                           "valid", state);
+    }
+    for (size_t i = 0; is_whole && i < before->class_count; i++)
+        if (!class_in(after, &before->classes[i]))
+            is_whole = add(to, "class", before->classes[i].name, "", "present",
+                           "absent");
+    for (size_t i = 0; is_whole && i < after->class_count; i++)
+        is_whole = compare_class(class_in(before, &after->classes[i]),
+                                 &after->classes[i], to);
+    for (size_t i = 0; is_whole && i < before->member_count; i++)
+        if (!member_in(after, &before->members[i]))
+            is_whole = compare_member(before->members[i].identity,
+                                      &before->members[i], NULL, to);
+    for (size_t i = 0; is_whole && i < after->member_count; i++)
+        is_whole = compare_member(after->members[i].identity,
+                                  member_in(before, &after->members[i]),
+                                  &after->members[i], to);
+    return is_whole;
+}

@@ -1,0 +1,749 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/policy/policy.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "api/fields.h"
+#include "api/wire.h"
+#include "core/record.h"
+
+#define EVERY hf_span_ms(1000)
+/* Less than a request may queue (admission.c). */
+#define AWAIT_LIMIT hf_span_ms(4000)
+
+enum { POLICY_PATH_SIZE = 32 };
+
+struct policy {
+    const struct arbiter_context *context;
+    const struct shard_list *shards;
+    struct hf_classes classes;      /* borrows those of `current` */
+    struct policy_document current; /* in force, unless its version is 0 */
+    struct policy_document stored;  /* what the last read has found */
+    struct policy_document next;    /* of an apply that is being written */
+    struct hf_request_queue asked;  /* see policy_take */
+    struct hf_request_queue answered;
+    struct hf_request_queue passed; /* these go on to their shard */
+    bool has_new_revocations;
+
+    /* A round reads the head, then all parts if it is new, and may write. */
+    enum { POLICY_IDLE, POLICY_HEAD, POLICY_PARTS, POLICY_WRITE } stage;
+    struct hf_request *serving; /* the request of this round, or NULL */
+    bool is_wanted;             /* begin the next one at once */
+    struct hf_time began_at;
+    struct hf_time checked_at; /* `began_at` of the last round that has ended */
+    struct hf_error trouble;   /* of that round; code OK: none */
+    uint64_t head_revision;    /* of `stored`; 0: there is none */
+    uint64_t head_hash;        /* since a restore repeats revisions */
+    struct hf_store_identity identity;
+    struct hf_store_request request;
+    struct hf_branch branch;
+    struct hf_condition condition;
+    struct hf_action actions[1 + POLICY_PARTS_MAX];
+    char paths[POLICY_PARTS_MAX][POLICY_PATH_SIZE];
+    struct hf_buf text;
+    struct hf_buf head;
+
+    struct hf_durable_file *file; /* NULL: there is no state file */
+    int64_t ttl_max_ms;           /* see struct policy_document */
+    int64_t saved_ttl_max_ms;     /* the same, of the arbiter's last run */
+    bool is_unsaved;
+    bool is_saving;
+};
+
+/* The first cluster of the coord tier has the policy. Both lists are sorted. */
+static const struct shard *home(const struct policy *policy)
+{
+    for (size_t i = 0; i < policy->shards->count; i++) {
+        const struct shard *shard = &policy->shards->at[i];
+
+        if (hf_map_lists(shard->config.map.coord, shard->config.name))
+            return shard;
+    }
+    return &policy->shards->at[0];
+}
+
+static enum hf_err read_files(const struct policy *policy,
+                              struct policy_document *to,
+                              struct hf_error *error)
+{
+    struct arbiter_platform *platform = policy->context->platform;
+
+    return platform->ops->read_policy_files(platform, to, error);
+}
+
+static enum hf_err no_memory(struct hf_error *error)
+{
+    return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the policy");
+}
+
+/* ---- the state file ------------------------------------------------------ */
+
+/* False: the write is still running. */
+static bool finish_save(struct policy *policy, bool blocks)
+{
+    int errnum;
+
+    if (!policy->is_saving)
+        return true;
+    errnum = policy->file->ops->finish_write(policy->file, blocks);
+    if (errnum == EINPROGRESS)
+        return false;
+    policy->is_saving = false;
+    if (errnum)
+        context_log(policy->context, ARBITER_WARNING,
+                    "cannot write %s: %s; a restore of the store may bring "
+                    "back an older policy, and revoked hosts",
+                    policy->file->path, strerror(errnum));
+    return true;
+}
+
+/* A slow disk must delay no renewal, so this waits for it only if `blocks`. */
+static void save(struct policy *policy, bool blocks)
+{
+    struct policy_document copy = policy->current;
+    struct hf_buf text = HF_BUF_INIT(HF_FIELD_BYTES_MAX);
+
+    if (!finish_save(policy, blocks) || !policy->is_unsaved)
+        return;
+    policy->is_unsaved = false;
+    if (!policy->file)
+        return;
+    copy.ttl_max_ms = policy->ttl_max_ms;
+    (void)hf_field_encode(policy_document_fields, &copy, &text);
+    policy->file->ops->start_write(policy->file, &text);
+    policy->is_saving = true;
+    hf_buf_clear(&text);
+    if (blocks)
+        (void)finish_save(policy, true);
+}
+
+static enum hf_err load(struct policy *policy, struct hf_durable_file *former,
+                        struct hf_error *error)
+{
+    struct hf_durable_file *file = policy->file;
+    struct hf_buf text = HF_BUF_INIT(HF_FIELD_BYTES_MAX);
+    int errnum = file ? file->ops->read(file, &text) : ENOENT;
+    enum hf_err err = HF_ERR_OK;
+
+    /* An arbiter that moves to etcd keeps its CA, so also its revocations. */
+    if (errnum == ENOENT && former) {
+        file = former;
+        errnum = file->ops->read(file, &text);
+    }
+    if (errnum && errnum != ENOENT && errnum != ENOTDIR)
+        err = hf_error_set_errno(error, HF_ERR_CONFIG, errnum, "cannot read %s",
+                                 file->path);
+    else if (!errnum && policy_document_decode(&text, &policy->current, error))
+        err = hf_error_wrap(error,
+                            "%s is damaged or too new; you can remove it if "
+                            "the store has lost no data",
+                            file->path);
+    if (file == former) { /* its rules were never applied to this store */
+        policy->current.version = 0;
+        policy->current.at_ms = 0;
+    }
+    hf_buf_clear(&text);
+    return err;
+}
+
+/* ---- what is in force ---------------------------------------------------- */
+
+/* Give the core the classes of `current`. */
+static void publish(struct policy *policy)
+{
+    const struct policy_document *current = &policy->current;
+
+    for (size_t i = 0; i < current->class_count; i++) {
+        policy->classes.list[i] = &current->classes[i];
+        policy->ttl_max_ms =
+            MAX(policy->ttl_max_ms, current->classes[i].ttl_max_ms);
+    }
+    policy->classes.known.count = current->class_count;
+}
+
+/* Move all but the revocations of `from` into force, and clear it. */
+static void install(struct policy *policy, struct policy_document *from)
+{
+    struct policy_document *current = &policy->current;
+    struct policy_document old = *current;
+
+    *current = *from;
+    current->revocations = old.revocations;
+    current->revocation_count = old.revocation_count;
+    old.revocations = from->revocations;
+    *from = old;
+    policy_document_clear(from);
+    publish(policy);
+    policy->is_unsaved = true;
+    if (!policy->shards->count)
+        return; /* the store may still turn out to belong to somebody else */
+    /* An arbiter with its own database waits for the disk anyway, and must have
+     * saved a longer TTL before it grants one. */
+    save(policy, !policy->context->is_on_etcd);
+    context_log(policy->context, ARBITER_NOTICE,
+                "policy %" PRIu64 " of %s is in force", current->version,
+                current->by);
+}
+
+static enum hf_err revoke_all(struct policy *policy,
+                              const struct hf_revocation *list, size_t count,
+                              struct hf_error *error)
+{
+    int changed = policy_document_revoke(&policy->current, list, count);
+
+    if (changed > 0) {
+        policy->is_unsaved = true;
+        policy->has_new_revocations = true;
+    }
+    return changed < 0 ? no_memory(error) : HF_ERR_OK;
+}
+
+static enum hf_err encode(struct policy *policy,
+                          const struct policy_document *document,
+                          struct hf_error *error)
+{
+    enum hf_err err;
+
+    hf_buf_reset(&policy->text);
+    err = hf_field_encode(policy_document_fields, document, &policy->text);
+    if (err == HF_ERR_USAGE)
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "the policy has more than %d bytes; remove classes "
+                            "or persons",
+                            POLICY_BYTES_MAX);
+    return err ? no_memory(error) : HF_ERR_OK;
+}
+
+/* Make `next` the successor of `current`, from the files. The caller frees
+ * out->items, and clears `next`. */
+static enum hf_err prepare(struct policy *policy, const char *by,
+                           struct policy_document *next,
+                           struct hf_policy_out *out, struct hf_error *error)
+{
+    const struct policy_document *current = &policy->current;
+    /* The rules of version 0 are only a guess. */
+    const struct policy_document none = {.revocations = current->revocations,
+                                         .revocation_count =
+                                             current->revocation_count};
+
+    if (read_files(policy, next, error))
+        return error->code;
+    next->version = current->version + 1;
+    next->at_ms = MAX(policy->context->wall.ns / 1000000, current->at_ms + 1);
+    snprintf(next->by, sizeof(next->by), "%s", by);
+    if (policy_document_revoke(next, current->revocations,
+                               current->revocation_count) < 0 ||
+        !policy_document_compare(current->version ? current : &none, next, out))
+        return no_memory(error);
+    out->version = out->count ? next->version : current->version;
+    return HF_ERR_OK;
+}
+
+enum hf_err policy_reload(struct policy *policy, struct hf_error *error)
+{
+    struct policy_document next = {0};
+    struct hf_policy_out out = {0};
+    enum hf_err err = prepare(policy, "arbiter", &next, &out, error);
+
+    if (!err && out.count) {
+        install(policy, &next);
+        policy->is_wanted = true;
+    }
+    policy_document_clear(&next);
+    free(out.items);
+    return err;
+}
+
+static enum hf_err set_up(struct policy *policy, struct hf_durable_file *former,
+                          struct hf_error *error)
+{
+    struct policy_document *current = &policy->current;
+    enum hf_err err = load(policy, former, error);
+
+    policy->saved_ttl_max_ms = current->ttl_max_ms;
+    current->ttl_max_ms = 0;
+    if (!err && !policy->context->is_on_etcd)
+        err = policy_reload(policy, error);
+    /* Or a bad file would cost all jobs their locks at the next restart. */
+    if (err == HF_ERR_CONFIG && current->version) {
+        context_log(policy->context, ARBITER_ERROR, "kept the old classes: %s",
+                    error->text);
+        err = HF_ERR_OK;
+    }
+    /* Until there is a policy, the files say which keys are hidden. */
+    if (!err && !current->classes)
+        err = read_files(policy, current, error);
+    publish(policy);
+    policy->is_unsaved |=
+        current->version && policy->saved_ttl_max_ms != policy->ttl_max_ms;
+    return err;
+}
+
+void policy_files_close(const struct policy_files *files)
+{
+    if (files->state)
+        files->state->ops->close(files->state);
+    if (files->former)
+        files->former->ops->close(files->former);
+}
+
+enum hf_err policy_open(const struct arbiter_context *context,
+                        const struct shard_list *shards,
+                        const struct policy_files *files,
+                        struct policy **opened, struct hf_error *error)
+{
+    struct policy *policy = calloc(1, sizeof(*policy));
+    enum hf_err err;
+
+    *opened = policy;
+    if (!policy) {
+        policy_files_close(files);
+        return no_memory(error);
+    }
+    policy->context = context;
+    policy->shards = shards;
+    policy->file = files->state;
+    policy->classes.known.list = policy->classes.list;
+    hf_buf_init(&policy->text, POLICY_BYTES_MAX);
+    hf_buf_init(&policy->head, HF_STORE_VALUE_BYTES_MAX);
+    err = set_up(policy, files->former, error);
+    if (files->former)
+        files->former->ops->close(files->former);
+    return err;
+}
+
+const struct policy_document *policy_current(const struct policy *policy)
+{
+    return &policy->current;
+}
+
+const struct hf_classes *policy_classes(const struct policy *policy)
+{
+    return &policy->classes;
+}
+
+int64_t policy_ttl_max_ms(const struct policy *policy)
+{
+    return MAX(policy->saved_ttl_max_ms, policy->ttl_max_ms);
+}
+
+bool policy_take_new_revocations(struct policy *policy)
+{
+    bool has_new = policy->has_new_revocations;
+
+    policy->has_new_revocations = false;
+    return has_new;
+}
+
+/* ---- a round ------------------------------------------------------------- */
+
+static void send(struct policy *policy, int stage, size_t action_count)
+{
+    bool writes = stage == POLICY_WRITE;
+
+    hf_store_request_clear(&policy->request);
+    policy->branch = (struct hf_branch){.conditions = &policy->condition,
+                                        .condition_count = writes,
+                                        .then = policy->actions,
+                                        .then_count = action_count};
+    policy->request = (struct hf_store_request){.kind = HF_STORE_TXN,
+                                                .branches = &policy->branch,
+                                                .branch_count = 1,
+                                                .by_operator = writes};
+    if (writes)
+        policy->request.expect = policy->identity;
+    policy->stage = stage;
+    hf_service_aside(home(policy)->service, &policy->request,
+                     policy->context->now);
+}
+
+static void read_head(struct policy *policy)
+{
+    policy->actions[0] = (struct hf_action){
+        .kind = HF_DO_GET, .key = hf_bytes_of(HF_POLICY_HEAD_PATH)};
+    send(policy, POLICY_HEAD, 1);
+}
+
+/* `error` is NULL if all went well. */
+static void finish(struct policy *policy, const struct hf_error *error)
+{
+    struct hf_request *request = policy->serving;
+
+    if (error && error->code == HF_ERR_DAMAGED &&
+        policy->trouble.code != HF_ERR_DAMAGED)
+        context_log(policy->context, ARBITER_ERROR, "%s", error->text);
+    if (!request || !error)
+        policy->trouble = error ? *error : (struct hf_error){0};
+    policy_document_clear(&policy->next);
+    policy->checked_at = policy->began_at;
+    policy->stage = POLICY_IDLE;
+    policy->serving = NULL;
+    if (!request)
+        return;
+    request->answer = error ? HF_ANSWER_FAILED : HF_ANSWER_DONE;
+    if (error)
+        request->error = *error;
+    if (error && request->kind == HF_REQUEST_REVOKE)
+        (void)hf_error_wrap(&request->error,
+                            "it is revoked only at this arbiter so far, which "
+                            "goes on trying to store that");
+    /* Only the first epoch needs the policy; nothing else may keep a sealed
+     * store closed. */
+    if (request->kind == HF_REQUEST_EPOCH_ADVANCE &&
+        (!error || !request->in.advance.name[0]))
+        hf_request_push(&policy->passed, request);
+    else
+        hf_request_push(&policy->answered, request);
+}
+
+/* The head says who has changed what, for the audit trail. */
+static enum hf_err encode_head(struct policy *policy,
+                               const struct policy_document *document)
+{
+    struct hf_policy_head head = {.version = document->version,
+                                  .at_ms = policy->context->wall.ns / 1000000};
+    struct hf_policy_out out = {0};
+    bool is_whole = policy_document_compare(&policy->stored, document, &out);
+    size_t size = 0;
+
+    snprintf(head.by, sizeof(head.by), "%s",
+             policy->serving ? policy->serving->caller.identity : "arbiter");
+    for (size_t i = 0; i < out.count && size < sizeof(head.what); i++) {
+        const struct hf_policy_change *change = &out.items[i];
+
+        size += (size_t)snprintf(head.what + size, sizeof(head.what) - size,
+                                 "%s%s %s%s%s: %s", i ? "; " : "", change->kind,
+                                 change->name, change->field[0] ? " " : "",
+                                 change->field, change->after);
+    }
+    if (size >= sizeof(head.what))
+        memcpy(head.what + sizeof(head.what) - sizeof("..."), "...", 3);
+    free(out.items);
+    hf_buf_reset(&policy->head);
+    return is_whole
+               ? hf_field_encode(hf_policy_head_fields, &head, &policy->head)
+               : HF_ERR_NOMEM;
+}
+
+static enum hf_err write_all(struct policy *policy,
+                             const struct policy_document *document,
+                             struct hf_error *error)
+{
+    const struct hf_buf *text = &policy->text;
+
+    if (encode_head(policy, document))
+        return no_memory(error);
+    for (size_t i = 0; i < POLICY_PARTS_MAX; i++) {
+        size_t at = MIN(i * HF_STORE_VALUE_BYTES_MAX, text->size);
+        size_t size = MIN(text->size - at, HF_STORE_VALUE_BYTES_MAX);
+
+        snprintf(policy->paths[i], POLICY_PATH_SIZE,
+                 HF_POLICY_PATH "part-%02zu", i);
+        policy->actions[i] =
+            (struct hf_action){.kind = size ? HF_DO_PUT : HF_DO_DELETE,
+                               .key = hf_bytes_of(policy->paths[i]),
+                               .value = {text->data + at, size}};
+    }
+    policy->actions[POLICY_PARTS_MAX] =
+        (struct hf_action){.kind = HF_DO_PUT,
+                           .key = hf_bytes_of(HF_POLICY_HEAD_PATH),
+                           .value = {policy->head.data, policy->head.size}};
+    policy->condition = (struct hf_condition){
+        .kind = policy->head_revision ? HF_IF_UNCHANGED : HF_IF_ABSENT,
+        .key = hf_bytes_of(HF_POLICY_HEAD_PATH),
+        .revision = policy->head_revision};
+    send(policy, POLICY_WRITE, POLICY_PARTS_MAX + 1);
+    return HF_ERR_OK;
+}
+
+/* Does the store lack something that is in force here? */
+static bool is_behind(const struct policy *policy)
+{
+    const struct policy_document *current = &policy->current;
+
+    for (size_t i = 0; i < current->revocation_count; i++) {
+        const struct hf_revocation *stored = policy_document_revocation(
+            &policy->stored, current->revocations[i].identity);
+
+        if (!stored || stored->at_ms < current->revocations[i].at_ms)
+            return true;
+    }
+    return current->at_ms != policy->stored.at_ms;
+}
+
+/* The store was read: write to it, or finish. */
+static enum hf_err decide(struct policy *policy, struct hf_error *error)
+{
+    const struct policy_document *document = &policy->current;
+    struct hf_request *request = policy->serving;
+    bool applies = request && request->kind == HF_REQUEST_POLICY_APPLY;
+    bool is_dry = applies && request->in.policy.dry_run;
+    struct hf_policy_out out = {0};
+    enum hf_err err = HF_ERR_OK;
+
+    policy_document_clear(&policy->next);
+    if (applies || (request && request->kind == HF_REQUEST_EPOCH_ADVANCE &&
+                    !document->version))
+        err = prepare(policy, request->caller.identity, &policy->next, &out,
+                      error);
+    if (out.count)
+        document = &policy->next;
+    else
+        policy_document_clear(&policy->next);
+    if (applies) {
+        hf_request_clear(request);
+        request->out.policy = out;
+    } else {
+        free(out.items);
+    }
+    if (err)
+        return err;
+    /* A revocation that waits for its round is written in its sender's name. */
+    if (document == &policy->next ||
+        (is_behind(policy) && (request || !policy->asked.first))) {
+        err = encode(policy, document, error);
+        if (err || !is_dry)
+            return err ? err : write_all(policy, document, error);
+    }
+    finish(policy, NULL);
+    return HF_ERR_OK;
+}
+
+static uint64_t hash_of(const struct hf_action_result *found)
+{
+    static const uint8_t key[HF_SIPHASH_KEY_SIZE] = {0};
+
+    return found->record_count ? hf_siphash(key, found->records->value.data,
+                                            found->records->value.size)
+                               : 0;
+}
+
+/* The head comes first, since its path is the lowest. */
+static enum hf_err take_parts(struct policy *policy,
+                              const struct hf_action_result *found,
+                              struct hf_error *error)
+{
+    struct policy_document stored = {0};
+    struct policy_document copy = {0};
+
+    hf_buf_reset(&policy->text);
+    for (size_t i = 1; i < found->record_count; i++)
+        (void)hf_buf_add(&policy->text, found->records[i].value.data,
+                         found->records[i].value.size);
+    if (found->record_count &&
+        policy_document_decode(&policy->text, &stored, error))
+        return hf_error_wrap(error, "the policy in the store is damaged or too "
+                                    "new; see arbiter(8)");
+    policy_document_clear(&policy->stored);
+    policy->stored = stored;
+    policy->head_hash = 1; /* of no head: after an error, read all again */
+    if (revoke_all(policy, stored.revocations, stored.revocation_count, error))
+        return error->code;
+    if (policy->context->is_on_etcd && stored.at_ms > policy->current.at_ms) {
+        if (policy_document_decode(&policy->text, &copy, error))
+            return error->code;
+        install(policy, &copy);
+    }
+    /* With its own database the files count, also without the state file. */
+    if (stored.at_ms != policy->current.at_ms &&
+        stored.version >= policy->current.version &&
+        !policy->context->is_on_etcd) {
+        policy->current.version = stored.version + 1;
+        policy->is_unsaved = true;
+    }
+    policy->head_hash = hash_of(found);
+    return HF_ERR_OK;
+}
+
+static enum hf_err take_answer(struct policy *policy, struct hf_error *error)
+{
+    const struct hf_store_request *answer = &policy->request;
+    const struct hf_action_result *found = policy->branch.results;
+
+    if (answer->outcome == HF_OUTCOME_FAILED ||
+        answer->outcome == HF_OUTCOME_UNKNOWN) {
+        *error = answer->error;
+        return hf_error_wrap(error, "%s",
+                             policy->stage != POLICY_WRITE
+                                 ? "cannot read the policy"
+                             : answer->outcome == HF_OUTCOME_FAILED
+                                 ? "cannot write the policy"
+                                 : "the policy may or may not have been "
+                                   "written, so run this again");
+    }
+    if (answer->outcome == HF_OUTCOME_REFUSED || !policy->branch.held) {
+        read_head(policy); /* somebody else was quicker */
+        return HF_ERR_OK;
+    }
+    if (policy->stage == POLICY_WRITE) {
+        if (policy->next.at_ms > policy->current.at_ms)
+            install(policy, &policy->next);
+        finish(policy, NULL);
+        return HF_ERR_OK;
+    }
+    policy->identity = answer->identity;
+    policy->head_revision = found->record_count ? found->records->changed : 0;
+    if (policy->stage == POLICY_HEAD && hash_of(found) != policy->head_hash) {
+        policy->actions[0] =
+            (struct hf_action){.kind = HF_DO_RANGE,
+                               .key = hf_bytes_of(HF_POLICY_PATH),
+                               .value = hf_bytes_of(""),
+                               .limit = POLICY_PARTS_MAX + 1};
+        send(policy, POLICY_PARTS, 1);
+        return HF_ERR_OK;
+    }
+    if (policy->stage == POLICY_PARTS && take_parts(policy, found, error))
+        return error->code;
+    return decide(policy, error);
+}
+
+struct hf_time policy_tick(struct policy *policy)
+{
+    struct hf_error error;
+    struct hf_time due;
+
+    if (policy->stage != POLICY_IDLE &&
+        !hf_service_has_aside(home(policy)->service) &&
+        take_answer(policy, &error))
+        finish(policy, &error);
+    if (policy->is_unsaved || policy->is_saving)
+        save(policy, !policy->context->is_on_etcd);
+    if (policy->stage != POLICY_IDLE)
+        return HF_TIME_NEVER; /* the store wakes us */
+    due = hf_time_add(policy->began_at, EVERY);
+    if (!policy->asked.first && policy->began_at.ns &&
+        !hf_time_reached(due, policy->context->now) && !policy->is_wanted)
+        return due;
+    policy->is_wanted = false;
+    policy->began_at = policy->context->now;
+    policy->serving = hf_request_remove(&policy->asked, policy->asked.first);
+    read_head(policy);
+    return policy->context->now;
+}
+
+void policy_close(struct policy *policy)
+{
+    if (!policy)
+        return;
+    /* An arbiter that has failed to start may not be the owner of the file. */
+    if (policy->began_at.ns)
+        save(policy, true);
+    hf_store_request_clear(&policy->request);
+    policy_document_clear(&policy->current);
+    policy_document_clear(&policy->stored);
+    policy_document_clear(&policy->next);
+    hf_buf_clear(&policy->text);
+    hf_buf_clear(&policy->head);
+    if (policy->file)
+        policy->file->ops->close(policy->file);
+    free(policy);
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
+/* It is in force here at once, even if the store is away. */
+static enum hf_err take_revocation(struct policy *policy,
+                                   struct hf_request *request)
+{
+    struct hf_revocation *revocation = &request->out.revocation;
+    const char *identity = request->in.policy.identity;
+
+    if (!arbiter_is_certificate_name(identity, strlen(identity)))
+        return hf_error_set(&request->error, HF_ERR_USAGE,
+                            "\"%.64s\" is not the exact name in a certificate; "
+                            "use HOST, cert:NAME or spiffe://ID",
+                            identity);
+    memcpy(revocation->identity, identity, sizeof(revocation->identity));
+    snprintf(revocation->by, sizeof(revocation->by), "%s",
+             request->caller.identity);
+    revocation->at_ms = policy->context->wall.ns / 1000000;
+    if (request->in.policy.dry_run)
+        return HF_ERR_OK;
+    if (revoke_all(policy, revocation, 1, &request->error))
+        return request->error.code;
+    context_log(policy->context, ARBITER_NOTICE, "%s has revoked %s",
+                revocation->by, identity);
+    return HF_ERR_OK;
+}
+
+bool policy_take(struct policy *policy, struct hf_request *request,
+                 const struct shard *shard)
+{
+    if (request->kind == HF_REQUEST_REVOKE &&
+        (take_revocation(policy, request) || request->in.policy.dry_run)) {
+        request->answer =
+            request->error.code ? HF_ANSWER_FAILED : HF_ANSWER_DONE;
+        hf_request_push(&policy->answered, request);
+        return true;
+    }
+    if (request->kind != HF_REQUEST_REVOKE &&
+        request->kind != HF_REQUEST_POLICY_APPLY &&
+        (request->kind != HF_REQUEST_EPOCH_ADVANCE ||
+         !policy->context->is_on_etcd ||
+         (shard != home(policy) && policy->current.version)))
+        return false;
+    hf_request_push(&policy->asked, request);
+    return true;
+}
+
+struct hf_request *policy_next_done(struct policy *policy, bool *goes_on)
+{
+    struct hf_request_queue *queue =
+        policy->passed.first ? &policy->passed : &policy->answered;
+
+    *goes_on = queue == &policy->passed;
+    return hf_request_remove(queue, queue->first);
+}
+
+bool policy_must_wait(struct policy *policy, const struct hf_exchange *exchange)
+{
+    bool has_copy = policy->current.version != 0;
+    struct hf_time asked_at = exchange->asked_at;
+    struct hf_time since =
+        has_copy && policy->began_at.ns ? policy->began_at : asked_at;
+    enum hf_request_kind kind;
+
+    /* With a copy, only the first round is worth the wait. */
+    if ((has_copy ? policy->checked_at.ns != 0
+                  : policy->checked_at.ns >= asked_at.ns) ||
+        hf_time_reached(hf_time_add(since, AWAIT_LIMIT),
+                        policy->context->now) ||
+        !shard_is_connected(home(policy)))
+        return false;
+    kind = hf_wire_kind(exchange->request);
+    if (kind == HF_REQUEST_COUNT ||
+        (hf_request_rows[kind].priority == HF_PRIORITY_URGENT &&
+         hf_request_rows[kind].sender != HF_SENDER_PERSON))
+        return false;
+    policy->is_wanted |= policy->began_at.ns < asked_at.ns;
+    return true;
+}
+
+enum hf_err policy_need(const struct policy *policy, struct hf_error *error)
+{
+    const struct hf_store_checks *checks;
+
+    if (policy->current.version)
+        return HF_ERR_OK;
+    checks = shard_traits(home(policy))->checks;
+    if (policy->trouble.code)
+        *error = policy->trouble;
+    else if (!policy->checked_at.ns)
+        (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
+                           "cannot read the policy: etcd has not answered yet");
+    else if (checks && checks->failed[0])
+        (void)hf_error_set(error, HF_ERR_SEALED, "sealed: failed check %s",
+                           checks->failed);
+    else
+        (void)hf_error_set(
+            error, HF_ERR_SEALED,
+            "sealed: the store has no epoch record or no policy; "
+            "if it is new, run lockctl cluster init, otherwise "
+            "lockctl policy apply");
+    return error->code;
+}

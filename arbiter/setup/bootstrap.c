@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/setup/commands.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "arbiter/config/paths.h"
+#include "arbiter/net/tls_ca.h"
+#include "base/file.h"
+
+enum { NAME_SIZE = 80 };
+
+/* ---- the join file ------------------------------------------------------- */
+
+/* The names end up in URLs, YAML and a file that shells read. */
+static enum hf_err check_names(const struct arbiter_join_file *file,
+                               struct hf_error *error)
+{
+    if (file->server_count != 3 && file->server_count != 5)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "a cluster has a name, and three or five servers");
+    if (!hf_tls_is_host(file->cluster) || strlen(file->cluster) > 63)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "\"%.80s\" cannot be the name of a cluster: use 1 "
+                            "to 63 letters, digits, dots and dashes",
+                            file->cluster);
+    for (size_t i = 0; i < file->server_count; i++) {
+        const char *server = file->servers[i];
+
+        if (!hf_tls_is_host(server) || strlen(server) > 63)
+            return hf_error_set(error, HF_ERR_USAGE,
+                                "\"%.80s\" is not a host name or an IPv4 "
+                                "address, of up to 63 bytes",
+                                server);
+        for (size_t j = 0; j < i; j++)
+            if (strcasecmp(file->servers[j], server) == 0)
+                return hf_error_set(error, HF_ERR_USAGE,
+                                    "the server %s is named twice", server);
+    }
+    return HF_ERR_OK;
+}
+
+static const char *text_of(const struct hf_yaml_node *map, const char *name)
+{
+    const struct hf_yaml_node *node = hf_yaml_find(map, name);
+
+    return node && node->kind == HF_YAML_SCALAR ? node->text : "";
+}
+
+static bool take(struct arbiter_join_file *file)
+{
+    const struct hf_yaml_node *root = file->yaml.root;
+    const struct hf_yaml_node *list =
+        root->kind == HF_YAML_MAP ? hf_yaml_find(root, "servers") : NULL;
+
+    if (!list || list->kind != HF_YAML_LIST ||
+        list->count > ARBITER_SERVERS_MAX)
+        return false;
+    file->cluster = text_of(root, "cluster");
+    file->authority = text_of(root, "authority");
+    file->etcd_authority = text_of(root, "etcd_authority");
+    for (const struct hf_yaml_node *node = list->first; node;
+         node = node->next) {
+        if (node->kind != HF_YAML_SCALAR)
+            return false;
+        file->servers[file->server_count++] = node->text;
+        if (strcmp(node->text, text_of(root, "server")) == 0)
+            file->server = node->text;
+    }
+    return file->server && strstr(file->authority, "END PRIVATE KEY") &&
+           strstr(file->etcd_authority, "END PRIVATE KEY");
+}
+
+enum hf_err arbiter_join_file_read(struct arbiter_join_file *file,
+                                   const char *path, struct hf_error *error)
+{
+    struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
+    enum hf_err err;
+    int errnum;
+
+    errnum = hf_file_read(AT_FDCWD, path, &text);
+    err = errnum ? hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
+                                      "cannot read %s", path)
+                 : hf_yaml_parse(&file->yaml, path, text.size ? text.data : "",
+                                 text.size, error);
+    hf_tls_pem_clear(&text);
+    if (!err && (!take(file) || check_names(file, error)))
+        err = hf_error_set(error, HF_ERR_CONFIG,
+                           "%s is not a whole file of arbiter bootstrap", path);
+    return err;
+}
+
+static void add_block(struct hf_buf *to, const char *name, const char *text)
+{
+    (void)hf_buf_printf(to, "%s: |\n", name);
+    while (*text) {
+        size_t size = strcspn(text, "\n");
+
+        (void)hf_buf_printf(to, "  %.*s\n", (int)size, text);
+        text += size + (text[size] == '\n');
+    }
+}
+
+static enum hf_err write_file(const struct arbiter_join_file *file,
+                              const char *path, struct hf_error *error)
+{
+    struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
+    int errnum;
+
+    (void)hf_buf_printf(&text,
+                        "# For \"arbiter join\" on %s. It has the keys of the "
+                        "cluster: keep it secret.\n"
+                        "cluster: %s\nserver: %s\nservers:\n",
+                        file->server, file->cluster, file->server);
+    for (size_t i = 0; i < file->server_count; i++)
+        (void)hf_buf_printf(&text, "  - %s\n", file->servers[i]);
+    add_block(&text, "authority", file->authority);
+    add_block(&text, "etcd_authority", file->etcd_authority);
+    errnum = hf_file_write(AT_FDCWD, path, &text, 0600,
+                           HF_FILE_DURABLE | HF_FILE_EXCLUSIVE);
+    hf_tls_pem_clear(&text);
+    return errnum ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
+                                       "cannot write %s", path)
+                  : HF_ERR_OK;
+}
+
+/* ---- the command --------------------------------------------------------- */
+
+/* Take over the CAs from the file of an earlier run, if it exists. */
+static enum hf_err resume(const struct arbiter_join_file *plan,
+                          const char *path, struct hf_buf *authority,
+                          struct hf_buf *etcd, struct hf_error *error)
+{
+    struct arbiter_join_file old = {.cluster = NULL};
+    enum hf_err err;
+    bool is_same;
+
+    if (access(path, F_OK) != 0)
+        return HF_ERR_OK;
+    err = arbiter_join_file_read(&old, path, error);
+    if (!err && !authority->size &&
+        (hf_buf_add_str(authority, old.authority) ||
+         hf_buf_add_str(etcd, old.etcd_authority)))
+        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    is_same = !err && old.server_count == plan->server_count &&
+              !strcmp(old.cluster, plan->cluster) &&
+              !strcmp(old.server, plan->server) &&
+              !strcmp(old.authority, authority->data) &&
+              !strcmp(old.etcd_authority, etcd->data);
+    for (size_t i = 0; is_same && i < plan->server_count; i++)
+        is_same = !strcmp(old.servers[i], plan->servers[i]);
+    hf_yaml_clear(&old.yaml);
+    return err || is_same ? err
+                          : hf_error_set(error, HF_ERR_CONFIG,
+                                         "%s is for another cluster or other "
+                                         "servers; move it away",
+                                         path);
+}
+
+/* Hosts and members that exist already must be able to stay. */
+static enum hf_err need_authority(const char *path, const char *name,
+                                  struct hf_buf *to, struct hf_error *error)
+{
+    int errnum;
+
+    if (to->size)
+        return HF_ERR_OK;
+    errnum = hf_file_read(AT_FDCWD, path, to);
+    if (errnum == ENOENT) {
+        printf("%s: new\n", name);
+        return hf_tls_ca_new(name, to, error);
+    }
+    if (errnum || !to->size)
+        return hf_error_set_errno(error, HF_ERR_CONFIG,
+                                  errnum ? errnum : ENODATA,
+                                  "cannot read %s, a CA of this machine", path);
+    printf("%s: that of this machine, %s\n", name, path);
+    return HF_ERR_OK;
+}
+
+enum hf_err arbiter_bootstrap(const struct arbiter_options *options,
+                              const char *cluster, const char *const *servers,
+                              size_t count, struct hf_error *error)
+{
+    struct arbiter_join_file plan = {.cluster = cluster, .server_count = count};
+    char folder[PATH_MAX], own[PATH_MAX + sizeof(HF_TLS_CA_FILE)];
+    char paths[ARBITER_SERVERS_MAX][NAME_SIZE];
+    struct hf_buf authority, etcd;
+    enum hf_err err = HF_ERR_OK;
+
+    for (size_t i = 0; i < count && i < ARBITER_SERVERS_MAX; i++)
+        plan.servers[i] = servers[i];
+    if (check_names(&plan, error) || arbiter_tls_folder(options, folder, error))
+        return error->code;
+    (void)snprintf(own, sizeof(own), "%s/" HF_TLS_CA_FILE, folder);
+    hf_buf_init(&authority, HF_YAML_BYTES_MAX);
+    hf_buf_init(&etcd, HF_YAML_BYTES_MAX);
+    for (size_t i = 0; i < count && !err; i++) {
+        plan.server = servers[i];
+        (void)snprintf(paths[i], NAME_SIZE, "%s.join", servers[i]);
+        err = resume(&plan, paths[i], &authority, &etcd, error);
+    }
+    if (!err)
+        err = need_authority(own, HF_TLS_CA_NAME, &authority, error);
+    if (!err)
+        err = need_authority(ARBITER_ETCD_AUTHORITY, "Holdfast etcd CA", &etcd,
+                             error);
+    plan.authority = authority.data;
+    plan.etcd_authority = etcd.data;
+    for (size_t i = 0; i < count && !err; i++) {
+        plan.server = servers[i];
+        if (!options->is_dry_run && access(paths[i], F_OK) != 0)
+            err = write_file(&plan, paths[i], error);
+        if (!err)
+            printf("%s%s: copy it to %s, and there run: arbiter join %s\n",
+                   options->is_dry_run ? "would write " : "", paths[i],
+                   servers[i], paths[i]);
+    }
+    hf_tls_pem_clear(&authority);
+    hf_tls_pem_clear(&etcd);
+    return err;
+}

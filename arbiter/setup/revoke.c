@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/setup/commands.h"
+
+#include <limits.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+#include "arbiter/config/persons.h"
+#include "arbiter/log/log.h"
+#include "base/spelling.h"
+#include "base/utc.h"
+#include "client/call.h"
+#include "client/remote.h"
+
+/* Print what `identity` holds. Only its records show that a name is in use. */
+static enum hf_err report(struct hf_sys *sys, struct hf_transport *transport,
+                          const char *identity, struct hf_error *error)
+{
+    struct hf_request list = {.kind = HF_REQUEST_LIST,
+                              .in.list.limit = HF_STORE_LIST_MAX};
+    const struct hf_records *page = &list.out.records;
+    size_t leased = 0, kept = 0, runs = 0;
+    char similar[HF_IDENTITY_SIZE] = "";
+    struct hf_spelling spelling;
+
+    hf_spelling_begin(&spelling, identity);
+    for (bool more = true; more; hf_request_clear(&list)) {
+        if (hf_call(sys, transport, &list, error))
+            return hf_error_wrap(error, "cannot list what %s holds", identity);
+        for (size_t i = 0; i < page->info_count; i++) {
+            const struct hf_hold_info *info = &page->infos[i];
+
+            hf_spelling_offer(&spelling, info->who.identity);
+            if (spelling.best == info->who.identity)
+                spelling.best = memcpy(similar, spelling.best, sizeof(similar));
+            if (strcasecmp(info->who.identity, identity) == 0)
+                ++*(list.in.list.ended          ? &runs
+                    : info->kind == HF_MIN_HOLD ? &kept
+                                                : &leased);
+        }
+        /* The last runs follow the holds. */
+        more = page->more || !list.in.list.ended;
+        list.in.list.ended |= !page->more;
+        memcpy(list.in.list.after, page->next, HF_CURSOR_SIZE);
+    }
+    printf("holds and waits: %zu; they end with their leases\n", leased);
+    if (kept)
+        printf(
+            "minimum holds: %zu; they stay until they run out or two persons "
+            "force them, see lockctl ls\n",
+            kept);
+    if (!leased && !kept && !runs)
+        arbiter_log(
+            ARBITER_WARNING,
+            "no lock or last run is that of %s; check the spelling%s%s%s",
+            identity, *similar ? ": did you mean " : "", similar,
+            *similar ? "?" : "");
+    return HF_ERR_OK;
+}
+
+enum hf_err arbiter_revoke(const struct arbiter_options *options,
+                           const char *host, struct hf_error *error)
+{
+    const char *place = strstr(options->listen ? options->listen : "", "unix:");
+    struct hf_request request = {.kind = HF_REQUEST_REVOKE,
+                                 .in.policy.dry_run = options->is_dry_run};
+    const struct hf_revocation *done = &request.out.revocation;
+    char store[PATH_MAX] = ARBITER_DEFAULT_LISTEN;
+    const struct hf_open_options open = {.store = store};
+    struct hf_transport *transport;
+    struct hf_sys sys;
+    enum hf_err err;
+
+    if (snprintf(request.in.policy.identity, HF_IDENTITY_SIZE, "%s%s",
+                 strchr(host, ':') ? "" : "cert:", host) >= HF_IDENTITY_SIZE)
+        return hf_error_set(error, HF_ERR_USAGE, "\"%.64s...\" is too long",
+                            host);
+    if (place)
+        snprintf(store, sizeof(store), "%.*s", (int)strcspn(place, ","), place);
+    hf_sys_init_real(&sys);
+    if (hf_remote_open(&sys, &open, &transport, error))
+        return error->code;
+    err = hf_call(&sys, transport, &request, error);
+    if (!err) {
+        /* Certificates count in seconds, and the next one must be later. */
+        (void)poll(NULL, 0, (int)(1010 - done->at_ms % 1000));
+        printf("%s: all certificates issued until %s %s revoked\n",
+               done->identity, hf_utc_print_ms(done->at_ms, 0).text,
+               options->is_dry_run ? "would be" : "are");
+        if (report(&sys, transport, done->identity, error))
+            arbiter_log(ARBITER_WARNING, "%s", error->text);
+    }
+    transport->ops->close(transport);
+    hf_request_clear(&request);
+    return err;
+}

@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/shard/probe.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define EVERY hf_span_ms(2000)
+/* A store that has not answered for this long is away. */
+#define PATIENCE hf_span_ms(5000)
+
+struct probe {
+    const struct arbiter_context *context;
+    struct hf_service *service;
+    const struct hf_map_config *config;
+    const char *label;
+
+    struct hf_request request;
+    bool is_asked; /* the service has the request */
+    struct hf_time asked_at;
+    struct hf_time next_at;
+    uint64_t uncounted; /* rounds since holds and waiters were counted */
+    uint64_t unlisted;  /* rounds since the expected jobs were read */
+    struct probe_report report;
+};
+
+struct probe *probe_new(const struct arbiter_context *context,
+                        struct hf_service *service,
+                        const struct hf_map_config *config, const char *label)
+{
+    struct probe *probe = calloc(1, sizeof(*probe));
+
+    if (!probe)
+        return NULL;
+    probe->context = context;
+    probe->service = service;
+    probe->config = config;
+    probe->label = label;
+    return probe;
+}
+
+void probe_free(struct probe *probe)
+{
+    if (!probe)
+        return;
+    hf_request_clear(&probe->request);
+    free(probe->report.expected.items);
+    free(probe);
+}
+
+const struct probe_report *probe_report(const struct probe *probe)
+{
+    return &probe->report;
+}
+
+struct hf_time probe_wake_at(const struct probe *probe)
+{
+    return probe->is_asked ? HF_TIME_NEVER : probe->next_at;
+}
+
+void probe_refresh(struct probe *probe)
+{
+    probe->next_at = probe->context->now;
+}
+
+static void ask(struct probe *probe, enum hf_request_kind kind)
+{
+    memset(&probe->request, 0, sizeof(probe->request));
+    probe->request.kind = kind;
+    probe->request.caller.identity = "arbiter";
+    if (kind == HF_REQUEST_LIST)
+        probe->request.in.list.limit = 1; /* only the counts matter */
+    if (kind == HF_REQUEST_EPOCH_SHOW)
+        probe->request.in.epoch_show.skip_leases = true;
+    probe->request.caller.sees_all = true;
+    probe->is_asked = true;
+    probe->asked_at = probe->context->now;
+    hf_service_submit(probe->service, &probe->request, probe->context->now,
+                      probe->context->wall);
+}
+
+void probe_tick(struct probe *probe)
+{
+    if (!probe->is_asked &&
+        hf_time_reached(probe->next_at, probe->context->now)) {
+        probe->next_at = hf_time_add(probe->context->now, EVERY);
+        ask(probe, probe->context->is_on_etcd ? HF_REQUEST_MAP_SHOW
+                                              : HF_REQUEST_EPOCH_SHOW);
+    }
+}
+
+/* Each change is worth one line in the log. */
+static void note(struct probe *probe, const struct hf_error *trouble,
+                 bool is_sealed)
+{
+    if (trouble->code && !probe->report.trouble.code)
+        context_log(probe->context, ARBITER_ERROR, "%sstore: %s", probe->label,
+                    trouble->text);
+    else if (!trouble->code && probe->report.trouble.code)
+        context_log(probe->context, ARBITER_NOTICE, "%sstore: it works again",
+                    probe->label);
+    if (is_sealed && !probe->report.is_sealed)
+        context_log(probe->context, ARBITER_ERROR,
+                    "%sthe store is sealed; see \"lockctl epoch show\"",
+                    probe->label);
+    probe->report.trouble = *trouble;
+    probe->report.is_sealed = is_sealed;
+}
+
+static void note_map(struct probe *probe, const struct hf_map_record *record)
+{
+    struct hf_error mismatch = {.code = HF_ERR_OK};
+
+    if (hf_map_check(probe->config, record, &mismatch) &&
+        !probe->report.mismatch.code)
+        context_log(probe->context, ARBITER_ERROR, "%sno new locks: %s",
+                    probe->label, mismatch.text);
+    else if (!mismatch.code && probe->report.mismatch.code)
+        context_log(probe->context, ARBITER_NOTICE, "%sthe shard maps agree",
+                    probe->label);
+    probe->report.mismatch = mismatch;
+    probe->report.map = record->map;
+    probe->report.has_map = record->version != 0;
+    probe->report.is_settled = !mismatch.code && hf_map_is_empty(&record->next);
+}
+
+bool probe_take_answer(struct probe *probe, const struct hf_request *request)
+{
+    struct hf_error trouble = {.code = HF_ERR_OK};
+
+    if (request != &probe->request)
+        return false;
+    if (request->kind == HF_REQUEST_MAP_SHOW && request->out.maps.count) {
+        note_map(probe, &request->out.maps.items->record);
+        hf_request_clear(&probe->request);
+        ask(probe, HF_REQUEST_EPOCH_SHOW);
+        return true;
+    }
+    /* After an error the old list stays, and so its jobs become overdue. */
+    if (request->kind == HF_REQUEST_EXPECT_LIST) {
+        if (request->answer == HF_ANSWER_DONE) {
+            free(probe->report.expected.items);
+            probe->report.expected = request->out.expected;
+            probe->request.out.expected.items = NULL;
+        }
+        hf_request_clear(&probe->request);
+        probe->is_asked = false;
+        return true;
+    }
+    if (request->kind == HF_REQUEST_FREEZE_LIST &&
+        request->answer == HF_ANSWER_DONE) {
+        probe->report.freezes = request->out.freezes.count;
+        hf_request_clear(&probe->request);
+        /* To count takes the store a millisecond for 10,000 keys. */
+        probe->is_asked = false;
+        if (probe->uncounted++ >=
+            (probe->report.held + probe->report.waiting) / 10000) {
+            probe->uncounted = 0;
+            ask(probe, HF_REQUEST_LIST);
+        }
+        return true;
+    }
+    probe->is_asked = false;
+    probe->report.has_answer = true;
+    if (request->answer != HF_ANSWER_DONE)
+        trouble = request->error;
+    if (trouble.code || request->kind == HF_REQUEST_LIST) {
+        note(probe, &trouble, !trouble.code && probe->report.is_sealed);
+        probe->report.held = request->out.records.held;
+        probe->report.waiting = request->out.records.waiting;
+        hf_request_clear(&probe->request);
+        if (!trouble.code &&
+            probe->unlisted++ >= probe->report.expected.count / 100) {
+            probe->unlisted = 0;
+            ask(probe, HF_REQUEST_EXPECT_LIST);
+        }
+        return true;
+    }
+    probe->report.checks = request->out.epoch.checks;
+    probe->report.epoch = request->out.epoch.epoch;
+    note(probe, &trouble, request->out.epoch.sealed);
+    hf_request_clear(&probe->request);
+    ask(probe, HF_REQUEST_FREEZE_LIST);
+    return true;
+}
+
+enum hf_err probe_check(const struct probe *probe, bool for_grants,
+                        struct hf_error *why)
+{
+    const struct hf_store_status *status =
+        hf_service_store(probe->service)->traits.status;
+
+    if (probe->context->is_draining)
+        (void)hf_error_set(why, HF_ERR_UNAVAILABLE, "the arbiter is stopping");
+    else if (probe->is_asked &&
+             hf_time_reached(hf_time_add(probe->asked_at, PATIENCE),
+                             probe->context->now))
+        (void)hf_error_set(why, HF_ERR_UNAVAILABLE,
+                           "the store does not answer");
+    else if (!probe->report.has_answer)
+        (void)hf_error_set(why, HF_ERR_UNAVAILABLE,
+                           "the store has not answered yet");
+    else if (probe->report.trouble.code)
+        *why = probe->report.trouble;
+    else if (probe->report.is_sealed && probe->report.checks.failed[0])
+        (void)hf_error_set(why, HF_ERR_SEALED, "sealed: failed check %s",
+                           probe->report.checks.failed);
+    else if (probe->report.is_sealed && !probe->report.epoch)
+        (void)hf_error_set(why, HF_ERR_SEALED,
+                           "sealed: the store has no epoch record; "
+                           "if it is new, run lockctl cluster init");
+    else if (probe->report.is_sealed)
+        (void)hf_error_set(why, HF_ERR_SEALED,
+                           "the store is sealed until its epoch is advanced");
+    else if (for_grants && probe->report.mismatch.code)
+        *why = probe->report.mismatch;
+    else if (for_grants && status && status->no_grants[0])
+        (void)hf_error_set(why, HF_ERR_UNAVAILABLE, "%s", status->no_grants);
+    else
+        return HF_ERR_OK;
+    return why->code;
+}

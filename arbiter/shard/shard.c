@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/shard/shard.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* More than --operations allows, which leaves room for renewals and releases.
+ */
+enum { OPS_MAX = 1000000 };
+#define ANSWER_LIMIT hf_span_ms(10000)
+/* As long as a call to etcd may take: a late answer still saves a job. */
+#define RENEW_LIMIT hf_span_ms(30000)
+
+void shard_label(const struct hf_map_config *config, char to[SHARD_LABEL_SIZE])
+{
+    to[0] = '\0';
+    if (config->name[0])
+        (void)snprintf(to, SHARD_LABEL_SIZE, "cluster %s: ", config->name);
+}
+
+enum hf_err shard_list_add(struct shard_list *shards,
+                           const struct arbiter_context *context,
+                           const struct hf_core_classes *classes,
+                           const struct shard_setup *setup,
+                           struct hf_error *error)
+{
+    struct shard *shard = &shards->at[shards->count];
+    struct hf_core_options options = {
+        .traits = setup->store->traits,
+        .answer_limit = ANSWER_LIMIT,
+        .renew_limit = RENEW_LIMIT,
+        .ops_max = OPS_MAX,
+        .is_shared = true,
+        .session_key_at = setup->session_key_at,
+        .map = context->is_on_etcd ? &shard->config : NULL,
+    };
+
+    hf_assert(shards->count < HF_CLUSTERS_MAX);
+    memcpy(options.session_key, setup->session_key,
+           sizeof(options.session_key));
+    shard->config = setup->config;
+    shard_label(&setup->config, shard->label);
+    shard->service = hf_service_new(setup->store, classes, &options);
+    if (!shard->service) {
+        setup->store->ops->close(setup->store);
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    }
+    shards->count++;
+    shard->probe =
+        probe_new(context, shard->service, &shard->config, shard->label);
+    if (!shard->probe)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    return trail_open(context, shard->service, &shard->config, shard->label,
+                      setup->trail_path, &shard->trail, error);
+}
+
+void shard_list_close(struct shard_list *shards)
+{
+    for (size_t i = 0; i < shards->count; i++) {
+        hf_service_close(shards->at[i].service);
+        probe_free(shards->at[i].probe);
+        trail_close(shards->at[i].trail);
+    }
+    shards->count = 0;
+}
+
+struct hf_request *shard_next_answer(struct shard *shard,
+                                     const struct arbiter_context *context)
+{
+    struct hf_request *request;
+
+    do {
+        request = hf_service_next(shard->service, context->now, context->wall);
+    } while (request && (probe_take_answer(shard->probe, request) ||
+                         trail_take_answer(shard->trail, request)));
+    return request;
+}
+
+struct hf_time shard_wake_at(const struct shard *shard)
+{
+    return hf_time_min(
+        hf_service_wake_at(shard->service),
+        hf_time_min(probe_wake_at(shard->probe), trail_wake_at(shard->trail)));
+}
+
+const struct hf_store_traits *shard_traits(const struct shard *shard)
+{
+    return &hf_service_store(shard->service)->traits;
+}
+
+bool shard_is_connected(const struct shard *shard)
+{
+    const struct hf_store_traits *traits = shard_traits(shard);
+
+    return !traits->is_connected || traits->is_connected(traits->context);
+}

@@ -1,0 +1,135 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/trail/disk.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "audit/trail.h"
+
+static enum hf_err ask(struct hf_follow *follow, struct hf_request *request,
+                       struct hf_error *error)
+{
+    struct trail_writer *writer = (struct trail_writer *)follow;
+
+    request->caller =
+        (struct hf_caller){.identity = "arbiter", .sees_all = true};
+    writer->wanted = request;
+    if (!writer->worker->ops->park(writer->worker))
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "the arbiter is stopping");
+    if (request->answer != HF_ANSWER_FAILED)
+        return HF_ERR_OK;
+    *error = request->error;
+    return error->code;
+}
+
+/* Keep a damaged file for whoever wants to save its rows, and begin anew. */
+static void set_aside(struct trail_writer *writer)
+{
+    static const char *const endings[] = {"", "-wal", "-shm"};
+    struct hf_sys *sys = writer->follow.sys;
+    char from[sizeof(writer->file->path) + 16],
+        to[sizeof(writer->file->path) + 16];
+
+    for (size_t i = 0; i < sizeof(endings) / sizeof(*endings); i++) {
+        snprintf(from, sizeof(from), "%s%s", writer->file->path, endings[i]);
+        snprintf(to, sizeof(to), "%s.damaged%s", writer->file->path,
+                 endings[i]);
+        (void)sys->rename(sys, AT_FDCWD, from, AT_FDCWD, to);
+    }
+    writer->made.health.gaps++;
+}
+
+static enum hf_err open_file(struct trail_writer *writer,
+                             struct hf_error *error)
+{
+    struct hf_sys *sys = writer->follow.sys;
+    char folder[sizeof(writer->file->path)];
+
+    for (const char *at = writer->file->path; (at = strchr(at + 1, '/'));) {
+        snprintf(folder, sizeof(folder), "%.*s", (int)(at - writer->file->path),
+                 writer->file->path);
+        (void)sys->mkdir(sys, AT_FDCWD, folder, 0700);
+    }
+    return hf_trail_open(writer->file->path, &writer->follow.sink, error);
+}
+
+/* One batch. Only trouble with the file is an error: the probe tells of that
+ * with the store. *must_pause: there was either. */
+static enum hf_err write_batch(struct trail_writer *writer, bool *must_pause,
+                               struct hf_error *error)
+{
+    struct hf_follow *follow = &writer->follow;
+    struct trail_progress *made = &writer->made;
+    int64_t now_ms;
+    bool is_done;
+
+    *must_pause = true;
+    if (atomic_exchange(&writer->file->is_damaged, false))
+        return hf_error_set(error, HF_ERR_DAMAGED, "trail %.400s is damaged",
+                            writer->file->path);
+    if (!follow->sink && open_file(writer, error))
+        return error->code;
+    if (hf_follow_step(follow, &is_done, error))
+        return follow->has_sink_failed ? error->code : HF_ERR_OK;
+    /* A clock that jumps ahead must not make the rows old. */
+    now_ms =
+        MIN(follow->look.ms, follow->look.at.ns / 1000000 + writer->offset_ms);
+    do {
+        if (hf_trail_trim(follow->sink, now_ms - writer->keep_ms,
+                          writer->bytes_max, &made->health.bytes, error))
+            return error->code;
+    } while (made->health.bytes > writer->bytes_max &&
+             !writer->file->is_closing);
+    for (size_t i = 0; i < follow->count; i++)
+        made->health.gaps += strcmp(follow->rows[i].change, "missed") == 0;
+    if (is_done) {
+        made->epoch = follow->whole.store.epoch;
+        made->revision = follow->whole.store.store_revision;
+        made->whole_ms = follow->whole.ms;
+        made->health.whole_at = follow->whole.at;
+    }
+    *must_pause = false;
+    return HF_ERR_OK;
+}
+
+void trail_write(struct arbiter_worker *worker, void *argument)
+{
+    struct trail_writer *writer = argument;
+    struct hf_error error;
+
+    writer->worker = worker;
+    writer->follow.sys = worker->sys;
+    writer->follow.ask = ask;
+    while (!writer->file->is_closing) {
+        bool must_pause;
+
+        if (write_batch(writer, &must_pause, &error)) {
+            writer->made.health.trouble = error;
+            hf_follow_close_sink(&writer->follow);
+            writer->made.epoch = 0;
+            if (error.code == HF_ERR_DAMAGED)
+                set_aside(writer);
+        } else if (!must_pause) {
+            writer->made.health.trouble.code = HF_ERR_OK;
+        }
+        writer->wanted = NULL;
+        if (must_pause)
+            (void)writer->worker->ops->park(writer->worker);
+    }
+    hf_follow_close_sink(&writer->follow);
+}
+
+void trail_read(struct arbiter_worker *worker, void *argument)
+{
+    struct trail_reader *reader = argument;
+    struct hf_request *page = &reader->page;
+
+    while (worker->ops->park(worker)) {
+        if (hf_trail_read(reader->file->path, page, &page->error) ==
+            HF_ERR_DAMAGED)
+            reader->file->is_damaged = true;
+    }
+}

@@ -1,0 +1,292 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/trail/trail.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "arbiter/config/config.h"
+#include "arbiter/trail/disk.h"
+
+/* The writer commits this often, and sooner for a question that waits. */
+#define COMMIT_EVERY hf_span_ms(1000)
+#define LOOK_EVERY hf_span_ms(20)   /* while there are questions */
+#define WAIT_LIMIT hf_span_ms(5000) /* for the writer */
+#define READ_LIMIT hf_span_ms(15000)
+
+enum { DAY_MS = 86400000, MIB = 1024 * 1024 };
+
+struct trail {
+    const struct arbiter_context *context;
+    struct hf_service *service;
+    const struct hf_map_config *config;
+    const char *label;
+
+    struct trail_file file;
+    struct arbiter_worker *write_worker;
+    struct trail_writer writer;
+    struct arbiter_worker *read_worker;
+    struct trail_reader reader;
+
+    struct trail_progress seen; /* a copy of writer.made */
+    bool is_submitted;          /* the service has `wanted` */
+    bool is_gathering;          /* its last request was a WATCH */
+    struct hf_time looked_at;   /* when its batch, or its pause, began */
+
+    struct hf_request_queue questions; /* needed_by: when they came */
+    struct hf_request *read; /* which of them the reader has, or NULL */
+    struct hf_request_queue answered;
+};
+
+static void resume(struct arbiter_worker *worker)
+{
+    worker->ops->resume(worker);
+}
+
+static bool is_parked(const struct arbiter_worker *worker)
+{
+    return worker->ops->is_parked(worker);
+}
+
+static bool is_current(const struct trail *trail,
+                       const struct hf_request *question)
+{
+    const struct hf_trail_in *in = &question->in.trail;
+
+    return !in->revision || trail->seen.epoch > in->epoch ||
+           (trail->seen.epoch == in->epoch &&
+            trail->seen.revision >= in->revision);
+}
+
+static bool has_waited(const struct trail *trail, struct hf_time since,
+                       struct hf_span span)
+{
+    return hf_time_reached(hf_time_add(since, span), trail->context->now);
+}
+
+/* Should the writer stop waiting? It has read up to `after`. Questions cannot
+ * make it commit more often than LOOK_EVERY. */
+static bool is_due(const struct trail *trail, uint64_t after)
+{
+    if (!has_waited(trail, trail->looked_at, LOOK_EVERY))
+        return false;
+    for (const struct hf_request *one = trail->questions.first; one;
+         one = one->link) {
+        if (!is_current(trail, one) && one->in.trail.revision <= after)
+            return true;
+    }
+    return has_waited(trail, trail->looked_at, COMMIT_EVERY);
+}
+
+static void serve_writer(struct trail *trail)
+{
+    const struct hf_error *trouble = &trail->writer.made.health.trouble;
+    struct hf_request *wanted = trail->writer.wanted;
+
+    if (trouble->code && trouble->code != trail->seen.health.trouble.code)
+        context_log(trail->context, ARBITER_WARNING,
+                    "%s; %s; locks are not affected", trouble->text,
+                    trouble->code == HF_ERR_DAMAGED
+                        ? "it is now called *.damaged, and a new one begins"
+                        : "trying again");
+    else if (!trouble->code && trail->seen.health.trouble.code)
+        context_log(trail->context, ARBITER_NOTICE,
+                    "%sthe trail is written again", trail->label);
+    trail->seen = trail->writer.made;
+    if (wanted && !trail->is_submitted) {
+        trail->is_submitted = true;
+        if (!trail->is_gathering)
+            trail->looked_at = trail->context->now;
+        trail->is_gathering = wanted->kind == HF_REQUEST_WATCH;
+        hf_service_submit(trail->service, wanted, trail->context->now,
+                          trail->context->wall);
+    }
+    if (wanted ? wanted->kind != HF_REQUEST_WATCH ||
+                     !is_due(trail, wanted->in.watch.after)
+               : !is_due(trail, trouble->code ? 0 : UINT64_MAX))
+        return;
+    if (wanted) {
+        hf_service_cancel(trail->service, wanted, trail->context->now,
+                          trail->context->wall);
+        hf_request_clear(wanted);
+        wanted->answer = HF_ANSWER_BUSY;
+    }
+    trail->is_submitted = false;
+    trail->looked_at = trail->context->now;
+    resume(trail->write_worker);
+}
+
+static void answer(struct trail *trail, struct hf_request *question,
+                   const char *why_not)
+{
+    (void)hf_request_remove(&trail->questions, question);
+    if (question == trail->read)
+        trail->read = NULL;
+    if (why_not) {
+        question->answer = HF_ANSWER_FAILED;
+        (void)hf_error_set(&question->error, HF_ERR_UNAVAILABLE,
+                           "the arbiter cannot read its history: %s", why_not);
+    }
+    hf_request_push(&trail->answered, question);
+}
+
+static void serve_reader(struct trail *trail)
+{
+    struct hf_request *page = &trail->reader.page;
+    struct hf_request *one = trail->read;
+
+    if (one) {
+        one->out.trail = page->out.trail;
+        one->out.trail.now_ms = trail->context->wall.ns / 1000000;
+        memset(&page->out, 0, sizeof(page->out));
+        answer(trail, one, page->error.code ? page->error.text : NULL);
+    }
+    hf_request_clear(page);
+    for (one = trail->questions.first; one; one = one->link) {
+        if (is_current(trail, one) || trail->seen.health.trouble.code ||
+            has_waited(trail, one->needed_by, WAIT_LIMIT))
+            break;
+    }
+    if (!one)
+        return;
+    trail->read = one;
+    *page = *one;
+    page->out.trail.is_current = is_current(trail, one);
+    page->out.trail.whole_ms = trail->seen.whole_ms;
+    memcpy(page->out.trail.clusters, trail->config->clusters,
+           sizeof(page->out.trail.clusters));
+    resume(trail->read_worker);
+}
+
+void trail_tick(struct trail *trail)
+{
+    struct hf_request *first;
+
+    if (is_parked(trail->write_worker))
+        serve_writer(trail);
+    if (is_parked(trail->read_worker))
+        serve_reader(trail);
+    while ((first = trail->questions.first) &&
+           has_waited(trail, first->needed_by, READ_LIMIT))
+        answer(trail, first, "its disk does not answer");
+}
+
+void trail_ask(struct trail *trail, struct hf_request *request)
+{
+    const struct hf_trail_in *in = &request->in.trail;
+
+    if (in->last > HF_TRAIL_LAST_MAX) {
+        request->answer = HF_ANSWER_FAILED;
+        (void)hf_error_set(&request->error, HF_ERR_USAGE,
+                           "\"last\" may be %d at most", HF_TRAIL_LAST_MAX);
+        hf_request_push(&trail->answered, request);
+        return;
+    }
+    request->needed_by = trail->context->now;
+    hf_request_push(&trail->questions, request);
+}
+
+struct hf_request *trail_next_answer(struct trail *trail)
+{
+    return hf_request_remove(&trail->answered, trail->answered.first);
+}
+
+bool trail_take_answer(struct trail *trail, const struct hf_request *request)
+{
+    if (!trail->is_submitted || request != trail->writer.wanted)
+        return false;
+    trail->is_submitted = false;
+    resume(trail->write_worker);
+    return true;
+}
+
+struct hf_time trail_wake_at(const struct trail *trail)
+{
+    struct hf_time at = hf_time_add(trail->looked_at, COMMIT_EVERY);
+
+    if (trail->questions.first)
+        return hf_time_add(trail->context->now, LOOK_EVERY);
+    /* If that has passed, the writer or the store is at work, and wakes us. */
+    return hf_time_reached(at, trail->context->now) ? HF_TIME_NEVER : at;
+}
+
+const struct trail_health *trail_health(const struct trail *trail)
+{
+    return &trail->seen.health;
+}
+
+/* ---- start and end ------------------------------------------------------- */
+
+static enum hf_err set_up_writer(struct trail *trail, struct hf_error *error)
+{
+    const struct arbiter_options *options = trail->context->options;
+    struct hf_sys *sys = trail->context->platform->sys;
+    struct trail_writer *writer = &trail->writer;
+
+    writer->follow.rows =
+        calloc(HF_SINK_APPEND_MAX, sizeof(*writer->follow.rows));
+    if (!writer->follow.rows)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the trail");
+    writer->follow.is_live = true;
+    writer->follow.is_on_etcd = trail->context->is_on_etcd;
+    memcpy(writer->follow.cluster, trail->config->name, HF_CLUSTER_NAME_SIZE);
+    writer->file = &trail->file;
+    writer->keep_ms = options->trail_days.number * DAY_MS;
+    writer->bytes_max = (uint64_t)options->trail_size.number * MIB;
+    writer->made.health.whole_at = sys->steady(sys);
+    writer->offset_ms =
+        (sys->wall(sys).ns - writer->made.health.whole_at.ns) / 1000000;
+    trail->seen = writer->made;
+    return HF_ERR_OK;
+}
+
+enum hf_err trail_open(const struct arbiter_context *context,
+                       struct hf_service *service,
+                       const struct hf_map_config *config, const char *label,
+                       const char *path, struct trail **opened,
+                       struct hf_error *error)
+{
+    struct arbiter_platform *platform = context->platform;
+    struct trail *trail = calloc(1, sizeof(*trail));
+
+    *opened = trail;
+    if (!trail)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    trail->context = context;
+    trail->service = service;
+    trail->config = config;
+    trail->label = label;
+    snprintf(trail->file.path, sizeof(trail->file.path), "%s", path);
+    trail->reader.file = &trail->file;
+    trail->reader.page.kind = HF_REQUEST_TRAIL;
+    if (set_up_writer(trail, error))
+        return error->code;
+    trail->write_worker =
+        platform->ops->start_worker(platform, trail_write, &trail->writer);
+    trail->read_worker =
+        platform->ops->start_worker(platform, trail_read, &trail->reader);
+    if (!trail->write_worker || !trail->read_worker)
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "out of memory or threads for the trail");
+    return HF_ERR_OK;
+}
+
+static bool stop_worker(struct arbiter_worker *worker)
+{
+    return !worker || worker->ops->stop(worker);
+}
+
+void trail_close(struct trail *trail)
+{
+    bool has_writer_ended;
+
+    if (!trail)
+        return;
+    trail->file.is_closing = true;
+    has_writer_ended = stop_worker(trail->write_worker);
+    if (!stop_worker(trail->read_worker) || !has_writer_ended)
+        return;
+    hf_request_clear(&trail->reader.page);
+    free(trail->writer.follow.rows);
+    free(trail);
+}

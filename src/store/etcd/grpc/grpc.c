@@ -1,0 +1,411 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "store/etcd/grpc/grpc.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/retry.h"
+#include "store/etcd/grpc/grpc_state.h"
+
+enum { RETRY_MS = 100 };
+
+/* Last resorts. etcd itself gives up a call after 7 s, unless it is tuned. */
+#define CALL_LIMIT hf_span_ms(30000)
+#define CONNECT_LIMIT hf_span_ms(10000)
+/* For hf_grpc_beside. No request fails if these run out. */
+#define SIDE_CALL_LIMIT hf_span_ms(4000)
+#define SIDE_CONNECT_LIMIT hf_span_ms(2000)
+/* etcd cuts clients that ping more often than every 5 s. */
+#define PING_AFTER hf_span_ms(10000)
+#define PONG_LIMIT hf_span_ms(5000)
+
+/* The allowed moves. */
+#define TO(state) (1U << (state))
+static const unsigned int moves[] = {
+    [WAITING] = TO(CONNECTING) | TO(WAITING),
+    [CONNECTING] = TO(UP) | TO(WAITING),
+    [UP] = TO(ENDING) | TO(WAITING),
+    [ENDING] = TO(WAITING),
+};
+
+/* ---- lists --------------------------------------------------------------- */
+
+static void call_append(struct hf_grpc *grpc, struct hf_rpc *call)
+{
+    call->next = NULL;
+    call->link = grpc->calls_end;
+    *grpc->calls_end = call;
+    grpc->calls_end = &call->next;
+}
+
+static void call_remove(struct hf_grpc *grpc, struct hf_rpc *call)
+{
+    if (!call->link)
+        return;
+    *call->link = call->next;
+    if (call->next)
+        call->next->link = call->link;
+    else
+        grpc->calls_end = call->link;
+    call->link = NULL;
+}
+
+struct hf_rpc *hf_grpc_take_ready(struct hf_grpc *grpc)
+{
+    struct hf_rpc *call = grpc->ready.first;
+
+    if (!call)
+        return NULL;
+    grpc->ready.first = call->next_ready;
+    if (!grpc->ready.first)
+        grpc->ready.end = &grpc->ready.first;
+    call->is_ready = false;
+    if (call->end != HF_RPC_OPEN)
+        call_remove(grpc, call);
+    return call;
+}
+
+/* ---- connections --------------------------------------------------------- */
+
+static void move(struct hf_grpc *grpc, enum grpc_state to)
+{
+    hf_assert(moves[grpc->state] & TO(to));
+    hf_assert((grpc->channel != NULL) == (to != WAITING));
+    grpc->state = to;
+}
+
+static void disconnect(struct hf_grpc *grpc)
+{
+    if (grpc->channel)
+        grpc->channel->ops->close(grpc->channel);
+    grpc->channel = NULL;
+    for (struct hf_rpc *call = grpc->calls; call; call = call->next) {
+        if (call->end != HF_RPC_OPEN)
+            continue;
+        call->stream = -1;
+        if (!call->why[0])
+            snprintf(call->why, sizeof(call->why), "%.255s", grpc->why);
+        hf_rpc_close(call, false);
+        hf_rpc_set_ready(&grpc->ready, call);
+    }
+}
+
+/* Go on with the next member; after a whole round without success, later. */
+void hf_grpc_fail(struct hf_grpc *grpc, const char *why, struct hf_time now)
+{
+    size_t count = hf_grpc_endpoint_count(grpc);
+    uint64_t seed = (uint64_t)now.ns;
+    struct hf_span pause = {0};
+
+    hf_endpoint_describe(&grpc->member, why, grpc->why, sizeof(grpc->why));
+    disconnect(grpc);
+    if (!grpc->is_side)
+        grpc->dialer->ops->refresh(grpc->dialer);
+    if (++grpc->failures % count == 0)
+        pause = hf_retry_backoff(grpc->failures / count, &seed);
+    move(grpc, WAITING);
+    grpc->until = hf_time_add(now, pause);
+}
+
+static void connect_next(struct hf_grpc *grpc, struct hf_time now)
+{
+    struct hf_dialer *dialer = grpc->dialer;
+    char why[HF_CHANNEL_WHY_SIZE] = "cannot look up the name";
+
+    if (!grpc->is_side)
+        grpc->member = dialer->endpoints
+                           .at[grpc->next_endpoint++ % dialer->endpoints.count];
+    if (grpc->member.address_size)
+        grpc->channel =
+            dialer->ops->dial(dialer, &grpc->member, &grpc->ready, why);
+    if (!grpc->channel) {
+        hf_grpc_fail(grpc, why, now);
+        return;
+    }
+    move(grpc, CONNECTING);
+    grpc->until =
+        hf_time_add(now, grpc->is_side ? SIDE_CONNECT_LIMIT : CONNECT_LIMIT);
+    grpc->progress = now;
+}
+
+static void run_channel(struct hf_grpc *grpc, struct hf_time now)
+{
+    bool has_received = false;
+    enum hf_channel_state state =
+        grpc->channel->ops->run(grpc->channel, &has_received);
+
+    if (has_received) {
+        grpc->heard = now;
+        grpc->has_pinged = false;
+        grpc->failures = 0;
+    }
+    if (state == HF_CHANNEL_FAILED) {
+        hf_grpc_fail(grpc, grpc->channel->why, now);
+        return;
+    }
+    if (state == HF_CHANNEL_CONNECTING) {
+        if (hf_time_reached(grpc->until, now))
+            hf_grpc_fail(grpc, "no connection in time", now);
+        return;
+    }
+    if (grpc->state == CONNECTING) {
+        move(grpc, UP);
+        grpc->generation++;
+        grpc->term = 0;
+        grpc->heard = now;
+        grpc->has_pinged = false;
+    }
+    if (grpc->state == UP && state == HF_CHANNEL_ENDING)
+        move(grpc, ENDING);
+}
+
+/* ---- time ---------------------------------------------------------------- */
+
+struct hf_rpc *hf_grpc_oldest(const struct hf_grpc *grpc)
+{
+    struct hf_rpc *call = grpc->calls;
+
+    while (call && (call->is_stream || call->end != HF_RPC_OPEN))
+        call = call->next;
+    return call;
+}
+
+static struct hf_time ping_at(const struct hf_grpc *grpc)
+{
+    /* While calls are open, grpc_failover.c tells slow from dead. */
+    struct hf_span limit = hf_grpc_oldest(grpc) ? CALL_LIMIT : PONG_LIMIT;
+
+    return grpc->has_pinged ? hf_time_add(grpc->pinged, limit)
+                            : hf_time_add(grpc->heard, PING_AFTER);
+}
+
+/* A write that went to the old leader would be answered only after 7 s. */
+bool hf_grpc_has_new_leader(const struct hf_grpc *grpc,
+                            const struct hf_rpc *call)
+{
+    return call->term && call->term < grpc->term;
+}
+
+static struct hf_time limit_of(const struct hf_grpc *grpc,
+                               const struct hf_rpc *call)
+{
+    if (hf_grpc_has_new_leader(grpc, call))
+        return hf_time_add(hf_time_add(call->started, OVERDUE), grpc->slowest);
+    return hf_time_add(call->started,
+                       grpc->is_side ? SIDE_CALL_LIMIT : CALL_LIMIT);
+}
+
+/* End one call as lost. The others, and the connection, go on. */
+static void give_up(struct hf_grpc *grpc, struct hf_rpc *call)
+{
+    hf_endpoint_describe(&grpc->member,
+                         hf_grpc_has_new_leader(grpc, call)
+                             ? "the leader changed before it answered"
+                             : "no answer in time",
+                         call->why, sizeof(call->why));
+    grpc->channel->ops->cancel(grpc->channel, call);
+    hf_rpc_close(call, false);
+    hf_rpc_set_ready(&grpc->ready, call);
+}
+
+static void check_times(struct hf_grpc *grpc, struct hf_time now)
+{
+    struct hf_rpc *call = hf_grpc_oldest(grpc);
+
+    if (call && hf_time_reached(limit_of(grpc, call), now)) {
+        give_up(grpc, call);
+    } else if (grpc->state == ENDING && !call) {
+        hf_grpc_fail(grpc, "the connection takes no more calls", now);
+    } else if (hf_grpc_is_open(grpc) && hf_time_reached(ping_at(grpc), now)) {
+        if (grpc->has_pinged) {
+            hf_grpc_fail(grpc, "it does not answer a ping", now);
+            return;
+        }
+        grpc->channel->ops->ping(grpc->channel);
+        grpc->has_pinged = true;
+        grpc->pinged = now;
+        run_channel(grpc, now);
+    }
+}
+
+struct hf_time hf_grpc_step_at(const struct hf_grpc *grpc)
+{
+    const struct hf_rpc *call = hf_grpc_oldest(grpc);
+    struct hf_time at = grpc->until;
+
+    if (grpc->ready.first ||
+        (grpc->channel && grpc->channel->ops->has_output(grpc->channel)))
+        return (struct hf_time){0};
+    if (hf_grpc_is_open(grpc))
+        at = ping_at(grpc);
+    return call ? hf_time_min(at, limit_of(grpc, call)) : at;
+}
+
+void hf_grpc_step(struct hf_grpc *grpc, struct hf_time now)
+{
+    if (grpc->state == WAITING && hf_time_reached(grpc->until, now))
+        connect_next(grpc, now);
+    if (grpc->channel)
+        run_channel(grpc, now);
+    check_times(grpc, now);
+}
+
+/* ---- the handle ---------------------------------------------------------- */
+
+static struct hf_grpc *new_handle(struct hf_dialer *dialer)
+{
+    struct hf_grpc *grpc = calloc(1, sizeof(*grpc));
+
+    if (!grpc)
+        return NULL;
+    grpc->dialer = dialer;
+    grpc->calls_end = &grpc->calls;
+    grpc->ready.end = &grpc->ready.first;
+    grpc->probe_key = "/";
+    hf_rpc_init(&grpc->probe, "", false);
+    return grpc;
+}
+
+struct hf_grpc *hf_grpc_new(struct hf_dialer *dialer)
+{
+    struct hf_grpc *grpc = new_handle(dialer);
+
+    if (!grpc)
+        dialer->ops->close(dialer);
+    return grpc;
+}
+
+void hf_grpc_set_probe_key(struct hf_grpc *grpc, const char *key)
+{
+    grpc->probe_key = key;
+}
+
+enum hf_err hf_grpc_reload(struct hf_grpc *grpc, struct hf_error *error)
+{
+    grpc->dialer->ops->refresh(grpc->dialer);
+    return grpc->dialer->ops->reload(grpc->dialer, error);
+}
+
+int64_t hf_grpc_certificate_expires(const struct hf_grpc *grpc)
+{
+    return grpc->dialer->ops->certificate_expires(grpc->dialer);
+}
+
+size_t hf_grpc_endpoint_count(const struct hf_grpc *grpc)
+{
+    return grpc->is_side ? 1 : grpc->dialer->endpoints.count;
+}
+
+struct hf_grpc *hf_grpc_beside(const struct hf_grpc *grpc, size_t endpoint)
+{
+    struct hf_grpc *other = new_handle(grpc->dialer);
+
+    if (!other)
+        return NULL;
+    other->is_side = true;
+    other->member = grpc->dialer->endpoints.at[endpoint];
+    other->probe_key = grpc->probe_key;
+    if (hf_grpc_set_token(other, grpc->token ? grpc->token : ""))
+        return other;
+    hf_grpc_close(other);
+    return NULL;
+}
+
+void hf_grpc_close(struct hf_grpc *grpc)
+{
+    if (grpc->channel)
+        grpc->channel->ops->close(grpc->channel);
+    hf_grpc_stop_search(&grpc->search);
+
+    hf_rpc_clear(&grpc->probe);
+    if (!grpc->is_side)
+        grpc->dialer->ops->close(grpc->dialer);
+    free(grpc->token);
+    free(grpc);
+}
+
+uint64_t hf_grpc_connection(const struct hf_grpc *grpc)
+{
+    return grpc->state == UP ? grpc->generation : 0;
+}
+
+const char *hf_grpc_member(const struct hf_grpc *grpc)
+{
+    return grpc->member.authority;
+}
+
+const char *hf_grpc_why(const struct hf_grpc *grpc)
+{
+    return grpc->why;
+}
+
+void hf_grpc_leave(struct hf_grpc *grpc, const char *why, struct hf_time now)
+{
+    if (!hf_grpc_is_open(grpc))
+        return;
+    hf_grpc_fail(grpc, why, now);
+    /* All members may give the same bad answer at once, again and again. */
+    if (hf_time_reached(grpc->until, now))
+        grpc->until = hf_time_add(now, hf_span_ms(RETRY_MS));
+}
+
+bool hf_grpc_set_token(struct hf_grpc *grpc, const char *token)
+{
+    free(grpc->token);
+    grpc->token = strdup(token);
+    return grpc->token != NULL;
+}
+
+int hf_grpc_fd(const struct hf_grpc *grpc)
+{
+    return grpc->dialer->fd;
+}
+
+/* ---- calls --------------------------------------------------------------- */
+
+void hf_grpc_start(struct hf_grpc *grpc, struct hf_rpc *call,
+                   struct hf_time now)
+{
+    call->started = now;
+    call->term = grpc->term;
+    call_append(grpc, call);
+    if (grpc->state == UP && !call->out.failed) {
+        if (grpc->channel->ops->start(grpc->channel, call,
+                                      grpc->token ? grpc->token : ""))
+            return;
+        move(grpc, ENDING); /* the stream ids are used up after 2^30 calls */
+    }
+    snprintf(call->why, sizeof(call->why), "%.255s",
+             call->out.failed ? "the request is too long" : grpc->why);
+    hf_rpc_close(call, true);
+    hf_rpc_set_ready(&grpc->ready, call);
+}
+
+void hf_grpc_send(struct hf_grpc *grpc, struct hf_rpc *call)
+{
+    if (hf_grpc_is_open(grpc))
+        grpc->channel->ops->resume(grpc->channel, call);
+}
+
+struct hf_rpc *hf_grpc_any(const struct hf_grpc *grpc)
+{
+    return grpc->calls == &grpc->probe ? grpc->probe.next : grpc->calls;
+}
+
+void hf_grpc_cancel(struct hf_grpc *grpc, struct hf_rpc *call)
+{
+    struct hf_rpc **link = &grpc->ready.first;
+
+    if (hf_grpc_is_open(grpc))
+        grpc->channel->ops->cancel(grpc->channel, call);
+    call_remove(grpc, call);
+    if (!call->is_ready)
+        return;
+    while (*link != call)
+        link = &(*link)->next_ready;
+    *link = call->next_ready;
+    if (!*link)
+        grpc->ready.end = link;
+    call->is_ready = false;
+}

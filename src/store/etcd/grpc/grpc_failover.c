@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Is the member slow or dead? No time limit can tell, so it is compared with
+ * the others. See "Calls" in docs/internals/etcd-store.md.
+ */
+#include <etcd.pb-c.h>
+#include <string.h>
+
+#include "store/etcd/grpc/grpc_state.h"
+
+#define CHECK_EVERY hf_span_ms(50)
+#define PROBE_EVERY hf_span_ms(200)
+/* An election takes up to this long. No member is left sooner for another. */
+#define PATIENCE hf_span_ms(2000)
+/* The slowest call of this period adds to PATIENCE, up to SLOWEST_MAX. */
+#define SLOWEST_FOR hf_span_ms(10000)
+#define SLOWEST_MAX hf_span_ms(6000)
+
+/* Every answer of etcd begins with a short header, as field 1. 0: it has none.
+ */
+static uint64_t term_of(const struct hf_rpc *call)
+{
+    struct hf_rpc copy = *call; /* the caller takes the message later */
+    const uint8_t *data;
+    Hf__Header *header;
+    uint64_t term;
+    size_t size;
+
+    if (!hf_rpc_take(&copy, &data, &size) || size < 2 || data[0] != 0x0a ||
+        data[1] > size - 2)
+        return 0;
+    header = hf__header__unpack(NULL, data[1], data + 2);
+    term = header ? header->raft_term : 0;
+    hf__header__free_unpacked(header, NULL);
+    return term;
+}
+
+/* A member that is cut off still tells its status, but serves no keys. One that
+ * wants a login first gets the benefit of the doubt. */
+static bool shows_progress(const struct hf_rpc *call)
+{
+    return call->end == HF_RPC_ANSWERED && strstr(call->path, ".KV/") &&
+           (call->status == HF_RPC_OK ||
+            call->status == HF_RPC_UNAUTHENTICATED ||
+            call->status == HF_RPC_INVALID_ARGUMENT);
+}
+
+static void note_delay(struct hf_grpc *grpc, struct hf_time since,
+                       struct hf_time now)
+{
+    struct hf_span delay = hf_time_since(now, since);
+
+    if (delay.ns < grpc->slowest.ns &&
+        !hf_time_reached(grpc->slowest_until, now))
+        return;
+    grpc->slowest = delay.ns < SLOWEST_MAX.ns ? delay : SLOWEST_MAX;
+    grpc->slowest_until = hf_time_add(now, SLOWEST_FOR);
+}
+
+static void learn(struct hf_grpc *grpc, const struct hf_rpc *call,
+                  struct hf_time now)
+{
+    uint64_t term;
+
+    if (!shows_progress(call))
+        return;
+    grpc->progress = now;
+    term = term_of(call);
+    if (term > grpc->term)
+        grpc->term = term;
+    if (!hf_grpc_has_new_leader(grpc, call))
+        note_delay(grpc, call->started, now);
+}
+
+static void send_probe(struct hf_grpc *grpc, struct hf_time now)
+{
+    Hf__RangeRequest message;
+
+    if (grpc->state != UP || grpc->probe.link ||
+        !hf_time_reached(grpc->probe_at, now))
+        return;
+    grpc->probe_at = hf_time_add(now, PROBE_EVERY);
+    hf__range_request__init(&message);
+    message.key.data = (uint8_t *)(uintptr_t)grpc->probe_key;
+    message.key.len = strlen(grpc->probe_key);
+    hf_rpc_clear(&grpc->probe);
+    hf_rpc_init(&grpc->probe, "/etcdserverpb.KV/Range", false);
+    (void)hf_rpc_pack(&grpc->probe, &message.base);
+    grpc->probe.is_out_over = true;
+    hf_grpc_start(grpc, &grpc->probe, now);
+}
+
+void hf_grpc_stop_search(struct search *search)
+{
+    while (search->count)
+        hf_grpc_close(search->sides[--search->count]);
+    search->winner = NULL;
+}
+
+/* The member's own address takes part: perhaps only the connection is dead. */
+static void run_search(struct hf_grpc *grpc, struct hf_time now)
+{
+    struct search *search = &grpc->search;
+
+    grpc->dialer->ops->refresh(grpc->dialer);
+    while (search->count < grpc->dialer->endpoints.count) {
+        struct hf_grpc *side = hf_grpc_beside(grpc, search->count);
+
+        if (!side)
+            break;
+        search->sides[search->count++] = side;
+    }
+    for (size_t i = 0; i < search->count; i++) {
+        struct hf_grpc *side = search->sides[i];
+
+        hf_grpc_step(side, now);
+        if (hf_grpc_take_ready(side) && shows_progress(&side->probe) &&
+            !search->winner) {
+            search->winner = side;
+            search->won_at = now;
+        }
+        if (!search->winner)
+            send_probe(side, now);
+    }
+}
+
+/* Since when the oldest call, or the attempt to connect, waits; or NEVER. */
+static struct hf_time waiting_since(const struct hf_grpc *grpc)
+{
+    const struct hf_rpc *call = hf_grpc_oldest(grpc);
+
+    if (grpc->state == CONNECTING)
+        return grpc->progress;
+    return call ? call->started : HF_TIME_NEVER;
+}
+
+/* Leave a member that makes no progress, once another one does. */
+static void check_member(struct hf_grpc *grpc, struct hf_time now)
+{
+    struct search *search = &grpc->search;
+    struct hf_time since = waiting_since(grpc);
+    struct hf_time slow_at;
+
+    if (hf_time_reached(hf_time_add(since, OVERDUE), now))
+        send_probe(grpc, now);
+    if (since.ns < grpc->progress.ns)
+        since = grpc->progress;
+    slow_at = hf_grpc_is_open(grpc) ? hf_time_add(since, grpc->slowest) : since;
+    if (!hf_time_reached(hf_time_add(slow_at, OVERDUE), now)) {
+        hf_grpc_stop_search(search);
+        return;
+    }
+    hf_endpoint_describe(&grpc->member,
+                         hf_grpc_is_open(grpc) ? "no answer so far"
+                                               : "no connection so far",
+                         grpc->why, sizeof(grpc->why));
+    run_search(grpc, now);
+    if (!search->winner)
+        return;
+    if (hf_grpc_is_open(grpc)) {
+        /* After a stall of the whole cluster, all answer at about one time. */
+        if (!hf_time_reached(hf_time_add(search->won_at, PROBE_EVERY), now) ||
+            !hf_time_reached(hf_time_add(slow_at, PATIENCE), now))
+            return;
+        note_delay(grpc, since, now); /* the next one may be as slow */
+    }
+    hf_grpc_fail(grpc, "no answer in time", now);
+    grpc->next_endpoint =
+        hf_endpoints_find(&grpc->dialer->endpoints, &search->winner->member);
+    grpc->until = now;
+    hf_grpc_stop_search(search);
+}
+
+struct hf_time hf_grpc_wake_at(const struct hf_grpc *grpc)
+{
+    struct hf_time check_at = hf_time_add(waiting_since(grpc), OVERDUE);
+    struct hf_time at = hf_grpc_step_at(grpc);
+
+    if (grpc->is_side)
+        return at;
+    if (check_at.ns < grpc->check_at.ns)
+        check_at = grpc->check_at;
+    for (size_t i = 0; i < grpc->search.count; i++)
+        at = hf_time_min(at, hf_grpc_step_at(grpc->search.sides[i]));
+    return hf_time_min(hf_time_min(at, check_at),
+                       grpc->dialer->ops->resolve_at(grpc->dialer));
+}
+
+/* The next call of the caller's that is ready. */
+static struct hf_rpc *take_call(struct hf_grpc *grpc, struct hf_time now)
+{
+    struct hf_rpc *call;
+
+    do {
+        call = hf_grpc_take_ready(grpc);
+        if (call)
+            learn(grpc, call, now);
+    } while (call == &grpc->probe);
+    return call;
+}
+
+struct hf_rpc *hf_grpc_next(struct hf_grpc *grpc, struct hf_time now)
+{
+    struct hf_rpc *call = take_call(grpc, now);
+
+    if (call)
+        return call;
+    hf_grpc_step(grpc, now);
+    call = take_call(grpc, now);
+    if (call || grpc->is_side)
+        return call;
+    if (grpc->dialer->ops->resolve(grpc->dialer, now)) {
+        hf_grpc_stop_search(&grpc->search);
+        grpc->failures = 0;
+        if (grpc->state == WAITING)
+            grpc->until = now;
+    }
+    grpc->check_at = hf_time_add(now, CHECK_EVERY);
+    check_member(grpc, now);
+    return take_call(grpc, now);
+}

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Reads all lease records about once a minute, in case the watch of cache.c has
+ * missed something. Less often it also reads all keys: those on a backing lease
+ * without a record were left by an arbiter that died while it ended a lease.
+ *
+ * All pages are read at one revision. Otherwise a lease that begins between two
+ * of them would look like such a leftover.
+ */
+#include "store/etcd/lease/sweep.h"
+
+#include <string.h>
+
+#include "store/etcd/lease/lease.h"
+#include "store/etcd/lease/renew.h"
+#include "store/etcd/lease/timekeeper.h"
+#include "store/etcd/pb.h"
+#include "store/etcd/state.h"
+#include "store/etcd/task.h"
+#include "store/etcd/txn/txn_read.h"
+#include "store/etcd/watch/cache.h"
+#include "store/etcd/watch/sample.h"
+
+enum {
+    PAGE = 500,
+    PAUSE = 9,      /* after a page, as a multiple of the time that it took */
+    KEYS_PAUSE = 20 /* the same after all keys */
+};
+
+#define SWEEP_EVERY hf_span_ms(60000)
+#define SWEEP_SOON hf_span_ms(1000)
+
+void hf_etcd_sweep_soon(struct hf_etcd *etcd)
+{
+    etcd->sweep.keys_at =
+        hf_time_min(etcd->sweep.keys_at, hf_time_add(etcd->now, SWEEP_SOON));
+}
+
+static void stop(struct hf_etcd_sweep *sweep)
+{
+    sweep->step = HF_SWEEP_IDLE;
+    sweep->task = NULL; /* its answer is ignored */
+    hf_table_clear(&sweep->backings);
+    hf_table_clear(&sweep->changed);
+}
+
+void hf_etcd_sweep_abort(struct hf_etcd *etcd)
+{
+    struct hf_task *task;
+
+    if (etcd->sweep.step != HF_SWEEP_IDLE)
+        hf_etcd_sweep_soon(etcd);
+    stop(&etcd->sweep);
+    while ((task = hf_task_take(&etcd->sweep.served)))
+        hf_task_again(etcd, task);
+}
+
+static void begin(struct hf_etcd *etcd)
+{
+    struct hf_etcd_sweep *sweep = &etcd->sweep;
+    struct hf_task *task;
+
+    sweep->step = HF_SWEEP_LEASES;
+    sweep->number++;
+    sweep->revision = sweep->after_size = 0;
+    sweep->began = sweep->page_at = etcd->now;
+    sweep->leases_at = hf_time_add(etcd->now, SWEEP_EVERY);
+    sweep->reads_keys = hf_time_reached(sweep->keys_at, etcd->now);
+    if (sweep->reads_keys)
+        sweep->keys_at = HF_TIME_NEVER;
+    while ((task = hf_task_take(&sweep->waiting)))
+        hf_task_append(&sweep->served, task);
+}
+
+static const char *area_of(const struct hf_etcd_sweep *sweep)
+{
+    return sweep->step == HF_SWEEP_LEASES ? "lease/" : "kv/";
+}
+
+static void read_page(struct hf_etcd *etcd)
+{
+    struct hf_etcd_sweep *sweep = &etcd->sweep;
+    struct hf_build build;
+    Hf__TxnRequest *txn = hf_build_guarded(etcd, &build, 1);
+    Hf__RangeRequest *range;
+
+    sweep->task = txn ? hf_task_new(etcd, HF_TASK_SWEEP, "") : NULL;
+    if (!sweep->task) {
+        hf_etcd_sweep_abort(etcd);
+        return;
+    }
+    /* With values: without, etcd 3.7 answers from an index that has no leases.
+     */
+    txn->success[txn->n_success++] = hf_build_area(&build, area_of(sweep));
+    range = txn->success[0]->range;
+    range->key =
+        hf_build_key(&build, area_of(sweep),
+                     (struct hf_bytes){sweep->after, sweep->after_size});
+    range->key.len++; /* with its NUL, it is the next key */
+    range->revision = (int64_t)sweep->revision;
+    range->limit = PAGE;
+    sweep->task->narrowed = !sweep->is_wide && hf_etcd_narrow(etcd, range);
+    hf_task_send_txn(etcd, sweep->task, txn);
+}
+
+struct hf_time hf_etcd_sweep_tend(struct hf_etcd *etcd)
+{
+    struct hf_etcd_sweep *sweep = &etcd->sweep;
+    struct hf_time at = hf_time_min(sweep->leases_at, sweep->keys_at);
+
+    if (sweep->waiting.first && sweep->step == HF_SWEEP_KEYS)
+        hf_etcd_sweep_abort(etcd);
+    if (sweep->step == HF_SWEEP_IDLE) {
+        if (!sweep->waiting.first && !hf_time_reached(at, etcd->now))
+            return at;
+        begin(etcd);
+    }
+    if (!sweep->task && (sweep->waiting.first || sweep->served.first ||
+                         hf_time_reached(sweep->page_at, etcd->now)))
+        read_page(etcd);
+    return sweep->task ? HF_TIME_NEVER : sweep->page_at;
+}
+
+/* ---- answers ------------------------------------------------------------- */
+
+/* False: no memory. */
+static bool take_record(struct hf_etcd *etcd, const Hf__KeyValue *kv)
+{
+    struct hf_etcd_sweep *sweep = &etcd->sweep;
+    uint64_t backing = (uint64_t)kv->lease;
+    struct hf_record record;
+    bool is_record = hf_etcd_record(etcd, kv, &record);
+
+    hf_etcd_sample(etcd, kv);
+    if (!backing)
+        return true;
+    if (sweep->step == HF_SWEEP_LEASES) {
+        struct hf_etcd_lease *lease = hf_etcd_lease_seen(etcd, kv);
+
+        if (lease)
+            lease->sweep = sweep->number;
+    } else if (!hf_table_find(&sweep->backings, backing)) {
+        hf_etcd_revoke_send(etcd, is_record ? record.lease : backing << 16,
+                            NULL);
+    } else if (sweep->fills_cache && is_record) {
+        hf_etcd_cache_fill(etcd, &record);
+    }
+    return !sweep->reads_keys || hf_table_add(&sweep->backings, backing, etcd);
+}
+
+static void leases_were_read(struct hf_etcd *etcd)
+{
+    struct hf_etcd_sweep *sweep = &etcd->sweep;
+    const struct hf_etcd_lease *lease;
+    struct hf_task *task;
+    size_t at = 0;
+
+    while ((lease = hf_table_next(&etcd->leases, &at))) {
+        size_t count = etcd->leases.count;
+
+        if (lease->changed && lease->sweep != sweep->number)
+            hf_etcd_lease_absent(etcd, lease->id, sweep->revision);
+        at -= count - etcd->leases.count;
+    }
+    while ((task = hf_task_take(&sweep->served)))
+        hf_etcd_show_all(etcd, task);
+    sweep->keeps_alive = false;
+    sweep->step = HF_SWEEP_KEYS;
+    sweep->after_size = 0;
+    if (!sweep->reads_keys)
+        stop(sweep);
+}
+
+static struct hf_time after(const struct hf_etcd *etcd, struct hf_time began,
+                            int64_t factor)
+{
+    return hf_time_add(
+        etcd->now,
+        (struct hf_span){factor * hf_time_since(etcd->now, began).ns});
+}
+
+static void keys_were_read(struct hf_etcd *etcd)
+{
+    struct hf_etcd_sweep *sweep = &etcd->sweep;
+    struct hf_time at = after(etcd, sweep->began, KEYS_PAUSE);
+
+    sweep->keys_at = hf_time_min(
+        sweep->keys_at, at.ns > sweep->leases_at.ns ? at : sweep->leases_at);
+    sweep->fills_cache = false;
+    stop(sweep);
+}
+
+static bool take_page(struct hf_etcd *etcd, const Hf__RangeResponse *page)
+{
+    struct hf_etcd_sweep *sweep = &etcd->sweep;
+    size_t skip = strlen(etcd->prefix) + strlen(area_of(sweep));
+
+    for (size_t i = 0; i < page->n_kvs; i++) {
+        if (!take_record(etcd, page->kvs[i]))
+            return false;
+    }
+    if (sweep->step == HF_SWEEP_LEASES && sweep->keeps_alive)
+        hf_etcd_keep_alive(etcd, page);
+    if (page->n_kvs == PAGE) {
+        ProtobufCBinaryData last = page->kvs[PAGE - 1]->key;
+
+        if (last.len - skip > sizeof(sweep->after))
+            return false;
+        sweep->after_size = last.len - skip;
+        memcpy(sweep->after, last.data + skip, sweep->after_size);
+    } else if (sweep->step == HF_SWEEP_LEASES) {
+        leases_were_read(etcd);
+    } else {
+        keys_were_read(etcd);
+    }
+    return true;
+}
+
+void hf_etcd_sweep_answer(struct hf_etcd *etcd, struct hf_task *task)
+{
+    struct hf_etcd_sweep *sweep = &etcd->sweep;
+
+    if (task == sweep->task) {
+        const Hf__TxnResponse *answer = hf_task_guarded_answer(etcd, task);
+        const Hf__RangeResponse *page =
+            answer ? hf_etcd_range_at(answer, 0) : NULL;
+
+        sweep->task = NULL;
+        sweep->page_at = hf_time_min(after(etcd, task->since, PAUSE),
+                                     hf_time_add(etcd->now, SWEEP_SOON));
+        if (!sweep->revision)
+            sweep->revision = task->revision;
+        sweep->is_wide = page && task->narrowed && page->n_kvs < PAGE;
+        if (!page || (!sweep->is_wide && !take_page(etcd, page)))
+            hf_etcd_sweep_abort(etcd);
+    }
+    hf_task_free(task);
+}

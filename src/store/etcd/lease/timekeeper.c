@@ -1,0 +1,308 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The handle that wrote the record of a lease last is its timekeeper: it has
+ * the revision of that write and a timer, and it alone ends the lease. The
+ * rules have the numbers of docs/internals/etcd-store.md. If one is left out,
+ * two clients can hold a key.
+ */
+#include "store/etcd/lease/timekeeper.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "base/field.h"
+#include "store/etcd/lease/heartbeat.h"
+#include "store/etcd/lease/lease.h"
+#include "store/etcd/lease/sweep.h"
+#include "store/etcd/pb.h"
+#include "store/etcd/seal/last_seen.h"
+#include "store/etcd/state.h"
+#include "store/etcd/task.h"
+#include "store/etcd/txn/txn_read.h"
+#include "store/etcd/txn/txn_use.h"
+
+enum { RECORD_VERSION = 2, RECORD_SIZE = 128 };
+
+#define RETRY_AFTER hf_span_ms(1000)
+
+/* ---- the record ---------------------------------------------------------- */
+
+struct record {
+    uint32_t version;
+    int64_t ttl_ms;
+    uint64_t keeper; /* 0: the lease is fixed, and everybody keeps its time */
+};
+
+static const struct hf_field fields[] = {
+    HF_FIELD(struct record, version, U32, ALWAYS),
+    HF_FIELD(struct record, ttl_ms, I64, ALWAYS),
+    HF_FIELD(struct record, keeper, DECIMAL, ALWAYS),
+    HF_FIELD_END,
+};
+
+Hf__Op *hf_build_lease_put(struct hf_build *build,
+                           const struct hf_etcd_lease *lease)
+{
+    char *value = hf_build_take(build, RECORD_SIZE);
+    int size =
+        snprintf(value, RECORD_SIZE,
+                 "{\"version\":%d,\"ttl_ms\":%lld,\"keeper\":\"%llu\"}",
+                 RECORD_VERSION, (long long)lease->ttl_ms,
+                 lease->is_fixed ? 0 : (unsigned long long)build->etcd->name);
+
+    return hf_build_put(build, hf_build_lease_key(build, "lease/", lease->id),
+                        (ProtobufCBinaryData){(size_t)size, (uint8_t *)value},
+                        lease->id);
+}
+
+static void set_record(struct hf_etcd_lease *lease, uint64_t changed,
+                       struct hf_etcd_peer *keeper)
+{
+    if (lease->keeper)
+        lease->keeper->leases--;
+    if (keeper)
+        keeper->leases++;
+    lease->keeper = keeper;
+    lease->changed = changed;
+    lease->kept = 0;
+    lease->has_lapsed = false;
+}
+
+/* ---- timers -------------------------------------------------------------- */
+
+void hf_etcd_set_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
+                       struct hf_time at)
+{
+    hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer, at);
+}
+
+/* A hundredth more than the TTL, because two clocks differ in their rates. */
+static void count_from(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
+                       struct hf_time start)
+{
+    struct hf_span ttl = hf_span_ms(lease->ttl_ms);
+
+    ttl.ns += ttl.ns / 100;
+    hf_etcd_set_timer(etcd, lease, hf_time_add(start, ttl));
+}
+
+/* Not from etcd->now: the process may have been paused between reading the
+ * clock and reading the socket. */
+void hf_etcd_restart_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
+{
+    count_from(etcd, lease, etcd->sys->steady(etcd->sys));
+}
+
+static void look_later(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
+{
+    hf_etcd_set_timer(etcd, lease, hf_time_add(etcd->now, RETRY_AFTER));
+}
+
+/* Rule 1: only the answer to its own write makes a handle the timekeeper. */
+void hf_etcd_lease_written(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
+                           const struct hf_task *task)
+{
+    /* Answers may come in another order than that of the commits. */
+    if (task->revision < lease->changed)
+        return;
+    set_record(lease, task->revision, NULL);
+    lease->kept = lease->is_fixed ? 0 : task->revision;
+    lease->version = ++etcd->versions;
+    hf_etcd_restart_timer(etcd, lease);
+}
+
+struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
+                                         const Hf__KeyValue *kv)
+{
+    uint64_t changed = (uint64_t)kv->mod_revision;
+    struct hf_etcd_lease *lease;
+    struct record record;
+    hf_lease_id id;
+
+    if (!hf_etcd_id_of(etcd, kv, "lease/", &id))
+        return NULL;
+    lease = hf_etcd_lease_find(etcd, id);
+    if (lease && (changed <= lease->changed || hf_etcd_is_private(lease)))
+        return lease;
+    /* A record that cannot be read never lapses, and is not ours to judge. */
+    if (hf_field_decode(fields, (const char *)kv->value.data, kv->value.len,
+                        &record, NULL) ||
+        record.version != RECORD_VERSION || record.ttl_ms <= 0 ||
+        record.ttl_ms > INT32_MAX)
+        return NULL;
+    if (!lease)
+        lease = hf_etcd_lease_add(etcd, id);
+    if (!lease)
+        return NULL;
+    lease->ttl_ms = record.ttl_ms;
+    hf_etcd_set_timer(etcd, lease, HF_TIME_NEVER);
+    lease->is_fixed = !record.keeper;
+    set_record(lease, changed,
+               lease->is_fixed ? NULL : hf_etcd_peer(etcd, record.keeper));
+    if (lease->is_fixed) {
+        hf_etcd_restart_timer(etcd, lease);
+    } else {
+        hf_etcd_last_seen_ttl(etcd, lease->ttl_ms);
+        look_later(etcd, lease); /* by then it should have a timekeeper */
+    }
+    return lease;
+}
+
+void hf_etcd_lease_absent(struct hf_etcd *etcd, hf_lease_id id,
+                          uint64_t revision)
+{
+    const struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, id);
+
+    if (lease && lease->changed <= revision && !lease->is_moving &&
+        !hf_etcd_is_private(lease))
+        hf_etcd_lease_drop(etcd, id);
+}
+
+int64_t hf_etcd_longest_ttl_ms(const struct hf_etcd *etcd)
+{
+    const struct hf_etcd_lease *lease;
+    int64_t longest = 0;
+    size_t at = 0;
+
+    while ((lease = hf_table_next(&etcd->leases, &at))) {
+        /* A first grant may be committed, but not answered yet. */
+        if (!lease->is_fixed &&
+            (lease->is_moving || !hf_etcd_is_private(lease)) &&
+            lease->ttl_ms > longest)
+            longest = lease->ttl_ms;
+    }
+    return longest;
+}
+
+/* ---- expiry and adoption ------------------------------------------------- */
+
+/* Its timer has run out. True: etcd has to end it, or we adopt it. */
+static bool take_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
+{
+    if (lease->is_moving) {
+        look_later(etcd, lease);
+        return false;
+    }
+    if (hf_etcd_is_private(lease)) {
+        hf_etcd_lease_recycle(etcd, lease);
+        return false;
+    }
+    if (!lease->changed) { /* if it has a record after all, we will see that */
+        hf_etcd_lease_drop(etcd, lease->id);
+        return false;
+    }
+    if (lease->kept || lease->is_fixed) {
+        /* Rule 4: first stop being its timekeeper. */
+        lease->has_lapsed = true;
+        lease->kept = 0;
+    } else if (lease->keeper && !lease->keeper->is_dead) {
+        return false;
+    }
+    look_later(etcd, lease); /* unless the answer says otherwise */
+    return lease->has_lapsed || !etcd->has_alarm;
+}
+
+/* Rules 4 and 5: delete or write the record if it still has that revision. */
+static Hf__Op *end_or_adopt(struct hf_build *build,
+                            const struct hf_etcd_lease *lease)
+{
+    ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", lease->id);
+    Hf__TxnRequest *txn = hf_build_txn(build, 1, 2, 1);
+
+    hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
+                HF__COMPARE_RESULT__COMPARE_EQUAL, lease->changed);
+    /* Tells the other handles, in case we die before we have revoked it. */
+    if (lease->has_lapsed && !build->etcd->has_alarm)
+        txn->success[txn->n_success++] =
+            hf_build_put(build, hf_build_lease_key(build, "ended/", lease->id),
+                         (ProtobufCBinaryData){0, NULL}, lease->id);
+    txn->success[txn->n_success++] = lease->has_lapsed
+                                         ? hf_build_delete(build, key)
+                                         : hf_build_lease_put(build, lease);
+    txn->failure[txn->n_failure++] = hf_build_range(build, key);
+    return hf_build_txn_op(build, txn);
+}
+
+static struct hf_time next_timer(const struct hf_etcd *etcd)
+{
+    return hf_time_min(hf_timers_next(&etcd->timers[0]),
+                       hf_timers_next(&etcd->timers[1]));
+}
+
+/* Sessions and fixed leases take turns, so that very many of one kind do not
+ * hold up the other. */
+static struct hf_timer *ring(struct hf_etcd *etcd, bool is_fixed)
+{
+    if (!hf_time_reached(hf_timers_next(&etcd->timers[is_fixed]), etcd->now))
+        is_fixed = !is_fixed;
+    return hf_timers_ring(&etcd->timers[is_fixed], etcd->now, UINT64_MAX);
+}
+
+/* One page at a time, so that renewals never wait behind much of this. A timer
+ * that is looked at late does no harm. */
+struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
+{
+    struct hf_timer *timer;
+    struct hf_build build;
+    struct hf_task *task;
+    Hf__TxnRequest *txn;
+
+    if (etcd->has_timers_out || etcd->revokes > HF_ETCD_REVOKES_MAX)
+        return HF_TIME_NEVER;
+    if (!hf_time_reached(next_timer(etcd), etcd->now))
+        return next_timer(etcd);
+    txn = hf_build_guarded(etcd, &build, HF_ETCD_TOGETHER_MAX);
+    task = hf_task_new(etcd, HF_TASK_TIMERS, "");
+    if (task)
+        task->uses = calloc(HF_ETCD_TOGETHER_MAX, sizeof(*task->uses));
+    if (!txn || !task || !task->uses) {
+        hf_task_free(task);
+        return hf_time_add(etcd->now, RETRY_AFTER);
+    }
+    while (task->use_count < HF_ETCD_TOGETHER_MAX &&
+           etcd->revokes <= HF_ETCD_REVOKES_MAX &&
+           (timer = ring(etcd, task->use_count % 2))) {
+        struct hf_etcd_lease *lease = (struct hf_etcd_lease *)timer;
+
+        if (!take_timer(etcd, lease))
+            continue;
+        txn->success[txn->n_success++] = end_or_adopt(&build, lease);
+        task->uses[task->use_count++] = (struct hf_etcd_use){
+            .lease = lease->id,
+            .kind = lease->has_lapsed ? HF_USE_EXPIRE : HF_USE_ADOPT};
+    }
+    etcd->has_timers_out = task->use_count > 0;
+    if (etcd->has_timers_out)
+        hf_task_send_txn(etcd, task, txn);
+    else
+        hf_task_free(task);
+    return next_timer(etcd);
+}
+
+void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
+{
+    const Hf__TxnResponse *answer = hf_task_guarded_answer(etcd, task);
+
+    etcd->has_timers_out = false;
+    for (size_t i = 0; i < task->use_count; i++) {
+        const struct hf_etcd_use *use = &task->uses[i];
+        struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, use->lease);
+        const Hf__TxnResponse *child = hf_etcd_txn_at(answer, i);
+        const Hf__RangeResponse *now =
+            child ? hf_etcd_range_at(child, 0) : NULL;
+
+        if (!child) {
+            hf_etcd_sweep_soon(etcd);
+        } else if (use->kind == HF_USE_EXPIRE && child->succeeded) {
+            /* The record is gone, by us: only now may the keys go. */
+            hf_etcd_lease_drop(etcd, use->lease);
+            hf_etcd_revoke_send(etcd, use->lease, NULL);
+        } else if (child->succeeded && lease) {
+            hf_etcd_lease_written(etcd, lease, task);
+        } else if (now &&
+                   (!now->n_kvs || !hf_etcd_lease_seen(etcd, now->kvs[0]))) {
+            hf_etcd_lease_absent(etcd, use->lease, task->revision);
+        }
+    }
+    hf_task_free(task);
+}

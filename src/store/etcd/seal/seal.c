@@ -1,0 +1,367 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The record of the store, and the verdict on what cluster.c has read. If data
+ * was lost, revisions may repeat. Then epoch_min is raised above every epoch
+ * that is known, first in the state file and then in the record. That seals the
+ * store until an operator advances the epoch.
+ */
+#include "store/etcd/seal/seal.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/field.h"
+#include "store/etcd/lease/lease.h"
+#include "store/etcd/pb.h"
+#include "store/etcd/seal/cluster.h"
+#include "store/etcd/seal/last_seen.h"
+#include "store/etcd/state.h"
+#include "store/etcd/watch/cache.h"
+#include "store/etcd/watch/watch.h"
+
+/* Higher than those of smaller stores, so that tokens rise when a team moves
+ * here. */
+enum { RECORD_VERSION = 2, FIRST_EPOCH = 1000, RECORD_SIZE = 2048 };
+
+/* A member may count what it is just executing in one number and not yet in the
+ * other. */
+enum { AHEAD_MARGIN = 2 };
+
+struct record {
+    uint32_t version;
+    struct hf_store_identity identity;
+    uint8_t secret[HF_ETCD_SECRET_SIZE];
+    uint64_t cluster;
+    /*
+     * How far the log of etcd was ahead of its revisions when this was written.
+     * This only grows: leases are in the log, too. A snapshot that is restored
+     * keeps its revision and gets a new log.
+     */
+    int64_t log_ahead;
+    struct hf_etcd_member *members;
+    size_t member_count;
+    struct hf_etcd_seal seal;
+};
+
+static const struct hf_field member_fields[] = {
+    HF_FIELD(struct hf_etcd_member, id, DECIMAL, ALWAYS), HF_FIELD_END};
+
+static const struct hf_field fields[] = {
+    HF_FIELD(struct record, version, U32, ALWAYS),
+    HF_FIELD_AS("id", struct record, identity.id, HEX, ALWAYS),
+    HF_FIELD_AS("epoch_min", struct record, identity.epoch_min, U32, ALWAYS),
+    HF_FIELD(struct record, secret, HEX, ALWAYS),
+    HF_FIELD(struct record, cluster, DECIMAL, ALWAYS),
+    HF_FIELD(struct record, log_ahead, I64, ALWAYS),
+    HF_FIELD_AS("failed", struct record, seal.failed, TEXT, OPTIONAL),
+    HF_FIELD_AS("witness", struct record, seal.last_seen, U32, OPTIONAL),
+    HF_FIELD_AS("ttl_ms", struct record, seal.ttl_ms, I64, OPTIONAL),
+    HF_FIELD_LIST_AS("members", struct record, members, member_count, ALWAYS,
+                     member_fields),
+    HF_FIELD_END};
+
+/* ---- the record of the store --------------------------------------------- */
+
+static enum hf_err decode(const Hf__KeyValue *kv, struct record *record,
+                          struct hf_error *error)
+{
+    enum hf_err err = hf_field_decode(fields, (const char *)kv->value.data,
+                                      kv->value.len, record, error);
+
+    if (!err && record->version != RECORD_VERSION)
+        err = hf_error_set(
+            error, HF_ERR_DAMAGED,
+            "the store has format %u, but this arbiter needs format %d; use "
+            "the Holdfast that wrote it, or a new --etcd-prefix",
+            record->version, RECORD_VERSION);
+    if (err)
+        free(record->members);
+    return err;
+}
+
+ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
+                                           uint32_t epoch_min)
+{
+    const struct hf_etcd *etcd = build->etcd;
+    struct record record = {
+        .version = RECORD_VERSION,
+        .identity = etcd->last_seen.memory.identity,
+        .cluster = etcd->cluster,
+        .log_ahead = etcd->log_ahead,
+        .members = (struct hf_etcd_member *)(uintptr_t)etcd->members,
+        .member_count = etcd->member_count,
+    };
+    ProtobufCBinaryData value = {0, NULL};
+    struct hf_buf text = HF_BUF_INIT(RECORD_SIZE);
+
+    memcpy(record.secret, etcd->secret, sizeof(record.secret));
+    if (epoch_min) {
+        record.identity.epoch_min = epoch_min;
+    } else {
+        record.identity = etcd->round.identity;
+        record.seal = etcd->round.seal;
+    }
+    if (!hf_field_encode(fields, &record, &text)) {
+        value.data = hf_build_take(build, text.size);
+        value.len = text.size;
+        memcpy(value.data, text.data, text.size);
+    }
+    hf_buf_clear(&text);
+    return value;
+}
+
+/* ---- checks -------------------------------------------------------------- */
+
+static size_t common_members(const struct hf_etcd *etcd,
+                             const struct record *record)
+{
+    size_t common = 0;
+
+    for (size_t i = 0; i < record->member_count; i++) {
+        for (size_t j = 0; j < etcd->member_count; j++)
+            common += etcd->members[j].id == record->members[i].id;
+    }
+    return common;
+}
+
+/* Compare the cluster with its own record. Returns what has failed, or NULL. */
+static const char *check_record(const struct hf_etcd *etcd,
+                                const struct record *record)
+{
+    const struct hf_etcd_round *round = &etcd->round;
+
+    if (record->cluster != etcd->cluster)
+        return "cluster-id: the data was restored or copied into another etcd "
+               "cluster";
+    /* Members change lawfully under a connection that stays open. */
+    if (round->passed_on != etcd->connection &&
+        2 * common_members(etcd, record) <= record->member_count)
+        return "members: half or more of the members are gone, as after "
+               "--force-new-cluster";
+    if (round->applied - (int64_t)round->revision + AHEAD_MARGIN <
+        record->log_ahead)
+        return "log: the log of etcd is too short for its data, so a snapshot "
+               "was restored";
+    return NULL;
+}
+
+static bool is_same_store(const struct hf_etcd *etcd,
+                          const struct record *record)
+{
+    return memcmp(etcd->last_seen.memory.identity.id, record->identity.id,
+                  sizeof(record->identity.id)) == 0;
+}
+
+/* Compare it with what this handle remembers. */
+static const char *check_memory(const struct hf_etcd *etcd,
+                                const struct record *record)
+{
+    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+    const struct hf_etcd_round *round = &etcd->round;
+
+    /* What was lost in earlier epochs can do no harm. */
+    if (record->identity.epoch_min > memory->identity.epoch_min)
+        return NULL;
+    if (!is_same_store(etcd, record))
+        return "lineage: this is not the store that an arbiter has used before";
+    if (record->identity.epoch_min < memory->identity.epoch_min)
+        return "epoch: an arbiter remembers a later epoch or seal, so older "
+               "data was restored";
+    if (round->revision < round->revision_seen)
+        return "revision: an arbiter has seen a later revision, so older data "
+               "was restored";
+    if (round->is_commit_lost)
+        return "commit: a change that etcd had acknowledged is gone";
+    if (round->heartbeat < memory->heartbeat)
+        return "heartbeat: the last heartbeat of an arbiter is gone, so older "
+               "data was restored";
+    return NULL;
+}
+
+/* ---- verdicts ------------------------------------------------------------ */
+
+static void remember_seal(struct hf_etcd *etcd, const char *failed,
+                          uint32_t epoch_min)
+{
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+
+    if (memory->identity.epoch_min < epoch_min)
+        memory->identity.epoch_min = epoch_min;
+    if (memory->identity.epoch_min) /* otherwise see judge_record */
+        memory->identity.epoch_min++;
+    snprintf(memory->failed, sizeof(memory->failed), "%s", failed);
+    snprintf(etcd->notice, sizeof(etcd->notice),
+             "sealing the store: failed check %s", failed);
+    hf_etcd_last_seen_save(etcd);
+}
+
+void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
+{
+    char failed[HF_ETCD_FAILED_SIZE];
+    va_list arguments;
+
+    if (etcd->checks.failed[0] || etcd->last_seen.memory.failed[0])
+        return;
+    va_start(arguments, format);
+    vsnprintf(failed, sizeof(failed), format, arguments);
+    va_end(arguments);
+    remember_seal(etcd, failed, 0);
+    hf_etcd_doubt(etcd);
+}
+
+/* The record that is written next has the seal that is remembered. */
+static void plan_seal(struct hf_etcd *etcd)
+{
+    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+    struct hf_etcd_seal *seal = &etcd->round.seal;
+
+    etcd->round.identity.epoch_min = memory->identity.epoch_min;
+    memcpy(seal->failed, memory->failed, sizeof(seal->failed));
+    seal->last_seen = memory->open_epoch;
+    if (seal->ttl_ms < memory->ttl_ms)
+        seal->ttl_ms = memory->ttl_ms;
+}
+
+/* What the handle knows about leases and revisions may not be true any more.
+ * A backing lease that was empty may be gone, or have its old keys again. */
+static void forget_data(struct hf_etcd *etcd)
+{
+    hf_etcd_leases_clear(etcd);
+    etcd->compact_to = etcd->compact_now = 0;
+    hf_etcd_cache_reset(etcd);
+    hf_etcd_watch_refuse_all(etcd);
+}
+
+/* The memory starts again with each epoch. */
+static void adopt(struct hf_etcd *etcd, const struct record *record,
+                  const Hf__KeyValue *kv)
+{
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+
+    if (memory->identity.epoch_min && !record->seal.failed[0] &&
+        !is_same_store(etcd, record))
+        snprintf(etcd->notice, sizeof(etcd->notice),
+                 "this is another store than before, with a later epoch; if "
+                 "other arbiters still use the former one, two jobs can hold "
+                 "one key");
+    if (record->seal.failed[0] || etcd->round.passed_on != etcd->connection) {
+        forget_data(etcd);
+        etcd->revision = etcd->round.revision;
+    }
+    memory->identity = record->identity;
+    memory->failed[0] = '\0';
+    memory->heartbeat = memory->commit.revision = 0;
+    hf_etcd_last_seen_put(
+        etcd, "", (struct hf_bytes){"store", 5},
+        (struct hf_bytes){(const char *)kv->value.data, kv->value.len},
+        (uint64_t)kv->mod_revision);
+}
+
+/* The handle may use the store now. */
+static void know(struct hf_etcd *etcd, const struct record *record,
+                 const Hf__KeyValue *kv)
+{
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+    const struct hf_etcd_seal *seal = &record->seal;
+    int64_t ttl_ms =
+        seal->ttl_ms > memory->ttl_ms ? seal->ttl_ms : memory->ttl_ms;
+    bool is_new = memory->failed[0] ||
+                  record->identity.epoch_min > memory->identity.epoch_min;
+
+    if (is_new)
+        adopt(etcd, record, kv);
+    if (!seal->failed[0]) {
+        is_new |= memory->open_epoch != record->identity.epoch_min;
+        memory->open_epoch = record->identity.epoch_min;
+        etcd->lost_leases_end = (struct hf_time){0};
+    } else if (is_new || !etcd->checks.failed[0]) {
+        /* A hundredth more, because clocks differ in their rates. */
+        etcd->lost_leases_end =
+            hf_time_add(hf_time_add(etcd->now, hf_span_ms(ttl_ms)),
+                        hf_span_ms(ttl_ms / 100));
+    }
+    if (is_new)
+        hf_etcd_last_seen_save(etcd);
+    etcd->identity = record->identity;
+    etcd->identity_revision = (uint64_t)kv->mod_revision;
+    memcpy(etcd->checks.failed, seal->failed, sizeof(seal->failed));
+    etcd->checks.witness_here = memory->open_epoch;
+    etcd->checks.witness_sealer = seal->last_seen;
+    etcd->checks.members = (uint32_t)etcd->member_count;
+}
+
+static enum hf_etcd_verdict judge_record(struct hf_etcd *etcd,
+                                         const struct record *record,
+                                         const Hf__KeyValue *kv)
+{
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+    const char *failed = check_record(etcd, record);
+
+    /* A check has failed before this handle had read any record. */
+    if (memory->failed[0] && !memory->identity.epoch_min) {
+        memory->identity.epoch_min = record->identity.epoch_min + 1;
+        hf_etcd_last_seen_save(etcd); /* or a restart would seal once more */
+    }
+    memcpy(etcd->secret, record->secret, sizeof(etcd->secret));
+    etcd->round.identity = record->identity;
+    etcd->round.seal = record->seal;
+    if (memory->failed[0] &&
+        record->identity.epoch_min < memory->identity.epoch_min) {
+        plan_seal(etcd);
+        return HF_VERDICT_WRITE;
+    }
+    if (!failed && !memory->failed[0])
+        failed = check_memory(etcd, record);
+    if (failed) {
+        remember_seal(etcd, failed, record->identity.epoch_min);
+        plan_seal(etcd);
+        return HF_VERDICT_WRITE;
+    }
+    if (record->member_count != etcd->member_count ||
+        common_members(etcd, record) != etcd->member_count)
+        return HF_VERDICT_WRITE;
+    know(etcd, record, kv);
+    return HF_VERDICT_USE;
+}
+
+enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
+                                   struct hf_error *error)
+{
+    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+    struct hf_etcd_round *round = &etcd->round;
+    enum hf_etcd_verdict verdict;
+    struct record record;
+
+    if (kv) {
+        if (decode(kv, &record, error)) {
+            etcd->is_unusable = true;
+            return HF_VERDICT_ERROR;
+        }
+        verdict = judge_record(etcd, &record, kv);
+        free(record.members);
+        return verdict;
+    }
+    if (etcd->sys->random(etcd->sys, round->identity.id,
+                          sizeof(round->identity.id))) {
+        (void)hf_error_set(error, HF_ERR_UNAVAILABLE,
+                           "no random bytes for a new store");
+        return HF_VERDICT_ERROR;
+    }
+    round->identity.epoch_min = FIRST_EPOCH;
+    round->seal = (struct hf_etcd_seal){.last_seen = 0};
+    if (memory->identity.epoch_min && !memory->failed[0])
+        remember_seal(
+            etcd,
+            "empty: the cluster has lost its data and has no epoch record", 0);
+    if (memory->identity.epoch_min)
+        plan_seal(etcd);
+    return HF_VERDICT_WRITE;
+}
+
+bool hf_etcd_is_new_epoch(const struct hf_etcd *etcd, uint32_t epoch)
+{
+    return epoch > etcd->identity.epoch_min ||
+           (epoch == etcd->identity.epoch_min && etcd->checks.failed[0]);
+}

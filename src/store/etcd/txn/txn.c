@@ -1,0 +1,553 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * From a transaction of the store contract to one of etcd.
+ *
+ * In etcd a transaction can have transactions as its operations. All their
+ * conditions see the state before the whole, but reads see what was written
+ * before them. So a branch is such a child, in which the reads come first; with
+ * several branches that are not independent, the reads of all come first, in
+ * children of their own:
+ *
+ *   if the record of the store is unchanged
+ *       [if CONDITIONS: reads, else reads] ...
+ *       [if CONDITIONS: writes, else writes] ...
+ *   else read that record
+ *
+ * Puts on a lease are one level deeper, "if the record of the lease exists".
+ * Otherwise they put something on an etcd lease that cannot exist, so that etcd
+ * refuses the whole transaction, as the contract wants it.
+ *
+ * Each grant has the condition that the epoch is unchanged. If several branches
+ * begin with the same condition, it is checked once, with the record of the
+ * store. If it fails nothing is executed, and the next try leaves it in place.
+ *
+ * A transaction that only reads must not have children, because etcd would
+ * commit it. It is flat: CONDITIONS, reads, and the record of the store last.
+ */
+#include "store/etcd/txn/txn.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "base/hex.h"
+#include "store/check.h"
+#include "store/etcd/lease/lease.h"
+#include "store/etcd/lease/timekeeper.h"
+#include "store/etcd/pb.h"
+#include "store/etcd/seal/seal.h"
+#include "store/etcd/state.h"
+#include "store/etcd/txn/txn_use.h"
+#include "store/etcd/watch/sample.h"
+
+/* As many keys as one transaction of ours can create for one queue: see
+ * HF_DO_LIST in txn_read.c. */
+enum { SLACK = HF_STORE_BRANCHES_MAX, SLACK_WIDE = 2048 };
+/* etcd checks all writes again at each level, so a level costs time. But its
+ * limit of 128 operations is for the sum of the longest lists of all levels. */
+enum { UNWRAPPED_MAX = 48 };
+/* No backing lease has this id. */
+#define NO_BACKING (UINT64_C(0x7fffffffffff) << 16)
+
+struct plan {
+    struct hf_etcd *etcd;
+    struct hf_task *task;
+    struct hf_build *build;
+    const struct hf_condition *common; /* that is checked once, or NULL */
+};
+
+/* ---- size ---------------------------------------------------------------- */
+
+static size_t size_of_side(const struct hf_action *actions, size_t count)
+{
+    size_t size = 0;
+
+    /* A put may also need the record of its lease, and two compares. */
+    for (size_t i = 0; i < count; i++)
+        size +=
+            6 * HF_BUILD_OP + 2 * actions[i].key.size + actions[i].value.size;
+    return size;
+}
+
+/* More than the whole can need, since hf_build_take must not fail. */
+static size_t size_of(const struct hf_etcd *etcd, const struct hf_task *task)
+{
+    const struct hf_store_request *request = task->request;
+    size_t ops = 16;
+    size_t size = 0;
+
+    for (size_t i = 0; i < request->branch_count; i++) {
+        const struct hf_branch *branch = &request->branches[i];
+
+        ops += 16 + 6 * (branch->then_count + branch->otherwise_count) +
+               2 * branch->condition_count;
+        for (size_t j = 0; j < branch->condition_count; j++)
+            size += 2 * (HF_BUILD_OP + 2 * branch->conditions[j].key.size);
+        size += size_of_side(branch->then, branch->then_count) +
+                size_of_side(branch->otherwise, branch->otherwise_count);
+    }
+    return size + ops * (HF_BUILD_OP + 2 * strlen(etcd->prefix));
+}
+
+/* ---- conditions ---------------------------------------------------------- */
+
+static void add_condition(struct plan *plan, Hf__TxnRequest *txn,
+                          const struct hf_condition *condition)
+{
+    struct hf_build *build = plan->build;
+    ProtobufCBinaryData key = hf_build_key(build, "kv/", condition->key);
+
+    switch (condition->kind) {
+    case HF_IF_UNCHANGED:
+        /* For etcd, a key that does not exist was last changed at 0. */
+        hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
+                    condition->revision ? HF__COMPARE_RESULT__COMPARE_EQUAL
+                                        : HF__COMPARE_RESULT__COMPARE_LESS,
+                    condition->revision);
+        return;
+    case HF_IF_ABSENT:
+    case HF_IF_PREFIX_ABSENT:
+        hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_CREATE,
+                    HF__COMPARE_RESULT__COMPARE_EQUAL, 0);
+        if (condition->kind == HF_IF_PREFIX_ABSENT)
+            txn->compare[txn->n_compare - 1]->range_end =
+                hf_build_end(build, key);
+        return;
+    }
+}
+
+static bool begins_with(const struct hf_branch *branch,
+                        const struct hf_condition *condition)
+{
+    const struct hf_condition *first = branch->conditions;
+
+    return condition && branch->condition_count &&
+           first->kind == condition->kind &&
+           first->revision == condition->revision &&
+           hf_bytes_compare(first->key, condition->key) == 0;
+}
+
+/* A condition with which two neighbours begin, or NULL. */
+static const struct hf_condition *
+common_condition(const struct hf_store_request *request)
+{
+    for (size_t i = 1; i < request->branch_count; i++) {
+        const struct hf_branch *branch = &request->branches[i];
+
+        if (branch->condition_count &&
+            begins_with(branch - 1, branch->conditions))
+            return branch->conditions;
+    }
+    return NULL;
+}
+
+static void add_conditions(struct plan *plan, Hf__TxnRequest *txn,
+                           const struct hf_branch *branch)
+{
+    for (size_t i = begins_with(branch, plan->common);
+         i < branch->condition_count; i++)
+        add_condition(plan, txn, &branch->conditions[i]);
+}
+
+/* ---- reads --------------------------------------------------------------- */
+
+static Hf__Op *read_of(struct plan *plan, const struct hf_action *action)
+{
+    struct hf_build *build = plan->build;
+    Hf__Op *op = hf_build_range(build, hf_build_key(build, "kv/", action->key));
+
+    if (action->kind == HF_DO_GET)
+        return op;
+    op->range->range_end = hf_build_end(build, op->range->key);
+    op->range->count_only = action->kind == HF_DO_COUNT;
+    if (action->kind == HF_DO_RANGE) {
+        op->range->limit = action->limit;
+        if (hf_bytes_compare(action->value, action->key) >= 0) {
+            op->range->key = hf_build_key(build, "kv/", action->value);
+            op->range->key.len++; /* with its NUL, it is the next key */
+        }
+    }
+    if (action->kind != HF_DO_LIST)
+        return op;
+    op->range->limit =
+        (int64_t)action->limit + (plan->task->is_wide ? SLACK_WIDE : SLACK);
+    op->range->sort_order = HF__SORT_ORDER__SORT_ASCEND;
+    op->range->sort_target = HF__SORT_TARGET__SORT_CREATE;
+    return op;
+}
+
+static void add_reads(struct plan *plan, Hf__Op **ops, size_t *count,
+                      const struct hf_action *actions, size_t action_count)
+{
+    for (size_t i = 0; i < action_count; i++) {
+        if (hf_action_reads(&actions[i]))
+            ops[(*count)++] = read_of(plan, &actions[i]);
+    }
+}
+
+/* ---- puts on leases ------------------------------------------------------ */
+
+/* The value, and a last line that says which use of the backing lease this is.
+ */
+static ProtobufCBinaryData value_of(struct plan *plan,
+                                    const struct hf_action *action)
+{
+    size_t size = action->value.size;
+    char *value;
+
+    if (!action->lease)
+        return (ProtobufCBinaryData){size,
+                                     (uint8_t *)(uintptr_t)action->value.data};
+    value = hf_build_take(plan->build, size + 6);
+    if (size)
+        memcpy(value, action->value.data, size);
+    value[size] = '\n';
+    hf_hex_number(action->lease, 4, value + size + 1);
+    return (ProtobufCBinaryData){size + 5, (uint8_t *)value};
+}
+
+static Hf__Op *put_record(struct plan *plan, hf_lease_id id)
+{
+    return hf_build_lease_put(plan->build, hf_etcd_lease_find(plan->etcd, id));
+}
+
+/* Is the lease still what we think that it is? */
+static void add_lease(struct plan *plan, Hf__TxnRequest *txn, hf_lease_id id,
+                      size_t branch)
+{
+    struct hf_build *build = plan->build;
+    const struct hf_etcd_lease *lease = hf_etcd_lease_own(plan->etcd, id);
+    ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", id);
+    char name[32];
+
+    /* Nobody else can create its record, and no request is sent twice. */
+    if (hf_etcd_is_private(lease))
+        return;
+    hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_CREATE,
+                HF__COMPARE_RESULT__COMPARE_GREATER, 0);
+    if (lease)
+        return;
+    /* Tell the handle that has granted it: its backing lease has more than that
+     * handle knows of. */
+    snprintf(name, sizeof(name), "%016llx/%zu", (unsigned long long)id, branch);
+    txn->success[txn->n_success++] = hf_build_put(
+        build,
+        hf_build_key(build, "more/", (struct hf_bytes){name, strlen(name)}),
+        (ProtobufCBinaryData){0, NULL}, id);
+}
+
+/* All puts of one side that are attached to leases. */
+static Hf__Op *leased_puts(struct plan *plan, const struct hf_action *actions,
+                           size_t count, size_t branch, bool is_otherwise)
+{
+    struct hf_build *build = plan->build;
+    Hf__TxnRequest *txn = hf_build_txn(build, count, 3 * count, 1);
+    char name[24];
+
+    for (size_t i = 0; i < count; i++) {
+        size_t j = 0;
+
+        if (actions[i].kind != HF_DO_PUT || !actions[i].lease)
+            continue;
+        txn->success[txn->n_success++] =
+            hf_build_put(build, hf_build_key(build, "kv/", actions[i].key),
+                         value_of(plan, &actions[i]), actions[i].lease);
+        while (actions[j].kind != HF_DO_PUT ||
+               actions[j].lease != actions[i].lease)
+            j++;
+        if (j == i) /* the first put on this lease */
+            add_lease(plan, txn, actions[i].lease, branch);
+    }
+    if (!txn->n_success)
+        return NULL;
+    for (size_t i = 0; i < plan->task->use_count; i++) {
+        const struct hf_etcd_use *use = &plan->task->uses[i];
+
+        if (use->kind == HF_USE_OPEN && use->branch == branch &&
+            use->is_otherwise == is_otherwise)
+            txn->success[txn->n_success++] = put_record(plan, use->lease);
+    }
+    if (!txn->n_compare)
+        return hf_build_txn_op(build, txn);
+    snprintf(name, sizeof(name), "%zu", branch);
+    txn->failure[txn->n_failure++] = hf_build_put(
+        build,
+        hf_build_key(build, "refuse/", (struct hf_bytes){name, strlen(name)}),
+        (ProtobufCBinaryData){0, NULL}, NO_BACKING);
+    return hf_build_txn_op(build, txn);
+}
+
+/*
+ * Rule 6: unless we are still its timekeeper, and so know of this anyway, put
+ * the record of the lease again. Its timekeeper then finds another revision.
+ */
+static Hf__Op *touch(struct hf_build *build, const struct hf_etcd_use *use)
+{
+    ProtobufCBinaryData key = hf_build_lease_key(build, "lease/", use->lease);
+    Hf__Op *put = hf_build_put(build, key, (ProtobufCBinaryData){0, NULL}, 0);
+    Hf__TxnRequest *txn = hf_build_txn(build, 1, 1, 0);
+
+    put->put->ignore_value = put->put->ignore_lease = true;
+    hf_build_if(build, txn, key, HF__COMPARE_TARGET__COMPARE_MOD,
+                HF__COMPARE_RESULT__COMPARE_GREATER, use->kept);
+    /* A full etcd must still take releases. The holder's own identity has asked
+     * for this one, since all else has other puts. */
+    if (!build->etcd->has_alarm)
+        txn->success[txn->n_success++] = put;
+    return hf_build_txn_op(build, txn);
+}
+
+static void add_touches(struct plan *plan, Hf__TxnRequest *to)
+{
+    const struct hf_task *task = plan->task;
+    Hf__TxnRequest *txn = hf_build_txn(plan->build, 0, task->use_count, 0);
+
+    for (size_t i = 0; i < task->use_count; i++) {
+        if (task->uses[i].kind == HF_USE_DISTURB)
+            txn->success[txn->n_success++] = touch(plan->build, &task->uses[i]);
+    }
+    if (txn->n_success)
+        to->success[to->n_success++] = hf_build_txn_op(plan->build, txn);
+}
+
+/* "If nobody else has put anything on it, delete the record of the lease." A
+ * weak branch takes that condition itself, which spares etcd two children. */
+static Hf__Op *close_lease(struct plan *plan, Hf__TxnRequest *parent,
+                           const struct hf_etcd_use *use)
+{
+    struct hf_build *build = plan->build;
+    ProtobufCBinaryData more = hf_build_lease_key(build, "more/", use->lease);
+    Hf__Op *delete =
+        hf_build_delete(build, hf_build_lease_key(build, "lease/", use->lease));
+    bool is_weak = plan->task->request->branches[use->branch].is_weak &&
+                   !plan->task->is_split;
+    Hf__TxnRequest *txn = is_weak ? parent : hf_build_txn(build, 1, 1, 1);
+
+    hf_build_if(build, txn, more, HF__COMPARE_TARGET__COMPARE_CREATE,
+                HF__COMPARE_RESULT__COMPARE_EQUAL, 0);
+    txn->compare[txn->n_compare - 1]->range_end = hf_build_end(build, more);
+    if (is_weak)
+        return delete;
+    txn->success[txn->n_success++] = delete;
+    txn->failure[txn->n_failure++] = touch(build, use);
+    return hf_build_txn_op(build, txn);
+}
+
+/* ---- branches ------------------------------------------------------------ */
+
+static Hf__Op *put_identity(struct plan *plan)
+{
+    struct hf_build *build = plan->build;
+
+    return hf_build_put(
+        build, hf_build_key(build, "store", (struct hf_bytes){0}),
+        hf_etcd_identity_value(build, plan->task->request->epoch), 0);
+}
+
+static bool raises_epoch(const struct plan *plan)
+{
+    return hf_etcd_is_new_epoch(plan->etcd, plan->task->request->epoch);
+}
+
+static void add_writes(struct plan *plan, Hf__TxnRequest *txn, size_t branch,
+                       bool is_otherwise)
+{
+    Hf__Op **ops = is_otherwise ? txn->failure : txn->success;
+    size_t *count = is_otherwise ? &txn->n_failure : &txn->n_success;
+    const struct hf_branch *of = &plan->task->request->branches[branch];
+    const struct hf_action *actions = is_otherwise ? of->otherwise : of->then;
+    size_t action_count = is_otherwise ? of->otherwise_count : of->then_count;
+    struct hf_build *build = plan->build;
+    size_t writes = 0;
+    Hf__Op *leased =
+        leased_puts(plan, actions, action_count, branch, is_otherwise);
+
+    for (size_t i = 0; i < action_count; i++) {
+        const struct hf_action *action = &actions[i];
+        ProtobufCBinaryData key;
+
+        if (hf_action_reads(action))
+            continue;
+        writes++;
+        if (action->kind == HF_DO_PUT && action->lease)
+            continue;
+        key = hf_build_key(build, "kv/", action->key);
+        ops[*count] = action->kind == HF_DO_PUT
+                          ? hf_build_put(build, key, value_of(plan, action), 0)
+                          : hf_build_delete(build, key);
+        if (action->kind == HF_DO_DELETE_PREFIX)
+            ops[*count]->delete_->range_end = hf_build_end(build, key);
+        ++*count;
+    }
+    for (size_t i = 0;
+         leased && !leased->txn->n_compare && i < leased->txn->n_success; i++)
+        ops[(*count)++] = leased->txn->success[i];
+    if (leased && leased->txn->n_compare)
+        ops[(*count)++] = leased;
+    for (size_t i = 0; i < plan->task->use_count; i++) {
+        struct hf_etcd_use *use = &plan->task->uses[i];
+
+        if (use->kind != HF_USE_CLOSE || use->branch != branch ||
+            use->is_otherwise != is_otherwise)
+            continue;
+        use->index = *count;
+        ops[(*count)++] = close_lease(plan, txn, use);
+    }
+    if (writes && plan->task->request->branch_count == 1 && raises_epoch(plan))
+        ops[(*count)++] = put_identity(plan);
+}
+
+static Hf__Op *child(struct plan *plan, size_t branch, bool reads, bool writes)
+{
+    const struct hf_branch *of = &plan->task->request->branches[branch];
+    Hf__TxnRequest *txn =
+        hf_build_txn(plan->build, of->condition_count + 1,
+                     2 * of->then_count + 2, 2 * of->otherwise_count + 2);
+
+    add_conditions(plan, txn, of);
+    if (reads) {
+        add_reads(plan, txn->success, &txn->n_success, of->then,
+                  of->then_count);
+        add_reads(plan, txn->failure, &txn->n_failure, of->otherwise,
+                  of->otherwise_count);
+    }
+    if (writes) {
+        add_writes(plan, txn, branch, false);
+        add_writes(plan, txn, branch, true);
+    }
+    return hf_build_txn_op(plan->build, txn);
+}
+
+static void add_children(struct plan *plan, Hf__TxnRequest *to, bool reads,
+                         bool writes)
+{
+    size_t count = plan->task->request->branch_count;
+    Hf__TxnRequest *txn = to;
+
+    if (plan->task->is_wrapped) {
+        txn = hf_build_txn(plan->build, 0, count, 0);
+        to->success[to->n_success++] = hf_build_txn_op(plan->build, txn);
+    }
+    for (size_t i = 0; i < count; i++)
+        txn->success[txn->n_success++] = child(plan, i, reads, writes);
+}
+
+static Hf__Op *read_identity(struct hf_build *build)
+{
+    return hf_build_range(build,
+                          hf_build_key(build, "store", (struct hf_bytes){0}));
+}
+
+static Hf__TxnRequest *build_nested(struct plan *plan)
+{
+    struct hf_build *build = plan->build;
+    size_t count = plan->task->request->branch_count;
+    Hf__TxnRequest *txn =
+        hf_build_txn(build, 2, 4 + count + plan->task->use_count, 1);
+
+    hf_build_if(build, txn, hf_build_key(build, "store", (struct hf_bytes){0}),
+                HF__COMPARE_TARGET__COMPARE_MOD,
+                HF__COMPARE_RESULT__COMPARE_EQUAL,
+                plan->etcd->identity_revision);
+    if (!plan->task->has_failed)
+        plan->common = common_condition(plan->task->request);
+    if (plan->common)
+        add_condition(plan, txn, plan->common);
+    if (plan->task->is_split)
+        add_children(plan, txn, true, false);
+    add_children(plan, txn, !plan->task->is_split, true);
+    add_touches(plan, txn);
+    if (count != 1 && raises_epoch(plan))
+        txn->success[txn->n_success++] = put_identity(plan);
+    for (size_t i = 0; i < plan->task->use_count; i++) {
+        if (plan->task->uses[i].branch == HF_USE_BY_MANY)
+            txn->success[txn->n_success++] =
+                put_record(plan, plan->task->uses[i].lease);
+    }
+    txn->failure[txn->n_failure++] = read_identity(build);
+    return txn;
+}
+
+static Hf__TxnRequest *build_flat(struct plan *plan)
+{
+    const struct hf_store_request *request = plan->task->request;
+    struct hf_build *build = plan->build;
+    size_t count = plan->task->probe ? 0 : request->branch_count;
+    Hf__TxnRequest *txn =
+        hf_build_txn(build, HF_STORE_CONDITIONS_MAX, HF_ETCD_TOGETHER_MAX + 1,
+                     HF_STORE_ACTIONS_MAX + 1);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct hf_branch *branch = &request->branches[i];
+
+        add_conditions(plan, txn, branch);
+        add_reads(plan, txn->success, &txn->n_success, branch->then,
+                  branch->then_count);
+        if (branch->condition_count)
+            add_reads(plan, txn->failure, &txn->n_failure, branch->otherwise,
+                      branch->otherwise_count);
+    }
+    plan->task->narrowed = 0;
+    for (size_t i = 0; count == 1 && !txn->n_compare && !plan->task->is_wide &&
+                       i < txn->n_success;
+         i++) {
+        if (request->branches->then[i].kind == HF_DO_RANGE &&
+            hf_etcd_narrow(plan->etcd, txn->success[i]->range))
+            plan->task->narrowed |= 1u << i;
+    }
+    txn->success[txn->n_success++] = read_identity(build);
+    txn->failure[txn->n_failure++] = read_identity(build);
+    return txn;
+}
+
+/* ---- sending ------------------------------------------------------------- */
+
+/* Can it be one flat transaction? */
+static bool is_flat(const struct hf_store_request *request)
+{
+    size_t reads = 0;
+
+    if (request->branch_count <= 1)
+        return true;
+    for (size_t i = 0; i < request->branch_count; i++) {
+        if (request->branches[i].condition_count)
+            return false;
+        reads += request->branches[i].then_count;
+    }
+    return reads <= HF_ETCD_TOGETHER_MAX;
+}
+
+static void send_txn(struct hf_etcd *etcd, struct hf_task *task)
+{
+    struct hf_build build;
+    struct plan plan = {.etcd = etcd, .task = task, .build = &build};
+    const Hf__TxnRequest *txn = NULL;
+
+    if (hf_build_begin(etcd, &build, size_of(etcd, task) + 4096))
+        txn = task->is_flat ? build_flat(&plan) : build_nested(&plan);
+    task->kind = HF_TASK_TXN;
+    hf_task_send_txn(etcd, task, txn);
+}
+
+bool hf_etcd_txn_send(struct hf_etcd *etcd, struct hf_task *task)
+{
+    task->branch_count = task->request->branch_count;
+    task->is_reading = !hf_store_txn_writes(task->request);
+    task->is_split = task->branch_count != 1 && !task->request->are_independent;
+    task->is_wrapped = task->is_split || task->branch_count > UNWRAPPED_MAX;
+    task->is_flat = task->is_reading && is_flat(task->request);
+    if (!task->is_reading) {
+        if (!hf_etcd_uses_find(etcd, task))
+            return false;
+        hf_etcd_uses_begin(etcd, task);
+    }
+    send_txn(etcd, task);
+    return true;
+}
+
+void hf_etcd_probe(struct hf_etcd *etcd, struct hf_task *task,
+                   enum hf_task_probe probe)
+{
+    task->is_reading = task->is_flat = true;
+    task->probe = probe;
+    send_txn(etcd, task);
+}

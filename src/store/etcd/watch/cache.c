@@ -1,0 +1,141 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The live feed (watch.c) tells this handle which keys are on leases, which
+ * leases exist, and who is alive. All that only chooses what is tried, and
+ * when. etcd has lost events in many ways, so transactions decide, and sweep.c
+ * reads everything again.
+ */
+#include "store/etcd/watch/cache.h"
+
+#include <string.h>
+
+#include "base/siphash.h"
+#include "store/etcd/lease/heartbeat.h"
+#include "store/etcd/lease/lease.h"
+#include "store/etcd/lease/sweep.h"
+#include "store/etcd/lease/timekeeper.h"
+#include "store/etcd/pb.h"
+#include "store/etcd/state.h"
+#include "store/etcd/txn/txn_read.h"
+#include "store/etcd/watch/sample.h"
+
+uint64_t hf_etcd_key_hash(const struct hf_etcd *etcd, struct hf_bytes key)
+{
+    return hf_siphash(etcd->hash_key, key.size ? key.data : "", key.size) | 1;
+}
+
+/* All keys that are equal up to "//" share an entry. The delete of one removes
+ * it, and the next read brings it back. */
+static uint64_t entry_of(const struct hf_etcd *etcd, struct hf_bytes key)
+{
+    const char *cut = key.size ? memmem(key.data, key.size, "//", 2) : NULL;
+
+    if (cut)
+        key.size = (size_t)(cut - key.data) + 2;
+    return hf_etcd_key_hash(etcd, key);
+}
+
+uint64_t hf_etcd_count_seen(const void *context, struct hf_bytes key)
+{
+    const struct hf_etcd *etcd = context;
+    uint64_t entry = entry_of(etcd, key);
+    uintptr_t rows = (uintptr_t)hf_table_find(&etcd->row_counts, entry);
+
+    return rows ? rows
+                : etcd->sweep.fills_cache || hf_table_find(&etcd->seen, entry);
+}
+
+void hf_etcd_cache_set(struct hf_etcd *etcd, struct hf_bytes key,
+                       hf_lease_id id)
+{
+    struct hf_etcd_lease *lease;
+
+    if (id) {
+        (void)hf_table_add(&etcd->seen, entry_of(etcd, key),
+                           (void *)(uintptr_t)id);
+        return;
+    }
+    /* If it was deleted with etcdctl, nothing else tells its holder. */
+    id = (uintptr_t)hf_table_remove(&etcd->seen, entry_of(etcd, key));
+    lease = hf_etcd_lease_find(etcd, id);
+    if (lease)
+        lease->version = ++etcd->versions;
+}
+
+int64_t hf_etcd_count_keys(const void *context, hf_lease_id lease)
+{
+    const struct hf_etcd *etcd = context;
+    int64_t count;
+
+    if (etcd->sweep.fills_cache)
+        return -1;
+    count = (intptr_t)hf_table_find(&etcd->key_counts, lease);
+    return count ? count : hf_table_find(&etcd->leases, lease) != NULL;
+}
+
+static void add_to_count(struct hf_table *counts, uint64_t id, int change)
+{
+    intptr_t count = (intptr_t)hf_table_remove(counts, id);
+
+    if (count + change > 0)
+        (void)hf_table_add(counts, id, (void *)(count + change));
+}
+
+static void attach(struct hf_etcd *etcd, const struct hf_record *record)
+{
+    uint64_t hash = hf_etcd_key_hash(etcd, record->key);
+    uint64_t entry = entry_of(etcd, record->key);
+    hf_lease_id former = (uintptr_t)hf_table_remove(&etcd->attached, hash);
+    bool is_attached =
+        record->lease &&
+        hf_table_add(&etcd->attached, hash, (void *)(uintptr_t)record->lease);
+
+    hf_etcd_cache_set(etcd, record->key, record->lease);
+    add_to_count(&etcd->key_counts, former, -1);
+    add_to_count(&etcd->key_counts, record->lease, is_attached);
+    if (entry != hash)
+        add_to_count(&etcd->row_counts, entry, is_attached - (former != 0));
+}
+
+/* A sweep reads an older revision, so the live feed knows better. */
+void hf_etcd_cache_fill(struct hf_etcd *etcd, const struct hf_record *record)
+{
+    if (!hf_table_find(&etcd->sweep.changed,
+                       hf_etcd_key_hash(etcd, record->key)))
+        attach(etcd, record);
+}
+
+static void take_change(struct hf_etcd *etcd, const struct hf_record *record)
+{
+    attach(etcd, record);
+    if (etcd->sweep.fills_cache && etcd->sweep.step != HF_SWEEP_IDLE)
+        (void)hf_table_add(&etcd->sweep.changed,
+                           hf_etcd_key_hash(etcd, record->key), etcd);
+}
+
+void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event)
+{
+    const Hf__KeyValue *kv = event->kv;
+    struct hf_record record;
+    hf_lease_id id;
+
+    hf_etcd_sample(etcd, kv);
+    if (hf_etcd_record(etcd, kv, &record))
+        take_change(etcd, &record);
+    else if (hf_etcd_id_of(etcd, kv, "ended/", &id))
+        hf_etcd_ended_seen(etcd, id, event->is_delete);
+    else if (!event->is_delete && !hf_etcd_lease_seen(etcd, kv))
+        hf_etcd_beat_seen(etcd, kv);
+    else if (event->is_delete && hf_etcd_id_of(etcd, kv, "lease/", &id))
+        hf_etcd_lease_absent(etcd, id, (uint64_t)kv->mod_revision);
+}
+
+void hf_etcd_cache_reset(struct hf_etcd *etcd)
+{
+    hf_table_clear(&etcd->seen);
+    hf_table_clear(&etcd->attached);
+    hf_table_clear(&etcd->key_counts);
+    hf_table_clear(&etcd->row_counts);
+    hf_etcd_sweep_abort(etcd);
+    etcd->sweep.fills_cache = true;
+}
