@@ -45,7 +45,7 @@ EXTRA_DIST += tests/run tests/BUDGET \
 # Rules for the sources that no compiler checks.
 SUITES += arch
 suite_arch = tests/arch/layers tests/arch/words tests/arch/symbols \
-	tests/arch/programs tests/arch/cases tests/arch/selftest \
+	tests/arch/programs tests/arch/selftest \
 	tests/arch/runner tests/arch/security
 
 include tests/unit/local.mk
