@@ -30,8 +30,10 @@ EXTRA_DIST = \
 	dev \
 	docs \
 	src/LAYERS
-# The names of the test suites. suite_NAME lists the items of each (tests/local.mk).
+# The names of the test suites that CI runs, and of those that run only before a release.
+# suite_NAME lists the items of each (tests/local.mk).
 SUITES =
+RELEASE_SUITES =
 
 # $(call objects,PATTERNS[,NAMES]): the objects of all sources that match, except for
 # those whose file name is one of NAMES, which may have a *. They are built in obj/.
@@ -72,13 +74,17 @@ include examples/local.mk
 
 # One line per suite: its name, how many items may run in parallel, the items.
 tests/suites.list: Makefile
-	$(AM_V_GEN)$(MKDIR_P) tests && { $(foreach s,$(SUITES),\
+	$(AM_V_GEN)$(MKDIR_P) tests && { $(foreach s,$(SUITES) $(RELEASE_SUITES),\
 	    echo '$(s) $(or $(jobs_$(s)),0) $(suite_$(s))';) } >$@
 
 RUN_TESTS = $(top_srcdir)/tests/run -b .
 
 check-local: all-am tests/suites.list
 	$(RUN_TESTS) $(CHECK_SUITES)
+
+# The suites of ./dev check --all.
+print-ci-suites:
+	@echo $(SUITES)
 
 # Builds what ./dev check needs; it runs the suites itself.
 check-build: all-am $(check_PROGRAMS) tests/suites.list
@@ -113,7 +119,8 @@ format:
 	find $(addprefix $(top_srcdir)/,arbiter src cmd tests) \
 	    -name '*.[ch]' -exec clang-format-14 -i {} +
 
-.PHONY: bench check-build format print-sanitized print-valgrind $(QUALITY)
+.PHONY: bench check-build format print-ci-suites print-sanitized print-valgrind \
+	$(QUALITY)
 
 # "make distcheck" only has to show that the tarball is complete: run quick suites.
 AM_DISTCHECK_CONFIGURE_FLAGS = CHECK_SUITES='$(DISTCHECK_SUITES)'

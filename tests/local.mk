@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# To add a suite: SUITES += NAME, and list its items in suite_NAME.
+# To add a suite: SUITES += NAME, and list its items in suite_NAME. CI runs it. A suite
+# that is slow and seldom fails goes into RELEASE_SUITES instead, which only
+# `./dev check --release` and `make check` run; its .bats files are in a folder release/.
 # An item is a test program (also listed in check_PROGRAMS; it uses cmocka, or its
 # last line is "N passed, N failed"), a script, or a directory of .bats files.
 # jobs_NAME = 1 runs the items one at a time, "waits" two for each processor, and
@@ -67,11 +69,14 @@ include tests/gate/local.mk
 include tests/package/local.mk
 include tests/hosts/local.mk
 
+SUITES += format
+jobs_format = idle
+suite_format = tests/quality/check-format
+
 # Slow: checks of the sources, and special builds (see QUALITY in Makefile.am).
-SUITES += lint quality
+RELEASE_SUITES += lint quality
 jobs_lint = idle
-suite_lint = tests/quality/check-format tests/quality/analyzer \
-	tests/quality/cppcheck tests/quality/builds
+suite_lint = tests/quality/analyzer tests/quality/cppcheck tests/quality/builds
 suite_quality = tests/quality/valgrind tests/quality/asan \
 	tests/quality/distcheck
 

@@ -5,7 +5,7 @@ if HAVE_OPENSSL
 SUITES += arbiter
 jobs_arbiter = waits
 suite_arbiter = tests/arbiter tests/cli/through-arbiter-sample
-SUITES += through
+RELEASE_SUITES += through
 suite_through = tests/cli/through-arbiter
 needs_through = $(needs_cli)
 endif

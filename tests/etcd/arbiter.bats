@@ -5,6 +5,7 @@ load ../arbiter/arbiter
 load ../arbiter/paused
 load ../arbiter/reports
 load etcd
+load sweep
 
 setup() {
     arbiter_setup
@@ -108,26 +109,7 @@ commits() {
     [ -e "$D/got" ]
 }
 
-sweeps() {
-    # /holdfast/lease/ and its end, in base64
-    local range='"key":"L2hvbGRmYXN0L2xlYXNlLw==","range_end":"L2hvbGRmYXN0L2xlYXNlMA=="'
-    etcd_cluster one 1
-    serve
-    first_epoch
-    answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
-    kill -9 "$arbiter_pid"
-    curl -fsS "$etcd_urls/v3/kv/deleterange" -d "{$range}" >/dev/null
-    "$etcdctl" --endpoints="$etcd_urls" get --prefix --keys-only /holdfast/kv/ | grep hold/t/n/k
-    serve
-    within 30 lockrun -n --key=t/n/k -- true
-}
-
 @test "what an arbiter left behind when it died while it ended a lease is removed" {
-    sweeps
-}
-
-@test "the same on etcd 3.7, which may list keys without their leases" {
-    etcd_find 3.7
     sweeps
 }
 
@@ -159,23 +141,6 @@ sweeps() {
     answers 200 GET /v1/trail
     ended=$(grep -o '"change":"wait-ended"' "$D/body" | wc -l)
     reports "total['untimed'] == $ended and not partial" report contention
-}
-
-@test "an etcd that can grant a lock twice is refused, or used with a warning" {
-    etcd_find 3.4 || skip 'there is no old etcd; ./dev deps --peers gets it'
-    etcd_cluster old 1
-    run arbiter --store="etcd:$etcd_urls" --listen="unix:$socket" --classes="$D/classes"
-    [ "$status" = 69 ]
-    [[ $output == *'can grant a lock twice'*'--allow-unsafe-etcd'* ]]
-    serve --allow-unsafe-etcd
-    within 5 logged 'can grant a lock twice: use it for trials only'
-    first_epoch
-    lockrun --key=t/n/k -- true
-    echo '{purpose: correctness, waiver: {owner: a, expires: 2099-01-01, why: b}}' \
-        >"$D/classes/risky.yaml"
-    lockctl policy apply
-    run lockrun --class=risky --key=t/n/k -- true
-    [[ $status == 77 && $output == *'has no fence; upgrade etcd'* ]]
 }
 
 @test "the cluster and the arbiter prove to each other who they are" {

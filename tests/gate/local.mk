@@ -4,6 +4,8 @@ EXTRA_DIST += tests/gate
 if HAVE_ETCD
 SUITES += gate
 suite_gate = tests/gate/check
+RELEASE_SUITES += gate_mutants
+suite_gate_mutants = tests/gate/check-mutants
 if HAVE_CURL
 check_PROGRAMS += tests/gate/holder
 tests_gate_holder_SOURCES = tests/gate/library/holder.c

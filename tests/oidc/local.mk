@@ -1,9 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
-# lockctl login with a real Keycloak, and tokens that no provider would issue.
+# Tokens that no provider would issue, and lockctl login with a real Keycloak.
 EXTRA_DIST += tests/oidc
 if HAVE_OPENSSL
 if HAVE_CURL
 SUITES += oidc
 suite_oidc = tests/oidc
+RELEASE_SUITES += keycloak
+suite_keycloak = tests/oidc/release
 endif
 endif

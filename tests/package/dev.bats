@@ -5,15 +5,20 @@
 setup() { cd "$BATS_TEST_TMPDIR"; }
 
 # A copy of ./dev that installs and builds nothing. The file "asked" lists the packages
-# that it wants.
+# that it wants, "servers" the calls of tests/peers, and "ran" the arguments of tests/run.
+# It knows the real suites.
 copy_dev() {
-    mkdir -p bin build/tests tests
+    mkdir -p bin build/tests tests/peers/{etcd,keycloak,chdb}
     cp "$HF_SRC/dev" .
-    echo 'unit 0' >build/tests/suites.list
+    cp "$HF_BUILD/tests/suites.list" build/tests
+    make -s --no-print-directory -C "$HF_BUILD" print-ci-suites >ci-suites
     touch build/Makefile
     echo 'echo "$4" >>asked; echo install ok installed' >bin/dpkg-query
-    echo : | tee bin/{make,autoreconf,apt-get} >tests/run
-    chmod +x bin/* tests/run
+    echo : | tee bin/autoreconf >bin/apt-get
+    echo 'case $* in *print-ci-suites) cat ci-suites ;; esac' >bin/make
+    echo 'echo "$@" >ran' >tests/run
+    echo 'echo "$0" "$@" >>servers' | tee tests/peers/{etcd,keycloak,chdb}/build >tests/peers/build
+    chmod +x bin/* tests/run tests/peers/build tests/peers/*/build
     PATH=$PWD/bin:$PATH
 }
 
@@ -25,6 +30,35 @@ copy_dev() {
     grep -x libcmocka-dev asked
     run grep -E 'postgresql|mariadb|chromium|fish|tmux' asked
     [ "$status" = 1 ]
+}
+
+@test "check --all neither runs the suites of a release nor installs what only they need" {
+    copy_dev
+    ./dev check --all
+    for suite in hosts sim format gate etcd; do grep -w $suite ran; done
+    run grep -wE 'lint|quality|mutants|gate_mutants|etcd_versions|keycloak' ran
+    [ "$status" = 1 ]
+    run grep -E 'maven|valgrind|cppcheck|keycloak' asked servers
+    [ "$status" = 1 ]
+    [ "$(grep etcd servers)" = 'tests/peers/etcd/build 3.6' ]
+}
+
+@test "check --release installs everything, and runs every suite" {
+    copy_dev
+    ./dev check --release
+    [ "$(cat ran)" = '-b build' ]
+    for package in maven valgrind cppcheck postgresql; do grep -x $package asked; done
+    grep -x tests/peers/keycloak/build servers
+    grep -x tests/peers/etcd/build servers
+}
+
+@test "a suite of a release can be run by its name, and gets what it needs" {
+    copy_dev
+    ./dev check keycloak etcd_versions lint quality
+    [ "$(cat ran)" = '-b build keycloak etcd_versions lint quality' ]
+    for package in maven valgrind cppcheck; do grep -x $package asked; done
+    grep -x tests/peers/keycloak/build servers
+    grep -x tests/peers/etcd/build servers
 }
 
 @test "the demo stops at the first error of the build, and shows it" {

@@ -34,7 +34,8 @@ HF_SIMULATE_LIBS = src/fence/libhf_fence.a src/client/libhf_client.a \
 tests_sim_simulate_LDADD = $(HF_SIMULATE_LIBS) $(JANSSON_LIBS)
 
 EXTRA_DIST += tests/sim/check tests/sim/mutants
-SUITES += sim mutants
+SUITES += sim
+RELEASE_SUITES += mutants
 jobs_sim = idle
 jobs_mutants = idle
 suite_sim = tests/sim/check

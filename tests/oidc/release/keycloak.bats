@@ -1,9 +1,9 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # lockctl login, with a real Keycloak.
-load ../arbiter/arbiter
-load ../arbiter/force
-load oidc
+load ../../arbiter/arbiter
+load ../../arbiter/force
+load ../oidc
 
 setup() { oidc_setup; }
 teardown() { arbiter_teardown; }
@@ -17,7 +17,7 @@ user() {
 
 keycloak_start() {
     local home
-    home=$("$BATS_TEST_DIRNAME/../peers/keycloak/build" --where) ||
+    home=$("$HF_SRC/tests/peers/keycloak/build" --where) ||
         skip 'there is no Keycloak; ./dev deps --peers gets it'
     mkdir -p keycloak/data/import
     cp -r "$home"/{bin,conf,lib} keycloak
@@ -52,7 +52,7 @@ logs_in() {
     : >said
     XDG_STATE_HOME=$D/$1 lockctl login >>said 2>&1 3>&- &
     within 60 grep -q 'confirm the code' said &&
-        "$BATS_TEST_DIRNAME/browser" "$(grep -o 'https://.*' said)" "$1" "$2" || kill $!
+        "$HF_SRC/tests/oidc/browser" "$(grep -o 'https://.*' said)" "$1" "$2" || kill $!
     wait $! || status=$?
     cat said
     return $status

@@ -4,7 +4,7 @@
 # guardian. Wherever that is, two jobs must never overlap, every exit status must have its
 # reason, and the job must continue if nobody took the key meanwhile.
 # HF_EVERY: try only every nth system call; `make long` tries all.
-load guardian
+load ../guardian
 
 every=${HF_EVERY:-3}
 stand=$HF_BUILD/tests/guardian/stand
