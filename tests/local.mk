@@ -55,6 +55,7 @@ include tests/fence/local.mk
 include tests/store/local.mk
 include tests/sim/store/local.mk
 include tests/sim/local.mk
+include tests/sim/fleet/local.mk
 include tests/story/local.mk
 include tests/fuzz/local.mk
 include tests/etcd/local.mk

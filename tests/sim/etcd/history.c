@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/etcd/history.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/array.h"
+
+void *history_alloc(size_t size)
+{
+    void *memory = calloc(1, size ? size : 1);
+
+    if (!memory)
+        abort();
+    return memory;
+}
+
+static int compare_keys(ProtobufCBinaryData a, ProtobufCBinaryData b)
+{
+    size_t common = MIN(a.len, b.len);
+    int order = common ? memcmp(a.data, b.data, common) : 0;
+
+    return order ? order : (a.len > b.len) - (a.len < b.len);
+}
+
+size_t history_find(const struct etcd_data *data, ProtobufCBinaryData key)
+{
+    size_t low = 0;
+    size_t high = data->key_count;
+
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+
+        if (compare_keys(data->keys[middle]->kv.key, key) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+bool history_in_range(ProtobufCBinaryData key, ProtobufCBinaryData from,
+                      ProtobufCBinaryData end)
+{
+    bool has_no_end = end.len == 1 && !end.data[0];
+
+    if (!end.len)
+        return compare_keys(key, from) == 0;
+    return compare_keys(key, from) >= 0 &&
+           (has_no_end || compare_keys(key, end) < 0);
+}
+
+Hf__KeyValue *history_at(const struct etcd_data *data, size_t index,
+                         int64_t revision)
+{
+    struct etcd_change *change = data->keys[index];
+
+    while (change && change->kv.mod_revision > revision)
+        change = change->older;
+    return change && !change->is_delete ? &change->kv : NULL;
+}
+
+static ProtobufCBinaryData copy_bytes(ProtobufCBinaryData from, uint8_t *to)
+{
+    if (from.len)
+        memcpy(to, from.data, from.len);
+    return (ProtobufCBinaryData){from.len, to};
+}
+
+void history_add(struct etcd_data *data, bool is_delete, const Hf__KeyValue *kv)
+{
+    struct etcd_change *change =
+        history_alloc(sizeof(*change) + kv->key.len + kv->value.len);
+    uint8_t *bytes = (uint8_t *)(change + 1);
+    size_t at = history_find(data, kv->key);
+
+    change->is_delete = is_delete;
+    change->kv = *kv;
+    change->kv.key = copy_bytes(kv->key, bytes);
+    change->kv.value = copy_bytes(kv->value, bytes + kv->key.len);
+    if (!HF_ARRAY_RESERVE(data->log, data->log_count, data->log_room) ||
+        !HF_ARRAY_RESERVE(data->keys, data->key_count, data->key_room))
+        abort();
+    data->log[data->log_count++] = change;
+    if (at < data->key_count &&
+        !compare_keys(data->keys[at]->kv.key, kv->key)) {
+        change->older = data->keys[at];
+    } else {
+        memmove(&data->keys[at + 1], &data->keys[at],
+                (data->key_count - at) * sizeof(*data->keys));
+        data->key_count++;
+    }
+    data->keys[at] = change;
+}
+
+struct etcd_data *etcd_data_new(void)
+{
+    struct etcd_data *data = history_alloc(sizeof(*data));
+
+    data->revision = 1;
+    data->compacted = -1;
+    return data;
+}
+
+void etcd_data_free(struct etcd_data *data)
+{
+    if (!data)
+        return;
+    for (size_t i = 0; i < data->log_count; i++)
+        free(data->log[i]);
+    free(data->log);
+    free(data->keys);
+    free(data->leases);
+    free(data);
+}
+
+struct etcd_data *etcd_data_copy(const struct etcd_data *data, int64_t bump)
+{
+    struct etcd_data *copy = etcd_data_new();
+
+    for (size_t i = 0; i < data->log_count; i++)
+        history_add(copy, data->log[i]->is_delete, &data->log[i]->kv);
+    copy->revision = data->revision + bump;
+    copy->compacted = bump ? copy->revision : data->compacted;
+    copy->leases = history_alloc(data->lease_count * sizeof(*data->leases));
+    for (; copy->lease_count < data->lease_count; copy->lease_count++)
+        copy->leases[copy->lease_count] = data->leases[copy->lease_count];
+    copy->lease_room = copy->lease_count;
+    return copy;
+}
+
+int64_t etcd_data_revision(const struct etcd_data *data)
+{
+    return data->revision;
+}
+
+void etcd_data_set_alarm(struct etcd_data *data, bool is_raised)
+{
+    data->has_alarm = is_raised;
+}
+
+bool etcd_data_has_alarm(const struct etcd_data *data)
+{
+    return data->has_alarm;
+}

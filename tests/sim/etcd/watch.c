@@ -1,0 +1,178 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The Watch stream of the model. */
+#include <stdlib.h>
+
+#include "tests/sim/etcd/history.h"
+
+struct watcher {
+    struct watcher *next;
+    Hf__WatchRequest *request; /* a copy of the one that created it */
+    int64_t next_revision;     /* the first that has not been sent */
+    bool is_catching_up;       /* it began in the past */
+};
+
+struct etcd_watch_stream {
+    struct watcher *first;
+};
+
+struct etcd_watch_stream *etcd_watch_stream_new(void)
+{
+    return history_alloc(sizeof(struct etcd_watch_stream));
+}
+
+static void remove_watcher(struct watcher **link)
+{
+    struct watcher *watcher = *link;
+
+    *link = watcher->next;
+    hf__watch_request__free_unpacked(watcher->request, NULL);
+    free(watcher);
+}
+
+void etcd_watch_stream_free(struct etcd_watch_stream *stream)
+{
+    while (stream && stream->first)
+        remove_watcher(&stream->first);
+    free(stream);
+}
+
+static void send_answer(Hf__WatchResponse *answer, const Hf__Header *member,
+                        int64_t id, struct hf_buf *to)
+{
+    Hf__Header header = *member;
+
+    answer->header = &header;
+    answer->watch_id = id;
+    etcd_frame(&answer->base, to);
+    answer->header = NULL;
+}
+
+/* The index of the first change in the log that is not before `revision`. */
+static size_t find_in_log(const struct etcd_data *data, int64_t revision)
+{
+    size_t at = data->log_count;
+
+    while (at && data->log[at - 1]->kv.mod_revision >= revision)
+        at--;
+    return at;
+}
+
+static void send_events(struct watcher *watcher, const struct etcd_data *data,
+                        const Hf__Header *member, struct hf_buf *to)
+{
+    const Hf__WatchCreate *create = watcher->request->create;
+    size_t first = find_in_log(data, watcher->next_revision);
+    size_t end = find_in_log(data, member->revision + 1);
+    Hf__WatchResponse answer = HF__WATCH_RESPONSE__INIT;
+    Hf__Event *events = history_alloc((end - first) * sizeof(*events));
+
+    answer.events = history_alloc((end - first) * sizeof(*answer.events));
+    for (size_t i = first; i < end; i++) {
+        Hf__Event *event = &events[answer.n_events];
+
+        if (!history_in_range(data->log[i]->kv.key, create->key,
+                              create->range_end))
+            continue;
+        hf__event__init(event);
+        event->is_delete = data->log[i]->is_delete;
+        event->kv = &data->log[i]->kv;
+        answer.events[answer.n_events++] = event;
+    }
+    if (answer.n_events)
+        send_answer(&answer, member, create->watch_id, to);
+    free(answer.events);
+    free(events);
+    watcher->next_revision = member->revision + 1;
+}
+
+void etcd_watch_stream_send(struct etcd_watch_stream *stream,
+                            const struct etcd_data *data,
+                            const Hf__Header *member, struct hf_buf *answers)
+{
+    struct watcher **link = &stream->first;
+
+    while (*link) {
+        struct watcher *watcher = *link;
+
+        if (watcher->is_catching_up &&
+            watcher->next_revision < data->compacted) {
+            Hf__WatchResponse answer = HF__WATCH_RESPONSE__INIT;
+
+            answer.canceled = true;
+            answer.compact_revision = data->compacted;
+            send_answer(&answer, member, watcher->request->create->watch_id,
+                        answers);
+            remove_watcher(link);
+            continue;
+        }
+        watcher->is_catching_up = false;
+        if (watcher->next_revision <= member->revision)
+            send_events(watcher, data, member, answers);
+        link = &watcher->next;
+    }
+}
+
+static void create_watcher(struct etcd_watch_stream *stream,
+                           const Hf__Header *member,
+                           const Hf__WatchRequest *request, struct hf_buf *to)
+{
+    struct watcher *watcher = history_alloc(sizeof(*watcher));
+    uint8_t *bytes = history_alloc(hf__watch_request__get_packed_size(request));
+    Hf__WatchResponse answer = HF__WATCH_RESPONSE__INIT;
+    int64_t start = request->create->start_revision;
+
+    watcher->request = hf__watch_request__unpack(
+        NULL, hf__watch_request__pack(request, bytes), bytes);
+    free(bytes);
+    watcher->next_revision = start ? start : member->revision + 1;
+    watcher->is_catching_up = watcher->next_revision <= member->revision;
+    watcher->next = stream->first;
+    stream->first = watcher;
+    answer.created = true;
+    send_answer(&answer, member, request->create->watch_id, to);
+}
+
+static void cancel_watcher(struct etcd_watch_stream *stream,
+                           const Hf__Header *member, int64_t id,
+                           struct hf_buf *to)
+{
+    Hf__WatchResponse answer = HF__WATCH_RESPONSE__INIT;
+    struct watcher **link = &stream->first;
+
+    while (*link && (*link)->request->create->watch_id != id)
+        link = &(*link)->next;
+    if (!*link)
+        return;
+    remove_watcher(link);
+    answer.canceled = true;
+    send_answer(&answer, member, id, to);
+}
+
+/* etcd reports no progress while a watch of the stream begins in the future. */
+static void report_progress(const struct etcd_watch_stream *stream,
+                            const Hf__Header *member, struct hf_buf *to)
+{
+    Hf__WatchResponse answer = HF__WATCH_RESPONSE__INIT;
+
+    for (const struct watcher *one = stream->first; one; one = one->next) {
+        if (one->request->create->start_revision > member->revision)
+            return;
+    }
+    if (stream->first)
+        send_answer(&answer, member, -1, to);
+}
+
+void etcd_watch_stream_take(struct etcd_watch_stream *stream,
+                            const struct etcd_data *data,
+                            const Hf__Header *member,
+                            const Hf__WatchRequest *request,
+                            struct hf_buf *answers)
+{
+    if (request->is_case == HF__WATCH_REQUEST__IS_CREATE)
+        create_watcher(stream, member, request, answers);
+    else if (request->is_case == HF__WATCH_REQUEST__IS_CANCEL)
+        cancel_watcher(stream, member, request->cancel->watch_id, answers);
+    etcd_watch_stream_send(stream, data, member, answers);
+    if (request->is_case == HF__WATCH_REQUEST__IS_PROGRESS)
+        report_progress(stream, member, answers);
+}

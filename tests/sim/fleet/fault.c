@@ -1,0 +1,530 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/fleet/fault.h"
+
+#include <sys/param.h>
+
+#include "tests/sim/fleet/judge.h"
+#include "tests/sim/fleet/operator.h"
+#include "tests/sim/fleet/paths.h"
+#include "tests/sim/fleet/task.h"
+#include "tests/sim/fleet/visitor.h"
+#include "tests/sim/fleet/workload.h"
+
+#define SAY(...) tell(DETAIL_STORY, "FAULT", __VA_ARGS__)
+
+static double seconds(int64_t span)
+{
+    return (double)span / (double)SECOND;
+}
+
+/* ---- victims ------------------------------------------------------------- */
+
+static size_t below(struct fault *fault, size_t count)
+{
+    return (size_t)between(&fault->random, 0, (int64_t)count - 1);
+}
+
+static struct server *any_server(struct fault *fault)
+{
+    return &fleet.servers[below(fault, fleet.plan.server_count)];
+}
+
+static struct host *any_host(struct fault *fault)
+{
+    return &fleet.hosts[below(fault, fleet.plan.host_count)];
+}
+
+static struct cluster *any_cluster(struct fault *fault)
+{
+    return &fleet.clusters[below(fault, fleet.plan.cluster_count)];
+}
+
+/* Half the time it is the leader. */
+static struct member *member_of(struct fault *fault, struct cluster *cluster)
+{
+    struct member *member =
+        &cluster->members[below(fault, cluster->member_count)];
+
+    return one_in(&fault->random, 2) && cluster->leader ? cluster->leader
+                                                        : member;
+}
+
+static struct member *any_member(struct fault *fault)
+{
+    return member_of(fault, any_cluster(fault));
+}
+
+/* Between `a` and `b`; with `b` NULL, between `a` and all. */
+static void note_change(const struct machine *a, const struct machine *b)
+{
+    for (size_t i = 0; i < fleet.plan.cluster_count; i++)
+        cluster_notice_change(&fleet.clusters[i]);
+    paths_changed(a, b);
+    judge_disturbance();
+}
+
+/* False: the world has ended before the fault. */
+static bool sleep_through(const struct fault *fault)
+{
+    task_sleep(fault->duration);
+    return !task_is_killed();
+}
+
+/* ---- the network --------------------------------------------------------- */
+
+/* The same harm to the links from one machine to several. */
+struct link_fault {
+    struct machine *from;
+    struct machine *to[MACHINES_MAX];
+    size_t count;
+    struct link there;
+    struct link back;
+};
+
+static void add_harm(struct link *link, const struct link *harm, int sign)
+{
+    link->cuts += sign * harm->cuts;
+    link->refusals += sign * harm->refusals;
+    link->delay += sign * harm->delay;
+}
+
+static void change_links(const struct link_fault *links, int sign)
+{
+    for (size_t i = 0; i < links->count; i++) {
+        add_harm(network_link(links->from, links->to[i]), &links->there, sign);
+        add_harm(network_link(links->to[i], links->from), &links->back, sign);
+        if (sign > 0 && links->there.refusals)
+            network_reset(links->from, links->to[i]);
+    }
+    for (size_t i = 0; i < links->count; i++)
+        note_change(links->from, links->to[i]);
+    note_change(links->from, links->count > MEMBERS_MAX ? NULL : links->from);
+    if (sign < 0)
+        network_retransmit();
+}
+
+/* `whom` names the other ends, for the story. */
+static void harm_links(const struct fault *fault,
+                       const struct link_fault *links, const char *whom)
+{
+    const char *name = links->from->name;
+
+    if (links->there.refusals)
+        SAY("%s refuses the connections of %s", whom, name);
+    else if (links->there.cuts && links->back.cuts)
+        SAY("%s is cut off from %s", name, whom);
+    else if (links->there.cuts || links->back.cuts)
+        SAY("nothing gets from %s to %s", links->there.cuts ? name : whom,
+            links->there.cuts ? whom : name);
+    else
+        SAY("packets between %s and %s take %.3f s", name, whom,
+            seconds(links->there.delay));
+    change_links(links, 1);
+    if (!sleep_through(fault))
+        return;
+    SAY("the network between %s and %s has healed", name, whom);
+    change_links(links, -1);
+}
+
+/* In both directions, or in one. */
+static struct link_fault draw_cut(struct fault *fault, struct machine *from)
+{
+    size_t kind = below(fault, 4);
+
+    return (struct link_fault){
+        .from = from, .there.cuts = kind != 0, .back.cuts = kind != 1};
+}
+
+static struct link_fault draw_delay(struct fault *fault, struct machine *from)
+{
+    static const int64_t longest[] = {100 * MS, 400 * MS, 400 * MS, SECOND,
+                                      4 * SECOND};
+    int64_t most = longest[below(fault, sizeof(longest) / sizeof(*longest))];
+    int64_t delay = between(&fault->random, most / 2, most);
+
+    return (struct link_fault){
+        .from = from, .there.delay = delay, .back.delay = delay};
+}
+
+static void harm_one_link(const struct fault *fault, struct link_fault links,
+                          struct machine *to)
+{
+    links.to[links.count++] = to;
+    if (to != links.from)
+        harm_links(fault, &links, to->name);
+}
+
+static void harm_links_to_cluster(const struct fault *fault,
+                                  struct link_fault links,
+                                  const struct cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->member_count; i++) {
+        if (cluster->members[i].machine != links.from)
+            links.to[links.count++] = cluster->members[i].machine;
+    }
+    harm_links(fault, &links, cluster == fleet.clusters ? "etcd" : "etcd b");
+}
+
+static void cut_host(struct fault *fault)
+{
+    struct link_fault links = draw_cut(fault, any_host(fault)->machine);
+
+    harm_one_link(fault, links, any_server(fault)->machine);
+}
+
+static void slow_host(struct fault *fault)
+{
+    struct link_fault links = draw_delay(fault, any_host(fault)->machine);
+
+    harm_one_link(fault, links, any_server(fault)->machine);
+}
+
+static void cut_arbiter(struct fault *fault)
+{
+    struct link_fault links = draw_cut(fault, any_server(fault)->machine);
+
+    harm_links_to_cluster(fault, links, any_cluster(fault));
+}
+
+static void slow_arbiter(struct fault *fault)
+{
+    struct link_fault links = draw_delay(fault, any_server(fault)->machine);
+
+    harm_links_to_cluster(fault, links, any_cluster(fault));
+}
+
+static void refuse(struct fault *fault)
+{
+    struct link_fault links = {.from = any_server(fault)->machine,
+                               .there.refusals = 1};
+
+    harm_links_to_cluster(fault, links, any_cluster(fault));
+}
+
+static void slow_leader(struct fault *fault)
+{
+    struct cluster *cluster = any_cluster(fault);
+
+    if (cluster->leader)
+        harm_links_to_cluster(
+            fault, draw_delay(fault, cluster->leader->machine), cluster);
+}
+
+static void cut_link(struct fault *fault)
+{
+    struct cluster *cluster = any_cluster(fault);
+    struct machine *from = one_in(&fault->random, 2)
+                               ? any_server(fault)->machine
+                               : member_of(fault, cluster)->machine;
+    struct link_fault links = draw_cut(fault, from);
+
+    harm_one_link(fault, links, member_of(fault, cluster)->machine);
+}
+
+static struct link_fault cut_from_all(struct machine *machine)
+{
+    struct link_fault links = {
+        .from = machine, .there.cuts = 1, .back.cuts = 1};
+
+    for (size_t i = 0; i < world.machine_count; i++) {
+        if (&world.machines[i] != machine)
+            links.to[links.count++] = &world.machines[i];
+    }
+    return links;
+}
+
+static struct machine *any_server_or_member(struct fault *fault)
+{
+    return one_in(&fault->random, 2) ? any_server(fault)->machine
+                                     : any_member(fault)->machine;
+}
+
+static void isolate(struct fault *fault)
+{
+    struct link_fault links = cut_from_all(any_server_or_member(fault));
+
+    harm_links(fault, &links, "everybody");
+}
+
+static void reset(struct fault *fault)
+{
+    struct machine *machine = one_in(&fault->random, 3)
+                                  ? any_host(fault)->machine
+                                  : any_server_or_member(fault);
+
+    SAY("the connections of %s are reset", machine->name);
+    network_reset(machine, NULL);
+    note_change(machine, NULL);
+}
+
+static void replay(struct fault *fault)
+{
+    SAY("a proxy begins to repeat requests");
+    fleet.replays++;
+    if (sleep_through(fault))
+        fleet.replays--;
+}
+
+/* ---- arbiters ------------------------------------------------------------ */
+
+static void kill_server(struct server *server)
+{
+    server_kill(server);
+    note_change(server->machine, NULL);
+}
+
+static void start_later(const struct fault *fault, struct server *server)
+{
+    if (!sleep_through(fault))
+        return;
+    SAY("%s is started", server->machine->name);
+    server_start(server);
+}
+
+static void kill_arbiter(struct fault *fault)
+{
+    struct server *server = any_server(fault);
+
+    SAY("%s is killed", server->machine->name);
+    kill_server(server);
+    start_later(fault, server);
+}
+
+/* Its peers hear nothing until the machine is back and resets their
+ * connections. */
+static void power_off(struct fault *fault)
+{
+    struct server *server = any_server(fault);
+    struct link_fault links = cut_from_all(server->machine);
+
+    SAY("%s loses its power", server->machine->name);
+    change_links(&links, 1);
+    kill_server(server);
+    if (!sleep_through(fault))
+        return;
+    SAY("%s has booted", server->machine->name);
+    network_reset(server->machine, NULL);
+    change_links(&links, -1);
+    server_start(server);
+}
+
+static void wipe(struct fault *fault)
+{
+    struct server *server = any_server(fault);
+
+    SAY("%s is killed, and loses its disk", server->machine->name);
+    kill_server(server);
+    server_wipe_disk(server);
+    start_later(fault, server);
+}
+
+static void damage(struct fault *fault)
+{
+    struct server *server = any_server(fault);
+
+    SAY("%s is killed, and its trail is damaged", server->machine->name);
+    kill_server(server);
+    server_damage_trails(server);
+    start_later(fault, server);
+}
+
+static void stop_cleanly(struct server *server)
+{
+    SAY("%s gets SIGTERM", server->machine->name);
+    if (paths_is_connected(server))
+        judge_clean_stop();
+    else
+        judge_disturbance();
+    server_stop(server);
+    paths_changed(server->machine, NULL);
+}
+
+static void stop_arbiter(struct fault *fault)
+{
+    struct server *server = any_server(fault);
+
+    stop_cleanly(server);
+    start_later(fault, server);
+}
+
+/* As a deployment does it: one at a time, and the next when this one is back.
+ */
+static void roll(struct fault *fault)
+{
+    int64_t until = hf_sum_ns(world.now, fault->duration);
+    int64_t pause = between(&fault->random, SECOND, 12 * SECOND);
+    size_t next = below(fault, fleet.plan.server_count);
+
+    while (world.now < until && !task_is_killed()) {
+        struct server *server =
+            &fleet.servers[next++ % fleet.plan.server_count];
+
+        stop_cleanly(server);
+        server_start(server);
+        task_sleep(pause);
+    }
+}
+
+static void pause_machine(const struct fault *fault, struct machine *machine)
+{
+    SAY("%s is paused", machine->name);
+    machine_pause(machine, fault->duration);
+    note_change(machine, NULL);
+    if (!sleep_through(fault))
+        return;
+    SAY("%s goes on", machine->name);
+    note_change(machine, NULL);
+}
+
+static void pause_arbiter(struct fault *fault)
+{
+    pause_machine(fault, any_server(fault)->machine);
+}
+
+static void stall(struct fault *fault)
+{
+    struct machine *machine = any_server(fault)->machine;
+
+    SAY("%s will be paused for %.3f s when it has read its clock",
+        machine->name, seconds(fault->duration));
+    machine->stall = fault->duration;
+    while (machine->stall && !task_is_killed())
+        task_sleep(10 * MS);
+    note_change(machine, NULL);
+    if (sleep_through(fault))
+        note_change(machine, NULL);
+}
+
+static void bad_disk(struct fault *fault)
+{
+    struct server *server = any_server(fault);
+    bool is_full = one_in(&fault->random, 3);
+    int64_t delay =
+        is_full ? 0 : between(&fault->random, 100 * MS, 10 * SECOND);
+
+    SAY("the disk of %s is %s", server->machine->name,
+        is_full ? "full" : "slow");
+    server->disk.write_time += delay;
+    server->disk.fillings += is_full;
+    note_change(server->machine, NULL);
+    if (!sleep_through(fault))
+        return;
+    SAY("the disk of %s is well again", server->machine->name);
+    server->disk.write_time -= delay;
+    server->disk.fillings -= is_full;
+    note_change(server->machine, NULL);
+}
+
+/* ---- etcd ---------------------------------------------------------------- */
+
+static void kill_member(struct fault *fault)
+{
+    struct member *member = any_member(fault);
+
+    SAY("%s is killed", member->machine->name);
+    member_stop(member);
+    note_change(member->machine, NULL);
+    if (!sleep_through(fault))
+        return;
+    SAY("%s is started", member->machine->name);
+    member_start(member);
+    note_change(member->machine, NULL);
+}
+
+static void pause_member(struct fault *fault)
+{
+    pause_machine(fault, any_member(fault)->machine);
+}
+
+static void no_space(struct fault *fault)
+{
+    struct cluster *cluster = any_cluster(fault);
+    int before = cluster->full_percent;
+
+    if (before == 100)
+        return;
+    SAY("cluster %s is out of space", cluster->name);
+    paths_grant(MAY_STOP_JOBS);
+    cluster->full_percent = 100;
+    etcd_data_set_alarm(cluster->data, true);
+    judge_disturbance();
+    if (!sleep_through(fault))
+        return;
+    SAY("cluster %s has space again", cluster->name);
+    cluster->full_percent = before;
+    etcd_data_set_alarm(cluster->data, false);
+    judge_disturbance();
+    paths_withdraw(MAY_STOP_JOBS);
+}
+
+/* ---- hosts --------------------------------------------------------------- */
+
+static void kill_client(struct fault *fault)
+{
+    struct run *run = workload_pick(&fault->random, one_in(&fault->random, 2));
+
+    if (!run)
+        return;
+    SAY("%s is killed", run->name);
+    judge_killed(run);
+    network_hang_up(run->task);
+    task_kill(run->task);
+}
+
+static void interrupt(struct fault *fault)
+{
+    struct run *run = workload_pick(&fault->random, true);
+
+    if (!run || run->stage != RUN_ASKING || run->is_curl)
+        return;
+    SAY("%s gets SIGTERM", run->name);
+    run->has_sigterm = true;
+    task_wake(run->task);
+}
+
+static void pause_host(struct fault *fault)
+{
+    pause_machine(fault, any_host(fault)->machine);
+}
+
+static void clock_step(struct fault *fault)
+{
+    static const int64_t longest[] = {5 * SECOND, 600 * SECOND,
+                                      400 * 86400 * SECOND};
+    struct machine *machine = one_in(&fault->random, 3)
+                                  ? any_host(fault)->machine
+                                  : any_server(fault)->machine;
+    int64_t most = longest[below(fault, sizeof(longest) / sizeof(*longest))];
+    int64_t step = between(&fault->random, -most, most);
+
+    SAY("the clock of %s steps by %+.0f s", machine->name, seconds(step));
+    machine->wall_offset += step;
+    if (!sleep_through(fault))
+        return;
+    SAY("the clock of %s steps back", machine->name);
+    machine->wall_offset -= step;
+}
+
+/* ---- the plan ------------------------------------------------------------ */
+
+static void run_fault(void *argument)
+{
+    static void (*const functions[FAULT_KINDS])(struct fault *) = {
+#define FAULT(NAME, function, may_last, meaning) function,
+#include "tests/sim/fleet/fault.def"
+#undef FAULT
+    };
+    struct fault *fault = argument;
+
+    task_sleep(fault->at);
+    if (!task_is_killed())
+        functions[fault->kind](fault);
+}
+
+void faults_begin(void)
+{
+    struct machine *nature = machine_new("nature");
+
+    for (size_t i = 0; i < fleet.plan.fault_count; i++)
+        (void)task_start(nature, run_fault, &fleet.plan.faults[i]);
+}

@@ -1,0 +1,93 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/fleet/fleet.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "tests/sim/fleet/fault.h"
+#include "tests/sim/fleet/judge.h"
+#include "tests/sim/fleet/operator.h"
+#include "tests/sim/fleet/verdict.h"
+#include "tests/sim/fleet/workload.h"
+
+/* After the last fault has begun. Long enough for it to heal, and for a wait
+ * that does not end to be noticed. */
+#define AFTERMATH (75 * SECOND)
+#define SET_UP_LIMIT (60 * SECOND)
+
+struct fleet fleet;
+
+static void write_classes(void)
+{
+    static const char *const names[CLASS_KINDS] = {"default", "fenced", "open",
+                                                   "named", "kept"};
+
+    for (size_t i = 0; i < CLASS_KINDS; i++) {
+        struct hf_class *class = &fleet.classes[i];
+
+        *class = hf_class_batch;
+        snprintf(class->name, sizeof(class->name), "%s", names[i]);
+        snprintf(class->operators, sizeof(class->operators),
+                 "cert:alice cert:bob");
+        class->ttl_default_ms = 15000;
+        class->ttl_max_ms = 60000;
+    }
+    fleet.classes[CLASS_FENCED].fenced = true;
+    fleet.classes[CLASS_FENCED].correctness = true;
+    fleet.classes[CLASS_OPEN].fails_open = true;
+    fleet.classes[CLASS_KEPT].hold_min_ms = HOLD_MIN / MS;
+    strcpy(fleet.classes[CLASS_NAMED].key, "site/v0/{command path}");
+}
+
+static void build_machines(void)
+{
+    const struct plan *plan = &fleet.plan;
+    struct hf_sim_random random = world_random("hosts", 0);
+
+    for (size_t i = 0; i < plan->cluster_count; i++)
+        cluster_start(&fleet.clusters[i], i ? "b" : "a", plan->member_count);
+    if (plan->cluster_count > 1)
+        strcpy(fleet.map.coord, one_in(&random, 2) ? "a,b" : "a");
+    for (size_t i = 0; i < plan->server_count; i++)
+        server_install(&fleet.servers[i], i);
+    for (size_t i = 0; i < plan->host_count; i++) {
+        fleet.hosts[i].machine = machine_new("web%zu", i + 1);
+        fleet.hosts[i].first_server = (size_t)between(&random, 0, SERVERS_MAX);
+    }
+    fleet.alice.machine = machine_new("alice");
+    fleet.bob.machine = machine_new("bob");
+    fleet.stranger.machine = machine_new("stranger");
+}
+
+static void tear_down(void)
+{
+
+    world_end();
+    for (size_t i = 0; i < fleet.plan.cluster_count; i++)
+        cluster_end(&fleet.clusters[i]);
+    for (size_t i = 0; i < fleet.plan.server_count; i++)
+        server_uninstall(&fleet.servers[i]);
+    network_end();
+}
+
+void fleet_run(uint64_t parts, const char *folder)
+{
+    plan_draw(&fleet.plan, parts);
+    fleet.folder = folder;
+    if (world.detail)
+        plan_print(&fleet.plan);
+    write_classes();
+    build_machines();
+    operator_set_up();
+    while (!operator_has_set_up()) {
+        if (world.now > SET_UP_LIMIT)
+            verdict_fail("set-up", "the fleet was not ready in a minute");
+        world_run_until(world.now + 100 * MS);
+    }
+    judge_begin();
+    workload_begin();
+    faults_begin();
+    world_run_until(world.now + fleet.plan.duration + AFTERMATH);
+    verdict->simulated = world.now;
+    tear_down();
+}

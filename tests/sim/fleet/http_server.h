@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* What arbiter/net is to the daemon: connections come in, and exchanges come
+ * out. A packet is one whole request, or the status and the body of one answer.
+ */
+#ifndef TESTS_SIM_FLEET_HTTP_SERVER_H
+#define TESTS_SIM_FLEET_HTTP_SERVER_H
+
+#include <sys/queue.h>
+
+#include "arbiter/platform/platform.h"
+#include "tests/sim/fleet/network.h"
+
+struct http_server {
+    struct machine *machine;
+    struct task *task; /* is woken for each packet */
+    bool is_draining;
+    TAILQ_HEAD(, http_connection) connections;
+};
+
+/* Listen on the machine, for the current task. A client on the same machine is
+ * root on the Unix socket; any other has a certificate with the name of its
+ * machine. */
+void http_server_open(struct http_server *server, struct machine *machine);
+void http_server_close(struct http_server *server);
+/* These are like their namesakes in arbiter/net/server.h. */
+struct hf_exchange *http_server_next(struct http_server *server);
+void http_server_drain(struct http_server *server);
+bool http_server_is_drained(const struct http_server *server);
+bool http_server_is_open(const struct http_server *server, uint64_t connection);
+void http_server_answer(struct hf_exchange *exchange, int status,
+                        const struct hf_http_header *headers,
+                        const struct hf_buf *body);
+bool http_server_count(struct hf_exchange *exchange, unsigned int *counter,
+                       unsigned int most);
+
+#endif

@@ -1,0 +1,320 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/fleet/judge.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <sys/param.h>
+
+#include "tests/sim/fleet/paths.h"
+#include "tests/sim/fleet/verdict.h"
+
+#define TICK (100 * MS)
+/* Besides its TTL, an abandoned lease may last for an election, for the
+ * arbiters to find another member, and for them to notice that its timekeeper
+ * is dead. */
+#define LEASE_SLACK (20 * SECOND)
+/* An arbiter waits 2 s for a client to connect again, and waiters poll. */
+#define DEAD_WAITER_LIMIT (7 * SECOND)
+/* A waiter has this long to notice that its arbiter is useless, and to get a
+ * free key from another one. */
+#define WAIT_LIMIT (15 * SECOND)
+
+struct line lines[LINES_MAX];
+static int64_t disturbed_at;
+
+static double seconds(int64_t span)
+{
+    return (double)span / (double)SECOND;
+}
+
+/* ---- who may have a key -------------------------------------------------- */
+
+/* From now on a lease that nobody renews may have the key. */
+static void abandon(struct line *line)
+{
+    line->abandoned_until = world.now + line->plan->ttl + LEASE_SLACK;
+}
+
+static bool has_asking_run(const struct line *line)
+{
+    const struct run *run;
+
+    TAILQ_FOREACH(run, &line->runs, entry)
+    {
+        if (run->stage != RUN_WORKING)
+            return true;
+    }
+    return false;
+}
+
+/* The last moment at which something other than a client that is asking may
+ * have kept everybody from the key. */
+static int64_t blocked_until(const struct line *line)
+{
+    int64_t kept_until = line->kept_until ? line->kept_until + LEASE_SLACK : 0;
+    int64_t dead_until =
+        line->waiter_died_at ? line->waiter_died_at + DEAD_WAITER_LIMIT : 0;
+
+    return MAX(MAX(line->held_at, line->abandoned_until),
+               MAX(line->frozen_until, MAX(kept_until, dead_until)));
+}
+
+void judge_disturbance(void)
+{
+    disturbed_at = world.now;
+    for (size_t i = 0; i < fleet.plan.line_count; i++) {
+        struct line *line = &lines[i];
+
+        if (!TAILQ_EMPTY(&line->runs) ||
+            blocked_until(line) + SECOND >= world.now)
+            abandon(line);
+    }
+}
+
+void judge_clean_stop(void)
+{
+    for (size_t i = 0; i < fleet.plan.line_count; i++) {
+        struct line *line = &lines[i];
+
+        if (has_asking_run(line) ||
+            line->waiter_died_at + DEAD_WAITER_LIMIT >= world.now)
+            abandon(line);
+    }
+}
+
+/* Is the client surely waiting behind a job, so that its arbiter will see it
+ * die before the key can be passed to it? */
+static bool is_plainly_waiting(const struct run *waiter)
+{
+    const struct line *line = waiter->line;
+    const struct run *run;
+
+    if (waiter->stage != RUN_ASKING || waiter->is_shared ||
+        world.now < waiter->asked_at + SECOND ||
+        line->abandoned_until > waiter->asked_at || line->may_stop_until ||
+        disturbed_at)
+        return false;
+    TAILQ_FOREACH(run, &line->runs, entry)
+    {
+        if (run->stage == RUN_WORKING && !run->is_unlocked)
+            return true;
+    }
+    return false;
+}
+
+void judge_killed(struct run *run)
+{
+    if (is_plainly_waiting(run))
+        run->line->waiter_died_at = world.now;
+    else
+        abandon(run->line);
+}
+
+/* ---- asking -------------------------------------------------------------- */
+
+void judge_asks(struct run *run)
+{
+    run->stage = RUN_ASKING;
+    run->asked_at = world.now;
+    TAILQ_INSERT_TAIL(&run->line->runs, run, entry);
+}
+
+void judge_busy(const struct run *run)
+{
+    const struct line *line = run->line;
+    bool is_alone = TAILQ_FIRST(&line->runs) == run && !TAILQ_NEXT(run, entry);
+
+    if (is_alone && blocked_until(line) < run->asked_at)
+        verdict_fail(
+            "busy",
+            "%s finds its key taken, but nobody can have had it for %.1f s",
+            run->name, seconds(world.now - blocked_until(line)));
+}
+
+void judge_refused(const struct run *run, const struct hf_error *error)
+{
+    if (run->line->frozen_until < run->asked_at &&
+        run->line->may_stop_until < run->asked_at &&
+        paths_promised_since(run->host, MAY_REFUSE) <= run->asked_at)
+        verdict_fail("refused", "%s has a healthy path, but fails: %s",
+                     run->name, error->text);
+}
+
+static void check_wait(const struct run *run)
+{
+    int64_t since = MAX(MAX(run->asked_at, blocked_until(run->line)),
+                        paths_promised_since(run->host, MAY_REFUSE));
+
+    if (since < world.now - WAIT_LIMIT && !run->is_curl)
+        verdict_fail("wait",
+                     "%s has a healthy path, and has waited for %.1f s for a "
+                     "key that nobody can have",
+                     run->name, seconds(world.now - since));
+}
+
+static void check_line(struct line *line)
+{
+    const struct run *run;
+
+    TAILQ_FOREACH(run, &line->runs, entry)
+    {
+        if (run->stage != RUN_ASKING)
+            line->held_at = world.now;
+        if (paths_promised_since(run->host, MAY_REFUSE) > world.now &&
+            run->stage == RUN_ASKING && world.now > run->asked_at + SECOND)
+            abandon(line); /* it may have the key, and not know */
+    }
+    TAILQ_FOREACH(run, &line->runs, entry)
+    {
+        if (run->stage == RUN_ASKING)
+            check_wait(run);
+    }
+}
+
+static void tick(struct event *event)
+{
+    paths_sample();
+    if (!paths_has_working_server())
+        judge_disturbance();
+    for (size_t i = 0; i < fleet.plan.line_count; i++)
+        check_line(&lines[i]);
+    event_set(event, world.now + TICK);
+}
+
+void judge_begin(void)
+{
+    static struct event ticker = {.run = tick};
+
+    for (size_t i = 0; i < fleet.plan.line_count; i++) {
+        struct line *line = &lines[i];
+
+        line->plan = &fleet.plan.lines[i];
+        snprintf(line->key, sizeof(line->key), "%sjobs/line%zu",
+                 line->plan->class == CLASS_NAMED ? "/" : "shop/",
+                 line->plan->part);
+        TAILQ_INIT(&line->runs);
+    }
+    event_set(&ticker, world.now);
+}
+
+/* ---- working ------------------------------------------------------------- */
+
+/* A job that is suspended beyond its deadline is killed as soon as it wakes up.
+ * Only a fence can stop what it writes in that moment. */
+static bool is_at_work(const struct run *run)
+{
+    bool is_suspended = run->host->machine->paused_until + MS > world.now;
+
+    return run->stage == RUN_WORKING &&
+           !(is_suspended && world.now >= run->deadline);
+}
+
+static bool may_overlap(const struct run *run)
+{
+    return run->is_unlocked || run->asked_at <= run->line->may_overlap_until;
+}
+
+static void check_overlap(const struct run *run)
+{
+    const struct run *other;
+
+    TAILQ_FOREACH(other, &run->line->runs, entry)
+    {
+        if (other != run && is_at_work(other) &&
+            !(run->is_shared && other->is_shared) && !may_overlap(run) &&
+            !may_overlap(other))
+            verdict_fail("overlap", "%s starts while %s is at work", run->name,
+                         other->name);
+    }
+}
+
+/* The minimum hold has begun after its client began to ask. */
+static void check_min_hold(const struct run *run)
+{
+    struct line *line = run->line;
+
+    if (line->kept_since > line->may_stop_until &&
+        run->asked_at > line->may_stop_until &&
+        world.now < line->kept_since + HOLD_MIN * 99 / 100)
+        verdict_fail(
+            "min-hold",
+            "%s starts %.1f s after the run before it has begun to ask",
+            run->name, seconds(world.now - line->kept_since));
+    line->kept_since = run->asked_at;
+    line->kept_until = world.now + HOLD_MIN;
+}
+
+/* The job claims the fence, and then reads the counter. */
+static void claim(struct run *run)
+{
+    struct line *line = run->line;
+
+    if (run->token <= line->mark && !may_overlap(run))
+        verdict_fail("fence",
+                     "%s has the token %" PRIu64
+                     ", but the fence has seen %" PRIu64,
+                     run->name, run->token, line->mark);
+    line->mark = MAX(line->mark, run->token);
+    run->counter_read = line->counter;
+}
+
+void judge_starts(struct run *run)
+{
+    enum class_kind class = run->line->plan->class;
+
+    run->stage = RUN_WORKING;
+    verdict->jobs++;
+    check_overlap(run);
+    if (class == CLASS_KEPT)
+        check_min_hold(run);
+    if (class == CLASS_FENCED)
+        claim(run);
+}
+
+void judge_writes(struct run *run)
+{
+    struct line *line = run->line;
+
+    if (line->plan->class != CLASS_FENCED || run->token < line->mark)
+        return;
+    if (line->counter != run->counter_read)
+        verdict_fail("fence", "%s overwrites an increment that it has not read",
+                     run->name);
+    run->counter_read = ++line->counter;
+}
+
+void judge_unlocked(struct run *run, const struct hf_error *why)
+{
+    int64_t asking_since = run->stage == RUN_WORKING
+                               ? world.now - run->line->plan->ttl
+                               : run->asked_at;
+
+    if (paths_reachable_since(run->host) <= asking_since)
+        verdict_fail(
+            "unlocked",
+            "%s runs without a lock, although an arbiter can decide: %s",
+            run->name, why->text);
+    run->is_unlocked = true;
+}
+
+void judge_stopped(const struct run *run, const struct hf_error *why)
+{
+    if (run->asked_at > run->line->may_stop_until &&
+        paths_promised_since(run->host, MAY_STOP_JOBS) <=
+            world.now - run->line->plan->ttl)
+        verdict_fail("stopped", "%s has a healthy path, but must stop: %s",
+                     run->name, why->text);
+}
+
+void judge_job_ends(struct run *run)
+{
+    run->stage = RUN_FINISHING;
+}
+
+void judge_exits(struct run *run, bool is_clean)
+{
+    TAILQ_REMOVE(&run->line->runs, run, entry);
+    run->line->held_at = world.now;
+    if (!is_clean)
+        abandon(run->line);
+}

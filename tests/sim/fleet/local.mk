@@ -1,0 +1,16 @@
+# SPDX-License-Identifier: Apache-2.0
+# The simulator of whole fleets. Every .c file here and in ../etcd is built.
+EXTRA_DIST += tests/sim/etcd tests/sim/fleet
+if HAVE_ETCD
+FLEET_OBJS = $(call objects,tests/sim/etcd/*.c tests/sim/fleet/*.c)
+FLEET_LIBS = obj/libhf_node.a src/audit/libhf_audit.a src/client/libhf_client.a \
+	src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) \
+	src/store/libhf_etcd.a $(HF_SIM_LIBS)
+$(FLEET_OBJS): private AM_CPPFLAGS += $(ETCD_INCLUDES)
+$(FLEET_OBJS): config.status | src/store/libhf_etcd.a
+check_PROGRAMS += tests/sim/fleet/simulate
+tests_sim_fleet_simulate_SOURCES =
+tests_sim_fleet_simulate_DEPENDENCIES = $(FLEET_OBJS) $(FLEET_LIBS)
+tests_sim_fleet_simulate_LDADD = $(tests_sim_fleet_simulate_DEPENDENCIES) \
+	$(ETCD_LIBS) $(SQLITE_LIBS) $(YAML_LIBS) $(JANSSON_LIBS)
+endif

@@ -1,0 +1,246 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/fleet/lockrun.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "client/fail_open.h"
+#include "tests/sim/fleet/http_client.h"
+#include "tests/sim/fleet/task.h"
+
+struct process {
+    struct run *run;
+    struct machine *machine;
+    struct hf_session *session;
+    struct hf_class rules; /* no name: they are not known */
+    bool has_seen_holder;
+};
+
+#define SAY(process, format, ...)                                              \
+    tell(DETAIL_STORY, (process)->machine->name, "line %zu " format,           \
+         (process)->run->line->plan->part, ##__VA_ARGS__)
+#define NOW(process)                                                           \
+    machine_steady((process)->machine), machine_wall((process)->machine)
+
+static const struct hf_error *error_of(const struct process *process)
+{
+    return hf_session_error(process->session);
+}
+
+/* NONE: `until` has come, or the process has got a signal. */
+static enum hf_news next_news(struct process *process, int64_t until)
+{
+    while (!task_is_killed()) {
+        enum hf_news news = hf_session_next(process->session, NOW(process));
+        const struct hf_records *blockers =
+            &hf_session_busy(process->session)->out.acquire.blockers;
+
+        if (news || world.now >= until)
+            return news;
+        if (process->run->stage == RUN_ASKING) {
+            process->has_seen_holder |=
+                blockers->info_count || blockers->waiting;
+            if (process->run->has_sigterm)
+                break;
+        }
+        task_wait(
+            MIN(until, machine_when(process->machine,
+                                    hf_session_wake_at(process->session))));
+        if (process->run->stage == RUN_WORKING &&
+            world.now > process->run->deadline && !task_is_killed())
+            judge_writes(
+                process->run); /* after a suspension, the job may be first */
+    }
+    return HF_NEWS_NONE;
+}
+
+/* ---- getting the key ----------------------------------------------------- */
+
+static void request_key(struct process *process)
+{
+    const struct run *run = process->run;
+    const struct hf_key_words words = {.command_path = run->line->key,
+                                       .user = "0",
+                                       .host = process->machine->name};
+    struct hf_session_want want = {.mode = run->is_shared ? HF_SHARED
+                                                          : HF_EXCLUSIVE,
+                                   .wait_ms = run->line->plan->wait / MS};
+
+    process->rules = *hf_session_rules(process->session);
+    if (process->rules.fails_open)
+        run->host->open_rules = process->rules;
+    if (run->line->plan->class == CLASS_NAMED)
+        hf_assert(!hf_key_expand(process->rules.key, &words, want.key, NULL));
+    else
+        strcpy(want.key, run->line->key);
+    if (want.wait_ms || run->line->plan->class == CLASS_NAMED)
+        SAY(process, "asks for %s", want.key);
+    hf_session_acquire(process->session, &want, NOW(process));
+}
+
+static bool may_start_unlocked(struct process *process)
+{
+    struct hf_class *remembered = &process->run->host->open_rules;
+
+    if (process->run->line->plan->class != CLASS_OPEN)
+        return false;
+    if (hf_fail_open_is_withdrawn(process->session))
+        *remembered = (struct hf_class){.name = ""};
+    return (process->rules.fails_open || remembered->fails_open) &&
+           hf_fail_open_may_start(process->session, process->has_seen_holder);
+}
+
+/* Returns GRANTED, BUSY or FAILED; or NONE after a signal. */
+static enum hf_news get_key(struct process *process)
+{
+    for (;;) {
+        enum hf_news news = next_news(process, NEVER);
+
+        if (news == HF_NEWS_READY)
+            request_key(process);
+        else if (news == HF_NEWS_PLACE_LOST)
+            SAY(process, "has lost its place in the queue");
+        else
+            return news;
+    }
+}
+
+/* ---- the job ------------------------------------------------------------- */
+
+static int64_t draw_job_end(struct run *run)
+{
+    return world.now + between(&run->random, MS, run->line->plan->job_max);
+}
+
+static void go_unlocked(struct process *process)
+{
+    SAY(process, "runs without a lock: %s", error_of(process)->text);
+    judge_unlocked(process->run, error_of(process));
+    process->run->deadline = NEVER;
+}
+
+/* The job ignores SIGTERM, so it works for as long as it possibly can. */
+static struct hf_result supervise(struct process *process)
+{
+    struct run *run = process->run;
+    struct hf_result result = {.ending = HF_ENDING_EXIT,
+                               .status = one_in(&run->random, 8)};
+    int64_t started_at = world.now;
+    int64_t ends_at = draw_job_end(run);
+    enum hf_news news;
+
+    do {
+        if (!run->is_unlocked)
+            run->deadline = machine_when(
+                process->machine,
+                hf_deadline_kill_at(hf_session_deadline(process->session)));
+        news = next_news(process, MIN(ends_at, world.now + SECOND));
+        if (run->is_unlocked || (news != HF_NEWS_TERM && news != HF_NEWS_KILL))
+            continue;
+        if (process->rules.fails_open && result.ending != HF_ENDING_LOST &&
+            hf_fail_open_may_go_on(process->session)) {
+            go_unlocked(process);
+            continue;
+        }
+        SAY(process, "gets %s: %s",
+            news == HF_NEWS_TERM ? "SIGTERM" : "SIGKILL",
+            error_of(process)->text);
+        if (result.ending != HF_ENDING_LOST)
+            judge_stopped(run, error_of(process));
+        result = (struct hf_result){.ending = HF_ENDING_LOST};
+        if (news == HF_NEWS_KILL)
+            ends_at = world.now;
+    } while (world.now < ends_at && !task_is_killed());
+    result.ran_ms = (world.now - started_at) / MS;
+    return result;
+}
+
+/* Wait for the end of the session. True: it has left nothing behind. */
+static bool see_session_out(struct process *process)
+{
+    enum hf_news news;
+
+    do {
+        news = next_news(process, NEVER);
+    } while (news && news != HF_NEWS_RELEASED && news != HF_NEWS_ENDED);
+    return news == HF_NEWS_RELEASED && !error_of(process)->code;
+}
+
+static bool run_locked(struct process *process)
+{
+    struct run *run = process->run;
+    struct hf_result result;
+    bool is_clean;
+
+    run->token = hf_session_token(process->session);
+    SAY(process, "starts, with token %u:%" PRIu64 "%s",
+        hf_token_epoch(run->token), hf_token_revision(run->token),
+        run->is_shared ? ", shared" : "");
+    judge_starts(run);
+    result = supervise(process);
+    if (task_is_killed())
+        return true; /* the judge knows */
+    if (result.ending == HF_ENDING_EXIT)
+        judge_writes(run);
+    judge_job_ends(run);
+    hf_session_set_result(process->session, &result);
+    hf_session_release(process->session, NOW(process));
+    is_clean = see_session_out(process);
+    if (!task_is_killed())
+        SAY(process, "has ended, and %s",
+            is_clean ? "has released its key" : "could not release its key");
+    return is_clean && result.ending == HF_ENDING_EXIT && !run->is_unlocked;
+}
+
+static bool run_line(struct process *process)
+{
+    struct run *run = process->run;
+    enum hf_news news = get_key(process);
+
+    if (task_is_killed())
+        return true;
+    if (news == HF_NEWS_GRANTED)
+        return run_locked(process);
+    if (news == HF_NEWS_BUSY) {
+        SAY(process, "finds its key taken");
+        judge_busy(run);
+        return true;
+    }
+    if (news == HF_NEWS_NONE) {
+        judge_job_ends(run);
+        hf_session_abandon(process->session, NOW(process));
+        (void)see_session_out(process);
+    } else if (may_start_unlocked(process)) {
+        go_unlocked(process);
+        judge_starts(run);
+        task_sleep(draw_job_end(run) - world.now);
+    } else {
+        SAY(process, "fails: %s", error_of(process)->text);
+        judge_refused(run, error_of(process));
+    }
+    return false;
+}
+
+bool lockrun(struct run *run)
+{
+    struct machine *machine = run->host->machine;
+    struct hf_transport *transport =
+        transport_new(machine, http_client_new(run->host));
+    struct hf_session_options options = {.ttl_ms = run->line->plan->ttl / MS,
+                                         .grace = {-1}};
+    struct process process = {.run = run, .machine = machine};
+    bool is_clean;
+
+    strcpy(options.class_name, fleet.classes[run->line->plan->class].name);
+    strcpy(options.holder.host, machine->name);
+    (void)machine->sys.random(&machine->sys, options.random,
+                              sizeof(options.random));
+    process.session = hf_session_new(transport, &options);
+    hf_assert(process.session);
+    is_clean = run_line(&process);
+    hf_session_free(process.session, NOW(&process));
+    transport->ops->close(transport);
+    return is_clean;
+}

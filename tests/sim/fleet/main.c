@@ -1,0 +1,327 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Runs whole fleets in simulated time; see docs/internals/simulator.md.
+ *
+ *   simulate --seeds A-B [--first] [--jobs N]       search
+ *   simulate --seed N [--parts HEX] [--verbose]     tell the story of one run
+ *
+ * Each run of a search is a child process, so a crash is one more failed check.
+ */
+#include <dirent.h>
+#include <errno.h>
+#include <getopt.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "tests/sim/fleet/fleet.h"
+#include "tests/sim/fleet/verdict.h"
+
+enum { JOBS_MAX = 64, FAILURES_SHRUNK = 3, RUN_LIMIT_S = 600 };
+
+/* One child at a time runs in each. */
+struct slot {
+    pid_t pid; /* 0: it is free */
+    uint64_t seed;
+    struct verdict *verdict;
+};
+
+struct totals {
+    uint64_t seeds;
+    uint64_t failures;
+    uint64_t jobs;
+    int64_t simulated_s;
+};
+
+static const char *program;
+static char folder[PATH_MAX / 2];
+
+static _Noreturn void die(const char *what)
+{
+    fprintf(stderr, "simulate: %s: %s\n", what, strerror(errno));
+    exit(2);
+}
+
+/* ---- one run ------------------------------------------------------------- */
+
+/* In memory if possible: the trails are synced for each change. */
+static void make_folder(void)
+{
+    const char *parent = access("/dev/shm", W_OK) == 0 ? "/dev/shm" : P_tmpdir;
+
+    snprintf(folder, sizeof(folder), "%s/holdfast-sim.XXXXXX", parent);
+    if (!mkdtemp(folder))
+        die(folder);
+}
+
+static void folder_of(pid_t pid, char to[PATH_MAX])
+{
+    snprintf(to, PATH_MAX, "%s/%ld", folder, (long)pid);
+}
+
+static void remove_folder_of(pid_t pid)
+{
+    char path[PATH_MAX];
+    const struct dirent *entry;
+    DIR *dir;
+
+    folder_of(pid, path);
+    dir = opendir(path);
+    if (!dir)
+        return;
+    while ((entry = readdir(dir)))
+        (void)unlinkat(dirfd(dir), entry->d_name, 0);
+    (void)closedir(dir);
+    (void)rmdir(path);
+}
+
+static void start_run(struct slot *slot, uint64_t seed, uint64_t parts,
+                      enum detail detail)
+{
+    char path[PATH_MAX];
+
+    if (!slot->verdict)
+        slot->verdict =
+            mmap(NULL, sizeof(*slot->verdict), PROT_READ | PROT_WRITE,
+                 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (slot->verdict == MAP_FAILED)
+        die("mmap");
+    *slot->verdict = (struct verdict){.check = ""};
+    slot->seed = seed;
+    (void)fflush(stdout);
+    slot->pid = fork();
+    if (slot->pid < 0)
+        die("fork");
+    if (slot->pid)
+        return;
+    verdict = slot->verdict;
+    folder_of(getpid(), path);
+    if (mkdir(path, 0700) != 0)
+        die(path);
+    if (detail)
+        (void)setvbuf(stdout, NULL, _IOLBF, 0);
+    (void)alarm(RUN_LIMIT_S);
+    world_begin(seed, detail);
+    fleet_run(parts, path);
+    exit(0);
+}
+
+static void finish_run(struct slot *slot, int status)
+{
+    struct verdict *outcome = slot->verdict;
+
+    remove_folder_of(slot->pid);
+    slot->pid = 0;
+    if (status == 0 || outcome->check[0])
+        return;
+    strcpy(outcome->check, "crash");
+    if (WIFSIGNALED(status))
+        snprintf(outcome->text, sizeof(outcome->text), "%s",
+                 strsignal(WTERMSIG(status)));
+    else
+        snprintf(outcome->text, sizeof(outcome->text), "exit status %d",
+                 WEXITSTATUS(status));
+}
+
+static const struct verdict *run_alone(uint64_t seed, uint64_t parts,
+                                       enum detail detail)
+{
+    static struct slot slot;
+    int status;
+
+    start_run(&slot, seed, parts, detail);
+    if (waitpid(slot.pid, &status, 0) < 0)
+        die("waitpid");
+    finish_run(&slot, status);
+    return slot.verdict;
+}
+
+/* ---- searching ----------------------------------------------------------- */
+
+/* Leave out one part after the other, as long as the same check fails. */
+static uint64_t shrink(uint64_t seed, const char *check)
+{
+    struct plan plan;
+    uint64_t parts, before;
+
+    world_begin(seed, DETAIL_NONE);
+    plan_draw(&plan, ALL_PARTS);
+    parts = plan_parts(&plan);
+    do {
+        before = parts;
+        for (int part = PARTS_MAX - 1; part >= 0; part--) {
+            uint64_t fewer = parts & ~(UINT64_C(1) << part);
+
+            if (fewer != parts &&
+                strcmp(run_alone(seed, fewer, DETAIL_NONE)->check, check) == 0)
+                parts = fewer;
+        }
+    } while (parts != before);
+    return parts;
+}
+
+static void report_failure(const struct slot *slot, bool shrinks)
+{
+    uint64_t parts;
+    struct plan plan;
+
+    printf("seed %" PRIu64 " fails the check %s: %s\n", slot->seed,
+           slot->verdict->check, slot->verdict->text);
+    if (!shrinks)
+        return;
+    parts = shrink(slot->seed, slot->verdict->check);
+    plan_draw(&plan, parts);
+    plan_print(&plan);
+    printf("For the story: %s --seed %" PRIu64 " --parts %" PRIx64 "\n\n",
+           program, slot->seed, parts);
+}
+
+/* Wait for any child. Returns its slot, or NULL if there is no child. */
+static struct slot *reap(struct slot *slots)
+{
+    int status;
+    pid_t pid = wait(&status);
+
+    if (pid < 0)
+        return NULL;
+    while (slots->pid != pid)
+        slots++;
+    finish_run(slots, status);
+    return slots;
+}
+
+struct search {
+    uint64_t first;
+    uint64_t last;
+    uint64_t jobs;
+    bool stops_at_failure;
+    uint64_t shrunk_max;
+};
+
+static struct totals run_search(const struct search *search)
+{
+    static struct slot slots[JOBS_MAX];
+    struct totals totals = {0};
+    uint64_t next = search->first;
+    struct slot *slot;
+
+    for (size_t i = 0; i < search->jobs && next <= search->last; i++)
+        start_run(&slots[i], next++, ALL_PARTS, DETAIL_NONE);
+    while ((slot = reap(slots))) {
+        totals.seeds++;
+        totals.jobs += slot->verdict->jobs;
+        totals.simulated_s += slot->verdict->simulated / SECOND;
+        if (slot->verdict->check[0])
+            report_failure(slot, totals.failures++ < search->shrunk_max);
+        if (next <= search->last &&
+            !(totals.failures && search->stops_at_failure))
+            start_run(slot, next++, ALL_PARTS, DETAIL_NONE);
+    }
+    return totals;
+}
+
+static int search_and_report(const struct search *search)
+{
+    time_t began = time(NULL);
+    struct totals totals = run_search(search);
+
+    printf("%" PRIu64 " seeds, %" PRIu64
+           " failed: %.1f simulated hours with %" PRIu64 " jobs, in %.0f s\n",
+           totals.seeds, totals.failures, (double)totals.simulated_s / 3600,
+           totals.jobs, difftime(time(NULL), began));
+    return totals.failures != 0;
+}
+
+static int tell_story(uint64_t seed, uint64_t parts, enum detail detail)
+{
+    const struct verdict *outcome = run_alone(seed, parts, detail);
+
+    if (strcmp(outcome->check, "crash") == 0)
+        printf("FAILED: crash: %s\n", outcome->text);
+    return outcome->check[0] != '\0';
+}
+
+/* ---- the command line ---------------------------------------------------- */
+
+static _Noreturn void usage(void)
+{
+    fprintf(stderr,
+            "usage: %s --seeds A-B [--first] [--jobs N] [--shrink N]\n"
+            "       %s --seed N [--parts HEX] [--verbose]\n",
+            program, program);
+    exit(2);
+}
+
+/* A number, which `end` must follow. */
+static uint64_t number(const char *text, int base, char end)
+{
+    char *rest;
+    uint64_t value = strtoull(text, &rest, base);
+
+    if (rest == text || *rest != end)
+        usage();
+    return value;
+}
+
+int main(int argc, char **argv)
+{
+    static const struct option options[] = {
+        {"seeds", required_argument, NULL, 'S'},
+        {"first", no_argument, NULL, 'f'},
+        {"jobs", required_argument, NULL, 'j'},
+        {"shrink", required_argument, NULL, 'k'},
+        {"seed", required_argument, NULL, 's'},
+        {"parts", required_argument, NULL, 'p'},
+        {"verbose", no_argument, NULL, 'v'},
+        {NULL, 0, NULL, 0},
+    };
+    struct search search = {.jobs = 1, .shrunk_max = FAILURES_SHRUNK};
+    uint64_t seed = 0, parts = ALL_PARTS;
+    enum detail detail = DETAIL_STORY;
+    int option, status;
+
+    program = argv[0];
+    while ((option = getopt_long(argc, argv, "", options, NULL)) != -1) {
+        switch (option) {
+        case 'S':
+            search.first = number(optarg, 10, '-');
+            search.last = number(strchr(optarg, '-') + 1, 10, '\0');
+            break;
+        case 'f':
+            search.stops_at_failure = true;
+            break;
+        case 'j':
+            search.jobs = number(optarg, 10, '\0');
+            break;
+        case 'k':
+            search.shrunk_max = number(optarg, 10, '\0');
+            break;
+        case 's':
+            seed = number(optarg, 10, '\0');
+            break;
+        case 'p':
+            parts = number(optarg, 16, '\0');
+            break;
+        case 'v':
+            detail = DETAIL_VERBOSE;
+            break;
+        default:
+            usage();
+        }
+    }
+    if (optind < argc || !seed == !search.last || search.first > search.last ||
+        !search.jobs || search.jobs > JOBS_MAX)
+        usage();
+    make_folder();
+    status =
+        seed ? tell_story(seed, parts, detail) : search_and_report(&search);
+    (void)rmdir(folder);
+    return status;
+}

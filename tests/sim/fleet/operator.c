@@ -1,0 +1,536 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/fleet/operator.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "tests/sim/fleet/http_client.h"
+#include "tests/sim/fleet/judge.h"
+#include "tests/sim/fleet/paths.h"
+#include "tests/sim/fleet/task.h"
+#include "tests/sim/fleet/workload.h"
+
+#define SAY(...) tell(DETAIL_STORY, "OPERATOR", __VA_ARGS__)
+#define RETRY_AFTER (500 * MS)
+
+static bool is_set_up;
+/* As the witnesses of a real site have it on record. */
+static uint32_t highest_epoch;
+/* Operators know of each other: they do one thing of each of these kinds at a
+ * time. */
+static bool is_applying, is_freezing, is_ending_holds;
+
+/* False: the world has ended. */
+static bool take_turn(bool *is_taken)
+{
+    while (*is_taken && !task_is_killed())
+        task_sleep(RETRY_AFTER);
+    *is_taken = true;
+    return !task_is_killed();
+}
+
+static bool plan_has(enum fault_kind kind)
+{
+    for (size_t i = 0; i < fleet.plan.fault_count; i++) {
+        if (fleet.plan.faults[i].kind == kind)
+            return true;
+    }
+    return false;
+}
+
+static struct server *any_server(struct hf_sim_random *random)
+{
+    return &fleet.servers[between(random, 0,
+                                  (int64_t)fleet.plan.server_count - 1)];
+}
+
+static struct cluster *any_cluster(struct hf_sim_random *random)
+{
+    return &fleet.clusters[between(random, 0,
+                                   (int64_t)fleet.plan.cluster_count - 1)];
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
+/* The caller clears the request. */
+static bool call(struct machine *machine, struct hf_http_client *client,
+                 struct hf_request *request)
+{
+    struct hf_transport *transport = transport_new(machine, client);
+    bool is_done = transport_call(machine, transport, request);
+
+    transport->ops->close(transport);
+    if (!is_done)
+        SAY("%s on %s fails: %s", hf_request_name(request->kind), machine->name,
+            request->error.text);
+    return is_done;
+}
+
+static bool call_as_root(const struct server *server,
+                         struct hf_request *request)
+{
+    return call(server->machine, http_client_local(server), request);
+}
+
+static bool call_as(const struct host *person, struct hf_request *request)
+{
+    return call(person->machine, http_client_new(person), request);
+}
+
+static struct hf_request request_to(const struct cluster *cluster,
+                                    enum hf_request_kind kind)
+{
+    struct hf_request request = {.kind = kind};
+
+    if (fleet.plan.cluster_count > 1)
+        strcpy(request.cluster, cluster->name);
+    return request;
+}
+
+/* ---- epochs -------------------------------------------------------------- */
+
+static bool show_epoch(const struct server *server,
+                       const struct cluster *cluster,
+                       struct hf_epoch_info *epoch)
+{
+    struct hf_request request = request_to(cluster, HF_REQUEST_EPOCH_SHOW);
+    bool is_done = call_as_root(server, &request);
+
+    *epoch = request.out.epoch;
+    hf_request_clear(&request);
+    if (is_done)
+        highest_epoch = MAX(highest_epoch, epoch->epoch);
+    return is_done;
+}
+
+static bool advance_epoch(const struct server *server,
+                          const struct cluster *cluster,
+                          struct hf_advance_in in)
+{
+    struct hf_request request = request_to(cluster, HF_REQUEST_EPOCH_ADVANCE);
+    bool is_done;
+
+    request.in.advance = in;
+    strcpy(request.in.advance.by, "root");
+    strcpy(request.in.advance.why, "a drill");
+    strcpy(request.in.advance.name, cluster->name);
+    SAY("advances the epoch of cluster %s through %s%s", cluster->name,
+        server->machine->name, in.now ? ", with --now" : "");
+    is_done = call_as_root(server, &request);
+    if (is_done) {
+        highest_epoch = MAX(highest_epoch, request.out.epoch.epoch);
+        SAY("cluster %s is in epoch %" PRIu32, cluster->name,
+            request.out.epoch.epoch);
+    }
+    hf_request_clear(&request);
+    return is_done;
+}
+
+static void insist_on_advance(struct hf_sim_random *random,
+                              const struct cluster *cluster, bool is_now)
+{
+    while (!task_is_killed()) {
+        const struct server *server = any_server(random);
+        struct hf_epoch_info epoch;
+
+        if (show_epoch(server, cluster, &epoch) &&
+            advance_epoch(server, cluster,
+                          (struct hf_advance_in){.revision = epoch.revision,
+                                                 .above = highest_epoch,
+                                                 .now = is_now}))
+            return;
+        task_sleep(RETRY_AFTER);
+    }
+}
+
+/* From here to the next function, any job may be stopped. */
+static void begin_ending_holds(bool may_overlap)
+{
+    paths_grant(MAY_STOP_JOBS);
+    for (size_t i = 0; i < fleet.plan.line_count; i++) {
+        lines[i].may_stop_until = NEVER;
+        if (may_overlap)
+            lines[i].may_overlap_until = NEVER;
+    }
+}
+
+static void finish_ending_holds(void)
+{
+    for (size_t i = 0; i < fleet.plan.line_count; i++) {
+        lines[i].may_stop_until = world.now;
+        lines[i].may_overlap_until = MIN(lines[i].may_overlap_until, world.now);
+    }
+    judge_disturbance();
+    paths_withdraw(MAY_STOP_JOBS);
+    is_ending_holds = false;
+}
+
+void operator_advance(struct fault *fault)
+{
+    bool is_now = one_in(&fault->random, 3);
+
+    if (!take_turn(&is_ending_holds))
+        return;
+    begin_ending_holds(is_now);
+    insist_on_advance(&fault->random, any_cluster(&fault->random), is_now);
+    finish_ending_holds();
+}
+
+static void replace_data(struct fault *fault, struct cluster *cluster,
+                         const struct etcd_data *snapshot)
+{
+    int64_t bump = one_in(&fault->random, 2) ? 1000000 : 0;
+
+    SAY("stops cluster %s, and restores it%s", cluster->name,
+        bump ? " with --bump-revision" : "");
+    for (size_t i = 0; i < cluster->member_count; i++)
+        member_stop(&cluster->members[i]);
+    cluster_notice_change(cluster);
+    task_sleep(between(&fault->random, 100 * MS, 5 * SECOND));
+    if (task_is_killed())
+        return;
+    cluster_restore(cluster, snapshot, bump, true);
+    for (size_t i = 0; i < cluster->member_count; i++)
+        member_start(&cluster->members[i]);
+    cluster_notice_change(cluster);
+}
+
+/* The snapshot is as old as the fault is long. */
+void operator_restore(struct fault *fault)
+{
+    struct cluster *cluster = any_cluster(&fault->random);
+    struct etcd_data *snapshot;
+
+    if (!take_turn(&is_ending_holds))
+        return;
+    SAY("takes a snapshot of cluster %s", cluster->name);
+    snapshot = etcd_data_copy(cluster->data, 0);
+    task_sleep(fault->duration);
+    begin_ending_holds(false);
+    if (!task_is_killed())
+        replace_data(fault, cluster, snapshot);
+    etcd_data_free(snapshot);
+    insist_on_advance(&fault->random, cluster, false);
+    finish_ending_holds();
+}
+
+/* ---- moves --------------------------------------------------------------- */
+
+/* What lockctl cluster move reads of a cluster in each round. */
+struct cluster_view {
+    const struct cluster *cluster;
+    struct hf_epoch_info epoch;
+    struct hf_map_record record;
+};
+
+static bool read_cluster(const struct server *server,
+                         const struct cluster *cluster,
+                         struct cluster_view *view)
+{
+    struct hf_request request = request_to(cluster, HF_REQUEST_MAP_SHOW);
+    bool is_done = show_epoch(server, cluster, &view->epoch) &&
+                   call_as_root(server, &request) &&
+                   request.out.maps.items->revision == view->epoch.revision;
+
+    view->cluster = cluster;
+    if (is_done)
+        view->record = request.out.maps.items->record;
+    hf_request_clear(&request);
+    return is_done;
+}
+
+static bool is_moving(const struct cluster_view *view)
+{
+    return !hf_map_is_empty(&view->record.next);
+}
+
+static bool gains_keys(const struct cluster_view *view)
+{
+    if (hf_map_is_empty(&view->record.map))
+        return hf_map_uses(&fleet.map, view->cluster->name);
+    return hf_map_gains(&view->record.map, &fleet.map, view->cluster->name);
+}
+
+static bool is_drained(const struct server *server,
+                       const struct cluster_view *view)
+{
+    struct hf_request request = request_to(view->cluster, HF_REQUEST_LIST);
+    const struct hf_records *records = &request.out.records;
+    bool is_free;
+
+    request.in.list.limit = 100;
+    is_free = call_as_root(server, &request) && !records->more;
+    for (size_t i = 0; i < records->info_count; i++) {
+        if (gains_keys(view) || !hf_map_owns(&fleet.map, view->cluster->name,
+                                             records->infos[i].key))
+            is_free = false;
+    }
+    hf_request_clear(&request);
+    return is_free;
+}
+
+static void write_map(const struct server *server,
+                      const struct cluster_view *view, bool finishes)
+{
+    struct hf_request request = request_to(view->cluster, HF_REQUEST_MAP_MOVE);
+
+    request.in.step = (struct hf_map_step){.revision = view->epoch.revision,
+                                           .finish = finishes,
+                                           .gains = gains_keys(view)};
+    SAY("%s the move in cluster %s", finishes ? "finishes" : "begins",
+        view->cluster->name);
+    (void)call_as_root(server, &request);
+    hf_request_clear(&request);
+}
+
+static void finish_move(const struct server *server,
+                        const struct cluster_view *view,
+                        const struct cluster_view *other)
+{
+    if (!view->epoch.sealed &&
+        (!gains_keys(view) || view->epoch.epoch > other->record.epoch))
+        write_map(server, view, true);
+    else
+        (void)advance_epoch(
+            server, view->cluster,
+            (struct hf_advance_in){.revision = view->epoch.revision,
+                                   .above = other->record.epoch,
+                                   .now = true});
+}
+
+/* The steps are those of cmd/lockctl/cluster/move.c. True: there is none left.
+ */
+static bool take_step_of_move(const struct server *server)
+{
+    struct cluster_view views[2];
+
+    for (size_t i = 0; i < 2; i++) {
+        if (!read_cluster(server, &fleet.clusters[i], &views[i]))
+            return false;
+    }
+    for (size_t i = 0; i < 2; i++) {
+        if (!is_moving(&views[i]) &&
+            !hf_map_is_same(&views[i].record.map, &fleet.map)) {
+            write_map(server, &views[i], false);
+            return false;
+        }
+    }
+    for (size_t i = 0; i < 2; i++) {
+        if (is_moving(&views[i]) && !is_drained(server, &views[i]))
+            return false;
+    }
+    for (size_t i = 0; i < 2; i++) {
+        if (is_moving(&views[i])) {
+            finish_move(server, &views[i], &views[1 - i]);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* Restart an arbiter that runs with another map. True: that was not necessary.
+ */
+static bool has_new_map(struct server *server)
+{
+    if (hf_map_is_same(&server->options.shards.map, &fleet.map))
+        return true;
+    if (server->task && !server->has_sigterm) {
+        SAY("restarts %s with the new map", server->machine->name);
+        server_stop(server);
+        server_start(server);
+        paths_changed(server->machine, NULL);
+    }
+    return false;
+}
+
+static void insist_on_move(struct hf_sim_random *random)
+{
+    struct server *server = any_server(random);
+
+    while (!task_is_killed() &&
+           !(has_new_map(server) && take_step_of_move(server))) {
+        task_sleep(RETRY_AFTER);
+        if (one_in(random, 20))
+            server = any_server(random);
+    }
+    for (size_t i = 0; i < fleet.plan.server_count && !task_is_killed(); i++) {
+        if (!has_new_map(&fleet.servers[i]))
+            task_sleep(between(random, SECOND, 10 * SECOND));
+    }
+}
+
+void operator_move(struct fault *fault)
+{
+    static const char *const maps[] = {"a", "a,b", "b"};
+    int64_t choice = between(&fault->random, 0, 2);
+
+    if (fleet.plan.cluster_count < 2 || !take_turn(&is_ending_holds))
+        return;
+    if (strcmp(fleet.map.coord, maps[choice]) == 0)
+        choice = (choice + 1) % 3;
+    SAY("moves the keys from [%s] to [%s]", fleet.map.coord, maps[choice]);
+    strcpy(fleet.map.coord, maps[choice]);
+    begin_ending_holds(false);
+    insist_on_move(&fault->random);
+    finish_ending_holds();
+}
+
+/* ---- setting up ---------------------------------------------------------- */
+
+static void set_up(void *argument)
+{
+    struct hf_sim_random random = world_random("set-up", 0);
+
+    (void)argument;
+    task_sleep(2 * SECOND);
+    for (size_t i = 0; i < fleet.plan.cluster_count; i++)
+        insist_on_advance(&random, &fleet.clusters[i], false);
+    if (fleet.plan.cluster_count > 1)
+        insist_on_move(&random);
+    is_set_up = true;
+}
+
+void operator_set_up(void)
+{
+    (void)task_start(fleet.alice.machine, set_up, NULL);
+}
+
+bool operator_has_set_up(void)
+{
+    return is_set_up;
+}
+
+/* ---- the policy ---------------------------------------------------------- */
+
+void operator_apply(struct fault *fault)
+{
+    static int version;
+    struct hf_class *named = &fleet.classes[CLASS_NAMED];
+    const struct server *server = any_server(&fault->random);
+    struct hf_request request = {.kind = HF_REQUEST_POLICY_APPLY};
+
+    if (!take_turn(&is_applying))
+        return;
+    version++;
+    if (one_in(&fault->random, 4))
+        fleet.classes[CLASS_DEFAULT].quota[HF_QUOTA_HOLDS] = 1000 + version;
+    else
+        snprintf(named->key, sizeof(named->key), "site/v%d/{command path}",
+                 version);
+    SAY("applies a policy with the key %s through %s", named->key,
+        server->machine->name);
+    paths_grant(MAY_REFUSE);
+    if (call_as_root(server, &request))
+        SAY("the policy is applied, as version %" PRIu64,
+            request.out.policy.version);
+    paths_withdraw(MAY_REFUSE);
+    hf_request_clear(&request);
+    is_applying = false;
+}
+
+void operator_revoke(struct fault *fault)
+{
+    struct host *host = &fleet.hosts[between(
+        &fault->random, 0, (int64_t)fleet.plan.host_count - 1)];
+    struct hf_request request = {.kind = HF_REQUEST_REVOKE};
+
+    snprintf(request.in.policy.identity, sizeof(request.in.policy.identity),
+             "cert:%s", host->machine->name);
+    SAY("revokes %s", host->machine->name);
+    host->is_revoked = true;
+    paths_changed(host->machine, NULL);
+    (void)call_as_root(any_server(&fault->random), &request);
+    judge_disturbance();
+    hf_request_clear(&request);
+}
+
+/* ---- freezes and forced releases ----------------------------------------- */
+
+/* A freeze of a line that names its keys covers all such lines. */
+static void note_freeze(const struct line *line, int64_t until)
+{
+    for (size_t i = 0; i < fleet.plan.line_count; i++) {
+        if (&lines[i] == line || (line->plan->class == CLASS_NAMED &&
+                                  lines[i].plan->class == CLASS_NAMED))
+            lines[i].frozen_until = until;
+    }
+}
+
+void operator_freeze(struct fault *fault)
+{
+    struct hf_request request = {.kind = HF_REQUEST_FREEZE};
+    bool thaws = one_in(&fault->random, 2);
+    int64_t span = thaws ? 3600 * SECOND : fault->duration + SECOND;
+    const struct line *line;
+    int64_t before, until;
+    bool is_sure;
+
+    if (!fleet.plan.line_count || !take_turn(&is_freezing))
+        return;
+    line =
+        &lines[between(&fault->random, 0, (int64_t)fleet.plan.line_count - 1)];
+    before = line->frozen_until;
+    until = plan_has(FAULT_CLOCK_STEP) ? NEVER : world.now + span + SECOND;
+    strcpy(request.key, line->plan->class == CLASS_NAMED ? "site" : line->key);
+    strcpy(request.in.freeze.why, "a sale");
+    request.in.freeze.until_wall_ms =
+        (machine_wall(fleet.alice.machine).ns + span) / MS;
+    SAY("freezes %s", request.key);
+    note_freeze(line, MAX(before, until));
+    is_sure = call_as(&fleet.alice, &request) && !plan_has(FAULT_RESTORE);
+    hf_request_clear(&request);
+    task_sleep(fault->duration);
+    if (thaws && !task_is_killed()) {
+        SAY("thaws %s", request.key);
+        request.kind = HF_REQUEST_THAW;
+        if (call_as(&fleet.alice, &request) && is_sure)
+            note_freeze(line, MAX(before, world.now));
+        hf_request_clear(&request);
+    }
+    is_freezing = false;
+}
+
+static void force(struct line *line, uint64_t token)
+{
+    struct hf_request ask = {
+        .kind = HF_REQUEST_FORCE,
+        .in.force = {.token = token, .reason = "it hangs"}};
+    struct hf_request approve = {.kind = HF_REQUEST_APPROVE};
+
+    strcpy(ask.key, line->key);
+    strcpy(approve.key, line->key);
+    if (call_as(&fleet.alice, &ask) && ask.out.forces.count) {
+        strcpy(approve.in.force.id, ask.out.forces.items->words.id);
+        snprintf(approve.in.force.digits, sizeof(approve.in.force.digits),
+                 "%06u", (unsigned)(token % 1000000));
+        if (call_as(&fleet.bob, &approve))
+            SAY("the release of %s is approved", line->key);
+    }
+    hf_request_clear(&ask);
+    hf_request_clear(&approve);
+}
+
+void operator_force(struct fault *fault)
+{
+    const struct run *run;
+    struct line *line;
+
+    if (!take_turn(&is_ending_holds))
+        return;
+    run = workload_pick(&fault->random, false);
+    if (run && run->token && run->line->plan->class != CLASS_NAMED) {
+        line = run->line;
+        SAY("asks to force the release of %s", run->name);
+        /* Only a hold behind a fence is ended before its job has stopped. */
+        if (line->plan->class == CLASS_FENCED)
+            line->may_overlap_until =
+                MAX(line->may_overlap_until, run->asked_at);
+        line->may_stop_until = NEVER;
+        force(line, run->token);
+        line->may_stop_until = world.now;
+        judge_disturbance();
+    }
+    is_ending_holds = false;
+}

@@ -1,0 +1,137 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/fleet/paths.h"
+
+#include <sys/param.h>
+
+/* A link that takes no longer than this in each direction is healthy. */
+#define DELAY_MAX (400 * MS)
+/* An arbiter leaves a silent member after 2 s, or up to 8 s if etcd has been
+ * slow. */
+#define SETTLE (12 * SECOND)
+/* For the arbiters to notice that a seal, a move or an overload is over. */
+#define RECOVER (6 * SECOND)
+
+/* When each was last seen to be bad, or to change. */
+static int64_t server_bad_at[SERVERS_MAX];
+static int64_t link_bad_at[HOSTS_MAX][SERVERS_MAX];
+static bool is_connected[SERVERS_MAX];
+
+static struct {
+    int count;
+    int64_t ended_at;
+} licences[MAY_STOP_JOBS + 1];
+
+static bool is_link_good(const struct machine *a, const struct machine *b)
+{
+    const struct link *there = network_link(a, b);
+    const struct link *back = network_link(b, a);
+
+    return !there->cuts && !back->cuts && !there->refusals &&
+           MAX(there->delay, back->delay) <= DELAY_MAX;
+}
+
+static bool reaches_quorum(const struct server *server,
+                           const struct cluster *cluster)
+{
+    for (size_t i = 0; i < cluster->member_count; i++) {
+        const struct member *member = &cluster->members[i];
+
+        if (is_link_good(server->machine, member->machine) &&
+            member_has_quorum(member, DELAY_MAX))
+            return true;
+    }
+    return false;
+}
+
+bool paths_is_connected(const struct server *server)
+{
+    if (!server->is_serving || machine_is_paused(server->machine) ||
+        server->disk.write_time > DELAY_MAX)
+        return false;
+    for (size_t i = 0; i < fleet.plan.cluster_count; i++) {
+        if (!reaches_quorum(server, &fleet.clusters[i]))
+            return false;
+    }
+    return true;
+}
+
+void paths_sample(void)
+{
+    for (size_t s = 0; s < fleet.plan.server_count; s++) {
+        is_connected[s] = paths_is_connected(&fleet.servers[s]);
+        if (!is_connected[s])
+            server_bad_at[s] = world.now;
+        for (size_t h = 0; h < fleet.plan.host_count; h++) {
+            const struct host *host = &fleet.hosts[h];
+
+            if (host->is_revoked || machine_is_paused(host->machine) ||
+                !is_link_good(host->machine, fleet.servers[s].machine))
+                link_bad_at[h][s] = world.now;
+        }
+    }
+}
+
+static bool is_member(const struct machine *machine)
+{
+    return machine &&
+           machine->index < fleet.plan.cluster_count * fleet.plan.member_count;
+}
+
+void paths_changed(const struct machine *a, const struct machine *b)
+{
+    bool is_within_etcd = is_member(a) && (!b || is_member(b));
+
+    for (size_t s = 0; s < fleet.plan.server_count; s++) {
+        const struct machine *server = fleet.servers[s].machine;
+
+        if (is_within_etcd || (a == server && (!b || is_member(b))))
+            server_bad_at[s] = world.now;
+        for (size_t h = 0; h < fleet.plan.host_count; h++) {
+            if (a == fleet.hosts[h].machine && (!b || b == server))
+                link_bad_at[h][s] = world.now;
+        }
+    }
+}
+
+void paths_grant(enum licence licence)
+{
+    for (enum licence each = MAY_REFUSE; each <= licence; each++)
+        licences[each].count++;
+}
+
+void paths_withdraw(enum licence licence)
+{
+    for (enum licence each = MAY_REFUSE; each <= licence; each++) {
+        licences[each].count--;
+        licences[each].ended_at = world.now;
+    }
+}
+
+int64_t paths_reachable_since(const struct host *host)
+{
+    const int64_t *link = link_bad_at[host - fleet.hosts];
+    int64_t since = NEVER;
+
+    /* A second for the link: that is how late TCP may send a packet again. */
+    for (size_t s = 0; s < fleet.plan.server_count; s++)
+        since =
+            MIN(since, MAX(server_bad_at[s] + SETTLE, link[s] + 2 * SECOND));
+    return since <= world.now ? since : NEVER;
+}
+
+int64_t paths_promised_since(const struct host *host, enum licence licence)
+{
+    if (licences[licence].count)
+        return NEVER;
+    return MAX(paths_reachable_since(host),
+               licences[licence].ended_at + RECOVER);
+}
+
+bool paths_has_working_server(void)
+{
+    for (size_t s = 0; s < fleet.plan.server_count; s++) {
+        if (is_connected[s])
+            return !licences[MAY_STOP_JOBS].count;
+    }
+    return false;
+}

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/fleet/plan.h"
+
+#include <stdio.h>
+
+static const struct {
+    bool may_last;
+    const char *meaning;
+} kinds[FAULT_KINDS] = {
+#define FAULT(NAME, name, may_last, meaning) {may_last, meaning},
+#include "tests/sim/fleet/fault.def"
+#undef FAULT
+};
+
+#define PICK(random, list)                                                     \
+    (list)[between(random, 0, sizeof(list) / sizeof(*(list)) - 1)]
+
+static void draw_fleet(struct plan *plan)
+{
+    static const size_t servers[] = {1, 2, 2, 3, 3, 3, 3, 4, 5};
+    struct hf_sim_random random = world_random("fleet", 0);
+
+    plan->server_count = PICK(&random, servers);
+    plan->cluster_count = one_in(&random, 4) ? 2 : 1;
+    plan->member_count = one_in(&random, 5) ? 1 : 3;
+    plan->host_count = (size_t)between(&random, 2, HOSTS_MAX);
+    plan->duration =
+        between(&random, 30, one_in(&random, 10) ? 400 : 120) * SECOND;
+    plan->compact_every =
+        one_in(&random, 3) ? between(&random, 15, 60) * SECOND : 0;
+    plan->has_low_limits = one_in(&random, 2);
+    plan->has_verbose_log = one_in(&random, 16);
+}
+
+static struct line_plan draw_line(const struct plan *plan, size_t part)
+{
+    static const int64_t ttls_s[] = {10, 10, 15, 15, 20, 30, 60};
+    static const int64_t jobs_ms[] = {50, 500, 3000, 10000, 30000, 120000};
+    static const int64_t waits_s[] = {0, 0, 0, 5, 30, 600, 600};
+    struct hf_sim_random random = world_random("line", part);
+    struct line_plan line = {.part = part};
+
+    line.class = (enum class_kind)between(&random, 0, CLASS_KINDS - 1);
+    line.host_count = (size_t)between(&random, 2, (int64_t)plan->host_count);
+    line.ttl = PICK(&random, ttls_s) * SECOND;
+    line.wait = PICK(&random, waits_s) * SECOND;
+    line.period = between(&random, 2, 20) * SECOND;
+    line.job_max = PICK(&random, jobs_ms) * MS;
+    line.has_readers = line.class == CLASS_DEFAULT && one_in(&random, 3);
+    line.has_curl = line.class == CLASS_DEFAULT && one_in(&random, 2);
+    return line;
+}
+
+static struct fault draw_fault(const struct plan *plan, size_t part,
+                               const enum fault_kind *swarm, size_t swarm_size,
+                               bool has_lasting)
+{
+    static const int64_t longest_ms[] = {500, 3000, 8000, 20000, 60000};
+    struct fault fault = {.part = part, .random = world_random("fault", part)};
+
+    fault.kind = swarm[between(&fault.random, 0, (int64_t)swarm_size - 1)];
+    fault.at = between(&fault.random, 0, plan->duration);
+    fault.duration = PICK(&fault.random, longest_ms) * MS;
+    fault.duration = between(&fault.random, fault.duration / 4, fault.duration);
+    if (has_lasting && kinds[fault.kind].may_last && one_in(&fault.random, 4))
+        fault.duration = NEVER;
+    return fault;
+}
+
+void plan_draw(struct plan *plan, uint64_t parts)
+{
+    static const int64_t most_faults[] = {3, 6, 12, 24, FAULTS_MAX};
+    struct hf_sim_random random = world_random("swarm", 0);
+    size_t line_count = (size_t)between(&random, 2, LINES_MAX);
+    int64_t most = PICK(&random, most_faults);
+    size_t fault_count = (size_t)between(&random, most / 2, most);
+    size_t swarm_size = (size_t)between(&random, 1, 8);
+    bool has_lasting = one_in(&random, 2);
+    enum fault_kind swarm[8];
+
+    *plan = (struct plan){0};
+    draw_fleet(plan);
+    for (size_t i = 0; i < swarm_size; i++)
+        swarm[i] = (enum fault_kind)between(&random, 0, FAULT_KINDS - 1);
+    for (size_t part = 0; part < line_count; part++) {
+        if (parts >> part & 1)
+            plan->lines[plan->line_count++] = draw_line(plan, part);
+    }
+    for (size_t part = LINES_MAX; part < LINES_MAX + fault_count; part++) {
+        if (parts >> part & 1)
+            plan->faults[plan->fault_count++] =
+                draw_fault(plan, part, swarm, swarm_size, has_lasting);
+    }
+}
+
+uint64_t plan_parts(const struct plan *plan)
+{
+    uint64_t parts = 0;
+
+    for (size_t i = 0; i < plan->line_count; i++)
+        parts |= UINT64_C(1) << plan->lines[i].part;
+    for (size_t i = 0; i < plan->fault_count; i++)
+        parts |= UINT64_C(1) << plan->faults[i].part;
+    return parts;
+}
+
+static void print_line(const struct line_plan *line)
+{
+    static const char *const classes[CLASS_KINDS] = {
+        [CLASS_DEFAULT] = "a plain class",
+        [CLASS_FENCED] = "a fenced class",
+        [CLASS_OPEN] = "a class with quorum_loss: open",
+        [CLASS_NAMED] = "a class that names its keys",
+        [CLASS_KEPT] = "a class with a minimum hold",
+    };
+
+    printf("  %2zu  line %zu runs on %zu hosts in %s, with a TTL of %d s, and ",
+           line->part, line->part, line->host_count, classes[line->class],
+           (int)(line->ttl / SECOND));
+    if (line->wait)
+        printf("waits up to %d s\n", (int)(line->wait / SECOND));
+    else
+        printf("tries every %d s\n", (int)(line->period / SECOND));
+}
+
+void plan_print(const struct plan *plan)
+{
+    printf("Arbiters: %zu. Clusters of etcd: %zu. Members of each: %zu. The "
+           "parts:\n",
+           plan->server_count, plan->cluster_count, plan->member_count);
+    for (size_t i = 0; i < plan->line_count; i++)
+        print_line(&plan->lines[i]);
+    for (size_t i = 0; i < plan->fault_count; i++) {
+        const struct fault *fault = &plan->faults[i];
+
+        printf("  %2zu  %s%s\n", fault->part, kinds[fault->kind].meaning,
+               fault->duration == NEVER ? ", for good" : "");
+    }
+    putchar('\n');
+}

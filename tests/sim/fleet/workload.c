@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/fleet/workload.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "tests/sim/fleet/curl.h"
+#include "tests/sim/fleet/lockrun.h"
+#include "tests/sim/fleet/task.h"
+
+/* One line on one host. */
+struct entry {
+    struct event event; /* first; the next start */
+    struct line *line;
+    struct host *host;
+    struct hf_sim_random random;
+    int64_t skew; /* of this host's cron */
+};
+
+static struct entry entries[LINES_MAX][HOSTS_MAX];
+
+static void run_client(void *argument)
+{
+    struct run *run = argument;
+    const struct line_plan *plan = run->line->plan;
+    struct entry *entry = &entries[run->line - lines][run->host - fleet.hosts];
+
+    judge_asks(run);
+    judge_exits(run, run->is_curl ? curl(run) : lockrun(run));
+    if (plan->wait)
+        event_set(&entry->event,
+                  world.now + between(&entry->random, 10 * MS, plan->period));
+    free(run);
+}
+
+static void start_run(struct event *event)
+{
+    struct entry *entry = (struct entry *)event;
+    const struct line_plan *plan = entry->line->plan;
+    struct run *run;
+
+    if (!plan->wait)
+        event_set(event,
+                  (world.now / plan->period + 1) * plan->period + entry->skew);
+    if (!plan->wait && machine_is_paused(entry->host->machine))
+        return;
+    run = world_alloc(sizeof(*run));
+    run->line = entry->line;
+    run->host = entry->host;
+    run->random.state = hf_sim_random_next(&entry->random);
+    run->is_curl = plan->has_curl && one_in(&run->random, 2);
+    run->is_shared =
+        plan->has_readers && !run->is_curl && one_in(&run->random, 2);
+    snprintf(run->name, sizeof(run->name), "line %zu on %s", plan->part,
+             run->host->machine->name);
+    run->task = task_start(run->host->machine, run_client, run);
+}
+
+void workload_begin(void)
+{
+    for (size_t l = 0; l < fleet.plan.line_count; l++) {
+        const struct line_plan *plan = lines[l].plan;
+
+        for (size_t h = 0; h < plan->host_count; h++) {
+            struct entry *entry = &entries[l][h];
+
+            entry->event.run = start_run;
+            entry->line = &lines[l];
+            entry->host = &fleet.hosts[h];
+            entry->random = world_random("entry", plan->part * HOSTS_MAX + h);
+            entry->skew =
+                between(&entry->random, 0,
+                        one_in(&entry->random, 2) ? 5 * MS : 1500 * MS);
+            event_set(&entry->event,
+                      world.now + between(&entry->random, 0, plan->period));
+        }
+    }
+}
+
+struct run *workload_pick(struct hf_sim_random *random, bool prefers_waiter)
+{
+    struct run *picked = NULL;
+    int64_t seen = 0;
+
+    for (size_t i = 0; i < fleet.plan.line_count; i++) {
+        struct run *run;
+
+        TAILQ_FOREACH(run, &lines[i].runs, entry)
+        {
+            if ((!prefers_waiter || run->stage == RUN_ASKING) &&
+                one_in(random, ++seen))
+                picked = run;
+        }
+    }
+    return picked || !prefers_waiter ? picked : workload_pick(random, false);
+}
