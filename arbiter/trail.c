@@ -461,11 +461,16 @@ enum hf_err arbiter_trail_open(struct arbiter_shard *shard,
     return HF_ERR_OK;
 }
 
+static void wake_to_end(struct worker *worker)
+{
+    if (worker->is_started)
+        (void)sem_post(&worker->go);
+}
+
 static bool join(struct worker *worker, const struct timespec *until)
 {
     if (!worker->is_started)
         return true;
-    (void)sem_post(&worker->go);
     return !pthread_timedjoin_np(worker->thread, NULL, until);
 }
 
@@ -478,6 +483,9 @@ void arbiter_trail_close(struct arbiter_trail *trail)
         return;
     until.tv_sec = trail->sys.wall(&trail->sys).ns / 1000000000 + 3;
     trail->is_closing = true;
+    /* Both at once: a thread on a hung disk uses up all the time. */
+    wake_to_end(&trail->writer);
+    wake_to_end(&trail->reader);
     has_ended = join(&trail->writer, &until);
     if (!join(&trail->reader, &until) || !has_ended)
         return;
