@@ -9,24 +9,45 @@
 #include <dlfcn.h>
 #include <errno.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
 
+static long seconds_ahead(void)
+{
+    const char *ahead = getenv("SHIM_AHEAD");
+    const char *mark = getenv("SHIM_WHILE");
+
+    if (!ahead || (mark && access(mark, F_OK) != 0))
+        return 0;
+    return strtol(ahead, NULL, 10);
+}
+
 int clock_gettime(clockid_t clock, struct timespec *time)
 {
     int (*real)(clockid_t, struct timespec *) = dlsym(RTLD_NEXT, __func__);
-    const char *ahead = getenv("SHIM_AHEAD");
-    const char *mark = getenv("SHIM_WHILE");
     int result = real(clock, time);
     int errnum = errno;
 
-    if (ahead && clock == CLOCK_REALTIME && (!mark || access(mark, F_OK) == 0))
-        time->tv_sec += strtol(ahead, NULL, 10);
+    if (clock == CLOCK_REALTIME)
+        time->tv_sec += seconds_ahead();
     errno = errnum;
     return result;
+}
+
+/* The kernel compares this deadline with the true wall clock. */
+int pthread_timedjoin_np(pthread_t thread, void **result,
+                         const struct timespec *deadline)
+{
+    int (*real)(pthread_t, void **, const struct timespec *) =
+        dlsym(RTLD_NEXT, __func__);
+    struct timespec true_deadline = *deadline;
+
+    true_deadline.tv_sec -= seconds_ahead();
+    return real(thread, result, &true_deadline);
 }
 
 static int is_marked(int fd, const char *mark)
