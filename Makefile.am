@@ -127,4 +127,5 @@ AM_DISTCHECK_CONFIGURE_FLAGS = CHECK_SUITES='$(DISTCHECK_SUITES)'
 
 clean-local:
 	-test -d arbiter || rm -f arbiter
-	-rm -rf obj asan ubsan valgrind analyzer tarball tests/log tests/gate/planted tests/gate/out
+	-rm -rf obj asan ubsan valgrind analyzer tarball arbiter-asan arbiter-tsan
+	-rm -rf tests/log tests/gate/planted tests/gate/out

@@ -68,6 +68,7 @@ include tests/attack/local.mk
 include tests/gate/local.mk
 include tests/package/local.mk
 include tests/hosts/local.mk
+include tests/sanitizers/local.mk
 
 SUITES += format
 jobs_format = idle

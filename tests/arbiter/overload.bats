@@ -55,6 +55,8 @@ idle_end() {
     alive=$(tail -n 1 "$D/idle")
 }
 
+# A sanitizer adds memory of its own to each allocation.
+# bats test_tags=unsanitized
 @test "10,000 idle clients cost little memory and no connection" {
     [ "$(ulimit -Hn)" = unlimited ] || [ "$(ulimit -Hn)" -gt 10100 ] ||
         skip 'a process may not open 10,000 files'

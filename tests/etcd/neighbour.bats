@@ -51,6 +51,8 @@ others_are_served() {
     lockrun --key=good/n/k -- true
 }
 
+# It checks the memory of the arbiter, to which a sanitizer adds its own.
+# bats test_tags=unsanitized
 @test "J02, J03: under a flood of each request, another host keeps its job and gets new locks" {
     serve
     lockrun --key=good/n/long --ttl=10s -- \

@@ -35,7 +35,7 @@ copy_dev() {
 @test "check --all neither runs the suites of a release nor installs what only they need" {
     copy_dev
     ./dev check --all
-    for suite in hosts sim format gate etcd; do grep -w $suite ran; done
+    for suite in hosts sim format sanitizers gate etcd; do grep -w $suite ran; done
     run grep -wE 'lint|quality|mutants|gate_mutants|etcd_versions|keycloak' ran
     [ "$status" = 1 ]
     run grep -E 'maven|valgrind|cppcheck|keycloak' asked servers

@@ -1,0 +1,51 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Shows that tests/sanitizers/run can fail. An arbiter in the background commits a fault
+# of planted.c, in a test that passes and looks at neither its exit status nor its log.
+
+setup_file() {
+    "$BATS_TEST_DIRNAME/build"
+    export careless=$BATS_FILE_TMPDIR/careless.bats
+    printf '%s\n' 'load "$HF_SRC/tests/arbiter/arbiter"' \
+        'setup() { arbiter_setup; }' 'teardown() { arbiter_teardown; }' \
+        '@test "it starts" { arbiter_start; }' >"$careless"
+}
+
+# run_with KIND FAULT. The inner bats must not see the variables of this one.
+run_with() {
+    run env -i PATH="${PATH#"$BATS_LIBEXEC:"}" HF_SRC="$HF_SRC" HF_BUILD="$HF_BUILD" \
+        HF_PLANTED_FAULT="$2" "$BATS_TEST_DIRNAME/run" \
+        "$HF_BUILD/arbiter-$1/tests/sanitizers/planted/arbiter" "$careless" 3>&-
+    echo "$output"
+}
+
+# is_reported KIND FAULT TEXT
+is_reported() {
+    run_with "$1" "$2"
+    [ "$status" = 1 ]
+    [[ $output == *"$3"* ]]
+    [ "${lines[-1]}" = '1 passed, 1 failed, 0 skipped' ]
+}
+
+@test "without a planted fault, the run passes" {
+    for kind in asan tsan; do
+        run_with $kind none
+        [ "$status" = 0 ]
+    done
+}
+
+@test "a leak at exit fails the run" {
+    is_reported asan leak 'LeakSanitizer: detected memory leaks'
+}
+
+@test "a use after free fails the run" {
+    is_reported asan use-after-free 'AddressSanitizer: heap-use-after-free'
+}
+
+@test "undefined behaviour fails the run" {
+    is_reported asan overflow 'runtime error: signed integer overflow'
+}
+
+@test "a data race fails the run" {
+    is_reported tsan race 'ThreadSanitizer: data race'
+}
