@@ -101,6 +101,7 @@ enum hf_err frame_claim(const struct lockfence_options *options,
         .env_token = getenv("LOCK_TOKEN"),
         .env_session = getenv("LOCK_SESSION"),
         .env_key = getenv("LOCK_KEY"),
+        .env_shared = getenv("LOCK_SHARED"),
     };
 
     *claim = (struct hf_fence_claim){

@@ -20,7 +20,7 @@ $(lockfence_helper_main): config.status
 
 if HAVE_PQ
 lockfence_defines += -DLOCKFENCE_HAS_PG
-lockfence_parts += $(call objects,cmd/lockfence/pg/*.c) src/fence/libhf_pg.a
+lockfence_parts += $(call objects,cmd/lockfence/pg/*.c) src/fence/libhf_pg.a src/job/libhf_job.a
 endif
 
 if HAVE_CURL

@@ -188,8 +188,9 @@ static const struct hf_opt pg_run_rows[] = {
     HF_OPT_HEADING("Command")
     OPT(pg.no_check, FLAG, .names = "no-check",
         .help = "Do not connect before and after the command. Use this if "
-                "only the command knows how to reach its database. A stale "
-                "writer is then refused only when the command writes.")
+                "only the command knows how to reach its database. Then the "
+                "command must commit holdfast.claim before it reads, or an "
+                "update can be lost.")
     HF_OPT_END,
 };
 
@@ -261,7 +262,7 @@ const struct hf_tool lockfence_tool = {
     .commands = commands,
     .exit_intro =
         "For file write, pg init, pg write, pg bump, s3 put and s3 guard, any "
-        "status other than 0 and 86 means that nothing was changed. The status "
+        "status other than 0 and 86 means that no data was changed. The status "
         "of pg run is that of COMMAND, unless the fence refuses the token; "
         "what COMMAND has committed stays committed. Lines that filter has "
         "passed on cannot be taken back.",

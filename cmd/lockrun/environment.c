@@ -11,29 +11,17 @@
 /* The first JOB_NAME_COUNT are set for jobs, all of them for hooks. A job keeps
  * the caller's variables with the other names. */
 static const char *const names[] = {
-    "LOCK_TOKEN",
-    "LOCK_KEY",
-    "LOCK_CLASS",
-    "LOCK_SESSION",
-    "LOCK_EPOCH",
-    "LOCK_REVISION",
-    "LOCK_STATE",
-    "LOCK_STORE",
-    "LOCK_SLOT",
-    "LOCK_EVENT",
-    "LOCK_REASON",
-    "LOCK_STATUS",
-    "LOCK_PID",
-    "LOCK_HOLDER_PID",
-    "LOCK_HOLDER_UID",
-    "LOCK_HOLDER_HOST",
-    "LOCK_HOLDER_PROGRAM",
-    "LOCK_HOLDER_NOTE",
-    "LOCK_HOLDER_SINCE",
+    "LOCK_TOKEN",       "LOCK_KEY",          "LOCK_CLASS",
+    "LOCK_SESSION",     "LOCK_EPOCH",        "LOCK_REVISION",
+    "LOCK_STATE",       "LOCK_STORE",        "LOCK_SLOT",
+    "LOCK_SHARED",      "LOCK_EVENT",        "LOCK_REASON",
+    "LOCK_STATUS",      "LOCK_PID",          "LOCK_HOLDER_PID",
+    "LOCK_HOLDER_UID",  "LOCK_HOLDER_HOST",  "LOCK_HOLDER_PROGRAM",
+    "LOCK_HOLDER_NOTE", "LOCK_HOLDER_SINCE",
 };
 enum {
     NAME_COUNT = sizeof(names) / sizeof(names[0]),
-    JOB_NAME_COUNT = 9,
+    JOB_NAME_COUNT = 10,
     BYTES_MAX = 16384
 };
 
@@ -71,6 +59,8 @@ static void add_hold(struct hf_buf *text, const struct environment_words *words)
     add_number(text, "LOCK_REVISION", hf_token_revision(words->token));
     if (hf_key_slot(words->key))
         add_number(text, "LOCK_SLOT", hf_key_slot(words->key));
+    if (words->is_shared)
+        add_text(text, "LOCK_SHARED", "1");
     if (words->state)
         add_text(text, "LOCK_STATE", words->state);
     if (words->store)

@@ -8,6 +8,7 @@
 #ifndef LOCKRUN_ENVIRONMENT_H
 #define LOCKRUN_ENVIRONMENT_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "api/request.h"
@@ -29,6 +30,7 @@ struct environment_words {
     const char *key;
     const char *class_name;
     const char *session;
+    bool is_shared;
     const char *state; /* path of the state file; NULL: none */
     const char *store; /* absolute; NULL: the default one of the user */
     const struct environment_event *event; /* NULL: this is for the job */

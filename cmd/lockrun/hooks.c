@@ -67,6 +67,7 @@ static struct environment_words hold_words(const struct run *run)
     return (struct environment_words){
         .token = hf_session_token(run->session),
         .session = hf_session_id(run->session),
+        .is_shared = run->options->mode == HF_SHARED,
         .state = hf_session_state_path(run->session),
         .store = run_named_store(run),
     };

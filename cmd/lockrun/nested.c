@@ -188,6 +188,7 @@ static int join(struct run *run, const struct hf_hold_info *info)
         .key = run->key,
         .class_name = info->who.class_name,
         .session = info->who.session,
+        .is_shared = info->kind == HF_SHARE,
         .state = is_our_session(info) ? getenv("LOCK_STATE") : NULL,
         .store = run_named_store(run),
     };

@@ -129,6 +129,7 @@ static int start_job(struct run *run)
         .key = run->key,
         .class_name = run->rules.name,
         .session = hf_session_id(run->session),
+        .is_shared = run->options->mode == HF_SHARED,
         .state = hf_session_state_path(run->session),
         .store = run_named_store(run),
     };

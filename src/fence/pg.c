@@ -34,6 +34,7 @@ static const struct {
     {"LK006", HF_ERR_OTHER_KEY},
     {"LK007", HF_ERR_UNFENCED},
     {"LK008", HF_ERR_DENIED},
+    {"LK009", HF_ERR_UNAVAILABLE},
     {"40001", HF_ERR_BUSY}, /* serialization failure: run it again */
     {"40P01", HF_ERR_BUSY}, /* deadlock: run it again */
     {"53100", HF_ERR_NOSPACE},
@@ -115,9 +116,8 @@ static enum hf_err fail(struct hf_pg *pg, const PGresult *result,
                             "database %s has no guard (lockfence pg init "
                             "installs it, lockfence pg plan shows it)",
                             PQdb(pg->conn));
-    if (strncmp(state, "LK", 2) == 0) {
-        if (strncmp(text, ours, strlen(ours)) == 0)
-            text += strlen(ours);
+    if (strncmp(text, ours, strlen(ours)) == 0) {
+        text += strlen(ours);
         return hf_error_set(error, of_state(state), "%s%s%s%s", text,
                             hint[0] ? " (" : "", hint, hint[0] ? ")" : "");
     }

@@ -8,6 +8,8 @@
 -- are still of the older version.
 --
 --     holdfast.mark       the highest accepted token of each key
+--     holdfast.claim()    commit it before the first read: from then on no older
+--                         holder can write
 --     holdfast.guard()    call it first in a transaction: accepts the token, or
 --                         raises an error
 --     holdfast.look()     would guard() accept it? changes and locks nothing
@@ -27,6 +29,7 @@
 --     LK006  the token was granted for another key than the table's
 --     LK007  holdfast.token was SET: a pooled connection would keep it
 --     LK008  a mark cannot be lowered or removed
+--     LK009  open transactions keep a claim out, and could not be ended
 
 CREATE SCHEMA IF NOT EXISTS holdfast;
 
@@ -37,10 +40,21 @@ CREATE TABLE IF NOT EXISTS holdfast.mark (
     token       bigint      NOT NULL CHECK (token > 0),
     grant_id    text        NOT NULL DEFAULT '',
     accepted_at timestamptz NOT NULL DEFAULT now(),
-    accepted_by text        NOT NULL DEFAULT session_user
+    accepted_by text        NOT NULL DEFAULT session_user,
+    -- The token came with a claim, and its one strict transaction is to come.
+    is_unused   boolean     NOT NULL DEFAULT false
 );
-COMMENT ON TABLE holdfast.mark IS
-    'Highest accepted token of each key; holdfast.guard and .bump write it.';
+
+-- ALTER TABLE locks the table even if there is nothing to do, so look first.
+DO $upgrade$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_catalog.pg_attribute
+        WHERE attrelid = 'holdfast.mark'::regclass AND attname = 'is_unused')
+    THEN
+        ALTER TABLE holdfast.mark ADD is_unused boolean NOT NULL DEFAULT false;
+    END IF;
+END
+$upgrade$;
 
 -- Lowering a mark would let stale writers in. Even the owner of the marks has
 -- to disable this trigger first.
@@ -64,6 +78,68 @@ DROP TRIGGER IF EXISTS keep_mark ON holdfast.mark;
 CREATE TRIGGER keep_mark BEFORE DELETE OR TRUNCATE ON holdfast.mark
     FOR EACH STATEMENT EXECUTE FUNCTION holdfast.keep_mark();
 
+-- ---- the record of refusals ------------------------------------------------
+
+-- A command may ignore a refusal and exit with 0, so lockfence pg run asks
+-- afterwards whether one of its transactions was stale. A refusal rolls back
+-- all rows, but not sequences. So the last eight tokens that were refused are
+-- kept in a ring of sequences, and holdfast.refusals counts the entries.
+CREATE SEQUENCE IF NOT EXISTS holdfast.refusals MINVALUE 0;
+DO $ring$
+BEGIN
+    FOR slot IN 0..7 LOOP
+        EXECUTE format('CREATE SEQUENCE IF NOT EXISTS holdfast.refused_%s '
+            'MINVALUE -9223372036854775808', slot);
+    END LOOP;
+END
+$ring$;
+
+-- The first 64 bits of the SHA-256 of a text.
+CREATE OR REPLACE FUNCTION holdfast.digest(words text)
+RETURNS bigint LANGUAGE sql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $digest$
+    SELECT ('x' || left(encode(sha256(convert_to($1, 'UTF8')), 'hex'), 16))
+        ::bit(64)::bigint
+$digest$;
+
+CREATE OR REPLACE FUNCTION holdfast.refusal_count()
+RETURNS bigint LANGUAGE sql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $count$
+    SELECT last_value + is_called::int FROM holdfast.refusals
+$count$;
+
+-- Was a transaction with this token refused, or ended by a claim? `since` is
+-- what refusal_count returned before the token was used. NULL: not known,
+-- because the ring has been overwritten since.
+CREATE OR REPLACE FUNCTION holdfast.was_refused(
+    k text, t bigint, since bigint)
+RETURNS boolean LANGUAGE sql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $was$
+    SELECT CASE
+        WHEN EXISTS (SELECT FROM generate_series(0, 7) slot
+            WHERE pg_sequence_last_value(('holdfast.refused_' || slot)::regclass)
+                = holdfast.digest(concat(k, ' ', t))) THEN true
+        WHEN holdfast.refusal_count() - since BETWEEN 0 AND 8 THEN false
+    END
+$was$;
+
+CREATE OR REPLACE FUNCTION holdfast.note_refusal(k text, t bigint)
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $note$
+BEGIN
+    IF current_setting('transaction_read_only') = 'off'
+        AND holdfast.was_refused(k, t, NULL) IS NOT TRUE THEN
+        PERFORM setval(
+            ('holdfast.refused_' || nextval('holdfast.refusals') % 8)::regclass,
+            holdfast.digest(concat(k, ' ', t)));
+    END IF;
+END
+$note$;
+
 -- ---- the rule --------------------------------------------------------------
 
 -- The syntax of Holdfast keys, except that the number of parts is not checked.
@@ -79,6 +155,33 @@ BEGIN
 END
 $check$;
 
+CREATE OR REPLACE FUNCTION holdfast.check_grant(t bigint, g text)
+RETURNS void LANGUAGE plpgsql IMMUTABLE
+SET search_path = pg_catalog, pg_temp
+AS $check$
+BEGIN
+    IF t IS NULL OR t < 1 THEN
+        RAISE 'holdfast: % is not a valid token', coalesce(t::text, 'NULL')
+            USING ERRCODE = 'LK005';
+    ELSIF length(g) > 128 OR g !~ '^[A-Za-z0-9._@:+=%-]*$' THEN
+        RAISE 'holdfast: "%" is not a valid grant id', left(g, 80)
+            USING ERRCODE = 'LK005';
+    END IF;
+END
+$check$;
+
+-- Shows other sessions with which key and token this transaction is about to
+-- raise a mark. Only locks are visible before the commit, so it takes two
+-- advisory locks that nobody waits for: the number of the first contains the
+-- token, and that of the second confirms key and token. See holdfast.blockers.
+CREATE OR REPLACE FUNCTION holdfast.announce(k text, t bigint)
+RETURNS boolean LANGUAGE sql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $announce$
+    SELECT pg_try_advisory_xact_lock_shared(t # holdfast.digest(k))
+        AND pg_try_advisory_xact_lock_shared(holdfast.digest(concat(k, ' ', t)))
+$announce$;
+
 -- Raises the error that explains why holdfast.guard refuses a token.
 CREATE OR REPLACE FUNCTION holdfast.refuse(k text, t bigint, g text)
 RETURNS void LANGUAGE plpgsql VOLATILE
@@ -89,8 +192,9 @@ DECLARE
 BEGIN
     SELECT * INTO m FROM holdfast.mark WHERE mark.key = k;
     IF m.token > t THEN
-        RAISE 'holdfast: token % is stale: key % has been written with token %',
-            t, k, m.token
+        RAISE 'holdfast: token % is stale: key % has been % with token %',
+            t, k, CASE WHEN m.is_unused THEN 'claimed' ELSE 'written' END,
+            m.token
             USING ERRCODE = 'LK001',
                 DETAIL = format('That token was accepted at %s from %s. Nothing '
                     'of this transaction is kept.', m.accepted_at,
@@ -151,13 +255,7 @@ BEGIN
         END INTO shared FROM holdfast.mark WHERE mark.key = k;
     IF shared IS NULL THEN
         known := FOUND;
-        IF t IS NULL OR t < 1 THEN
-            RAISE 'holdfast: % is not a valid token', coalesce(t::text, 'NULL')
-                USING ERRCODE = 'LK005';
-        ELSIF length(g) > 128 OR g !~ '^[A-Za-z0-9._@:+=%-]*$' THEN
-            RAISE 'holdfast: "%" is not a valid grant id', left(g, 80)
-                USING ERRCODE = 'LK005';
-        END IF;
+        PERFORM holdfast.check_grant(t, g), holdfast.announce(k, t);
         PERFORM pg_advisory_xact_lock(1212565324, hashtext(k));
         IF NOT known THEN
             PERFORM holdfast.check_key(k);
@@ -168,7 +266,7 @@ BEGIN
         IF NOT raised THEN
             UPDATE holdfast.mark
                 SET token = t, grant_id = g, accepted_at = now(),
-                    accepted_by = session_user
+                    accepted_by = session_user, is_unused = false
                 WHERE mark.key = k AND mark.token < t;
             raised := FOUND;
         END IF;
@@ -189,7 +287,19 @@ BEGIN
                 INTO shared FROM holdfast.mark WHERE mark.key = k FOR SHARE;
         END IF;
         IF shared IS NOT TRUE THEN
-            PERFORM holdfast.refuse(k, t, g);
+            -- After a claim, one strict transaction is still to come. A second
+            -- one does not wait for the first, which may be of the same job.
+            UPDATE holdfast.mark SET is_unused = false WHERE mark.key = (
+                SELECT m.key FROM holdfast.mark m
+                WHERE m.key = k AND m.token = t AND m.grant_id = g
+                    AND m.is_unused
+                FOR NO KEY UPDATE SKIP LOCKED);
+            raised := FOUND;
+            IF NOT raised THEN
+                PERFORM holdfast.note_refusal(k, t) FROM holdfast.mark m
+                    WHERE m.key = k AND m.token > t;
+                PERFORM holdfast.refuse(k, t, g);
+            END IF;
         END IF;
     END IF;
     RETURN set_config('holdfast.passed', concat(xact,
@@ -200,6 +310,22 @@ BEGIN
             OR set_config('holdfast.passed_first', k, true) IS NOT NULL);
 END
 $pass$;
+
+-- Warns if the guard is the only statement of its transaction. The server shows
+-- that only for the simple query protocol, which psql and psycopg2 use.
+CREATE OR REPLACE FUNCTION holdfast.warn_if_alone()
+RETURNS boolean LANGUAGE plpgsql VOLATILE
+AS $warn$
+BEGIN
+    IF current_query()
+        ~* E'^\\s*select\\s+holdfast\\.guard\\s*\\([^()]*\\)[\\s;]*$' THEN
+        RAISE WARNING 'holdfast: this call of holdfast.guard protects nothing, '
+            'because its transaction ends with it (autocommit)'
+            USING HINT = 'Run BEGIN first, and write before COMMIT.';
+    END IF;
+    RETURN true;
+END
+$warn$;
 
 -- Must be the first call of a writing transaction.
 CREATE OR REPLACE FUNCTION holdfast.guard(
@@ -212,7 +338,8 @@ DECLARE
     done boolean;
 BEGIN
     -- An assignment, because PERFORM would cost a query.
-    done := holdfast.pass(key, token, coalesce(grant_id, ''), strict);
+    done := holdfast.pass(key, token, coalesce(grant_id, ''), strict)
+        AND (statement_timestamp() <> now() OR holdfast.warn_if_alone());
 END
 $guard$;
 COMMENT ON FUNCTION holdfast.guard(text, bigint, text, boolean) IS
@@ -253,6 +380,192 @@ BEGIN
     END IF;
 END
 $look$;
+
+-- ---- the claim -------------------------------------------------------------
+
+-- Only a role that may write what a key guards may claim the key. Otherwise any
+-- login could raise the mark, and lock all jobs out.
+CREATE OR REPLACE FUNCTION holdfast.check_right(k text)
+RETURNS void LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $right$
+DECLARE
+    -- Not current_user, which is the owner of the marks here.
+    caller CONSTANT name :=
+        coalesce(nullif(current_setting('role'), 'none'), session_user);
+BEGIN
+    IF NOT has_function_privilege(caller,
+            'holdfast.guard(text, bigint, text, boolean)', 'EXECUTE')
+        AND NOT EXISTS (SELECT FROM holdfast.guarded g WHERE g.key = k
+            AND (has_table_privilege(caller, g.tab, 'DELETE, TRUNCATE')
+                OR has_any_column_privilege(caller, g.tab, 'INSERT, UPDATE')))
+    THEN
+        RAISE 'holdfast: role % may not claim key %, because it may not write '
+            'to any table that the key guards. Grant it that right, or run '
+            'lockfence pg init --writer %', caller, k, quote_ident(caller)
+            USING ERRCODE = '42501';
+    END IF;
+END
+$right$;
+
+-- The other transactions that hold or wait for the advisory lock of a key.
+-- `token` is the highest token that the transaction can have for this key, or
+-- NULL if it is not proved that it has this key: the lock shows only a hash.
+--
+-- A transaction that raises a mark has announced key and token. Any other one
+-- shares the lock, which it does only if its key has a mark and its token is
+-- not above that mark. If no other mark has the same hash, it has this key.
+CREATE OR REPLACE FUNCTION holdfast.blockers(k text)
+RETURNS TABLE (pid int, xact text, token bigint, login name, address text,
+    began timestamptz)
+LANGUAGE sql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $blockers$
+    SELECT holdfast.check_right(k), pg_stat_clear_snapshot();
+    WITH advisory AS MATERIALIZED (
+        SELECT l.pid, l.virtualtransaction AS xact, l.mode, l.objsubid,
+            (l.classid::bigint << 32) | l.objid::bigint AS number
+        FROM pg_locks l JOIN pg_database d ON d.oid = l.database
+        WHERE l.locktype = 'advisory' AND d.datname = current_database()
+            AND l.pid IS DISTINCT FROM pg_backend_pid()
+    ), blocker AS (
+        SELECT a.pid, a.xact, bool_and(a.mode = 'ShareLock') AS only_shares
+        FROM advisory a
+        WHERE a.objsubid = 2 AND a.number =
+            (1212565324::bigint << 32) | (hashtext(k)::bigint & 4294967295)
+        GROUP BY a.pid, a.xact
+    )
+    SELECT b.pid, b.xact,
+        coalesce(
+            (SELECT max(a.number # holdfast.digest(k)) FROM advisory a
+             WHERE a.xact = b.xact AND a.objsubid = 1 AND EXISTS (
+                SELECT FROM advisory c WHERE c.xact = b.xact AND c.number =
+                    holdfast.digest(
+                        concat(k, ' ', a.number # holdfast.digest(k))))),
+            (SELECT max(m.token) FROM holdfast.mark m
+             WHERE b.only_shares AND hashtext(m.key) = hashtext(k)
+             HAVING bool_and(m.key = k))),
+        s.usename,
+        CASE s.client_port WHEN -1 THEN 'a local socket'
+            ELSE host(s.client_addr) || ':' || s.client_port END,
+        s.xact_start
+    FROM blocker b LEFT JOIN pg_stat_activity s ON s.pid = b.pid
+$blockers$;
+
+-- The steps of holdfast.claim that need the rights of the owner of the marks.
+CREATE OR REPLACE FUNCTION holdfast.note_ended(k text, t bigint)
+RETURNS void LANGUAGE sql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $ended$
+    SELECT holdfast.check_right(k);
+    SELECT holdfast.note_refusal(k, t);
+$ended$;
+
+-- Waits for the lock of the key for as long as lock_timeout allows.
+CREATE OR REPLACE FUNCTION holdfast.try_claim(k text, t bigint, g text)
+RETURNS void LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $try$
+BEGIN
+    PERFORM holdfast.check_key(k), holdfast.check_grant(t, g),
+        holdfast.check_right(k);
+    IF NOT EXISTS (SELECT FROM holdfast.mark m WHERE m.key = k AND m.token >= t)
+    THEN
+        -- With an old snapshot, a newer holder could be taken for an older one.
+        IF current_setting('transaction_isolation') <> 'read committed' THEN
+            RAISE 'holdfast: a claim needs the isolation level READ COMMITTED'
+                USING ERRCODE = '25000',
+                    HINT = 'Run it in a transaction of its own at that level.';
+        END IF;
+        PERFORM holdfast.announce(k, t);
+        PERFORM pg_advisory_xact_lock(1212565324, hashtext(k));
+        INSERT INTO holdfast.mark AS m (key, token, grant_id, is_unused)
+            VALUES (k, t, g, true)
+            ON CONFLICT ON CONSTRAINT mark_pkey DO UPDATE
+            SET token = t, grant_id = g, accepted_at = now(),
+                accepted_by = session_user, is_unused = true
+            WHERE m.token < t;
+        IF current_setting('synchronous_commit') IN ('off', 'local') THEN
+            PERFORM set_config('synchronous_commit', 'on', true);
+        END IF;
+    END IF;
+    PERFORM holdfast.look(k, t, g);
+END
+$try$;
+
+-- Raises the mark to the token. When the claim has been committed, no write
+-- with a lower token can take effect any more, so what the holder reads stays
+-- true. A claim does not use up the one transaction of a strict guard.
+--
+-- It waits three seconds for open transactions. Then it ends the sessions of
+-- those that are proved to have this key and a lower token, with the rights of
+-- the caller. After seven seconds in all it fails with LK009.
+CREATE OR REPLACE FUNCTION holdfast.claim(
+    key text, token bigint, grant_id text DEFAULT '')
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET lock_timeout = '10ms'
+AS $claim$
+DECLARE
+    wait    text;
+    earlier text[] := '{}';
+    blocker record;
+    denied  int[] := '{}';
+BEGIN
+    -- The first try is short, so that a claim that nothing blocks never reads
+    -- pg_locks, which holds up the whole server for a moment.
+    FOREACH wait IN ARRAY ARRAY['10ms', '3s', '2s', '2s'] LOOP
+        -- Only end what has outlasted a whole wait. The session of a short
+        -- transaction may already serve another client of a pooler.
+        IF wait <> '10ms' THEN
+            FOR blocker IN SELECT * FROM holdfast.blockers(key) b
+                WHERE b.xact = ANY (earlier) AND b.token < claim.token
+            LOOP
+                BEGIN
+                    IF pg_terminate_backend(blocker.pid) THEN
+                        PERFORM holdfast.note_ended(key, blocker.token);
+                        RAISE WARNING 'holdfast: ended session %, whose open '
+                            'transaction has a stale token of key %',
+                            blocker.pid, key;
+                    END IF;
+                EXCEPTION WHEN insufficient_privilege THEN
+                    denied := denied || blocker.pid;
+                END;
+            END LOOP;
+            earlier := ARRAY(SELECT b.xact FROM holdfast.blockers(key) b);
+        END IF;
+        PERFORM set_config('lock_timeout', wait, true);
+        BEGIN
+            PERFORM holdfast.try_claim(key, token, coalesce(grant_id, ''));
+            RETURN;
+        EXCEPTION WHEN lock_not_available THEN
+            PERFORM set_config('lock_timeout', '1s', true);
+        END;
+    END LOOP;
+
+    PERFORM holdfast.look(key, token, grant_id);
+    RAISE 'holdfast: cannot claim key %: %', key, coalesce((
+        SELECT 'it is blocked by ' || string_agg(CASE
+            WHEN b.pid IS NULL THEN 'a prepared transaction (see '
+                'pg_prepared_xacts, and end it with ROLLBACK PREPARED)'
+            ELSE format('pid %s of role %s %s, %s', b.pid, b.login,
+                coalesce('from ' || b.address || ', open for '
+                    || extract(epoch FROM clock_timestamp() - b.began)::bigint
+                    || ' s', '(address and age are hidden: grant '
+                    'pg_read_all_stats to the owner of holdfast.mark)'),
+                CASE WHEN b.pid = ANY (denied) THEN 'which has a stale token'
+                ELSE 'which is not proved to have a stale token of this key'
+                END) END, '; ' ORDER BY b.began)
+        FROM holdfast.blockers(key) b), 'the table holdfast.mark is locked')
+        USING ERRCODE = 'LK009',
+            HINT = CASE WHEN denied <> '{}' THEN format('To let claims end '
+                'such sessions, except those of superusers: GRANT '
+                'pg_signal_backend TO %I', current_user)
+            ELSE 'Try again later, or end it with pg_terminate_backend.' END;
+END
+$claim$;
+COMMENT ON FUNCTION holdfast.claim(text, bigint, text) IS
+    'Commit before the first read: shuts out all older holders of key.';
 
 -- ---- guarding all writes to a table ----------------------------------------
 
@@ -306,7 +619,7 @@ BEGIN
                 HINT = format('Run lockrun ... -- lockfence pg run -- COMMAND. '
                     'If you did, the token was lost on the way: sudo, ssh and '
                     'docker exec drop LOCK_TOKEN, and poolers and some drivers '
-                    '(asyncpg, node-postgres) ignore PGOPTIONS. Then run this '
+                    '(such as asyncpg) ignore PGOPTIONS. Then run this '
                     'first in each transaction, with the values of these '
                     'variables: SELECT holdfast.guard(%L, ''$LOCK_TOKEN'', '
                     '''$LOCK_SESSION'');', TG_ARGV[0]);
@@ -483,12 +796,13 @@ BEGIN
             USING ERRCODE = 'LK005';
     END IF;
     PERFORM holdfast.check_key(key);
+    PERFORM holdfast.announce(key, token - 1);
     PERFORM pg_advisory_xact_lock(1212565324, hashtext(bump.key));
     INSERT INTO holdfast.mark AS m (key, token, grant_id)
         VALUES (bump.key, bump.token - 1, 'bump')
         ON CONFLICT ON CONSTRAINT mark_pkey DO UPDATE
         SET token = excluded.token, grant_id = excluded.grant_id,
-            accepted_at = now(), accepted_by = session_user
+            accepted_at = now(), accepted_by = session_user, is_unused = false
         WHERE m.token <= excluded.token;
     SELECT m.token INTO result FROM holdfast.mark m WHERE m.key = bump.key;
     RETURN result;
@@ -516,4 +830,7 @@ $allow$;
 
 REVOKE ALL ON ALL FUNCTIONS IN SCHEMA holdfast FROM PUBLIC;
 GRANT USAGE ON SCHEMA holdfast TO PUBLIC;
-GRANT EXECUTE ON FUNCTION holdfast.look(text, bigint, text) TO PUBLIC;
+-- These change nothing, or check the rights of the caller themselves.
+GRANT EXECUTE ON FUNCTION holdfast.look, holdfast.claim, holdfast.try_claim,
+    holdfast.blockers, holdfast.note_ended, holdfast.refusal_count,
+    holdfast.was_refused TO PUBLIC;

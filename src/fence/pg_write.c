@@ -14,6 +14,25 @@ enum { XID_SIZE = 24, LIFE_SIZE = 48 };
 /* A script is quoted twice. The server accepts up to a gigabyte. */
 enum { TEXT_BYTES_MAX = 512 << 20 };
 
+/* ---- the claim ---------------------------------------------------------- */
+
+enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_claim *claim,
+                        struct hf_error *error)
+{
+    char sql[HF_KEY_SIZE + HF_FENCE_GRANT_SIZE + 256];
+
+    if (claim->shared)
+        return HF_ERR_OK;
+    /* One message, so that the server commits without waiting for us: we may be
+     * suspended as well. Keys and grant ids contain no quote or backslash. */
+    snprintf(sql, sizeof(sql),
+             "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; "
+             "SET LOCAL statement_timeout = 0; "
+             "SELECT holdfast.claim('%s', %" PRIu64 ", '%s')",
+             claim->key, claim->token, claim->grant);
+    return hf_pg_run(pg, sql, error);
+}
+
 /* ---- the transaction ---------------------------------------------------- */
 
 static const char *const begins[] = {
@@ -176,8 +195,11 @@ static enum hf_err try_once(struct hf_sys *sys, struct hf_pg *pg,
                             struct hf_error *error)
 {
     struct trace trace = {"", ""};
-    enum hf_err err = hf_pg_run(pg, begins[write->isolation], error);
+    enum hf_err err = hf_pg_claim(pg, claim, error);
 
+    if (err)
+        return err;
+    err = hf_pg_run(pg, begins[write->isolation], error);
     if (!err)
         err = guard(pg, claim, &trace, error);
     if (!err)

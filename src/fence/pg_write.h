@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Runs one guarded transaction in PostgreSQL: the guard first, then SQL or the
- * data of a COPY. Used by lockfence pg write.
+ * data of a COPY. Used by lockfence pg write. Also makes the claim that comes
+ * before a holder's first read.
  */
 #ifndef HF_FENCE_PG_WRITE_H
 #define HF_FENCE_PG_WRITE_H
@@ -35,10 +36,22 @@ struct hf_pg_write {
 };
 
 /*
- * Errors: those of hf_pg_run, with two differences. Instead of BUSY it returns
- * REJECTED when all tries are used up. UNSETTLED can also mean that the
+ * Raise the mark of claim->key, which must not be empty, to the token, in one
+ * commit. After that no write with a lower token can take effect. Ends the
+ * sessions of older holders whose transactions stay open for three seconds.
+ * Does nothing for a shared holder. Errors: those of hf_pg_run; UNAVAILABLE
+ * also if other transactions still block the claim after seven seconds.
+ */
+enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_claim *claim,
+                        struct hf_error *error);
+
+/*
+ * Claim, and then run the transaction.
+ *
+ * Errors: those of hf_pg_claim, with two differences. Instead of BUSY it
+ * returns REJECTED when all tries are used up. UNSETTLED can also mean that the
  * connection broke during COMMIT, and the result could not be found out within
- * ten seconds. After all other errors nothing was changed.
+ * ten seconds. After all other errors nothing but the mark was changed.
  */
 enum hf_err hf_pg_write(struct hf_sys *sys, const struct hf_pg_write *write,
                         const struct hf_fence_claim *claim,

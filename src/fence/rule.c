@@ -150,6 +150,13 @@ static enum hf_err make_token(const struct hf_fence_words *words,
     return HF_ERR_OK;
 }
 
+/* Is the token that of LOCK_TOKEN, which the other LOCK_* describe? */
+static bool is_env_token(const struct hf_fence_words *words)
+{
+    return !words->token || (given(words->env_token) &&
+                             strcmp(words->token, words->env_token) == 0);
+}
+
 static enum hf_err make_grant(const struct hf_fence_words *words,
                               struct hf_fence_claim *claim,
                               struct hf_error *error)
@@ -160,9 +167,7 @@ static enum hf_err make_grant(const struct hf_fence_words *words,
 
     if (is_option)
         grant = words->grant;
-    else if (session &&
-             (!words->token || (given(words->env_token) &&
-                                strcmp(words->token, words->env_token) == 0)))
+    else if (session && is_env_token(words))
         grant = session;
     if (!hf_fence_grant_is_valid(grant))
         return hf_error_set(error, HF_ERR_USAGE,
@@ -205,5 +210,6 @@ enum hf_err hf_fence_claim_make(const struct hf_fence_words *words,
         err = make_grant(words, claim, error);
     if (!err)
         err = make_key(words, claim, error);
+    claim->shared = given(words->env_shared) && is_env_token(words);
     return err;
 }

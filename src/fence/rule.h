@@ -44,6 +44,7 @@ struct hf_fence_claim {
     char grant[HF_FENCE_GRANT_SIZE];
     char key[HF_KEY_SIZE];
     bool strict; /* one write per grant: refuse an equal token too */
+    bool shared; /* the key is held shared: raise the mark only by writing */
     bool rekey;  /* move the resource to this key: ignore its old key */
 };
 
@@ -91,13 +92,14 @@ struct hf_fence_words {
     const char *env_token;
     const char *env_session;
     const char *env_key;
+    const char *env_shared;
 };
 
 /*
  * Build a claim from `words`. Options take precedence over the environment.
  * LOCK_SESSION belongs to LOCK_TOKEN: with a different --token the id is empty
- * unless --grant is given. `strict` and `rekey` are left alone. Errors:
- * NO_TOKEN (none was given), USAGE (malformed).
+ * unless --grant is given, and LOCK_SHARED does not apply. `strict` and `rekey`
+ * are left alone. Errors: NO_TOKEN (none was given), USAGE (malformed).
  */
 enum hf_err hf_fence_claim_make(const struct hf_fence_words *words,
                                 struct hf_fence_claim *claim,

@@ -2,7 +2,8 @@
 /*
  * A process in the process group of lockrun that only notes its signals. What
  * it gets was sent to the whole group (`kill %1`, timeout(1)), so the command
- * has got it as well; the kernel tells lockrun no difference. Used by job.c.
+ * has got it as well; the kernel tells lockrun no difference. Used by job.c,
+ * and by lockfence pg run, which stands before a command in the same way.
  */
 #ifndef HF_JOB_SIGNAL_SENTINEL_H
 #define HF_JOB_SIGNAL_SENTINEL_H

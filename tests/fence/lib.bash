@@ -4,7 +4,7 @@ bats_require_minimum_version 1.5.0
 
 # The tests themselves may run under lockrun: ignore its variables.
 unset LOCK_TOKEN LOCK_KEY LOCK_CLASS LOCK_SESSION LOCK_EPOCH LOCK_REVISION \
-    LOCK_STATE LOCK_STORE HOLDFAST_STORE
+    LOCK_STATE LOCK_STORE LOCK_SHARED HOLDFAST_STORE
 
 # expect STATUS COMMAND...: check the exit status; the output is in $output, as after run.
 expect() {

@@ -24,7 +24,8 @@ teardown() {
 }
 
 as_old() { LOCK_TOKEN=5 LOCK_SESSION=old "$@"; }
-raise() { sql -c "SELECT holdfast.guard('t/n/k', $1, '$2')"; }
+raise() { sql -1 -c "SELECT holdfast.guard('t/n/k', $1, '$2')"; }
+claim() { sql -c "SELECT holdfast.claim('t/n/k', $1, '$2')"; }
 rows() { sql -c 'SELECT id, v FROM t ORDER BY id' | paste -sd' '; }
 one_line() { [ "$(wc -l <<<"$output")" = 1 ] || { echo "$output"; return 1; }; }
 
@@ -57,7 +58,7 @@ one_line() { [ "$(wc -l <<<"$output")" = 1 ] || { echo "$output"; return 1; }; }
     [ "$(rows)" = '' ]
 }
 
-@test "if a newer holder writes while the command runs, the exit status is 80, whatever the command returns" {
+@test "if a write of the command is refused, the exit status is 80, whatever the command returns" {
     raise 5 old
     cat >"$T/job" <<'S'
 psql -q -c "INSERT INTO t VALUES (1, 'old')"
@@ -66,7 +67,7 @@ psql -q -c "INSERT INTO t VALUES (2, 'old')" 2>&1
 exit 0
 S
     as_old expect 80 lockfence pg run -- sh "$T/job"
-    contains 'sh exited with 0, but a newer holder has written'
+    contains 'sh exited with 0, but a newer holder took over'
     [ "$(rows)" = '1|old' ]
 }
 
@@ -172,7 +173,7 @@ S
 @test "G43: a driver that ignores PGOPTIONS is told so, with a line of SQL that works" {
     driver() { lockfence pg run -- env -u PGOPTIONS psql -q -v ON_ERROR_STOP=1 "$@"; }
     expect 1 driver -c "INSERT INTO t VALUES (1, 'a')"
-    contains 'some drivers (asyncpg, node-postgres) ignore PGOPTIONS'
+    contains 'some drivers (such as asyncpg) ignore PGOPTIONS'
     line=$(grep -o "SELECT holdfast.guard(.*);" <<<"$output")
     line=${line/'$LOCK_TOKEN'/$LOCK_TOKEN}
     expect 0 driver -c BEGIN -c "${line/'$LOCK_SESSION'/$LOCK_SESSION}" -c "INSERT INTO t VALUES (1, 'a')" -c COMMIT
@@ -303,6 +304,7 @@ set_standbys() {
 
 # lost HOW...: start a write, and end its wait with the command HOW PID.
 lost() {
+    claim 6 new # so that the COMMIT which waits is that of the write
     set_standbys nobody
     lockfence pg write -c "INSERT INTO t VALUES (1, 'x') ON CONFLICT (id) DO UPDATE SET v = 'xx'" \
         >"$T/out" 2>&1 3>&- &
@@ -319,6 +321,7 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
 
 @test "write: if the answer to COMMIT is lost, another connection finds out the result" {
     bouncer_start
+    claim 6 new
     set_standbys nobody
     pooled lockfence pg write -c "INSERT INTO t VALUES (1, 'x')" >"$T/out" 2>&1 3>&- &
     tool=$!

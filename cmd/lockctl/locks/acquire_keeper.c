@@ -21,8 +21,9 @@
 enum { END_WAIT_MS = 60000 };
 
 static const char *const names[] = {
-    "LOCK_TOKEN",    "LOCK_KEY",   "LOCK_CLASS", "LOCK_SESSION", "LOCK_EPOCH",
-    "LOCK_REVISION", "LOCK_STATE", "LOCK_STORE", "LOCK_SLOT",    NULL};
+    "LOCK_TOKEN", "LOCK_KEY",      "LOCK_CLASS", "LOCK_SESSION",
+    "LOCK_EPOCH", "LOCK_REVISION", "LOCK_STATE", "LOCK_STORE",
+    "LOCK_SLOT",  "LOCK_SHARED",   NULL};
 
 static void add_shell(struct hf_buf *to)
 {

@@ -1,19 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* lockfence pg run: runs a command whose connections carry the token. */
-#include <errno.h>
 #include <inttypes.h>
-#include <signal.h>
-#include <spawn.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
-#include <unistd.h>
 
 #include "cmd/lockfence/frame.h"
+#include "cmd/lockfence/pg/child.h"
 #include "fence/pg.h"
+#include "fence/pg_write.h"
 
-enum { CANNOT_EXECUTE = 126, NOT_FOUND = 127, SIGNALLED = 128 };
+/* What holdfast.refusal_count returned before the command started. */
+struct refusal_count {
+    char text[24];
+};
 
 /* ---- the token on its way ----------------------------------------------- */
 
@@ -63,7 +63,7 @@ static enum hf_err look_at_keys(const struct lockfence_run *run,
     enum hf_err err =
         hf_pg_query(pg, other_keys_sql, 1, parameters, &rows, run->error);
 
-    if (!err && claim->key[0] && rows.count > 0)
+    if (!err && rows.count > 0)
         err = hf_error_set(
             run->error, HF_ERR_OTHER_KEY,
             "no table of this database is guarded under %s, but there are "
@@ -92,16 +92,10 @@ static enum hf_err explain_loss(const struct hf_pg *pg, struct hf_error *error)
         "work through it");
 }
 
-/* Check that poolers let the token through and that it is current. Before the
- * command starts, also check that its key guards a table. */
-static enum hf_err look(const struct lockfence_run *run,
-                        const struct hf_fence_claim *claim, bool is_before)
+static enum hf_err open_database(const struct lockfence_run *run,
+                                 struct hf_pg **pg)
 {
-    char token[HF_TOKEN_TEXT_SIZE];
-    const char *const parameters[] = {claim->key, token, claim->grant};
-    struct hf_pg *pg = NULL;
-    struct hf_pg_rows rows = {0};
-    enum hf_err err = hf_pg_open(&pg, run->options->pg.dsn, run->error);
+    enum hf_err err = hf_pg_open(pg, run->options->pg.dsn, run->error);
 
     if (err && strstr(run->error->text, "startup parameter"))
         return hf_error_set(run->error, HF_ERR_UNFENCED,
@@ -114,104 +108,132 @@ static enum hf_err look(const struct lockfence_run *run,
             run->error,
             "cannot check the token before and after the command (--dsn names "
             "the database, --no-check skips the check)");
+    return HF_ERR_OK;
+}
+
+/* ---- before the command ------------------------------------------------- */
+
+/* Check that poolers let the token through, and that it is current. */
+static enum hf_err look_at_token(const struct lockfence_run *run,
+                                 struct hf_pg *pg,
+                                 const struct hf_fence_claim *claim,
+                                 struct refusal_count *refusals)
+{
+    char token[HF_TOKEN_TEXT_SIZE];
+    const char *const parameters[] = {claim->key, token, claim->grant};
+    struct hf_pg_rows rows = {0};
+    enum hf_err err;
+
     snprintf(token, sizeof(token), "%" PRIu64, claim->token);
-    err =
-        hf_pg_query(pg,
-                    "SELECT coalesce(current_setting('holdfast.token', true), "
-                    "''), holdfast.look($1::text, $2::bigint, $3::text)",
-                    3, parameters, &rows, run->error);
+    err = hf_pg_query(pg,
+                      "SELECT current_setting('holdfast.token', true), "
+                      "holdfast.refusal_count(), "
+                      "holdfast.look($1::text, $2::bigint, $3::text)",
+                      3, parameters, &rows, run->error);
     if (!err && strcmp(hf_pg_value(&rows, 0, 0), token) != 0)
         err = explain_loss(pg, run->error);
+    if (!err)
+        snprintf(refusals->text, sizeof(refusals->text), "%s",
+                 hf_pg_value(&rows, 0, 1));
     hf_pg_rows_clear(&rows);
-    if (!err && is_before)
+    return err;
+}
+
+/* Pass on the first line of a warning of the claim: it has ended a session. */
+static void show_warning(const char *text)
+{
+    const char *ours = strstr(text, "holdfast: ");
+    char line[HF_ERROR_TEXT_MAX];
+
+    if (!ours)
+        return;
+    ours += strlen("holdfast: ");
+    snprintf(line, sizeof(line), "%.*s", (int)strcspn(ours, "\n"), ours);
+    frame_say(line);
+}
+
+/* The claim comes last, so that a job that cannot start shuts nobody out. */
+static enum hf_err check_and_claim(const struct lockfence_run *run,
+                                   const struct hf_fence_claim *claim,
+                                   struct refusal_count *refusals)
+{
+    struct hf_pg *pg = NULL;
+    enum hf_err err;
+
+    if (!claim->key[0])
+        return hf_error_set(
+            run->error, HF_ERR_USAGE,
+            "no key for the token: LOCK_KEY is not set; give --key KEY");
+    err = open_database(run, &pg);
+    if (err)
+        return err;
+    hf_pg_hear(pg, show_warning);
+    err = look_at_token(run, pg, claim, refusals);
+    if (!err)
         err = look_at_keys(run, pg, claim);
+    if (!err)
+        err = hf_pg_claim(pg, claim, run->error);
     hf_pg_close(pg);
     return err;
 }
 
-/* ---- the command -------------------------------------------------------- */
-
-/* The signals that sigwaitinfo(2) handles while the command runs. */
-static void fill_watched(sigset_t *watched)
-{
-    sigemptyset(watched);
-    sigaddset(watched, SIGCHLD);
-    sigaddset(watched, SIGINT);
-    sigaddset(watched, SIGQUIT);
-    sigaddset(watched, SIGTERM);
-    sigaddset(watched, SIGHUP);
-}
+/* ---- after the command -------------------------------------------------- */
 
 /*
- * Wait for the command and return its wait status. Signals that were sent to
- * this process alone are forwarded; those from the terminal have already
- * reached the command.
+ * A newer holder alone is no failure: the command may have committed all of its
+ * work before that holder's claim. STALE: the guard has refused a transaction
+ * of this token. UNSETTLED: there is a newer holder, and the guard no longer
+ * knows whom it has refused.
  */
-static int wait_for(pid_t child, const sigset_t *watched, bool *is_cut)
+static enum hf_err look_at_refusals(const struct lockfence_run *run,
+                                    struct hf_pg *pg,
+                                    const struct hf_fence_claim *claim,
+                                    const struct refusal_count *before)
 {
-    int status = 0;
+    char token[HF_TOKEN_TEXT_SIZE];
+    const char *const parameters[] = {claim->key, token, before->text};
+    struct refusal_count now;
+    struct hf_pg_rows rows = {0};
+    enum hf_err looked = look_at_token(run, pg, claim, &now);
+    enum hf_err err;
 
-    while (waitpid(child, &status, WNOHANG) != child) {
-        siginfo_t info;
-        int number = sigwaitinfo(watched, &info);
-
-        if (number <= 0 || number == SIGCHLD)
-            continue;
-        if (info.si_code <= 0)
-            kill(child, number);
-        if (number == SIGTERM || number == SIGHUP)
-            *is_cut = true;
-    }
-    return status;
+    if (looked && looked != HF_ERR_STALE)
+        return looked;
+    snprintf(token, sizeof(token), "%" PRIu64, claim->token);
+    err = hf_pg_query(
+        pg, "SELECT holdfast.was_refused($1::text, $2::bigint, $3::bigint)", 3,
+        parameters, &rows, run->error);
+    if (!err && hf_pg_value(&rows, 0, 0)[0] == 't')
+        err = hf_error_set(run->error, HF_ERR_STALE,
+                           "token %s of key %s is stale", token, claim->key);
+    else if (!err && looked && !hf_pg_value(&rows, 0, 0)[0])
+        err = hf_error_set(run->error, HF_ERR_UNSETTLED,
+                           "a newer holder has key %s, and the guard remembers "
+                           "only the last eight tokens that it has refused",
+                           claim->key);
+    hf_pg_rows_clear(&rows);
+    return err;
 }
 
-/* Returns the exit status. *is_cut: a signal came, or the command never ran. */
-static int run_it(const struct lockfence_run *run, bool *is_cut)
-{
-    posix_spawnattr_t attributes;
-    sigset_t watched;
-    sigset_t former;
-    pid_t child;
-    int code;
-    int waited;
-
-    fill_watched(&watched);
-    sigprocmask(SIG_BLOCK, &watched, &former);
-    posix_spawnattr_init(&attributes);
-    posix_spawnattr_setsigmask(&attributes, &former);
-    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK);
-    code = posix_spawnp(&child, run->operands[0], NULL, &attributes,
-                        run->operands, environ);
-    posix_spawnattr_destroy(&attributes);
-    if (code != 0) {
-        *is_cut = true;
-        hf_error_set_errno(run->error, HF_ERR_USAGE, code, "cannot run %s",
-                           run->operands[0]);
-        frame_say(run->error->text);
-        return code == ENOENT ? NOT_FOUND : CANNOT_EXECUTE;
-    }
-    waited = wait_for(child, &watched, is_cut);
-    sigprocmask(SIG_SETMASK, &former, NULL);
-    *is_cut |= WIFSIGNALED(waited);
-    return WIFSIGNALED(waited) ? SIGNALLED + WTERMSIG(waited)
-                               : WEXITSTATUS(waited);
-}
-
-/* Check whether a newer holder has written by now. If so, everything that this
- * command wrote afterwards was refused, whatever its status says. */
+/* The command's status does not tell whether its writes were accepted: it may
+ * have ignored a refusal. */
 static enum hf_err look_back(const struct lockfence_run *run,
-                             const struct hf_fence_claim *claim, int status)
+                             const struct hf_fence_claim *claim,
+                             const struct refusal_count *before, int status)
 {
-    enum hf_err err = look(run, claim, false);
+    struct hf_pg *pg = NULL;
+    enum hf_err err = open_database(run, &pg);
 
+    if (!err)
+        err = look_at_refusals(run, pg, claim, before);
+    hf_pg_close(pg);
     if (!err)
         return HF_ERR_OK;
     if (err == HF_ERR_STALE || err == HF_ERR_OTHER_GRANT)
-        return hf_error_wrap(
-            run->error,
-            "%s exited with %d, but a newer holder has written: anything it "
-            "wrote to guarded tables after that was refused",
-            run->operands[0], status);
+        return hf_error_wrap(run->error,
+                             "%s exited with %d, but a newer holder took over, "
+                             "and what it wrote after that was refused",
+                             run->operands[0], status);
     if (status != 0)
         return HF_ERR_OK;
     run->error->code = HF_ERR_UNSETTLED;
@@ -224,19 +246,20 @@ static enum hf_err look_back(const struct lockfence_run *run,
 enum hf_err command_pg_run(const struct lockfence_run *run)
 {
     struct hf_fence_claim claim;
+    struct refusal_count refusals = {""};
     bool is_cut = false;
     enum hf_err err = frame_claim(run->options, &claim, run->error);
 
     if (!err)
         err = set_options(&claim, run->error);
     if (!err && !run->options->pg.no_check)
-        err = look(run, &claim, true);
+        err = check_and_claim(run, &claim, &refusals);
     if (err)
         return err;
-    *run->answer = run_it(run, &is_cut);
+    *run->answer = child_run(run, &is_cut);
     /* After a signal, exit without waiting for the server: whoever sent it may
      * have a deadline. */
     if (!run->options->pg.no_check && !is_cut)
-        err = look_back(run, &claim, *run->answer);
+        err = look_back(run, &claim, &refusals, *run->answer);
     return err;
 }

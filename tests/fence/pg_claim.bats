@@ -1,0 +1,290 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# The claim in PostgreSQL: a new holder shuts out the older ones before it reads, and no
+# older holder can keep it out.
+
+load lib
+load pg
+
+setup_file() {
+    pg_start -c max_prepared_transactions=1
+    sql -c 'CREATE ROLE app LOGIN' -c 'CREATE ROLE other LOGIN' -c 'CREATE ROLE reader LOGIN'
+}
+teardown_file() { pg_stop; }
+
+setup() {
+    T=$(mktemp -d)
+    pg_fresh
+    sql -c 'CREATE TABLE t (n int)' -c 'INSERT INTO t VALUES (100)' \
+        -c 'CREATE TABLE progress (v text)' -c 'GRANT ALL ON t, progress TO app, other' \
+        -c 'GRANT SELECT ON t TO reader'
+    lockfence pg init -k t/n/k t progress
+    export PGUSER=app LOCK_KEY=t/n/k
+}
+teardown() {
+    touch "$T/go.5" "$T/go.6"
+    bouncer_stop
+    rm -rf "$T"
+}
+
+# holder TOKEN COMMAND...: run a command under lockfence pg run.
+holder() { LOCK_TOKEN=$1 LOCK_SESSION=g$1 lockfence pg run -- "${@:2}"; }
+admin() { sql -U postgres "$@"; }
+mark() { admin -c "SELECT token FROM holdfast.mark WHERE key = 't/n/k'"; }
+counter() { admin -c 'SELECT n FROM t'; }
+
+# A line for psql that reports that it was reached, and waits for the test.
+PAUSE='\! touch $T/at.$LOCK_TOKEN; while [ -d $T -a ! -e $T/go.$LOCK_TOKEN ]; do sleep 0.02; done'
+
+# paused TOKEN LINE...: start a holder that runs these lines, and wait until it pauses.
+paused() {
+    printf '%s\n' "${@:2}" >"$T/job.$1"
+    T=$T holder "$1" psql -X -q -f "$T/job.$1" >"$T/out.$1" 2>&1 3>&- &
+    jobs[$1]=$!
+    wait_for test -e "$T/at.$1"
+}
+
+# resume TOKEN STATUS: let that holder continue, and check its exit status.
+resume() {
+    local status=0
+    touch "$T/go.$1"
+    wait "${jobs[$1]}" || status=$?
+    [ "$status" = "$2" ] || { echo "status $status"; cat "$T/out.$1"; return 1; }
+}
+
+# open_transaction TOKEN: session A writes with that token, and then stays silent.
+open_transaction() {
+    PGOPTIONS="-c holdfast.token=$1 -c holdfast.grant_id=g$1" session A
+    ask A 'BEGIN; UPDATE t SET n = 0; SELECT pg_backend_pid();'
+    pid=$heard
+}
+
+is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $pid")" = 1 ]; }
+
+# ---- fence first, then read ----------------------------------------------------------
+
+@test "an older holder cannot write between the read and the write of the new one" {
+    paused 5 'SELECT n FROM t \gset' "$PAUSE" 'UPDATE t SET n = :n + 10;'
+    paused 6 'SELECT n FROM t \gset' "$PAUSE" 'UPDATE t SET n = :n + 1;'
+    resume 5 80
+    grep -q 'key t/n/k has been claimed with token 6' "$T/out.5"
+    resume 6 0
+    [ "$(counter)" = 101 ]
+}
+
+@test "work that was committed before the next holder's claim is a success" {
+    paused 5 'UPDATE t SET n = n + 10;' "$PAUSE"
+    holder 6 psql -Xqc 'UPDATE t SET n = n + 1'
+    # The refusal of another holder makes no difference.
+    PGOPTIONS='-c holdfast.token=4' expect_state LK001 -c 'DELETE FROM t'
+    resume 5 0
+    [ ! -s "$T/out.5" ]
+    [ "$(counter)" = 111 ]
+}
+
+@test "if the guard no longer knows whom it refused, a replaced holder's result is unknown" {
+    paused 5 "$PAUSE" 'UPDATE t SET n = 0;' '\! touch $T/refused; until [ -e $T/end ]; do sleep 0.02; done'
+    paused 6 "$PAUSE"
+    holder 20 true
+    touch "$T/go.5"
+    wait_for test -e "$T/refused"
+    for token in {10..17}; do
+        PGOPTIONS="-c holdfast.token=$token" expect_state LK001 -c 'DELETE FROM t'
+    done
+    touch "$T/end"
+    resume 5 86
+    resume 6 86
+}
+
+@test "a claim is one commit, is durable, and writes nothing if it is repeated" {
+    holder 5 true
+    position=$(admin -c 'SELECT pg_current_wal_insert_lsn()')
+    holder 6 true
+    holder 6 true
+    admin -c CHECKPOINT
+    run "$PG_BIN/pg_waldump" -p "$PG_DIR/data/pg_wal" -s "$position" -r Transaction
+    [ "$(grep -c "COMMIT" <<<"$output")" = 1 ]
+    run sql -c 'SET synchronous_commit = off' -c BEGIN \
+        -c "SELECT holdfast.claim('t/n/k', 7, 'g7')" -c 'SHOW synchronous_commit' -c 'SHOW lock_timeout'
+    [ "$(paste -sd, <<<"$output")" = ,on,0 ]
+}
+
+@test "a claim works whatever isolation level is the default" {
+    admin -c "ALTER DATABASE t SET default_transaction_isolation = 'serializable'"
+    expect 0 holder 5 psql -Xqc 'UPDATE t SET n = 1'
+    expect_state 25000 -c "SELECT holdfast.claim('t/n/k', 6, 'g6')"
+}
+
+@test "a claim does not use up the one transaction of a strict guard" {
+    PGUSER=postgres lockfence pg init --strict --writer app t
+    holder 5 true
+    expect 0 holder 5 psql -Xq -1 -c 'UPDATE t SET n = 1' -c 'UPDATE t SET n = 2'
+    expect 1 holder 5 psql -Xqc 'UPDATE t SET n = 3'
+    contains 'already been used'
+    expect 0 lockfence pg write -t 6 --strict -c 'UPDATE t SET n = 4'
+    expect 82 lockfence pg write -t 6 --strict -c 'UPDATE t SET n = 5'
+    # A second connection is refused, instead of waiting for the first.
+    holder 7 true
+    open_transaction 7
+    expect 1 holder 7 timeout 20 psql -Xqc 'INSERT INTO t VALUES (1)'
+    contains 'already been used'
+}
+
+@test "only a role that may write what the key guards can claim it" {
+    PGUSER=reader expect 77 holder 9 touch "$T/ran"
+    contains 'role reader may not claim key t/n/k'
+    for call in "claim('t/n/k', 9)" "try_claim('t/n/k', 9, '')" "note_ended('t/n/k', 9)" \
+        "blockers('t/n/k')"; do
+        PGUSER=reader expect_state 42501 -c "SELECT holdfast.$call"
+    done
+    PGUSER=postgres expect_state 42501 -c 'SET ROLE reader' -c "SELECT holdfast.claim('t/n/k', 9)"
+    expect_state 42501 -c "SELECT holdfast.claim('t/n/other', 9)"
+    [ ! -e "$T/ran" ]
+    [ -z "$(mark)" ]
+    admin -c 'GRANT UPDATE (n) ON t TO reader'
+    PGUSER=reader expect 0 holder 9 true
+    [ "$(mark)" = 9 ]
+}
+
+@test "a shared holder does not claim, and needs no right to write" {
+    shared=(lockrun --store="sqlite:$T/store" --key=t/n/k --shared --)
+    PGUSER=reader expect 0 "${shared[@]}" lockfence pg run -- psql -XAtc 'SELECT n FROM t'
+    [ "$output" = 100 ]
+    expect 0 "${shared[@]}" "${shared[@]}" lockfence pg run -- true
+    [ -z "$(mark)" ]
+    # An exclusive lock within a shared one is not shared.
+    LOCK_SHARED=1 expect 0 lockrun --store="sqlite:$T/store" --key=t/n/k -- lockfence pg run -- true
+    [ -n "$(mark)" ]
+}
+
+@test "a job with two connections does not wait for itself" {
+    expect 0 holder 5 timeout 20 psql -Xq -v ON_ERROR_STOP=1 -c BEGIN -c 'UPDATE t SET n = 1' \
+        -c "\\! psql -Xqc \"INSERT INTO progress VALUES ('half')\"" -c COMMIT
+    [ "$(admin -c 'SELECT v FROM progress')" = half ]
+}
+
+@test "a call of the guard in autocommit gets a warning, and opens no guarded table" {
+    PGUSER=postgres lockfence pg init --writer app
+    call="SELECT holdfast.guard('t/n/k', '5', 'g5')"
+    expect 1 sql -c "$call" -c 'UPDATE t SET n = 1'
+    contains 'this call of holdfast.guard protects nothing'
+    contains 'this transaction has no fencing token'
+    expect 0 sql -c BEGIN -c "$call" -c 'UPDATE t SET n = 1' -c COMMIT
+    [ -z "$output" ]
+    expect 0 sql -c "$call; UPDATE t SET n = 2"
+    [ -z "$output" ]
+}
+
+# ---- open transactions -----------------------------------------------------------------
+
+@test "a claim waits for a transaction that ends soon, and the new holder reads its result" {
+    holder 5 true
+    open_transaction 5
+    holder 6 psql -XAtc 'SELECT n FROM t' >"$T/read" 3>&- &
+    claiming=$!
+    blocked
+    ask A 'COMMIT;'
+    wait $claiming
+    [ "$(cat "$T/read")" = 0 ]
+    is_alive
+}
+
+@test "the open transaction of a dead host delays the new holder by less than ten seconds" {
+    paused 5 'BEGIN;' 'UPDATE t SET n = 0;' "$PAUSE" 'COMMIT;'
+    admin -c "ALTER DATABASE t SET statement_timeout = '2s'"
+    LOCK_TOKEN=6 expect 0 timeout 10 lockfence pg run -- psql -Xqc 'UPDATE t SET n = n + 1'
+    contains 'whose open transaction has a stale token of key t/n/k'
+    resume 5 80
+    [ "$(counter)" = 101 ]
+}
+
+@test "an older holder that never claimed is ended too, also by pg write through a pooler" {
+    open_transaction 5
+    bouncer_start
+    PGUSER=postgres expect 0 pooled timeout 10 lockfence pg write -t 6 -c 'UPDATE t SET n = n + 1'
+    [ "$(counter)" = 101 ]
+}
+
+@test "a claim does not end a transaction with a higher token" {
+    holder 5 true
+    open_transaction 7
+    expect 69 holder 6 touch "$T/ran"
+    contains "pid $pid of role app"
+    contains 'not proved to have a stale token'
+    is_alive
+    [ ! -e "$T/ran" ]
+}
+
+@test "a claim does not end a transaction of another key with the same hash" {
+    IFS='|' read -r one two < <(admin -c "SELECT min(k), max(k) FROM (SELECT 't/n/' || i AS k
+        FROM generate_series(1, 300000) i) keys GROUP BY hashtext(k) HAVING count(*) > 1 LIMIT 1")
+    export PGUSER=postgres
+    sql -c "SELECT holdfast.claim('$one', 5), holdfast.claim('$two', 5)"
+    session A
+    ask A "BEGIN; SELECT pg_backend_pid() FROM holdfast.guard('$one', 5);"
+    pid=$heard
+    expect_state LK009 -c "SELECT holdfast.claim('$two', 6)"
+    is_alive
+}
+
+@test "a claim that may not end a session names it, and the grant that would let it" {
+    holder 5 true
+    PGUSER=other open_transaction 5
+    expect 69 holder 6 touch "$T/ran"
+    [[ $output =~ "pid $pid of role other from a local socket, open for "[0-9]+" s" ]]
+    [ ! -e "$T/ran" ]
+    [ "$(mark)" = 5 ]
+    admin -c "$(grep -o 'GRANT pg_signal_backend TO app' <<<"$output")"
+    run holder 6 true
+    admin -c 'REVOKE pg_signal_backend FROM app'
+    [ "$status" = 0 ]
+}
+
+@test "a claim names a prepared transaction that blocks it" {
+    holder 5 psql -Xq -c BEGIN -c 'UPDATE t SET n = 0' -c "PREPARE TRANSACTION 'p'"
+    run holder 6 true
+    sql -c "ROLLBACK PREPARED 'p'"
+    [ "$status" = 69 ]
+    contains 'a prepared transaction'
+}
+
+# ---- signals -----------------------------------------------------------------------------
+
+# Writes the name of each signal that it gets to a file, and ends at SIGUSR2.
+listener() {
+    cat >"$T/listen.py" <<'S'
+import os, signal, sys
+wanted = {signal.SIGTERM, signal.SIGUSR1, signal.SIGUSR2, signal.SIGALRM}
+signal.pthread_sigmask(signal.SIG_BLOCK, wanted)
+with open(sys.argv[1], "w", buffering=1) as got:
+    print(os.getppid(), file=got)
+    while (number := signal.sigwait(wanted)) != signal.SIGUSR2:
+        print(number.name, file=got)
+S
+}
+
+# After SIGNAL has come, end the listener through pg run, which forwards signals in order.
+got_once() {
+    wait_for grep -q "$1" "$T/got"
+    kill -USR2 "$(head -n 1 "$T/got")"
+    wait $tool || :
+    [ "$(tail -n +2 "$T/got")" = "$1" ]
+    rm "$T/got"
+}
+
+@test "the command gets each signal once, whether it is sent to pg run, its group or the whole job" {
+    listener
+    command=(lockfence pg run -- python3 "$T/listen.py" "$T/got")
+    for target in '' -; do
+        for signal in SIGUSR1 SIGALRM SIGTERM; do
+            LOCK_TOKEN=5 setsid "${command[@]}" 3>&- &
+            tool=$!
+            wait_for test -s "$T/got"
+            kill -s $signal -- $target$tool
+            got_once $signal
+        done
+    done
+    lockrun --store="sqlite:$T/store" --key=t/n/k --max-run=3s -- "${command[@]}" 3>&- &
+    tool=$!
+    got_once SIGTERM
+}
