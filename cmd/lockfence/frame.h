@@ -64,6 +64,7 @@ struct lockfence_options {
     struct {
         const char *dsn;
         const char *writer;
+        bool published;
         struct hf_opt_word isolation; /* as enum hf_pg_isolation */
         const char *file;
         const char *command;

@@ -35,6 +35,7 @@ static const struct {
     {"LK007", HF_ERR_UNFENCED},
     {"LK008", HF_ERR_DENIED},
     {"LK009", HF_ERR_UNAVAILABLE},
+    {"LK010", HF_ERR_UNFENCED},
     {"40001", HF_ERR_BUSY}, /* serialization failure: run it again */
     {"40P01", HF_ERR_BUSY}, /* deadlock: run it again */
     {"53100", HF_ERR_NOSPACE},
@@ -116,6 +117,11 @@ static enum hf_err fail(struct hf_pg *pg, const PGresult *result,
                             "database %s has no guard (lockfence pg init "
                             "installs it, lockfence pg plan shows it)",
                             PQdb(pg->conn));
+    if (strcmp(state, "42501") == 0 && strstr(text, "schema holdfast"))
+        return hf_error_set(error, HF_ERR_DENIED,
+                            "%s (after a restore with --no-acl, run lockfence "
+                            "pg init again as the owner of that schema)",
+                            text);
     if (strncmp(text, ours, strlen(ours)) == 0) {
         text += strlen(ours);
         return hf_error_set(error, of_state(state), "%s%s%s%s", text,

@@ -3,9 +3,9 @@
 -- later, but no extension and no superuser. The role that runs this script owns
 -- the marks; it should not be the role that writes the tables.
 --
--- The script can be run again. It then changes nothing, or upgrades an older
--- version and keeps the marks. holdfast.problem lists the tables whose triggers
--- are still of the older version.
+-- The script can be run again. It then changes nothing and locks no table, or
+-- upgrades an older version and keeps the marks. holdfast.problem lists the
+-- tables whose triggers are still of the older version.
 --
 --     holdfast.mark       the highest accepted token of each key
 --     holdfast.claim()    commit it before the first read: from then on no older
@@ -15,10 +15,12 @@
 --     holdfast.look()     would guard() accept it? changes and locks nothing
 --     holdfast.attach()   guards all writes to a table, with triggers
 --     holdfast.detach()   removes these triggers
+--     holdfast.forget()   for a guarded table that was dropped for good
 --     holdfast.allow()    lets a role call holdfast.guard
 --     holdfast.bump()     raises a mark by hand
 --     holdfast.guarded    the guarded tables
 --     holdfast.problem    problems with them
+--     holdfast.advice     what the guard means for other tables
 --
 -- Errors, by SQLSTATE:
 --     LK001  stale: a higher token was accepted
@@ -30,6 +32,28 @@
 --     LK007  holdfast.token was SET: a pooled connection would keep it
 --     LK008  a mark cannot be lowered or removed
 --     LK009  open transactions keep a claim out, and could not be ended
+--     LK010  installing the guard would stop logical replication
+
+DO $install$
+DECLARE
+    publications CONSTANT text := (SELECT string_agg(quote_ident(pubname), ', ')
+        FROM pg_catalog.pg_publication WHERE puballtables);
+BEGIN
+    -- Installations take turns: at the same time they would fail each other.
+    PERFORM pg_advisory_xact_lock(1212565325, 0);
+    -- A subscriber stops at the first change of a table that it does not have.
+    IF publications IS NOT NULL AND to_regclass('holdfast.expected') IS NULL
+        AND current_setting('holdfast.published', true) IS DISTINCT FROM 'on'
+    THEN
+        RAISE 'holdfast: publication % is FOR ALL TABLES, so replication would '
+            'stop at subscribers that lack the tables of the guard',
+            publications
+            USING ERRCODE = 'LK010',
+                HINT = 'Run lockfence pg init without tables at each '
+                    'subscriber, and then here with --published.';
+    END IF;
+END
+$install$;
 
 CREATE SCHEMA IF NOT EXISTS holdfast;
 
@@ -56,6 +80,14 @@ BEGIN
 END
 $upgrade$;
 
+-- The tables that were given to holdfast.attach. DROP TABLE takes the triggers
+-- with it; this shows that they are missing. Names, unlike OIDs, outlast both
+-- that and a restore.
+CREATE TABLE IF NOT EXISTS holdfast.expected (
+    name text PRIMARY KEY, -- with its schema, quoted
+    key  text NOT NULL
+);
+
 -- Lowering a mark would let stale writers in. Even the owner of the marks has
 -- to disable this trigger first.
 CREATE OR REPLACE FUNCTION holdfast.keep_mark()
@@ -70,13 +102,22 @@ BEGIN
 END
 $keep$;
 
-DROP TRIGGER IF EXISTS keep_mark_up ON holdfast.mark;
-CREATE TRIGGER keep_mark_up BEFORE UPDATE ON holdfast.mark
-    FOR EACH ROW WHEN (NEW.token < OLD.token OR NEW.key <> OLD.key)
-    EXECUTE FUNCTION holdfast.keep_mark();
-DROP TRIGGER IF EXISTS keep_mark ON holdfast.mark;
-CREATE TRIGGER keep_mark BEFORE DELETE OR TRUNCATE ON holdfast.mark
-    FOR EACH STATEMENT EXECUTE FUNCTION holdfast.keep_mark();
+DO $keep$
+BEGIN
+    IF (SELECT count(*) FROM pg_catalog.pg_trigger
+        WHERE tgrelid = 'holdfast.mark'::regclass AND tgenabled <> 'D'
+          AND tgname IN ('keep_mark', 'keep_mark_up')) = 2 THEN
+        RETURN;
+    END IF;
+    DROP TRIGGER IF EXISTS keep_mark_up ON holdfast.mark;
+    CREATE TRIGGER keep_mark_up BEFORE UPDATE ON holdfast.mark
+        FOR EACH ROW WHEN (NEW.token < OLD.token OR NEW.key <> OLD.key)
+        EXECUTE FUNCTION holdfast.keep_mark();
+    DROP TRIGGER IF EXISTS keep_mark ON holdfast.mark;
+    CREATE TRIGGER keep_mark BEFORE DELETE OR TRUNCATE ON holdfast.mark
+        FOR EACH STATEMENT EXECUTE FUNCTION holdfast.keep_mark();
+END
+$keep$;
 
 -- ---- the record of refusals ------------------------------------------------
 
@@ -599,6 +640,14 @@ BEGIN
         RETURN NULL;
     END IF;
 
+    -- A logical subscriber applies what the guard of its publisher accepted.
+    IF EXISTS (SELECT FROM pg_stat_subscription WHERE pid = pg_backend_pid())
+    THEN
+        PERFORM set_config('holdfast.passed_key', TG_ARGV[0], true),
+            set_config('holdfast.passed_first', TG_ARGV[0], true);
+        RETURN NULL;
+    END IF;
+
     IF starts_with(coalesce(current_setting('holdfast.passed', true), ''),
         concat(pg_current_xact_id(), ' ', TG_ARGV[0], ' ')) THEN
         RAISE 'holdfast: token % of key % has already been used for its one '
@@ -614,8 +663,8 @@ BEGIN
     ELSIF t = '' THEN
         RAISE 'holdfast: this transaction has no fencing token'
             USING ERRCODE = 'LK004',
-                DETAIL = format('The table is guarded under key %s.',
-                    TG_ARGV[0]),
+                DETAIL = format('Table %s is guarded under key %s.',
+                    TG_RELID::regclass, TG_ARGV[0]),
                 HINT = format('Run lockrun ... -- lockfence pg run -- COMMAND. '
                     'If you did, the token was lost on the way: sudo, ssh and '
                     'docker exec drop LOCK_TOKEN, and poolers and some drivers '
@@ -651,13 +700,63 @@ AS $family$
     ORDER BY b.depth, c.oid
 $family$;
 
+CREATE OR REPLACE FUNCTION holdfast.is_of_this_version(
+    tab regclass, trigger_name name, is_strict boolean)
+RETURNS boolean LANGUAGE sql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $version$
+    SELECT strpos(pg_get_triggerdef(t.oid), format('current_setting(%L',
+        CASE WHEN is_strict THEN 'holdfast.passed_first'
+        ELSE 'holdfast.passed_key' END)) > 0
+    FROM pg_trigger t WHERE t.tgrelid = tab AND t.tgname = trigger_name
+$version$;
+
+-- No longer expects a guard on the table of this name, which is written as
+-- lockfence pg check shows it.
+CREATE OR REPLACE FUNCTION holdfast.forget(name text)
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $forget$
+BEGIN
+    DELETE FROM holdfast.expected e WHERE e.name = forget.name;
+    IF NOT FOUND THEN
+        RAISE 'holdfast: % is not listed in holdfast.expected', name
+            USING ERRCODE = '42704';
+    END IF;
+END
+$forget$;
+
+-- The rows of holdfast.expected that stand for a table or one of its parts,
+-- under the present name or under that before a rename. (With this search path
+-- the text of a regclass has its schema.)
+CREATE OR REPLACE FUNCTION holdfast.names_of(tab regclass)
+RETURNS text[] LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $names$
+BEGIN
+    RETURN ARRAY(
+        SELECT f.member::text FROM holdfast.family(names_of.tab) f
+        UNION
+        SELECT g.attached_as FROM holdfast.family(names_of.tab) f
+        JOIN holdfast.guarded g ON g.tab = f.member
+        WHERE g.attached_as <> '' AND NOT EXISTS (
+            SELECT FROM pg_class c WHERE c.relkind IN ('r', 'p', 'f')
+                AND c.oid::regclass::text = g.attached_as));
+END
+$names$;
+
+-- Here and in attach: while a statement waits for the lock of a table, others
+-- queue behind it. So none waits for more than two seconds.
 CREATE OR REPLACE FUNCTION holdfast.detach(tab regclass)
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
+SET lock_timeout = '2s'
 AS $detach$
 DECLARE
-    part record;
+    names CONSTANT text[] := holdfast.names_of(tab);
+    part  record;
 BEGIN
+    DELETE FROM holdfast.expected e WHERE e.name = ANY (names);
     EXECUTE format('DROP TRIGGER IF EXISTS _holdfast_guard_row ON %s', tab);
     FOR part IN SELECT * FROM holdfast.family(tab) LOOP
         EXECUTE format('DROP TRIGGER IF EXISTS _holdfast_guard ON %s',
@@ -678,53 +777,136 @@ CREATE OR REPLACE FUNCTION holdfast.attach(
     tab regclass, key text, strict boolean DEFAULT false)
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
+SET lock_timeout = '2s'
 AS $attach$
 DECLARE
     first CONSTANT text := CASE WHEN strict THEN 'first' ELSE '' END;
     -- After the transaction has passed, the trigger costs one comparison. Keep
     -- it short, because PostgreSQL parses it for each statement.
-    come  CONSTANT text := format('WHEN (pg_catalog.current_setting(%L, true) '
-        'IS DISTINCT FROM %L) EXECUTE FUNCTION holdfast.guard_table(%L, %L)',
+    condition CONSTANT text := format(
+        'pg_catalog.current_setting(%L, true) IS DISTINCT FROM %L',
         CASE WHEN strict THEN 'holdfast.passed_first'
-        ELSE 'holdfast.passed_key' END, key, key, first);
-    part  record;
+        ELSE 'holdfast.passed_key' END, key);
+    names CONSTANT text[] := holdfast.names_of(tab);
+    wanted record;
 BEGIN
     PERFORM holdfast.check_key(key);
-    PERFORM holdfast.detach(tab);
-    FOR part IN SELECT * FROM holdfast.family(tab) LOOP
-        EXECUTE format('CREATE TRIGGER _holdfast_guard '
-            'BEFORE INSERT OR UPDATE OR DELETE%s ON %s FOR EACH STATEMENT %s',
-            CASE part.kind WHEN 'f' THEN '' ELSE ' OR TRUNCATE' END,
-            part.member, come);
-        EXECUTE format('ALTER TABLE ONLY %s ENABLE ALWAYS TRIGGER '
-            '_holdfast_guard', part.member);
-        CONTINUE WHEN part.kind <> 'p' OR part.member <> tab;
+    DELETE FROM holdfast.expected e WHERE e.name = ANY (names)
+        AND (e.name, e.key) <> (tab::text, attach.key);
+    INSERT INTO holdfast.expected VALUES (tab::text, key) ON CONFLICT DO NOTHING;
+
+    FOR wanted IN
+        -- The trigger of the table itself keeps the name in holdfast.expected.
+        SELECT f.member, '_holdfast_guard' AS trigger, 'STATEMENT' AS level,
+            CASE f.kind WHEN 'f' THEN 'BEFORE' ELSE 'BEFORE TRUNCATE OR' END
+                AS timing,
+            CASE f.kind WHEN 'f' THEN 30 ELSE 62 END AS tgtype,
+            CASE f.member WHEN tab THEN tab::text ELSE '' END AS attached_as
+        FROM holdfast.family(tab) f
+        UNION ALL
         -- New partitions inherit this trigger. It must be FOR EACH ROW for
         -- that, and is an AFTER trigger so that bulk loads stay fast.
-        EXECUTE format('CREATE TRIGGER _holdfast_guard_row '
-            'AFTER INSERT OR UPDATE OR DELETE ON %s FOR EACH ROW %s', tab, come);
-        EXECUTE format('ALTER TABLE %s ENABLE ALWAYS TRIGGER '
-            '_holdfast_guard_row', tab);
+        SELECT tab, '_holdfast_guard_row', 'ROW', 'AFTER', 29, ''
+        FROM pg_class c WHERE c.oid = tab AND c.relkind = 'p'
+    LOOP
+        -- Leave a trigger alone if it is right, so that nothing is locked.
+        CONTINUE WHEN (
+            SELECT bool_or(g.tab = wanted.member) AND bool_and(
+                g.key = attach.key AND g.strict = attach.strict
+                AND g.tgenabled = 'A' AND g.tgtype = wanted.tgtype
+                AND g.attached_as = wanted.attached_as
+                AND holdfast.is_of_this_version(g.tab, g.trigger, g.strict))
+            FROM holdfast.guarded g
+            WHERE g.trigger = wanted.trigger AND (g.tab = wanted.member
+                OR wanted.level = 'ROW' AND g.tab IN (
+                    SELECT f.member FROM holdfast.family(attach.tab) f)));
+        EXECUTE format('DROP TRIGGER IF EXISTS %I ON %s', wanted.trigger,
+            wanted.member);
+        EXECUTE format('CREATE TRIGGER %I %s INSERT OR UPDATE OR DELETE ON %s '
+            'FOR EACH %s WHEN (%s) '
+            'EXECUTE FUNCTION holdfast.guard_table(%L, %L, %L)',
+            wanted.trigger, wanted.timing, wanted.member, wanted.level,
+            condition, key, first, wanted.attached_as);
+        EXECUTE format('ALTER TABLE %s %s ENABLE ALWAYS TRIGGER %I',
+            CASE wanted.level WHEN 'ROW' THEN '' ELSE 'ONLY' END,
+            wanted.member, wanted.trigger);
     END LOOP;
 END
 $attach$;
 
 -- ---- inspection and repair -------------------------------------------------
 
-CREATE OR REPLACE VIEW holdfast.guarded AS
+-- CREATE OR REPLACE VIEW locks out the readers of a view even if it changes
+-- nothing. So the comment of each view has a digest of its query.
+CREATE OR REPLACE FUNCTION holdfast.define_view(name text, query text)
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $define$
+DECLARE
+    version CONSTANT text := 'version ' || to_hex(holdfast.digest(query));
+BEGIN
+    IF obj_description(to_regclass(name), 'pg_class') IS DISTINCT FROM version
+    THEN
+        EXECUTE format('CREATE OR REPLACE VIEW %s AS %s', name, query);
+        EXECUTE format('COMMENT ON VIEW %s IS %L', name, version);
+    END IF;
+END
+$define$;
+
+-- Bits of tgtype: 1 row, 2 before, 4 insert, 8 delete, 16 update, 32 truncate.
+SELECT FROM holdfast.define_view('holdfast.guarded', $view$
     SELECT t.tgrelid::regclass AS tab,
            split_part(encode(t.tgargs, 'escape'), '\000', 1) AS key,
            split_part(encode(t.tgargs, 'escape'), '\000', 2) = 'first'
                AS strict,
-           t.tgname AS trigger, t.tgtype, t.tgenabled, c.relkind
+           t.tgname AS trigger, t.tgtype, t.tgenabled, c.relkind,
+           convert_from(decode(split_part(encode(t.tgargs, 'escape'), '\000', 3),
+               'escape'), getdatabaseencoding()) AS attached_as
     FROM pg_catalog.pg_trigger t
     JOIN pg_catalog.pg_class c ON c.oid = t.tgrelid
     JOIN pg_catalog.pg_proc p ON p.oid = t.tgfoid
     WHERE p.pronamespace = 'holdfast'::regnamespace
-      AND p.proname = 'guard_table';
+      AND p.proname = 'guard_table'
+$view$);
 
--- Bits of tgtype: 1 row, 2 before, 4 insert, 8 delete, 16 update, 32 truncate.
-CREATE OR REPLACE VIEW holdfast.problem AS
+-- Tables whose guard is gone or disabled. A table that was renamed is still
+-- guarded, unless another table has taken its name.
+SELECT FROM holdfast.define_view('holdfast.vanished', $view$
+    SELECT e.name, e.key, CASE WHEN named.oid IS NULL
+        THEN format('it was guarded under %s, and was dropped: create it and '
+            'run lockfence pg init again, or SELECT holdfast.forget(%L)',
+            e.key, e.name)
+        ELSE format('it has lost its guard, and accepts every write: run '
+            'lockfence pg init --key %s %s. A job that replaces the table must '
+            'use TRUNCATE instead of DROP', e.key, e.name) END AS problem
+    FROM holdfast.expected e
+    LEFT JOIN LATERAL (SELECT c.oid FROM pg_class c
+        JOIN pg_namespace n ON n.oid = c.relnamespace
+        WHERE n.nspname = (parse_ident(e.name))[1]::name
+          AND c.relname = (parse_ident(e.name))[2]::name
+          AND c.relkind IN ('r', 'p', 'f')) named ON true
+    WHERE NOT EXISTS (SELECT FROM holdfast.guarded g
+        WHERE g.key = e.key AND g.trigger = '_holdfast_guard'
+          AND g.tgenabled IN ('A', 'O')
+          AND coalesce(g.tab = named.oid, g.attached_as = e.name))
+$view$);
+
+-- The trigger runs for the statement of a cascade even if that changes no row.
+SELECT FROM holdfast.define_view('holdfast.advice', $view$
+    SELECT DISTINCT f.confrelid::regclass AS tab,
+        format('%s cascades to %s, so it now needs a token of %s: run it under '
+            'that key, or make the foreign key %I NO ACTION', action.name,
+            g.tab, g.key, f.conname) AS advice
+    FROM holdfast.guarded g
+    JOIN pg_constraint f ON f.conrelid = g.tab AND f.conparentid = 0
+    CROSS JOIN LATERAL (VALUES ('DELETE', f.confdeltype),
+        ('UPDATE of its key', f.confupdtype)) action (name, type)
+    WHERE f.contype = 'f' AND action.type IN ('c', 'n', 'd')
+      AND NOT EXISTS (SELECT FROM holdfast.guarded parent
+        WHERE parent.tab = f.confrelid AND parent.key = g.key)
+$view$);
+
+SELECT FROM holdfast.define_view('holdfast.problem', $view$
     SELECT g.tab, format('trigger %I is not ENABLE ALWAYS', g.trigger)
         AS problem
     FROM holdfast.guarded g WHERE g.tgenabled <> 'A'
@@ -754,18 +936,19 @@ CREATE OR REPLACE VIEW holdfast.problem AS
       AND a.privilege_type IN ('INSERT', 'UPDATE', 'DELETE', 'TRUNCATE',
           'TRIGGER')
     UNION ALL
+    SELECT 'holdfast.mark'::regclass, 'the permissions of the guard are lost, '
+        'as after a restore with --no-acl: run lockfence pg init again'
+    WHERE has_function_privilege('public', 'holdfast.guard_table()', 'EXECUTE')
+    UNION ALL
     SELECT 'holdfast.mark'::regclass, format('trigger %I is disabled', t.tgname)
     FROM pg_catalog.pg_trigger t
     WHERE t.tgrelid = 'holdfast.mark'::regclass AND t.tgenabled = 'D'
       AND NOT t.tgisinternal
     UNION ALL
-    SELECT t.tgrelid::regclass, format('trigger %I is from another version: '
-        'attach the guard again', t.tgname)
-    FROM pg_catalog.pg_trigger t
-    JOIN holdfast.guarded g ON g.tab = t.tgrelid AND g.trigger = t.tgname
-    WHERE strpos(pg_get_triggerdef(t.oid), format('current_setting(%L',
-        CASE WHEN g.strict THEN 'holdfast.passed_first'
-        ELSE 'holdfast.passed_key' END)) = 0
+    SELECT g.tab, format('trigger %I is from another version: '
+        'attach the guard again', g.trigger)
+    FROM holdfast.guarded g
+    WHERE NOT holdfast.is_of_this_version(g.tab, g.trigger, g.strict)
     UNION ALL
     -- The guard sets these for one transaction. As a permanent setting they
     -- disable it.
@@ -780,7 +963,8 @@ CREATE OR REPLACE VIEW holdfast.problem AS
         SELECT format('function %s', p.oid::regprocedure), p.proconfig
         FROM pg_catalog.pg_proc p WHERE p.proconfig IS NOT NULL
     ) x CROSS JOIN LATERAL unnest(x.configs) c
-    WHERE c ILIKE 'holdfast.passed%';
+    WHERE c ILIKE 'holdfast.passed%'
+$view$);
 
 -- Refuses every token below this one from now on. The token itself is accepted
 -- from the first grant that uses it. Never lowers a mark.
@@ -813,16 +997,14 @@ $bump$;
 
 -- Roles that write to guarded tables need no permission here, because the
 -- triggers run as the owner of the marks. A role that calls holdfast.guard
--- itself, as lockfence pg write does, needs this permission; it can also read
--- the marks. Only the owner can write them.
+-- itself, as lockfence pg write does, needs this permission. Only the owner can
+-- write the marks directly.
 CREATE OR REPLACE FUNCTION holdfast.allow(role regrole)
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
 AS $allow$
 BEGIN
-    EXECUTE format('GRANT SELECT ON holdfast.mark, holdfast.guarded, '
-        'holdfast.problem TO %s', role);
-    EXECUTE format('GRANT EXECUTE ON FUNCTION holdfast.family(regclass), '
+    EXECUTE format('GRANT EXECUTE ON FUNCTION '
         'holdfast.guard(text, bigint, text, boolean), '
         'holdfast.guard(text, text, text, boolean) TO %s', role);
 END
@@ -830,7 +1012,10 @@ $allow$;
 
 REVOKE ALL ON ALL FUNCTIONS IN SCHEMA holdfast FROM PUBLIC;
 GRANT USAGE ON SCHEMA holdfast TO PUBLIC;
+-- pg_dump fails if it cannot read every table and sequence.
+GRANT SELECT ON ALL TABLES IN SCHEMA holdfast TO PUBLIC;
+GRANT SELECT ON ALL SEQUENCES IN SCHEMA holdfast TO PUBLIC;
 -- These change nothing, or check the rights of the caller themselves.
 GRANT EXECUTE ON FUNCTION holdfast.look, holdfast.claim, holdfast.try_claim,
     holdfast.blockers, holdfast.note_ended, holdfast.refusal_count,
-    holdfast.was_refused TO PUBLIC;
+    holdfast.was_refused, holdfast.family, holdfast.is_of_this_version TO PUBLIC;

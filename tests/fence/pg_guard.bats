@@ -394,7 +394,8 @@ S
     # and gives none.
     for way in "UPDATE holdfast.mark SET token = 1" 'DELETE FROM holdfast.mark' \
         'TRUNCATE holdfast.mark' "INSERT INTO holdfast.mark VALUES ('t/n/x', 1)" \
-        "SELECT holdfast.bump('t/n/k', 9)" "$(guard 9 x)" 'SELECT * FROM holdfast.mark' \
+        "SELECT holdfast.bump('t/n/k', 9)" "$(guard 9 x)" "SELECT setval('holdfast.refusals', 9)" \
+        'DELETE FROM holdfast.expected' "SELECT holdfast.forget('public.t')" \
         'CREATE TABLE holdfast.x ()' 'DROP TRIGGER _holdfast_guard ON t' \
         'ALTER TABLE t DISABLE TRIGGER ALL' 'DROP FUNCTION holdfast.guard_table' \
         "SELECT holdfast.pass('t/n/k', 99, 'g', false)" "SELECT holdfast.attach('t', 't/n/x')" \
@@ -481,7 +482,7 @@ S
     expect 84 lockfence pg check
     contains 'not ENABLE ALWAYS'
     expect 0 lockfence pg init -k t/n/k t '"Odd '\''name"'
-    [ "$output" = $'the guard is installed\nguarded under t/n/k: t\nguarded under t/n/k: "Odd \'name"' ]
+    [ "$(grep -v ^note: <<<"$output")" = $'the guard is installed\nguarded under t/n/k: t\nguarded under t/n/k: "Odd \'name"' ]
     expect 0 lockfence pg init --writer postgres
     [ "$output" = $'the guard is installed\nmay call holdfast.guard: postgres' ]
     sql -c 'GRANT UPDATE ON holdfast.mark TO PUBLIC'

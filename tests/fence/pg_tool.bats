@@ -77,7 +77,7 @@ S
     one_line
     contains 'no table of this database is guarded under t/n/misspelt'
     contains 'guarded under t/n/k:'
-    # Also for a role that cannot read holdfast.guarded.
+    # Also for a role without any privilege on the guard.
     sql -c "DO \$\$ BEGIN CREATE ROLE plain LOGIN;
         EXCEPTION WHEN duplicate_object THEN END \$\$" -c 'GRANT ALL ON t TO plain'
     PGUSER=plain LOCK_KEY=t/n/misspelt expect 85 lockfence pg run -- touch "$T/ran"

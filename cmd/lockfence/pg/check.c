@@ -11,7 +11,11 @@ static const char guarded_sql[] =
     "WHERE trigger = '_holdfast_guard' ORDER BY 1";
 
 static const char problem_sql[] =
-    "SELECT tab::text, problem FROM holdfast.problem ORDER BY 1, 2";
+    "SELECT tab::text, problem FROM holdfast.problem UNION ALL "
+    "SELECT name, problem FROM holdfast.vanished ORDER BY 1, 2";
+
+static const char advice_sql[] =
+    "SELECT tab::text, advice FROM holdfast.advice ORDER BY 1, 2";
 
 /* Unguarded user tables. Partitions are left out: their parent table covers
  * them. */
@@ -34,6 +38,7 @@ struct found {
     struct hf_pg_rows guarded;
     struct hf_pg_rows problems;
     struct hf_pg_rows open;
+    struct hf_pg_rows notes;
 };
 
 static void show_text(const struct found *found, struct hf_buf *text)
@@ -46,6 +51,10 @@ static void show_text(const struct found *found, struct hf_buf *text)
                                                                     : "");
     for (int i = 0; i < found->open.count; i++)
         hf_escape_line(text, "unguarded  %s", hf_pg_value(&found->open, i, 0));
+    for (int i = 0; i < found->notes.count; i++)
+        hf_escape_line(text, "note       %s: %s",
+                       hf_pg_value(&found->notes, i, 0),
+                       hf_pg_value(&found->notes, i, 1));
     for (int i = 0; i < found->problems.count; i++)
         hf_escape_line(text, "problem    %s: %s",
                        hf_pg_value(&found->problems, i, 0),
@@ -79,6 +88,14 @@ static void show_json(const struct found *found, struct hf_buf *text)
         hf_json_object_end(&json);
     }
     hf_json_array_end(&json);
+    hf_json_array(&json, "notes");
+    for (int i = 0; i < found->notes.count; i++) {
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "table", hf_pg_value(&found->notes, i, 0));
+        hf_json_text(&json, "note", hf_pg_value(&found->notes, i, 1));
+        hf_json_object_end(&json);
+    }
+    hf_json_array_end(&json);
     hf_json_end_line(&json);
 }
 
@@ -104,7 +121,7 @@ static enum hf_err check_named(struct hf_pg *pg,
 
 enum hf_err command_pg_check(const struct lockfence_run *run)
 {
-    struct found found = {{0}, {0}, {0}};
+    struct found found = {{0}, {0}, {0}, {0}};
     struct hf_pg *pg = NULL;
     enum hf_err err = hf_pg_open(&pg, run->options->pg.dsn, run->error);
 
@@ -115,6 +132,8 @@ enum hf_err command_pg_check(const struct lockfence_run *run)
             hf_pg_query(pg, problem_sql, 0, NULL, &found.problems, run->error);
     if (!err)
         err = hf_pg_query(pg, open_sql, 0, NULL, &found.open, run->error);
+    if (!err)
+        err = hf_pg_query(pg, advice_sql, 0, NULL, &found.notes, run->error);
     if (!err) {
         (run->options->json ? show_json : show_text)(&found, run->out);
         err = frame_print(run);
@@ -130,6 +149,7 @@ enum hf_err command_pg_check(const struct lockfence_run *run)
     hf_pg_rows_clear(&found.guarded);
     hf_pg_rows_clear(&found.problems);
     hf_pg_rows_clear(&found.open);
+    hf_pg_rows_clear(&found.notes);
     hf_pg_close(pg);
     return err;
 }

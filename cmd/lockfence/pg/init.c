@@ -46,7 +46,12 @@ static enum hf_err make_plan(const struct lockfence_run *run,
         return hf_error_set(
             run->error, HF_ERR_USAGE,
             "no key for the tables: give --key KEY, or set LOCK_KEY");
-    hf_buf_add_str(sql, "BEGIN;\nSET LOCAL client_min_messages = warning;\n\n");
+    hf_buf_add_str(sql, "BEGIN ISOLATION LEVEL READ COMMITTED;\n"
+                        "SET LOCAL client_min_messages = warning;\n"
+                        "SET LOCAL lock_timeout = '2s';\n");
+    if (options->pg.published)
+        hf_buf_add_str(sql, "SET LOCAL holdfast.published = on;\n");
+    hf_buf_add_str(sql, "\n");
     hf_buf_add_str(sql, hf_pg_guard_sql);
     if (run->operand_count > 0 || options->pg.writer)
         hf_buf_add_str(sql, "\n"
@@ -73,8 +78,27 @@ enum hf_err command_pg_plan(const struct lockfence_run *run)
     return err ? err : frame_print(run);
 }
 
+/* What the guard changes for others. The guard is installed by now, so a
+ * failure is no error: pg check shows the same. */
+static void add_notes(struct hf_pg *pg, struct hf_buf *text)
+{
+    struct hf_pg_rows rows;
+    enum hf_err err = hf_pg_query(
+        pg, "SELECT tab::text, advice FROM holdfast.advice ORDER BY 1, 2", 0,
+        NULL, &rows, NULL);
+
+    hf_buf_add_str(text, "note: a dump of single schemas or tables needs the "
+                         "guard too: add --schema=holdfast to pg_dump "
+                         "--schema, or run pg init before the restore\n");
+    for (int i = 0; !err && i < rows.count; i++)
+        hf_escape_line(text, "note: %s: %s", hf_pg_value(&rows, i, 0),
+                       hf_pg_value(&rows, i, 1));
+    hf_pg_rows_clear(&rows);
+}
+
 /* Report what was done. Table names are shown as the caller wrote them. */
-static enum hf_err tell_init(const struct lockfence_run *run, const char *key)
+static enum hf_err tell_init(const struct lockfence_run *run, struct hf_pg *pg,
+                             const char *key)
 {
     hf_buf_reset(run->out);
     hf_buf_add_str(run->out, "the guard is installed\n");
@@ -83,6 +107,8 @@ static enum hf_err tell_init(const struct lockfence_run *run, const char *key)
     if (run->options->pg.writer)
         hf_escape_line(run->out, "may call holdfast.guard: %s",
                        run->options->pg.writer);
+    if (run->operand_count > 0)
+        add_notes(pg, run->out);
     return frame_print(run);
 }
 
@@ -96,8 +122,13 @@ enum hf_err command_pg_init(const struct lockfence_run *run)
         err = hf_pg_open(&pg, run->options->pg.dsn, run->error);
     if (!err)
         err = hf_pg_run(pg, run->out->data, run->error);
+    if (err && strstr(run->error->text, "SQLSTATE 55P03"))
+        err = hf_error_set(run->error, HF_ERR_UNAVAILABLE,
+                           "another transaction has kept a table locked for "
+                           "two seconds, and nothing was changed: run pg init "
+                           "again when it has ended (see pg_stat_activity)");
     if (!err)
-        err = tell_init(run, key);
+        err = tell_init(run, pg, key);
     hf_pg_close(pg);
     return err;
 }

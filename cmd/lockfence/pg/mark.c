@@ -96,7 +96,7 @@ static enum hf_err compare(const struct key_status *answer, uint64_t mark,
             error, HF_ERR_OK,
             "the mark of %s (%" PRIu64
             ") is lower than the token of the current holder (%" PRIu64
-            "): either the holder has not written yet, or the database was "
+            "): either the holder has not claimed it yet, or the database was "
             "restored from a backup and accepts older writers; lockfence pg "
             "bump prevents that",
             key, mark, answer->token);

@@ -38,15 +38,10 @@ static enum hf_err set_options(const struct hf_fence_claim *claim,
     return err;
 }
 
-/* The keys that guard tables; no row if $1 is one of them. Reads the catalogs,
- * because not every role may read holdfast.guarded. */
+/* The keys that guard tables; no row if $1 is one of them. */
 static const char other_keys_sql[] =
-    "SELECT string_agg(g.key, ', ' ORDER BY g.key) "
-    "FROM (SELECT DISTINCT split_part(encode(t.tgargs, 'escape'), '\\000', 1) "
-    "AS key FROM pg_catalog.pg_trigger t "
-    "JOIN pg_catalog.pg_proc p ON p.oid = t.tgfoid "
-    "WHERE p.pronamespace = 'holdfast'::regnamespace "
-    "AND p.proname = 'guard_table') g HAVING NOT bool_or(g.key = $1::text)";
+    "SELECT string_agg(DISTINCT key, ', ' ORDER BY key) FROM holdfast.guarded "
+    "HAVING NOT bool_or(key = $1::text)";
 
 /*
  * Fail if all guarded tables have other keys, because they will refuse the
@@ -70,6 +65,25 @@ static enum hf_err look_at_keys(const struct lockfence_run *run,
             "tables guarded under %.300s: run lockrun with that --key, or "
             "guard a table with lockfence pg init (--no-check skips this test)",
             claim->key, hf_pg_value(&rows, 0, 0));
+    hf_pg_rows_clear(&rows);
+    return err;
+}
+
+/* UNFENCED if a table of this key has lost its guard. */
+static enum hf_err look_at_tables(const struct lockfence_run *run,
+                                  struct hf_pg *pg,
+                                  const struct hf_fence_claim *claim)
+{
+    const char *const parameters[] = {claim->key};
+    struct hf_pg_rows rows = {0};
+    enum hf_err err = hf_pg_query(pg,
+                                  "SELECT name, problem FROM holdfast.vanished "
+                                  "WHERE key = $1::text ORDER BY name",
+                                  1, parameters, &rows, run->error);
+
+    if (!err && rows.count > 0)
+        err = hf_error_set(run->error, HF_ERR_UNFENCED, "table %s: %s",
+                           hf_pg_value(&rows, 0, 0), hf_pg_value(&rows, 0, 1));
     hf_pg_rows_clear(&rows);
     return err;
 }
@@ -170,6 +184,8 @@ static enum hf_err check_and_claim(const struct lockfence_run *run,
     hf_pg_hear(pg, show_warning);
     err = look_at_token(run, pg, claim, refusals);
     if (!err)
+        err = look_at_tables(run, pg, claim);
+    if (!err)
         err = look_at_keys(run, pg, claim);
     if (!err)
         err = hf_pg_claim(pg, claim, run->error);
@@ -226,7 +242,13 @@ static enum hf_err look_back(const struct lockfence_run *run,
 
     if (!err)
         err = look_at_refusals(run, pg, claim, before);
+    if (!err)
+        err = look_at_tables(run, pg, claim);
     hf_pg_close(pg);
+    if (err == HF_ERR_UNFENCED)
+        return hf_error_wrap(run->error,
+                             "%s exited with %d, but was not fenced",
+                             run->operands[0], status);
     if (!err)
         return HF_ERR_OK;
     if (err == HF_ERR_STALE || err == HF_ERR_OTHER_GRANT)
