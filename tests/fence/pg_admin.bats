@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # The guard does not harm a database: dumps, restores, replication, migrations and repeated
 # installations. The role app owns the database and its tables, and postgres the marks.
+# Cases K31, K35, K36, K37, K38 and K40.
 
 load lib
 load pg

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # SPDX-License-Identifier: Apache-2.0
 # The claim in PostgreSQL: a new holder shuts out the older ones before it reads, and no
-# older holder can keep it out.
+# older holder can keep it out. Cases K30, K32, K33, K34 and K39.
 
 load lib
 load pg
@@ -238,6 +238,16 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
     run holder 6 true
     admin -c 'REVOKE pg_signal_backend FROM app'
     [ "$status" = 0 ]
+}
+
+@test "with marks that no superuser owns, a claim still ends an older session of its own role" {
+    admin -d postgres -c 'DROP DATABASE t WITH (FORCE)' -c 'CREATE DATABASE t OWNER other'
+    PGUSER=other sql -c 'CREATE TABLE t (n int)' -c 'GRANT ALL ON t TO app'
+    PGUSER=other lockfence pg init t
+    holder 5 true
+    open_transaction 5
+    expect 0 holder 6 true
+    contains "ended session $pid"
 }
 
 @test "a claim names a prepared transaction that blocks it" {
