@@ -1,14 +1,54 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockfence file write, lockfence file status. */
+/* lockfence file read, file write and file status. */
 #include "fence/file.h"
 
 #include <inttypes.h>
 #include <unistd.h>
 
 #include "base/escape.h"
+#include "base/file.h"
 #include "base/json.h"
 #include "base/utc.h"
 #include "cmd/lockfence/frame.h"
+
+enum { CHUNK_BYTES = 64 * 1024 };
+
+static enum hf_err print_file(const struct lockfence_run *run, int fd)
+{
+    char chunk[CHUNK_BYTES];
+
+    for (off_t done = 0;;) {
+        ssize_t got = run->sys->pread(run->sys, fd, chunk, sizeof(chunk), done);
+        int errnum;
+
+        if (got < 0)
+            return hf_fence_io_error(run->error, (int)-got, "cannot read %s",
+                                     run->operands[0]);
+        if (got == 0)
+            return HF_ERR_OK;
+        errnum = hf_write_all(STDOUT_FILENO, chunk, (size_t)got);
+        if (errnum)
+            return hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, errnum,
+                                      "cannot write to standard output");
+        done += got;
+    }
+}
+
+enum hf_err command_file_read(const struct lockfence_run *run)
+{
+    struct hf_fence_claim claim;
+    enum hf_err err = frame_reader(run->options, &claim, run->error);
+    int fd = -1;
+
+    if (!err)
+        err = hf_fence_file_read(run->sys, run->operands[0], &claim, &fd,
+                                 run->error);
+    if (err)
+        return err;
+    err = print_file(run, fd);
+    run->sys->close(run->sys, fd);
+    return err;
+}
 
 enum hf_err command_file_write(const struct lockfence_run *run)
 {
@@ -43,9 +83,10 @@ static void show_status(const struct hf_fence_file_status *status,
     hf_buf_printf(text, "token   %" PRIu64 " (epoch %u, revision %" PRIu64 ")",
                   mark->token, hf_token_epoch(mark->token),
                   hf_token_revision(mark->token));
-    hf_buf_printf(text, "\ngrant   %s\nkey     %s\nwritten %s\n",
+    hf_buf_printf(text, "\ngrant   %s\nkey     %s\n%s %s\n",
                   mark->grant[0] ? mark->grant : "-",
                   mark->key[0] ? mark->key : "-",
+                  status->mark.is_unwritten ? "claimed" : "written",
                   hf_utc_print_ms(status->mark.wall_ms, 0).text);
     if (status->is_other)
         hf_buf_add_str(
@@ -75,6 +116,7 @@ static void show_json(const struct hf_fence_file_status *status,
     hf_json_i64(&json, "wall_ms", status->mark.wall_ms);
     hf_json_bool(&json, "is_other", status->is_other);
     hf_json_bool(&json, "is_cut", status->is_cut);
+    hf_json_bool(&json, "is_unwritten", status->mark.is_unwritten);
     hf_json_end_line(&json);
 }
 

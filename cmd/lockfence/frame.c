@@ -111,6 +111,17 @@ enum hf_err frame_claim(const struct lockfence_options *options,
     return hf_fence_claim_make(&words, claim, error);
 }
 
+enum hf_err frame_reader(const struct lockfence_options *options,
+                         struct hf_fence_claim *claim, struct hf_error *error)
+{
+    enum hf_err err = frame_claim(options, claim, error);
+
+    if (err != HF_ERR_NO_TOKEN)
+        return err;
+    *claim = (struct hf_fence_claim){.token = 0};
+    return HF_ERR_OK;
+}
+
 enum hf_err frame_key(const struct lockfence_run *run, char key[HF_KEY_SIZE])
 {
     const struct hf_fence_words words = {

@@ -118,6 +118,10 @@ const char *frame_store(const struct lockfence_options *options);
 enum hf_err frame_claim(const struct lockfence_options *options,
                         struct hf_fence_claim *claim, struct hf_error *error);
 
+/* The same for a reader, which needs no token: then claim->token is 0. */
+enum hf_err frame_reader(const struct lockfence_options *options,
+                         struct hf_fence_claim *claim, struct hf_error *error);
+
 /* The value of --key or LOCK_KEY; "" if neither is set. Errors: USAGE. */
 enum hf_err frame_key(const struct lockfence_run *run, char key[HF_KEY_SIZE]);
 

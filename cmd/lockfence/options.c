@@ -8,6 +8,11 @@ static const struct hf_opt common_rows[] = {HF_OPT_COMMON HF_OPT_END};
 
 /* Options that several commands share are in files of their own. */
 /* clang-format off */
+static const struct hf_opt file_read_rows[] = {
+#include "cmd/lockfence/claim.def"
+    HF_OPT_END,
+};
+
 static const struct hf_opt file_write_rows[] = {
 #include "cmd/lockfence/claim.def"
 #include "cmd/lockfence/strict.def"
@@ -116,6 +121,10 @@ static const struct hf_opt s3_guard_rows[] = {
 
 static const struct hf_opt s3_get_rows[] = {
 #include "cmd/lockfence/claim.def"
+    HF_OPT_HEADING("Object")
+    OPT(s3.adopt, FLAG, .names = "adopt",
+        .help = "Also claim an existing object that has no mark, for a later "
+                "s3 put --adopt.")
 #include "cmd/lockfence/s3/store.def"
     HF_OPT_END,
 };

@@ -37,6 +37,18 @@ void hf_fence_file_clear(struct hf_fence_file *file)
     hf_fence_path_clear(&file->location, file->sys);
 }
 
+/* As hf_fence_check, but claiming the file has not used up the one write of a
+ * strict grant. */
+static enum hf_err check(const struct hf_fence_file_mark *mark,
+                         const struct hf_fence_claim *claim, const char *path,
+                         struct hf_error *error)
+{
+    struct hf_fence_claim judged = *claim;
+
+    judged.strict = claim->strict && !mark->is_unwritten;
+    return hf_fence_check(&mark->mark, &judged, path, error);
+}
+
 enum hf_err hf_fence_file_precheck(struct hf_fence_file *file,
                                    const struct hf_fence_claim *claim,
                                    struct hf_error *error)
@@ -46,7 +58,7 @@ enum hf_err hf_fence_file_precheck(struct hf_fence_file *file,
         hf_fence_mark_peek(&file->location, file->sys, &mark, error);
 
     if (!err)
-        err = hf_fence_check(&mark.mark, claim, file->location.path, error);
+        err = check(&mark, claim, file->location.path, error);
     return err;
 }
 
@@ -91,7 +103,7 @@ static enum hf_err begin(struct writing *writing, struct hf_fence_file *file,
     err = hf_fence_mark_lock(location, file->sys, &writing->fd, &writing->mark,
                              error);
     if (!err)
-        err = hf_fence_check(&writing->mark.mark, claim, location->path, error);
+        err = check(&writing->mark, claim, location->path, error);
     if (!err)
         err = hf_fence_path_look(location, file->sys, error);
     if (!err)
@@ -182,6 +194,7 @@ static enum hf_err replace(struct writing *writing,
     if (err)
         return err;
     hf_fence_raise(&writing->mark.mark, claim);
+    writing->mark.is_unwritten = false;
     writing->mark.inode = inode;
     writing->mark.is_appending = false;
     writing->mark.append_from = writing->mark.append_to = 0;
@@ -257,6 +270,7 @@ static enum hf_err append_to(struct writing *writing, int fd,
     if (err)
         return err;
     hf_fence_raise(&mark->mark, claim);
+    mark->is_unwritten = false;
     mark->inode = stat.st_ino;
     mark->is_appending = true;
     mark->append_from = (uint64_t)stat.st_size;
@@ -320,6 +334,126 @@ enum hf_err hf_fence_file_commit(struct hf_fence_file *file,
     return err;
 }
 
+/* ---- claiming and reading ----------------------------------------------- */
+
+/* Undo an interrupted append now. If that were left to the next append, the
+ * holder would read bytes that then disappear. */
+static enum hf_err repair_before_reading(struct writing *writing,
+                                         struct hf_error *error)
+{
+    struct hf_fence_path *location = &writing->file->location;
+    struct hf_sys *sys = writing->file->sys;
+    int fd = sys->open(sys, location->folder, location->name,
+                       O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
+    enum hf_err err;
+    int result;
+
+    if (fd < 0)
+        return hf_fence_io_error(error, -fd, "cannot write %s", location->path);
+    err = repair(writing, fd, &location->stat, error);
+    result = err ? 0 : sys->fsync(sys, fd);
+    sys->close(sys, fd);
+    if (result < 0)
+        return hf_fence_io_error(error, -result,
+                                 "cannot undo an interrupted append to %s",
+                                 location->path);
+    return err;
+}
+
+static enum hf_err raise_mark(struct writing *writing,
+                              const struct hf_fence_claim *claim,
+                              struct hf_error *error)
+{
+    const struct hf_fence_path *location = &writing->file->location;
+    struct hf_fence_file_mark *mark = &writing->mark;
+    bool is_raised = claim->token > mark->mark.token;
+
+    if (!is_raised && !mark->is_appending)
+        return HF_ERR_OK;
+    if (mark->is_appending && location->exists) {
+        enum hf_err err = repair_before_reading(writing, error);
+
+        if (err)
+            return err;
+    }
+    if (mark->turn == 0 && location->exists)
+        mark->inode = location->stat.st_ino;
+    if (is_raised)
+        mark->is_unwritten = true;
+    hf_fence_raise(&mark->mark, claim);
+    mark->is_appending = false;
+    mark->append_from = mark->append_to = 0;
+    return write_mark(writing, error);
+}
+
+static enum hf_err claim_file(struct hf_fence_file *file,
+                              const struct hf_fence_claim *claim,
+                              struct hf_error *error)
+{
+    struct writing writing;
+    enum hf_err err = begin(&writing, file, claim, error);
+
+    if (!err)
+        err = raise_mark(&writing, claim, error);
+    end(&writing);
+    return err;
+}
+
+/* Check the token of a reader, if it has one, and claim the file unless the
+ * reader is shared. */
+static enum hf_err admit_reader(struct hf_fence_file *file,
+                                const struct hf_fence_claim *claim,
+                                struct hf_error *error)
+{
+    struct hf_fence_file_mark mark;
+    enum hf_err err;
+
+    if (!claim->token)
+        return HF_ERR_OK;
+    err = hf_fence_mark_peek(&file->location, file->sys, &mark, error);
+    /* A token of another key says nothing about this file. */
+    if (err || hf_fence_judge(&mark.mark, claim) == HF_FENCE_OTHER_KEY)
+        return err;
+    err = check(&mark, claim, file->location.path, error);
+    if (err || claim->shared)
+        return err;
+    err = hf_fence_path_is_local(&file->location, file->sys,
+                                 "read it without LOCK_TOKEN", error);
+    if (!err)
+        err = hf_fence_path_may_write(&file->location, error);
+    if (!err)
+        err = claim_file(file, claim, error);
+    if (err == HF_ERR_DENIED)
+        hf_error_wrap(error, "a reader with a token claims the file, which "
+                             "needs the right to write it (unset LOCK_TOKEN "
+                             "to read only)");
+    return err;
+}
+
+enum hf_err hf_fence_file_read(struct hf_sys *sys, const char *path,
+                               const struct hf_fence_claim *claim, int *fd,
+                               struct hf_error *error)
+{
+    struct hf_fence_file file = {.sys = sys, .stage = {.fd = -1}};
+    const struct hf_fence_path *location = &file.location;
+    enum hf_err err = hf_fence_path_find(&file.location, sys, path, error);
+
+    if (!err)
+        err = admit_reader(&file, claim, error);
+    if (!err) {
+        *fd = sys->open(sys, location->folder, location->name,
+                        O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
+        if (*fd == -ENOENT)
+            err = hf_error_set(error, HF_ERR_REJECTED, "%s: no such file",
+                               location->path);
+        else if (*fd < 0)
+            err = hf_fence_io_error(error, -*fd, "cannot read %s",
+                                    location->path);
+    }
+    hf_fence_file_clear(&file);
+    return err;
+}
+
 /* ---- status ------------------------------------------------------------- */
 
 enum hf_err hf_fence_file_look(struct hf_sys *sys, const char *path,
@@ -339,7 +473,7 @@ enum hf_err hf_fence_file_look(struct hf_sys *sys, const char *path,
         status->has_mark = mark->turn > 0;
         status->is_other =
             status->has_mark &&
-            (!location.exists || mark->inode != location.stat.st_ino);
+            mark->inode != (location.exists ? location.stat.st_ino : 0);
         status->is_cut = mark->is_appending && !status->is_other;
     }
     hf_fence_path_clear(&location, sys);

@@ -131,6 +131,21 @@ enum hf_err hf_fence_file_commit(struct hf_fence_file *file,
                                  const struct hf_fence_claim *claim,
                                  bool appends, struct hf_error *error);
 
+/*
+ * Open the file for reading; the caller closes *fd. An exclusive holder first
+ * claims the file: the mark is raised and made durable under its lock, so no
+ * lower token can write afterwards, and an interrupted append is undone. That
+ * does not count as the write of a strict grant. A shared holder's token is
+ * only checked. A claim->token of 0, or a token of another key, just reads.
+ *
+ * Errors: REJECTED (the file does not exist; it is claimed all the same),
+ * STALE, OTHER_GRANT, OTHER_KEY, DAMAGED, NOSPACE, and those of
+ * hf_fence_file_open.
+ */
+enum hf_err hf_fence_file_read(struct hf_sys *sys, const char *path,
+                               const struct hf_fence_claim *claim, int *fd,
+                               struct hf_error *error);
+
 /* What `lockfence file status` shows. */
 struct hf_fence_file_status {
     char path[PATH_MAX]; /* the file itself, with symlinks resolved */

@@ -4,7 +4,9 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/sysmacros.h>
 #include <unistd.h>
 
 #include "base/field.h"
@@ -28,6 +30,7 @@ static const struct hf_field fields[] = {
                 ALWAYS),
     HF_FIELD_AS("grant", struct hf_fence_file_mark, mark.grant, TEXT, OPTIONAL),
     HF_FIELD_AS("key", struct hf_fence_file_mark, mark.key, TEXT, OPTIONAL),
+    HF_FIELD(struct hf_fence_file_mark, is_unwritten, BOOL, OPTIONAL),
     HF_FIELD(struct hf_fence_file_mark, inode, DECIMAL, OPTIONAL),
     HF_FIELD(struct hf_fence_file_mark, is_appending, BOOL, OPTIONAL),
     HF_FIELD(struct hf_fence_file_mark, append_from, U64, OPTIONAL),
@@ -271,6 +274,50 @@ static int is_named(const struct hf_fence_path *location, struct hf_sys *sys,
     return here.st_ino == there.st_ino && here.st_dev == there.st_dev;
 }
 
+/* The process that has locked the file, according to proc_locks(5). 0: not
+ * known. */
+static long find_lock_owner(const struct stat *stat)
+{
+    FILE *locks = fopen("/proc/locks", "re");
+    char wanted[64];
+    char line[256];
+    long owner = 0;
+
+    if (!locks)
+        return 0;
+    snprintf(wanted, sizeof(wanted), "%02x:%02x:%ju", major(stat->st_dev),
+             minor(stat->st_dev), (uintmax_t)stat->st_ino);
+    while (!owner && fgets(line, sizeof(line), locks)) {
+        char pid[16];
+        char file[64];
+
+        /* The lines of waiters have "->" before FLOCK, and do not match. */
+        if (sscanf(line, "%*s FLOCK %*s %*s %15s %63s", pid, file) == 2 &&
+            strcmp(file, wanted) == 0)
+            owner = strtol(pid, NULL, 10);
+    }
+    fclose(locks);
+    return owner;
+}
+
+static enum hf_err blocked(const struct hf_fence_path *location,
+                           struct hf_sys *sys, const char *name,
+                           struct hf_error *error)
+{
+    char who[32] = "another process";
+    struct stat stat;
+    long owner = 0;
+
+    if (sys->lstat(sys, location->folder, name, &stat) == 0)
+        owner = find_lock_owner(&stat);
+    if (owner > 0)
+        snprintf(who, sizeof(who), "process %ld", owner);
+    return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                        "%s has kept the mark of %s (%s) locked for a minute; "
+                        "if it is stopped, resume or kill it",
+                        who, location->path, name);
+}
+
 enum hf_err hf_fence_mark_lock(const struct hf_fence_path *location,
                                struct hf_sys *sys, int *fd_out,
                                struct hf_fence_file_mark *mark,
@@ -306,10 +353,7 @@ enum hf_err hf_fence_mark_lock(const struct hf_fence_path *location,
     if (err)
         return err;
     if (result == -ETIMEDOUT)
-        return hf_error_set(
-            error, HF_ERR_UNAVAILABLE,
-            "another writer has held the mark of %s for a minute",
-            location->path);
+        return blocked(location, sys, name, error);
     return hf_fence_io_error(error, result < 0 ? -result : EBUSY,
                              "cannot lock the mark of %s", location->path);
 }

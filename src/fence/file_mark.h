@@ -25,7 +25,8 @@ struct hf_fence_file_mark {
     uint32_t version; /* 1 */
     uint64_t turn;    /* 0: never written */
     struct hf_fence_mark mark;
-    uint64_t inode; /* of the file that the fence wrote */
+    bool is_unwritten; /* the token has claimed the file, but not written */
+    uint64_t inode;    /* of the file that the fence wrote, or first claimed */
     /* An append is in progress: the size of the file before and after. */
     bool is_appending;
     uint64_t append_from;
@@ -51,8 +52,9 @@ enum hf_err hf_fence_mark_peek(const struct hf_fence_path *location,
 
 /*
  * Lock the mark for writing and read it; create it if it does not exist. The
- * caller closes *fd, which releases the lock. Waits up to a minute. Errors:
- * those of hf_fence_mark_peek, and NOSPACE.
+ * caller closes *fd, which releases the lock. Waits up to a minute, and then
+ * fails with UNAVAILABLE and the pid that has the lock. Other errors: those of
+ * hf_fence_mark_peek, and NOSPACE.
  */
 enum hf_err hf_fence_mark_lock(const struct hf_fence_path *location,
                                struct hf_sys *sys, int *fd,

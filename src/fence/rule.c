@@ -73,12 +73,11 @@ enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
     case HF_FENCE_SAME:
         return HF_ERR_OK;
     case HF_FENCE_STALE:
-        return hf_error_set(
-            error, err,
-            "%s: token %" PRIu64
-            " is stale: a newer holder has written with token %" PRIu64
-            "; nothing was changed, and this job should stop",
-            what, claim->token, mark->token);
+        return hf_error_set(error, err,
+                            "%s: token %" PRIu64
+                            " is stale: a newer holder has used token %" PRIu64
+                            "; nothing was changed, and this job should stop",
+                            what, claim->token, mark->token);
     case HF_FENCE_OTHER_GRANT:
         return hf_error_set(error, err,
                             "%s: token %" PRIu64

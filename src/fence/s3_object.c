@@ -34,6 +34,8 @@ static bool read_mark(const struct hf_s3_answer *answer,
            hf_fence_grant_is_valid(mark->grant) &&
            copy_header(answer, HF_S3_META_KEY, mark->key, sizeof(mark->key)) &&
            (!mark->key[0] || !hf_key_check(mark->key, NULL)) &&
+           copy_header(answer, HF_S3_META_READ, object->read,
+                       sizeof(object->read)) &&
            copy_header(answer, HF_S3_META_PUT, object->put,
                        sizeof(object->put));
 }

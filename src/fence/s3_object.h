@@ -7,6 +7,8 @@
 #include "fence/rule.h"
 
 enum { HF_S3_ETAG_SIZE = 128, HF_S3_PUT_ID_SIZE = 33 };
+/* A version of an object is named by its ETag and the id of its put. */
+enum { HF_S3_VERSION_SIZE = HF_S3_ETAG_SIZE + HF_S3_PUT_ID_SIZE };
 
 /*
  * The mark of an object is in its metadata. `put` is random for each put, so
@@ -16,13 +18,16 @@ enum { HF_S3_ETAG_SIZE = 128, HF_S3_PUT_ID_SIZE = 33 };
 #define HF_S3_META_GRANT "x-amz-meta-lock-grant"
 #define HF_S3_META_KEY "x-amz-meta-lock-key"
 #define HF_S3_META_PUT "x-amz-meta-lock-put"
+/* Only in claim objects: see s3_claim.h. */
+#define HF_S3_META_READ "x-amz-meta-lock-read"
 
 struct hf_s3_object {
     bool exists;
     bool is_marked;
     struct hf_fence_mark mark;
     char put[HF_S3_PUT_ID_SIZE];
-    char etag[HF_S3_ETAG_SIZE]; /* as sent by the store, including quotes */
+    char read[HF_S3_VERSION_SIZE]; /* HF_S3_META_READ; "": none */
+    char etag[HF_S3_ETAG_SIZE];    /* as sent by the store, including quotes */
     char modified[64];
     uint64_t size;
 };

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/json.h"
+#include "fence/s3_claim.h"
 
 /*
  * Each round is one look and one write. Writers of the same grant may collide
@@ -104,6 +105,9 @@ static enum hf_err judge(const struct attempt *attempt,
             attempt->what);
     result->verdict = hf_fence_judge(&object->mark, put->claim);
     failed = hf_fence_check(&object->mark, put->claim, attempt->what, error);
+    if (!failed && !put->is_guard)
+        failed = hf_s3_claim_check(attempt->s3, put->name, object, put->claim,
+                                   error);
     if (failed && attempt->is_open)
         hf_error_wrap(error, "after a write whose outcome is unknown");
     return failed;
@@ -159,6 +163,10 @@ enum hf_err hf_s3_put(struct hf_s3 *s3, const struct hf_s3_put *put,
         if (result->tries == ROUNDS_MAX)
             return give_up(&attempt, fate, error);
         failed = judge(&attempt, result, error);
+        /* A claim leaves the ETag as it is, so the earlier write can still
+         * arrive although this one is refused. */
+        if (failed && attempt.is_open && !strcmp(attempt.object.etag, before))
+            return give_up(&attempt, fate, error);
         if (failed)
             return failed;
         result->tries++;
@@ -178,10 +186,10 @@ enum hf_err hf_s3_put(struct hf_s3 *s3, const struct hf_s3_put *put,
     return HF_ERR_OK;
 }
 
-enum hf_err hf_s3_guard_bytes(struct hf_sys *sys,
-                              const struct hf_fence_claim *claim,
-                              const char *id, struct hf_s3_bytes *bytes,
-                              struct hf_error *error)
+static enum hf_err make_guard_bytes(struct hf_sys *sys,
+                                    const struct hf_fence_claim *claim,
+                                    const char *id, struct hf_s3_bytes *bytes,
+                                    struct hf_error *error)
 {
     struct hf_json json;
     struct hf_buf text = HF_BUF_INIT(GUARD_MAX);
@@ -201,5 +209,27 @@ enum hf_err hf_s3_guard_bytes(struct hf_sys *sys,
     else
         failed = hf_s3_bytes_make(sys, bytes, text.data, text.size, error);
     hf_buf_clear(&text);
+    return failed;
+}
+
+enum hf_err hf_s3_put_guard(struct hf_s3 *s3, const struct hf_s3_put *put,
+                            struct hf_s3_put_result *result,
+                            struct hf_error *error)
+{
+    struct hf_sys *sys = hf_s3_sys(s3);
+    struct hf_s3_put filled = *put;
+    struct hf_s3_bytes bytes;
+    char id[HF_S3_PUT_ID_SIZE];
+    enum hf_err failed = hf_s3_put_id(sys, id, error);
+
+    if (!failed)
+        failed = make_guard_bytes(sys, put->claim, id, &bytes, error);
+    if (failed)
+        return failed;
+    filled.bytes = &bytes;
+    filled.id = id;
+    filled.is_guard = true;
+    failed = hf_s3_put(s3, &filled, result, error);
+    hf_s3_bytes_clear(sys, &bytes);
     return failed;
 }

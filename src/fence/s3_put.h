@@ -19,6 +19,7 @@ struct hf_s3_put {
     const struct hf_s3_headers *headers; /* such as content-type; or NULL */
     const char *id;                      /* from hf_s3_put_id */
     bool adopt;                          /* accept an object without a mark */
+    bool is_guard; /* a guard or claim object, which has no claim object */
 };
 
 struct hf_s3_put_result {
@@ -34,18 +35,18 @@ enum hf_err hf_s3_put_id(struct hf_sys *sys, char id[HF_S3_PUT_ID_SIZE],
                          struct hf_error *error);
 
 /*
- * Errors: those of the rule (hf_fence_check). UNFENCED: the object has no mark,
- * or the store does not support conditions. UNSETTLED: the outcome is unknown.
- * REJECTED, DENIED, CONFIG, UNAVAILABLE, NOMEM: nothing was changed.
+ * Errors: those of the rule (hf_fence_check) and of hf_s3_claim_check.
+ * UNFENCED: the object has no mark, or the store does not support conditions.
+ * UNSETTLED: the outcome is unknown. REJECTED, DENIED, CONFIG, UNAVAILABLE,
+ * NOMEM: nothing was changed.
  */
 enum hf_err hf_s3_put(struct hf_s3 *s3, const struct hf_s3_put *put,
                       struct hf_s3_put_result *result, struct hf_error *error);
 
-/* Create the data of a guard object, which is different for each put. Errors:
- * NOMEM. */
-enum hf_err hf_s3_guard_bytes(struct hf_sys *sys,
-                              const struct hf_fence_claim *claim,
-                              const char *id, struct hf_s3_bytes *bytes,
-                              struct hf_error *error);
+/* The same for an object that holds nothing but a mark. Its data is made here,
+ * and differs for each put; put->bytes and put->id are not used. */
+enum hf_err hf_s3_put_guard(struct hf_s3 *s3, const struct hf_s3_put *put,
+                            struct hf_s3_put_result *result,
+                            struct hf_error *error);
 
 #endif

@@ -451,6 +451,102 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
     [ "$(ls)" = "$(printf '%s\n' f stub.1.log stub.2.log stub.ready.1 stub.ready.2)" ]
 }
 
+# ---- the claim ----------------------------------------------------------------------
+
+@test "after a holder has read an object, older holders can neither write nor read it" {
+    stub
+    expect 0 put one s3://fence/d/o -t 7
+    expect 0 get s3://fence/d/o -t 8 --grant b
+    [ "$output" = one ]
+    [ "$(token_of s3://fence/d/.o.fence)" = 8 ]
+    expect 80 put late s3://fence/d/o -t 7
+    expect 80 get s3://fence/d/o -t 7
+    expect 81 put twin s3://fence/d/o -t 8 --grant c
+    # The claim is written once, and is not the one write of --strict.
+    expect 0 get s3://fence/d/o -t 8 --grant b
+    [ "$(requests '^PUT /fence/d/.o.fence')" = 1 ]
+    expect 0 put two s3://fence/d/o -t 8 --grant b --strict
+    expect 82 put three s3://fence/d/o -t 8 --grant b --strict
+    expect 0 get s3://fence/d/o -t 8 --grant b
+    expect 0 put three s3://fence/d/o -t 8 --grant b
+    expect 0 put blind s3://fence/d/o -t 9
+}
+
+@test "an object that does not exist is claimed too" {
+    stub
+    expect 65 get s3://fence/o -t 8
+    contains 'no such object'
+    expect 80 put late s3://fence/o -t 7
+    expect 0 put first s3://fence/o -t 8
+}
+
+@test "shared holders, other keys and readers without a token do not claim an object" {
+    stub
+    expect 0 put one s3://fence/o -t 7 --key t/n/k
+    expect 0 get s3://fence/o
+    LOCK_TOKEN=8 LOCK_SHARED=1 expect 0 get s3://fence/o
+    expect 0 get s3://fence/o -t 8 --key t/n/other
+    [ "$(requests '^PUT')" = 1 ]
+}
+
+@test "an object without a mark is claimed only with --adopt" {
+    stub drop-meta
+    expect 0 put one s3://fence/o -t 7
+    expect 0 get s3://fence/o -t 8
+    [ "$(requests '^PUT /fence/.o.fence')" = 0 ]
+    expect 0 get s3://fence/o -t 8 --adopt
+    [ "$(requests '^PUT /fence/.o.fence')" = 1 ]
+}
+
+@test "a claimed object can be moved to another key" {
+    stub
+    expect 65 get s3://fence/o -t 7 --key t/n/k
+    expect 85 put one s3://fence/o -t 8 --key t/n/other
+    expect 0 put one s3://fence/o -t 8 --key t/n/other --rekey
+    expect 0 put two s3://fence/o -t 8 --key t/n/other
+    expect 0 get s3://fence/o -t 9 --key t/n/other
+    expect 80 put late s3://fence/o -t 8 --key t/n/other
+}
+
+@test "a put that was under way before the claim is not overwritten by the new holder" {
+    stub fail-put=2:hold
+    expect 0 put 0 s3://fence/o -t 6
+    put 0.7 s3://fence/o -t 7 3>&- &
+    wait_for test -e held
+    expect 0 get s3://fence/o -t 8
+    [ "$output" = 0 ]
+    touch go
+    wait $!
+    expect 65 put 0.8 s3://fence/o -t 8
+    contains 'was changed after this job had read it'
+    # Reading again does not help: the job may still use what it read first.
+    expect 65 get s3://fence/o -t 8
+    expect 65 put 0.8 s3://fence/o -t 8
+    expect 0 get s3://fence/o -t 9
+    [ "$output" = 0.7 ]
+    expect 0 put 0.7.9 s3://fence/o -t 9
+}
+
+@test "a put that may still arrive after a claim is reported as unknown, not as refused" {
+    stub fail-put=2:hold-500
+    expect 0 put one s3://fence/o -t 6
+    put late s3://fence/o -t 7 2>late.err 3>&- &
+    wait_for test -e held
+    expect 0 get s3://fence/o -t 8
+    touch go
+    wait $! && status=0 || status=$?
+    [ $status = 86 ]
+    [ "$(requests '^PUT /fence/o ')" = 2 ]
+}
+
+@test "without rights to the claim object, a holder can write but not claim" {
+    stub deny=.o.fence
+    expect 0 put one s3://fence/o -t 7
+    expect 77 get s3://fence/o -t 8
+    contains 'unset LOCK_TOKEN to read only'
+    expect 0 get s3://fence/o
+}
+
 # ---- credentials ------------------------------------------------------------------
 
 @test "credentials, region and endpoint are found as by the aws tools" {

@@ -111,3 +111,23 @@ token_of() { lockfence s3 status "$1" | sed -n 's/^token *//p'; }
     [ "$(lockfence s3 get "$O")" = two ]
     [ "$(token_of "$O")" = 8 ]
 }
+
+# increments READ: see increments.py.
+increments() {
+    put 0 "$O" -t 1 --grant grant-1
+    python3 "$HF_SRC/tests/fence/increments.py" --holder sh \
+        --read "$1 2>>log || echo \$?" \
+        --write "echo VALUE | lockfence s3 put $O 2>>log; echo \$?" \
+        --accepted 0 --refused 80 3>&-
+}
+
+@test "of 1,000 increments of an object by holders that are suspended at random, none is lost" {
+    expect 0 increments "lockfence s3 get $O"
+    contains 'faults 0'
+    [[ $output =~ refused\ [1-9][0-9]+, ]]
+}
+
+@test "without the claim, the same test finds lost increments of the object" {
+    expect 1 increments "LOCK_TOKEN= lockfence s3 get $O"
+    contains 'was acknowledged, and is lost'
+}

@@ -25,15 +25,19 @@ Faults of the Nth PUT (counted from 1, or "all"), as fail-put=N:HOW[,N:HOW...]:
   503          the same with 503
   409          the same with 409
   stall        never read the data
+  hold         create the file "held", and write once the file "go" exists
+  hold-HOW     wait in the same way, and then do HOW
 Other options:
   clock=SECONDS the clock of the store is that far ahead
   host=NAME     a proxy changes the Host header to NAME
   redirect=URL  answer every request with 307 to URL
+  deny=TEXT     answer requests whose path contains TEXT with 403
   delay=MS      wait before every answer
   tls=FILE      use TLS, with the certificate and key in FILE
 """
 import hashlib
 import http.server
+import os
 import socketserver
 import ssl
 import sys
@@ -158,6 +162,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
             self.answer(307, [("Location", options["redirect"] + self.path)])
         elif self.verdict is False:
             self.answer(403, code="SignatureDoesNotMatch")
+        elif "deny" in options and options["deny"] in self.path:
+            self.answer(403, code="AccessDenied")
         elif self.is_skewed():
             self.answer(403, code="RequestTimeTooSkewed")
         else:
@@ -288,6 +294,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if hashlib.sha256(body).hexdigest() != self.headers["x-amz-content-sha256"]:
             self.answer(400, code="XAmzContentSHA256Mismatch")
             return
+        if how.startswith("hold"):
+            how = how[len("hold-"):]
+            open("held", "w").close()
+            while not os.path.exists("go"):
+                time.sleep(0.02)
         if how == "drop-before":
             self.hang_up("dropped")
         elif how in ("500", "503", "409"):

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -315,6 +316,108 @@ static void no_kill_leaves_a_partial_write(void **state)
     leave(&fixture);
 }
 
+/* Claim and read the file. `found` gets its contents after success. */
+static enum hf_err get(struct fixture *fixture, uint64_t token, char found[256],
+                       struct hf_error *error)
+{
+    const struct hf_fence_claim claim = {.token = token, .grant = "d"};
+    int fd = -1;
+    enum hf_err err = hf_fence_file_read(&fixture->fake.sys, fixture->path,
+                                         &claim, &fd, error);
+
+    if (err)
+        return err;
+    memset(found, 0, 256);
+    assert_true(read(fd, found, 255) >= 0);
+    close(fd);
+    return HF_ERR_OK;
+}
+
+/* Kill an append at its system call `n`. False: it had fewer calls. */
+static bool kill_append(struct fixture *fixture, unsigned int n)
+{
+    struct hf_error error;
+
+    begin_anew(fixture);
+    assert_int_equal(put(fixture, REPLACE, 5, "a", "old", &error), 0);
+    sys_fake_die(&fixture->fake, FAKE_ANY, n);
+    (void)put(fixture, APPEND, 7, "c", "new", &error);
+    return sys_fake_end(&fixture->fake);
+}
+
+static void what_is_read_after_a_killed_append_stays(void **state)
+{
+    struct fixture fixture;
+    struct hf_error error;
+    char found[256];
+
+    (void)state;
+    enter(&fixture);
+    for (unsigned int n = 1; kill_append(&fixture, n); n++) {
+        assert_int_equal(get(&fixture, 8, found, &error), 0);
+        assert_true(!strcmp(found, "old") || !strcmp(found, "oldnew"));
+        assert_int_equal(put(&fixture, APPEND, 8, "d", "", &error), 0);
+        expect(&fixture, found);
+    }
+    leave(&fixture);
+}
+
+static void no_failure_lets_a_holder_read_without_its_claim(void **state)
+{
+    struct fixture fixture;
+    bool has_failed = true;
+
+    (void)state;
+    enter(&fixture);
+    for (unsigned int n = 1; has_failed; n++) {
+        struct hf_error error;
+        char found[256];
+        enum hf_err err;
+
+        begin_anew(&fixture);
+        assert_int_equal(put(&fixture, REPLACE, 5, "a", "old", &error), 0);
+        sys_fake_fail(&fixture.fake, FAKE_ANY, n, EIO);
+        err = get(&fixture, 8, found, &error);
+        has_failed = sys_fake_end(&fixture.fake);
+        assert_true(has_failed || !err);
+        if (!err)
+            assert_int_equal(put(&fixture, REPLACE, 5, "a", "late", &error),
+                             HF_ERR_STALE);
+        expect(&fixture, "old");
+    }
+    leave(&fixture);
+}
+
+static int lock_without_waiting(struct hf_sys *sys, int fd,
+                                enum hf_lock_mode mode, struct hf_span limit)
+{
+    struct sys_fake *fake = (struct sys_fake *)sys;
+
+    (void)limit;
+    return fake->real.lock(&fake->real, fd, mode, hf_span_ms(0));
+}
+
+static void a_claim_that_is_blocked_names_the_process(void **state)
+{
+    struct fixture fixture;
+    struct hf_error error;
+    char text[4200];
+    int mark;
+
+    (void)state;
+    enter(&fixture);
+    assert_int_equal(put(&fixture, REPLACE, 5, "a", "old", &error), 0);
+    snprintf(text, sizeof(text), "%s/.f.fence", fixture.folder);
+    mark = open(text, O_RDONLY | O_CLOEXEC);
+    assert_int_equal(flock(mark, LOCK_EX), 0);
+    fixture.fake.sys.lock = lock_without_waiting;
+    assert_int_equal(get(&fixture, 8, text, &error), HF_ERR_UNAVAILABLE);
+    snprintf(text, sizeof(text), "process %d has kept the mark", (int)getpid());
+    assert_non_null(strstr(error.text, text));
+    close(mark);
+    leave(&fixture);
+}
+
 /* The very first write has no earlier mark. */
 static void no_kill_of_the_first_write_leaves_a_file_without_mark(void **state)
 {
@@ -560,6 +663,9 @@ int main(void)
         cmocka_unit_test(no_failure_leaves_a_partial_write),
         cmocka_unit_test(no_kill_leaves_a_partial_write),
         cmocka_unit_test(no_kill_of_the_first_write_leaves_a_file_without_mark),
+        cmocka_unit_test(what_is_read_after_a_killed_append_stays),
+        cmocka_unit_test(no_failure_lets_a_holder_read_without_its_claim),
+        cmocka_unit_test(a_claim_that_is_blocked_names_the_process),
         cmocka_unit_test(a_full_disk_changes_nothing),
         cmocka_unit_test(a_torn_mark_leaves_the_one_before),
         cmocka_unit_test(a_foreign_file_with_the_name_of_a_mark_is_not_used),

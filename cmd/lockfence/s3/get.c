@@ -6,6 +6,7 @@
 
 #include "base/file.h"
 #include "cmd/lockfence/s3/s3.h"
+#include "fence/s3_claim.h"
 
 enum { TRIES_MAX = 5 };
 
@@ -77,16 +78,34 @@ static enum hf_err fetch_once(const struct lockfence_run *run,
             failed = HF_ERR_UNAVAILABLE;
         /* Bytes on standard output cannot be taken back, so a partial transfer
          * is not retried there. */
-        *again =
-            fate == HF_S3_LATER ||
-            (target->path && (fate == HF_S3_OPEN || fate == HF_S3_CONFLICT));
+        *again = fate == HF_S3_LATER || fate == HF_S3_CONFLICT ||
+                 (target->path && fate == HF_S3_OPEN);
     }
     hf_s3_answer_clear(&answer);
     return failed;
 }
 
-/* Look up the object and, if there is a token, check that no newer holder has
- * written it. */
+/* Check the token of a reader, if it has one, and claim the object unless the
+ * reader is shared. */
+static enum hf_err admit_reader(const struct lockfence_run *run,
+                                struct s3_session *session,
+                                const struct hf_fence_claim *claim,
+                                const struct hf_s3_object *object)
+{
+    bool is_fenced =
+        !object->exists || object->is_marked || run->options->s3.adopt;
+    enum hf_err failed;
+
+    /* A token of another key says nothing about this object. */
+    if (!claim->token ||
+        hf_fence_judge(&object->mark, claim) == HF_FENCE_OTHER_KEY)
+        return HF_ERR_OK;
+    failed = hf_fence_check(&object->mark, claim, session->url, run->error);
+    if (failed || claim->shared || !is_fenced)
+        return failed;
+    return hf_s3_claim(session->s3, &session->name, object, claim, run->error);
+}
+
 static enum hf_err look_and_judge(const struct lockfence_run *run,
                                   struct s3_session *session,
                                   const struct hf_fence_claim *claim,
@@ -95,13 +114,11 @@ static enum hf_err look_and_judge(const struct lockfence_run *run,
     enum hf_err failed =
         hf_s3_look(session->s3, &session->name, object, run->error);
 
+    if (!failed)
+        failed = admit_reader(run, session, claim, object);
     if (!failed && !object->exists)
         failed = hf_error_set(run->error, HF_ERR_REJECTED, "%s: no such object",
                               session->url);
-    /* A token of another key says nothing about this object. */
-    if (!failed && claim->token &&
-        hf_fence_judge(&object->mark, claim) != HF_FENCE_OTHER_KEY)
-        failed = hf_fence_check(&object->mark, claim, session->url, run->error);
     return failed;
 }
 
@@ -112,12 +129,9 @@ enum hf_err command_s3_get(const struct lockfence_run *run)
     struct s3_session session;
     struct hf_temp_file target;
     bool again = true;
-    enum hf_err failed = frame_claim(run->options, &claim, run->error);
+    enum hf_err failed = frame_reader(run->options, &claim, run->error);
 
-    /* Reading needs no token, but one that is given is checked. */
-    if (failed == HF_ERR_NO_TOKEN)
-        claim = (struct hf_fence_claim){.token = 0};
-    else if (failed)
+    if (failed)
         return failed;
     failed = s3_open(run, false, &session);
     if (failed)

@@ -102,23 +102,13 @@ static enum hf_err raise_guard(const struct lockfence_run *run,
                                const struct hf_fence_claim *claim, bool shows)
 {
     struct hf_s3_put_result result;
-    struct hf_s3_bytes bytes;
-    char id[HF_S3_PUT_ID_SIZE];
-    struct hf_s3_put put = {
+    const struct hf_s3_put put = {
         .name = name,
         .claim = claim,
-        .bytes = &bytes,
-        .id = id,
         .adopt = run->options->s3.adopt,
     };
-    enum hf_err failed = hf_s3_put_id(run->sys, id, run->error);
+    enum hf_err failed = hf_s3_put_guard(s3, &put, &result, run->error);
 
-    if (!failed)
-        failed = hf_s3_guard_bytes(run->sys, claim, id, &bytes, run->error);
-    if (failed)
-        return failed;
-    failed = hf_s3_put(s3, &put, &result, run->error);
-    hf_s3_bytes_clear(run->sys, &bytes);
     return failed || !shows ? failed : show(run, &put, &result);
 }
 
