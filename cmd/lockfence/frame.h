@@ -44,6 +44,7 @@ struct lockfence_options {
     } held;
 
     struct {
+        const char *read;
         const char *write;
         const char *verify;
     } pause;

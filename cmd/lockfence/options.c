@@ -63,6 +63,11 @@ static const struct hf_opt pausetest_rows[] = {
         .help = "The shell command that prints the contents of the resource. "
                 "They must show PAUSETEST_WRITE or LOCK_TOKEN of the last "
                 "write.")
+    OPT(pause.read, TEXT, .names = "read", .argument = "LINE", .least = 1,
+        .offer = HF_OFFER_COMMAND,
+        .help = "The shell command with which a job reads the resource before "
+                "it writes (default: that of --verify). It runs with the "
+                "variables of the holder, and should claim the resource.")
     HF_OPT_HEADING("Lock")
     OPT(key, TEXT, .letters = "k", .names = "key", .argument = "KEY",
         .least = 1,
@@ -255,7 +260,8 @@ static const enum hf_err errors[] = {
 
 static const struct hf_exit exits[] = {
     {0, "success: the write was accepted; held, check: yes; pausetest: FENCED"},
-    {1, "held: no, or not for that long; pausetest: NOT FENCED"},
+    {1, "held: no, or not for that long; pausetest: NOT FENCED or "
+        "LOSES UPDATES"},
     {2, "held: cannot tell, which means no; pausetest: INCONCLUSIVE"},
     {69, "the resource cannot be reached, or is full"},
     {80, "check: the token is not the current holder's"},

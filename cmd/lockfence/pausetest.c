@@ -8,6 +8,9 @@
  * continues, and the contents must stay as they are. Each round also shows that
  * the write command works, so a refusal is due to the token.
  *
+ * Further rounds try the lost update: the second holder reads, the first writer
+ * continues, and the second holder writes. One of the two must be refused.
+ *
  * The locks are real, but the first holder releases its key instead of letting
  * the lease expire. For the resource this is the same, and nobody has to wait.
  * docs/pausetest.md says what the test can find.
@@ -48,6 +51,7 @@ struct test {
     unsigned int writes;
     unsigned int stopped; /* writers that were stopped halfway */
     unsigned int waits;   /* how often the next holder waited for one */
+    unsigned int yields;  /* how often it was refused after one got through */
 };
 
 /* If this ends in the middle of a round, the waker resumes what is stopped, and
@@ -206,29 +210,66 @@ static enum hf_err read_back(struct test *test, bool *have_changed)
     return HF_ERR_OK;
 }
 
-/* The rightful holder writes. This has to work. */
-static enum hf_err write_as(struct test *test, const struct holder *holder)
+/* How a command of the rightful holder has ended. */
+struct outcome {
+    const char *command; /* "read" or "write" */
+    int status;
+    char said[SAID_MAX]; /* the beginning of its output */
+    size_t said_size;
+};
+
+static void run_as(struct test *test, const struct holder *holder,
+                   const char *line, struct outcome *outcome)
+{
+    int output = memfd_create("output", MFD_CLOEXEC);
+    ssize_t size;
+
+    outcome->status =
+        hf_wait_child(start(test, line, &holder->grant, AS_GRANTED, output));
+    size = pread(output, outcome->said, sizeof(outcome->said), 0);
+    outcome->said_size = size > 0 ? (size_t)size : 0;
+    close(output);
+}
+
+static void read_as(struct test *test, const struct holder *holder,
+                    struct outcome *outcome)
+{
+    const struct lockfence_options *options = test->run->options;
+
+    outcome->command = "read";
+    run_as(test, holder,
+           options->pause.read ? options->pause.read : options->pause.verify,
+           outcome);
+}
+
+static void write_as(struct test *test, const struct holder *holder,
+                     struct outcome *outcome)
 {
     struct hf_sys *sys = test->run->sys;
-    struct hf_error *error = test->run->error;
     struct hf_time begun = sys->steady(sys);
-    int output = memfd_create("write", MFD_CLOEXEC);
-    int status = hf_wait_child(start(test, test->run->options->pause.write,
-                                     &holder->grant, AS_GRANTED, output));
-    char said[SAID_MAX];
-    ssize_t size = status ? pread(output, said, sizeof(said), 0) : 0;
+
+    outcome->command = "write";
+    run_as(test, holder, test->run->options->pause.write, outcome);
+    if (!outcome->status)
+        test->took = hf_time_since(sys->steady(sys), begun);
+}
+
+/* The commands of the rightful holder have to work, and to change the contents.
+ */
+static enum hf_err expect_written(struct test *test,
+                                  const struct outcome *outcome)
+{
+    struct hf_error *error = test->run->error;
     bool has_changed = false;
     enum hf_err err;
 
-    test->took = hf_time_since(sys->steady(sys), begun);
-    close(output);
-    if (size > 0 && write(STDERR_FILENO, said, (size_t)size) < 0)
-        return HF_ERR_UNAVAILABLE;
-    if (status)
+    if (outcome->status) {
+        (void)hf_write_all(STDERR_FILENO, outcome->said, outcome->said_size);
         return hf_error_set(error, HF_ERR_REJECTED,
-                            "the write command of the rightful holder exited "
+                            "the %s command of the rightful holder exited "
                             "with %d",
-                            status);
+                            outcome->command, outcome->status);
+    }
     err = read_back(test, &has_changed);
     if (!err && !has_changed)
         err =
@@ -272,52 +313,102 @@ static pid_t start_waker(const struct test *test, pid_t writer)
     return waker;
 }
 
-static void resume(struct test *test, pid_t writer, pid_t waker)
+/* What the next holder has done when the first writer continues. */
+enum moment { AFTER_WRITE, AFTER_READ };
+
+struct round {
+    enum moment moment;
+    enum claim claim; /* of the first writer */
+    /* If not negative, the first writer is stopped this long after its start.
+     * Otherwise it starts only at `moment`, as if it had been stopped before
+     * its first step. */
+    struct hf_span delay;
+    struct holder first;
+    struct holder next;
+    pid_t writer; /* the first writer, if it is stopped */
+    pid_t waker;
+};
+
+/* Resume or start the first writer, and wait for its end. */
+static void let_first_write(struct test *test, struct round *round)
 {
-    kill(-writer, SIGCONT);
-    kill(waker, SIGKILL);
-    test->stopped++;
-    test->waits += !hf_wait_child(waker);
+    if (round->writer) {
+        kill(-round->writer, SIGCONT);
+        kill(round->waker, SIGKILL);
+        test->stopped++;
+        test->waits += !hf_wait_child(round->waker);
+        hf_wait_child(round->writer);
+    } else if (round->delay.ns < 0) {
+        hf_wait_child(start(test, test->run->options->pause.write,
+                            &round->first.grant, round->claim, test->nothing));
+    }
 }
 
-/*
- * One round. If `delay` is not negative, the first writer is stopped that long
- * after its start. Otherwise it starts only after the next holder has written,
- * as if it had been stopped before its first step. If the round fails, the
- * waker resumes what is stopped.
- */
-static enum hf_err run_round(struct test *test, enum claim claim,
-                             struct hf_span delay, bool *has_hole)
+/* The next holder writes, and then the first one. */
+static enum hf_err try_late_write(struct test *test, struct round *round,
+                                  bool *has_hole)
 {
-    struct holder first = {0};
-    struct holder next = {0};
-    pid_t writer = 0;
-    pid_t waker = 0;
-    enum hf_err err = hold(test, &first);
+    struct outcome outcome;
+    enum hf_err err;
 
-    if (!err && delay.ns >= 0)
-        writer = start_and_stop(test, &first, delay);
+    write_as(test, &round->next, &outcome);
+    err = expect_written(test, &outcome);
+    if (!err || round->writer)
+        let_first_write(test, round);
+    return err ? err : read_back(test, has_hole);
+}
+
+/* The next holder reads, the first one writes, and the next one writes. */
+static enum hf_err try_lost_update(struct test *test, struct round *round,
+                                   bool *has_hole)
+{
+    bool has_written_early = false;
+    bool has_written_late = false;
+    struct outcome outcome;
+    enum hf_err err;
+
+    read_as(test, &round->next, &outcome);
+    err = read_back(test, &has_written_early);
+    let_first_write(test, round);
     if (!err)
-        let_go(&first);
-    if (writer)
-        waker = start_waker(test, writer);
-    if (!err)
-        err = hold(test, &next);
-    if (!err) {
-        err = write_as(test, &next);
-        if (writer)
-            resume(test, writer, waker);
-        else if (!err && delay.ns < 0)
-            writer = start(test, test->run->options->pause.write, &first.grant,
-                           claim, test->nothing);
-        if (writer)
-            hf_wait_child(writer);
-        if (!err)
-            err = read_back(test, has_hole);
-        let_go(&next);
+        err = read_back(test, &has_written_late);
+    if (err)
+        return err;
+    if (!outcome.status)
+        write_as(test, &round->next, &outcome);
+    /* A claim that is not firm lets a write through that was under way. Nothing
+     * is lost if the resource then refuses the next holder. */
+    if (outcome.status && round->delay.ns >= 0 &&
+        (has_written_early || has_written_late)) {
+        test->yields++;
+        return read_back(test, &has_written_late);
     }
-    hf_buf_clear(&first.grant);
-    hf_buf_clear(&next.grant);
+    *has_hole = has_written_late;
+    return expect_written(test, &outcome);
+}
+
+/* If the round fails, the waker resumes what is stopped. */
+static enum hf_err run_round(struct test *test, struct round *round,
+                             bool *has_hole)
+{
+    enum hf_err err = hold(test, &round->first);
+
+    if (!err && round->delay.ns >= 0)
+        round->writer = start_and_stop(test, &round->first, round->delay);
+    if (!err)
+        let_go(&round->first);
+    if (round->writer)
+        round->waker = start_waker(test, round->writer);
+    if (!err)
+        err = hold(test, &round->next);
+    if (!err) {
+        err = round->moment == AFTER_READ
+                  ? try_lost_update(test, round, has_hole)
+                  : try_late_write(test, round, has_hole);
+        let_go(&round->next);
+    }
+    hf_buf_clear(&round->first.grant);
+    hf_buf_clear(&round->next.grant);
     return err;
 }
 
@@ -334,26 +425,44 @@ say(const struct test *test, const char *format, ...)
 
 /* Stop writers at moments that are spread over the whole write, however many
  * there is time for: at 1/2, 1/4, 3/4, 1/8 and so on. */
-static enum hf_err stop_halfway(struct test *test, bool *has_hole)
+static enum hf_err stop_halfway(struct test *test, enum moment moment,
+                                bool *has_hole)
 {
     struct hf_sys *sys = test->run->sys;
     struct hf_time end = hf_time_add(sys->steady(sys), hf_span_ms(BUDGET_MS));
     enum hf_err err = HF_ERR_OK;
 
+    test->stopped = 0;
     for (int i = 1; i <= STOPS && !err && !*has_hole &&
                     !hf_time_reached(end, sys->steady(sys));
          i++) {
-        struct hf_span delay = {0};
+        struct round round = {.moment = moment, .claim = AS_GRANTED};
         int64_t part = test->took.ns / 2;
 
         for (int bits = i; bits; bits >>= 1, part /= 2)
-            delay.ns += bits & 1 ? part : 0;
-        err = run_round(test, AS_GRANTED, delay, has_hole);
+            round.delay.ns += bits & 1 ? part : 0;
+        err = run_round(test, &round, has_hole);
     }
     return err;
 }
 
-static enum hf_err run_test(struct test *test, bool *has_hole)
+static const char *word_for(bool has_hole)
+{
+    return has_hole ? "ACCEPTED" : "refused ";
+}
+
+/* One round in which the first writer starts only at `moment`. */
+static enum hf_err start_late(struct test *test, enum moment moment,
+                              enum claim claim, const char *what,
+                              bool *has_hole)
+{
+    struct round round = {.moment = moment, .claim = claim, .delay = {-1}};
+    enum hf_err err = run_round(test, &round, has_hole);
+
+    return err ? err : say(test, "%s  %s\n", word_for(*has_hole), what);
+}
+
+static enum hf_err test_late_writes(struct test *test, bool *has_hole)
 {
     static const struct {
         enum claim claim;
@@ -363,25 +472,39 @@ static enum hf_err run_test(struct test *test, bool *has_hole)
         {TOKEN_NINE, "token 9, which is higher if it is compared as text"},
         {NO_TOKEN, "a writer without a token"},
     };
-    const struct hf_span never = {-1};
     enum hf_err err = HF_ERR_OK;
 
-    for (size_t i = 0; i < 3 && !err && !*has_hole; i++) {
-        err = run_round(test, rounds[i].claim, never, has_hole);
-        if (!err)
-            err = say(test, "%s  %s\n", *has_hole ? "ACCEPTED" : "refused ",
-                      rounds[i].what);
-    }
-    if (!err && !*has_hole) {
-        err = stop_halfway(test, has_hole);
-        if (!err)
-            err = say(test,
-                      "%s  a writer that was stopped halfway and overtaken "
-                      "(%u tries; the next holder had to wait for %u)\n",
-                      *has_hole ? "ACCEPTED" : "refused ", test->stopped,
-                      test->waits);
-    }
-    return err;
+    for (size_t i = 0; i < 3 && !err && !*has_hole; i++)
+        err = start_late(test, AFTER_WRITE, rounds[i].claim, rounds[i].what,
+                         has_hole);
+    if (err || *has_hole)
+        return err;
+    err = stop_halfway(test, AFTER_WRITE, has_hole);
+    if (err)
+        return err;
+    return say(test,
+               "%s  a writer that was stopped halfway and overtaken "
+               "(%u tries; the next holder had to wait for %u)\n",
+               word_for(*has_hole), test->stopped, test->waits);
+}
+
+static enum hf_err test_lost_updates(struct test *test, bool *has_hole)
+{
+    enum hf_err err = start_late(
+        test, AFTER_READ, AS_GRANTED,
+        "a writer that comes between the next holder's read and write",
+        has_hole);
+
+    if (err || *has_hole)
+        return err;
+    err = stop_halfway(test, AFTER_READ, has_hole);
+    if (err)
+        return err;
+    return say(test,
+               "%s  a writer that was stopped halfway until the next holder "
+               "had read (%u tries; the next holder was refused instead in "
+               "%u)\n",
+               word_for(*has_hole), test->stopped, test->yields);
 }
 
 enum hf_err command_pausetest(const struct lockfence_run *run)
@@ -389,7 +512,8 @@ enum hf_err command_pausetest(const struct lockfence_run *run)
     const struct lockfence_options *options = run->options;
     struct test test = {.run = run,
                         .nothing = open("/dev/null", O_RDWR | O_CLOEXEC)};
-    bool has_hole = false;
+    bool accepts_late_writes = false;
+    bool loses_updates = false;
     enum hf_err err;
 
     if (!options->pause.write || !options->pause.verify)
@@ -397,7 +521,9 @@ enum hf_err command_pausetest(const struct lockfence_run *run)
                             "pausetest: --%s LINE is missing",
                             options->pause.write ? "verify" : "write");
     hf_buf_init(&test.contents, CONTENTS_MAX);
-    err = run_test(&test, &has_hole);
+    err = test_late_writes(&test, &accepts_late_writes);
+    if (!err && !accepts_late_writes)
+        err = test_lost_updates(&test, &loses_updates);
     hf_buf_clear(&test.contents);
     close(test.nothing);
     if (err) {
@@ -405,9 +531,14 @@ enum hf_err command_pausetest(const struct lockfence_run *run)
         *run->answer = INCONCLUSIVE;
         return say(&test, "INCONCLUSIVE: the test could not be finished\n");
     }
-    *run->answer = has_hole ? NOT_FENCED : FENCED;
-    return say(&test, has_hole ? "NOT FENCED: the resource accepted a write "
-                                 "that it should have refused\n"
-                               : "FENCED: the resource refused every stale "
-                                 "write\n");
+    *run->answer = accepts_late_writes || loses_updates ? NOT_FENCED : FENCED;
+    if (accepts_late_writes)
+        return say(&test, "NOT FENCED: the resource accepted a write that it "
+                          "should have refused\n");
+    if (loses_updates)
+        return say(&test, "LOSES UPDATES: the resource refuses an old holder "
+                          "only after the next one has written; the read "
+                          "command (--read) must claim the resource first\n");
+    return say(&test, "FENCED: the resource refused every stale write, and "
+                      "lost no update\n");
 }

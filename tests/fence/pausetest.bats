@@ -17,18 +17,36 @@ teardown() {
 }
 
 # pauses STATUS WRITE: test the command, which writes to f.
-pauses() { expect "$1" lockfence pausetest --write "$2" --verify 'cat f'; }
+pauses() { expect "$1" lockfence pausetest --write "$2" --verify 'lockfence file read f'; }
 
 @test "a file that lockfence writes is FENCED, and jobs can write it before and after" {
     job() { lockrun --key=report -- sh -c 'echo job | lockfence file write f'; }
     expect 0 job
-    expect 0 lockfence pausetest --key report --write "$write | lockfence file write f" --verify 'cat f'
-    [ "${lines[4]}" = 'FENCED: the resource refused every stale write' ]
+    expect 0 lockfence pausetest --key report --write "$write | lockfence file write f" --verify 'cat f' \
+        --read 'lockfence file read f'
+    [ "${lines[6]}" = 'FENCED: the resource refused every stale write, and lost no update' ]
+    [[ ${lines[5]} =~ ^'refused '.*' had read ('[1-9].*'refused instead in 0)' ]]
     [[ ${lines[3]} =~ ^'refused   a writer that was stopped halfway and overtaken ('[1-9] ]]
     expect 0 job
     # It needs only one write for each grant.
     rm f .f.fence
     pauses 0 "$write | lockfence file write --strict f"
+}
+
+@test "a file that is read without a claim LOSES UPDATES" {
+    expect 1 lockfence pausetest --write "$write | lockfence file write f" --verify 'cat f'
+    [ "${lines[4]}" = "ACCEPTED  a writer that comes between the next holder's read and write" ]
+    [[ ${lines[5]} == 'LOSES UPDATES: '* ]]
+}
+
+# Writers check and write under a lock, but the claim does not wait for that lock.
+@test "a claim that does not wait for a write under way LOSES UPDATES" {
+    echo 0 >mark
+    expect 1 lockfence pausetest --verify 'cat f' --read 'echo $LOCK_TOKEN >new; mv new mark' \
+        --write "exec 9>lock; flock 9; [ \${LOCK_TOKEN-0} -ge \$(cat mark) ] || exit 80
+            echo \$LOCK_TOKEN >raised; mv raised mark; sleep 0.1; $write >f"
+    contains 'ACCEPTED  a writer that was stopped halfway until the next holder had read'
+    contains 'LOSES UPDATES'
 }
 
 @test "an unguarded file is NOT FENCED" {
@@ -77,6 +95,8 @@ pauses() { expect "$1" lockfence pausetest --write "$2" --verify 'cat f'; }
     contains 'the verify command exited with 1'
     expect 2 lockfence pausetest --write "$write >f" --verify 'echo the same'
     contains 'the verify command prints the same before and after a write'
+    expect 2 lockfence pausetest --write "$write | lockfence file write g" --verify 'cat g' --read false
+    contains 'the read command of the rightful holder exited with 1'
     expect 2 lockfence pausetest --store /proc/x --write "$write >f" --verify 'cat f'
     contains 'lockrun got no key'
     expect 64 lockfence pausetest --verify true

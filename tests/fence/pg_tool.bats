@@ -505,13 +505,20 @@ cancel() { sql -c "SELECT pg_cancel_backend($1)" >/dev/null; }
 
 # ---- the pause test ----------------------------------------------------------------
 
-@test "a pause test finds guarded tables FENCED, and others not" {
+@test "a pause test finds guarded tables FENCED, others not, and lost updates without the claim" {
     export HOLDFAST_STORE=$T/store
     sql -c "INSERT INTO free VALUES (1, '')"
     set_to="SET v = '\$PAUSETEST_WRITE'"
-    pauses() { expect "$1" lockfence pausetest -k t/n/k --write "$2" --verify "psql -XAtc 'SELECT * FROM $3'"; }
+    pauses() { expect "$1" lockfence pausetest -k t/n/k --write "$2" --verify "psql -XAtc 'SELECT * FROM $3'" "${@:4}"; }
+    claiming_read="lockfence pg run -- psql -XAtc 'SELECT * FROM t'"
     LOCK_TOKEN=1 expect 0 lockfence pg write -c "INSERT INTO t VALUES (1, '')"
-    pauses 0 "lockfence pg write -c \"UPDATE free $set_to\"" free
-    pauses 0 "lockfence pg run -- psql -Xqc \"UPDATE t $set_to\"" t
+    pauses 0 "lockfence pg write -c \"UPDATE free $set_to\"" free \
+        --read "lockfence pg write -c 'SELECT * FROM free'"
+    pauses 0 "lockfence pg run -- psql -Xqc \"UPDATE t $set_to\"" t --read "$claiming_read"
     pauses 1 "psql -Xqc \"UPDATE free $set_to\"" free
+    contains 'NOT FENCED'
+    sql -c "CREATE OR REPLACE FUNCTION holdfast.claim(key text, token bigint,
+        grant_id text DEFAULT '') RETURNS void LANGUAGE plpgsql AS 'BEGIN END'"
+    pauses 1 "lockfence pg run -- psql -Xqc \"UPDATE t $set_to\"" t --read "$claiming_read"
+    contains 'LOSES UPDATES'
 }

@@ -637,6 +637,7 @@ END
         --verify 'lockfence s3 get s3://fence/o'; }
     stub delay=20
     pauses 0
+    contains 'lost no update'
     stub delay=200 ignore-match # so that the gap between its two requests is hit
     pauses 1
     contains 'ACCEPTED  a writer that was stopped halfway and overtaken'

@@ -131,3 +131,14 @@ increments() {
     expect 1 increments "LOCK_TOKEN= lockfence s3 get $O"
     contains 'was acknowledged, and is lost'
 }
+
+@test "a pause test finds an object FENCED, and finds lost updates without the claim" {
+    export HOLDFAST_STORE=$D/db
+    pauses() {
+        expect "$1" lockfence pausetest --read "$2" --verify "lockfence s3 get $O" \
+            --write "echo \$PAUSETEST_WRITE | lockfence s3 put $O"
+    }
+    pauses 0 "lockfence s3 get $O"
+    pauses 1 "LOCK_TOKEN= lockfence s3 get $O"
+    contains 'LOSES UPDATES'
+}
