@@ -38,6 +38,7 @@ type cluster struct {
 	tls               atomic.Pointer[tls.Config]
 	db                *sql.DB
 	stream            stream
+	counters          []counter
 	keys              atomic.Int64
 }
 
@@ -213,12 +214,16 @@ BEGIN
     INSERT INTO written (key, token, value) VALUES (k, t, v);
 END $$`
 
-func asPostgres(program string, args ...string) []string {
+func postgresProgram(program string) string {
 	found := must(filepath.Glob("/usr/lib/postgresql/*/bin/" + program))
 	if found == nil {
 		fail("PostgreSQL is not installed; run ./dev deps --tests")
 	}
-	return append([]string{"setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-C", "/", found[0]}, args...)
+	return found[0]
+}
+
+func asPostgres(program string, args ...string) []string {
+	return append([]string{"setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups", "env", "-C", "/", postgresProgram(program)}, args...)
 }
 
 // makeDatabase fills a folder with an empty database, which each history copies.
@@ -302,6 +307,7 @@ func (c *cluster) run() {
 	if c.Mutant == "" || c.Mutant == whoMutant {
 		c.askWho(least, most)
 	}
+	c.readCounters()
 	rows := must(c.db.Query("SELECT key, token, value FROM written ORDER BY place"))
 	for rows.Next() {
 		e := event{Who: "store", What: "written"}

@@ -135,7 +135,7 @@ func (v *verdict) judge(folder string) {
 	events := r.all()
 	v.audit = askAudit(events, folder+"/changes.jsonl")
 	v.porcupine = askPorcupine(r.find(func(e event) bool { return e.Who != "store" }))
-	v.gate = ownFinding(events)
+	v.gate = cmp.Or(ownFinding(events), counterFinding(events))
 	v.liveness = livenessFinding(events)
 	v.strikes = strikes(events)
 	v.figures = r.find(func(e event) bool { return e.What == "figure" })

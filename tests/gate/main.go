@@ -71,7 +71,7 @@ var (
 	again     = flag.String("judge", "", "only judge the history in this folder again")
 )
 
-// dealt gives a seed three faults from a shuffled deck, so that seeds 1 to 14 have all.
+// dealt gives a seed three faults from a shuffled deck, so that seeds 1 to 15 have all.
 func dealt(seed uint64) (names []string) {
 	size := uint64(len(faults))
 	for i := range uint64(3) {
@@ -261,7 +261,7 @@ func conclude(verdicts []verdict) bool {
 
 func command() bool {
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "usage: ./dev gate [OPTION]... [SEEDS]\nSEEDS is the number of histories, by default 14.")
+		fmt.Fprintln(os.Stderr, "usage: ./dev gate [OPTION]... [SEEDS]\nSEEDS is the number of histories, by default 15.")
 		flag.PrintDefaults()
 		fmt.Fprintln(os.Stderr, "faults:", strings.Join(faultNames(), " "))
 	}
@@ -269,6 +269,9 @@ func command() bool {
 	switch args := flag.Args(); {
 	case len(args) == 5 && args[0] == "job":
 		job(args[1], args[2], args[3], args[4])
+		return true
+	case len(args) == 6 && args[0] == "counter-job":
+		counterJob(args[1], args[2], args[3], args[4], args[5])
 		return true
 	case len(args) == 3 && args[0] == "long-job":
 		longJob(args[1], args[2])
@@ -286,7 +289,7 @@ func command() bool {
 		fmt.Println(text)
 		return v.passed()
 	}
-	seeds, err := strconv.Atoi(cmp.Or(flag.Arg(0), "14"))
+	seeds, err := strconv.Atoi(cmp.Or(flag.Arg(0), "15"))
 	if err != nil || seeds < 0 || seeds == 0 && !*full && *mutate == "" || *repeat < 1 || flag.NArg() > 1 {
 		flag.Usage()
 		os.Exit(64)

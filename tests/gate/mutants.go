@@ -30,6 +30,10 @@ var mutants = []mutant{
 	{"no_hedged_request", "lockrun-https", "timekeeper-paused"},
 	{whoMutant, "arbiter", "rivals"},
 	{"no_fence", "", "holder-stopped"}, // see startPostgres
+	// see count
+	{"no_claim_file", "", "counter-file"},
+	{"no_claim_postgres", "", "counter-postgres"},
+	{"no_claim_s3", "", "counter-s3"},
 }
 
 // This one must make an answer of lockaudit who wrong.
