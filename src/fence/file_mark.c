@@ -285,16 +285,16 @@ static long find_lock_owner(const struct stat *stat)
 
     if (!locks)
         return 0;
-    snprintf(wanted, sizeof(wanted), "%02x:%02x:%ju", major(stat->st_dev),
+    snprintf(wanted, sizeof(wanted), " %02x:%02x:%ju ", major(stat->st_dev),
              minor(stat->st_dev), (uintmax_t)stat->st_ino);
     while (!owner && fgets(line, sizeof(line), locks)) {
-        char pid[16];
-        char file[64];
+        const char *mode = strstr(line, " WRITE ");
 
-        /* The lines of waiters have "->" before FLOCK, and do not match. */
-        if (sscanf(line, "%*s FLOCK %*s %*s %15s %63s", pid, file) == 2 &&
-            strcmp(file, wanted) == 0)
-            owner = strtol(pid, NULL, 10);
+        if (!mode)
+            mode = strstr(line, " READ ");
+        /* The pid follows the mode. The lines of waiters have "->". */
+        if (mode && strstr(line, ": FLOCK ") && strstr(line, wanted))
+            owner = strtol(strchr(mode + 1, ' '), NULL, 10);
     }
     fclose(locks);
     return owner;

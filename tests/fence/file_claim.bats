@@ -22,6 +22,7 @@ put() {
 }
 get() { lockfence file read "$@"; }
 
+# K30
 @test "after a holder has read a file, older holders can neither write nor read it" {
     put one f -t 7
     expect 0 get f -t 8 --grant b

@@ -453,6 +453,7 @@ stalled() { [ "$(requests stalled)" = 1 ]; }
 
 # ---- the claim ----------------------------------------------------------------------
 
+# K30
 @test "after a holder has read an object, older holders can neither write nor read it" {
     stub
     expect 0 put one s3://fence/d/o -t 7
