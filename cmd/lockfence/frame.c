@@ -101,6 +101,7 @@ enum hf_err frame_claim(const struct lockfence_options *options,
         .env_token = getenv("LOCK_TOKEN"),
         .env_session = getenv("LOCK_SESSION"),
         .env_key = getenv("LOCK_KEY"),
+        .env_shared = getenv("LOCK_SHARED"),
     };
 
     *claim = (struct hf_fence_claim){
@@ -108,6 +109,17 @@ enum hf_err frame_claim(const struct lockfence_options *options,
         .rekey = options->rekey,
     };
     return hf_fence_claim_make(&words, claim, error);
+}
+
+enum hf_err frame_reader(const struct lockfence_options *options,
+                         struct hf_fence_claim *claim, struct hf_error *error)
+{
+    enum hf_err err = frame_claim(options, claim, error);
+
+    if (err != HF_ERR_NO_TOKEN)
+        return err;
+    *claim = (struct hf_fence_claim){.token = 0};
+    return HF_ERR_OK;
 }
 
 enum hf_err frame_key(const struct lockfence_run *run, char key[HF_KEY_SIZE])

@@ -44,6 +44,7 @@ struct lockfence_options {
     } held;
 
     struct {
+        const char *read;
         const char *write;
         const char *verify;
     } pause;
@@ -64,6 +65,7 @@ struct lockfence_options {
     struct {
         const char *dsn;
         const char *writer;
+        bool published;
         struct hf_opt_word isolation; /* as enum hf_pg_isolation */
         const char *file;
         const char *command;
@@ -116,6 +118,10 @@ const char *frame_store(const struct lockfence_options *options);
  * hf_fence_claim_make. */
 enum hf_err frame_claim(const struct lockfence_options *options,
                         struct hf_fence_claim *claim, struct hf_error *error);
+
+/* The same for a reader, which needs no token: then claim->token is 0. */
+enum hf_err frame_reader(const struct lockfence_options *options,
+                         struct hf_fence_claim *claim, struct hf_error *error);
 
 /* The value of --key or LOCK_KEY; "" if neither is set. Errors: USAGE. */
 enum hf_err frame_key(const struct lockfence_run *run, char key[HF_KEY_SIZE]);

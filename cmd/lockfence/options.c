@@ -8,6 +8,11 @@ static const struct hf_opt common_rows[] = {HF_OPT_COMMON HF_OPT_END};
 
 /* Options that several commands share are in files of their own. */
 /* clang-format off */
+static const struct hf_opt file_read_rows[] = {
+#include "cmd/lockfence/claim.def"
+    HF_OPT_END,
+};
+
 static const struct hf_opt file_write_rows[] = {
 #include "cmd/lockfence/claim.def"
 #include "cmd/lockfence/strict.def"
@@ -58,6 +63,11 @@ static const struct hf_opt pausetest_rows[] = {
         .help = "The shell command that prints the contents of the resource. "
                 "They must show PAUSETEST_WRITE or LOCK_TOKEN of the last "
                 "write.")
+    OPT(pause.read, TEXT, .names = "read", .argument = "LINE", .least = 1,
+        .offer = HF_OFFER_COMMAND,
+        .help = "The shell command with which a job reads the resource before "
+                "it writes (default: that of --verify). It runs with the "
+                "variables of the holder, and should claim the resource.")
     HF_OPT_HEADING("Lock")
     OPT(key, TEXT, .letters = "k", .names = "key", .argument = "KEY",
         .least = 1,
@@ -116,6 +126,10 @@ static const struct hf_opt s3_guard_rows[] = {
 
 static const struct hf_opt s3_get_rows[] = {
 #include "cmd/lockfence/claim.def"
+    HF_OPT_HEADING("Object")
+    OPT(s3.adopt, FLAG, .names = "adopt",
+        .help = "Also claim an existing object that has no mark, for a later "
+                "s3 put --adopt.")
 #include "cmd/lockfence/s3/store.def"
     HF_OPT_END,
 };
@@ -188,8 +202,9 @@ static const struct hf_opt pg_run_rows[] = {
     HF_OPT_HEADING("Command")
     OPT(pg.no_check, FLAG, .names = "no-check",
         .help = "Do not connect before and after the command. Use this if "
-                "only the command knows how to reach its database. A stale "
-                "writer is then refused only when the command writes.")
+                "only the command knows how to reach its database. Then the "
+                "command must commit holdfast.claim before it reads, or an "
+                "update can be lost.")
     HF_OPT_END,
 };
 
@@ -245,7 +260,8 @@ static const enum hf_err errors[] = {
 
 static const struct hf_exit exits[] = {
     {0, "success: the write was accepted; held, check: yes; pausetest: FENCED"},
-    {1, "held: no, or not for that long; pausetest: NOT FENCED"},
+    {1, "held: no, or not for that long; pausetest: NOT FENCED or "
+        "LOSES UPDATES"},
     {2, "held: cannot tell, which means no; pausetest: INCONCLUSIVE"},
     {69, "the resource cannot be reached, or is full"},
     {80, "check: the token is not the current holder's"},
@@ -261,7 +277,7 @@ const struct hf_tool lockfence_tool = {
     .commands = commands,
     .exit_intro =
         "For file write, pg init, pg write, pg bump, s3 put and s3 guard, any "
-        "status other than 0 and 86 means that nothing was changed. The status "
+        "status other than 0 and 86 means that no data was changed. The status "
         "of pg run is that of COMMAND, unless the fence refuses the token; "
         "what COMMAND has committed stays committed. Lines that filter has "
         "passed on cannot be taken back.",

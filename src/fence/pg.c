@@ -34,6 +34,8 @@ static const struct {
     {"LK006", HF_ERR_OTHER_KEY},
     {"LK007", HF_ERR_UNFENCED},
     {"LK008", HF_ERR_DENIED},
+    {"LK009", HF_ERR_UNAVAILABLE},
+    {"LK010", HF_ERR_UNFENCED},
     {"40001", HF_ERR_BUSY}, /* serialization failure: run it again */
     {"40P01", HF_ERR_BUSY}, /* deadlock: run it again */
     {"53100", HF_ERR_NOSPACE},
@@ -115,9 +117,13 @@ static enum hf_err fail(struct hf_pg *pg, const PGresult *result,
                             "database %s has no guard (lockfence pg init "
                             "installs it, lockfence pg plan shows it)",
                             PQdb(pg->conn));
-    if (strncmp(state, "LK", 2) == 0) {
-        if (strncmp(text, ours, strlen(ours)) == 0)
-            text += strlen(ours);
+    if (strcmp(state, "42501") == 0 && strstr(text, "schema holdfast"))
+        return hf_error_set(error, HF_ERR_DENIED,
+                            "%s (after a restore with --no-acl, run lockfence "
+                            "pg init again as the owner of that schema)",
+                            text);
+    if (strncmp(text, ours, strlen(ours)) == 0) {
+        text += strlen(ours);
         return hf_error_set(error, of_state(state), "%s%s%s%s", text,
                             hint[0] ? " (" : "", hint, hint[0] ? ")" : "");
     }

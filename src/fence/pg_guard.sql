@@ -3,20 +3,24 @@
 -- later, but no extension and no superuser. The role that runs this script owns
 -- the marks; it should not be the role that writes the tables.
 --
--- The script can be run again. It then changes nothing, or upgrades an older
--- version and keeps the marks. holdfast.problem lists the tables whose triggers
--- are still of the older version.
+-- The script can be run again. It then changes nothing and locks no table, or
+-- upgrades an older version and keeps the marks. holdfast.problem lists the
+-- tables whose triggers are still of the older version.
 --
 --     holdfast.mark       the highest accepted token of each key
+--     holdfast.claim()    commit it before the first read: from then on no older
+--                         holder can write
 --     holdfast.guard()    call it first in a transaction: accepts the token, or
 --                         raises an error
 --     holdfast.look()     would guard() accept it? changes and locks nothing
 --     holdfast.attach()   guards all writes to a table, with triggers
 --     holdfast.detach()   removes these triggers
+--     holdfast.forget()   for a guarded table that was dropped for good
 --     holdfast.allow()    lets a role call holdfast.guard
 --     holdfast.bump()     raises a mark by hand
 --     holdfast.guarded    the guarded tables
 --     holdfast.problem    problems with them
+--     holdfast.advice     what the guard means for other tables
 --
 -- Errors, by SQLSTATE:
 --     LK001  stale: a higher token was accepted
@@ -27,6 +31,29 @@
 --     LK006  the token was granted for another key than the table's
 --     LK007  holdfast.token was SET: a pooled connection would keep it
 --     LK008  a mark cannot be lowered or removed
+--     LK009  open transactions keep a claim out, and could not be ended
+--     LK010  installing the guard would stop logical replication
+
+DO $install$
+DECLARE
+    publications CONSTANT text := (SELECT string_agg(quote_ident(pubname), ', ')
+        FROM pg_catalog.pg_publication WHERE puballtables);
+BEGIN
+    -- Installations take turns: at the same time they would fail each other.
+    PERFORM pg_advisory_xact_lock(1212565325, 0);
+    -- A subscriber stops at the first change of a table that it does not have.
+    IF publications IS NOT NULL AND to_regclass('holdfast.expected') IS NULL
+        AND current_setting('holdfast.published', true) IS DISTINCT FROM 'on'
+    THEN
+        RAISE 'holdfast: publication % is FOR ALL TABLES, so replication would '
+            'stop at subscribers that lack the tables of the guard',
+            publications
+            USING ERRCODE = 'LK010',
+                HINT = 'Run lockfence pg init without tables at each '
+                    'subscriber, and then here with --published.';
+    END IF;
+END
+$install$;
 
 CREATE SCHEMA IF NOT EXISTS holdfast;
 
@@ -37,10 +64,29 @@ CREATE TABLE IF NOT EXISTS holdfast.mark (
     token       bigint      NOT NULL CHECK (token > 0),
     grant_id    text        NOT NULL DEFAULT '',
     accepted_at timestamptz NOT NULL DEFAULT now(),
-    accepted_by text        NOT NULL DEFAULT session_user
+    accepted_by text        NOT NULL DEFAULT session_user,
+    -- The token came with a claim, and its one strict transaction is to come.
+    is_unused   boolean     NOT NULL DEFAULT false
 );
-COMMENT ON TABLE holdfast.mark IS
-    'Highest accepted token of each key; holdfast.guard and .bump write it.';
+
+-- ALTER TABLE locks the table even if there is nothing to do, so look first.
+DO $upgrade$
+BEGIN
+    IF NOT EXISTS (SELECT FROM pg_catalog.pg_attribute
+        WHERE attrelid = 'holdfast.mark'::regclass AND attname = 'is_unused')
+    THEN
+        ALTER TABLE holdfast.mark ADD is_unused boolean NOT NULL DEFAULT false;
+    END IF;
+END
+$upgrade$;
+
+-- The tables that were given to holdfast.attach. DROP TABLE takes the triggers
+-- with it; this shows that they are missing. Names, unlike OIDs, outlast both
+-- that and a restore.
+CREATE TABLE IF NOT EXISTS holdfast.expected (
+    name text PRIMARY KEY, -- with its schema, quoted
+    key  text NOT NULL
+);
 
 -- Lowering a mark would let stale writers in. Even the owner of the marks has
 -- to disable this trigger first.
@@ -56,13 +102,84 @@ BEGIN
 END
 $keep$;
 
-DROP TRIGGER IF EXISTS keep_mark_up ON holdfast.mark;
-CREATE TRIGGER keep_mark_up BEFORE UPDATE ON holdfast.mark
-    FOR EACH ROW WHEN (NEW.token < OLD.token OR NEW.key <> OLD.key)
-    EXECUTE FUNCTION holdfast.keep_mark();
-DROP TRIGGER IF EXISTS keep_mark ON holdfast.mark;
-CREATE TRIGGER keep_mark BEFORE DELETE OR TRUNCATE ON holdfast.mark
-    FOR EACH STATEMENT EXECUTE FUNCTION holdfast.keep_mark();
+DO $keep$
+BEGIN
+    IF (SELECT count(*) FROM pg_catalog.pg_trigger
+        WHERE tgrelid = 'holdfast.mark'::regclass AND tgenabled <> 'D'
+          AND tgname IN ('keep_mark', 'keep_mark_up')) = 2 THEN
+        RETURN;
+    END IF;
+    DROP TRIGGER IF EXISTS keep_mark_up ON holdfast.mark;
+    CREATE TRIGGER keep_mark_up BEFORE UPDATE ON holdfast.mark
+        FOR EACH ROW WHEN (NEW.token < OLD.token OR NEW.key <> OLD.key)
+        EXECUTE FUNCTION holdfast.keep_mark();
+    DROP TRIGGER IF EXISTS keep_mark ON holdfast.mark;
+    CREATE TRIGGER keep_mark BEFORE DELETE OR TRUNCATE ON holdfast.mark
+        FOR EACH STATEMENT EXECUTE FUNCTION holdfast.keep_mark();
+END
+$keep$;
+
+-- ---- the record of refusals ------------------------------------------------
+
+-- A command may ignore a refusal and exit with 0, so lockfence pg run asks
+-- afterwards whether one of its transactions was stale. A refusal rolls back
+-- all rows, but not sequences. So the last eight tokens that were refused are
+-- kept in a ring of sequences, and holdfast.refusals counts the entries.
+CREATE SEQUENCE IF NOT EXISTS holdfast.refusals MINVALUE 0;
+DO $ring$
+BEGIN
+    FOR slot IN 0..7 LOOP
+        EXECUTE format('CREATE SEQUENCE IF NOT EXISTS holdfast.refused_%s '
+            'MINVALUE -9223372036854775808', slot);
+    END LOOP;
+END
+$ring$;
+
+-- The first 64 bits of the SHA-256 of a text.
+CREATE OR REPLACE FUNCTION holdfast.digest(words text)
+RETURNS bigint LANGUAGE sql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $digest$
+    SELECT ('x' || left(encode(sha256(convert_to($1, 'UTF8')), 'hex'), 16))
+        ::bit(64)::bigint
+$digest$;
+
+CREATE OR REPLACE FUNCTION holdfast.refusal_count()
+RETURNS bigint LANGUAGE sql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $count$
+    SELECT last_value + is_called::int FROM holdfast.refusals
+$count$;
+
+-- Was a transaction with this token refused, or ended by a claim? `since` is
+-- what refusal_count returned before the token was used. NULL: not known,
+-- because the ring has been overwritten since.
+CREATE OR REPLACE FUNCTION holdfast.was_refused(
+    k text, t bigint, since bigint)
+RETURNS boolean LANGUAGE sql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $was$
+    SELECT CASE
+        WHEN EXISTS (SELECT FROM generate_series(0, 7) slot
+            WHERE pg_sequence_last_value(('holdfast.refused_' || slot)::regclass)
+                = holdfast.digest(concat(k, ' ', t))) THEN true
+        WHEN holdfast.refusal_count() - since BETWEEN 0 AND 8 THEN false
+    END
+$was$;
+
+CREATE OR REPLACE FUNCTION holdfast.note_refusal(k text, t bigint)
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $note$
+BEGIN
+    IF current_setting('transaction_read_only') = 'off'
+        AND holdfast.was_refused(k, t, NULL) IS NOT TRUE THEN
+        PERFORM setval(
+            ('holdfast.refused_' || nextval('holdfast.refusals') % 8)::regclass,
+            holdfast.digest(concat(k, ' ', t)));
+    END IF;
+END
+$note$;
 
 -- ---- the rule --------------------------------------------------------------
 
@@ -79,6 +196,33 @@ BEGIN
 END
 $check$;
 
+CREATE OR REPLACE FUNCTION holdfast.check_grant(t bigint, g text)
+RETURNS void LANGUAGE plpgsql IMMUTABLE
+SET search_path = pg_catalog, pg_temp
+AS $check$
+BEGIN
+    IF t IS NULL OR t < 1 THEN
+        RAISE 'holdfast: % is not a valid token', coalesce(t::text, 'NULL')
+            USING ERRCODE = 'LK005';
+    ELSIF length(g) > 128 OR g !~ '^[A-Za-z0-9._@:+=%-]*$' THEN
+        RAISE 'holdfast: "%" is not a valid grant id', left(g, 80)
+            USING ERRCODE = 'LK005';
+    END IF;
+END
+$check$;
+
+-- Shows other sessions with which key and token this transaction is about to
+-- raise a mark. Only locks are visible before the commit, so it takes two
+-- advisory locks that nobody waits for: the number of the first contains the
+-- token, and that of the second confirms key and token. See holdfast.blockers.
+CREATE OR REPLACE FUNCTION holdfast.announce(k text, t bigint)
+RETURNS boolean LANGUAGE sql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $announce$
+    SELECT pg_try_advisory_xact_lock_shared(t # holdfast.digest(k))
+        AND pg_try_advisory_xact_lock_shared(holdfast.digest(concat(k, ' ', t)))
+$announce$;
+
 -- Raises the error that explains why holdfast.guard refuses a token.
 CREATE OR REPLACE FUNCTION holdfast.refuse(k text, t bigint, g text)
 RETURNS void LANGUAGE plpgsql VOLATILE
@@ -89,8 +233,9 @@ DECLARE
 BEGIN
     SELECT * INTO m FROM holdfast.mark WHERE mark.key = k;
     IF m.token > t THEN
-        RAISE 'holdfast: token % is stale: key % has been written with token %',
-            t, k, m.token
+        RAISE 'holdfast: token % is stale: key % has been % with token %',
+            t, k, CASE WHEN m.is_unused THEN 'claimed' ELSE 'written' END,
+            m.token
             USING ERRCODE = 'LK001',
                 DETAIL = format('That token was accepted at %s from %s. Nothing '
                     'of this transaction is kept.', m.accepted_at,
@@ -151,13 +296,7 @@ BEGIN
         END INTO shared FROM holdfast.mark WHERE mark.key = k;
     IF shared IS NULL THEN
         known := FOUND;
-        IF t IS NULL OR t < 1 THEN
-            RAISE 'holdfast: % is not a valid token', coalesce(t::text, 'NULL')
-                USING ERRCODE = 'LK005';
-        ELSIF length(g) > 128 OR g !~ '^[A-Za-z0-9._@:+=%-]*$' THEN
-            RAISE 'holdfast: "%" is not a valid grant id', left(g, 80)
-                USING ERRCODE = 'LK005';
-        END IF;
+        PERFORM holdfast.check_grant(t, g), holdfast.announce(k, t);
         PERFORM pg_advisory_xact_lock(1212565324, hashtext(k));
         IF NOT known THEN
             PERFORM holdfast.check_key(k);
@@ -168,7 +307,7 @@ BEGIN
         IF NOT raised THEN
             UPDATE holdfast.mark
                 SET token = t, grant_id = g, accepted_at = now(),
-                    accepted_by = session_user
+                    accepted_by = session_user, is_unused = false
                 WHERE mark.key = k AND mark.token < t;
             raised := FOUND;
         END IF;
@@ -189,7 +328,19 @@ BEGIN
                 INTO shared FROM holdfast.mark WHERE mark.key = k FOR SHARE;
         END IF;
         IF shared IS NOT TRUE THEN
-            PERFORM holdfast.refuse(k, t, g);
+            -- After a claim, one strict transaction is still to come. A second
+            -- one does not wait for the first, which may be of the same job.
+            UPDATE holdfast.mark SET is_unused = false WHERE mark.key = (
+                SELECT m.key FROM holdfast.mark m
+                WHERE m.key = k AND m.token = t AND m.grant_id = g
+                    AND m.is_unused
+                FOR NO KEY UPDATE SKIP LOCKED);
+            raised := FOUND;
+            IF NOT raised THEN
+                PERFORM holdfast.note_refusal(k, t) FROM holdfast.mark m
+                    WHERE m.key = k AND m.token > t;
+                PERFORM holdfast.refuse(k, t, g);
+            END IF;
         END IF;
     END IF;
     RETURN set_config('holdfast.passed', concat(xact,
@@ -200,6 +351,22 @@ BEGIN
             OR set_config('holdfast.passed_first', k, true) IS NOT NULL);
 END
 $pass$;
+
+-- Warns if the guard is the only statement of its transaction. The server shows
+-- that only for the simple query protocol, which psql and psycopg2 use.
+CREATE OR REPLACE FUNCTION holdfast.warn_if_alone()
+RETURNS boolean LANGUAGE plpgsql VOLATILE
+AS $warn$
+BEGIN
+    IF current_query()
+        ~* E'^\\s*select\\s+holdfast\\.guard\\s*\\([^()]*\\)[\\s;]*$' THEN
+        RAISE WARNING 'holdfast: this call of holdfast.guard protects nothing, '
+            'because its transaction ends with it (autocommit)'
+            USING HINT = 'Run BEGIN first, and write before COMMIT.';
+    END IF;
+    RETURN true;
+END
+$warn$;
 
 -- Must be the first call of a writing transaction.
 CREATE OR REPLACE FUNCTION holdfast.guard(
@@ -212,7 +379,8 @@ DECLARE
     done boolean;
 BEGIN
     -- An assignment, because PERFORM would cost a query.
-    done := holdfast.pass(key, token, coalesce(grant_id, ''), strict);
+    done := holdfast.pass(key, token, coalesce(grant_id, ''), strict)
+        AND (statement_timestamp() <> now() OR holdfast.warn_if_alone());
 END
 $guard$;
 COMMENT ON FUNCTION holdfast.guard(text, bigint, text, boolean) IS
@@ -254,6 +422,192 @@ BEGIN
 END
 $look$;
 
+-- ---- the claim -------------------------------------------------------------
+
+-- Only a role that may write what a key guards may claim the key. Otherwise any
+-- login could raise the mark, and lock all jobs out.
+CREATE OR REPLACE FUNCTION holdfast.check_right(k text)
+RETURNS void LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $right$
+DECLARE
+    -- Not current_user, which is the owner of the marks here.
+    caller CONSTANT name :=
+        coalesce(nullif(current_setting('role'), 'none'), session_user);
+BEGIN
+    IF NOT has_function_privilege(caller,
+            'holdfast.guard(text, bigint, text, boolean)', 'EXECUTE')
+        AND NOT EXISTS (SELECT FROM holdfast.guarded g WHERE g.key = k
+            AND (has_table_privilege(caller, g.tab, 'DELETE, TRUNCATE')
+                OR has_any_column_privilege(caller, g.tab, 'INSERT, UPDATE')))
+    THEN
+        RAISE 'holdfast: role % may not claim key %, because it may not write '
+            'to any table that the key guards. Grant it that right, or run '
+            'lockfence pg init --writer %', caller, k, quote_ident(caller)
+            USING ERRCODE = '42501';
+    END IF;
+END
+$right$;
+
+-- The other transactions that hold or wait for the advisory lock of a key.
+-- `token` is the highest token that the transaction can have for this key, or
+-- NULL if it is not proved that it has this key: the lock shows only a hash.
+--
+-- A transaction that raises a mark has announced key and token. Any other one
+-- shares the lock, which it does only if its key has a mark and its token is
+-- not above that mark. If no other mark has the same hash, it has this key.
+CREATE OR REPLACE FUNCTION holdfast.blockers(k text)
+RETURNS TABLE (pid int, xact text, token bigint, login name, address text,
+    began timestamptz)
+LANGUAGE sql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $blockers$
+    SELECT holdfast.check_right(k), pg_stat_clear_snapshot();
+    WITH advisory AS MATERIALIZED (
+        SELECT l.pid, l.virtualtransaction AS xact, l.mode, l.objsubid,
+            (l.classid::bigint << 32) | l.objid::bigint AS number
+        FROM pg_locks l JOIN pg_database d ON d.oid = l.database
+        WHERE l.locktype = 'advisory' AND d.datname = current_database()
+            AND l.pid IS DISTINCT FROM pg_backend_pid()
+    ), blocker AS (
+        SELECT a.pid, a.xact, bool_and(a.mode = 'ShareLock') AS only_shares
+        FROM advisory a
+        WHERE a.objsubid = 2 AND a.number =
+            (1212565324::bigint << 32) | (hashtext(k)::bigint & 4294967295)
+        GROUP BY a.pid, a.xact
+    )
+    SELECT b.pid, b.xact,
+        coalesce(
+            (SELECT max(a.number # holdfast.digest(k)) FROM advisory a
+             WHERE a.xact = b.xact AND a.objsubid = 1 AND EXISTS (
+                SELECT FROM advisory c WHERE c.xact = b.xact AND c.number =
+                    holdfast.digest(
+                        concat(k, ' ', a.number # holdfast.digest(k))))),
+            (SELECT max(m.token) FROM holdfast.mark m
+             WHERE b.only_shares AND hashtext(m.key) = hashtext(k)
+             HAVING bool_and(m.key = k))),
+        s.usename,
+        CASE s.client_port WHEN -1 THEN 'a local socket'
+            ELSE host(s.client_addr) || ':' || s.client_port END,
+        s.xact_start
+    FROM blocker b LEFT JOIN pg_stat_activity s ON s.pid = b.pid
+$blockers$;
+
+-- The steps of holdfast.claim that need the rights of the owner of the marks.
+CREATE OR REPLACE FUNCTION holdfast.note_ended(k text, t bigint)
+RETURNS void LANGUAGE sql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $ended$
+    SELECT holdfast.check_right(k);
+    SELECT holdfast.note_refusal(k, t);
+$ended$;
+
+-- Waits for the lock of the key for as long as lock_timeout allows.
+CREATE OR REPLACE FUNCTION holdfast.try_claim(k text, t bigint, g text)
+RETURNS void LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $try$
+BEGIN
+    PERFORM holdfast.check_key(k), holdfast.check_grant(t, g),
+        holdfast.check_right(k);
+    IF NOT EXISTS (SELECT FROM holdfast.mark m WHERE m.key = k AND m.token >= t)
+    THEN
+        -- With an old snapshot, a newer holder could be taken for an older one.
+        IF current_setting('transaction_isolation') <> 'read committed' THEN
+            RAISE 'holdfast: a claim needs the isolation level READ COMMITTED'
+                USING ERRCODE = '25000',
+                    HINT = 'Run it in a transaction of its own at that level.';
+        END IF;
+        PERFORM holdfast.announce(k, t);
+        PERFORM pg_advisory_xact_lock(1212565324, hashtext(k));
+        INSERT INTO holdfast.mark AS m (key, token, grant_id, is_unused)
+            VALUES (k, t, g, true)
+            ON CONFLICT ON CONSTRAINT mark_pkey DO UPDATE
+            SET token = t, grant_id = g, accepted_at = now(),
+                accepted_by = session_user, is_unused = true
+            WHERE m.token < t;
+        IF current_setting('synchronous_commit') IN ('off', 'local') THEN
+            PERFORM set_config('synchronous_commit', 'on', true);
+        END IF;
+    END IF;
+    PERFORM holdfast.look(k, t, g);
+END
+$try$;
+
+-- Raises the mark to the token. When the claim has been committed, no write
+-- with a lower token can take effect any more, so what the holder reads stays
+-- true. A claim does not use up the one transaction of a strict guard.
+--
+-- It waits three seconds for open transactions. Then it ends the sessions of
+-- those that are proved to have this key and a lower token, with the rights of
+-- the caller. After seven seconds in all it fails with LK009.
+CREATE OR REPLACE FUNCTION holdfast.claim(
+    key text, token bigint, grant_id text DEFAULT '')
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+SET lock_timeout = '10ms'
+AS $claim$
+DECLARE
+    wait    text;
+    earlier text[] := '{}';
+    blocker record;
+    denied  int[] := '{}';
+BEGIN
+    -- The first try is short, so that a claim that nothing blocks never reads
+    -- pg_locks, which holds up the whole server for a moment.
+    FOREACH wait IN ARRAY ARRAY['10ms', '3s', '2s', '2s'] LOOP
+        -- Only end what has outlasted a whole wait. The session of a short
+        -- transaction may already serve another client of a pooler.
+        IF wait <> '10ms' THEN
+            FOR blocker IN SELECT * FROM holdfast.blockers(key) b
+                WHERE b.xact = ANY (earlier) AND b.token < claim.token
+            LOOP
+                BEGIN
+                    IF pg_terminate_backend(blocker.pid) THEN
+                        PERFORM holdfast.note_ended(key, blocker.token);
+                        RAISE WARNING 'holdfast: ended session %, whose open '
+                            'transaction has a stale token of key %',
+                            blocker.pid, key;
+                    END IF;
+                EXCEPTION WHEN insufficient_privilege THEN
+                    denied := denied || blocker.pid;
+                END;
+            END LOOP;
+            earlier := ARRAY(SELECT b.xact FROM holdfast.blockers(key) b);
+        END IF;
+        PERFORM set_config('lock_timeout', wait, true);
+        BEGIN
+            PERFORM holdfast.try_claim(key, token, coalesce(grant_id, ''));
+            RETURN;
+        EXCEPTION WHEN lock_not_available THEN
+            PERFORM set_config('lock_timeout', '1s', true);
+        END;
+    END LOOP;
+
+    PERFORM holdfast.look(key, token, grant_id);
+    RAISE 'holdfast: cannot claim key %: %', key, coalesce((
+        SELECT 'it is blocked by ' || string_agg(CASE
+            WHEN b.pid IS NULL THEN 'a prepared transaction (see '
+                'pg_prepared_xacts, and end it with ROLLBACK PREPARED)'
+            ELSE format('pid %s of role %s %s, %s', b.pid, b.login,
+                coalesce('from ' || b.address || ', open for '
+                    || extract(epoch FROM clock_timestamp() - b.began)::bigint
+                    || ' s', '(address and age are hidden: grant '
+                    'pg_read_all_stats to the owner of holdfast.mark)'),
+                CASE WHEN b.pid = ANY (denied) THEN 'which has a stale token'
+                ELSE 'which is not proved to have a stale token of this key'
+                END) END, '; ' ORDER BY b.began)
+        FROM holdfast.blockers(key) b), 'the table holdfast.mark is locked')
+        USING ERRCODE = 'LK009',
+            HINT = CASE WHEN denied <> '{}' THEN format('To let claims end '
+                'such sessions, except those of superusers: GRANT '
+                'pg_signal_backend TO %I', current_user)
+            ELSE 'Try again later, or end it with pg_terminate_backend.' END;
+END
+$claim$;
+COMMENT ON FUNCTION holdfast.claim(text, bigint, text) IS
+    'Commit before the first read: shuts out all older holders of key.';
+
 -- ---- guarding all writes to a table ----------------------------------------
 
 DROP FUNCTION IF EXISTS holdfast.guard_connection(text, boolean); -- old name
@@ -286,6 +640,14 @@ BEGIN
         RETURN NULL;
     END IF;
 
+    -- A logical subscriber applies what the guard of its publisher accepted.
+    IF EXISTS (SELECT FROM pg_stat_subscription WHERE pid = pg_backend_pid())
+    THEN
+        PERFORM set_config('holdfast.passed_key', TG_ARGV[0], true),
+            set_config('holdfast.passed_first', TG_ARGV[0], true);
+        RETURN NULL;
+    END IF;
+
     IF starts_with(coalesce(current_setting('holdfast.passed', true), ''),
         concat(pg_current_xact_id(), ' ', TG_ARGV[0], ' ')) THEN
         RAISE 'holdfast: token % of key % has already been used for its one '
@@ -301,12 +663,12 @@ BEGIN
     ELSIF t = '' THEN
         RAISE 'holdfast: this transaction has no fencing token'
             USING ERRCODE = 'LK004',
-                DETAIL = format('The table is guarded under key %s.',
-                    TG_ARGV[0]),
+                DETAIL = format('Table %s is guarded under key %s.',
+                    TG_RELID::regclass, TG_ARGV[0]),
                 HINT = format('Run lockrun ... -- lockfence pg run -- COMMAND. '
                     'If you did, the token was lost on the way: sudo, ssh and '
                     'docker exec drop LOCK_TOKEN, and poolers and some drivers '
-                    '(asyncpg, node-postgres) ignore PGOPTIONS. Then run this '
+                    '(such as asyncpg) ignore PGOPTIONS. Then run this '
                     'first in each transaction, with the values of these '
                     'variables: SELECT holdfast.guard(%L, ''$LOCK_TOKEN'', '
                     '''$LOCK_SESSION'');', TG_ARGV[0]);
@@ -338,13 +700,63 @@ AS $family$
     ORDER BY b.depth, c.oid
 $family$;
 
+CREATE OR REPLACE FUNCTION holdfast.is_of_this_version(
+    tab regclass, trigger_name name, is_strict boolean)
+RETURNS boolean LANGUAGE sql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $version$
+    SELECT strpos(pg_get_triggerdef(t.oid), format('current_setting(%L',
+        CASE WHEN is_strict THEN 'holdfast.passed_first'
+        ELSE 'holdfast.passed_key' END)) > 0
+    FROM pg_trigger t WHERE t.tgrelid = tab AND t.tgname = trigger_name
+$version$;
+
+-- No longer expects a guard on the table of this name, which is written as
+-- lockfence pg check shows it.
+CREATE OR REPLACE FUNCTION holdfast.forget(name text)
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $forget$
+BEGIN
+    DELETE FROM holdfast.expected e WHERE e.name = forget.name;
+    IF NOT FOUND THEN
+        RAISE 'holdfast: % is not listed in holdfast.expected', name
+            USING ERRCODE = '42704';
+    END IF;
+END
+$forget$;
+
+-- The rows of holdfast.expected that stand for a table or one of its parts,
+-- under the present name or under that before a rename. (With this search path
+-- the text of a regclass has its schema.)
+CREATE OR REPLACE FUNCTION holdfast.names_of(tab regclass)
+RETURNS text[] LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $names$
+BEGIN
+    RETURN ARRAY(
+        SELECT f.member::text FROM holdfast.family(names_of.tab) f
+        UNION
+        SELECT g.attached_as FROM holdfast.family(names_of.tab) f
+        JOIN holdfast.guarded g ON g.tab = f.member
+        WHERE g.attached_as <> '' AND NOT EXISTS (
+            SELECT FROM pg_class c WHERE c.relkind IN ('r', 'p', 'f')
+                AND c.oid::regclass::text = g.attached_as));
+END
+$names$;
+
+-- Here and in attach: while a statement waits for the lock of a table, others
+-- queue behind it. So none waits for more than two seconds.
 CREATE OR REPLACE FUNCTION holdfast.detach(tab regclass)
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
+SET lock_timeout = '2s'
 AS $detach$
 DECLARE
-    part record;
+    names CONSTANT text[] := holdfast.names_of(tab);
+    part  record;
 BEGIN
+    DELETE FROM holdfast.expected e WHERE e.name = ANY (names);
     EXECUTE format('DROP TRIGGER IF EXISTS _holdfast_guard_row ON %s', tab);
     FOR part IN SELECT * FROM holdfast.family(tab) LOOP
         EXECUTE format('DROP TRIGGER IF EXISTS _holdfast_guard ON %s',
@@ -365,53 +777,136 @@ CREATE OR REPLACE FUNCTION holdfast.attach(
     tab regclass, key text, strict boolean DEFAULT false)
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
+SET lock_timeout = '2s'
 AS $attach$
 DECLARE
     first CONSTANT text := CASE WHEN strict THEN 'first' ELSE '' END;
     -- After the transaction has passed, the trigger costs one comparison. Keep
     -- it short, because PostgreSQL parses it for each statement.
-    come  CONSTANT text := format('WHEN (pg_catalog.current_setting(%L, true) '
-        'IS DISTINCT FROM %L) EXECUTE FUNCTION holdfast.guard_table(%L, %L)',
+    condition CONSTANT text := format(
+        'pg_catalog.current_setting(%L, true) IS DISTINCT FROM %L',
         CASE WHEN strict THEN 'holdfast.passed_first'
-        ELSE 'holdfast.passed_key' END, key, key, first);
-    part  record;
+        ELSE 'holdfast.passed_key' END, key);
+    names CONSTANT text[] := holdfast.names_of(tab);
+    wanted record;
 BEGIN
     PERFORM holdfast.check_key(key);
-    PERFORM holdfast.detach(tab);
-    FOR part IN SELECT * FROM holdfast.family(tab) LOOP
-        EXECUTE format('CREATE TRIGGER _holdfast_guard '
-            'BEFORE INSERT OR UPDATE OR DELETE%s ON %s FOR EACH STATEMENT %s',
-            CASE part.kind WHEN 'f' THEN '' ELSE ' OR TRUNCATE' END,
-            part.member, come);
-        EXECUTE format('ALTER TABLE ONLY %s ENABLE ALWAYS TRIGGER '
-            '_holdfast_guard', part.member);
-        CONTINUE WHEN part.kind <> 'p' OR part.member <> tab;
+    DELETE FROM holdfast.expected e WHERE e.name = ANY (names)
+        AND (e.name, e.key) <> (tab::text, attach.key);
+    INSERT INTO holdfast.expected VALUES (tab::text, key) ON CONFLICT DO NOTHING;
+
+    FOR wanted IN
+        -- The trigger of the table itself keeps the name in holdfast.expected.
+        SELECT f.member, '_holdfast_guard' AS trigger, 'STATEMENT' AS level,
+            CASE f.kind WHEN 'f' THEN 'BEFORE' ELSE 'BEFORE TRUNCATE OR' END
+                AS timing,
+            CASE f.kind WHEN 'f' THEN 30 ELSE 62 END AS tgtype,
+            CASE f.member WHEN tab THEN tab::text ELSE '' END AS attached_as
+        FROM holdfast.family(tab) f
+        UNION ALL
         -- New partitions inherit this trigger. It must be FOR EACH ROW for
         -- that, and is an AFTER trigger so that bulk loads stay fast.
-        EXECUTE format('CREATE TRIGGER _holdfast_guard_row '
-            'AFTER INSERT OR UPDATE OR DELETE ON %s FOR EACH ROW %s', tab, come);
-        EXECUTE format('ALTER TABLE %s ENABLE ALWAYS TRIGGER '
-            '_holdfast_guard_row', tab);
+        SELECT tab, '_holdfast_guard_row', 'ROW', 'AFTER', 29, ''
+        FROM pg_class c WHERE c.oid = tab AND c.relkind = 'p'
+    LOOP
+        -- Leave a trigger alone if it is right, so that nothing is locked.
+        CONTINUE WHEN (
+            SELECT bool_or(g.tab = wanted.member) AND bool_and(
+                g.key = attach.key AND g.strict = attach.strict
+                AND g.tgenabled = 'A' AND g.tgtype = wanted.tgtype
+                AND g.attached_as = wanted.attached_as
+                AND holdfast.is_of_this_version(g.tab, g.trigger, g.strict))
+            FROM holdfast.guarded g
+            WHERE g.trigger = wanted.trigger AND (g.tab = wanted.member
+                OR wanted.level = 'ROW' AND g.tab IN (
+                    SELECT f.member FROM holdfast.family(attach.tab) f)));
+        EXECUTE format('DROP TRIGGER IF EXISTS %I ON %s', wanted.trigger,
+            wanted.member);
+        EXECUTE format('CREATE TRIGGER %I %s INSERT OR UPDATE OR DELETE ON %s '
+            'FOR EACH %s WHEN (%s) '
+            'EXECUTE FUNCTION holdfast.guard_table(%L, %L, %L)',
+            wanted.trigger, wanted.timing, wanted.member, wanted.level,
+            condition, key, first, wanted.attached_as);
+        EXECUTE format('ALTER TABLE %s %s ENABLE ALWAYS TRIGGER %I',
+            CASE wanted.level WHEN 'ROW' THEN '' ELSE 'ONLY' END,
+            wanted.member, wanted.trigger);
     END LOOP;
 END
 $attach$;
 
 -- ---- inspection and repair -------------------------------------------------
 
-CREATE OR REPLACE VIEW holdfast.guarded AS
+-- CREATE OR REPLACE VIEW locks out the readers of a view even if it changes
+-- nothing. So the comment of each view has a digest of its query.
+CREATE OR REPLACE FUNCTION holdfast.define_view(name text, query text)
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $define$
+DECLARE
+    version CONSTANT text := 'version ' || to_hex(holdfast.digest(query));
+BEGIN
+    IF obj_description(to_regclass(name), 'pg_class') IS DISTINCT FROM version
+    THEN
+        EXECUTE format('CREATE OR REPLACE VIEW %s AS %s', name, query);
+        EXECUTE format('COMMENT ON VIEW %s IS %L', name, version);
+    END IF;
+END
+$define$;
+
+-- Bits of tgtype: 1 row, 2 before, 4 insert, 8 delete, 16 update, 32 truncate.
+SELECT FROM holdfast.define_view('holdfast.guarded', $view$
     SELECT t.tgrelid::regclass AS tab,
            split_part(encode(t.tgargs, 'escape'), '\000', 1) AS key,
            split_part(encode(t.tgargs, 'escape'), '\000', 2) = 'first'
                AS strict,
-           t.tgname AS trigger, t.tgtype, t.tgenabled, c.relkind
+           t.tgname AS trigger, t.tgtype, t.tgenabled, c.relkind,
+           convert_from(decode(split_part(encode(t.tgargs, 'escape'), '\000', 3),
+               'escape'), getdatabaseencoding()) AS attached_as
     FROM pg_catalog.pg_trigger t
     JOIN pg_catalog.pg_class c ON c.oid = t.tgrelid
     JOIN pg_catalog.pg_proc p ON p.oid = t.tgfoid
     WHERE p.pronamespace = 'holdfast'::regnamespace
-      AND p.proname = 'guard_table';
+      AND p.proname = 'guard_table'
+$view$);
 
--- Bits of tgtype: 1 row, 2 before, 4 insert, 8 delete, 16 update, 32 truncate.
-CREATE OR REPLACE VIEW holdfast.problem AS
+-- Tables whose guard is gone or disabled. A table that was renamed is still
+-- guarded, unless another table has taken its name.
+SELECT FROM holdfast.define_view('holdfast.vanished', $view$
+    SELECT e.name, e.key, CASE WHEN named.oid IS NULL
+        THEN format('it was guarded under %s, and was dropped: create it and '
+            'run lockfence pg init again, or SELECT holdfast.forget(%L)',
+            e.key, e.name)
+        ELSE format('it has lost its guard, and accepts every write: run '
+            'lockfence pg init --key %s %s. A job that replaces the table must '
+            'use TRUNCATE instead of DROP', e.key, e.name) END AS problem
+    FROM holdfast.expected e
+    LEFT JOIN LATERAL (SELECT c.oid FROM pg_class c
+        JOIN pg_namespace n ON n.oid = c.relnamespace
+        WHERE n.nspname = (parse_ident(e.name))[1]::name
+          AND c.relname = (parse_ident(e.name))[2]::name
+          AND c.relkind IN ('r', 'p', 'f')) named ON true
+    WHERE NOT EXISTS (SELECT FROM holdfast.guarded g
+        WHERE g.key = e.key AND g.trigger = '_holdfast_guard'
+          AND g.tgenabled IN ('A', 'O')
+          AND coalesce(g.tab = named.oid, g.attached_as = e.name))
+$view$);
+
+-- The trigger runs for the statement of a cascade even if that changes no row.
+SELECT FROM holdfast.define_view('holdfast.advice', $view$
+    SELECT DISTINCT f.confrelid::regclass AS tab,
+        format('%s cascades to %s, so it now needs a token of %s: run it under '
+            'that key, or make the foreign key %I NO ACTION', action.name,
+            g.tab, g.key, f.conname) AS advice
+    FROM holdfast.guarded g
+    JOIN pg_constraint f ON f.conrelid = g.tab AND f.conparentid = 0
+    CROSS JOIN LATERAL (VALUES ('DELETE', f.confdeltype),
+        ('UPDATE of its key', f.confupdtype)) action (name, type)
+    WHERE f.contype = 'f' AND action.type IN ('c', 'n', 'd')
+      AND NOT EXISTS (SELECT FROM holdfast.guarded parent
+        WHERE parent.tab = f.confrelid AND parent.key = g.key)
+$view$);
+
+SELECT FROM holdfast.define_view('holdfast.problem', $view$
     SELECT g.tab, format('trigger %I is not ENABLE ALWAYS', g.trigger)
         AS problem
     FROM holdfast.guarded g WHERE g.tgenabled <> 'A'
@@ -441,18 +936,19 @@ CREATE OR REPLACE VIEW holdfast.problem AS
       AND a.privilege_type IN ('INSERT', 'UPDATE', 'DELETE', 'TRUNCATE',
           'TRIGGER')
     UNION ALL
+    SELECT 'holdfast.mark'::regclass, 'the permissions of the guard are lost, '
+        'as after a restore with --no-acl: run lockfence pg init again'
+    WHERE has_function_privilege('public', 'holdfast.guard_table()', 'EXECUTE')
+    UNION ALL
     SELECT 'holdfast.mark'::regclass, format('trigger %I is disabled', t.tgname)
     FROM pg_catalog.pg_trigger t
     WHERE t.tgrelid = 'holdfast.mark'::regclass AND t.tgenabled = 'D'
       AND NOT t.tgisinternal
     UNION ALL
-    SELECT t.tgrelid::regclass, format('trigger %I is from another version: '
-        'attach the guard again', t.tgname)
-    FROM pg_catalog.pg_trigger t
-    JOIN holdfast.guarded g ON g.tab = t.tgrelid AND g.trigger = t.tgname
-    WHERE strpos(pg_get_triggerdef(t.oid), format('current_setting(%L',
-        CASE WHEN g.strict THEN 'holdfast.passed_first'
-        ELSE 'holdfast.passed_key' END)) = 0
+    SELECT g.tab, format('trigger %I is from another version: '
+        'attach the guard again', g.trigger)
+    FROM holdfast.guarded g
+    WHERE NOT holdfast.is_of_this_version(g.tab, g.trigger, g.strict)
     UNION ALL
     -- The guard sets these for one transaction. As a permanent setting they
     -- disable it.
@@ -467,7 +963,8 @@ CREATE OR REPLACE VIEW holdfast.problem AS
         SELECT format('function %s', p.oid::regprocedure), p.proconfig
         FROM pg_catalog.pg_proc p WHERE p.proconfig IS NOT NULL
     ) x CROSS JOIN LATERAL unnest(x.configs) c
-    WHERE c ILIKE 'holdfast.passed%';
+    WHERE c ILIKE 'holdfast.passed%'
+$view$);
 
 -- Refuses every token below this one from now on. The token itself is accepted
 -- from the first grant that uses it. Never lowers a mark.
@@ -483,12 +980,13 @@ BEGIN
             USING ERRCODE = 'LK005';
     END IF;
     PERFORM holdfast.check_key(key);
+    PERFORM holdfast.announce(key, token - 1);
     PERFORM pg_advisory_xact_lock(1212565324, hashtext(bump.key));
     INSERT INTO holdfast.mark AS m (key, token, grant_id)
         VALUES (bump.key, bump.token - 1, 'bump')
         ON CONFLICT ON CONSTRAINT mark_pkey DO UPDATE
         SET token = excluded.token, grant_id = excluded.grant_id,
-            accepted_at = now(), accepted_by = session_user
+            accepted_at = now(), accepted_by = session_user, is_unused = false
         WHERE m.token <= excluded.token;
     SELECT m.token INTO result FROM holdfast.mark m WHERE m.key = bump.key;
     RETURN result;
@@ -499,16 +997,14 @@ $bump$;
 
 -- Roles that write to guarded tables need no permission here, because the
 -- triggers run as the owner of the marks. A role that calls holdfast.guard
--- itself, as lockfence pg write does, needs this permission; it can also read
--- the marks. Only the owner can write them.
+-- itself, as lockfence pg write does, needs this permission. Only the owner can
+-- write the marks directly.
 CREATE OR REPLACE FUNCTION holdfast.allow(role regrole)
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
 AS $allow$
 BEGIN
-    EXECUTE format('GRANT SELECT ON holdfast.mark, holdfast.guarded, '
-        'holdfast.problem TO %s', role);
-    EXECUTE format('GRANT EXECUTE ON FUNCTION holdfast.family(regclass), '
+    EXECUTE format('GRANT EXECUTE ON FUNCTION '
         'holdfast.guard(text, bigint, text, boolean), '
         'holdfast.guard(text, text, text, boolean) TO %s', role);
 END
@@ -516,4 +1012,10 @@ $allow$;
 
 REVOKE ALL ON ALL FUNCTIONS IN SCHEMA holdfast FROM PUBLIC;
 GRANT USAGE ON SCHEMA holdfast TO PUBLIC;
-GRANT EXECUTE ON FUNCTION holdfast.look(text, bigint, text) TO PUBLIC;
+-- pg_dump fails if it cannot read every table and sequence.
+GRANT SELECT ON ALL TABLES IN SCHEMA holdfast TO PUBLIC;
+GRANT SELECT ON ALL SEQUENCES IN SCHEMA holdfast TO PUBLIC;
+-- These change nothing, or check the rights of the caller themselves.
+GRANT EXECUTE ON FUNCTION holdfast.look, holdfast.claim, holdfast.try_claim,
+    holdfast.blockers, holdfast.note_ended, holdfast.refusal_count,
+    holdfast.was_refused, holdfast.family, holdfast.is_of_this_version TO PUBLIC;
