@@ -36,7 +36,8 @@ static void write_classes(void)
     fleet.classes[CLASS_FENCED].correctness = true;
     fleet.classes[CLASS_OPEN].fails_open = true;
     fleet.classes[CLASS_KEPT].hold_min_ms = HOLD_MIN / MS;
-    strcpy(fleet.classes[CLASS_NAMED].key, "site/v0/{command path}");
+    snprintf(fleet.classes[CLASS_NAMED].key,
+             sizeof(fleet.classes[CLASS_NAMED].key), "site/v0/{command path}");
 }
 
 static void build_machines(void)
@@ -47,7 +48,8 @@ static void build_machines(void)
     for (size_t i = 0; i < plan->cluster_count; i++)
         cluster_start(&fleet.clusters[i], i ? "b" : "a", plan->member_count);
     if (plan->cluster_count > 1)
-        strcpy(fleet.map.coord, one_in(&random, 2) ? "a,b" : "a");
+        snprintf(fleet.map.coord, sizeof(fleet.map.coord), "%s",
+                 one_in(&random, 2) ? "a,b" : "a");
     for (size_t i = 0; i < plan->server_count; i++)
         server_install(&fleet.servers[i], i);
     for (size_t i = 0; i < plan->host_count; i++) {

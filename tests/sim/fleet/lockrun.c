@@ -74,7 +74,7 @@ static void request_key(struct process *process)
     if (run->line->plan->class == CLASS_NAMED)
         hf_assert(!hf_key_expand(process->rules.key, &words, want.key, NULL));
     else
-        strcpy(want.key, run->line->key);
+        snprintf(want.key, sizeof(want.key), "%s", run->line->key);
     if (want.wait_ms || run->line->plan->class == CLASS_NAMED)
         SAY(process, "asks for %s", want.key);
     hf_session_acquire(process->session, &want, NOW(process));
@@ -233,8 +233,10 @@ bool lockrun(struct run *run)
     struct process process = {.run = run, .machine = machine};
     bool is_clean;
 
-    strcpy(options.class_name, fleet.classes[run->line->plan->class].name);
-    strcpy(options.holder.host, machine->name);
+    snprintf(options.class_name, sizeof(options.class_name), "%s",
+             fleet.classes[run->line->plan->class].name);
+    snprintf(options.holder.host, sizeof(options.holder.host), "%s",
+             machine->name);
     (void)machine->sys.random(&machine->sys, options.random,
                               sizeof(options.random));
     process.session = hf_session_new(transport, &options);

@@ -121,7 +121,7 @@ static void finish_run(struct slot *slot, int status)
     slot->pid = 0;
     if (status == 0 || outcome->check[0])
         return;
-    strcpy(outcome->check, "crash");
+    snprintf(outcome->check, sizeof(outcome->check), "crash");
     if (WIFSIGNALED(status))
         snprintf(outcome->text, sizeof(outcome->text), "%s",
                  strsignal(WTERMSIG(status)));

@@ -85,7 +85,7 @@ static struct hf_request request_to(const struct cluster *cluster,
     struct hf_request request = {.kind = kind};
 
     if (fleet.plan.cluster_count > 1)
-        strcpy(request.cluster, cluster->name);
+        snprintf(request.cluster, sizeof(request.cluster), "%s", cluster->name);
     return request;
 }
 
@@ -113,9 +113,10 @@ static bool advance_epoch(const struct server *server,
     bool is_done;
 
     request.in.advance = in;
-    strcpy(request.in.advance.by, "root");
-    strcpy(request.in.advance.why, "a drill");
-    strcpy(request.in.advance.name, cluster->name);
+    snprintf(request.in.advance.by, sizeof(request.in.advance.by), "root");
+    snprintf(request.in.advance.why, sizeof(request.in.advance.why), "a drill");
+    snprintf(request.in.advance.name, sizeof(request.in.advance.name), "%s",
+             cluster->name);
     SAY("advances the epoch of cluster %s through %s%s", cluster->name,
         server->machine->name, in.now ? ", with --now" : "");
     is_done = call_as_root(server, &request);
@@ -135,12 +136,14 @@ static void insist_on_advance(struct hf_sim_random *random,
         const struct server *server = any_server(random);
         struct hf_epoch_info epoch;
 
-        if (show_epoch(server, cluster, &epoch) &&
-            advance_epoch(server, cluster,
-                          (struct hf_advance_in){.revision = epoch.revision,
-                                                 .above = highest_epoch,
-                                                 .now = is_now}))
-            return;
+        if (show_epoch(server, cluster, &epoch)) {
+            const struct hf_advance_in advance = {.revision = epoch.revision,
+                                                  .above = highest_epoch,
+                                                  .now = is_now};
+
+            if (advance_epoch(server, cluster, advance))
+                return;
+        }
         task_sleep(RETRY_AFTER);
     }
 }
@@ -371,7 +374,7 @@ void operator_move(struct fault *fault)
     if (strcmp(fleet.map.coord, maps[choice]) == 0)
         choice = (choice + 1) % 3;
     SAY("moves the keys from [%s] to [%s]", fleet.map.coord, maps[choice]);
-    strcpy(fleet.map.coord, maps[choice]);
+    snprintf(fleet.map.coord, sizeof(fleet.map.coord), "%s", maps[choice]);
     begin_ending_holds(false);
     insist_on_move(&fault->random);
     finish_ending_holds();
@@ -473,8 +476,9 @@ void operator_freeze(struct fault *fault)
         &lines[between(&fault->random, 0, (int64_t)fleet.plan.line_count - 1)];
     before = line->frozen_until;
     until = plan_has(FAULT_CLOCK_STEP) ? NEVER : world.now + span + SECOND;
-    strcpy(request.key, line->plan->class == CLASS_NAMED ? "site" : line->key);
-    strcpy(request.in.freeze.why, "a sale");
+    snprintf(request.key, sizeof(request.key), "%s",
+             line->plan->class == CLASS_NAMED ? "site" : line->key);
+    snprintf(request.in.freeze.why, sizeof(request.in.freeze.why), "a sale");
     request.in.freeze.until_wall_ms =
         (machine_wall(fleet.alice.machine).ns + span) / MS;
     SAY("freezes %s", request.key);
@@ -499,10 +503,11 @@ static void force(struct line *line, uint64_t token)
         .in.force = {.token = token, .reason = "it hangs"}};
     struct hf_request approve = {.kind = HF_REQUEST_APPROVE};
 
-    strcpy(ask.key, line->key);
-    strcpy(approve.key, line->key);
+    snprintf(ask.key, sizeof(ask.key), "%s", line->key);
+    snprintf(approve.key, sizeof(approve.key), "%s", line->key);
     if (call_as(&fleet.alice, &ask) && ask.out.forces.count) {
-        strcpy(approve.in.force.id, ask.out.forces.items->words.id);
+        snprintf(approve.in.force.id, sizeof(approve.in.force.id), "%s",
+                 ask.out.forces.items->words.id);
         snprintf(approve.in.force.digits, sizeof(approve.in.force.digits),
                  "%06u", (unsigned)(token % 1000000));
         if (call_as(&fleet.bob, &approve))

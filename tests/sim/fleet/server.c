@@ -183,7 +183,8 @@ static void read_settings(struct arbiter_options *options)
             fleet.plan.has_verbose_log || world.detail == DETAIL_VERBOSE,
     };
     if (fleet.plan.cluster_count > 1) {
-        strcpy(options->shards.clusters, "a,b");
+        snprintf(options->shards.clusters, sizeof(options->shards.clusters),
+                 "a,b");
         options->shards.map = fleet.map;
     }
 }
@@ -221,7 +222,8 @@ static enum hf_err add_shard(struct server *server, size_t index,
                     disk_open(&server->disk, index), etcd, error))
         return error->code;
     if (fleet.plan.cluster_count > 1)
-        strcpy(setup.config.name, cluster->name);
+        snprintf(setup.config.name, sizeof(setup.config.name), "%s",
+                 cluster->name);
     trail_path(server, index, "", path);
     setup.store = hf_batch_wrap(*etcd);
     setup.session_key_at = hf_etcd_secret(*etcd);

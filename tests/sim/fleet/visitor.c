@@ -94,10 +94,11 @@ static void draw_question(struct hf_sim_random *random,
                  request->kind == HF_REQUEST_SHOW ? "shop" : "guest",
                  (int)between(random, 0, LINES_MAX));
     if (hf_request_row(request)->names_class)
-        strcpy(request->class_name, "default");
+        snprintf(request->class_name, sizeof(request->class_name), "default");
     if (hf_request_row(request)->route == HF_ROUTE_PREFIX &&
         fleet.plan.cluster_count > 1 && !one_in(random, 4))
-        strcpy(request->cluster, one_in(random, 2) ? "a" : "b");
+        snprintf(request->cluster, sizeof(request->cluster), "%s",
+                 one_in(random, 2) ? "a" : "b");
     if (request->kind == HF_REQUEST_LIST)
         request->in.list =
             (struct hf_list_in){.limit = (uint32_t)between(random, 1, 8),
