@@ -135,11 +135,11 @@ static void hear_arbiter(size_t count)
 
 static void connect_etcd(const char *url)
 {
+    const struct hf_etcd_options options = {.endpoints = url};
     struct hf_dialer *dialer;
     struct hf_error error;
 
-    if (hf_dialer_open(&(struct hf_etcd_options){.endpoints = url}, &dialer,
-                       &error))
+    if (hf_dialer_open(&options, &dialer, &error))
         errx(1, "%s", error.text);
     grpc = hf_grpc_new(dialer);
     hf_assert(grpc);

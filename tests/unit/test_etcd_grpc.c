@@ -315,14 +315,14 @@ static int setup(void **state)
     struct hf_error error;
     uint16_t ports[2];
     char text[100];
+    const struct hf_etcd_options options = {.endpoints = text};
 
     assert_non_null(bench);
     peer_open(&bench->peers[0], &ports[0]);
     peer_open(&bench->peers[1], &ports[1]);
     snprintf(text, sizeof(text), "http://127.0.0.1:%u,http://127.0.0.1:%u/",
              ports[0], ports[1]);
-    if (hf_dialer_open(&(struct hf_etcd_options){.endpoints = text}, &dialer,
-                       &error))
+    if (hf_dialer_open(&options, &dialer, &error))
         fail_msg("%s", error.text);
     assert_int_equal(dialer->endpoints.count, 2);
     bench->grpc = hf_grpc_new(dialer);
