@@ -13,6 +13,7 @@
 #include "arbiter/config/persons.h"
 #include "arbiter/daemon/listen.h"
 #include "arbiter/daemon/serve.h"
+#include "arbiter/daemon/store.h"
 #include "arbiter/log/log.h"
 #include "arbiter/options.h"
 #include "arbiter/setup/commands.h"
@@ -76,7 +77,6 @@ static int check(const struct arbiter_options *options)
     struct hf_tls *tls = NULL;
     struct hf_classes classes;
     struct hf_buf findings = HF_BUF_INIT(1 << 20);
-    char path[PATH_MAX];
     struct hf_error error;
     struct hf_sys sys;
     enum hf_err err;
@@ -86,8 +86,7 @@ static int check(const struct arbiter_options *options)
     hf_classes_init(&classes, &sys, options->classes);
     first = hf_classes_read_all(&classes, &findings, &error);
     hf_classes_clear(&classes);
-    err = arbiter_cluster(options) ? HF_ERR_OK
-                                   : arbiter_database(options, path, &error);
+    err = arbiter_store_check_unchanged(options, &error);
     if (!err)
         err = arbiter_check_listen(options, &error);
     if (!err && arbiter_needs_tls(options) && !arbiter_has_own_tls(options))

@@ -109,7 +109,8 @@ static enum hf_err start(struct daemon *daemon, struct hf_error *error)
     if (daemon->worker_event < 0)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot create an eventfd");
-    if (arbiter_policy_files(options, &files, error) ||
+    if (arbiter_store_check_unchanged(options, error) ||
+        arbiter_policy_files(options, &files, error) ||
         arbiter_node_new(&daemon->platform, options, daemon->is_on_etcd, &files,
                          &daemon->node, error) ||
         add_shards(daemon, error))

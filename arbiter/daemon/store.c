@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "arbiter/daemon/store.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
+#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,12 +20,91 @@
 #include "store/etcd/net/open.h"
 #include "store/sqlite/sqlite.h"
 
+enum { STATE_NAME_SIZE = HF_CLUSTER_NAME_SIZE + sizeof("etcd-.json") };
+
+/* The name of a cluster's state file. `cluster` is "" without a shard map. */
+static void state_name(const char *cluster, char to[STATE_NAME_SIZE])
+{
+    snprintf(to, STATE_NAME_SIZE, "etcd%s%s.json", *cluster ? "-" : "",
+             cluster);
+}
+
+/* Is this the name of the state file of a cluster in the settings? */
+static bool is_state_in_use(const struct arbiter_options *options,
+                            const char *name)
+{
+    const char *clusters = options->shards.clusters;
+
+    if (!arbiter_cluster(options))
+        return false;
+    do {
+        char cluster[HF_CLUSTER_NAME_SIZE] = "";
+        char used[STATE_NAME_SIZE];
+
+        (void)hf_map_next(&clusters, cluster, sizeof(cluster));
+        state_name(cluster, used);
+        if (strcmp(name, used) == 0)
+            return true;
+    } while (*clusters);
+    return false;
+}
+
+/* Files of other clusters may stay behind after a move, so one state file of a
+ * cluster in the settings is enough. */
+static enum hf_err check_state_files(const struct arbiter_options *options,
+                                     const char *folder, struct hf_error *error)
+{
+    char former[NAME_MAX + 1] = "";
+    const struct dirent *entry;
+    bool is_known = false;
+    DIR *files = opendir(folder);
+
+    if (!files) /* opening the store reports that, if it needs the folder */
+        return HF_ERR_OK;
+    while ((entry = readdir(files))) {
+        if (is_state_in_use(options, entry->d_name))
+            is_known = true;
+        else if (strcmp(entry->d_name, "etcd.json") == 0 ||
+                 fnmatch("etcd-*.json", entry->d_name, 0) == 0)
+            snprintf(former, sizeof(former), "%s", entry->d_name);
+    }
+    (void)closedir(files);
+    if (is_known || !*former)
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_CONFIG,
+        "store: this arbiter has served an etcd cluster, but its settings now "
+        "name %s, so two jobs could hold one key. Correct the settings; or, if "
+        "the change is intended, %sremove %s/%s",
+        arbiter_cluster(options) ? "only other clusters"
+                                 : "a database of its own",
+        arbiter_cluster(options) ? "rename (see arbiter(8)) or " : "", folder,
+        former);
+}
+
+enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
+                                          struct hf_error *error)
+{
+    char database[PATH_MAX];
+
+    if (options->etcd_state &&
+        check_state_files(options, options->etcd_state, error))
+        return error->code;
+    if (arbiter_cluster(options))
+        return HF_ERR_OK;
+    /* The setting etcd.state may have vanished together with the store. */
+    if (arbiter_database(options, database, error))
+        return error->code;
+    return check_state_files(options, dirname(database), error);
+}
+
 #ifdef ARBITER_HAS_ETCD
 /* The state file of a cluster, or NULL. One that is too long fails to open. */
 static const char *state_file(const struct arbiter_options *options,
                               char to[PATH_MAX])
 {
     const char *folder = options->etcd_state;
+    char name[STATE_NAME_SIZE];
 
     if (!folder || !*folder) {
         arbiter_log(ARBITER_WARNING,
@@ -30,8 +112,8 @@ static const char *state_file(const struct arbiter_options *options,
                     "that etcd loses while the arbiter is stopped");
         return NULL;
     }
-    snprintf(to, PATH_MAX, "%s/etcd%s%s.json", folder,
-             options->shards.name[0] ? "-" : "", options->shards.name);
+    state_name(options->shards.name, name);
+    snprintf(to, PATH_MAX, "%s/%s", folder, name);
     return to;
 }
 

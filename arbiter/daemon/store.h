@@ -8,6 +8,14 @@
 #include "arbiter/config/config.h"
 #include "arbiter/policy/policy.h"
 
+/*
+ * An arbiter stays with its store. Fail if it has state files of etcd clusters,
+ * and none of them is for a cluster in `options`. Whether a cluster is still
+ * the one that its state file describes is checked by the etcd store. Changes
+ * nothing. Errors: CONFIG, which names the file to remove; USAGE.
+ */
+enum hf_err arbiter_store_check_unchanged(const struct arbiter_options *options,
+                                          struct hf_error *error);
 /* `ttl_max_ms` is as in hf_owner_options. Errors: those of hf_owner_open and
  * hf_etcd_open, and CONFIG. */
 enum hf_err arbiter_store_open(struct hf_sys *sys,

@@ -206,6 +206,21 @@ static void print_stores(const struct arbiter_node *node, struct hf_buf *to)
                        values[TRAIL_GAPS]);
 }
 
+/* lockctl doctor compares these lines between arbiters. */
+static void print_store_ids(const struct arbiter_node *node, struct hf_buf *to)
+{
+    metrics_head(to, "store_info", "gauge",
+                 "The id of the store; empty before its first epoch.");
+    for (size_t i = 0; i < node->shards.count; i++) {
+        const struct shard *shard = &node->shards.at[i];
+        const char *cluster = shard->config.name;
+
+        (void)hf_buf_printf(to, "holdfast_store_info{id=\"%s%s%s\"} 1\n",
+                            probe_report(shard->probe)->store_id,
+                            *cluster ? "\",cluster=\"" : "", cluster);
+    }
+}
+
 /* Everybody may read the metrics, so a reserved key has its alias instead. */
 static void print_job(const struct arbiter_node *node, const char *cluster,
                       const struct hf_expectation *job, struct hf_buf *to)
@@ -289,6 +304,7 @@ enum hf_err metrics_print(const struct arbiter_node *node,
                 "The clock of the arbiter, since 1970.",
                 (uint64_t)(node->context.wall.ns / 1000000000));
     print_stores(node, to);
+    print_store_ids(node, to);
     if (node->context.is_on_etcd)
         print_etcd(node, to);
     metrics_one(to, "operations", "gauge", "Requests in progress.",

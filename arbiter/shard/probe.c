@@ -177,6 +177,8 @@ bool probe_take_answer(struct probe *probe, const struct hf_request *request)
     }
     probe->report.checks = request->out.epoch.checks;
     probe->report.epoch = request->out.epoch.epoch;
+    memcpy(probe->report.store_id, request->out.epoch.store_id,
+           sizeof(probe->report.store_id));
     note(probe, &trouble, request->out.epoch.sealed);
     hf_request_clear(&probe->request);
     ask(probe, HF_REQUEST_FREEZE_LIST);

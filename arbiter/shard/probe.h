@@ -21,6 +21,7 @@ struct probe_report {
     struct hf_store_checks checks;
     bool is_sealed;
     uint32_t epoch;
+    char store_id[33]; /* in hexadecimal; "": there is no epoch record */
     uint64_t held;
     uint64_t waiting;
     uint64_t freezes;

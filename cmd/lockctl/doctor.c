@@ -261,6 +261,66 @@ static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
     check_etcd(doctor, where, metrics, now);
 }
 
+/* The metrics of arbiter number `i` if it grants locks and names its store. */
+static const char *metrics_if_ready(const struct doctor *doctor, size_t i)
+{
+    const struct hf_http_call *call = &doctor->calls[PAGES * i + METRICS];
+
+    if (doctor->calls[PAGES * i + READINESS].status != 200 ||
+        call->status != 200 || !call->answer.size ||
+        !find(call->answer.data, "store_info"))
+        return NULL;
+    return call->answer.data;
+}
+
+/* Does `other` have each store that `metrics` names? */
+static bool has_stores_of(const char *other, const char *metrics)
+{
+    while ((metrics = find(metrics, "store_info"))) {
+        /* The id is the first label. */
+        size_t size = strcspn(metrics, ",}\n");
+        const char *at = find(other, "store_info");
+
+        while (at && strncmp(at, metrics, size) != 0)
+            at = find(at, "store_info");
+        if (!at)
+            return false;
+    }
+    return true;
+}
+
+/*
+ * Compare the store of each arbiter with that of the first. An arbiter that is
+ * not ready grants nothing, and has been reported. Before and after a move, one
+ * arbiter may have more clusters than another.
+ */
+static void check_stores(struct doctor *doctor)
+{
+    const char *first = NULL;
+    const char *first_address = NULL;
+
+    for (size_t i = 0; i < doctor->http->endpoints.count; i++) {
+        const char *metrics = metrics_if_ready(doctor, i);
+        const char *where = doctor->http->addresses[i];
+        bool is_same;
+
+        if (!metrics)
+            continue;
+        if (!first) {
+            first = metrics;
+            first_address = where;
+            continue;
+        }
+        is_same =
+            has_stores_of(first, metrics) || has_stores_of(metrics, first);
+        say(doctor, is_same ? OK : FAILURE, "store", where,
+            "two jobs can hold one key: stop the arbiter with the wrong store, "
+            "and correct its settings",
+            "%s %s", is_same ? "the same store as" : "another store than",
+            first_address);
+    }
+}
+
 static void check_members(struct doctor *doctor, const char *cluster)
 {
     struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW,
@@ -311,6 +371,7 @@ static void check_all(struct doctor *doctor)
     ask_all(doctor);
     for (size_t i = 0; i < count; i++)
         check_arbiter(doctor, i, asked, sys->wall(sys).ns / 1000000000);
+    check_stores(doctor);
     for (size_t i = 0; i < PAGES * count; i++)
         hf_buf_clear(&doctor->calls[i].answer);
     if (doctor->etcd_arbiters)

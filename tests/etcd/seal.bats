@@ -260,7 +260,7 @@ opens() {
     opens 1002
 }
 
-@test "another store with a later epoch is taken for a rebuilt one, with a warning" {
+@test "another store with a later epoch is refused until the state file is removed" {
     begin
     arbiter_stop
     mkdir -m 700 "$D/nothing" "$D/new"
@@ -268,8 +268,13 @@ opens() {
     socket=$D/second serve --etcd-state="$D/new"
     HOLDFAST_STORE=unix:$D/second first_epoch
     HOLDFAST_STORE=unix:$D/second lockctl epoch advance --yes --now --why test
+    run timeout 60 arbiter --store="etcd:$etcd_urls" --listen="unix:$socket" \
+        --classes="$D/classes" --etcd-state="$D/state"
+    echo "$status: $output"
+    [[ $status == 69 && $output == *'another store'*"remove $D/state/etcd.json"* ]]
+    rm "$D/state/etcd.json"
     serve
-    within 30 logged 'another store than before'
+    job
 }
 
 @test "healthy members with equal revisions and different data" {

@@ -80,7 +80,8 @@ const char *hf_etcd_notice(struct hf_store *store);
 enum { HF_ETCD_SECRET_SIZE = 16 };
 const uint8_t *hf_etcd_secret(const struct hf_store *store);
 
-/* Has a member had an unsafe version, or refused the user or the password? */
+/* Has a member had an unsafe version or another store, or refused the user or
+ * the password? */
 bool hf_etcd_is_unusable(const struct hf_store *store);
 
 /* How many commits have written something since the store was opened. */

@@ -180,6 +180,32 @@ static const char *check_memory(const struct hf_etcd *etcd,
     return NULL;
 }
 
+/*
+ * Fail if the cluster has an open store that this handle has never used. That
+ * may be a cluster that was rebuilt while the handle was away, but the former
+ * one may just as well be in use still. Only an operator knows. A store with an
+ * epoch that is not later is sealed instead, see check_memory.
+ */
+static enum hf_err check_other_store(const struct hf_etcd *etcd,
+                                     const struct record *record,
+                                     struct hf_error *error)
+{
+    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+    const struct hf_durable_file *file = etcd->last_seen.file;
+
+    if (!memory->identity.epoch_min || memory->failed[0] ||
+        record->seal.failed[0] || is_same_store(etcd, record) ||
+        record->identity.epoch_min <= memory->identity.epoch_min)
+        return HF_ERR_OK;
+    return hf_error_set(
+        error, HF_ERR_CONFIG,
+        "etcd has another store than this arbiter has served, so two jobs "
+        "could hold one key. Correct the settings; or, if the former store is "
+        "no longer in use, %s%s",
+        file ? "stop the arbiter and remove " : "restart the arbiter",
+        file ? file->path : "");
+}
+
 /* ---- verdicts ------------------------------------------------------------ */
 
 static void remember_seal(struct hf_etcd *etcd, const char *failed,
@@ -240,12 +266,6 @@ static void adopt(struct hf_etcd *etcd, const struct record *record,
 {
     struct hf_etcd_memory *memory = &etcd->last_seen.memory;
 
-    if (memory->identity.epoch_min && !record->seal.failed[0] &&
-        !is_same_store(etcd, record))
-        snprintf(etcd->notice, sizeof(etcd->notice),
-                 "this is another store than before, with a later epoch; if "
-                 "other arbiters still use the former one, two jobs can hold "
-                 "one key");
     if (record->seal.failed[0] || etcd->round.passed_on != etcd->connection) {
         forget_data(etcd);
         etcd->revision = etcd->round.revision;
@@ -339,7 +359,12 @@ enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
             etcd->is_unusable = true;
             return HF_VERDICT_ERROR;
         }
-        verdict = judge_record(etcd, &record, kv);
+        if (check_other_store(etcd, &record, error)) {
+            etcd->is_unusable = true;
+            verdict = HF_VERDICT_ERROR;
+        } else {
+            verdict = judge_record(etcd, &record, kv);
+        }
         free(record.members);
         return verdict;
     }

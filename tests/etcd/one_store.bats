@@ -1,0 +1,93 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# An arbiter stays with its store, and lockctl doctor notices arbiters with different ones.
+# seal.bats has the clusters whose data has changed.
+load ../arbiter/arbiter
+load ../arbiter/policy
+load etcd
+
+setup() {
+    etcd_setup
+    cd "$D"
+    mkdir state
+    etcd_cluster c 1 --unsafe-no-fsync
+}
+teardown() { etcd_teardown; }
+
+# refuses TEXT OPTION...: neither a start nor --check accepts these options.
+refuses() {
+    exits 78 "$1" timeout 60 arbiter --listen="unix:$socket" --classes=classes "${@:2}"
+    exits 78 "$1" arbiter --check --listen="unix:$socket" --classes=classes "${@:2}"
+}
+
+@test "an arbiter moves from its own database to etcd, but back only when it is told to" {
+    local own=--store=sqlite:$D/state/lock.db
+    arbiter_start "$own"
+    lockrun --key=t/n/k -- true
+    arbiter_stop
+    etcd_serve --etcd-state=state
+    first_epoch
+    lockrun --key=t/n/k -- true
+    arbiter_stop
+
+    refuses "remove $D/state/etcd.json" "$own"
+    STATE_DIRECTORY=$D/state refuses 'a database of its own' --store="sqlite:$D/other.db"
+    [ ! -e other.db ]
+    rm state/etcd.json
+    arbiter_start "$own"
+    lockrun --key=t/n/k -- true
+}
+
+@test "an arbiter does not start with clusters of which it remembers none" {
+    etcd_serve --etcd-state=state
+    arbiter_stop
+    printf '%s\n' "clusters: {main: 'etcd:$etcd_urls'}" 'tiers: {coord: [main]}' >map.yaml
+    refuses 'only other clusters' --config=map.yaml --etcd-state=state
+    mv state/etcd.json state/etcd-main.json
+    arbiter_run --listen="unix:$socket" --classes=classes --config=map.yaml --etcd-state=state
+    arbiter_stop
+    refuses 'remove state/etcd-main.json' --store="etcd:$etcd_urls" --etcd-state=state
+}
+
+# serve NAME OPTION...: start an arbiter with https, whose address is then ${address[NAME]}.
+serve() {
+    local port
+    port=$(free_port)
+    mkdir "$1"
+    export HOLDFAST_STORE=unix:$D/$1/socket
+    arbiter_run --listen="$HOLDFAST_STORE,https:127.0.0.1:$port" --classes=classes \
+        --tls-certificate=server.pem --tls-key=key.pem --tls-client-ca=ca.pem \
+        --etcd-state="$1" "${@:2}"
+    address[$1]=https://127.0.0.1:$port
+}
+# doctor_says PATTERN NAME NAME: on a host that lists these two arbiters.
+doctor_says() {
+    echo "store: ${address[$2]},${address[$3]}" >host.yaml
+    for field in ca:ca certificate:host key:key; do
+        echo "${field%:*}: |"
+        sed 's/^/  /' "${field#*:}.pem"
+    done >>host.yaml
+    chmod 600 host.yaml
+    run env -u HOLDFAST_STORE HOLDFAST_CONFIG="$D/host.yaml" lockctl doctor
+    grep -- "$1" <<<"$output"
+}
+
+@test "doctor fails if the arbiters of a host have different stores" {
+    local -A address
+    "$HF_SRC/tests/lib/certificates" "$D"
+    serve one --store="etcd:$etcd_urls"
+    first_epoch
+    serve two --store="etcd:$etcd_urls"
+    serve prefix --store="etcd:$etcd_urls" --etcd-prefix=/other/
+    first_epoch
+    serve own --store="sqlite:$D/own/lock.db"
+    serve own2 --store="sqlite:$D/own2/lock.db"
+
+    within 30 doctor_says '^ok  *store .*the same store' one two
+    [ "$status" -lt 2 ]
+    for pair in 'one prefix' 'one own' 'own one' 'own own2'; do
+        within 30 doctor_says '^failure  store .*another store than' $pair ||
+            { echo "$pair: $output"; false; }
+        [ "$status" = 2 ]
+    done
+}
