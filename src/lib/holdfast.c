@@ -50,6 +50,7 @@ struct holdfast_session {
     pthread_cond_t changed;
     enum { IDLE, ASKING, HOLDING, LEAVING } stage;
     bool is_lost;
+    struct hf_error loss;    /* if `is_lost`: the reason that was known first */
     struct hf_time warn_at;  /* while HOLDING: when the grace begins, */
     struct hf_time deadline; /* and when it ends */
     enum hf_err result;      /* while IDLE */
@@ -94,13 +95,19 @@ static enum holdfast_status status_of(enum hf_err err)
 
 /* ---- with the mutex ------------------------------------------------------ */
 
-static void set_lost(struct holdfast_session *session)
+/* `reason` NULL: the time is over, and nobody has said why. */
+static void set_lost(struct holdfast_session *session,
+                     const struct hf_error *reason)
 {
+    if (!session->is_lost && reason)
+        session->loss = *reason;
+    else if (!session->is_lost)
+        (void)hf_error_set(&session->loss, HF_ERR_LOST,
+                           "the lock on %s is lost: its lease could not be "
+                           "renewed in time, or somebody released it",
+                           session->want.key);
     session->is_lost = true;
-    (void)hf_error_set(&session->error, HF_ERR_LOST,
-                       "the lock on %s is lost: its lease could not be renewed "
-                       "in time, or somebody released it",
-                       session->want.key);
+    session->error = session->loss;
 }
 
 static enum holdfast_status current_status(struct holdfast_session *session)
@@ -111,7 +118,7 @@ static enum holdfast_status current_status(struct holdfast_session *session)
         return HOLDFAST_PENDING;
     /* After a pause the program may run before the thread does. */
     if (hf_time_reached(session->deadline, now_of(session)))
-        set_lost(session);
+        set_lost(session, NULL);
     return session->is_lost ? HOLDFAST_LOST : HOLDFAST_OK;
 }
 
@@ -150,7 +157,7 @@ static void *watchdog(void *argument)
             left_ms =
                 hf_time_since(hf_time_max(session->deadline, now), now).ns /
                 1000000;
-            set_lost(session);
+            set_lost(session, NULL);
             announce(session);
         } else {
             wake_watchdog(session, hf_time_since(due, now));
@@ -190,7 +197,10 @@ static void publish(struct holdfast_session *session, enum hf_news news)
     }
     if (session->stage == HOLDING &&
         (news == HF_NEWS_TERM || news == HF_NEWS_KILL)) {
-        set_lost(session);
+        const struct hf_error *error = hf_session_error(session->dialogue);
+
+        /* If the lock was forced, the error says by whom, and why. */
+        set_lost(session, error->code == HF_ERR_LOST ? error : NULL);
         session->warn_at = now_of(session);
         if (news == HF_NEWS_KILL)
             session->deadline = session->warn_at;

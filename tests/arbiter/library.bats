@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # libholdfast, installed and used as holdfast(3) says.
 load arbiter
+load force
 
 setup_file() {
     local root=$BATS_FILE_TMPDIR flags
@@ -56,4 +57,19 @@ teardown() { arbiter_teardown; }
     within 20 grep -q '^State:.T' "/proc/$!/status"
     lockrun -w 60 --key=t/n/k -- kill -CONT $!
     wait $!
+}
+
+@test "a program learns who has forced its lock, and why" {
+    arbiter_stop
+    force_setup
+    arbiter_start --config="$D/arbiter.yaml"
+    library forced >"$D/out" 3>&- &
+    pids+=($!)
+    within 20 test -s "$D/out"
+    key=t/n/k token=$(head -n 1 "$D/out")
+    alice_asks
+    approves games
+    wait "${pids[-1]}"
+    cat "$D/out"
+    [ "$(grep -c 'revoked by alice and bob: hangs on NFS' "$D/out")" = 2 ]
 }

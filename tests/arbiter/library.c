@@ -143,6 +143,27 @@ static void stopped(void)
     holdfast_close(session);
 }
 
+/* Print the token, wait until operators have forced the lock, and say why it is
+ * lost: once when that is noticed, and once after the release. */
+static void forced(void)
+{
+    const struct holdfast_options options = {
+        .fence = fence, .ttl_ms = 5000, .class_name = "advisory"};
+    struct holdfast_session *session;
+
+    assert(holdfast_open(&options, &session) == HOLDFAST_OK);
+    assert(holdfast_try(session, KEY) == HOLDFAST_OK);
+    printf("%lld\n", (long long)holdfast_token(session));
+    fflush(stdout);
+    assert(after(session, HOLDFAST_OK) == HOLDFAST_LOST);
+    puts(holdfast_error(session));
+    while (!deadlines)
+        usleep(10000);
+    assert(holdfast_release(session) == HOLDFAST_LOST);
+    puts(holdfast_error(session));
+    holdfast_close(session);
+}
+
 /* Whatever a child calls, in an atexit handler for one, the parent holds on. */
 static void forked(void)
 {
@@ -177,6 +198,8 @@ int main(int argc, char **argv)
         stopped();
     } else if (strcmp(argv[1], "forked") == 0) {
         forked();
+    } else if (strcmp(argv[1], "forced") == 0) {
+        forced();
     } else {
         mistakes();
         turns();
