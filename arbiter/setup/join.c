@@ -363,10 +363,14 @@ static bool is_here(struct join *join, const char *name)
     return is_bound;
 }
 
-/* The certificates are passed in memory, since a dry run writes no file. */
-static enum hf_err etcdctl(struct join *join, const char *verb,
-                           const char *name, const char *option,
-                           struct hf_error *error)
+/*
+ * Run "etcdctl member VERB NAME OPTION" at all servers, or briefly at `server`
+ * alone if that is not NULL. The certificates are passed in memory, since a dry
+ * run writes no file.
+ */
+static enum hf_err etcdctl(struct join *join, const char *server,
+                           const char *verb, const char *name,
+                           const char *option, struct hf_error *error)
 {
     const struct hf_buf *pems[] = {&join->texts[CA], &join->texts[CLIENT]};
     char paths[2][OPTION_SIZE];
@@ -374,7 +378,10 @@ static enum hf_err etcdctl(struct join *join, const char *verb,
     struct hf_buf urls = HF_BUF_INIT(TEXT_MAX);
     int fds[2];
 
-    add_servers(join, false, "https://", 2379, &urls);
+    if (server)
+        (void)hf_buf_printf(&urls, "https://%s:2379", server);
+    else
+        add_servers(join, false, "https://", 2379, &urls);
     for (size_t i = 0; i < 2; i++) {
         fds[i] = memfd_create("pem", 0);
         if (fds[i] < 0 || hf_write_all(fds[i], pems[i]->data, pems[i]->size))
@@ -385,7 +392,7 @@ static enum hf_err etcdctl(struct join *join, const char *verb,
         setenv("ETCDCTL_CACERT", paths[0], 1) ||
         setenv("ETCDCTL_CERT", paths[1], 1) ||
         setenv("ETCDCTL_KEY", paths[1], 1) ||
-        setenv("ETCDCTL_COMMAND_TIMEOUT", "10s", 1) ||
+        setenv("ETCDCTL_COMMAND_TIMEOUT", server ? "2s" : "10s", 1) ||
         unsetenv("ETCDCTL_WRITE_OUT"))
         err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     else
@@ -398,6 +405,42 @@ static enum hf_err etcdctl(struct join *join, const char *verb,
 }
 
 /*
+ * etcdctl has just failed to list the members. Only silence can mean that there
+ * is no cluster yet. But etcdctl also runs out of time if TLS fails, and then
+ * logs the trouble of one server only, so each is asked by itself.
+ *
+ * A cluster that has lost its majority is silent, too. That is safe: etcd asks
+ * its peers before it founds a cluster, and ends if one knows it as a member.
+ */
+static enum hf_err check_silence(struct join *join, struct hf_error *error)
+{
+    if (!strstr(join->output.data, "Error: context deadline exceeded"))
+        return hf_error_wrap(error, "cannot tell whether the cluster exists, "
+                                    "so nothing was changed");
+    for (size_t i = 0; i < join->plan.server_count; i++) {
+        const char *server = join->plan.servers[i];
+        enum hf_err err = etcdctl(join, server, "list", NULL, NULL, error);
+        const char *tls = strstr(join->output.data, "tls: ");
+
+        if (err == HF_ERR_NOMEM)
+            return err;
+        if (!err)
+            return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                                "etcd on %s has only just begun to answer, so "
+                                "nothing was changed; join again",
+                                server);
+        if (tls)
+            return hf_error_set(
+                error, HF_ERR_CONFIG,
+                "etcd is running on %s, but TLS with it fails (%.*s), so "
+                "nothing was changed. Check the clocks, and make the join file "
+                "with arbiter bootstrap on a server of that cluster",
+                server, (int)strcspn(tls, "(\\\"\n"), tls);
+    }
+    return HF_ERR_OK;
+}
+
+/*
  * A member that has lost its data must not come back as itself: it has
  * forgotten its votes. Nor is it removed here, for this may be the wrong
  * machine. A line of the list is "ID, STATUS, NAME, PEER, CLIENT, LEARNER".
@@ -406,7 +449,7 @@ static enum hf_err look_at_cluster(struct join *join, struct hf_error *error)
 {
     char peer[OPTION_SIZE];
     const char *line;
-    enum hf_err err = etcdctl(join, "list", NULL, NULL, error);
+    enum hf_err err = etcdctl(join, NULL, "list", NULL, NULL, error);
 
     /* Only now, since etcd may have been starting here. */
     if (access(ETCD_DATA "/member", F_OK) == 0)
@@ -418,7 +461,7 @@ static enum hf_err look_at_cluster(struct join *join, struct hf_error *error)
                                             "away");
     join->is_founder = err == HF_ERR_UNAVAILABLE;
     if (err)
-        return join->is_founder ? HF_ERR_OK : err;
+        return join->is_founder ? check_silence(join, error) : err;
     join->is_running = true;
     (void)snprintf(peer, sizeof(peer), ", https://%s:2380, ",
                    join->plan.server);
@@ -486,7 +529,7 @@ static enum hf_err change(struct join *join, struct hf_error *error)
             create(join, &files[i], &join->texts[i], error))
             return error->code;
     if (join->is_new_member &&
-        etcdctl(join, "add", join->plan.server, option, error))
+        etcdctl(join, NULL, "add", join->plan.server, option, error))
         return error->code;
     return run(join,
                ARGV("systemctl", "enable", "--now", "holdfast-etcd",

@@ -1,0 +1,74 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# What arbiter join concludes from the etcd of the other servers. These are dry runs on
+# 127.0.0.1, in namespaces that have the ports of etcd to themselves and the users that join
+# needs. The suite "hosts" has whole set-ups.
+load ../arbiter/arbiter
+load ../arbiter/policy
+load etcd
+
+setup() {
+    etcd_setup
+    [ "$(id -u)" = 0 ] || skip 'needs namespaces'
+    cd "$D"
+    mkdir bin state etc var
+    ln -s "$etcd" "$etcdctl" "$etcdutl" bin/
+    printf '#!/bin/sh\n[ "$1" = cat ]\n' >bin/systemctl # installed, and not active
+    chmod +x bin/systemctl
+    printf '%s:x:%d:%d::/:\n' root 0 0 holdfast-arbiter 901 901 holdfast-etcd 902 902 >etc/passwd
+    arbiter bootstrap main 127.0.0.{1,2,3} --store="sqlite:$D/state/lock.db"
+    unshare --mount --net sh -ec 'ip link set lo up; mount --bind etc /etc
+        mount --bind var /var/lib; touch made; exec sleep 600' 3>&- &
+    namespaces=$!
+    pids+=($!)
+    within 20 test -e made
+}
+teardown() { etcd_teardown; }
+
+inside() { PATH=$D/bin:$PATH nsenter --target "$namespaces" --mount --net --wd="$D" "$@"; }
+joins() { inside arbiter join --dry-run 127.0.0.1.join; }
+
+# member NUMBER CA: start etcd on 127.0.0.NUMBER, with a certificate that this CA signs.
+member() {
+    local host=127.0.0.$1
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj "/CN=$host" \
+        -addext basicConstraints=CA:FALSE -addext "subjectAltName=IP:$host" \
+        -CA "$2" -CAkey "$2" -keyout "$1.key" -out "$1.pem" 2>/dev/null
+    nsenter --target "$namespaces" --net "$etcd" --name="$host" --data-dir="m$1" \
+        --unsafe-no-fsync --{listen,advertise}-client-urls="https://$host:2379" \
+        --{listen,initial-advertise}-peer-urls="http://$host:2380" \
+        --initial-cluster=127.0.0.2=http://127.0.0.2:2380,127.0.0.3=http://127.0.0.3:2380 \
+        --cert-file="$1.pem" --key-file="$1.key" >"m$1.log" 2>&1 3>&- &
+    etcd_pid[c/$1]=$!
+}
+serves() { grep -q 'ready to serve client requests' "m$1.log"; }
+
+# A cluster without a majority must not stop it either: a restore needs the new machine.
+@test "join goes on while no majority answers, and adds its server to one that does" {
+    sed -n '/^etcd/,$s/^  //p' 127.0.0.1.join >ca.pem
+    member 2 ca.pem
+    exits 0 'would start holdfast-etcd' joins
+    [[ $output != *state.env* ]]
+    member 3 ca.pem
+    within 60 serves 2
+    exits 0 'would add 127.0.0.1 to the running etcd' joins
+    etcd_kill c 3
+    exits 0 'would start holdfast-etcd' joins
+}
+
+@test "join founds no cluster beside one that has another CA" {
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=other \
+        -keyout - 2>/dev/null >other.pem
+    member 2 other.pem
+    member 3 other.pem
+    within 60 serves 2
+    within 60 serves 3
+    exits 78 'etcd is running on 127.0.0.2, but TLS with it fails' joins
+}
+
+@test "join founds no cluster if etcdctl does not work" {
+    rm bin/etcdctl
+    printf '#!/bin/sh\necho Error: out of order; exit 1\n' >bin/etcdctl
+    chmod +x bin/etcdctl
+    exits 69 'out of order' joins
+}
