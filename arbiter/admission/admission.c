@@ -34,10 +34,14 @@ enum {
     ROWS_PER_SEAT = 8,      /* that etcd reads; see weigh_key */
     COUNTED_PER_SEAT = 256, /* that it only counts */
     WATCH_WEIGHT = 50,      /* each keeps up to a megabyte of changes */
+    /* So many requests that could be refused, within DEMAND_WINDOW, are a load.
+     */
+    DEMAND_LEAST = 100,
     SLOW_PARTS = 60 /* a renewal is slow if it takes this part of its TTL */
 };
 
 #define SLOW_LEAST hf_span_ms(250)
+#define DEMAND_WINDOW hf_span_ms(2000)
 #define QUEUE_LIMIT hf_span_ms(5000)
 /* So that a cluster that is away does not take all seats from the others. */
 #define SEAT_LIMIT hf_span_ms(1000)
@@ -100,6 +104,9 @@ struct admission {
 
     struct hf_time slow_since; /* all renewals since then were slow */
     struct hf_time slow_until; /* unless more of them follow */
+    struct hf_time window_ends;
+    size_t demand; /* in this window, by the seats that it asks for */
+    struct hf_time loaded_until;
     bool is_overloaded;
     struct hf_time log_at; /* log no refusal before */
     struct admission_refusals refusals;
@@ -306,13 +313,37 @@ enum hf_err admission_check(struct admission *admission,
     return HF_ERR_OK;
 }
 
+static void count_demand(struct admission *admission,
+                         const struct admission_ticket *ticket)
+{
+    struct hf_time now = admission->context->now;
+
+    if (hf_time_reached(admission->window_ends, now)) {
+        admission->window_ends = hf_time_add(now, DEMAND_WINDOW);
+        admission->demand = 0;
+    }
+    if (ticket->priority != HF_PRIORITY_URGENT)
+        admission->demand += ticket->seats;
+    if (admission->demand >= DEMAND_LEAST)
+        admission->loaded_until =
+            hf_time_add(admission->window_ends, DEMAND_WINDOW);
+}
+
+static bool has_load(const struct admission *admission)
+{
+    return !hf_time_reached(admission->loaded_until, admission->context->now);
+}
+
 /*
  * As in CoDel (RFC 8289), one slow moment, such as an election, is no overload.
- * It is one if a renewal that came after it is slow too, and none was quick.
+ * It is one if a renewal that came after it is slow too, and none was quick;
+ * and if refusals can help, because this arbiter has a load. Otherwise only the
+ * store is slow.
  */
-static void measure(struct admission *admission, struct hf_time since,
-                    int64_t ttl_ms)
+static void measure(struct admission *admission,
+                    const struct admission_ticket *ticket, int64_t ttl_ms)
 {
+    struct hf_time since = ticket->since;
     struct hf_span took = hf_time_since(admission->context->now, since);
 
     if (took.ns < SLOW_LEAST.ns ||
@@ -324,7 +355,11 @@ static void measure(struct admission *admission, struct hf_time since,
     }
     if (hf_time_reached(admission->slow_until, admission->context->now))
         admission->slow_since = admission->context->now;
-    admission->is_overloaded |= since.ns >= admission->slow_since.ns;
+    if (hf_time_since(ticket->served_at, since).ns >= SLOW_LEAST.ns)
+        admission->loaded_until =
+            hf_time_add(admission->context->now, DEMAND_WINDOW);
+    admission->is_overloaded |=
+        since.ns >= admission->slow_since.ns && has_load(admission);
     admission->slow_until =
         hf_time_add(admission->context->now, (struct hf_span){2 * took.ns});
 }
@@ -336,7 +371,7 @@ void admission_answered(struct admission *admission,
     /* One that lists many holds may be slow by itself. */
     if (request->kind == HF_REQUEST_RENEW &&
         request->answer == HF_ANSWER_DONE && request->in.renew.hold_count <= 8)
-        measure(admission, ticket->since, request->out.renew.ttl_ms);
+        measure(admission, ticket, request->out.renew.ttl_ms);
     if (request->kind == HF_REQUEST_SHOW &&
         request->out.records.info_count > SCAN_RECORDS)
         ticket->account->scans_until =
@@ -439,6 +474,7 @@ enum hf_err admission_enqueue(struct admission *admission,
     ticket->account = account;
     ticket->exchange = exchange;
     classify(admission, ticket, exchange->request);
+    count_demand(admission, ticket);
     limit = account->is_exempt ? NULL : exceeded(admission, ticket, name);
     if (limit) {
         free(ticket);
@@ -574,7 +610,8 @@ void admission_begin_turn(struct admission *admission)
     struct hf_time now = admission->context->now;
 
     admission->may_have_ready = false;
-    admission->is_overloaded &= !hf_time_reached(admission->slow_until, now);
+    admission->is_overloaded &=
+        !hf_time_reached(admission->slow_until, now) && has_load(admission);
     usage_expire(&admission->usage);
     if (hf_time_reached(admission->forget_at, now)) {
         admission->forget_at = hf_time_add(now, FORGET_EVERY);

@@ -168,7 +168,7 @@ const struct identity_limit *usage_check(const struct usage *usage,
         return &usage->limits[USAGE_SESSIONS];
     if (is_full[USAGE_RECORDS] &&
         (kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_MIN_HOLD ||
-         kind == HF_REQUEST_FORCE))
+         kind == HF_REQUEST_FORCE || kind == HF_REQUEST_WITHDRAW))
         return &usage->limits[USAGE_RECORDS];
     if (!is_full[USAGE_RESULTS] || !result_weight(request) ||
         hf_table_find(&usage->charges, record_id(usage, account, request)))
@@ -217,11 +217,16 @@ void usage_note(struct usage *usage, struct usage_account *account,
     case HF_REQUEST_SESSION_CLOSE:
         drop(usage, session);
         return;
-    /* Each of these two has a new lease, even for the same key. Minimum holds
+    /* Each of these three has a new lease, even for the same key. Minimum holds
      * can run out faster than the store ends them. */
     case HF_REQUEST_MIN_HOLD:
-        set_amount(extend(usage, account, account->id + request->min_hold_lease,
+        set_amount(extend(usage, account, account->id + request->fixed_lease,
                           now, request->in.hold.keep_ms),
+                   USAGE_RECORDS, 1);
+        return;
+    case HF_REQUEST_WITHDRAW:
+        set_amount(extend(usage, account, account->id + request->fixed_lease,
+                          now, HF_WITHDRAWN_MS),
                    USAGE_RECORDS, 1);
         return;
     case HF_REQUEST_FORCE:

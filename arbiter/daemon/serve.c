@@ -266,13 +266,17 @@ static int run(struct daemon *daemon, int signals,
         ready[3 + i] =
             (struct pollfd){.fd = store->ops->fd(store), .events = POLLIN};
     }
-    while (!hf_server_is_drained(daemon->server)) {
+    while (!hf_server_is_drained(daemon->server) ||
+           !arbiter_node_hand_over(daemon->node)) {
         struct hf_time wake_at = turn(daemon);
         struct timespec wait;
 
         wake_at =
             hf_time_min(wake_at, arbiter_notify_alive(notify, now_of(daemon)));
         wake_at = hf_time_min(wake_at, give_up);
+        if (hf_server_is_drained(daemon->server))
+            wake_at = hf_time_min(wake_at,
+                                  hf_time_add(now_of(daemon), hf_span_ms(10)));
         wait = hf_span_to_timespec(hf_time_since(wake_at, now_of(daemon)));
         if (ppoll(ready, 3 + daemon->store_count, &wait, NULL) < 0 &&
             errno != EINTR)

@@ -11,6 +11,11 @@
 #define FIRST_POLL hf_span_ms(500)
 /* How long to wait for the next long poll, or for a client to connect again. */
 #define PATIENCE hf_span_ms(2000)
+/* The same while its connection is open, if the TTL of its session is not
+ * known. */
+#define SLOW_POLL hf_span_ms(10000)
+/* How long a client that was sent away may take to ask the other arbiters. */
+#define ASKING_AROUND hf_span_ms(8000)
 
 /* Two requests have the same name if the same client asks for the same grant.
  * Never 0. */
@@ -44,6 +49,14 @@ static void fail_for_memory(struct dispatcher *dispatcher,
     pending_free(dispatcher, pending);
 }
 
+static void refuse(struct dispatcher *dispatcher,
+                   struct pending_request *pending,
+                   const struct hf_error *error)
+{
+    pending_refuse(dispatcher, pending, 0, error);
+    pending_free(dispatcher, pending);
+}
+
 /* ---- the session that the arbiter opens ---------------------------------- */
 
 static void close_own_session(struct dispatcher *dispatcher,
@@ -59,14 +72,15 @@ static void close_own_session(struct dispatcher *dispatcher,
  * The session that was opened here may have the key, and the client was not
  * told. It may have asked another arbiter of the cluster, which found the grant
  * and told it: then its job is running. So only an arbiter that is alone with
- * its store may close the session. Otherwise the lease runs out, unless the
- * client renews it.
+ * its store may close the session. Otherwise the store decides.
  */
 static void abandon_own_session(struct dispatcher *dispatcher,
                                 struct pending_request *pending)
 {
     if (!dispatcher->context->is_on_etcd)
         close_own_session(dispatcher, pending);
+    else if (pending->has_own_session)
+        pending_close_unless_adopted(dispatcher, pending, &pending->opened);
 }
 
 /* ---- long polls ---------------------------------------------------------- */
@@ -141,9 +155,27 @@ static bool may_be_slow(const struct dispatcher *dispatcher,
     struct arbiter_platform *platform = dispatcher->context->platform;
     struct hf_span silence =
         hf_time_since(dispatcher->context->now, pending->told_at);
+    struct hf_span limit =
+        pending->ttl_ms ? hf_span_ms(pending->ttl_ms / 3) : SLOW_POLL;
 
     return platform->ops->is_connection_open(platform, pending->told_on) &&
-           silence.ns < hf_span_ms(pending->ttl_ms / 3).ns;
+           silence.ns < limit.ns;
+}
+
+/* If the store is out of reach, send the client to another arbiter. Its request
+ * stays for a while, so that it keeps its place if it finds none. */
+static bool send_away(struct dispatcher *dispatcher,
+                      struct pending_request *pending)
+{
+    struct hf_error error;
+
+    if (!pending->exchange ||
+        !shard_check_contact(pending->shard, dispatcher->context->now, &error))
+        return false;
+    pending_refuse_unsettled(dispatcher, pending, &error);
+    pending->told_on = 0;
+    set_timer(dispatcher, pending, ASKING_AROUND);
+    return true;
 }
 
 void acquire_timer(struct dispatcher *dispatcher,
@@ -153,6 +185,8 @@ void acquire_timer(struct dispatcher *dispatcher,
         acquire_give_up(dispatcher, pending);
         return;
     }
+    if (send_away(dispatcher, pending))
+        return;
     set_timer(dispatcher, pending, PATIENCE);
     if (pending->exchange && hf_request_unpack(&pending->box)) {
         pending->told_on = pending->exchange->connection;
@@ -227,7 +261,8 @@ static void resume(struct dispatcher *dispatcher,
         pending_free(dispatcher, pending);
         return;
     }
-    begin_poll(dispatcher, pending, hf_wire_poll_span(pending->ttl_ms));
+    if (!send_away(dispatcher, pending))
+        begin_poll(dispatcher, pending, hf_wire_poll_span(pending->ttl_ms));
     pack(pending);
 }
 
@@ -237,15 +272,22 @@ void acquire_begin(struct dispatcher *dispatcher,
     struct hf_request *request = pending->box.request;
     uint8_t *grant = request->in.acquire.grant;
     struct pending_request *earlier;
+    struct hf_error error;
     uint64_t name;
 
-    if (hf_is_zero(grant, HF_GRANT_ID_SIZE))
-        (void)context_random(dispatcher->context, grant, HF_GRANT_ID_SIZE,
-                             NULL);
+    if (hf_is_zero(grant, HF_GRANT_ID_SIZE) &&
+        context_random(dispatcher->context, grant, HF_GRANT_ID_SIZE, &error)) {
+        refuse(dispatcher, pending, &error);
+        return;
+    }
     name = name_of(dispatcher, request, grant);
     earlier = hf_table_find(&dispatcher->acquires, name);
     if (earlier) {
         resume(dispatcher, earlier, pending);
+        return;
+    }
+    if (shard_check_contact(pending->shard, dispatcher->context->now, &error)) {
+        refuse(dispatcher, pending, &error);
         return;
     }
     if (!pending_admit(dispatcher, pending))
@@ -317,8 +359,27 @@ static bool has_got_nothing(const struct hf_request *request)
 {
     return request->answer == HF_ANSWER_BUSY ||
            (request->answer == HF_ANSWER_FAILED && !request->unsettled &&
-            (request->error.code == HF_ERR_FROZEN ||
-             request->error.code == HF_ERR_QUOTA));
+            request->error.code != HF_ERR_UNAVAILABLE &&
+            request->error.code != HF_ERR_NOMEM);
+}
+
+/* The arbiter may not have known of an advance when it opened the session. The
+ * client has seen nothing of that session, so it need not hear of its end. */
+static bool reopen_session(struct dispatcher *dispatcher,
+                           struct pending_request *pending)
+{
+    struct hf_request *request = pending->box.request;
+
+    if (request->answer != HF_ANSWER_LOST || !pending->has_own_session ||
+        pending->was_reopened || !pending->exchange || pending->told_at.ns)
+        return false;
+    pending->was_reopened = true;
+    pending->has_own_session = false;
+    hf_request_clear(request);
+    memset(&request->session, 0, sizeof(request->session));
+    hf_timers_set(&dispatcher->timers, &pending->timer, HF_TIME_NEVER);
+    open_session(dispatcher, pending);
+    return true;
 }
 
 void acquire_answered(struct dispatcher *dispatcher,
@@ -331,6 +392,8 @@ void acquire_answered(struct dispatcher *dispatcher,
         session_opened(dispatcher, pending);
         return;
     }
+    if (reopen_session(dispatcher, pending))
+        return;
     /* The key had been granted to an earlier session, whose answer got lost. */
     if (is_granted && strcmp(request->session.id, pending->opened.id) != 0)
         close_own_session(dispatcher, pending);

@@ -42,6 +42,30 @@ size_t dispatch_count(const struct dispatcher *dispatcher)
 
 /* ---- requests ------------------------------------------------------------ */
 
+/* Outdated rules can do no harm, since a grant checks them. So one cluster is
+ * enough for them; but only that of the policy knows that a class does not
+ * exist. */
+static enum hf_err check_contact(const struct dispatcher *dispatcher,
+                                 const struct hf_request *request,
+                                 struct hf_error *error)
+{
+    const struct shard_list *shards = dispatcher->shards;
+    struct hf_time now = dispatcher->context->now;
+
+    if (hf_request_row(request)->names_class &&
+        !hf_classes_find(policy_classes(dispatcher->policy),
+                         request->class_name))
+        return shard_check_contact(policy_home(dispatcher->policy), now, error);
+    if (request->kind != HF_REQUEST_DESCRIBE &&
+        request->kind != HF_REQUEST_CLASS_LIST)
+        return HF_ERR_OK;
+    for (size_t i = 0; i < shards->count; i++) {
+        if (!shard_check_contact(&shards->at[i], now, error))
+            return HF_ERR_OK;
+    }
+    return error->code;
+}
+
 /* Read the request, check its sender, and find its shard. Returns 0, or the
  * HTTP status of the refusal in `error`. */
 static int prepare(struct dispatcher *dispatcher,
@@ -68,6 +92,8 @@ static int prepare(struct dispatcher *dispatcher,
     status =
         permit_request(dispatcher->context, dispatcher->policy,
                        pending->exchange, request, &pending->caller, error);
+    if ((!status || status == 404) && check_contact(dispatcher, request, error))
+        return 503;
     if (status)
         return status;
     pending->shard = route_request(dispatcher->shards, request, error);

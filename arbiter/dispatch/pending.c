@@ -80,9 +80,11 @@ void pending_cancel(struct dispatcher *dispatcher,
                       dispatcher->context->now, dispatcher->context->wall);
 }
 
-void pending_submit_for(struct dispatcher *dispatcher,
-                        struct pending_request *from, enum hf_request_kind kind,
-                        const struct hf_session_ref *session)
+/* NULL: out of memory. */
+static struct pending_request *new_for(struct dispatcher *dispatcher,
+                                       struct pending_request *from,
+                                       enum hf_request_kind kind,
+                                       const struct hf_session_ref *session)
 {
     char *identity = strdup(from->caller.identity);
     struct pending_request *pending = identity ? pending_new(dispatcher) : NULL;
@@ -91,7 +93,7 @@ void pending_submit_for(struct dispatcher *dispatcher,
 
     if (!pending) {
         free(identity);
-        return;
+        return NULL;
     }
     pending->shard = from->shard;
     pending->caller.identity = identity;
@@ -113,6 +115,29 @@ void pending_submit_for(struct dispatcher *dispatcher,
         request->in.hold.mode = asked->in.acquire.mode;
         request->in.hold.token = asked->out.acquire.token;
     }
+    return pending;
+}
+
+void pending_submit_for(struct dispatcher *dispatcher,
+                        struct pending_request *from, enum hf_request_kind kind,
+                        const struct hf_session_ref *session)
+{
+    struct pending_request *pending = new_for(dispatcher, from, kind, session);
+
+    if (pending)
+        pending_submit(dispatcher, pending);
+}
+
+void pending_close_unless_adopted(struct dispatcher *dispatcher,
+                                  struct pending_request *from,
+                                  const struct hf_session_ref *session)
+{
+    struct pending_request *pending =
+        new_for(dispatcher, from, HF_REQUEST_SESSION_CLOSE, session);
+
+    if (!pending)
+        return;
+    pending->box.request->in.close.unless_adopted = true;
     pending_submit(dispatcher, pending);
 }
 
@@ -144,4 +169,16 @@ void pending_refuse(struct dispatcher *dispatcher,
                     const struct hf_error *error)
 {
     reply_error(dispatcher->replier, detach_exchange(pending), status, error);
+}
+
+void pending_refuse_unsettled(struct dispatcher *dispatcher,
+                              struct pending_request *pending,
+                              const struct hf_error *error)
+{
+    struct hf_request failed = {.kind = HF_REQUEST_ACQUIRE,
+                                .answer = HF_ANSWER_FAILED,
+                                .unsettled = true,
+                                .error = *error};
+
+    reply_answer(dispatcher->replier, detach_exchange(pending), 0, &failed);
 }

@@ -41,6 +41,7 @@ struct pending_request {
     uint64_t name; /* in dispatcher->acquires; 0: it is no ACQUIRE */
     enum pending_stage stage;
     bool has_own_session; /* the arbiter has opened `opened` for it */
+    bool was_reopened;    /* the first one was of an epoch that had ended */
     struct hf_session_ref opened;
     int64_t ttl_ms;              /* of that session */
     struct hf_acquire_in *asked; /* while the request is a SESSION_OPEN */
@@ -80,6 +81,12 @@ void pending_submit_for(struct dispatcher *dispatcher,
                         struct pending_request *from, enum hf_request_kind kind,
                         const struct hf_session_ref *session);
 
+/* The same for a SESSION_CLOSE that leaves the session alone if another arbiter
+ * has given it to the client. */
+void pending_close_unless_adopted(struct dispatcher *dispatcher,
+                                  struct pending_request *from,
+                                  const struct hf_session_ref *session);
+
 /* Send the answer that the request contains, or an error. Afterwards the
  * request has no exchange. A `status` of 0 stands for the usual one. */
 void pending_reply(struct dispatcher *dispatcher,
@@ -87,5 +94,9 @@ void pending_reply(struct dispatcher *dispatcher,
 void pending_refuse(struct dispatcher *dispatcher,
                     struct pending_request *pending, int status,
                     const struct hf_error *error);
+/* The same, and say that the request may still take effect. */
+void pending_refuse_unsettled(struct dispatcher *dispatcher,
+                              struct pending_request *pending,
+                              const struct hf_error *error);
 
 #endif

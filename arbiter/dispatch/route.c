@@ -99,7 +99,7 @@ static bool knows_all(const struct shard_list *shards, struct hf_error *error)
         }
         if (probe->has_map && !probe->is_settled) {
             (void)hf_error_set(
-                error, HF_ERR_UNAVAILABLE,
+                error, HF_ERR_SUSPENDED,
                 "this arbiter does not know the session, but its shard map may "
                 "be outdated; ask another one");
             return false;

@@ -130,6 +130,20 @@ void arbiter_node_drain(struct arbiter_node *node)
     node->context.is_draining = true;
 }
 
+bool arbiter_node_hand_over(struct arbiter_node *node)
+{
+    bool is_done = true;
+
+    for (size_t i = 0; i < node->shards.count; i++) {
+        const struct hf_store_traits *traits =
+            shard_traits(&node->shards.at[i]);
+
+        if (traits->hand_over && !traits->hand_over(traits->context))
+            is_done = false;
+    }
+    return is_done;
+}
+
 enum hf_err arbiter_node_reload_policy(struct arbiter_node *node,
                                        struct hf_error *error)
 {

@@ -58,6 +58,9 @@ void arbiter_node_receive(struct arbiter_node *node,
 struct hf_time arbiter_node_step(struct arbiter_node *node);
 /* The arbiter is about to stop: from now on it ends all long polls. */
 void arbiter_node_drain(struct arbiter_node *node);
+/* When the last client has been answered: tell the other arbiters how much time
+ * the leases have left. Call this after each step, until it returns true. */
+bool arbiter_node_hand_over(struct arbiter_node *node);
 /* See policy_reload. */
 enum hf_err arbiter_node_reload_policy(struct arbiter_node *node,
                                        struct hf_error *error);

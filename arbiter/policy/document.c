@@ -202,11 +202,11 @@ static bool compare_member(const char *identity,
                after && after->is_reader ? "true" : "false");
 }
 
-static const struct hf_class *class_in(const struct policy_document *document,
-                                       const struct hf_class *like)
+const struct hf_class *
+policy_document_class(const struct policy_document *document, const char *name)
 {
-    return find(like->name, document->classes, document->class_count,
-                sizeof(*like));
+    return find(name, document->classes, document->class_count,
+                sizeof(*document->classes));
 }
 
 static const struct arbiter_member *
@@ -235,12 +235,13 @@ bool policy_document_compare(const struct policy_document *before,
                            "valid", state);
     }
     for (size_t i = 0; is_whole && i < before->class_count; i++)
-        if (!class_in(after, &before->classes[i]))
+        if (!policy_document_class(after, before->classes[i].name))
             is_whole = add(to, "class", before->classes[i].name, "", "present",
                            "absent");
     for (size_t i = 0; is_whole && i < after->class_count; i++)
-        is_whole = compare_class(class_in(before, &after->classes[i]),
-                                 &after->classes[i], to);
+        is_whole =
+            compare_class(policy_document_class(before, after->classes[i].name),
+                          &after->classes[i], to);
     for (size_t i = 0; is_whole && i < before->member_count; i++)
         if (!member_in(after, &before->members[i]))
             is_whole = compare_member(before->members[i].identity,

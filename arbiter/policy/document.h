@@ -50,6 +50,9 @@ bool policy_document_fill(struct policy_document *to,
                           const struct hf_core_classes *classes,
                           struct arbiter_member *members, size_t member_count);
 
+/* NULL if it has no class of this name. */
+const struct hf_class *
+policy_document_class(const struct policy_document *document, const char *name);
 /* NULL if the identity was never revoked. Case does not matter. */
 const struct hf_revocation *
 policy_document_revocation(const struct policy_document *document,

@@ -10,11 +10,15 @@
 
 #include "api/fields.h"
 #include "api/wire.h"
+#include "arbiter/policy/announce.h"
 #include "core/record.h"
 
 #define EVERY hf_span_ms(1000)
 /* Less than a request may queue (admission.c). */
 #define AWAIT_LIMIT hf_span_ms(4000)
+/* An apply that has stamped a cluster, and not written its policy by then, has
+ * died. */
+#define STAMP_LIMIT hf_span_ms(20000)
 
 enum { POLICY_PATH_SIZE = 32 };
 
@@ -31,9 +35,16 @@ struct policy {
     bool has_new_revocations;
 
     /* A round reads the head, then all parts if it is new, and may write. */
-    enum { POLICY_IDLE, POLICY_HEAD, POLICY_PARTS, POLICY_WRITE } stage;
-    struct hf_request *serving; /* the request of this round, or NULL */
-    bool is_wanted;             /* begin the next one at once */
+    enum {
+        POLICY_IDLE,
+        POLICY_HEAD,
+        POLICY_PARTS,
+        POLICY_ANNOUNCE,
+        POLICY_WRITE
+    } stage;
+    struct announcement *announcement; /* of `next` */
+    struct hf_request *serving;        /* the request of this round, or NULL */
+    bool is_wanted;                    /* begin the next one at once */
     struct hf_time began_at;
     struct hf_time checked_at; /* `began_at` of the last round that has ended */
     struct hf_error trouble;   /* of that round; code OK: none */
@@ -48,6 +59,11 @@ struct policy {
     struct hf_buf text;
     struct hf_buf head;
 
+    /* The newest stamp that has been seen, and when to give up waiting for its
+     * policy. */
+    int64_t stamp_ms;
+    struct hf_time stamp_expires;
+
     struct hf_durable_file *file; /* NULL: there is no state file */
     int64_t ttl_max_ms;           /* see struct policy_document */
     int64_t saved_ttl_max_ms;     /* the same, of the arbiter's last run */
@@ -56,7 +72,7 @@ struct policy {
 };
 
 /* The first cluster of the coord tier has the policy. Both lists are sorted. */
-static const struct shard *home(const struct policy *policy)
+const struct shard *policy_home(const struct policy *policy)
 {
     for (size_t i = 0; i < policy->shards->count; i++) {
         const struct shard *shard = &policy->shards->at[i];
@@ -164,6 +180,8 @@ static void publish(struct policy *policy)
             MAX(policy->ttl_max_ms, current->classes[i].ttl_max_ms);
     }
     policy->classes.known.count = current->class_count;
+    policy->classes.known.at_ms = current->at_ms;
+    policy->classes.known.ttl_max_ms = policy_ttl_max_ms(policy);
 }
 
 /* Move all but the revocations of `from` into force, and clear it. */
@@ -234,7 +252,8 @@ static enum hf_err prepare(struct policy *policy, const char *by,
     if (read_files(policy, next, error))
         return error->code;
     next->version = current->version + 1;
-    next->at_ms = MAX(policy->context->wall.ns / 1000000, current->at_ms + 1);
+    next->at_ms = MAX(policy->context->wall.ns / 1000000,
+                      MAX(current->at_ms, policy->stamp_ms) + 1);
     snprintf(next->by, sizeof(next->by), "%s", by);
     if (policy_document_revoke(next, current->revocations,
                                current->revocation_count) < 0 ||
@@ -358,7 +377,7 @@ static void send(struct policy *policy, int stage, size_t action_count)
     if (writes)
         policy->request.expect = policy->identity;
     policy->stage = stage;
-    hf_service_aside(home(policy)->service, &policy->request,
+    hf_service_aside(policy_home(policy)->service, &policy->request,
                      policy->context->now);
 }
 
@@ -476,6 +495,58 @@ static bool is_behind(const struct policy *policy)
     return current->at_ms != policy->stored.at_ms;
 }
 
+/* The same rules under a later time, which ends the pause of a stamp. If its
+ * apply is still alive, the write of one of us fails. */
+static enum hf_err overtake_stamp(struct policy *policy, struct hf_error *error)
+{
+    if (encode(policy, &policy->current, error) ||
+        policy_document_decode(&policy->text, &policy->next, error))
+        return error->code;
+    policy->next.at_ms = policy->stamp_ms + 1;
+    return encode(policy, &policy->next, error)
+               ? error->code
+               : write_all(policy, &policy->next, error);
+}
+
+static bool has_stale_stamp(const struct policy *policy)
+{
+    return policy->current.version &&
+           policy->stamp_ms > policy->current.at_ms &&
+           hf_time_reached(policy->stamp_expires, policy->context->now);
+}
+
+static enum hf_err announce(struct policy *policy, bool is_dry,
+                            struct hf_error *error)
+{
+    policy->announcement =
+        announcement_new(policy->context, policy->shards, &policy->current,
+                         &policy->next, is_dry);
+    if (!policy->announcement)
+        return no_memory(error);
+    policy->stage = POLICY_ANNOUNCE;
+    return HF_ERR_OK;
+}
+
+static void go_on_announcing(struct policy *policy)
+{
+    struct hf_error error;
+
+    if (!announcement_step(policy->announcement, &error))
+        return;
+    if (error.code && announcement_has_stamped(policy->announcement)) {
+        policy->stamp_ms = MAX(policy->stamp_ms, policy->next.at_ms);
+        policy->stamp_expires = policy->context->now;
+        policy->is_wanted = true;
+    }
+    announcement_free(policy->announcement);
+    policy->announcement = NULL;
+    if (!error.code && policy->serving->in.policy.dry_run)
+        finish(policy, NULL);
+    else if (error.code || encode(policy, &policy->next, &error) ||
+             write_all(policy, &policy->next, &error))
+        finish(policy, &error);
+}
+
 /* The store was read: write to it, or finish. */
 static enum hf_err decide(struct policy *policy, struct hf_error *error)
 {
@@ -503,6 +574,12 @@ static enum hf_err decide(struct policy *policy, struct hf_error *error)
     }
     if (err)
         return err;
+    if (applies && document == &policy->next && policy->current.version)
+        return encode(policy, document, error)
+                   ? error->code
+                   : announce(policy, is_dry, error);
+    if (!request && has_stale_stamp(policy))
+        return overtake_stamp(policy, error);
     /* A revocation that waits for its round is written in its sender's name. */
     if (document == &policy->next ||
         (is_behind(policy) && (request || !policy->asked.first))) {
@@ -602,15 +679,32 @@ static enum hf_err take_answer(struct policy *policy, struct hf_error *error)
     return decide(policy, error);
 }
 
+/* A stamp says that there is a new policy, or soon will be. */
+static void note_stamps(struct policy *policy)
+{
+    for (size_t i = 0; i < policy->shards->count; i++) {
+        int64_t at_ms = hf_service_stamp(policy->shards->at[i].service).at_ms;
+
+        if (at_ms <= policy->stamp_ms)
+            continue;
+        policy->stamp_ms = at_ms;
+        policy->stamp_expires = hf_time_add(policy->context->now, STAMP_LIMIT);
+        policy->is_wanted |= at_ms > policy->current.at_ms;
+    }
+}
+
 struct hf_time policy_tick(struct policy *policy)
 {
     struct hf_error error;
     struct hf_time due;
 
-    if (policy->stage != POLICY_IDLE &&
-        !hf_service_has_aside(home(policy)->service) &&
+    note_stamps(policy);
+    if (policy->stage != POLICY_IDLE && policy->stage != POLICY_ANNOUNCE &&
+        !hf_service_has_aside(policy_home(policy)->service) &&
         take_answer(policy, &error))
         finish(policy, &error);
+    if (policy->stage == POLICY_ANNOUNCE)
+        go_on_announcing(policy);
     if (policy->is_unsaved || policy->is_saving)
         save(policy, !policy->context->is_on_etcd);
     if (policy->stage != POLICY_IDLE)
@@ -633,6 +727,7 @@ void policy_close(struct policy *policy)
     /* An arbiter that has failed to start may not be the owner of the file. */
     if (policy->began_at.ns)
         save(policy, true);
+    announcement_free(policy->announcement);
     hf_store_request_clear(&policy->request);
     policy_document_clear(&policy->current);
     policy_document_clear(&policy->stored);
@@ -685,7 +780,7 @@ bool policy_take(struct policy *policy, struct hf_request *request,
         request->kind != HF_REQUEST_POLICY_APPLY &&
         (request->kind != HF_REQUEST_EPOCH_ADVANCE ||
          !policy->context->is_on_etcd ||
-         (shard != home(policy) && policy->current.version)))
+         (shard != policy_home(policy) && policy->current.version)))
         return false;
     hf_request_push(&policy->asked, request);
     return true;
@@ -713,7 +808,7 @@ bool policy_must_wait(struct policy *policy, const struct hf_exchange *exchange)
                   : policy->checked_at.ns >= asked_at.ns) ||
         hf_time_reached(hf_time_add(since, AWAIT_LIMIT),
                         policy->context->now) ||
-        !shard_is_connected(home(policy)))
+        !shard_is_connected(policy_home(policy)))
         return false;
     kind = hf_wire_kind(exchange->request);
     if (kind == HF_REQUEST_COUNT ||
@@ -730,7 +825,7 @@ enum hf_err policy_need(const struct policy *policy, struct hf_error *error)
 
     if (policy->current.version)
         return HF_ERR_OK;
-    checks = shard_traits(home(policy))->checks;
+    checks = shard_traits(policy_home(policy))->checks;
     if (policy->trouble.code)
         *error = policy->trouble;
     else if (!policy->checked_at.ns)

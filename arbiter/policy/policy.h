@@ -48,6 +48,8 @@ struct hf_time policy_tick(struct policy *policy);
  * policy is closed; what they point to changes in place. */
 const struct policy_document *policy_current(const struct policy *policy);
 const struct hf_classes *policy_classes(const struct policy *policy);
+/* The shard that has the policy. */
+const struct shard *policy_home(const struct policy *policy);
 /* The longest TTL that a running job may have got from any policy so far. */
 int64_t policy_ttl_max_ms(const struct policy *policy);
 /* Is there a policy? Errors: SEALED, and those of the store. */

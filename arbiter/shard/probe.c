@@ -185,6 +185,19 @@ bool probe_take_answer(struct probe *probe, const struct hf_request *request)
     return true;
 }
 
+static bool is_overdue(const struct probe *probe)
+{
+    return probe->is_asked &&
+           hf_time_reached(hf_time_add(probe->asked_at, PATIENCE),
+                           probe->context->now);
+}
+
+bool probe_is_unanswered(const struct probe *probe)
+{
+    return is_overdue(probe) ||
+           probe->report.trouble.code == HF_ERR_UNAVAILABLE;
+}
+
 enum hf_err probe_check(const struct probe *probe, bool for_grants,
                         struct hf_error *why)
 {
@@ -193,9 +206,7 @@ enum hf_err probe_check(const struct probe *probe, bool for_grants,
 
     if (probe->context->is_draining)
         (void)hf_error_set(why, HF_ERR_UNAVAILABLE, "the arbiter is stopping");
-    else if (probe->is_asked &&
-             hf_time_reached(hf_time_add(probe->asked_at, PATIENCE),
-                             probe->context->now))
+    else if (is_overdue(probe))
         (void)hf_error_set(why, HF_ERR_UNAVAILABLE,
                            "the store does not answer");
     else if (!probe->report.has_answer)

@@ -7,6 +7,8 @@
 /* More than --operations allows, which leaves room for renewals and releases.
  */
 enum { OPS_MAX = 1000000 };
+/* Long enough for an election, and to find another member. */
+#define CONTACT_LIMIT hf_span_ms(3000)
 #define ANSWER_LIMIT hf_span_ms(10000)
 /* As long as a call to etcd may take: a late answer still saves a job. */
 #define RENEW_LIMIT hf_span_ms(30000)
@@ -39,6 +41,8 @@ enum hf_err shard_list_add(struct shard_list *shards,
     memcpy(options.session_key, setup->session_key,
            sizeof(options.session_key));
     shard->config = setup->config;
+    shard->connected_at =
+        context->platform->sys->steady(context->platform->sys);
     shard_label(&setup->config, shard->label);
     shard->service = hf_service_new(setup->store, classes, &options);
     if (!shard->service) {
@@ -64,11 +68,20 @@ void shard_list_close(struct shard_list *shards)
     shards->count = 0;
 }
 
+/* A silent connection stays open for a long time if no member is better. */
+static bool has_contact(const struct shard *shard)
+{
+    return shard_is_connected(shard) && (!shard_traits(shard)->is_connected ||
+                                         !probe_is_unanswered(shard->probe));
+}
+
 struct hf_request *shard_next_answer(struct shard *shard,
                                      const struct arbiter_context *context)
 {
     struct hf_request *request;
 
+    if (has_contact(shard))
+        shard->connected_at = context->now;
     do {
         request = hf_service_next(shard->service, context->now, context->wall);
     } while (request && (probe_take_answer(shard->probe, request) ||
@@ -93,4 +106,18 @@ bool shard_is_connected(const struct shard *shard)
     const struct hf_store_traits *traits = shard_traits(shard);
 
     return !traits->is_connected || traits->is_connected(traits->context);
+}
+
+enum hf_err shard_check_contact(const struct shard *shard, struct hf_time now,
+                                struct hf_error *error)
+{
+    const struct hf_error *trouble = &probe_report(shard->probe)->trouble;
+
+    if (has_contact(shard) ||
+        !hf_time_reached(hf_time_add(shard->connected_at, CONTACT_LIMIT), now))
+        return HF_ERR_OK;
+    return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                        "%sthis arbiter cannot reach etcd%s%s; ask another one",
+                        shard->label, trouble->code ? ": " : "",
+                        trouble->code ? trouble->text : "");
 }

@@ -19,6 +19,7 @@ struct shard {
     struct probe *probe;
     struct trail *trail;
     char label[SHARD_LABEL_SIZE];
+    struct hf_time connected_at; /* the last time that it was seen to be */
 };
 
 /* In the order of their names. */
@@ -65,5 +66,10 @@ const struct hf_store_traits *shard_traits(const struct shard *shard);
 /* False: etcd cannot be used at the moment, so the session key of the shard may
  * be outdated. */
 bool shard_is_connected(const struct shard *shard);
+/* Has the store been out of reach for some seconds? Then the arbiter does not
+ * answer for the store: its clients must ask another arbiter. Errors:
+ * UNAVAILABLE. */
+enum hf_err shard_check_contact(const struct shard *shard, struct hf_time now,
+                                struct hf_error *error);
 
 #endif

@@ -86,6 +86,7 @@ static int request_key(struct run *run)
         run_expect(run, false);
     memcpy(want.key, run->key, sizeof(want.key));
     want.wait_ms = wanted_ms(run);
+    want.naming = run->rules.naming;
     run->asked_at = run->now;
     if (limits_slots(run->options, &run->rules))
         return begin_slots(run);
@@ -269,6 +270,14 @@ static int wait_a_while(struct run *run)
     return number ? leave(run, number) : 0;
 }
 
+/* The class has changed between our look at its rules and our request for the
+ * key. */
+static bool has_outdated_rules(const struct run *run)
+{
+    return !run->slots.count &&
+           hf_session_error(run->session)->code == HF_ERR_OUTDATED;
+}
+
 int run_get_key(struct run *run, bool *is_held)
 {
     int status = 0;
@@ -305,7 +314,7 @@ int run_get_key(struct run *run, bool *is_held)
             status = wait_a_while(run);
             break;
         case HF_NEWS_FAILED:
-            if (!slots_may_retry(run))
+            if (!slots_may_retry(run) && !has_outdated_rules(run))
                 return fail_or_go_without(run, is_held);
             status = run_open_session(run);
             break;

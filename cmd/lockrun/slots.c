@@ -152,7 +152,8 @@ static bool may_wait(const struct run *run)
 static void send_request(struct run *run, struct turn *turn,
                          const char *why_busy)
 {
-    struct hf_session_want want = {.is_turn = turn != NULL};
+    struct hf_session_want want = {.is_turn = turn != NULL,
+                                   .naming = run->rules.naming};
 
     memcpy(want.key, run->key, sizeof(want.key));
     if (turn && may_wait(run))

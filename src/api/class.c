@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "base/fnv.h"
+
 #define BUILT_IN(word)                                                         \
     .name = word, .ttl_min_ms = 5000, .ttl_default_ms = 60000,                 \
     .ttl_max_ms = 600000, .wait_max_ms = INT64_C(86400000), .shared = true,    \
@@ -68,6 +70,16 @@ int64_t hf_waiver_end(const struct hf_waiver *waiver)
 }
 
 const char *const hf_quota_names[] = {"holds", "waiters", "rate"};
+
+uint32_t hf_class_naming(const struct hf_class *class)
+{
+    const uint8_t rest[] = {class->fleet, class->one_per_host,
+                            (uint8_t)(class->slots >> 8),
+                            (uint8_t) class->slots};
+    uint64_t hash = hf_fnv(HF_FNV_START, class->key, strlen(class->key) + 1);
+
+    return (uint32_t)hf_fnv(hash, rest, sizeof(rest)) | UINT32_C(1) << 31;
+}
 
 bool hf_class_has_quota(const struct hf_class *class)
 {

@@ -64,6 +64,8 @@ struct hf_class {
     char allow[HF_CLASS_WHO_SIZE];
     char operators[HF_CLASS_WHO_SIZE];
     char reserves[HF_CLASS_WHO_SIZE]; /* patterns of keys, in the same form */
+    /* Only in an arbiter's answer to DESCRIBE: hf_class_naming of the class. */
+    uint32_t naming;
 };
 
 /* The built-in classes differ only in scope: `default`, which applies if no
@@ -77,6 +79,10 @@ const struct hf_class *hf_class_built_in(const char *name);
 /* The longest minimum hold: hold_max, but at least hold_min and at most 24 h.
  */
 int64_t hf_class_keep_max_ms(const struct hf_class *class);
+
+/* A digest of the rules that say which keys a job of the class takes. Never 0.
+ */
+uint32_t hf_class_naming(const struct hf_class *class);
 
 bool hf_class_has_quota(const struct hf_class *class);
 

@@ -128,6 +128,7 @@ static const struct hf_field nothing[] = {HF_FIELD_END};
 #define DESCRIBE_in nothing
 #define SESSION_CLOSE_out nothing
 #define MIN_HOLD_out nothing
+#define WITHDRAW_out nothing
 #define MAP_SHOW_in SHOW_in
 #define SHOW_out LIST_out
 #define RELEASE_out LIST_out
@@ -152,6 +153,7 @@ static const struct hf_field DESCRIBE_out[] = {
     MEMBER("fails_open", out.rules.fails_open, BOOL, OPTIONAL),
     MEMBER("fenced", out.rules.fenced, BOOL, OPTIONAL),
     MEMBER("key", out.rules.key, TEXT, OPTIONAL),
+    MEMBER("naming", out.rules.naming, U32, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -229,6 +231,7 @@ static const struct hf_field ACQUIRE_in[] = {
                       hf_mode_names),
     MEMBER("wait_ms", in.acquire.wait_ms, I64, OPTIONAL),
     MEMBER("grant", in.acquire.grant, HEX, OPTIONAL),
+    MEMBER("naming", in.acquire.naming, U32, OPTIONAL),
     WHO(struct hf_request, in.acquire.holder.),
     HF_FIELD_END,
 };
@@ -280,6 +283,8 @@ static const struct hf_field RELEASE_in[] = {
     RESULT(struct hf_request, in.hold.result.),
     HF_FIELD_END,
 };
+
+static const struct hf_field WITHDRAW_in[] = {SECRET, HOLD, HF_FIELD_END};
 
 static const struct hf_field NOT_STARTED_in[] = {
     CLASS,
@@ -461,6 +466,7 @@ static const struct hf_field EPOCH_SHOW_out[] = {
     MEMBER("failed_check", out.epoch.checks.failed, TEXT, OPTIONAL),
     MEMBER("witness_here", out.epoch.checks.witness_here, U32, OPTIONAL),
     MEMBER("witness_sealer", out.epoch.checks.witness_sealer, U32, OPTIONAL),
+    MEMBER("arbiters_unheard", out.epoch.checks.unheard, U32, OPTIONAL),
     MEMBER("members", out.epoch.checks.members, U32, OPTIONAL),
     MEMBER("members_agree", out.epoch.checks.members_agree, U32, OPTIONAL),
     MEMBER("has_state_file", out.epoch.checks.has_state_file, BOOL, OPTIONAL),

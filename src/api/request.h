@@ -100,6 +100,7 @@ enum {
     HF_PERSON_SIZE = 65,
     HF_FORCE_ID_SIZE = 9, /* 8 hex, NUL */
     HF_FORCE_DIGITS_SIZE = 7,
+    HF_WITHDRAWN_MS = 1200000, /* longer than TCP sends a packet again */
     HF_FORCE_OPEN_MS = 600000, /* how long a request waits for its approval */
     HF_CURSOR_SIZE = HF_KEY_SIZE + 2 + 2 * HF_GRANT_ID_SIZE, /* api/page.h */
     HF_AUDIT_LINEAGE_SIZE = 33,
@@ -337,6 +338,10 @@ struct hf_open_out {
     int state_fd;           /* -1 if there is none; owned by the store */
 };
 
+struct hf_close_in {
+    bool unless_adopted; /* see core/op_session.c; not on the wire */
+};
+
 struct hf_job_in {
     enum hf_lease_phase phase;
     struct hf_lease_left left; /* with the phase LEFT */
@@ -363,6 +368,9 @@ struct hf_acquire_in {
     uint8_t grant[HF_GRANT_ID_SIZE];
     /* The client sets host, pid, pid_namespace, program and note. */
     struct hf_holder holder;
+    /* Unless 0: `naming` of the rules by which the client has chosen the
+     * key. */
+    uint32_t naming;
     /* Set `blockers` and `position` also when the wait begins. */
     bool tell_early;
     bool has_succeeded; /* EXPECT: a run has just done so */
@@ -382,7 +390,8 @@ struct hf_acquire_out {
     bool is_repeat; /* it was granted before; only known to the service */
 };
 
-/* RELEASE and MIN_HOLD: one hold of `key`; see hf_request_set_hold. */
+/* RELEASE and MIN_HOLD: one hold of `key`; see hf_request_set_hold. WITHDRAW:
+ * the grant id and mode of an ACQUIRE, and the token that it has got, or 0. */
 struct hf_hold_in {
     enum hf_mode mode;
     uint8_t grant[HF_GRANT_ID_SIZE];
@@ -656,6 +665,7 @@ struct hf_request {
     union {
         struct hf_hold_in hold; /* the largest first, for initializers */
         struct hf_open_in open;
+        struct hf_close_in close;
         struct hf_job_in job;
         struct hf_acquire_in acquire;
         struct hf_renew_in renew;
@@ -680,7 +690,8 @@ struct hf_request {
     bool is_overdue;
     uint8_t over; /* FAILED with QUOTA: enum hf_quota_kind; not on the wire */
     bool is_near_quota; /* so a large namespace was counted; not on the wire */
-    hf_lease_id min_hold_lease; /* MIN_HOLD that is DONE; not on the wire */
+    /* The lease of a MIN_HOLD or WITHDRAW that is DONE; not on the wire. */
+    hf_lease_id fixed_lease;
     /* When the request behind this answer was sent. A local deadline is counted
      * from then. */
     struct hf_time sent_at;

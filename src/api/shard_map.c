@@ -158,7 +158,7 @@ enum hf_err hf_map_check(const struct hf_map_config *config,
 {
     if (config->name[0] && record->name[0] &&
         strcmp(config->name, record->name) != 0)
-        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+        return hf_error_set(error, HF_ERR_SUSPENDED,
                             "the addresses of cluster %s lead to cluster %s; "
                             "correct the setting \"clusters\" of the arbiter",
                             config->name, record->name);
@@ -167,7 +167,7 @@ enum hf_err hf_map_check(const struct hf_map_config *config,
          hf_map_is_same(&config->map, &record->next)))
         return HF_ERR_OK;
     return hf_error_set(
-        error, HF_ERR_UNAVAILABLE,
+        error, HF_ERR_SUSPENDED,
         "this arbiter has another shard map (%s) than the cluster (%s); "
         "compare them with lockctl cluster move --dry-run",
         hf_map_digest(&config->map).text, hf_map_digest(&record->map).text);

@@ -102,7 +102,7 @@ bool hf_map_gains(const struct hf_map *from, const struct hf_map *to,
 
 /* May the key get new holders and waiters in the cluster with this record? */
 bool hf_map_admits(const struct hf_map_record *record, const char *key);
-/* May an arbiter with `config` serve the cluster? Errors: UNAVAILABLE. */
+/* May an arbiter with `config` serve the cluster? Errors: SUSPENDED. */
 enum hf_err hf_map_check(const struct hf_map_config *config,
                          const struct hf_map_record *record,
                          struct hf_error *error);

@@ -19,7 +19,8 @@ static int status_of(enum hf_err code)
         [HF_ERR_QUOTA] = 429,    [HF_ERR_UNAVAILABLE] = 503,
         [HF_ERR_SEALED] = 503,   [HF_ERR_OVERLOADED] = 503,
         [HF_ERR_NOMEM] = 503,    [HF_ERR_NOSPACE] = 503,
-        [HF_ERR_DAMAGED] = 503,
+        [HF_ERR_DAMAGED] = 503,  [HF_ERR_SUSPENDED] = 503,
+        [HF_ERR_OUTDATED] = 422, [HF_ERR_BUSY] = 422, /* of a policy apply */
     };
 
     return statuses[code] ? statuses[code] : 500;

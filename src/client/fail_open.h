@@ -8,6 +8,15 @@
 
 #include "client/session.h"
 
+/* What an error means for such a class. Each refusal that an arbiter has chosen
+ * is a "no"; only the absence of an answer from a quorum opens the class. */
+enum hf_failure {
+    HF_FAILURE_NOBODY_DECIDES,
+    HF_FAILURE_NO,
+    HF_FAILURE_NO_FOR_GOOD /* and the host forgets that the class is open */
+};
+enum hf_failure hf_failure_of(enum hf_err code);
+
 /* The session has failed before it had the key. May the job of an open class
  * start all the same? `has_seen_holder`: the session was told of somebody who
  * holds the key or waits for it. */

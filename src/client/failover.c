@@ -8,17 +8,21 @@
 static const struct hf_http_request probe = {.method = "GET",
                                              .target = "/healthz"};
 
-static void clear_call(struct hf_http_client *http, struct hf_http_call *call)
+static void drop_call(struct hf_failover *failover, size_t slot)
 {
-    if (call->conn)
-        http->ops->cancel(http, call);
+    struct hf_http_call *call = &failover->calls[slot];
+
+    if (call->conn) {
+        failover->stray_copies += call->is_sent && call->request != &probe;
+        failover->http->ops->cancel(failover->http, call);
+    }
     hf_buf_clear(&call->answer);
 }
 
 void hf_failover_clear(struct hf_failover *failover)
 {
     for (size_t i = 0; i < HF_RETRY_SLOTS; i++)
-        clear_call(failover->http, &failover->calls[i]);
+        drop_call(failover, i);
     for (size_t i = 0; i < failover->http->endpoints.count; i++)
         failover->causes[i].code = HF_ERR_OK;
     failover->answer = NULL;
@@ -51,7 +55,7 @@ static void send_attempt(struct hf_failover *failover, size_t slot,
 {
     struct hf_http_call *call = &failover->calls[slot];
 
-    clear_call(failover->http, call);
+    drop_call(failover, slot);
     *call = (struct hf_http_call){
         .request = failover->is_probing ? &probe : &failover->request,
         .address = failover->retry.attempts[slot].address,
@@ -125,6 +129,7 @@ static bool take_call(struct hf_failover *failover, size_t slot,
         failover->sent_at = failover->retry.attempts[slot].sent_at;
         return true;
     }
+    failover->stray_copies += outcome == PERHAPS_DONE && !failover->is_probing;
     /* An overloaded arbiter may also drop connections. */
     if (call->status || !is_refusal(cause))
         *cause = call->error;

@@ -25,8 +25,11 @@ struct hf_failover {
     /* The result: an answer, valid until the next begin or clear; or NULL. */
     const struct hf_http_call *answer;
     struct hf_time sent_at; /* of the attempt that was answered */
-    bool is_unsettled;      /* with at_most_once: it may have been done */
-    bool is_timed_out;      /* the timeout of `plan` has passed */
+    /* Attempts that were sent, and may still take effect. hf_failover_clear
+     * adds those that it cancels; nothing resets it. */
+    unsigned int stray_copies;
+    bool is_unsettled; /* with at_most_once: it may have been done */
+    bool is_timed_out; /* the timeout of `plan` has passed */
 
     bool is_probing;
     struct hf_retry retry;

@@ -229,21 +229,54 @@ static void remote_submit(struct hf_transport *transport,
     advance(remote, trip, now);
 }
 
-/* Leave the queue, or let go of what was granted just now. */
-static void leave(struct remote *remote, struct trip *trip, struct hf_time now)
+/* Send a RELEASE or WITHDRAW with the grant id of this ACQUIRE, and wait
+ * briefly. */
+static void tell_about(struct remote *remote, struct trip *trip,
+                       enum hf_request_kind kind, uint64_t token,
+                       struct hf_time now)
 {
     struct hf_request *acquire = trip->request;
-    struct hf_hold_ref hold = {.mode = acquire->in.acquire.mode};
-    struct hf_request release = {.kind = HF_REQUEST_RELEASE};
+    struct hf_hold_ref hold = {.mode = acquire->in.acquire.mode,
+                               .token = token};
+    struct hf_request message = {.kind = kind};
 
     memcpy(hold.key, acquire->key, sizeof(hold.key));
     memcpy(hold.grant, acquire->in.acquire.grant, sizeof(hold.grant));
-    hf_request_set_hold(&release, &hold);
-    hf_failover_clear(&trip->failover);
-    trip->request = &release;
+    hf_request_set_hold(&message, &hold);
+    if (kind == HF_REQUEST_WITHDRAW)
+        memcpy(message.secret, remote->secret, sizeof(message.secret));
+    trip->request = &message;
     if (!encode(trip, now))
         remote->http->ops->tell(remote->http, &trip->failover.request);
     trip->request = acquire;
+}
+
+/* Leave the queue, or let go of what was granted just now. The arbiter that has
+ * the request can do that by itself. */
+static void leave(struct remote *remote, struct trip *trip, struct hf_time now)
+{
+    hf_failover_clear(&trip->failover);
+    tell_about(remote, trip, HF_REQUEST_RELEASE, 0, now);
+    if (trip->failover.stray_copies > 1)
+        tell_about(remote, trip, HF_REQUEST_WITHDRAW, 0, now);
+}
+
+/* An ACQUIRE has its answer, but other copies of it may still be on their way.
+ */
+static void bar_copies(struct remote *remote, struct trip *trip,
+                       struct hf_time now)
+{
+    const struct hf_request *request = trip->request;
+    bool has_arbiter = trip->failover.answer != NULL;
+
+    hf_failover_clear(&trip->failover);
+    if (!has_arbiter || !trip->failover.stray_copies)
+        return;
+    tell_about(remote, trip, HF_REQUEST_WITHDRAW,
+               request->answer == HF_ANSWER_GRANTED ? request->out.acquire.token
+                                                    : 0,
+               now);
+    trip->request->answered_at = remote->sys->steady(remote->sys);
 }
 
 static void remote_cancel(struct hf_transport *transport,
@@ -329,6 +362,8 @@ static void advance(struct remote *remote, struct trip *trip,
         }
         return;
     } while (!take_result(trip, now));
+    if (request->kind == HF_REQUEST_ACQUIRE)
+        bar_copies(remote, trip, now);
     learn(remote, request);
     trip_free(remote, trip);
     hf_request_push(&remote->answered, request);

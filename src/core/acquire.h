@@ -18,6 +18,7 @@ enum hf_acquire_state {
     HF_ACQUIRE_LOOK,    /* take the key if it is our turn, otherwise read */
     HF_ACQUIRE_LEAVE,   /* delete our row from the queue */
     HF_ACQUIRE_SETTLE,  /* make a late grant impossible, and read */
+    HF_ACQUIRE_ADOPT,   /* take over the session of an earlier copy */
     HF_ACQUIRE_ORPHAN   /* granted after the client has gone: release it */
 };
 
@@ -44,6 +45,9 @@ void hf_acquire_reads(struct hf_op *op, enum hf_side side);
 void hf_acquire_see(const struct hf_op *op, struct hf_acquire_seen *seen);
 /* Add the conditions that the epoch and session records are unchanged. */
 void hf_acquire_guard(struct hf_op *op);
+/* A condition for whatever puts the first record of a grant; see op_withdraw.c.
+ */
+void hf_acquire_unless_withdrawn(struct hf_op *op);
 /* A condition for every grant. A copy of the request may have got the share
  * already; putting it again would take it off the lease of a running job. */
 void hf_acquire_spare_share(struct hf_op *op);

@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/siphash.h"
 #include "base/time.h"
+#include "core/stamp.h"
 #include "store/store.h"
 
 struct hf_core;
@@ -55,6 +56,10 @@ struct hf_core_options {
 struct hf_core_classes {
     const struct hf_class *const *list;
     size_t count;
+    /* Only in a shared service: */
+    int64_t at_ms; /* of the policy that they are from; see core/stamp.h */
+    int64_t
+        ttl_max_ms; /* the longest that this or an earlier policy has allowed */
 };
 
 enum hf_input_kind {
@@ -105,6 +110,8 @@ enum hf_err hf_core_step(struct hf_core *core, const struct hf_input *input,
  * it.
  */
 const char *hf_core_trace(struct hf_core *core);
+/* As of the last read of the epoch record. */
+struct hf_stamp hf_core_stamp(const struct hf_core *core);
 /* Did a shared service on this store open the session of the request, for its
  * identity? */
 bool hf_core_has_session(const struct hf_core *core,

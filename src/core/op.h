@@ -303,6 +303,10 @@ struct hf_acquire {
     uint8_t ahead_count;                           /* rows ahead of ours */
     uint8_t ahead[HF_AHEAD_MAX][HF_GRANT_ID_SIZE]; /* whose, oldest first */
     char rows[HF_AHEAD_MAX][HF_PATH_SIZE]; /* their paths, in a transaction */
+    char withdrawn[HF_PATH_SIZE];          /* the same; see op_withdraw.c */
+    /* While it adopts the grant of another session. */
+    struct hf_session_ref adopted;
+    uint64_t adopted_revision;
 };
 
 struct hf_release {
@@ -388,6 +392,17 @@ struct hf_op {
         } keep;
         int64_t open_ttl_ms; /* as asked for; a store may give more */
         struct {
+            hf_lease_id lease;
+            char adopted[HF_PATH_SIZE];
+            char abandoned[HF_PATH_SIZE];
+        } close;
+        struct {
+            hf_lease_id lease;
+            unsigned retries;
+            uint8_t grant[HF_GRANT_ID_SIZE];
+            char path[HF_PATH_SIZE];
+        } withdraw;
+        struct {
             struct hf_value value;
             char path[HF_PATH_SIZE];
             unsigned retries;
@@ -423,7 +438,8 @@ struct hf_op {
             struct hf_epoch_record record;
             struct hf_store_identity identity;
             uint64_t revision;
-            int64_t longest_ms;
+            int64_t longest_ms; /* of the leases that the store has */
+            struct hf_time leases_end;
             size_t next;
             size_t count;
             hf_lease_id *leases;
@@ -455,6 +471,7 @@ struct hf_seal {
     bool failed;               /* it could not be read; see `why` */
     struct hf_map_record map;  /* read together with the epoch */
     struct hf_freezes freezes; /* the same */
+    struct hf_stamp stamp;     /* of the epoch record */
 };
 
 enum { HF_REVOKED_MAX = 32 };
@@ -576,6 +593,7 @@ void hf_policy_name_session(const struct hf_op *op, hf_lease_id lease,
  * it, so nobody may choose that of somebody else.
  */
 void hf_policy_name_grant(const struct hf_op *op,
+                          const uint8_t asked[HF_GRANT_ID_SIZE],
                           uint8_t grant[HF_GRANT_ID_SIZE]);
 /* Put into a record what the transport knows about the client. */
 void hf_policy_name_holder(const struct hf_op *op, struct hf_holder *who);
@@ -584,6 +602,14 @@ void hf_policy_mark_foreign(const struct hf_op *op, struct hf_records *records);
 /* Was this session opened with the identity and secret of the request? Always
  * true in a service that is not shared. */
 bool hf_policy_owns(const struct hf_op *op, const char *session);
+/* Has a shared service opened this session before the epoch that the core
+ * knows? */
+bool hf_policy_is_of_earlier_epoch(const struct hf_core *core,
+                                   const char *session);
+/* Has it therefore ended? A store that keeps its own epoch can raise that and
+ * keep its sessions, so there the record of the session tells. */
+bool hf_policy_has_outlived_epoch(const struct hf_core *core,
+                                  const char *session);
 /* Is the client a known person? May that person ask for this force-release,
  * or approve it? False: the operation has failed and ended. */
 bool hf_policy_allows_person(struct hf_op *op);

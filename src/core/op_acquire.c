@@ -14,6 +14,7 @@
 #include "core/acquire.h"
 
 enum { RETRIES_MAX = 12 };
+#define ADOPT_AGAIN hf_span_ms(100)
 enum {
     READ_EPOCH,
     READ_SESSION,
@@ -33,8 +34,10 @@ void hf_acquire_move(struct hf_op *op, enum hf_acquire_state to)
     static const unsigned moves[] = {
         [HF_ACQUIRE_START] =
             TO(START) | TO(READ) | TO(TRY) | TO(ENQUEUE) | TO(LOOK) | TO(LEAVE),
-        [HF_ACQUIRE_READ] = TO(START) | TO(TRY) | TO(SETTLE) | TO(ORPHAN),
-        [HF_ACQUIRE_TRY] = TO(START) | TO(SETTLE) | TO(ORPHAN),
+        [HF_ACQUIRE_READ] =
+            TO(START) | TO(TRY) | TO(SETTLE) | TO(ORPHAN) | TO(ADOPT),
+        [HF_ACQUIRE_TRY] = TO(START) | TO(SETTLE) | TO(ORPHAN) | TO(ADOPT),
+        [HF_ACQUIRE_ADOPT] = TO(START) | TO(ORPHAN),
         [HF_ACQUIRE_ENQUEUE] = TO(START) | TO(SETTLE) | TO(LEAVE),
         [HF_ACQUIRE_LOOK] = TO(START) | TO(SETTLE) | TO(LEAVE) | TO(ORPHAN),
         [HF_ACQUIRE_LEAVE] = TO(LEAVE) | TO(ORPHAN),
@@ -113,6 +116,16 @@ void hf_acquire_guard(struct hf_op *op)
         hf_txn_if_absent(&op->txn, op->paths.session);
 }
 
+void hf_acquire_unless_withdrawn(struct hf_op *op)
+{
+    struct hf_acquire *acquire = &op->u.acquire;
+
+    if (!op->core->options.is_shared)
+        return;
+    hf_path_of_withdrawal(acquire->withdrawn, acquire->grant);
+    hf_txn_if_absent(&op->txn, acquire->withdrawn);
+}
+
 void hf_acquire_spare_share(struct hf_op *op)
 {
     if (op->u.acquire.mode == HF_SHARED)
@@ -181,7 +194,7 @@ static bool prepare(struct hf_op *op)
     acquire->until =
         hf_time_add(op->core->now, hf_span_ms(request->in.acquire.wait_ms));
     acquire->since_wall_ms = op->core->wall.ns / 1000000;
-    hf_policy_name_grant(op, acquire->grant);
+    hf_policy_name_grant(op, request->in.acquire.grant, acquire->grant);
     holder->version = HF_RECORD_VERSION;
     holder->mode = (int)request->in.acquire.mode;
     hf_policy_name_holder(op, holder);
@@ -230,6 +243,10 @@ static void send_grant(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
+    if (hf_policy_has_outlived_epoch(op->core, acquire->session.id)) {
+        hf_acquire_lost(op);
+        return;
+    }
     if (!hf_policy_allows_here(op) || !hf_acquire_encode(op))
         return;
     /* Now, because the watch may show the record before the answer comes. */
@@ -243,6 +260,7 @@ static void send_grant(struct hf_op *op)
     if (acquire->mode == HF_EXCLUSIVE)
         hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
     hf_txn_if_prefix_absent(&op->txn, op->paths.waits);
+    hf_acquire_unless_withdrawn(op);
     if (grant_puts_session(op))
         hf_acquire_put_session(op, HF_THEN);
     hf_txn_put(&op->txn, HF_THEN, hf_acquire_mine(op),
@@ -272,7 +290,9 @@ void hf_acquire_go(struct hf_op *op)
     }
     if (!hf_seal_need(op))
         return;
-    if (acquire->wait_revision)
+    if (hf_policy_has_outlived_epoch(op->core, acquire->session.id))
+        hf_acquire_lost(op);
+    else if (acquire->wait_revision)
         hf_wait_look(op);
     else if (acquire->waits)
         hf_wait_enqueue(op);
@@ -328,6 +348,8 @@ static const char *why_granted(const struct hf_op *op)
         return "its holder passed it on at the last moment";
     case HF_ACQUIRE_SETTLE:
         return "the store had not confirmed it, but did it";
+    case HF_ACQUIRE_ADOPT:
+        return "an earlier copy of the request has got it";
     case HF_ACQUIRE_START:
     case HF_ACQUIRE_READ:
     case HF_ACQUIRE_ENQUEUE:
@@ -368,7 +390,8 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
     memcpy(request->out.acquire.grant, acquire->grant,
            sizeof(request->out.acquire.grant));
     request->out.acquire.waited = acquire->waits;
-    request->out.acquire.is_repeat = op->state == HF_ACQUIRE_READ;
+    request->out.acquire.is_repeat =
+        op->state == HF_ACQUIRE_READ || op->state == HF_ACQUIRE_ADOPT;
     acquire->has_key = true;
     if (op->core->options.is_shared && op->state == HF_ACQUIRE_TRY &&
         op->txn.branch.held)
@@ -479,25 +502,67 @@ bool hf_acquire_refused(struct hf_op *op, const struct hf_store_request *store)
     return false;
 }
 
-/*
- * The client repeats a request whose answer it did not get. If that was in
- * another session, it needs the one that has the hold. Returns the revision of
- * the grant, or 0.
- */
-static uint64_t granted_before(struct hf_op *op,
+/* The arbiter that opened the other session takes the key back if it cannot
+ * deliver it. These two records decide who was first; see op_session.c. */
+static void adopt(struct hf_op *op, const struct hf_record *hold,
+                  const char *session)
+{
+    struct hf_acquire *acquire = &op->u.acquire;
+
+    acquire->adopted =
+        (struct hf_session_ref){.lease = hold->lease, .was_unsure = true};
+    memcpy(acquire->adopted.id, session, sizeof(acquire->adopted.id));
+    acquire->adopted_revision = hold->changed;
+    hf_path_of(acquire->rows[0], "abandoned", acquire->adopted.id);
+    hf_path_of(acquire->rows[1], "adopted", acquire->adopted.id);
+    hf_txn_begin(&op->txn);
+    op->txn.send.store.expect = op->core->seal.identity;
+    hf_txn_if_unchanged(&op->txn, hf_acquire_mine(op),
+                        acquire->adopted_revision);
+    hf_txn_if_absent(&op->txn, acquire->rows[0]);
+    hf_txn_put(&op->txn, HF_THEN, acquire->rows[1], "{}", 2,
+               acquire->adopted.lease);
+    hf_acquire_move(op, HF_ACQUIRE_ADOPT);
+    hf_op_send(op, &op->txn.send);
+}
+
+static void adopted(struct hf_op *op)
+{
+    struct hf_acquire *acquire = &op->u.acquire;
+    const struct hf_store_request *store = &op->txn.send.store;
+
+    if (store->outcome == HF_OUTCOME_FAILED) {
+        hf_op_fail_with(op, &store->error);
+    } else if (store->outcome == HF_OUTCOME_COMMITTED && op->txn.branch.held &&
+               !hf_policy_has_outlived_epoch(op->core, acquire->adopted.id)) {
+        acquire->session = acquire->adopted;
+        hf_acquire_granted(op, acquire->adopted_revision);
+    } else if (++acquire->retries > RETRIES_MAX || !op->request) {
+        hf_op_fail(op, HF_ERR_SUSPENDED,
+                   "an earlier copy of the request has the key, and is giving "
+                   "it back; try again");
+    } else {
+        hf_acquire_move(op, HF_ACQUIRE_START);
+        hf_op_wake_at(op, hf_time_add(op->core->now, ADOPT_AGAIN));
+    }
+}
+
+/* The client may repeat a request whose answer it did not get. If that was in
+ * another session, it needs the one that has the hold. False: nothing was
+ * granted before. */
+static bool take_earlier_grant(struct hf_op *op,
                                const struct hf_acquire_seen *seen)
 {
-    struct hf_session_ref *session = &op->u.acquire.session;
     struct hf_holder who;
     const struct hf_record *found = find_grant(op, seen, &who);
 
     if (!found || !hf_policy_owns(op, who.session))
-        return 0;
-    if (strcmp(who.session, session->id) != 0) {
-        *session = (struct hf_session_ref){.lease = found->lease};
-        memcpy(session->id, who.session, sizeof(who.session));
-    }
-    return found->changed;
+        return false;
+    if (strcmp(who.session, op->u.acquire.session.id) == 0)
+        hf_acquire_granted(op, found->changed);
+    else
+        adopt(op, found, who.session);
+    return true;
 }
 
 /* A session that waited for its own hold would wait for ever. */
@@ -515,7 +580,6 @@ static void tried(struct hf_op *op)
     struct hf_acquire *acquire = &op->u.acquire;
     struct hf_store_request *store = &op->txn.send.store;
     struct hf_acquire_seen seen;
-    uint64_t revision;
 
     if (hf_acquire_refused(op, store))
         return;
@@ -536,11 +600,8 @@ static void tried(struct hf_op *op)
     hf_acquire_see(op, &seen);
     if (hf_acquire_stale(op, &seen))
         return;
-    revision = granted_before(op, &seen);
-    if (revision) {
-        hf_acquire_granted(op, revision);
+    if (take_earlier_grant(op, &seen))
         return;
-    }
     if (op->state == HF_ACQUIRE_TRY &&
         acquire->epoch_revision != op->core->seal.revision) {
         /* It compared an older epoch record, so the key may well be free. */
@@ -703,6 +764,9 @@ static void acquire_answer(struct hf_op *op, struct hf_send *send)
     case HF_ACQUIRE_SETTLE:
         settled(op);
         break;
+    case HF_ACQUIRE_ADOPT:
+        adopted(op);
+        break;
     case HF_ACQUIRE_ORPHAN:
         orphan_answer(op);
         break;
@@ -724,7 +788,7 @@ static void acquire_gone(struct hf_op *op)
 const struct hf_op_kind hf_op_acquire = {
     .name = "ACQUIRE",
     .size = sizeof(struct hf_acquire),
-    .unset = sizeof(((struct hf_acquire *)0)->rows),
+    .unset = sizeof(struct hf_acquire) - offsetof(struct hf_acquire, rows),
     .start = acquire_start,
     .answer = acquire_answer,
     .timer = hf_acquire_go,

@@ -9,6 +9,7 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/hex.h"
 #include "core/op.h"
@@ -16,6 +17,7 @@
 enum { START, READ, SEAL, LEASES, PAUSE, WAITING, ADVANCE };
 enum { READ_EPOCH, READ_SESSIONS };
 enum { RETRIES_MAX = 5 };
+#define LOOK_EVERY hf_span_ms(1000)
 
 static bool ignores_leases(const struct hf_op *op)
 {
@@ -57,6 +59,11 @@ static bool tell(struct hf_op *op)
     bool keeps_epoch = op->core->options.traits.keeps_epoch;
     struct hf_error error;
 
+    /* An arbiter asks every few seconds, so what it knows is never much older.
+     */
+    if (op->core->options.is_shared && found &&
+        found->changed != op->core->seal.revision)
+        hf_seal_forget(op->core);
     if (!found) {
         info->sealed = !keeps_epoch;
         return true;
@@ -128,14 +135,22 @@ static bool choose(struct hf_op *op)
     return true;
 }
 
-/* How long holders may rely on leases that the store has lost. */
+/* How long holders may rely on leases that the store has lost. If some arbiter
+ * cannot be asked, those may be as long as the policy allows. */
 static int64_t lost_leases_ms(const struct hf_core *core)
 {
     const struct hf_time *end = core->options.traits.lost_leases_end;
+    const struct hf_store_checks *checks = core->options.traits.checks;
+    int64_t allowed_ms = core->classes->ttl_max_ms;
+    struct hf_time until = end ? *end : core->now;
 
-    return !end || hf_time_reached(*end, core->now)
+    if (checks && checks->unheard)
+        until = hf_time_max(
+            until, hf_time_add(checks->sealed_at,
+                               hf_span_ms(allowed_ms + allowed_ms / 100)));
+    return hf_time_reached(until, core->now)
                ? 0
-               : hf_time_since(*end, core->now).ns / 1000000 + 1;
+               : hf_time_since(until, core->now).ns / 1000000 + 1;
 }
 
 static void next_lease(struct hf_op *op);
@@ -148,7 +163,7 @@ static void gather_leases(struct hf_op *op)
     if (!op->core->options.traits.shows_all_leases)
         page = *hf_txn_list_of(&op->txn, READ_SESSIONS);
     if (!op->u.epoch.after[0])
-        op->u.epoch.longest_ms = lost_leases_ms(op->core);
+        op->u.epoch.longest_ms = 0;
     if (!hf_range_goes_on(&page, op->u.epoch.after, HF_PATH_SIZE))
         op->u.epoch.after[0] = '\0';
     free(op->u.epoch.leases);
@@ -176,7 +191,10 @@ static void next_lease(struct hf_op *op)
         return;
     }
     if (op->u.epoch.next == op->u.epoch.count) {
-        op->request->out.epoch.longest_lease_ms = op->u.epoch.longest_ms;
+        op->request->out.epoch.longest_lease_ms =
+            MAX(op->u.epoch.longest_ms, lost_leases_ms(op->core));
+        op->u.epoch.leases_end =
+            hf_time_add(op->core->now, hf_span_ms(op->u.epoch.longest_ms));
         if (op->kind == &hf_op_epoch_show) {
             hf_op_finish(op, HF_ANSWER_DONE);
         } else {
@@ -265,15 +283,20 @@ static void advance(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
+/* An arbiter that comes back meanwhile can make the wait longer or shorter. */
 static void wait_or_advance(struct hf_op *op)
 {
-    if (op->request->in.advance.now || op->u.epoch.longest_ms <= 0) {
+    struct hf_time now = op->core->now;
+    struct hf_time until =
+        hf_time_max(op->u.epoch.leases_end,
+                    hf_time_add(now, hf_span_ms(lost_leases_ms(op->core))));
+
+    if (op->request->in.advance.now || hf_time_reached(until, now)) {
         advance(op);
         return;
     }
     op->state = WAITING;
-    hf_op_wake_at(
-        op, hf_time_add(op->core->now, hf_span_ms(op->u.epoch.longest_ms)));
+    hf_op_wake_at(op, hf_time_min(until, hf_time_add(now, LOOK_EVERY)));
 }
 
 /* A store that does not keep its epoch gets its first record from an operator,
@@ -399,7 +422,7 @@ static void epoch_answer(struct hf_op *op, struct hf_send *send)
 static void epoch_timer(struct hf_op *op)
 {
     if (op->state == WAITING)
-        advance(op);
+        wait_or_advance(op);
     else if (op->state == PAUSE)
         read_all(op);
 }

@@ -141,7 +141,7 @@ static void was_put(struct hf_op *op)
         not_held(op);
         return;
     }
-    op->request->min_hold_lease = op->u.keep.lease;
+    op->request->fixed_lease = op->u.keep.lease;
     hf_op_finish(op, HF_ANSWER_DONE);
 }
 

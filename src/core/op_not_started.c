@@ -28,7 +28,7 @@ static void start(struct hf_op *op)
     hf_policy_name_holder(op, &info.who);
     memcpy(info.who.class_name, request->class_name,
            sizeof(info.who.class_name));
-    hf_policy_name_grant(op, info.who.grant);
+    hf_policy_name_grant(op, op->request->in.acquire.grant, info.who.grant);
     hf_since_now(op->core, &info.who);
     if (hf_last_run_encode(NULL, &info, value)) {
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");

@@ -68,6 +68,11 @@ static void renew_start(struct hf_op *op)
         request->in.renew.holds[i].is_held = false;
     if (!hf_seal_need(op))
         return;
+    if (hf_policy_has_outlived_epoch(op->core, request->session.id)) {
+        hf_trace(op, "lost: the epoch has been advanced");
+        hf_op_finish(op, HF_ANSWER_LOST);
+        return;
+    }
     if (find_revoked(op))
         look(op, LOOK_FIRST);
     else
@@ -165,7 +170,9 @@ static void looked(struct hf_op *op)
         begin_again(op);
         return;
     }
-    if (!session && request->session.revision != 0) {
+    if (!session &&
+        (request->session.revision != 0 ||
+         hf_policy_is_of_earlier_epoch(op->core, request->session.id))) {
         hf_trace(op, "lost: the session record is gone");
         hf_op_finish(op, HF_ANSWER_LOST);
         return;

@@ -25,7 +25,8 @@ static void open_start(struct hf_op *op)
     const struct hf_class *class = hf_policy_class(op);
     const struct hf_open_in *in = &op->request->in.open;
 
-    if (!class)
+    /* The id of the session names its epoch. */
+    if (!class || (op->core->options.is_shared && !hf_seal_known(op)))
         return;
     op->u.open_ttl_ms = in->ttl_ms ? in->ttl_ms : class->ttl_default_ms;
     lease_begin(op, HF_STORE_LEASE_GRANT);
@@ -95,10 +96,42 @@ const struct hf_op_kind hf_op_session_open = {
     .answer = open_answer,
 };
 
+enum { CLOSE_REVOKE, CLOSE_ABANDON };
+
+static void revoke_lease(struct hf_op *op)
+{
+    hf_store_request_clear(&op->txn.send.store);
+    op->txn.send.store.kind = HF_STORE_LEASE_REVOKE;
+    op->txn.send.store.lease = op->u.close.lease;
+    op->state = CLOSE_REVOKE;
+    hf_op_send(op, &op->txn.send);
+}
+
+/*
+ * An arbiter has opened this session, and could not tell the client. The client
+ * may ask another arbiter, which finds the grant and adopts the session
+ * (op_acquire.c). Each of the two puts its record only if that of the other is
+ * absent, so either the job runs, or the key is taken back.
+ */
+static void abandon(struct hf_op *op)
+{
+    hf_path_of(op->u.close.adopted, "adopted", op->request->session.id);
+    hf_path_of(op->u.close.abandoned, "abandoned", op->request->session.id);
+    hf_txn_begin(&op->txn);
+    hf_txn_if_absent(&op->txn, op->u.close.adopted);
+    hf_txn_put(&op->txn, HF_THEN, op->u.close.abandoned, "{}", 2,
+               op->u.close.lease);
+    op->state = CLOSE_ABANDON;
+    hf_op_send(op, &op->txn.send);
+}
+
 static void close_start(struct hf_op *op)
 {
-    lease_begin(op, HF_STORE_LEASE_REVOKE);
-    hf_op_send(op, &op->txn.send);
+    op->u.close.lease = op->request->session.lease;
+    if (op->request->in.close.unless_adopted)
+        abandon(op);
+    else
+        revoke_lease(op);
 }
 
 /* REFUSED means that the lease is gone, which is as good as ended. */
@@ -116,10 +149,20 @@ static void plain_answer(struct hf_op *op, struct hf_send *send)
     hf_op_fail_with(op, &send->store.error);
 }
 
+static void close_answer(struct hf_op *op, struct hf_send *send)
+{
+    if (op->state == CLOSE_ABANDON &&
+        send->store.outcome == HF_OUTCOME_COMMITTED && op->txn.branch.held)
+        revoke_lease(op);
+    else
+        plain_answer(op, send);
+}
+
 const struct hf_op_kind hf_op_session_close = {
     .name = "SESSION_CLOSE",
+    .size = sizeof(((struct hf_op *)0)->u.close),
     .start = close_start,
-    .answer = plain_answer,
+    .answer = close_answer,
 };
 
 static void job_start(struct hf_op *op)

@@ -84,6 +84,7 @@ void hf_wait_enqueue(struct hf_op *op)
         return;
     hf_txn_begin(&op->txn);
     hf_acquire_guard(op);
+    hf_acquire_unless_withdrawn(op);
     if (joins_blindly(op)) {
         (void)hf_txn_get(&op->txn, HF_THEN, op->paths.wait);
         (void)hf_txn_get(&op->txn, HF_OTHERWISE, op->paths.epoch);
@@ -130,7 +131,7 @@ void hf_wait_enqueued(struct hf_op *op)
                                         .session = hf_txn_record(&op->txn, 1)};
     count_crowd(op, &seen);
     if (!op->txn.branch.held) {
-        /* The epoch or session record has changed; anything else is a bug. */
+        /* The epoch or session record has changed, or this is a late copy. */
         if (!hf_acquire_stale(op, &seen))
             hf_acquire_retry(op);
         return;

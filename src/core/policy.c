@@ -21,59 +21,102 @@ static uint8_t ttl_level(int64_t ttl_ms)
     return level;
 }
 
+/*
+ * The id of a session of a shared service, in hex digits: its lease, the level
+ * of its TTL, the epoch in which it was opened, and a proof that this identity,
+ * with this secret, got all that from us.
+ */
+enum { ID_LEVEL = 16, ID_EPOCH = 18, ID_PROOF = 22, ID_DIGITS = 32 };
+
 static uint8_t ttl_level_of(const char id[HF_SESSION_ID_SIZE])
 {
     uint8_t level;
 
-    return strlen(id) > 16 && hf_unhex(id + 16, 1, &level) ? level : 0;
+    return strlen(id) > ID_LEVEL && hf_unhex(id + ID_LEVEL, 1, &level) ? level
+                                                                       : 0;
 }
 
-/* The lease and the level of its TTL, then a proof of 56 bits that this
- * identity, with this secret, got them from us. */
+static uint32_t epoch_of(const char id[HF_SESSION_ID_SIZE])
+{
+    uint8_t bytes[2];
+
+    if (strlen(id) < ID_PROOF || !hf_unhex(id + ID_EPOCH, sizeof(bytes), bytes))
+        return 0;
+    return (uint32_t)bytes[0] << 8 | bytes[1];
+}
+
 static void name_session(const struct hf_core *core,
                          const struct hf_request *request, hf_lease_id lease,
-                         uint8_t level, char id[HF_SESSION_ID_SIZE])
+                         uint8_t level, uint32_t epoch,
+                         char id[HF_SESSION_ID_SIZE])
 {
-    char text[18 + HF_IDENTITY_SIZE + HF_SECRET_SIZE];
-    size_t size = 18 + strlen(request->caller.identity);
+    char text[ID_PROOF + HF_IDENTITY_SIZE + HF_SECRET_SIZE];
+    size_t size = ID_PROOF + strlen(request->caller.identity);
+    uint64_t proof;
 
-    hf_assert(size < 18 + HF_IDENTITY_SIZE);
-    hf_hex_number(lease, 16, text);
-    hf_hex_number(level, 2, text + 16);
-    memcpy(text + 18, request->caller.identity, size - 18 + 1);
+    hf_assert(size < ID_PROOF + HF_IDENTITY_SIZE);
+    hf_hex_number(lease, ID_LEVEL, text);
+    hf_hex_number(level, ID_EPOCH - ID_LEVEL, text + ID_LEVEL);
+    hf_hex_number(epoch, ID_PROOF - ID_EPOCH, text + ID_EPOCH);
+    memcpy(text + ID_PROOF, request->caller.identity, size - ID_PROOF + 1);
     if (!hf_is_zero(request->secret, HF_SECRET_SIZE)) {
         memcpy(text + size + 1, request->secret, HF_SECRET_SIZE);
         size += 1 + HF_SECRET_SIZE;
     }
-    memcpy(id, text, 18);
-    hf_hex_number(hf_siphash(core->options.session_key_at, text, size) >> 8, 14,
-                  id + 18);
+    proof = hf_siphash(core->options.session_key_at, text, size);
+    memcpy(id, text, ID_PROOF);
+    hf_hex_number(proof >> (64 - 4 * (ID_DIGITS - ID_PROOF)),
+                  ID_DIGITS - ID_PROOF, id + ID_PROOF);
+}
+
+/* Have we given this id, of this lease, to the client of the request? */
+static bool is_genuine(const struct hf_core *core,
+                       const struct hf_request *request, hf_lease_id lease,
+                       const char *session)
+{
+    char id[HF_SESSION_ID_SIZE];
+
+    name_session(core, request, lease, ttl_level_of(session), epoch_of(session),
+                 id);
+    return strcmp(id, session) == 0;
 }
 
 void hf_policy_name_session(const struct hf_op *op, hf_lease_id lease,
                             int64_t ttl_ms, char id[HF_SESSION_ID_SIZE])
 {
-    name_session(op->core, op->request, lease, ttl_level(ttl_ms), id);
+    name_session(op->core, op->request, lease, ttl_level(ttl_ms),
+                 op->core->seal.epoch, id);
 }
 
 bool hf_core_has_session(const struct hf_core *core,
                          const struct hf_request *request)
 {
-    char id[HF_SESSION_ID_SIZE];
+    return is_genuine(core, request, request->session.lease,
+                      request->session.id);
+}
 
-    name_session(core, request, request->session.lease,
-                 ttl_level_of(request->session.id), id);
-    return strcmp(id, request->session.id) == 0;
+bool hf_policy_is_of_earlier_epoch(const struct hf_core *core,
+                                   const char *session)
+{
+    return core->options.is_shared && epoch_of(session) < core->seal.epoch;
+}
+
+bool hf_policy_has_outlived_epoch(const struct hf_core *core,
+                                  const char *session)
+{
+    return !core->options.traits.keeps_epoch &&
+           hf_policy_is_of_earlier_epoch(core, session);
 }
 
 void hf_policy_name_grant(const struct hf_op *op,
+                          const uint8_t asked[HF_GRANT_ID_SIZE],
                           uint8_t grant[HF_GRANT_ID_SIZE])
 {
     const struct hf_request *request = op->request;
     char text[1 + HF_GRANT_ID_SIZE + HF_IDENTITY_SIZE];
     size_t size;
 
-    memcpy(grant, request->in.acquire.grant, HF_GRANT_ID_SIZE);
+    memcpy(grant, asked, HF_GRANT_ID_SIZE);
     if (!op->core->options.is_shared)
         return;
     size = strlen(request->caller.identity);
@@ -122,15 +165,12 @@ void hf_policy_mark_foreign(const struct hf_op *op, struct hf_records *records)
 
 bool hf_policy_owns(const struct hf_op *op, const char *session)
 {
-    char id[HF_SESSION_ID_SIZE];
     hf_lease_id lease;
 
     if (!op->core->options.is_shared)
         return true;
-    if (!op->request || !hf_hex_u64(session, &lease))
-        return false;
-    name_session(op->core, op->request, lease, ttl_level_of(session), id);
-    return strcmp(id, session) == 0;
+    return op->request && hf_hex_u64(session, &lease) &&
+           is_genuine(op->core, op->request, lease, session);
 }
 
 /* If not, the client gets the answer for a session that is gone. */
@@ -580,7 +620,7 @@ bool hf_policy_admits(struct hf_op *op)
            (row->rules == HF_RULES_LOCK || allows_now(op, class));
 }
 
-bool hf_policy_allows_here(struct hf_op *op)
+static bool allows_cluster(struct hf_op *op)
 {
     const struct hf_map_config *config = op->core->options.map;
     const struct hf_map_record *record = &op->core->seal.map;
@@ -591,11 +631,43 @@ bool hf_policy_allows_here(struct hf_op *op)
     if (hf_map_check(config, record, &error))
         hf_op_fail_with(op, &error);
     else if (!hf_map_admits(record, op->request->key))
-        hf_op_fail(op, HF_ERR_UNAVAILABLE,
+        hf_op_fail(op, HF_ERR_SUSPENDED,
                    "cluster %s does not grant this key until lockctl cluster "
                    "move has finished",
                    record->name);
     else
         return true;
     return false;
+}
+
+/* The policy may also have changed since the request was admitted. */
+static bool rests_on_current_class(struct hf_op *op)
+{
+    const struct hf_request *request = op->request;
+    const struct hf_class *class = hf_policy_class(op);
+
+    if (!class)
+        return false;
+    if (hf_stamp_outdates(&op->core->seal.stamp, op->core->classes->at_ms,
+                          class->name))
+        hf_op_fail(
+            op, HF_ERR_SUSPENDED,
+            "class %s is being changed by lockctl policy apply; try again",
+            class->name);
+    else if (request->in.acquire.naming &&
+             request->in.acquire.naming != hf_class_naming(class))
+        hf_op_fail(
+            op, HF_ERR_OUTDATED,
+            "class %s has just changed how it names its keys; begin again",
+            class->name);
+    else
+        return allows_client(op, class);
+    return false;
+}
+
+bool hf_policy_allows_here(struct hf_op *op)
+{
+    return allows_cluster(op) &&
+           (op->request->kind != HF_REQUEST_ACQUIRE ||
+            !op->core->options.is_shared || rests_on_current_class(op));
 }

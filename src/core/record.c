@@ -49,6 +49,12 @@ static const struct hf_field epoch_fields[] = {
     HF_FIELD(struct hf_epoch_record, at_wall_ms, I64, OPTIONAL),
     HF_FIELD(struct hf_epoch_record, restored_epoch, U32, OPTIONAL),
     HF_FIELD(struct hf_epoch_record, restored_after, U64, OPTIONAL),
+    HF_FIELD_AS("policy_at_ms", struct hf_epoch_record, stamp.at_ms, I64,
+                OPTIONAL),
+    HF_FIELD_AS("policy_before_ms", struct hf_epoch_record, stamp.before_ms,
+                I64, OPTIONAL),
+    HF_FIELD_AS("policy_classes", struct hf_epoch_record, stamp.classes,
+                DECIMAL, OPTIONAL),
     HF_FIELD_END,
 };
 
@@ -127,6 +133,15 @@ void hf_paths_prefixes(struct hf_paths *paths, char room[HF_PATHS_ROOM],
                        const char *prefix)
 {
     lay_all(paths, &room, prefix, prefix, "");
+}
+
+void hf_path_of_withdrawal(char to[HF_PATH_SIZE],
+                           const uint8_t grant[HF_GRANT_ID_SIZE])
+{
+    char digits[2 * HF_GRANT_ID_SIZE + 1];
+
+    hf_hex(grant, HF_GRANT_ID_SIZE, digits);
+    hf_path_of(to, "withdrawn", digits);
 }
 
 void hf_value_clear(struct hf_value *value)

@@ -23,6 +23,7 @@
 #include "api/request.h"
 #include "base/buf.h"
 #include "base/field.h"
+#include "core/stamp.h"
 
 #define HF_PATH_ROOT "holdfast/"
 #define HF_PATH_MAP HF_PATH_ROOT "map"
@@ -55,6 +56,11 @@ void hf_paths_prefixes(struct hf_paths *paths, char room[HF_PATHS_ROOM],
 /* Build "holdfast/NOUN/REST"; `noun` is "hold", "share" or "wait". */
 void hf_path_of(char to[HF_PATH_SIZE], const char *noun, const char *rest);
 
+/* The path that bars late copies of the request for a grant: withdrawn/GRANT.
+ */
+void hf_path_of_withdrawal(char to[HF_PATH_SIZE],
+                           const uint8_t grant[HF_GRANT_ID_SIZE]);
+
 /* The path of a hold: hold/KEY or share/KEY//GRANT. */
 void hf_path_of_hold(char to[HF_PATH_SIZE], const struct hf_hold_ref *hold);
 
@@ -83,6 +89,7 @@ struct hf_epoch_record {
     int64_t at_wall_ms;
     uint32_t restored_epoch; /* see struct hf_epoch_info */
     uint64_t restored_after;
+    struct hf_stamp stamp;
 };
 
 struct hf_session_record {

@@ -91,6 +91,7 @@ static void learn(struct hf_op *op, const struct hf_epoch_record *record,
     seal->known = true;
     seal->sealed = sealed != HF_ERR_OK;
     seal->epoch = record ? record->epoch : 0;
+    seal->stamp = record ? record->stamp : (struct hf_stamp){0};
     seal->revision = revision;
     seal->identity = op->u.seal.identity;
     if (sealed && checks && checks->failed[0])
@@ -225,6 +226,11 @@ bool hf_seal_need(struct hf_op *op)
         return true;
     hf_op_fail_with(op, &core->seal.why);
     return false;
+}
+
+struct hf_stamp hf_core_stamp(const struct hf_core *core)
+{
+    return core->seal.stamp;
 }
 
 void hf_seal_forget(struct hf_core *core)

@@ -106,6 +106,11 @@ const char *hf_service_trace(struct hf_service *service)
     return hf_core_trace(service->core);
 }
 
+struct hf_stamp hf_service_stamp(const struct hf_service *service)
+{
+    return hf_core_stamp(service->core);
+}
+
 bool hf_service_has_session(const struct hf_service *service,
                             const struct hf_request *request)
 {

@@ -34,6 +34,8 @@ const char *hf_service_trace(struct hf_service *service);
 /* See hf_core_has_session. */
 bool hf_service_has_session(const struct hf_service *service,
                             const struct hf_request *request);
+/* See hf_core_stamp. */
+struct hf_stamp hf_service_stamp(const struct hf_service *service);
 /* Submit a store request of the caller's own, one at a time. It is answered
  * within hf_service_next; hf_service_has_aside is true until then. */
 void hf_service_aside(struct hf_service *service,

@@ -487,8 +487,12 @@ struct hf_store_checks {
     uint32_t witness_here;   /* last open epoch that this handle saw, or 0 */
     uint32_t witness_sealer; /* the same for the handle that sealed the store */
     bool has_state_file;     /* witness_here survives a restart */
-    uint32_t members;        /* of the cluster, without learners */
-    uint32_t members_agree;  /* that had the same data when last compared */
+    /* While it is sealed: so many arbiters have not said which leases they
+     * remember. */
+    uint32_t unheard;
+    struct hf_time sealed_at; /* when this handle has noticed the seal */
+    uint32_t members;         /* of the cluster, without learners */
+    uint32_t members_agree;   /* that had the same data when last compared */
 };
 
 /* How a store is at the moment, for health checks. */
@@ -526,12 +530,17 @@ struct hf_store_traits {
     /* NULL: always. False while a cluster cannot be reached, or has yet to pass
      * its checks for lost data. */
     bool (*is_connected)(const void *context);
-    const void *context;
+    /* May be NULL. For a handle that is about to be closed: tell the other
+     * handles how much time its leases have left. Call it, and `next`, until it
+     * returns true. */
+    bool (*hand_over)(void *context);
+    void *context;
     /* May be NULL. The store owns it and keeps it up to date. */
     const struct hf_store_status *status;
     /* Only a cluster has these two. The store owns what they point to and keeps
      * it up to date. After a failed check, holders may rely on leases that the
-     * cluster has lost, until `lost_leases_end`. */
+     * cluster has lost, until `lost_leases_end`; or for longer, if
+     * checks->unheard. */
     const struct hf_store_checks *checks;
     const struct hf_time *lost_leases_end;
 };

@@ -57,6 +57,7 @@ others_holds() {
     thief 200 GET locks/t/exclusive | grep -o '"kind":"waiter".*' >seen
     for grant in "$(member grant seen)" "$(printf %032d 7)"; do
         https web3 "/v1/locks/t/exclusive?grant=$grant" -X DELETE
+        thief 204 PUT withdrawn/t/exclusive "{\"grant\":\"$grant\"}"
     done
     thief 410 DELETE "sessions/$(member session seen)"
     diff <(echo "$before") <(echo "$(records)")
@@ -75,6 +76,7 @@ requests() {
 403 POST locks/KEY locks/local/cert:web1/h/0/job {}
 403 PUT locks/KEY locks/pay/secret {$hold,"session":"$session","keep_ms":1000}
 412 DELETE locks/KEY locks/pay/secret?token=1
+204 PUT withdrawn/KEY withdrawn/pay/secret {"grant":"$(printf %032d 7)"}
 403 POST not-started/KEY not-started/pay/secret {}
 403 PUT expected/KEY expected/pay/secret {"every_ms":1000,"succeeded":true}
 403 DELETE expected/KEY expected/pay/secret

@@ -20,8 +20,8 @@ costs() {
     "$HF_SRC/tests/etcd/crowd" "$socket" "$arbiter_pid" "$etcd_urls" "$@"
 }
 
-@test "a job of lockrun costs two commits, three puts, 11 ranges and two round trips" {
-    costs lockrun 2 3 11 2
+@test "a job of lockrun costs two commits, three puts, 12 ranges and two round trips" {
+    costs lockrun 2 3 12 2
 }
 
 @test "it costs no more if the job has run before, and three arbiters keep trails" {
@@ -32,11 +32,11 @@ costs() {
             --listen="unix:$D/$name.socket" --classes="$D/classes"
     done
     serve
-    costs lockrun_again 2 3 11 2
+    costs lockrun_again 2 3 12 2
 }
 
 @test "64 jobs at once cost a tenth of a commit each, at most, and share a condition" {
-    costs jobs 6 128 $((64 * 8 + 12))
+    costs jobs 6 128 $((64 * 9 + 12))
 }
 
 @test "32 contenders for one key cost 34 commits" {

@@ -47,6 +47,12 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     kill -HUP "$arbiter_pid"
     exits 0 t/n/first lockctl class show pay
 
+    # Under another name, the job that is running could start a second time.
+    exits 75 't/n/first is in use' lockctl policy apply --dry-run
+    exits 75 't/n/first is in use' lockctl policy apply
+    exits 0 t/n/first lockctl class show pay
+    echo '{key: t/n/first, wait: {max: 1h}}' >two.classes/pay.yaml
+
     # More than one record can hold, and then less again.
     echo 'reserves: [tax/*]' >two.classes/tax.yaml
     for i in {1..200}; do echo '{}' >two.classes/class-$i.yaml; done

@@ -258,7 +258,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
                                          .shared = true,
                                          .key = "t/n/{user}"};
     static const struct hf_class *const list[] = {&hf_class_batch, &both};
-    static const struct hf_core_classes classes = {list, 2};
+    static const struct hf_core_classes classes = {.list = list, .count = 2};
     struct fuzz_input input = {data, size};
     struct hf_sim_options options = {.seed = 1};
     struct hf_core_options core = {.answer_limit = hf_span_ms(5000),

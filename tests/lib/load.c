@@ -7,7 +7,7 @@
 #include <time.h>
 
 static const struct hf_class *const class_list[] = {&hf_class_batch};
-static const struct hf_core_classes classes = {class_list, 1};
+static const struct hf_core_classes classes = {.list = class_list, .count = 1};
 static const struct hf_wall wall = {INT64_C(1000000000)};
 
 void load_open(struct load *load)

@@ -65,7 +65,7 @@ END
 # address; see arbiter/setup.bats.
 others() {
     printf 'lockctl %s\n' logout doctor 'class lint' 'cluster '{snapshot,restore,drill}
-    printf 'lockfence %s\n' held filter 'file '{write,status} 'pg '{plan,init,check,write,run} \
+    printf 'lockfence %s\n' held filter 'file '{read,write,status} 'pg '{plan,init,check,write,run} \
         's3 '{put,get,guard,status,probe}
     printf 'lockaudit %s\n' export archive verify import
 }

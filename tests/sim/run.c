@@ -122,7 +122,8 @@ static void make_class(struct sim_run *run)
     class->ttl_max_ms = HF_TTL_MOST_MS;
     class->shared = true;
     run->class_list[0] = class;
-    run->classes = (struct hf_core_classes){run->class_list, 1};
+    run->classes =
+        (struct hf_core_classes){.list = run->class_list, .count = 1};
 }
 
 static void begin(struct sim_run *run)

@@ -59,7 +59,7 @@ static const struct hf_class two_slots = {
     .name = "two-slots", .shared = true, .slots = 2};
 static const struct hf_class *const class_list[] = {&hf_class_batch,
                                                     &two_slots};
-static const struct hf_core_classes classes = {class_list, 2};
+static const struct hf_core_classes classes = {.list = class_list, .count = 2};
 const struct hf_wall story_wall = {INT64_C(1000000000)};
 
 void story_wrong(struct story *story, const char *what, const char *got)

@@ -53,6 +53,7 @@ unit_programs = \
 	tests/unit/test_token \
 	tests/unit/test_utc \
 	tests/unit/test_write_rules \
+	tests/unit/test_fail_open \
 	tests/unit/test_utf8 \
 	tests/unit/test_wire \
 	tests/unit/test_yaml
@@ -116,6 +117,8 @@ tests_unit_test_lockctl_why_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(HF_CORE_LIBS)
 tests_unit_test_deadline_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(HF_BASE_LIBS)
+tests_unit_test_fail_open_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
+	$(HF_API_LIBS) $(HF_BASE_LIBS) $(JANSSON_LIBS)
 tests_unit_test_duration_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_err_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)
 tests_unit_test_escape_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS)

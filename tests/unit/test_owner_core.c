@@ -97,7 +97,7 @@ static void after_a_loss_tokens_rise_and_nobody_overlaps(void **state)
     owner_copy(copy, owner_data(lab));
     transport = serve(lab);
     assert_int_equal(acquire(lab, transport), 0);
-    assert_int_equal(lab->error.code, HF_ERR_UNAVAILABLE);
+    assert_int_equal(lab->error.code, HF_ERR_SUSPENDED);
     assert_non_null(strstr(lab->error.text, "earlier jobs"));
     pass_ms(lab, transport, OWNER_TTL_MS + 200);
     token = acquire(lab, transport);

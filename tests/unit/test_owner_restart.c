@@ -303,7 +303,7 @@ static uint64_t expect_pause(struct owner_lab *lab, uint64_t before)
     assert_null(hf_sqlite_notice(lab->store));
     assert_true(owner_now(lab).identity.epoch_min > 100);
     assert_int_equal(owner_take(lab, "lost", lease, NULL), HF_OUTCOME_FAILED);
-    assert_int_equal(lab->error.code, HF_ERR_UNAVAILABLE);
+    assert_int_equal(lab->error.code, HF_ERR_SUSPENDED);
     assert_non_null(strstr(lab->error.text, "30 s"));
     /* The epoch record, which has no lease, can be written. */
     assert_true(owner_put(lab, "epoch", 0) > before);

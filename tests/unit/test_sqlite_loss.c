@@ -356,7 +356,7 @@ static void lost_rows_and_files_mean_a_grace_period(void **state)
     other = lab_open(lab);
     assert_int_equal(lab_try_take(lab, other, "held", 0, NULL, NULL),
                      HF_OUTCOME_FAILED);
-    assert_int_equal(lab->error.code, HF_ERR_UNAVAILABLE);
+    assert_int_equal(lab->error.code, HF_ERR_SUSPENDED);
     assert_non_null(strstr(lab->error.text, "new locks are granted in 60 s"));
     /* The holder restores itself, and keeps its key. */
     assert_int_equal(lab_renew(lab, holder, lease), HF_OUTCOME_COMMITTED);

@@ -36,7 +36,7 @@ static size_t submit(enum hf_request_kind kind, const struct attempt *attempt,
     static const struct hf_class strict = {.name = "strict", .slots = 2};
     static const struct hf_class *const list[] = {&hf_class_default, &closed,
                                                   &strict};
-    static const struct hf_core_classes classes = {list, 3};
+    static const struct hf_core_classes classes = {.list = list, .count = 3};
     static const struct hf_core_options options = {
         .answer_limit = {1000000000}, .ops_max = 8, .is_shared = true};
     struct hf_core *core = hf_core_new(&options, &classes);
@@ -123,6 +123,7 @@ static void each_request_that_writes_is_checked_or_exempt(void **state)
                 break;
             }
             assert_true(kind == HF_REQUEST_RELEASE ||
+                        kind == HF_REQUEST_WITHDRAW ||
                         row->sender == HF_SENDER_OWNER);
             break;
         case HF_RULES_NO_CLASS:

@@ -98,6 +98,14 @@ static void print_plan(const struct advancing *advancing, struct hf_buf *to)
         (void)hf_buf_add_str(to,
                              "No witness knows whether that epoch was used "
                              "before: it needs --above or --unwitnessed.\n");
+    if (info->checks.unheard)
+        (void)hf_buf_printf(
+            to,
+            "%u of the arbiters that have used this store cannot be asked for "
+            "their leases, so any lease "
+            "that the policy allows may exist. The wait gets shorter when they "
+            "are running again with their state files.\n",
+            (unsigned)info->checks.unheard);
     if (info->longest_lease_ms <= 0)
         (void)hf_buf_add_str(to, "It does not wait: there is no lease that a "
                                  "holder may still rely on.\n");

@@ -117,6 +117,7 @@ static bool has_committed(const struct hf_task *task)
     case HF_TASK_RENEW:
         return !task->is_reading;
     case HF_TASK_TIMERS:
+    case HF_TASK_HAND_OVER:
     case HF_TASK_BEAT:
     case HF_TASK_END:
     case HF_TASK_REVOKE:
@@ -173,6 +174,9 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
         break;
     case HF_TASK_TIMERS:
         hf_etcd_timers_answer(etcd, task);
+        break;
+    case HF_TASK_HAND_OVER:
+        hf_etcd_hand_over_answer(etcd, task);
         break;
     case HF_TASK_RENEW:
         hf_etcd_renew_answer(etcd, task);
@@ -479,6 +483,7 @@ enum hf_err hf_etcd_new(struct hf_sys *sys,
     etcd->store.traits.count_seen = hf_etcd_count_seen;
     etcd->store.traits.count_keys = hf_etcd_count_keys;
     etcd->store.traits.is_connected = is_connected;
+    etcd->store.traits.hand_over = hf_etcd_hand_over;
     etcd->store.traits.context = etcd;
     etcd->sys = sys;
     etcd->versions = 1;

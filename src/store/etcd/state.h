@@ -86,7 +86,9 @@ struct hf_etcd {
     struct hf_timers timers[2]; /* of leases, by `is_fixed` */
     uint64_t versions;          /* the last lease_version; 1 is reserved */
     bool has_timers_out;
-    unsigned int revokes; /* on the way, and not for a request */
+    bool is_leaving;         /* it hands its leases over, and adopts none */
+    unsigned int hand_overs; /* pages on their way */
+    unsigned int revokes;    /* on the way, and not for a request */
     /* The other revocations. Those of small leases, [0], pass the large. */
     struct hf_etcd_revoke_queue {
         struct hf_task_list waiting;

@@ -69,7 +69,7 @@ static int64_t check_put(struct hf_db *db, struct hf_store_request *request,
 
         request->outcome = HF_OUTCOME_FAILED;
         request->remaining_ms = hf_span_to_ms_up(left);
-        hf_error_set(&request->error, HF_ERR_UNAVAILABLE,
+        hf_error_set(&request->error, HF_ERR_SUSPENDED,
                      "%s was lost or replaced: earlier jobs may still be "
                      "running; new locks are granted in %lld s at the latest",
                      db->store.traits.local ? db->path : "the arbiter's store",

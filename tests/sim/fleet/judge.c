@@ -17,7 +17,10 @@
 #define DEAD_WAITER_LIMIT (7 * SECOND)
 /* A waiter has this long to notice that its arbiter is useless, and to get a
  * free key from another one. */
-#define WAIT_LIMIT (15 * SECOND)
+#define WAIT_LIMIT (12 * SECOND)
+/* To pass a key on may take this long, over the slowest links that count as
+ * healthy. */
+#define HAND_OVER (3 * SECOND)
 
 struct line lines[LINES_MAX];
 static int64_t disturbed_at;
@@ -65,7 +68,7 @@ void judge_disturbance(void)
     for (size_t i = 0; i < fleet.plan.line_count; i++) {
         struct line *line = &lines[i];
 
-        if (!TAILQ_EMPTY(&line->runs) ||
+        if (!TAILQ_EMPTY(&line->runs) || line->has_strays ||
             blocked_until(line) + SECOND >= world.now)
             abandon(line);
     }
@@ -80,6 +83,13 @@ void judge_clean_stop(void)
             line->waiter_died_at + DEAD_WAITER_LIMIT >= world.now)
             abandon(line);
     }
+}
+
+void judge_stray_request(void)
+{
+    disturbed_at = world.now;
+    for (size_t i = 0; i < fleet.plan.line_count; i++)
+        abandon(&lines[i]);
 }
 
 /* Is the client surely waiting behind a job, so that its arbiter will see it
@@ -140,21 +150,27 @@ void judge_refused(const struct run *run, const struct hf_error *error)
                      run->name, error->text);
 }
 
-static void check_wait(const struct run *run)
+/* The times in which the key is free add up, so that others cannot hide the
+ * fault by taking the key now and then. */
+static void check_wait(struct run *run)
 {
     int64_t since = MAX(MAX(run->asked_at, blocked_until(run->line)),
                         paths_promised_since(run->host, MAY_REFUSE));
 
-    if (since < world.now - WAIT_LIMIT && !run->is_curl)
+    if (run->line->abandoned_until > world.now)
+        run->waited_in_vain = 0;
+    if (since < world.now - HAND_OVER)
+        run->waited_in_vain += TICK;
+    if (run->waited_in_vain > WAIT_LIMIT && !run->is_curl)
         verdict_fail("wait",
                      "%s has a healthy path, and has waited for %.1f s for a "
                      "key that nobody can have",
-                     run->name, seconds(world.now - since));
+                     run->name, seconds(run->waited_in_vain));
 }
 
 static void check_line(struct line *line)
 {
-    const struct run *run;
+    struct run *run;
 
     TAILQ_FOREACH(run, &line->runs, entry)
     {
@@ -211,7 +227,11 @@ static bool is_at_work(const struct run *run)
 
 static bool may_overlap(const struct run *run)
 {
-    return run->is_unlocked || run->asked_at <= run->line->may_overlap_until;
+    const struct line *line = run->line;
+
+    return run->is_unlocked ||
+           (run->asked_at <= line->may_overlap_until &&
+            world.now - line->plan->ttl <= line->may_overlap_until);
 }
 
 static void check_overlap(const struct run *run)
@@ -249,7 +269,7 @@ static void claim(struct run *run)
 {
     struct line *line = run->line;
 
-    if (run->token <= line->mark && !may_overlap(run))
+    if (run->token <= line->mark && run->asked_at > line->may_overlap_until)
         verdict_fail("fence",
                      "%s has the token %" PRIu64
                      ", but the fence has seen %" PRIu64,
@@ -315,6 +335,7 @@ void judge_exits(struct run *run, bool is_clean)
 {
     TAILQ_REMOVE(&run->line->runs, run, entry);
     run->line->held_at = world.now;
+    run->line->has_strays |= !is_clean && run->stage == RUN_ASKING;
     if (!is_clean)
         abandon(run->line);
 }

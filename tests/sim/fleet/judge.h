@@ -40,6 +40,7 @@ struct run {
     /* The judge's own. */
     enum { RUN_ASKING, RUN_WORKING, RUN_FINISHING } stage;
     int64_t asked_at;
+    int64_t waited_in_vain; /* since the last disturbance */
     bool is_unlocked;
     int64_t counter_read;
 };
@@ -55,11 +56,13 @@ struct line {
      */
     int64_t frozen_until;
     int64_t may_stop_until;    /* runs that have begun by then may be stopped */
-    int64_t may_overlap_until; /* and these may be at work beside others */
+    int64_t may_overlap_until; /* and these may overlap, for one more TTL */
 
     /* The judge's own. */
     int64_t held_at;         /* the last time that a client was using the key */
     int64_t abandoned_until; /* a lease that nobody renews may have the key */
+    bool has_strays; /* a client has gone without knowing what became of a
+                        request */
     int64_t waiter_died_at;
     int64_t kept_until; /* by the minimum hold */
     int64_t kept_since; /* when the run that has set it began */
@@ -77,6 +80,9 @@ void judge_disturbance(void);
 /* An arbiter stops cleanly, which may leave requests behind, but prolongs no
  * lease. */
 void judge_clean_stop(void);
+/* A request for a key arrives that no client is waiting for, and that none has
+ * barred. */
+void judge_stray_request(void);
 /* The process of this run is about to be killed. */
 void judge_killed(struct run *run);
 

@@ -13,4 +13,8 @@ tests_sim_fleet_simulate_SOURCES =
 tests_sim_fleet_simulate_DEPENDENCIES = $(FLEET_OBJS) $(FLEET_LIBS)
 tests_sim_fleet_simulate_LDADD = $(tests_sim_fleet_simulate_DEPENDENCIES) \
 	$(ETCD_LIBS) $(SQLITE_LIBS) $(YAML_LIBS) $(JANSSON_LIBS)
+SUITES += fleet
+jobs_fleet = idle
+suite_fleet = tests/sim/fleet/check
+needs_fleet = tests/sim/fleet/simulate
 endif

@@ -13,6 +13,7 @@
 struct process {
     struct run *run;
     struct machine *machine;
+    struct hf_transport *transport;
     struct hf_session *session;
     struct hf_class rules; /* no name: they are not known */
     bool has_seen_holder;
@@ -69,6 +70,7 @@ static void request_key(struct process *process)
                                    .wait_ms = run->line->plan->wait / MS};
 
     process->rules = *hf_session_rules(process->session);
+    want.naming = process->rules.naming;
     if (process->rules.fails_open)
         run->host->open_rules = process->rules;
     if (run->line->plan->class == CLASS_NAMED)
@@ -92,6 +94,23 @@ static bool may_start_unlocked(struct process *process)
            hf_fail_open_may_start(process->session, process->has_seen_holder);
 }
 
+static void open_session(struct process *process)
+{
+    const struct line_plan *plan = process->run->line->plan;
+    struct hf_sys *sys = &process->machine->sys;
+    struct hf_session_options options = {.ttl_ms = plan->ttl / MS,
+                                         .grace = {-1}};
+
+    hf_session_free(process->session, NOW(process));
+    snprintf(options.class_name, sizeof(options.class_name), "%s",
+             fleet.classes[plan->class].name);
+    snprintf(options.holder.host, sizeof(options.holder.host), "%s",
+             process->machine->name);
+    (void)sys->random(sys, options.random, sizeof(options.random));
+    process->session = hf_session_new(process->transport, &options);
+    hf_assert(process->session);
+}
+
 /* Returns GRANTED, BUSY or FAILED; or NONE after a signal. */
 static enum hf_news get_key(struct process *process)
 {
@@ -100,6 +119,9 @@ static enum hf_news get_key(struct process *process)
 
         if (news == HF_NEWS_READY)
             request_key(process);
+        else if (news == HF_NEWS_FAILED &&
+                 error_of(process)->code == HF_ERR_OUTDATED)
+            open_session(process);
         else if (news == HF_NEWS_PLACE_LOST)
             SAY(process, "has lost its place in the queue");
         else
@@ -228,19 +250,11 @@ bool lockrun(struct run *run)
     struct machine *machine = run->host->machine;
     struct hf_transport *transport =
         transport_new(machine, http_client_new(run->host));
-    struct hf_session_options options = {.ttl_ms = run->line->plan->ttl / MS,
-                                         .grace = {-1}};
-    struct process process = {.run = run, .machine = machine};
+    struct process process = {
+        .run = run, .machine = machine, .transport = transport};
     bool is_clean;
 
-    snprintf(options.class_name, sizeof(options.class_name), "%s",
-             fleet.classes[run->line->plan->class].name);
-    snprintf(options.holder.host, sizeof(options.holder.host), "%s",
-             machine->name);
-    (void)machine->sys.random(&machine->sys, options.random,
-                              sizeof(options.random));
-    process.session = hf_session_new(transport, &options);
-    hf_assert(process.session);
+    open_session(&process);
     is_clean = run_line(&process);
     hf_session_free(process.session, NOW(&process));
     transport->ops->close(transport);

@@ -24,7 +24,7 @@
 #include "tests/sim/fleet/fleet.h"
 #include "tests/sim/fleet/verdict.h"
 
-enum { JOBS_MAX = 64, FAILURES_SHRUNK = 3, RUN_LIMIT_S = 600 };
+enum { JOBS_MAX = 64, FAILURES_SHRUNK = 3, RUN_LIMIT_S = 120 };
 
 /* One child at a time runs in each. */
 struct slot {
@@ -174,6 +174,7 @@ static void report_failure(const struct slot *slot, bool shrinks)
 
     printf("seed %" PRIu64 " fails the check %s: %s\n", slot->seed,
            slot->verdict->check, slot->verdict->text);
+    (void)fflush(stdout);
     if (!shrinks)
         return;
     parts = shrink(slot->seed, slot->verdict->check);
@@ -203,7 +204,31 @@ struct search {
     uint64_t jobs;
     bool stops_at_failure;
     uint64_t shrunk_max;
+    bool needs[FAULT_KINDS]; /* seeds without these kinds of fault are left out
+                              */
 };
+
+static bool is_wanted(const struct search *search, uint64_t seed)
+{
+    struct plan plan;
+
+    world_begin(seed, DETAIL_NONE);
+    plan_draw(&plan, ALL_PARTS);
+    for (enum fault_kind kind = 0; kind < FAULT_KINDS; kind++) {
+        if (search->needs[kind] && !plan_has(&plan, kind))
+            return false;
+    }
+    return true;
+}
+
+static void start_next(const struct search *search, struct slot *slot,
+                       uint64_t *next)
+{
+    while (*next <= search->last && !is_wanted(search, *next))
+        ++*next;
+    if (*next <= search->last)
+        start_run(slot, (*next)++, ALL_PARTS, DETAIL_NONE);
+}
 
 static struct totals run_search(const struct search *search)
 {
@@ -212,17 +237,16 @@ static struct totals run_search(const struct search *search)
     uint64_t next = search->first;
     struct slot *slot;
 
-    for (size_t i = 0; i < search->jobs && next <= search->last; i++)
-        start_run(&slots[i], next++, ALL_PARTS, DETAIL_NONE);
+    for (size_t i = 0; i < search->jobs; i++)
+        start_next(search, &slots[i], &next);
     while ((slot = reap(slots))) {
         totals.seeds++;
         totals.jobs += slot->verdict->jobs;
         totals.simulated_s += slot->verdict->simulated / SECOND;
         if (slot->verdict->check[0])
             report_failure(slot, totals.failures++ < search->shrunk_max);
-        if (next <= search->last &&
-            !(totals.failures && search->stops_at_failure))
-            start_run(slot, next++, ALL_PARTS, DETAIL_NONE);
+        if (!totals.failures || !search->stops_at_failure)
+            start_next(search, slot, &next);
     }
     return totals;
 }
@@ -253,7 +277,8 @@ static int tell_story(uint64_t seed, uint64_t parts, enum detail detail)
 static _Noreturn void usage(void)
 {
     fprintf(stderr,
-            "usage: %s --seeds A-B [--first] [--jobs N] [--shrink N]\n"
+            "usage: %s --seeds A-B [--first] [--jobs N] [--shrink N] [--with "
+            "FAULT]...\n"
             "       %s --seed N [--parts HEX] [--verbose]\n",
             program, program);
     exit(2);
@@ -280,6 +305,7 @@ int main(int argc, char **argv)
         {"seed", required_argument, NULL, 's'},
         {"parts", required_argument, NULL, 'p'},
         {"verbose", no_argument, NULL, 'v'},
+        {"with", required_argument, NULL, 'w'},
         {NULL, 0, NULL, 0},
     };
     struct search search = {.jobs = 1, .shrunk_max = FAILURES_SHRUNK};
@@ -302,6 +328,11 @@ int main(int argc, char **argv)
             break;
         case 'k':
             search.shrunk_max = number(optarg, 10, '\0');
+            break;
+        case 'w':
+            if (plan_kind_named(optarg) == FAULT_KINDS)
+                usage();
+            search.needs[plan_kind_named(optarg)] = true;
             break;
         case 's':
             seed = number(optarg, 10, '\0');

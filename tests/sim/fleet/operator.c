@@ -31,15 +31,6 @@ static bool take_turn(bool *is_taken)
     return !task_is_killed();
 }
 
-static bool plan_has(enum fault_kind kind)
-{
-    for (size_t i = 0; i < fleet.plan.fault_count; i++) {
-        if (fleet.plan.faults[i].kind == kind)
-            return true;
-    }
-    return false;
-}
-
 static struct server *any_server(struct hf_sim_random *random)
 {
     return &fleet.servers[between(random, 0,
@@ -475,7 +466,8 @@ void operator_freeze(struct fault *fault)
     line =
         &lines[between(&fault->random, 0, (int64_t)fleet.plan.line_count - 1)];
     before = line->frozen_until;
-    until = plan_has(FAULT_CLOCK_STEP) ? NEVER : world.now + span + SECOND;
+    until = plan_has(&fleet.plan, FAULT_CLOCK_STEP) ? NEVER
+                                                    : world.now + span + SECOND;
     snprintf(request.key, sizeof(request.key), "%s",
              line->plan->class == CLASS_NAMED ? "site" : line->key);
     snprintf(request.in.freeze.why, sizeof(request.in.freeze.why), "a sale");
@@ -483,7 +475,8 @@ void operator_freeze(struct fault *fault)
         (machine_wall(fleet.alice.machine).ns + span) / MS;
     SAY("freezes %s", request.key);
     note_freeze(line, MAX(before, until));
-    is_sure = call_as(&fleet.alice, &request) && !plan_has(FAULT_RESTORE);
+    is_sure = call_as(&fleet.alice, &request) &&
+              !plan_has(&fleet.plan, FAULT_RESTORE);
     hf_request_clear(&request);
     task_sleep(fault->duration);
     if (thaws && !task_is_killed()) {
@@ -496,12 +489,14 @@ void operator_freeze(struct fault *fault)
     is_freezing = false;
 }
 
-static void force(struct line *line, uint64_t token)
+/* False: it may still happen later. */
+static bool force(struct line *line, uint64_t token)
 {
     struct hf_request ask = {
         .kind = HF_REQUEST_FORCE,
         .in.force = {.token = token, .reason = "it hangs"}};
     struct hf_request approve = {.kind = HF_REQUEST_APPROVE};
+    bool is_settled = true;
 
     snprintf(ask.key, sizeof(ask.key), "%s", line->key);
     snprintf(approve.key, sizeof(approve.key), "%s", line->key);
@@ -510,11 +505,13 @@ static void force(struct line *line, uint64_t token)
                  ask.out.forces.items->words.id);
         snprintf(approve.in.force.digits, sizeof(approve.in.force.digits),
                  "%06u", (unsigned)(token % 1000000));
-        if (call_as(&fleet.bob, &approve))
+        is_settled = call_as(&fleet.bob, &approve);
+        if (is_settled)
             SAY("the release of %s is approved", line->key);
     }
     hf_request_clear(&ask);
     hf_request_clear(&approve);
+    return is_settled;
 }
 
 void operator_force(struct fault *fault)
@@ -530,10 +527,10 @@ void operator_force(struct fault *fault)
         SAY("asks to force the release of %s", run->name);
         /* Only a hold behind a fence is ended before its job has stopped. */
         if (line->plan->class == CLASS_FENCED)
-            line->may_overlap_until =
-                MAX(line->may_overlap_until, run->asked_at);
+            line->may_overlap_until = NEVER;
         line->may_stop_until = NEVER;
-        force(line, run->token);
+        if (force(line, run->token))
+            line->may_overlap_until = MIN(line->may_overlap_until, world.now);
         line->may_stop_until = world.now;
         judge_disturbance();
     }

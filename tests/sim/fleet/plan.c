@@ -2,12 +2,14 @@
 #include "tests/sim/fleet/plan.h"
 
 #include <stdio.h>
+#include <string.h>
 
 static const struct {
+    const char *name;
     bool may_last;
     const char *meaning;
 } kinds[FAULT_KINDS] = {
-#define FAULT(NAME, name, may_last, meaning) {may_last, meaning},
+#define FAULT(NAME, function, may_last, meaning) {#NAME, may_last, meaning},
 #include "tests/sim/fleet/fault.def"
 #undef FAULT
 };
@@ -102,6 +104,24 @@ uint64_t plan_parts(const struct plan *plan)
     for (size_t i = 0; i < plan->fault_count; i++)
         parts |= UINT64_C(1) << plan->faults[i].part;
     return parts;
+}
+
+bool plan_has(const struct plan *plan, enum fault_kind kind)
+{
+    for (size_t i = 0; i < plan->fault_count; i++) {
+        if (plan->faults[i].kind == kind)
+            return true;
+    }
+    return false;
+}
+
+enum fault_kind plan_kind_named(const char *name)
+{
+    enum fault_kind kind = 0;
+
+    while (kind < FAULT_KINDS && strcmp(kinds[kind].name, name) != 0)
+        kind++;
+    return kind;
 }
 
 static void print_line(const struct line_plan *line)

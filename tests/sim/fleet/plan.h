@@ -79,6 +79,9 @@ struct plan {
 void plan_draw(struct plan *plan, uint64_t parts);
 /* The bits of the parts that the plan has. */
 uint64_t plan_parts(const struct plan *plan);
+bool plan_has(const struct plan *plan, enum fault_kind kind);
+/* The kind with this name in fault.def, such as "RESTORE"; or FAULT_KINDS. */
+enum fault_kind plan_kind_named(const char *name);
 void plan_print(const struct plan *plan);
 
 #endif

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/sim/fleet/fleet.h"
+#include "tests/sim/fleet/judge.h"
 #include "tests/sim/fleet/task.h"
 
 #define ANSWER_LIMIT (15 * SECOND)
@@ -49,6 +49,9 @@ static void repeat(void *argument)
     tell(DETAIL_STORY, "proxy", "repeats a request of %s to %s: %.*s",
          copy->client->name, server->machine->name,
          (int)strcspn(copy->request->data, "?\r"), copy->request->data);
+    /* The client knows of no copy, so it has not barred any. */
+    if (strncmp(copy->request->data, "POST", strlen("POST")) == 0)
+        judge_stray_request();
     socket = socket_connect(copy->client, server->machine, wake_owner,
                             task_current());
     socket_send(socket, copy->request);

@@ -113,9 +113,9 @@ static enum hf_err read_policy_files(struct arbiter_platform *platform,
     memcpy(members, people, sizeof(people));
     for (size_t i = 0; i < CLASS_KINDS; i++)
         list[i] = &fleet.classes[i];
-    hf_assert(policy_document_fill(to,
-                                   &(struct hf_core_classes){list, CLASS_KINDS},
-                                   members, sizeof(people) / sizeof(*people)));
+    hf_assert(policy_document_fill(
+        to, &(struct hf_core_classes){.list = list, .count = CLASS_KINDS},
+        members, sizeof(people) / sizeof(*people)));
     return HF_ERR_OK;
 }
 
@@ -283,9 +283,12 @@ static void serve(struct server *server, struct hf_store *const *stores)
             http_server_drain(&server->http);
         }
         wake_at = turn(server, stores);
-        if (http_server_is_drained(&server->http))
+        if (http_server_is_drained(&server->http) &&
+            arbiter_node_hand_over(server->node))
             break;
-        task_wait(MIN(wake_at, exit_at));
+        task_wait(http_server_is_drained(&server->http)
+                      ? world.now + 10 * MS
+                      : MIN(wake_at, exit_at));
     }
     server->is_serving = false;
     http_server_close(&server->http);

@@ -26,6 +26,10 @@ struct hf_etcd_lease {
 
     /* The revision of our own write while we are its timekeeper; else 0. */
     uint64_t kept;
+    /* Its record says how much time was left, so every handle counts that down.
+     */
+    bool has_remainder;
+    struct hf_time renewed_at; /* by its client, through this handle; or 0 */
     bool has_lapsed;        /* the time of the revision `changed` has run out */
     uint64_t version;       /* see lease_version in store.h */
     unsigned int disturbed; /* by so many transactions without an answer */

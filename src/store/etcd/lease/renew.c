@@ -48,6 +48,7 @@ bool hf_etcd_lease_renew(struct hf_etcd *etcd, struct hf_task *task)
     if (lease->is_moving)
         return false;
     task->request->ttl_ms = lease->ttl_ms;
+    lease->renewed_at = etcd->now;
     if (hf_etcd_is_private(lease)) {
         hf_etcd_restart_timer(etcd, lease);
         hf_task_refuse(etcd, task, HF_REFUSED_NOT);
@@ -77,7 +78,8 @@ static void show(struct hf_etcd *etcd, struct hf_task *task,
     request->ttl_ms = request->remaining_ms = lease->ttl_ms;
     if (lease->has_lapsed)
         request->remaining_ms = -1;
-    else if (lease->kept || lease->is_fixed || hf_etcd_is_private(lease))
+    else if (lease->kept || lease->is_fixed || lease->has_remainder ||
+             hf_etcd_is_private(lease))
         request->remaining_ms =
             (hf_time_since(lease->timer.at, etcd->sys->steady(etcd->sys)).ns -
              hf_span_ms(lease->ttl_ms).ns / 100) /

@@ -22,6 +22,8 @@
 #include "store/etcd/txn/txn_use.h"
 
 enum { RECORD_VERSION = 2, RECORD_SIZE = 128 };
+/* More would delay the renewals at the other arbiters. */
+enum { HAND_OVER_PAGES_MAX = 50 };
 
 #define RETRY_AFTER hf_span_ms(1000)
 
@@ -31,28 +33,40 @@ struct record {
     uint32_t version;
     int64_t ttl_ms;
     uint64_t keeper; /* 0: the lease is fixed, and everybody keeps its time */
+    int64_t left_ms; /* unless 0: see hand_over */
 };
 
 static const struct hf_field fields[] = {
     HF_FIELD(struct record, version, U32, ALWAYS),
     HF_FIELD(struct record, ttl_ms, I64, ALWAYS),
     HF_FIELD(struct record, keeper, DECIMAL, ALWAYS),
+    HF_FIELD(struct record, left_ms, I64, OPTIONAL),
     HF_FIELD_END,
 };
 
-Hf__Op *hf_build_lease_put(struct hf_build *build,
-                           const struct hf_etcd_lease *lease)
+static Hf__Op *put_record(struct hf_build *build,
+                          const struct hf_etcd_lease *lease, int64_t left_ms)
 {
     char *value = hf_build_take(build, RECORD_SIZE);
     int size =
         snprintf(value, RECORD_SIZE,
-                 "{\"version\":%d,\"ttl_ms\":%lld,\"keeper\":\"%llu\"}",
+                 "{\"version\":%d,\"ttl_ms\":%lld,\"keeper\":\"%llu\"",
                  RECORD_VERSION, (long long)lease->ttl_ms,
                  lease->is_fixed ? 0 : (unsigned long long)build->etcd->name);
 
+    if (left_ms)
+        size += snprintf(value + size, RECORD_SIZE - (size_t)size,
+                         ",\"left_ms\":%lld", (long long)left_ms);
+    value[size++] = '}';
     return hf_build_put(build, hf_build_lease_key(build, "lease/", lease->id),
                         (ProtobufCBinaryData){(size_t)size, (uint8_t *)value},
                         lease->id);
+}
+
+Hf__Op *hf_build_lease_put(struct hf_build *build,
+                           const struct hf_etcd_lease *lease)
+{
+    return put_record(build, lease, 0);
 }
 
 static void set_record(struct hf_etcd_lease *lease, uint64_t changed,
@@ -65,7 +79,7 @@ static void set_record(struct hf_etcd_lease *lease, uint64_t changed,
     lease->keeper = keeper;
     lease->changed = changed;
     lease->kept = 0;
-    lease->has_lapsed = false;
+    lease->has_lapsed = lease->has_remainder = false;
 }
 
 /* ---- timers -------------------------------------------------------------- */
@@ -128,7 +142,8 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
     if (hf_field_decode(fields, (const char *)kv->value.data, kv->value.len,
                         &record, NULL) ||
         record.version != RECORD_VERSION || record.ttl_ms <= 0 ||
-        record.ttl_ms > INT32_MAX)
+        record.ttl_ms > INT32_MAX || record.left_ms < 0 ||
+        record.left_ms > INT32_MAX)
         return NULL;
     if (!lease)
         lease = hf_etcd_lease_add(etcd, id);
@@ -138,13 +153,22 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
     hf_etcd_set_timer(etcd, lease, HF_TIME_NEVER);
     lease->is_fixed = !record.keeper;
     set_record(lease, changed,
-               lease->is_fixed ? NULL : hf_etcd_peer(etcd, record.keeper));
-    if (lease->is_fixed) {
-        hf_etcd_restart_timer(etcd, lease);
-    } else {
+               lease->is_fixed || record.left_ms
+                   ? NULL
+                   : hf_etcd_peer(etcd, record.keeper));
+    lease->has_remainder = record.left_ms != 0;
+    if (!lease->is_fixed)
         hf_etcd_last_seen_ttl(etcd, lease->ttl_ms);
+
+    if (lease->has_remainder)
+        hf_etcd_set_timer(
+            etcd, lease,
+            hf_time_add(etcd->sys->steady(etcd->sys),
+                        hf_span_ms(record.left_ms + record.left_ms / 100)));
+    else if (lease->is_fixed)
+        hf_etcd_restart_timer(etcd, lease);
+    else
         look_later(etcd, lease); /* by then it should have a timekeeper */
-    }
     return lease;
 }
 
@@ -191,8 +215,8 @@ static bool take_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
         hf_etcd_lease_drop(etcd, lease->id);
         return false;
     }
-    if (lease->kept || lease->is_fixed) {
-        /* Rule 4: first stop being its timekeeper. */
+    if (lease->kept || lease->is_fixed ||
+        lease->has_remainder) { /* Rule 4: first stop being its timekeeper. */
         lease->has_lapsed = true;
         lease->kept = 0;
     } else if (lease->keeper && !lease->keeper->is_dead) {
@@ -247,7 +271,8 @@ struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
     struct hf_task *task;
     Hf__TxnRequest *txn;
 
-    if (etcd->has_timers_out || etcd->revokes > HF_ETCD_REVOKES_MAX)
+    if (etcd->is_leaving || etcd->has_timers_out ||
+        etcd->revokes > HF_ETCD_REVOKES_MAX)
         return HF_TIME_NEVER;
     if (!hf_time_reached(next_timer(etcd), etcd->now))
         return next_timer(etcd);
@@ -304,5 +329,91 @@ void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
             hf_etcd_lease_absent(etcd, use->lease, task->revision);
         }
     }
+    hf_task_free(task);
+}
+
+/* ---- leaving ------------------------------------------------------------- */
+
+/*
+ * Adoption restarts a timer. So if arbiters restart in turn, a dead holder
+ * would keep its key for ever. A lease whose client has just renewed it will be
+ * renewed elsewhere, or be handed over by its next timekeeper; that spares etcd
+ * a write for each live lease.
+ */
+static bool is_worth_handing_over(const struct hf_etcd *etcd,
+                                  const struct hf_etcd_lease *lease)
+{
+    struct hf_time overdue_at =
+        hf_time_add(lease->renewed_at, hf_span_ms(lease->ttl_ms / 2));
+
+    if (!lease->changed || lease->is_moving || lease->disturbed ||
+        hf_etcd_is_private(lease))
+        return false;
+    if (lease->has_lapsed || lease->is_fixed || lease->has_remainder)
+        return true;
+    return lease->kept &&
+           (!lease->renewed_at.ns || hf_time_reached(overdue_at, etcd->now));
+}
+
+/* Rule 7: first stop being its timekeeper, then write what is left, if the
+ * record still has that revision. */
+static Hf__Op *hand_over(struct hf_build *build, struct hf_etcd_lease *lease)
+{
+    struct hf_span left = hf_time_since(lease->timer.at, build->etcd->now);
+    Hf__TxnRequest *txn = hf_build_txn(build, 1, 1, 0);
+
+    lease->kept = 0;
+    hf_build_if(build, txn, hf_build_lease_key(build, "lease/", lease->id),
+                HF__COMPARE_TARGET__COMPARE_MOD,
+                HF__COMPARE_RESULT__COMPARE_EQUAL, lease->changed);
+    txn->success[txn->n_success++] = put_record(
+        build, lease,
+        lease->has_lapsed || left.ns <= 0 ? 1 : hf_span_to_ms_up(left));
+    return hf_build_txn_op(build, txn);
+}
+
+/* From position *at of the table on. False: that was the last page. */
+static bool hand_over_page(struct hf_etcd *etcd, size_t *at)
+{
+    struct hf_build build;
+    Hf__TxnRequest *txn = hf_build_guarded(etcd, &build, HF_ETCD_TOGETHER_MAX);
+    struct hf_task *task =
+        txn ? hf_task_new(etcd, HF_TASK_HAND_OVER, "") : NULL;
+    struct hf_etcd_lease *lease;
+    size_t count = 0;
+
+    while (task && count < HF_ETCD_TOGETHER_MAX &&
+           (lease = hf_table_next(&etcd->leases, at))) {
+        if (is_worth_handing_over(etcd, lease)) {
+            txn->success[txn->n_success++] = hand_over(&build, lease);
+            count++;
+        }
+    }
+    if (!count) {
+        hf_task_free(task);
+        return false;
+    }
+    etcd->hand_overs++;
+    hf_task_send_txn(etcd, task, txn);
+    return count == HF_ETCD_TOGETHER_MAX;
+}
+
+bool hf_etcd_hand_over(void *context)
+{
+    struct hf_etcd *etcd = context;
+    size_t at = 0;
+
+    if (!etcd->is_leaving && etcd->is_ready && !etcd->has_alarm) {
+        etcd->is_leaving = true;
+        while (hand_over_page(etcd, &at) &&
+               etcd->hand_overs < HAND_OVER_PAGES_MAX)
+            continue;
+    }
+    return !etcd->hand_overs;
+}
+
+void hf_etcd_hand_over_answer(struct hf_etcd *etcd, struct hf_task *task)
+{
+    etcd->hand_overs--;
     hf_task_free(task);
 }

@@ -27,4 +27,9 @@ int64_t hf_etcd_longest_ttl_ms(const struct hf_etcd *etcd);
 struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd);
 void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task);
 
+/* See hand_over in struct hf_store_traits; `context` is the handle. */
+bool hf_etcd_hand_over(void *context);
+/* Frees the task. */
+void hf_etcd_hand_over_answer(struct hf_etcd *etcd, struct hf_task *task);
+
 #endif

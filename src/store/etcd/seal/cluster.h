@@ -4,6 +4,7 @@
 #ifndef HF_STORE_ETCD_SEAL_CLUSTER_H
 #define HF_STORE_ETCD_SEAL_CLUSTER_H
 
+#include "store/etcd/seal/roster.h"
 #include "store/etcd/seal/seal.h"
 
 /* One round of the questions of cluster.c. */
@@ -41,6 +42,7 @@ struct hf_etcd_round {
     /* What BIND writes. */
     struct hf_store_identity identity;
     struct hf_etcd_seal seal;
+    struct hf_roster roster;
 };
 
 /* Ask the first questions on a new connection. */

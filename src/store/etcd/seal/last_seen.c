@@ -32,6 +32,7 @@ static const struct hf_field fields[] = {
     FIELD("commit_size", commit.size, U64),
     FIELD("commit_hash", commit.hash, DECIMAL),
     FIELD("ttl_ms", ttl_ms, I64),
+    HF_FIELD(struct hf_etcd_memory, arbiters, U32, OPTIONAL),
     FIELD("failed", failed, TEXT),
     HF_FIELD_END,
 };
@@ -242,5 +243,6 @@ void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms)
     if (ttl_ms > last_seen->memory.ttl_ms) {
         last_seen->memory.ttl_ms = ttl_ms;
         last_seen->is_dirty = true;
+        last_seen->save_at = etcd->now; /* no other arbiter may know of it */
     }
 }

@@ -30,6 +30,7 @@ struct hf_etcd_memory {
     uint64_t heartbeat;                /* the revision of the last one */
     struct hf_etcd_commit commit;      /* the newest */
     int64_t ttl_ms;                    /* the longest of the last minutes */
+    uint32_t arbiters;                 /* in the roster of the open epoch */
     /* A seal, at identity.epoch_min, that is not in the cluster yet. */
     char failed[HF_ETCD_FAILED_SIZE];
 };

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/field.h"
 #include "store/etcd/lease/lease.h"
@@ -23,7 +24,7 @@
 
 /* Higher than those of smaller stores, so that tokens rise when a team moves
  * here. */
-enum { RECORD_VERSION = 2, FIRST_EPOCH = 1000, RECORD_SIZE = 2048 };
+enum { RECORD_VERSION = 2, FIRST_EPOCH = 1000, RECORD_SIZE = 8192 };
 
 /* A member may count what it is just executing in one number and not yet in the
  * other. */
@@ -43,10 +44,19 @@ struct record {
     struct hf_etcd_member *members;
     size_t member_count;
     struct hf_etcd_seal seal;
+    struct hf_roster_entry *arbiters;
+    size_t arbiter_count;
+    uint32_t arbiters_seen;
 };
 
 static const struct hf_field member_fields[] = {
     HF_FIELD(struct hf_etcd_member, id, DECIMAL, ALWAYS), HF_FIELD_END};
+
+static const struct hf_field arbiter_fields[] = {
+    HF_FIELD(struct hf_roster_entry, name, DECIMAL, ALWAYS),
+    HF_FIELD_AS("reported", struct hf_roster_entry, has_reported, BOOL,
+                OPTIONAL),
+    HF_FIELD_END};
 
 static const struct hf_field fields[] = {
     HF_FIELD(struct record, version, U32, ALWAYS),
@@ -60,9 +70,18 @@ static const struct hf_field fields[] = {
     HF_FIELD_AS("ttl_ms", struct record, seal.ttl_ms, I64, OPTIONAL),
     HF_FIELD_LIST_AS("members", struct record, members, member_count, ALWAYS,
                      member_fields),
+    HF_FIELD_LIST_AS("arbiters", struct record, arbiters, arbiter_count,
+                     OPTIONAL, arbiter_fields),
+    HF_FIELD(struct record, arbiters_seen, U32, OPTIONAL),
     HF_FIELD_END};
 
 /* ---- the record of the store --------------------------------------------- */
+
+static void clear(struct record *record)
+{
+    free(record->members);
+    free(record->arbiters);
+}
 
 static enum hf_err decode(const Hf__KeyValue *kv, struct record *record,
                           struct hf_error *error)
@@ -77,7 +96,7 @@ static enum hf_err decode(const Hf__KeyValue *kv, struct record *record,
             "the Holdfast that wrote it, or a new --etcd-prefix",
             record->version, RECORD_VERSION);
     if (err)
-        free(record->members);
+        clear(record);
     return err;
 }
 
@@ -95,14 +114,22 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
     };
     ProtobufCBinaryData value = {0, NULL};
     struct hf_buf text = HF_BUF_INIT(RECORD_SIZE);
+    struct hf_roster roster = etcd->round.roster;
 
     memcpy(record.secret, etcd->secret, sizeof(record.secret));
     if (epoch_min) {
         record.identity.epoch_min = epoch_min;
+        /* The others join again before they use the new epoch. */
+        roster = (struct hf_roster){.count = 0};
+        if (etcd->last_seen.memory.name)
+            (void)hf_roster_join(&roster, etcd->last_seen.memory.name);
     } else {
         record.identity = etcd->round.identity;
         record.seal = etcd->round.seal;
     }
+    record.arbiters = roster.entries;
+    record.arbiter_count = roster.count;
+    record.arbiters_seen = roster.count_seen;
     if (!hf_field_encode(fields, &record, &text)) {
         value.data = hf_build_take(build, text.size);
         value.len = text.size;
@@ -237,6 +264,36 @@ void hf_etcd_seal(struct hf_etcd *etcd, const char *format, ...)
     hf_etcd_doubt(etcd);
 }
 
+/* Put this handle into the roster of the record that is written next; if that
+ * is sealed, with what it remembers. False: there is nothing to add. */
+static bool sign_roster(struct hf_etcd *etcd)
+{
+    const struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+    struct hf_etcd_round *round = &etcd->round;
+
+    if (!round->seal.failed[0])
+        return memory->name && hf_roster_join(&round->roster, memory->name);
+    if (round->seal.ttl_ms < memory->ttl_ms)
+        round->seal.ttl_ms = memory->ttl_ms;
+    if (!memory->open_epoch)
+        return false;
+    /* Without a state file it has no lasting name, so it is in no roster yet.
+     */
+    if (!memory->name)
+        return hf_roster_report(&round->roster, etcd->name,
+                                memory->arbiters + 1);
+    return hf_roster_report(&round->roster, memory->name, memory->arbiters);
+}
+
+static void take_roster(struct hf_roster *roster, const struct record *record)
+{
+    *roster =
+        (struct hf_roster){.count = MIN(record->arbiter_count, HF_ROSTER_MAX),
+                           .count_seen = record->arbiters_seen};
+    for (size_t i = 0; i < roster->count; i++)
+        roster->entries[i] = record->arbiters[i];
+}
+
 /* The record that is written next has the seal that is remembered. */
 static void plan_seal(struct hf_etcd *etcd)
 {
@@ -248,6 +305,8 @@ static void plan_seal(struct hf_etcd *etcd)
     seal->last_seen = memory->open_epoch;
     if (seal->ttl_ms < memory->ttl_ms)
         seal->ttl_ms = memory->ttl_ms;
+    hf_roster_forget_reports(&etcd->round.roster);
+    (void)sign_roster(etcd);
 }
 
 /* What the handle knows about leases and revisions may not be true any more.
@@ -295,12 +354,17 @@ static void know(struct hf_etcd *etcd, const struct record *record,
     if (!seal->failed[0]) {
         is_new |= memory->open_epoch != record->identity.epoch_min;
         memory->open_epoch = record->identity.epoch_min;
+        etcd->last_seen.is_dirty |= memory->arbiters != record->arbiter_count;
+        memory->arbiters = (uint32_t)record->arbiter_count;
         etcd->lost_leases_end = (struct hf_time){0};
-    } else if (is_new || !etcd->checks.failed[0]) {
+        etcd->checks.unheard = 0;
+    } else {
+        if (is_new || !etcd->checks.failed[0])
+            etcd->checks.sealed_at = etcd->now;
+        etcd->checks.unheard = hf_roster_unheard(&etcd->round.roster);
         /* A hundredth more, because clocks differ in their rates. */
-        etcd->lost_leases_end =
-            hf_time_add(hf_time_add(etcd->now, hf_span_ms(ttl_ms)),
-                        hf_span_ms(ttl_ms / 100));
+        etcd->lost_leases_end = hf_time_add(etcd->checks.sealed_at,
+                                            hf_span_ms(ttl_ms + ttl_ms / 100));
     }
     if (is_new)
         hf_etcd_last_seen_save(etcd);
@@ -327,6 +391,7 @@ static enum hf_etcd_verdict judge_record(struct hf_etcd *etcd,
     memcpy(etcd->secret, record->secret, sizeof(etcd->secret));
     etcd->round.identity = record->identity;
     etcd->round.seal = record->seal;
+    take_roster(&etcd->round.roster, record);
     if (memory->failed[0] &&
         record->identity.epoch_min < memory->identity.epoch_min) {
         plan_seal(etcd);
@@ -339,7 +404,7 @@ static enum hf_etcd_verdict judge_record(struct hf_etcd *etcd,
         plan_seal(etcd);
         return HF_VERDICT_WRITE;
     }
-    if (record->member_count != etcd->member_count ||
+    if (sign_roster(etcd) || record->member_count != etcd->member_count ||
         common_members(etcd, record) != etcd->member_count)
         return HF_VERDICT_WRITE;
     know(etcd, record, kv);
@@ -365,7 +430,7 @@ enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
         } else {
             verdict = judge_record(etcd, &record, kv);
         }
-        free(record.members);
+        clear(&record);
         return verdict;
     }
     if (etcd->sys->random(etcd->sys, round->identity.id,
@@ -376,12 +441,15 @@ enum hf_etcd_verdict hf_etcd_judge(struct hf_etcd *etcd, const Hf__KeyValue *kv,
     }
     round->identity.epoch_min = FIRST_EPOCH;
     round->seal = (struct hf_etcd_seal){.last_seen = 0};
+    round->roster = (struct hf_roster){.count = 0};
     if (memory->identity.epoch_min && !memory->failed[0])
         remember_seal(
             etcd,
             "empty: the cluster has lost its data and has no epoch record", 0);
     if (memory->identity.epoch_min)
         plan_seal(etcd);
+    else
+        (void)sign_roster(etcd);
     return HF_VERDICT_WRITE;
 }
 

@@ -11,7 +11,7 @@
 struct hf_etcd_seal {
     char failed[HF_ETCD_FAILED_SIZE]; /* "": it is not */
     uint32_t last_seen; /* the last open epoch that the sealing handle saw */
-    int64_t ttl_ms;     /* the longest TTL that it knew of */
+    int64_t ttl_ms;     /* the longest TTL that any handle has reported */
 };
 
 enum hf_etcd_verdict {

@@ -1,0 +1,278 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/policy/announce.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "core/record.h"
+#include "core/txn.h"
+
+#define EPOCH_PATH HF_PATH_ROOT "epoch"
+
+/* The first check spares the jobs a pause if the apply is refused anyway. */
+enum phase { CHECK_FIRST, STAMP, CHECK, OVER };
+/* Waiters come first, because a waiter becomes a holder, and a holder leaves a
+ * minimum hold behind. */
+enum { WAITS, HOLDS, SHARES, MIN_HOLDS, AREAS };
+
+struct announcement {
+    const struct arbiter_context *context;
+    const struct shard_list *shards;
+    struct hf_stamp stamp;
+    char (*renamed)[HF_CLASS_NAME_SIZE]; /* the classes whose keys get other
+                                            names */
+    size_t renamed_count;
+    bool is_dry;
+    bool has_stamped;
+
+    enum phase phase;
+    size_t shard;
+    int area;
+    char after[HF_PATH_SIZE];
+    struct hf_paths prefixes;
+    char room[HF_PATHS_ROOM];
+
+    struct hf_txn txn;
+    bool is_sent;
+    bool is_writing;
+    struct hf_value value;
+};
+
+static const struct shard *shard_of(const struct announcement *announcement)
+{
+    return &announcement->shards->at[announcement->shard];
+}
+
+static void send(struct announcement *announcement)
+{
+    announcement->is_sent = true;
+    hf_service_aside(shard_of(announcement)->service,
+                     &announcement->txn.send.store, announcement->context->now);
+}
+
+static bool has_work(const struct announcement *announcement)
+{
+    if (announcement->phase == CHECK_FIRST)
+        return announcement->renamed_count;
+    if (announcement->is_dry)
+        return false;
+    return announcement->phase == STAMP ? announcement->stamp.classes != 0
+                                        : announcement->renamed_count != 0;
+}
+
+static void skip_idle_phases(struct announcement *announcement)
+{
+    while (announcement->phase != OVER && !has_work(announcement))
+        announcement->phase++;
+}
+
+static void next_shard(struct announcement *announcement)
+{
+    announcement->area = WAITS;
+    if (++announcement->shard < announcement->shards->count)
+        return;
+    announcement->shard = 0;
+    announcement->phase++;
+    skip_idle_phases(announcement);
+}
+
+/* ---- stamping ------------------------------------------------------------ */
+
+static void read_epoch(struct announcement *announcement)
+{
+    hf_txn_begin(&announcement->txn);
+    (void)hf_txn_get(&announcement->txn, HF_THEN, EPOCH_PATH);
+    announcement->is_writing = false;
+    send(announcement);
+}
+
+static enum hf_err write_stamp(struct announcement *announcement,
+                               struct hf_error *error)
+{
+    struct hf_txn *txn = &announcement->txn;
+    const struct hf_record *found = hf_txn_record(txn, 0);
+    struct hf_store_identity identity = txn->send.store.identity;
+    struct hf_epoch_record record;
+    uint64_t revision;
+
+    if (!found) { /* nobody can have read a policy that lets it grant there */
+        next_shard(announcement);
+        return HF_ERR_OK;
+    }
+    if (hf_record_decode_epoch(found->value, &record, error))
+        return error->code;
+    revision = found->changed;
+    record.stamp = hf_stamp_merge(&record.stamp, &announcement->stamp);
+    if (hf_record_encode_epoch(&record, &announcement->value))
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    hf_txn_begin(txn);
+    txn->send.store.expect = identity;
+    txn->send.store.by_operator = true;
+    hf_txn_if_unchanged(txn, EPOCH_PATH, revision);
+    hf_txn_put(txn, HF_THEN, EPOCH_PATH, announcement->value.text,
+               announcement->value.size, 0);
+    announcement->is_writing = announcement->has_stamped = true;
+    send(announcement);
+    return HF_ERR_OK;
+}
+
+/* ---- checking ------------------------------------------------------------ */
+
+static void read_page(struct announcement *announcement)
+{
+    const struct hf_paths *all = &announcement->prefixes;
+    const char *const prefixes[AREAS] = {all->waits, all->hold, all->shares,
+                                         all->min_hold};
+
+    hf_txn_begin(&announcement->txn);
+    hf_txn_range(&announcement->txn, HF_THEN, prefixes[announcement->area],
+                 announcement->after, HF_STORE_LIST_MAX);
+    send(announcement);
+}
+
+static bool is_renamed(const struct announcement *announcement,
+                       const char *class_name)
+{
+    for (size_t i = 0; i < announcement->renamed_count; i++) {
+        if (strcmp(announcement->renamed[i], class_name) == 0)
+            return true;
+    }
+    return false;
+}
+
+static enum hf_err check_page(struct announcement *announcement,
+                              struct hf_error *error)
+{
+    const struct hf_action_result *page = hf_txn_list_of(&announcement->txn, 0);
+
+    for (size_t i = 0; i < page->record_count; i++) {
+        struct hf_hold_info info;
+
+        if (hf_record_info(&page->records[i], &info, error))
+            return error->code;
+        if (is_renamed(announcement, info.who.class_name))
+            return hf_error_set(
+                error, HF_ERR_BUSY,
+                "class %s would name its keys differently (key, scope, slots), "
+                "so a job could run twice while %s is in use; "
+                "nothing was changed. Stop new jobs with lockctl freeze, and "
+                "apply when lockctl ls shows none of this class",
+                info.who.class_name, info.key);
+    }
+    if (hf_range_goes_on(page, announcement->after,
+                         sizeof(announcement->after)))
+        return HF_ERR_OK;
+    announcement->after[0] = '\0';
+    if (++announcement->area == AREAS)
+        next_shard(announcement);
+    return HF_ERR_OK;
+}
+
+/* ---- steps --------------------------------------------------------------- */
+
+/* A stamp that has lost a race is simply tried again. */
+static enum hf_err take_answer(struct announcement *announcement,
+                               struct hf_error *error)
+{
+    const struct hf_store_request *answer = &announcement->txn.send.store;
+
+    announcement->is_sent = false;
+    if (answer->outcome == HF_OUTCOME_FAILED ||
+        answer->outcome == HF_OUTCOME_UNKNOWN) {
+        *error = answer->error;
+        return hf_error_wrap(error, "%sthe policy was not changed",
+                             shard_of(announcement)->label);
+    }
+    if (answer->outcome == HF_OUTCOME_REFUSED || !announcement->txn.branch.held)
+        return HF_ERR_OK;
+    if (announcement->phase != STAMP)
+        return check_page(announcement, error);
+    if (!announcement->is_writing)
+        return write_stamp(announcement, error);
+    next_shard(announcement);
+    return HF_ERR_OK;
+}
+
+bool announcement_step(struct announcement *announcement,
+                       struct hf_error *error)
+{
+    error->code = HF_ERR_OK;
+    if (announcement->is_sent &&
+        !hf_service_has_aside(shard_of(announcement)->service) &&
+        take_answer(announcement, error))
+        return true;
+    if (announcement->is_sent)
+        return false;
+    if (announcement->phase == STAMP)
+        read_epoch(announcement);
+    else if (announcement->phase != OVER)
+        read_page(announcement);
+    return announcement->phase == OVER;
+}
+
+bool announcement_has_stamped(const struct announcement *announcement)
+{
+    return announcement->has_stamped;
+}
+
+/* A class that is removed counts as renamed only when another of its name is
+ * added. */
+static bool compare_classes(struct announcement *announcement,
+                            const struct policy_document *before,
+                            const struct policy_document *after)
+{
+    struct hf_policy_out changes = {0};
+    bool is_whole = policy_document_compare(before, after, &changes);
+
+    for (size_t i = 0; i < changes.count; i++) {
+        if (strcmp(changes.items[i].kind, "class") == 0)
+            announcement->stamp.classes |= hf_stamp_bit(changes.items[i].name);
+    }
+    free(changes.items);
+    for (size_t i = 0; i < after->class_count; i++) {
+        const struct hf_class *class = &after->classes[i];
+        const struct hf_class *old = policy_document_class(before, class->name);
+
+        if (!old || hf_class_naming(old) != hf_class_naming(class))
+            memcpy(announcement->renamed[announcement->renamed_count++],
+                   class->name, sizeof(class->name));
+    }
+    return is_whole;
+}
+
+struct announcement *announcement_new(const struct arbiter_context *context,
+                                      const struct shard_list *shards,
+                                      const struct policy_document *before,
+                                      const struct policy_document *after,
+                                      bool is_dry)
+{
+    struct announcement *announcement = calloc(1, sizeof(*announcement));
+
+    if (!announcement)
+        return NULL;
+    announcement->context = context;
+    announcement->shards = shards;
+    announcement->is_dry = is_dry;
+    announcement->stamp =
+        (struct hf_stamp){.at_ms = after->at_ms, .before_ms = before->at_ms};
+    announcement->renamed =
+        calloc(after->class_count + 1, sizeof(*announcement->renamed));
+    if (!announcement->renamed ||
+        !compare_classes(announcement, before, after)) {
+        announcement_free(announcement);
+        return NULL;
+    }
+    hf_paths_prefixes(&announcement->prefixes, announcement->room, "");
+    skip_idle_phases(announcement);
+    return announcement;
+}
+
+void announcement_free(struct announcement *announcement)
+{
+    if (!announcement)
+        return;
+    hf_store_request_clear(&announcement->txn.send.store);
+    hf_value_clear(&announcement->value);
+    free(announcement->renamed);
+    free(announcement);
+}

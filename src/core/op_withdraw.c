@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * WITHDRAW: the client has sent an ACQUIRE several times, and needs no more
+ * answers. A copy that is still on its way, to an arbiter or to the store, must
+ * take no key.
+ *
+ * So a record with the grant id is put on a fixed lease, and whatever puts the
+ * first record of a grant requires that it is absent. What the copies have got
+ * by then is removed: a row in the queue, and a hold other than the one that
+ * the client is using.
+ */
+#include <string.h>
+
+#include "core/op.h"
+
+enum { START, LEASE, PHASE, PUT, RELEASE };
+enum { RETRIES_MAX = 3 };
+
+static const char *hold_path(const struct hf_op *op)
+{
+    return op->request->in.hold.mode == HF_SHARED ? op->paths.share
+                                                  : op->paths.hold;
+}
+
+static void withdraw_start(struct hf_op *op)
+{
+    struct hf_store_request *store = &op->txn.send.store;
+
+    if (!hf_policy_has_valid_key(op))
+        return;
+    hf_policy_name_grant(op, op->request->in.hold.grant, op->u.withdraw.grant);
+    hf_path_of_withdrawal(op->u.withdraw.path, op->u.withdraw.grant);
+    hf_op_paths(op, op->request->key, NULL, op->u.withdraw.grant);
+    hf_store_request_clear(store);
+    store->kind = HF_STORE_LEASE_GRANT;
+    store->ttl_ms = HF_WITHDRAWN_MS;
+    store->is_fixed = true;
+    op->state = LEASE;
+    hf_op_send(op, &op->txn.send);
+}
+
+/* Or a store on this machine would end the lease with the process that has got
+ * it. */
+static void start_lease(struct hf_op *op)
+{
+    struct hf_store_request *store = &op->txn.send.store;
+
+    op->u.withdraw.lease = store->lease;
+    hf_store_request_clear(store);
+    store->kind = HF_STORE_LEASE_PHASE;
+    store->lease = op->u.withdraw.lease;
+    store->phase = HF_PHASE_STARTED;
+    store->cgroup = NULL;
+    op->state = PHASE;
+    hf_op_send(op, &op->txn.send);
+}
+
+static void put_record(struct hf_op *op)
+{
+    hf_txn_begin(&op->txn);
+    (void)hf_txn_get(&op->txn, HF_THEN, hold_path(op));
+    hf_txn_delete(&op->txn, HF_THEN, op->paths.wait);
+    hf_txn_put(&op->txn, HF_THEN, op->u.withdraw.path, "{}", 2,
+               op->u.withdraw.lease);
+    op->state = PUT;
+    hf_op_send(op, &op->txn.send);
+}
+
+static void release_stray_hold(struct hf_op *op)
+{
+    const struct hf_record *hold = hf_txn_record(&op->txn, 0);
+    struct hf_holder who;
+    struct hf_record found;
+
+    op->request->fixed_lease = op->u.withdraw.lease;
+    if (op->request->in.hold.token || !hold ||
+        hf_record_decode_holder(hold->value, &who, NULL) ||
+        memcmp(who.grant, op->u.withdraw.grant, HF_GRANT_ID_SIZE) != 0 ||
+        !hf_policy_owns(op, who.session)) {
+        hf_op_finish(op, HF_ANSWER_DONE);
+        return;
+    }
+    found = *hold;
+    hf_txn_begin(&op->txn);
+    op->txn.branch.disturbs = found.lease;
+    hf_txn_if_unchanged(&op->txn, hold_path(op), found.changed);
+    hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
+    op->state = RELEASE;
+    hf_op_send(op, &op->txn.send);
+}
+
+static void withdraw_answer(struct hf_op *op, struct hf_send *send)
+{
+    const struct hf_store_request *store = &send->store;
+
+    if (store->outcome == HF_OUTCOME_UNKNOWN && op->state == PUT &&
+        ++op->u.withdraw.retries <= RETRIES_MAX)
+        put_record(op);
+    else if (store->outcome == HF_OUTCOME_REFUSED)
+        hf_op_fail(op, HF_ERR_UNAVAILABLE, "the store refused the record");
+    else if (store->outcome != HF_OUTCOME_COMMITTED)
+        hf_op_fail_with(op, &store->error);
+    else if (op->state == LEASE)
+        start_lease(op);
+    else if (op->state == PHASE)
+        put_record(op);
+    else if (op->state == PUT)
+        release_stray_hold(op);
+    else
+        hf_op_finish(op, HF_ANSWER_DONE);
+}
+
+const struct hf_op_kind hf_op_withdraw = {
+    .name = "WITHDRAW",
+    .size = sizeof(((struct hf_op *)0)->u.withdraw),
+    .start = withdraw_start,
+    .answer = withdraw_answer,
+    .gone = hf_op_end,
+};

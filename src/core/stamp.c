@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/stamp.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/fnv.h"
+
+uint64_t hf_stamp_bit(const char *class_name)
+{
+    return UINT64_C(1) << hf_fnv(HF_FNV_START, class_name, strlen(class_name)) %
+                              64;
+}
+
+bool hf_stamp_outdates(const struct hf_stamp *stamp, int64_t at_ms,
+                       const char *class_name)
+{
+    return at_ms < stamp->at_ms && (at_ms < stamp->before_ms ||
+                                    stamp->classes & hf_stamp_bit(class_name));
+}
+
+struct hf_stamp hf_stamp_merge(const struct hf_stamp *stored,
+                               const struct hf_stamp *wanted)
+{
+    if (stored->at_ms <= wanted->before_ms)
+        return *wanted;
+    /* Another apply is going on, and either of the two may win. */
+    return (struct hf_stamp){.at_ms = MAX(stored->at_ms, wanted->at_ms),
+                             .before_ms =
+                                 MAX(stored->before_ms, wanted->before_ms),
+                             .classes = stored->classes | wanted->classes};
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "store/etcd/seal/roster.h"
+
+#include <sys/param.h>
+
+static struct hf_roster_entry *find(struct hf_roster *roster, uint64_t name)
+{
+    for (size_t i = 0; i < roster->count; i++) {
+        if (roster->entries[i].name == name)
+            return &roster->entries[i];
+    }
+    return NULL;
+}
+
+bool hf_roster_join(struct hf_roster *roster, uint64_t name)
+{
+    if (find(roster, name) || roster->count == HF_ROSTER_MAX)
+        return false;
+    roster->entries[roster->count++] = (struct hf_roster_entry){.name = name};
+    return true;
+}
+
+bool hf_roster_report(struct hf_roster *roster, uint64_t name,
+                      uint32_t count_seen)
+{
+    struct hf_roster_entry *entry;
+
+    (void)hf_roster_join(roster, name);
+    entry = find(roster, name);
+    if (!entry || entry->has_reported)
+        return false;
+    entry->has_reported = true;
+    roster->count_seen = MAX(roster->count_seen, count_seen);
+    return true;
+}
+
+void hf_roster_forget_reports(struct hf_roster *roster)
+{
+    for (size_t i = 0; i < roster->count; i++)
+        roster->entries[i].has_reported = false;
+}
+
+uint32_t hf_roster_unheard(const struct hf_roster *roster)
+{
+    size_t expected = MAX(MAX(roster->count, roster->count_seen), 1);
+
+    for (size_t i = 0; i < roster->count; i++)
+        expected -= roster->entries[i].has_reported;
+    return (uint32_t)expected + (roster->count == HF_ROSTER_MAX);
+}
