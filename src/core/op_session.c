@@ -22,8 +22,15 @@ static void lease_begin(struct hf_op *op, enum hf_store_kind kind)
 
 static void open_start(struct hf_op *op)
 {
-    const struct hf_class *class = hf_policy_class(op);
-    const struct hf_open_in *in = &op->request->in.open;
+    const struct hf_class *class;
+    const struct hf_open_in *in;
+
+    if (!op->request) { /* its client has gone while the epoch was read */
+        hf_op_end(op);
+        return;
+    }
+    class = hf_policy_class(op);
+    in = &op->request->in.open;
 
     /* The id of the session names its epoch. */
     if (!class || (op->core->options.is_shared && !hf_seal_known(op)))
