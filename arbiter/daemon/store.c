@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/utsname.h>
 #include <unistd.h>
 
 #include "arbiter/config/paths.h"
@@ -122,7 +123,10 @@ static enum hf_err open_cluster(struct hf_sys *sys,
                                 struct hf_store **store, struct hf_error *error)
 {
     char state[PATH_MAX];
+    struct utsname here;
     const struct hf_etcd_options etcd = {
+        .host = uname(&here) == 0 ? here.nodename : NULL,
+
         .state = state_file(options, state),
         .endpoints = arbiter_cluster(options),
         .prefix = options->etcd_prefix,

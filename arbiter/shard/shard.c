@@ -116,6 +116,10 @@ enum hf_err shard_check_contact(const struct shard *shard, struct hf_time now,
     if (has_contact(shard) ||
         !hf_time_reached(hf_time_add(shard->connected_at, CONTACT_LIMIT), now))
         return HF_ERR_OK;
+    /* etcd answers, but the store may not be used. That opens no class. */
+    if (trouble->code == HF_ERR_NOSPACE || trouble->code == HF_ERR_SUSPENDED)
+        return hf_error_set(error, trouble->code, "%s%s", shard->label,
+                            trouble->text);
     return hf_error_set(error, HF_ERR_UNAVAILABLE,
                         "%sthis arbiter cannot reach etcd%s%s; ask another one",
                         shard->label, trouble->code ? ": " : "",

@@ -216,8 +216,10 @@ tests_unit_test_write_rules_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS) $(JANSSON_LI
 tests_unit_test_token_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 
 if HAVE_ETCD
-suite_unit += tests/unit/test_etcd_grpc
-check_PROGRAMS += tests/unit/test_etcd_grpc
+suite_unit += tests/unit/test_etcd_grpc tests/unit/test_etcd_roster
+check_PROGRAMS += tests/unit/test_etcd_grpc tests/unit/test_etcd_roster
+tests_unit_test_etcd_roster_LDADD = $(HF_UNIT_LIBS) $(HF_ETCD_LIBS)
+
 tests_unit_test_etcd_grpc_LDADD = $(HF_UNIT_LIBS) $(HF_ETCD_LIBS)
 endif
 

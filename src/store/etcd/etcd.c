@@ -20,6 +20,7 @@
 #include "store/etcd/task.h"
 #include "store/etcd/txn/txn.h"
 #include "store/etcd/txn/txn_read.h"
+#include "store/etcd/txn/txn_use.h"
 #include "store/etcd/watch/cache.h"
 #include "store/etcd/watch/sample.h"
 #include "store/etcd/watch/watch.h"
@@ -71,20 +72,27 @@ static bool begin(struct hf_etcd *etcd, struct hf_task *task)
     return true;
 }
 
+/* A request has waited in vain for a connection that can be used. Only if etcd
+ * is silent does that mean that nobody can decide. */
 static void give_up(struct hf_etcd *etcd, struct hf_task *task)
 {
     const char *why = hf_grpc_why(etcd->grpc);
     const char *failed = etcd->last_seen.memory.failed;
+    struct hf_error *error = &task->request->error;
 
-    hf_rpc_clear(&task->call);
-    hf_rpc_init(&task->call, "", false);
-    task->call.end = HF_RPC_UNSENT;
-    snprintf(task->call.why, sizeof(task->call.why), "%.255s",
-             why[0] ? why : "etcd does not answer");
+    /* Not SEALED, since other arbiters may have seen the end of this seal. */
     if (failed[0])
-        snprintf(task->call.why, sizeof(task->call.why),
-                 "sealed: failed check %s; repair etcd first", failed);
-    hf_task_fail(etcd, task, &task->call);
+        (void)hf_error_set(error, HF_ERR_SUSPENDED,
+                           "sealed: failed check %s; repair etcd first",
+                           failed);
+    else if (hf_etcd_space_is_exhausted(etcd))
+        (void)hf_error_set(error, HF_ERR_NOSPACE, "%s", etcd->status.no_grants);
+    else
+        (void)hf_error_set(error, HF_ERR_UNAVAILABLE, "%.255s",
+                           why[0] ? why : "etcd does not answer");
+    if (task->use_count)
+        hf_etcd_uses_end(etcd, task, NULL, false);
+    hf_task_answer(etcd, task, HF_OUTCOME_FAILED);
 }
 
 static void begin_all(struct hf_etcd *etcd)
@@ -447,7 +455,7 @@ static enum hf_err set_up(struct hf_etcd *etcd,
     hf_grpc_set_probe_key(etcd->grpc, etcd->prefix);
     if (hf_etcd_read_password(etcd, error))
         return error->code;
-    return hf_etcd_last_seen_open(etcd, error);
+    return hf_etcd_last_seen_open(etcd, options->host, error);
 }
 
 static bool is_connected(const void *etcd)

@@ -31,6 +31,9 @@ struct hf_etcd_options {
     struct hf_span compact_every;
     /* Use versions of etcd that are known to break locks. */
     bool allow_unsafe;
+    /* The name of this machine, or NULL. A new state file with the same host
+     * and path as an earlier one counts as its replacement. */
+    const char *host;
 
     /* The rest is only for hf_etcd_open. */
     /* Members of one cluster, which are tried in turn, separated by commas:

@@ -136,6 +136,7 @@ struct hf_etcd {
     int64_t quota_bytes;
     struct hf_time space_at; /* ask again */
     bool is_half_full;
+    struct hf_time exhausted_until;
     bool has_alarm; /* NOSPACE: etcd takes no put at all */
     struct hf_store_status status;
 

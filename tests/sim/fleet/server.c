@@ -211,7 +211,8 @@ static enum hf_err add_shard(struct server *server, size_t index,
                              struct hf_store **etcd, struct hf_error *error)
 {
     const struct hf_etcd_options options = {
-        .compact_every = {fleet.plan.compact_every}};
+        .compact_every = {fleet.plan.compact_every},
+        .host = server->machine->name};
     struct cluster *cluster = &fleet.clusters[index];
     char path[PATH_MAX];
     struct shard_setup setup = {.config = server->options.shards,

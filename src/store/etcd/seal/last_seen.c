@@ -119,20 +119,26 @@ static enum hf_err load(struct hf_etcd *etcd, struct hf_error *error)
     return err;
 }
 
-enum hf_err hf_etcd_last_seen_open(struct hf_etcd *etcd, struct hf_error *error)
+enum hf_err hf_etcd_last_seen_open(struct hf_etcd *etcd, const char *host,
+                                   struct hf_error *error)
 {
+    const struct hf_durable_file *file = etcd->last_seen.file;
     int errnum;
 
-    if (!etcd->last_seen.file)
+    if (!file)
         return HF_ERR_OK;
+    if (host)
+        etcd->last_seen.place =
+            hf_etcd_hash(hf_etcd_hash(0, host, strlen(host)), file->path,
+                         strlen(file->path));
+
     if (load(etcd, error))
         return error->code;
     errnum = save(etcd);
     if (!errnum)
         return HF_ERR_OK;
     return hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
-                              "cannot write the state file %s",
-                              etcd->last_seen.file->path);
+                              "cannot write the state file %s", file->path);
 }
 
 static bool is_dirty(const struct hf_etcd *etcd)

@@ -38,6 +38,7 @@ struct hf_etcd_memory {
 struct hf_etcd_last_seen {
     struct hf_etcd_memory memory;
     struct hf_durable_file *file; /* NULL: there is no state file */
+    uint64_t place;               /* of that file; see roster.h */
     bool is_saving;
     bool is_dirty;
     struct hf_time save_at; /* not before */
@@ -45,9 +46,9 @@ struct hf_etcd_last_seen {
     struct hf_time minute_ends;
 };
 
-/* Read the state file, or create it. Errors: CONFIG (it cannot be read or
- * written), DAMAGED. */
-enum hf_err hf_etcd_last_seen_open(struct hf_etcd *etcd,
+/* Read the state file, or create it. `host` is that of the options. Errors:
+ * CONFIG (the file cannot be read or written), DAMAGED. */
+enum hf_err hf_etcd_last_seen_open(struct hf_etcd *etcd, const char *host,
                                    struct hf_error *error);
 void hf_etcd_last_seen_close(struct hf_etcd *etcd);
 /* Write the state file now, and wait for the disk. A failure is a notice. */

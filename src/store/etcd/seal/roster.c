@@ -12,11 +12,20 @@ static struct hf_roster_entry *find(struct hf_roster *roster, uint64_t name)
     return NULL;
 }
 
-bool hf_roster_join(struct hf_roster *roster, uint64_t name)
+bool hf_roster_join(struct hf_roster *roster, uint64_t name, uint64_t place)
 {
-    if (find(roster, name) || roster->count == HF_ROSTER_MAX)
+    struct hf_roster_entry *entry = find(roster, name);
+
+    if (entry && entry->is_replaced) {
+        entry->is_replaced = false;
+        return true;
+    }
+    if (entry || roster->count == HF_ROSTER_MAX)
         return false;
-    roster->entries[roster->count++] = (struct hf_roster_entry){.name = name};
+    for (size_t i = 0; place && i < roster->count; i++)
+        roster->entries[i].is_replaced |= roster->entries[i].place == place;
+    roster->entries[roster->count++] =
+        (struct hf_roster_entry){.name = name, .place = place};
     return true;
 }
 
@@ -25,7 +34,9 @@ bool hf_roster_report(struct hf_roster *roster, uint64_t name,
 {
     struct hf_roster_entry *entry;
 
-    (void)hf_roster_join(roster, name);
+    /* Without a place: this data may lack leases of whoever was there before.
+     */
+    (void)hf_roster_join(roster, name, 0);
     entry = find(roster, name);
     if (!entry || entry->has_reported)
         return false;
@@ -45,6 +56,7 @@ uint32_t hf_roster_unheard(const struct hf_roster *roster)
     size_t expected = MAX(MAX(roster->count, roster->count_seen), 1);
 
     for (size_t i = 0; i < roster->count; i++)
-        expected -= roster->entries[i].has_reported;
+        expected -=
+            roster->entries[i].has_reported || roster->entries[i].is_replaced;
     return (uint32_t)expected + (roster->count == HF_ROSTER_MAX);
 }

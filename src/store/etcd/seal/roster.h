@@ -16,7 +16,12 @@ enum { HF_ROSTER_MAX = 64 };
 
 struct hf_roster_entry {
     uint64_t name;     /* from its state file; never 0 */
+    uint64_t place;    /* a hash of its host and that file's path, or 0 */
     bool has_reported; /* since the store was sealed */
+    /* Another arbiter has joined in its place, so its state file is gone. It
+     * cannot grant without joining again. So data that has this mark also has
+     * all leases of this arbiter, and nobody needs its report. */
+    bool is_replaced;
 };
 
 struct hf_roster {
@@ -28,7 +33,7 @@ struct hf_roster {
 };
 
 /* Each of these two returns whether it has changed the roster. */
-bool hf_roster_join(struct hf_roster *roster, uint64_t name);
+bool hf_roster_join(struct hf_roster *roster, uint64_t name, uint64_t place);
 bool hf_roster_report(struct hf_roster *roster, uint64_t name,
                       uint32_t count_seen);
 /* For a new seal. */

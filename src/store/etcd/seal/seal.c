@@ -54,6 +54,9 @@ static const struct hf_field member_fields[] = {
 
 static const struct hf_field arbiter_fields[] = {
     HF_FIELD(struct hf_roster_entry, name, DECIMAL, ALWAYS),
+    HF_FIELD(struct hf_roster_entry, place, DECIMAL, OPTIONAL),
+    HF_FIELD_AS("replaced", struct hf_roster_entry, is_replaced, BOOL,
+                OPTIONAL),
     HF_FIELD_AS("reported", struct hf_roster_entry, has_reported, BOOL,
                 OPTIONAL),
     HF_FIELD_END};
@@ -122,7 +125,8 @@ ProtobufCBinaryData hf_etcd_identity_value(struct hf_build *build,
         /* The others join again before they use the new epoch. */
         roster = (struct hf_roster){.count = 0};
         if (etcd->last_seen.memory.name)
-            (void)hf_roster_join(&roster, etcd->last_seen.memory.name);
+            (void)hf_roster_join(&roster, etcd->last_seen.memory.name,
+                                 etcd->last_seen.place);
     } else {
         record.identity = etcd->round.identity;
         record.seal = etcd->round.seal;
@@ -272,7 +276,8 @@ static bool sign_roster(struct hf_etcd *etcd)
     struct hf_etcd_round *round = &etcd->round;
 
     if (!round->seal.failed[0])
-        return memory->name && hf_roster_join(&round->roster, memory->name);
+        return memory->name && hf_roster_join(&round->roster, memory->name,
+                                              etcd->last_seen.place);
     if (round->seal.ttl_ms < memory->ttl_ms)
         round->seal.ttl_ms = memory->ttl_ms;
     if (!memory->open_epoch)
