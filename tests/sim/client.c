@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "api/token.h"
-#include "tests/sim/arbiter.h"
 #include "tests/sim/control.h"
 #include "tests/sim/door.h"
 #include "tests/sim/job.h"
@@ -35,19 +34,14 @@ static void transport_submit(struct hf_transport *transport,
                              struct hf_request *request, struct hf_time now,
                              struct hf_wall wall)
 {
-    if (own(transport)->run)
-        sim_arbiter_submit(own(transport), request, now);
-    else
-        hf_service_submit(own(transport)->service, request, now, wall);
+    hf_service_submit(own(transport)->service, request, now, wall);
 }
 
 static void transport_cancel(struct hf_transport *transport,
                              struct hf_request *request, struct hf_time now,
                              struct hf_wall wall)
 {
-    if (own(transport)->run)
-        sim_arbiter_cancel(own(transport), request);
-    else if (!own(transport)->dead)
+    if (!own(transport)->dead)
         hf_service_cancel(own(transport)->service, request, now, wall);
 }
 
@@ -55,31 +49,22 @@ static struct hf_request *transport_next(struct hf_transport *transport,
                                          struct hf_time now,
                                          struct hf_wall wall)
 {
-    if (own(transport)->run)
-        return sim_arbiter_next(own(transport));
     return hf_service_next(own(transport)->service, now, wall);
 }
 
 static int transport_fd(struct hf_transport *transport)
 {
-    return own(transport)->run ? -1 : hf_service_fd(own(transport)->service);
+    return hf_service_fd(own(transport)->service);
 }
 
 static struct hf_time transport_wake_at(struct hf_transport *transport)
 {
-    const struct hf_time at_once = {INT64_MIN};
-
-    if (own(transport)->run)
-        return sim_arbiter_has_answer(own(transport)) ? at_once : HF_TIME_NEVER;
     return hf_service_wake_at(own(transport)->service);
 }
 
 static void transport_close(struct hf_transport *transport)
 {
-    if (own(transport)->run)
-        sim_arbiter_hang_up(own(transport));
-    else
-        hf_service_close(own(transport)->service);
+    hf_service_close(own(transport)->service);
 }
 
 static const struct hf_transport_ops transport_ops = {
@@ -191,10 +176,7 @@ static void process_start(struct sim_run *run, struct sim_client *client)
     process->client = client->index;
     process->transport.transport.ops = &transport_ops;
     plan_process(run, process);
-    if (run->arbiter)
-        process->transport.run = run;
-    else
-        open_store(run, process);
+    open_store(run, process);
     fill_options(run, process, &options);
     process->session = hf_session_new(&process->transport.transport, &options);
     hf_assert(process->session);
@@ -240,8 +222,7 @@ static void process_crash(struct sim_run *run, struct sim_client *client)
     process->transport.dead = true;
     if (!alone)
         process->job_runs = false;
-    if (process->store)
-        hf_sim_kill(process->store, !alone);
+    hf_sim_kill(process->store, !alone);
     process_end(run, client);
 }
 
@@ -451,7 +432,7 @@ static void own_timers(struct sim_run *run, struct sim_client *client,
     struct sim_process *process = client->process;
 
     if (hf_time_reached(process->crashes, run->now) ||
-        (process->door && sim_door_is_closed(process->door))) {
+        sim_door_is_closed(process->door)) {
         process_crash(run, client);
         return;
     }
@@ -506,7 +487,7 @@ static void process_turn(struct sim_run *run, struct sim_client *client)
         sim_oracle_drain(run);
     }
     sim_oracle_drain(run);
-    if (client->process == process && process->transport.service)
+    if (client->process == process)
         sim_say_trace(run, process->transport.service);
     if (client->process == process && !run->broken) {
         was_renewed(run, process);
@@ -615,8 +596,7 @@ void sim_clients_clear(struct sim_run *run)
 
         if (client->process) {
             client->process->transport.dead = true;
-            if (client->process->store)
-                hf_sim_kill(client->process->store, true);
+            hf_sim_kill(client->process->store, true);
             process_end(run, client);
         }
         while (client->first) {

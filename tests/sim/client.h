@@ -2,7 +2,7 @@
 /*
  * A client of the simulated world. Again and again it starts a process that
  * wants a key. Like lockrun, the process uses the real session and deadline
- * code, and the real service with its own store handle, or that of an arbiter.
+ * code, and the real service with its own store handle.
  * Its job is simulated.
  */
 #ifndef HF_TESTS_SIM_CLIENT_H
@@ -16,8 +16,7 @@
 struct sim_transport {
     struct hf_transport transport; /* first */
     struct hf_service *service;
-    struct sim_run *run; /* not NULL: it leads to the arbiter of this run */
-    bool dead;           /* the process is dead and sends nothing */
+    bool dead; /* the process is dead and sends nothing */
 };
 
 /* Kept until the end of the run, because the oracle needs to know who did what.
@@ -27,8 +26,7 @@ struct sim_process {
     uint32_t serial;        /* also its pid */
     uint32_t store_process; /* its number in the store */
     int client;
-    /* From the simulated world; the door closes it. NULL, like the door, if the
-     * run has an arbiter. */
+    /* From the simulated world; the door closes it. */
     struct hf_store *store;
     struct hf_store *door; /* around it; the service closes it */
     struct sim_transport transport;

@@ -5,8 +5,6 @@
 check_PROGRAMS += tests/sim/simulate
 tests_sim_simulate_SOURCES = \
 	tests/sim/admin.c \
-	tests/sim/arbiter.c \
-	tests/sim/arbiter.h \
 	tests/sim/audit.c \
 	tests/sim/audit.h \
 	tests/sim/client.c \
@@ -33,7 +31,11 @@ HF_SIMULATE_LIBS = src/fence/libhf_fence.a src/client/libhf_client.a \
 	src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) $(HF_SIM_LIBS)
 tests_sim_simulate_LDADD = $(HF_SIMULATE_LIBS) $(JANSSON_LIBS)
 
-EXTRA_DIST += tests/sim/check tests/sim/mutants
+# For tests/sim/plant.
+print-link-tests/sim:
+	@echo $(tests_sim_simulate_OBJECTS) $(tests_sim_simulate_LDADD)
+
+EXTRA_DIST += tests/sim/check tests/sim/mutants tests/sim/plant
 SUITES += sim
 RELEASE_SUITES += mutants
 jobs_sim = idle

@@ -190,10 +190,6 @@ void sim_plan_draw(struct sim_plan *plan, const struct sim_wish *wish)
         plan->restores = number(&random, 1, 3);
     if (sim_plan_has(plan, SIM_FAULT_ADVANCE))
         plan->advances = number(&random, 1, 2);
-    plan->has_arbiter =
-        plan->kind == SIM_SERVER && hf_sim_random_below(&random, 2) == 0;
-    plan->has_groups =
-        plan->has_arbiter && hf_sim_random_below(&random, 4) != 0;
 }
 
 static bool add_word(const char *word, size_t size, uint32_t *faults)

@@ -41,9 +41,7 @@ enum { SIM_CLIENTS_MAX = 6, SIM_KEYS_MAX = 2 };
 struct sim_plan {
     uint64_t seed;
     enum sim_kind kind;
-    uint32_t faults;  /* those that this seed uses */
-    bool has_arbiter; /* its clients share one service; only for SERVER */
-    bool has_groups;  /* the arbiter uses group commit */
+    uint32_t faults; /* those that this seed uses */
     int client_count;
     int key_count;
     int rounds; /* how often each client wants a key, at most */

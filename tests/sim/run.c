@@ -7,7 +7,6 @@
 
 #include "core/record.h"
 #include "service/service.h"
-#include "tests/sim/arbiter.h"
 #include "tests/sim/audit.h"
 #include "tests/sim/client.h"
 #include "tests/sim/control.h"
@@ -143,7 +142,6 @@ static void begin(struct sim_run *run)
         write_first_epoch(run);
     hf_sim_world_faults(run->world, &run->plan.store.faults);
     sim_oracle_drain(run);
-    sim_arbiter_init(run);
     sim_clients_init(run);
     sim_admin_init(run);
     sim_control_init(run);
@@ -160,7 +158,6 @@ static struct hf_time next_moment(const struct sim_run *run)
     at = hf_time_min(at, sim_admin_wake_at(run));
     at = hf_time_min(at, sim_audit_wake_at(run));
     at = hf_time_min(at, sim_writes_wake_at(run));
-    at = hf_time_min(at, sim_arbiter_wake_at(run));
     for (int i = 0; i < run->plan.client_count; i++)
         at = hf_time_min(at, sim_client_wake_at(run, &run->clients[i]));
     return at;
@@ -184,7 +181,6 @@ static void step(struct sim_run *run, struct hf_time at)
     sim_oracle_drain(run);
     sim_control_turn(run);
     sim_writes_arrive(run);
-    sim_arbiter_turn(run);
     for (int i = 0; i < run->plan.client_count && !run->broken; i++) {
         struct sim_client *client = &run->clients[i];
 
@@ -267,7 +263,6 @@ static void finish(struct sim_run *run)
     sim_admin_clear(run);
     sim_audit_clear(run);
     sim_clients_clear(run);
-    sim_arbiter_clear(run);
     while (hf_sim_world_committed(run->world))
         continue;
     hf_sim_world_free(run->world);

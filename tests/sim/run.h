@@ -23,7 +23,6 @@ struct sim_client;
 struct sim_admin;
 struct sim_control;
 struct sim_audit;
-struct sim_arbiter;
 
 /* How often things happened, because a run in which nothing happens proves
  * nothing. */
@@ -89,7 +88,6 @@ struct sim_run {
     struct sim_admin *admin;
     struct sim_control *control;
     struct sim_audit *audit;
-    struct sim_arbiter *arbiter; /* NULL: each client has its own service */
     struct hf_fence_mark
         marks[SIM_KEYS_MAX]; /* marks of the guarded registers */
     struct sim_writes writes;

@@ -11,7 +11,7 @@
 #define CALL_TIMEOUT (7 * SECOND)
 #define RETRY_EVERY (100 * MS)
 #define QUOTA (INT64_C(2048) * 1024 * 1024)
-enum { ANSWER_MAX = 64 * 1024 * 1024 };
+enum { ANSWER_MAX = 64 * 1024 * 1024, GRPC_DATA_LOSS = 15 };
 
 /* The connection of one client to one member. */
 struct client_connection {
@@ -199,8 +199,12 @@ static void execute(struct call *call)
     Hf__Header header = header_of(call->member);
 
     header.raft_term = cluster->term;
-    call->status = etcd_data_execute(cluster->data, &header, &call->request,
-                                     &call->answer);
+    if (cluster->is_corrupt)
+        call->status =
+            (struct etcd_status){GRPC_DATA_LOSS, "etcdserver: corrupt cluster"};
+    else
+        call->status = etcd_data_execute(cluster->data, &header, &call->request,
+                                         &call->answer);
     call->stage = CALL_EXECUTED;
     if (is_write(call)) {
         cluster->applied_index++;
@@ -352,8 +356,9 @@ void cluster_notice_change(struct cluster *cluster)
 static void answer_status(const struct member *member, struct hf_buf *to)
 {
     static char version[] = "3.6.17";
-    static char alarm[] = "memberID:1 alarm:NOSPACE";
-    char *errors[] = {alarm};
+    static char no_space[] = "memberID:1 alarm:NOSPACE";
+    static char corrupt[] = "memberID:1 alarm:CORRUPT";
+    char *errors[2];
     Hf__StatusResponse answer = HF__STATUS_RESPONSE__INIT;
     Hf__Header header = header_of(member);
 
@@ -363,7 +368,10 @@ static void answer_status(const struct member *member, struct hf_buf *to)
     answer.raft_term = member->term;
     answer.applied_index = member->applied_index;
     answer.errors = errors;
-    answer.n_errors = etcd_data_has_alarm(member->cluster->data);
+    if (etcd_data_has_alarm(member->cluster->data))
+        errors[answer.n_errors++] = no_space;
+    if (member->cluster->is_corrupt)
+        errors[answer.n_errors++] = corrupt;
     answer.db_size_quota = QUOTA;
     answer.db_size_in_use = QUOTA / 100 * member->cluster->full_percent;
     etcd_frame(&answer.base, to);
@@ -563,6 +571,7 @@ void cluster_restore(struct cluster *cluster, const struct etcd_data *snapshot,
     if (is_renamed)
         name_cluster(cluster);
     begin_log(cluster, etcd_data_copy(snapshot, bump));
+    etcd_data_set_alarm(cluster->data, cluster->full_percent == 100);
 }
 
 void cluster_start(struct cluster *cluster, const char *name,

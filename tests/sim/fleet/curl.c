@@ -11,6 +11,8 @@
 #include "tests/sim/fleet/http_client.h"
 #include "tests/sim/fleet/task.h"
 
+#define RETRY_AFTER (SECOND / 2)
+#define REST_MAX (120 * SECOND)
 #define MAX_TIME (3 * SECOND) /* curl -m */
 
 struct script {
@@ -52,6 +54,40 @@ static void trust_lease(struct run *run, int64_t sent_at)
     run->deadline = sent_at + run->line->plan->ttl * 99 / 100;
 }
 
+static int renew(struct script *script, int64_t limit)
+{
+    int64_t sent_at = world.now;
+    char target[64];
+    int status;
+
+    snprintf(target, sizeof(target), "/v1/sessions/%s",
+             script->grant.session.id);
+    status = ask(script, "PUT", target, NULL, limit, NULL);
+    if (status == 200)
+        trust_lease(script->run, sent_at);
+    return status;
+}
+
+/* The README has no deadline. A script may rest while its renewals fail, and go
+ * on when one gets 200. False: it is told that its session has ended. */
+static bool rest(struct script *script, int64_t until)
+{
+    int status = 0;
+
+    say(script, "rests until it can renew", 0);
+    judge_job_ends(script->run);
+    while (status != 410 && world.now < until && !task_is_killed()) {
+        status = renew(script, MAX_TIME);
+        if (world.now < script->run->deadline && !task_is_killed()) {
+            say(script, "goes on", status);
+            judge_starts(script->run);
+            return true;
+        }
+        task_sleep(RETRY_AFTER);
+    }
+    return false;
+}
+
 /* False: it has had to stop early. */
 static bool work(struct script *script)
 {
@@ -59,28 +95,24 @@ static bool work(struct script *script)
     int64_t ends_at =
         world.now + between(&run->random, MS, run->line->plan->job_max);
     int64_t renew_at = world.now + run->line->plan->ttl / 3;
-    char target[64];
+    bool is_patient = one_in(&run->random, 2);
 
-    snprintf(target, sizeof(target), "/v1/sessions/%s",
-             script->grant.session.id);
     for (;;) {
-        int64_t sent_at;
         int status;
 
         task_sleep(MIN(MIN(ends_at, renew_at), run->deadline) - world.now);
-        if (world.now >= run->deadline || task_is_killed())
+        if (task_is_killed())
+            return false;
+        if (world.now >= run->deadline &&
+            !(is_patient && rest(script, world.now + REST_MAX)))
             return false;
         if (world.now >= ends_at)
             return true;
-        sent_at = world.now;
-        status = ask(script, "PUT", target, NULL,
-                     MIN(MAX_TIME, run->deadline - sent_at), NULL);
-        if (status == 410 || world.now >= run->deadline)
+        status = renew(script, MIN(MAX_TIME, run->deadline - world.now));
+        if (status == 410)
             return false;
-        if (status == 200)
-            trust_lease(run, sent_at);
-        renew_at =
-            world.now + (status == 200 ? run->line->plan->ttl / 3 : SECOND / 2);
+        renew_at = world.now +
+                   (status == 200 ? run->line->plan->ttl / 3 : RETRY_AFTER);
     }
 }
 

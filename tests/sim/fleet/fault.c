@@ -12,31 +12,11 @@
 
 #define SAY(...) tell(DETAIL_STORY, "FAULT", __VA_ARGS__)
 
-static double seconds(int64_t span)
-{
-    return (double)span / (double)SECOND;
-}
-
 /* ---- victims ------------------------------------------------------------- */
 
 static size_t below(struct fault *fault, size_t count)
 {
     return (size_t)between(&fault->random, 0, (int64_t)count - 1);
-}
-
-static struct server *any_server(struct fault *fault)
-{
-    return &fleet.servers[below(fault, fleet.plan.server_count)];
-}
-
-static struct host *any_host(struct fault *fault)
-{
-    return &fleet.hosts[below(fault, fleet.plan.host_count)];
-}
-
-static struct cluster *any_cluster(struct fault *fault)
-{
-    return &fleet.clusters[below(fault, fleet.plan.cluster_count)];
 }
 
 /* Half the time it is the leader. */
@@ -51,7 +31,7 @@ static struct member *member_of(struct fault *fault, struct cluster *cluster)
 
 static struct member *any_member(struct fault *fault)
 {
-    return member_of(fault, any_cluster(fault));
+    return member_of(fault, fleet_any_cluster(&fault->random));
 }
 
 /* Between `a` and `b`; with `b` NULL, between `a` and all. */
@@ -139,7 +119,7 @@ static struct link_fault draw_delay(struct fault *fault, struct machine *from)
 {
     static const int64_t longest[] = {100 * MS, 400 * MS, 400 * MS, SECOND,
                                       4 * SECOND};
-    int64_t most = longest[below(fault, sizeof(longest) / sizeof(*longest))];
+    int64_t most = PICK(&fault->random, longest);
     int64_t delay = between(&fault->random, most / 2, most);
 
     return (struct link_fault){
@@ -167,43 +147,47 @@ static void harm_links_to_cluster(const struct fault *fault,
 
 static void cut_host(struct fault *fault)
 {
-    struct link_fault links = draw_cut(fault, any_host(fault)->machine);
+    struct link_fault links =
+        draw_cut(fault, fleet_any_host(&fault->random)->machine);
 
-    harm_one_link(fault, links, any_server(fault)->machine);
+    harm_one_link(fault, links, fleet_any_server(&fault->random)->machine);
 }
 
 static void slow_host(struct fault *fault)
 {
-    struct link_fault links = draw_delay(fault, any_host(fault)->machine);
+    struct link_fault links =
+        draw_delay(fault, fleet_any_host(&fault->random)->machine);
 
-    harm_one_link(fault, links, any_server(fault)->machine);
+    harm_one_link(fault, links, fleet_any_server(&fault->random)->machine);
 }
 
 static void cut_arbiter(struct fault *fault)
 {
-    struct link_fault links = draw_cut(fault, any_server(fault)->machine);
+    struct link_fault links =
+        draw_cut(fault, fleet_any_server(&fault->random)->machine);
 
-    harm_links_to_cluster(fault, links, any_cluster(fault));
+    harm_links_to_cluster(fault, links, fleet_any_cluster(&fault->random));
 }
 
 static void slow_arbiter(struct fault *fault)
 {
-    struct link_fault links = draw_delay(fault, any_server(fault)->machine);
+    struct link_fault links =
+        draw_delay(fault, fleet_any_server(&fault->random)->machine);
 
-    harm_links_to_cluster(fault, links, any_cluster(fault));
+    harm_links_to_cluster(fault, links, fleet_any_cluster(&fault->random));
 }
 
 static void refuse(struct fault *fault)
 {
-    struct link_fault links = {.from = any_server(fault)->machine,
-                               .there.refusals = 1};
+    struct link_fault links = {
+        .from = fleet_any_server(&fault->random)->machine, .there.refusals = 1};
 
-    harm_links_to_cluster(fault, links, any_cluster(fault));
+    harm_links_to_cluster(fault, links, fleet_any_cluster(&fault->random));
 }
 
 static void slow_leader(struct fault *fault)
 {
-    struct cluster *cluster = any_cluster(fault);
+    struct cluster *cluster = fleet_any_cluster(&fault->random);
 
     if (cluster->leader)
         harm_links_to_cluster(
@@ -212,9 +196,9 @@ static void slow_leader(struct fault *fault)
 
 static void cut_link(struct fault *fault)
 {
-    struct cluster *cluster = any_cluster(fault);
+    struct cluster *cluster = fleet_any_cluster(&fault->random);
     struct machine *from = one_in(&fault->random, 2)
-                               ? any_server(fault)->machine
+                               ? fleet_any_server(&fault->random)->machine
                                : member_of(fault, cluster)->machine;
     struct link_fault links = draw_cut(fault, from);
 
@@ -235,7 +219,7 @@ static struct link_fault cut_from_all(struct machine *machine)
 
 static struct machine *any_server_or_member(struct fault *fault)
 {
-    return one_in(&fault->random, 2) ? any_server(fault)->machine
+    return one_in(&fault->random, 2) ? fleet_any_server(&fault->random)->machine
                                      : any_member(fault)->machine;
 }
 
@@ -249,7 +233,7 @@ static void isolate(struct fault *fault)
 static void reset(struct fault *fault)
 {
     struct machine *machine = one_in(&fault->random, 3)
-                                  ? any_host(fault)->machine
+                                  ? fleet_any_host(&fault->random)->machine
                                   : any_server_or_member(fault);
 
     SAY("the connections of %s are reset", machine->name);
@@ -283,7 +267,7 @@ static void start_later(const struct fault *fault, struct server *server)
 
 static void kill_arbiter(struct fault *fault)
 {
-    struct server *server = any_server(fault);
+    struct server *server = fleet_any_server(&fault->random);
 
     SAY("%s is killed", server->machine->name);
     kill_server(server);
@@ -294,7 +278,7 @@ static void kill_arbiter(struct fault *fault)
  * connections. */
 static void power_off(struct fault *fault)
 {
-    struct server *server = any_server(fault);
+    struct server *server = fleet_any_server(&fault->random);
     struct link_fault links = cut_from_all(server->machine);
 
     SAY("%s loses its power", server->machine->name);
@@ -310,7 +294,7 @@ static void power_off(struct fault *fault)
 
 static void wipe(struct fault *fault)
 {
-    struct server *server = any_server(fault);
+    struct server *server = fleet_any_server(&fault->random);
 
     SAY("%s is killed, and loses its disk", server->machine->name);
     kill_server(server);
@@ -320,7 +304,7 @@ static void wipe(struct fault *fault)
 
 static void damage(struct fault *fault)
 {
-    struct server *server = any_server(fault);
+    struct server *server = fleet_any_server(&fault->random);
 
     SAY("%s is killed, and its trail is damaged", server->machine->name);
     kill_server(server);
@@ -341,7 +325,7 @@ static void stop_cleanly(struct server *server)
 
 static void stop_arbiter(struct fault *fault)
 {
-    struct server *server = any_server(fault);
+    struct server *server = fleet_any_server(&fault->random);
 
     stop_cleanly(server);
     start_later(fault, server);
@@ -378,12 +362,12 @@ static void pause_machine(const struct fault *fault, struct machine *machine)
 
 static void pause_arbiter(struct fault *fault)
 {
-    pause_machine(fault, any_server(fault)->machine);
+    pause_machine(fault, fleet_any_server(&fault->random)->machine);
 }
 
 static void stall(struct fault *fault)
 {
-    struct machine *machine = any_server(fault)->machine;
+    struct machine *machine = fleet_any_server(&fault->random)->machine;
 
     SAY("%s will be paused for %.3f s when it has read its clock",
         machine->name, seconds(fault->duration));
@@ -397,7 +381,7 @@ static void stall(struct fault *fault)
 
 static void bad_disk(struct fault *fault)
 {
-    struct server *server = any_server(fault);
+    struct server *server = fleet_any_server(&fault->random);
     bool is_full = one_in(&fault->random, 3);
     int64_t delay =
         is_full ? 0 : between(&fault->random, 100 * MS, 10 * SECOND);
@@ -438,23 +422,25 @@ static void pause_member(struct fault *fault)
 
 static void no_space(struct fault *fault)
 {
-    struct cluster *cluster = any_cluster(fault);
-    int before = cluster->full_percent;
+    struct cluster *cluster = fleet_any_cluster(&fault->random);
+    bool is_full = one_in(&fault->random, 2);
+    enum licence licence = is_full ? MAY_STOP_JOBS : MAY_REFUSE;
 
-    if (before == 100)
+    if (cluster->full_percent)
         return;
-    SAY("cluster %s is out of space", cluster->name);
-    paths_grant(MAY_STOP_JOBS);
-    cluster->full_percent = 100;
-    etcd_data_set_alarm(cluster->data, true);
+    cluster->full_percent = is_full ? 100 : 90;
+    SAY("cluster %s has used %d %% of its space", cluster->name,
+        cluster->full_percent);
+    paths_grant(licence);
+    etcd_data_set_alarm(cluster->data, is_full);
     judge_disturbance();
     if (!sleep_through(fault))
         return;
     SAY("cluster %s has space again", cluster->name);
-    cluster->full_percent = before;
+    cluster->full_percent = 0;
     etcd_data_set_alarm(cluster->data, false);
     judge_disturbance();
-    paths_withdraw(MAY_STOP_JOBS);
+    paths_withdraw(licence);
 }
 
 /* ---- hosts --------------------------------------------------------------- */
@@ -484,7 +470,7 @@ static void interrupt(struct fault *fault)
 
 static void pause_host(struct fault *fault)
 {
-    pause_machine(fault, any_host(fault)->machine);
+    pause_machine(fault, fleet_any_host(&fault->random)->machine);
 }
 
 static void clock_step(struct fault *fault)
@@ -492,9 +478,9 @@ static void clock_step(struct fault *fault)
     static const int64_t longest[] = {5 * SECOND, 600 * SECOND,
                                       400 * 86400 * SECOND};
     struct machine *machine = one_in(&fault->random, 3)
-                                  ? any_host(fault)->machine
-                                  : any_server(fault)->machine;
-    int64_t most = longest[below(fault, sizeof(longest) / sizeof(*longest))];
+                                  ? fleet_any_host(&fault->random)->machine
+                                  : fleet_any_server(&fault->random)->machine;
+    int64_t most = PICK(&fault->random, longest);
     int64_t step = between(&fault->random, -most, most);
 
     SAY("the clock of %s steps by %+.0f s", machine->name, seconds(step));

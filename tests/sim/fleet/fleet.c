@@ -17,6 +17,23 @@
 
 struct fleet fleet;
 
+struct server *fleet_any_server(struct hf_sim_random *random)
+{
+    return &fleet.servers[between(random, 0,
+                                  (int64_t)fleet.plan.server_count - 1)];
+}
+
+struct cluster *fleet_any_cluster(struct hf_sim_random *random)
+{
+    return &fleet.clusters[between(random, 0,
+                                   (int64_t)fleet.plan.cluster_count - 1)];
+}
+
+struct host *fleet_any_host(struct hf_sim_random *random)
+{
+    return &fleet.hosts[between(random, 0, (int64_t)fleet.plan.host_count - 1)];
+}
+
 static void write_classes(void)
 {
     static const char *const names[CLASS_KINDS] = {"default", "fenced", "open",

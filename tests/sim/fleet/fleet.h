@@ -39,6 +39,10 @@ struct fleet {
 
 extern struct fleet fleet;
 
+struct server *fleet_any_server(struct hf_sim_random *random);
+struct cluster *fleet_any_cluster(struct hf_sim_random *random);
+struct host *fleet_any_host(struct hf_sim_random *random);
+
 /* Run the plan of world.seed with these parts. A failed check ends the process.
  */
 void fleet_run(uint64_t parts, const char *folder);

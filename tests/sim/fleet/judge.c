@@ -23,12 +23,6 @@
 #define HAND_OVER (3 * SECOND)
 
 struct line lines[LINES_MAX];
-static int64_t disturbed_at;
-
-static double seconds(int64_t span)
-{
-    return (double)span / (double)SECOND;
-}
 
 /* ---- who may have a key -------------------------------------------------- */
 
@@ -64,7 +58,7 @@ static int64_t blocked_until(const struct line *line)
 
 void judge_disturbance(void)
 {
-    disturbed_at = world.now;
+
     for (size_t i = 0; i < fleet.plan.line_count; i++) {
         struct line *line = &lines[i];
 
@@ -87,7 +81,7 @@ void judge_clean_stop(void)
 
 void judge_stray_request(void)
 {
-    disturbed_at = world.now;
+
     for (size_t i = 0; i < fleet.plan.line_count; i++)
         abandon(&lines[i]);
 }
@@ -101,8 +95,9 @@ static bool is_plainly_waiting(const struct run *waiter)
 
     if (waiter->stage != RUN_ASKING || waiter->is_shared ||
         world.now < waiter->asked_at + SECOND ||
-        line->abandoned_until > waiter->asked_at || line->may_stop_until ||
-        disturbed_at)
+        line->abandoned_until > waiter->asked_at ||
+        line->may_stop_until > waiter->asked_at ||
+        paths_flawless_since(waiter->host) > waiter->asked_at)
         return false;
     TAILQ_FOREACH(run, &line->runs, entry)
     {

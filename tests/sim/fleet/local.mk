@@ -17,4 +17,16 @@ SUITES += fleet
 jobs_fleet = idle
 suite_fleet = tests/sim/fleet/check
 needs_fleet = tests/sim/fleet/simulate
+
+# For tests/sim/plant.
+print-link-tests/sim/fleet:
+	@echo $(tests_sim_fleet_simulate_LDADD)
+
+RELEASE_SUITES += fleet_mutants fleet_coverage
+jobs_fleet_mutants = idle
+suite_fleet_mutants = tests/sim/fleet/mutants/run
+needs_fleet_mutants = tests/sim/fleet/simulate
+jobs_fleet_coverage = idle
+suite_fleet_coverage = tests/sim/fleet/coverage
+
 endif

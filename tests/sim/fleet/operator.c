@@ -20,7 +20,7 @@ static bool is_set_up;
 static uint32_t highest_epoch;
 /* Operators know of each other: they do one thing of each of these kinds at a
  * time. */
-static bool is_applying, is_freezing, is_ending_holds;
+static bool is_freezing, is_ending_holds;
 
 /* False: the world has ended. */
 static bool take_turn(bool *is_taken)
@@ -29,18 +29,6 @@ static bool take_turn(bool *is_taken)
         task_sleep(RETRY_AFTER);
     *is_taken = true;
     return !task_is_killed();
-}
-
-static struct server *any_server(struct hf_sim_random *random)
-{
-    return &fleet.servers[between(random, 0,
-                                  (int64_t)fleet.plan.server_count - 1)];
-}
-
-static struct cluster *any_cluster(struct hf_sim_random *random)
-{
-    return &fleet.clusters[between(random, 0,
-                                   (int64_t)fleet.plan.cluster_count - 1)];
 }
 
 /* ---- requests ------------------------------------------------------------ */
@@ -124,7 +112,7 @@ static void insist_on_advance(struct hf_sim_random *random,
                               const struct cluster *cluster, bool is_now)
 {
     while (!task_is_killed()) {
-        const struct server *server = any_server(random);
+        const struct server *server = fleet_any_server(random);
         struct hf_epoch_info epoch;
 
         if (show_epoch(server, cluster, &epoch)) {
@@ -168,7 +156,8 @@ void operator_advance(struct fault *fault)
     if (!take_turn(&is_ending_holds))
         return;
     begin_ending_holds(is_now);
-    insist_on_advance(&fault->random, any_cluster(&fault->random), is_now);
+    insist_on_advance(&fault->random, fleet_any_cluster(&fault->random),
+                      is_now);
     finish_ending_holds();
 }
 
@@ -176,16 +165,18 @@ static void replace_data(struct fault *fault, struct cluster *cluster,
                          const struct etcd_data *snapshot)
 {
     int64_t bump = one_in(&fault->random, 2) ? 1000000 : 0;
+    bool is_renamed = one_in(&fault->random, 2);
 
-    SAY("stops cluster %s, and restores it%s", cluster->name,
-        bump ? " with --bump-revision" : "");
+    SAY("stops cluster %s, and restores it%s%s", cluster->name,
+        bump ? " with --bump-revision" : "",
+        is_renamed ? " under a new token" : "");
     for (size_t i = 0; i < cluster->member_count; i++)
         member_stop(&cluster->members[i]);
     cluster_notice_change(cluster);
     task_sleep(between(&fault->random, 100 * MS, 5 * SECOND));
     if (task_is_killed())
         return;
-    cluster_restore(cluster, snapshot, bump, true);
+    cluster_restore(cluster, snapshot, bump, is_renamed);
     for (size_t i = 0; i < cluster->member_count; i++)
         member_start(&cluster->members[i]);
     cluster_notice_change(cluster);
@@ -194,7 +185,7 @@ static void replace_data(struct fault *fault, struct cluster *cluster,
 /* The snapshot is as old as the fault is long. */
 void operator_restore(struct fault *fault)
 {
-    struct cluster *cluster = any_cluster(&fault->random);
+    struct cluster *cluster = fleet_any_cluster(&fault->random);
     struct etcd_data *snapshot;
 
     if (!take_turn(&is_ending_holds))
@@ -206,6 +197,25 @@ void operator_restore(struct fault *fault)
     if (!task_is_killed())
         replace_data(fault, cluster, snapshot);
     etcd_data_free(snapshot);
+    insist_on_advance(&fault->random, cluster, false);
+    finish_ending_holds();
+}
+
+/* Each hold of the cluster is suspect, so the operator advances afterwards. */
+void operator_mend(struct fault *fault)
+{
+    struct cluster *cluster = fleet_any_cluster(&fault->random);
+
+    if (!take_turn(&is_ending_holds))
+        return;
+    SAY("sees the alarm CORRUPT in cluster %s", cluster->name);
+    begin_ending_holds(false);
+    cluster->is_corrupt = true;
+    paths_changed(cluster->members[0].machine, NULL);
+    task_sleep(fault->duration);
+    SAY("has mended cluster %s", cluster->name);
+    cluster->is_corrupt = false;
+    paths_changed(cluster->members[0].machine, NULL);
     insist_on_advance(&fault->random, cluster, false);
     finish_ending_holds();
 }
@@ -341,13 +351,13 @@ static bool has_new_map(struct server *server)
 
 static void insist_on_move(struct hf_sim_random *random)
 {
-    struct server *server = any_server(random);
+    struct server *server = fleet_any_server(random);
 
     while (!task_is_killed() &&
            !(has_new_map(server) && take_step_of_move(server))) {
         task_sleep(RETRY_AFTER);
         if (one_in(random, 20))
-            server = any_server(random);
+            server = fleet_any_server(random);
     }
     for (size_t i = 0; i < fleet.plan.server_count && !task_is_killed(); i++) {
         if (!has_new_map(&fleet.servers[i]))
@@ -368,6 +378,25 @@ void operator_move(struct fault *fault)
     snprintf(fleet.map.coord, sizeof(fleet.map.coord), "%s", maps[choice]);
     begin_ending_holds(false);
     insist_on_move(&fault->random);
+    finish_ending_holds();
+}
+
+/* A new cluster has no shard map either, and a move gives it one. */
+void operator_rebuild(struct fault *fault)
+{
+    struct cluster *cluster = fleet_any_cluster(&fault->random);
+    struct etcd_data *nothing;
+
+    if (!take_turn(&is_ending_holds))
+        return;
+    SAY("has no snapshot of cluster %s", cluster->name);
+    begin_ending_holds(false);
+    nothing = etcd_data_new();
+    replace_data(fault, cluster, nothing);
+    etcd_data_free(nothing);
+    insist_on_advance(&fault->random, cluster, false);
+    if (fleet.plan.cluster_count > 1)
+        insist_on_move(&fault->random);
     finish_ending_holds();
 }
 
@@ -402,12 +431,11 @@ void operator_apply(struct fault *fault)
 {
     static int version;
     struct hf_class *named = &fleet.classes[CLASS_NAMED];
-    const struct server *server = any_server(&fault->random);
+    const struct server *server = fleet_any_server(&fault->random);
     struct hf_request request = {.kind = HF_REQUEST_POLICY_APPLY};
 
-    if (!take_turn(&is_applying))
-        return;
     version++;
+    request.in.policy.dry_run = one_in(&fault->random, 8);
     if (one_in(&fault->random, 4))
         fleet.classes[CLASS_DEFAULT].quota[HF_QUOTA_HOLDS] = 1000 + version;
     else
@@ -421,13 +449,11 @@ void operator_apply(struct fault *fault)
             request.out.policy.version);
     paths_withdraw(MAY_REFUSE);
     hf_request_clear(&request);
-    is_applying = false;
 }
 
 void operator_revoke(struct fault *fault)
 {
-    struct host *host = &fleet.hosts[between(
-        &fault->random, 0, (int64_t)fleet.plan.host_count - 1)];
+    struct host *host = fleet_any_host(&fault->random);
     struct hf_request request = {.kind = HF_REQUEST_REVOKE};
 
     snprintf(request.in.policy.identity, sizeof(request.in.policy.identity),
@@ -435,7 +461,7 @@ void operator_revoke(struct fault *fault)
     SAY("revokes %s", host->machine->name);
     host->is_revoked = true;
     paths_changed(host->machine, NULL);
-    (void)call_as_root(any_server(&fault->random), &request);
+    (void)call_as_root(fleet_any_server(&fault->random), &request);
     judge_disturbance();
     hf_request_clear(&request);
 }

@@ -17,6 +17,8 @@ void operator_freeze(struct fault *fault);
 void operator_force(struct fault *fault);
 void operator_advance(struct fault *fault);
 void operator_restore(struct fault *fault);
+void operator_rebuild(struct fault *fault);
+void operator_mend(struct fault *fault);
 void operator_move(struct fault *fault);
 
 #endif

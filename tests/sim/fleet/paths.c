@@ -107,16 +107,31 @@ void paths_withdraw(enum licence licence)
     }
 }
 
+/* For the path through one server. The result may be in the future. */
+static int64_t healthy_since(const struct host *host, size_t server)
+{
+    /* Two seconds for the link: that is how late TCP may send a packet again.
+     */
+    return MAX(server_bad_at[server] + SETTLE,
+               link_bad_at[host - fleet.hosts][server] + 2 * SECOND);
+}
+
 int64_t paths_reachable_since(const struct host *host)
 {
-    const int64_t *link = link_bad_at[host - fleet.hosts];
     int64_t since = NEVER;
 
-    /* A second for the link: that is how late TCP may send a packet again. */
     for (size_t s = 0; s < fleet.plan.server_count; s++)
-        since =
-            MIN(since, MAX(server_bad_at[s] + SETTLE, link[s] + 2 * SECOND));
+        since = MIN(since, healthy_since(host, s));
     return since <= world.now ? since : NEVER;
+}
+
+int64_t paths_flawless_since(const struct host *host)
+{
+    int64_t since = paths_promised_since(host, MAY_REFUSE);
+
+    for (size_t s = 0; s < fleet.plan.server_count; s++)
+        since = MAX(since, healthy_since(host, s));
+    return since;
 }
 
 int64_t paths_promised_since(const struct host *host, enum licence licence)

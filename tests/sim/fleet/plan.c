@@ -14,9 +14,6 @@ static const struct {
 #undef FAULT
 };
 
-#define PICK(random, list)                                                     \
-    (list)[between(random, 0, sizeof(list) / sizeof(*(list)) - 1)]
-
 static void draw_fleet(struct plan *plan)
 {
     static const size_t servers[] = {1, 2, 2, 3, 3, 3, 3, 4, 5};
@@ -32,6 +29,10 @@ static void draw_fleet(struct plan *plan)
         one_in(&random, 3) ? between(&random, 15, 60) * SECOND : 0;
     plan->has_low_limits = one_in(&random, 2);
     plan->has_verbose_log = one_in(&random, 16);
+    if (one_in(&random, 2))
+        plan->moment_count = (size_t)between(&random, 2, MOMENTS_MAX);
+    for (size_t i = 0; i < plan->moment_count; i++)
+        plan->moments[i] = between(&random, 0, plan->duration);
 }
 
 static struct line_plan draw_line(const struct plan *plan, size_t part)
@@ -50,7 +51,30 @@ static struct line_plan draw_line(const struct plan *plan, size_t part)
     line.job_max = PICK(&random, jobs_ms) * MS;
     line.has_readers = line.class == CLASS_DEFAULT && one_in(&random, 3);
     line.has_curl = line.class == CLASS_DEFAULT && one_in(&random, 2);
+    if (one_in(&random, 3))
+        line.begins_at = between(&random, 0, plan->duration);
     return line;
+}
+
+static int64_t near_a_moment(const struct plan *plan,
+                             struct hf_sim_random *random)
+{
+    static const int64_t distances[] = {5 * MS, 30 * MS, 500 * MS, 3 * SECOND};
+    int64_t distance = PICK(random, distances);
+    int64_t moment =
+        plan->moments[between(random, 0, (int64_t)plan->moment_count - 1)];
+
+    return moment + between(random, 0, distance);
+}
+
+static void move_to_moments(const struct plan *plan, struct fault *fault)
+{
+    int64_t ends_at = near_a_moment(plan, &fault->random);
+
+    if (!one_in(&fault->random, 4))
+        fault->at = near_a_moment(plan, &fault->random);
+    if (ends_at > fault->at && ends_at - fault->at <= 60 * SECOND)
+        fault->duration = ends_at - fault->at;
 }
 
 static struct fault draw_fault(const struct plan *plan, size_t part,
@@ -64,6 +88,8 @@ static struct fault draw_fault(const struct plan *plan, size_t part,
     fault.at = between(&fault.random, 0, plan->duration);
     fault.duration = PICK(&fault.random, longest_ms) * MS;
     fault.duration = between(&fault.random, fault.duration / 4, fault.duration);
+    if (plan->moment_count)
+        move_to_moments(plan, &fault);
     if (has_lasting && kinds[fault.kind].may_last && one_in(&fault.random, 4))
         fault.duration = NEVER;
     return fault;

@@ -17,6 +17,7 @@ enum {
     CLUSTERS_MAX = 2,
     HOSTS_MAX = 5,
     LINES_MAX = 6,
+    MOMENTS_MAX = 6,
     FAULTS_MAX = 58,
     PARTS_MAX = LINES_MAX + FAULTS_MAX /* so that a set of them is 64 bits */
 };
@@ -52,7 +53,9 @@ struct line_plan {
     size_t part;
     enum class_kind class;
     size_t host_count;
+    int64_t begins_at; /* after the fleet was set up */
     int64_t ttl;
+
     int64_t wait;     /* 0: it tries once, at each multiple of `period` */
     int64_t period;   /* with a wait: the longest pause between two runs */
     int64_t job_max;  /* how long the job may take */
@@ -66,6 +69,11 @@ struct plan {
     size_t member_count;
     size_t host_count;
     int64_t duration; /* in which faults begin; the work goes on for longer */
+    /* Faults that come together are the dangerous ones, and even drawing makes
+     * them rare. So in some plans most faults begin and end near these moments.
+     */
+    int64_t moments[MOMENTS_MAX];
+    size_t moment_count;
     int64_t compact_every;
     bool has_low_limits; /* which a flood reaches */
     bool has_verbose_log;

@@ -40,9 +40,8 @@ static void repeat(void *argument)
     static const int64_t longest[] = {10 * MS, SECOND, 10 * SECOND,
                                       60 * SECOND};
     struct copy *copy = argument;
-    int64_t delay = longest[between(&copy->random, 0, 3)];
-    const struct server *server = &fleet.servers[between(
-        &copy->random, 0, (int64_t)fleet.plan.server_count - 1)];
+    int64_t delay = PICK(&copy->random, longest);
+    const struct server *server = fleet_any_server(&copy->random);
     struct socket *socket;
 
     task_sleep(between(&copy->random, 0, delay));

@@ -268,13 +268,31 @@ static int64_t turn(struct server *server, struct hf_store *const *stores)
     return machine_when(server->machine, wake_at);
 }
 
+/* An arbiter that was away while its cluster was rebuilt refuses the new store.
+ * Its message tells an operator to remove the state file, and so one does. */
+static bool needs_operator(struct server *server,
+                           struct hf_store *const *stores)
+{
+    for (size_t i = 0; i < fleet.plan.cluster_count; i++) {
+        if (hf_etcd_is_unusable(stores[i]) &&
+            plan_has(&fleet.plan, FAULT_REBUILD)) {
+            tell(DETAIL_STORY, "OPERATOR", "removes a state file of %s",
+                 server->machine->name);
+            server->file_to_remove = &server->disk.files[i];
+            return true;
+        }
+    }
+    return false;
+}
+
 static void serve(struct server *server, struct hf_store *const *stores)
 {
     int64_t exit_at = NEVER;
 
     http_server_open(&server->http, server->machine);
     server->is_serving = !task_is_killed();
-    while (!task_is_killed() && world.now < exit_at) {
+    while (!task_is_killed() && world.now < exit_at &&
+           !needs_operator(server, stores)) {
         int64_t wake_at;
 
         if (server->has_sigterm && server->is_serving) {
@@ -312,8 +330,11 @@ static void run_unit(void *argument)
         else
             serve(server, stores);
         arbiter_node_close(server->node);
-        if (err)
+        if (server->file_to_remove)
+            hf_buf_clear(server->file_to_remove);
+        if (err || server->file_to_remove)
             task_sleep(RESTART_AFTER);
+        server->file_to_remove = NULL;
     }
     server->task = NULL;
 }

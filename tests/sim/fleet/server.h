@@ -23,6 +23,7 @@ struct server {
     struct http_server http;
     bool is_serving;
     bool has_sigterm;
+    struct hf_buf *file_to_remove; /* when it has exited; or NULL */
 };
 
 /* Create its machine, and start it. */

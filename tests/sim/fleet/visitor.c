@@ -11,8 +11,6 @@
 #include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/task.h"
 
-#define PICK(random, list)                                                     \
-    (list)[between(random, 0, sizeof(list) / sizeof(*(list)) - 1)]
 #define ANSWER_LIMIT (5 * SECOND)
 enum { FLOOD_CONNECTIONS = 150, FLOOD_REQUESTS_EACH = 6 };
 
@@ -48,7 +46,7 @@ static void ask_plainly(struct hf_sim_random *random,
         {.method = "HEAD", .target = "/healthz"},
         {.method = "POST", .target = "/metrics"},
         {.method = "GET", .target = "/v1/openapi.json"},
-        {.method = "GET", .target = "/v1/login"},
+        {.method = "GET", .target = "/login"},
         {.method = "GET", .target = "/v1/nothing"},
         {.method = "PATCH", .target = "/v1/locks/guest/a/b"},
         {.method = "GET", .target = "/v1/locks?cluster=z"},
@@ -68,6 +66,10 @@ static void ask_plainly(struct hf_sim_random *random,
         {.method = "PUT",
          .target = "/v1/sessions/00000000000000010000000000000001"},
         {.method = "POST", .target = "/v1/epoch", .body = "{}"},
+        {.method = "POST",
+         .target = "/v1/locks/guest/a/b",
+         .body = "{\"session\":\"00000000000000010000000000000001\"}"},
+
     };
     struct hf_http_call call;
 

@@ -72,7 +72,8 @@ void workload_begin(void)
                 between(&entry->random, 0,
                         one_in(&entry->random, 2) ? 5 * MS : 1500 * MS);
             event_set(&entry->event,
-                      world.now + between(&entry->random, 0, plan->period));
+                      world.now + plan->begins_at +
+                          between(&entry->random, 0, plan->period));
         }
     }
 }

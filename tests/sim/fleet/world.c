@@ -50,13 +50,18 @@ bool one_in(struct hf_sim_random *random, int64_t count)
     return between(random, 1, count) == 1;
 }
 
+double seconds(int64_t span)
+{
+    return (double)span / (double)SECOND;
+}
+
 void tell(enum detail detail, const char *who, const char *format, ...)
 {
     va_list arguments;
 
     if (detail > world.detail)
         return;
-    printf("%8.3f  %-10s ", (double)world.now / (double)SECOND, who);
+    printf("%8.3f  %-10s ", seconds(world.now), who);
     va_start(arguments, format);
     vprintf(format, arguments);
     va_end(arguments);

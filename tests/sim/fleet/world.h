@@ -77,6 +77,11 @@ struct hf_sim_random world_random(const char *purpose, uint64_t number);
 /* `least` to `most`, inclusive. */
 int64_t between(struct hf_sim_random *random, int64_t least, int64_t most);
 bool one_in(struct hf_sim_random *random, int64_t count);
+/* Any element of an array. */
+#define PICK(random, list)                                                     \
+    (list)[between(random, 0, sizeof(list) / sizeof(*(list)) - 1)]
+/* For the story. */
+double seconds(int64_t span);
 
 /* Have the event run at this time, instead of any other. NEVER cancels it. */
 void event_set(struct event *event, int64_t at);
