@@ -6,8 +6,19 @@ if HAVE_ETCD
 SUITES += etcd
 jobs_etcd = waits
 suite_etcd = tests/etcd/conform tests/etcd
-needs_etcd = tests/store/conform_etcd tests/store/timekeeper
+needs_etcd = tests/store/conform_etcd tests/store/timekeeper tests/etcd/model/compare
 RELEASE_SUITES += etcd_versions
 suite_etcd_versions = tests/etcd/release/conform tests/etcd/release
-needs_etcd_versions = tests/store/conform_etcd
+needs_etcd_versions = tests/store/conform_etcd tests/etcd/model/compare
+
+# Compares the simulator's model of etcd with a real one.
+ETCD_COMPARE_OBJS = $(call objects,tests/etcd/model/*.c)
+$(ETCD_COMPARE_OBJS): private AM_CPPFLAGS += $(ETCD_INCLUDES)
+$(ETCD_COMPARE_OBJS): config.status | src/store/libhf_etcd.a
+check_PROGRAMS += tests/etcd/model/compare
+tests_etcd_model_compare_SOURCES =
+tests_etcd_model_compare_DEPENDENCIES = $(ETCD_COMPARE_OBJS) \
+	$(call objects,tests/sim/etcd/*.c) src/store/libhf_etcd.a $(HF_STORE_LIBS)
+tests_etcd_model_compare_LDADD = $(tests_etcd_model_compare_DEPENDENCIES) \
+	$(ETCD_LIBS) $(OPENSSL_LIBS) $(JANSSON_LIBS)
 endif

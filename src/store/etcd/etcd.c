@@ -174,6 +174,9 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
         return; /* the status follows */
     etcd->calls--;
     hf_etcd_space_hear(etcd, &task->call);
+    if (task->call.end == HF_RPC_ANSWERED &&
+        task->call.status == HF_RPC_DATA_LOSS)
+        hf_etcd_found_corrupt(etcd);
     if (task->call.end == HF_RPC_ANSWERED && task->call.status == HF_RPC_OK)
         etcd->commits += has_committed(task);
     switch (task->kind) {

@@ -132,8 +132,11 @@ static enum hf_outcome judge(const struct hf_task *task,
             return HF_OUTCOME_FAILED;
         case HF_RPC_RESOURCE_EXHAUSTED:
             /* etcd can say this although it has executed the request. */
-            if (!strstr(call->why, "too many requests"))
-                *err = HF_ERR_NOSPACE;
+            *err = strstr(call->why, "too many requests") ? HF_ERR_SUSPENDED
+                                                          : HF_ERR_NOSPACE;
+            break;
+        case HF_RPC_DATA_LOSS:
+            *err = HF_ERR_SUSPENDED;
             break;
         default:
             break;

@@ -3,6 +3,7 @@
 # Where other versions of etcd differ from 3.6, which all other tests use.
 load ../../arbiter/arbiter
 load ../etcd
+load ../model
 load ../space
 load ../sweep
 
@@ -14,6 +15,16 @@ serve() { etcd_serve "$@"; }
 @test "the sweep also works on etcd 3.7, which may list keys without their leases" {
     etcd_find 3.7
     sweeps
+}
+
+@test "the simulator's model answers random requests as etcd 3.5 does" {
+    etcd_find 3.5
+    model_agrees
+}
+
+@test "the simulator's model answers random requests as etcd 3.7 does" {
+    etcd_find 3.7
+    model_agrees
 }
 
 @test "the arbiter can be told the quota of an etcd that does not report it" {

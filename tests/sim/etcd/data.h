@@ -49,6 +49,7 @@ struct etcd_status {
 
 /* The method with this gRPC path, or ETCD_METHODS. */
 enum etcd_method etcd_method_of(const char *path);
+const char *etcd_path_of(enum etcd_method method);
 /* Decode one message of a call, without the five bytes before it. */
 struct etcd_request etcd_request_decode(enum etcd_method method,
                                         const void *bytes, size_t size);

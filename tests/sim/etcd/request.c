@@ -36,6 +36,11 @@ enum etcd_method etcd_method_of(const char *path)
     return method;
 }
 
+const char *etcd_path_of(enum etcd_method method)
+{
+    return methods[method].path;
+}
+
 struct etcd_request etcd_request_decode(enum etcd_method method,
                                         const void *bytes, size_t size)
 {

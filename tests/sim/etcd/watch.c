@@ -9,6 +9,8 @@ struct watcher {
     Hf__WatchRequest *request; /* a copy of the one that created it */
     int64_t next_revision;     /* the first that has not been sent */
     bool is_catching_up;       /* it began in the past */
+    /* It has ended, but stays in its stream until the client cancels it. */
+    bool is_compacted;
 };
 
 struct etcd_watch_stream {
@@ -85,30 +87,30 @@ static void send_events(struct watcher *watcher, const struct etcd_data *data,
     watcher->next_revision = member->revision + 1;
 }
 
+/* The header of this answer has no revision. */
+static void report_compaction(struct watcher *watcher,
+                              const struct etcd_data *data, Hf__Header member,
+                              struct hf_buf *to)
+{
+    Hf__WatchResponse answer = HF__WATCH_RESPONSE__INIT;
+
+    member.revision = 0;
+    answer.canceled = true;
+    answer.compact_revision = data->compacted;
+    send_answer(&answer, &member, watcher->request->create->watch_id, to);
+    watcher->is_compacted = true;
+}
+
 void etcd_watch_stream_send(struct etcd_watch_stream *stream,
                             const struct etcd_data *data,
                             const Hf__Header *member, struct hf_buf *answers)
 {
-    struct watcher **link = &stream->first;
-
-    while (*link) {
-        struct watcher *watcher = *link;
-
-        if (watcher->is_catching_up &&
-            watcher->next_revision < data->compacted) {
-            Hf__WatchResponse answer = HF__WATCH_RESPONSE__INIT;
-
-            answer.canceled = true;
-            answer.compact_revision = data->compacted;
-            send_answer(&answer, member, watcher->request->create->watch_id,
-                        answers);
-            remove_watcher(link);
-            continue;
-        }
-        watcher->is_catching_up = false;
-        if (watcher->next_revision <= member->revision)
-            send_events(watcher, data, member, answers);
-        link = &watcher->next;
+    for (struct watcher *one = stream->first; one; one = one->next) {
+        if (one->is_catching_up && one->next_revision < data->compacted)
+            report_compaction(one, data, *member, answers);
+        one->is_catching_up = false;
+        if (!one->is_compacted && one->next_revision <= member->revision)
+            send_events(one, data, member, answers);
     }
 }
 
@@ -148,14 +150,16 @@ static void cancel_watcher(struct etcd_watch_stream *stream,
     send_answer(&answer, member, id, to);
 }
 
-/* etcd reports no progress while a watch of the stream begins in the future. */
+/* etcd reports no progress while a watch of the stream begins in the future, or
+ * has been ended by a compaction. */
 static void report_progress(const struct etcd_watch_stream *stream,
                             const Hf__Header *member, struct hf_buf *to)
 {
     Hf__WatchResponse answer = HF__WATCH_RESPONSE__INIT;
 
     for (const struct watcher *one = stream->first; one; one = one->next) {
-        if (one->request->create->start_revision > member->revision)
+        if (one->is_compacted ||
+            one->request->create->start_revision > member->revision)
             return;
     }
     if (stream->first)

@@ -11,7 +11,7 @@
 #define CALL_TIMEOUT (7 * SECOND)
 #define RETRY_EVERY (100 * MS)
 #define QUOTA (INT64_C(2048) * 1024 * 1024)
-enum { ANSWER_MAX = 64 * 1024 * 1024, GRPC_DATA_LOSS = 15 };
+enum { ANSWER_MAX = 64 * 1024 * 1024 };
 
 /* The connection of one client to one member. */
 struct client_connection {
@@ -199,9 +199,9 @@ static void execute(struct call *call)
     Hf__Header header = header_of(call->member);
 
     header.raft_term = cluster->term;
-    if (cluster->is_corrupt)
-        call->status =
-            (struct etcd_status){GRPC_DATA_LOSS, "etcdserver: corrupt cluster"};
+    if (cluster->is_corrupt && is_write(call))
+        call->status = (struct etcd_status){HF_RPC_DATA_LOSS,
+                                            "etcdserver: corrupt cluster"};
     else
         call->status = etcd_data_execute(cluster->data, &header, &call->request,
                                          &call->answer);

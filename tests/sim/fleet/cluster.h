@@ -45,7 +45,7 @@ struct cluster {
     struct member *leader; /* NULL: there is none */
     int64_t commit_time;   /* of its disks, for one write */
     int full_percent;      /* how much of its quota it says that it has used */
-    bool is_corrupt; /* its alarm CORRUPT is raised, so it executes nothing */
+    bool is_corrupt; /* its alarm CORRUPT is raised, so it takes no write */
     struct hf_sim_random random;
     TAILQ_HEAD(, call) calls; /* that wait for the leader or for a quorum */
 };

@@ -63,8 +63,10 @@ static int renew(struct script *script, int64_t limit)
     snprintf(target, sizeof(target), "/v1/sessions/%s",
              script->grant.session.id);
     status = ask(script, "PUT", target, NULL, limit, NULL);
-    if (status == 200)
+    if (status == 200) {
+        judge_renewed(script->run, sent_at);
         trust_lease(script->run, sent_at);
+    }
     return status;
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <sys/param.h>
 
+#include "api/token.h"
 #include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/verdict.h"
 
@@ -280,6 +281,10 @@ void judge_starts(struct run *run)
     run->stage = RUN_WORKING;
     verdict->jobs++;
     check_overlap(run);
+    if (hf_token_epoch(run->token) > run->line->epoch) {
+        run->line->epoch = hf_token_epoch(run->token);
+        run->line->epoch_since = world.now;
+    }
     if (class == CLASS_KEPT)
         check_min_hold(run);
     if (class == CLASS_FENCED)
@@ -310,6 +315,17 @@ void judge_unlocked(struct run *run, const struct hf_error *why)
             "%s runs without a lock, although an arbiter can decide: %s",
             run->name, why->text);
     run->is_unlocked = true;
+}
+
+void judge_renewed(const struct run *run, int64_t sent_at)
+{
+    const struct line *line = run->line;
+
+    if (hf_token_epoch(run->token) < line->epoch && sent_at > line->epoch_since)
+        verdict_fail("renewed",
+                     "%s renews a session of epoch %" PRIu32
+                     ", although a job has started in epoch %" PRIu32,
+                     run->name, hf_token_epoch(run->token), line->epoch);
 }
 
 void judge_stopped(const struct run *run, const struct hf_error *why)

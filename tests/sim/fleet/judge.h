@@ -4,8 +4,9 @@
  * store:
  *
  *   overlap   two jobs of one line are at work at once
- *   unlocked  a job of an open class runs without a lock, although somebody can
- * decide stopped   a job loses its lock, although its host has a healthy path
+ *   unlocked  a job runs without a lock, although somebody can decide
+ *   stopped   a job loses its lock, although its host has a healthy path
+ *   renewed   a renewal succeeds, although a job of a later epoch has started
  *   min-hold  a job starts before the minimum hold of the one before has ended
  *   refused   a job gets an error, although its host has a healthy path
  *   busy      a key is said to be taken, although nobody can have it
@@ -66,8 +67,10 @@ struct line {
     int64_t waiter_died_at;
     int64_t kept_until; /* by the minimum hold */
     int64_t kept_since; /* when the run that has set it began */
-    uint64_t mark;      /* of the fence */
-    int64_t counter;    /* behind the fence */
+    uint32_t epoch;     /* the latest in which a job has started */
+    int64_t epoch_since;
+    uint64_t mark;   /* of the fence */
+    int64_t counter; /* behind the fence */
 };
 
 extern struct line lines[LINES_MAX]; /* as many as the plan has */
@@ -96,6 +99,8 @@ void judge_starts(struct run *run);
 void judge_unlocked(struct run *run, const struct hf_error *why);
 /* The job writes its result. It may have been paused for any time before. */
 void judge_writes(struct run *run);
+/* A renewal that was sent at this time has succeeded. */
+void judge_renewed(const struct run *run, int64_t sent_at);
 /* The job is told to stop. */
 void judge_stopped(const struct run *run, const struct hf_error *why);
 void judge_job_ends(struct run *run);

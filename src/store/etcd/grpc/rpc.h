@@ -40,6 +40,7 @@ enum hf_rpc_status {
     HF_RPC_OUT_OF_RANGE = 11,
     HF_RPC_UNIMPLEMENTED = 12,
     HF_RPC_UNAVAILABLE = 14,
+    HF_RPC_DATA_LOSS = 15,
     HF_RPC_UNAUTHENTICATED = 16
 };
 

@@ -257,20 +257,24 @@ static bool is_corrupt(const Hf__StatusResponse *answer)
     return false;
 }
 
+/* etcd takes no write now. The seal follows when the alarm is off. */
+void hf_etcd_found_corrupt(struct hf_etcd *etcd)
+{
+    static const char why[] = "corruption: etcd has raised its alarm CORRUPT";
+
+    etcd->is_ready = false;
+    give_up(etcd, why);
+    hf_etcd_seal(etcd, "%s", why);
+}
+
 static void status(struct hf_etcd *etcd, const Hf__StatusResponse *answer)
 {
-    static const char corrupt[] =
-        "corruption: etcd has raised its alarm CORRUPT";
-
     if (!answer || !answer->leader || answer->is_learner) {
         give_up(etcd, !answer              ? "its status cannot be read"
                       : answer->is_learner ? "it is a learner"
                                            : "it has no leader");
     } else if (is_corrupt(answer)) {
-        /* etcd takes no write now. The seal follows when the alarm is off. */
-        etcd->is_ready = false;
-        give_up(etcd, corrupt);
-        hf_etcd_seal(etcd, "%s", corrupt);
+        hf_etcd_found_corrupt(etcd);
     } else if (etcd->round.step == HF_STEP_VERSION) {
         check_version(etcd, answer);
     } else {

@@ -52,6 +52,8 @@ void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_task *answered);
 /* An answer shows the store's record; NULL: there is none. False: it is not
  * the one that is known, and everything has to be checked again. */
 bool hf_etcd_identify(struct hf_etcd *etcd, const Hf__KeyValue *kv);
+/* etcd has said that its alarm CORRUPT is raised. */
+void hf_etcd_found_corrupt(struct hf_etcd *etcd);
 /* Send no request until everything has been checked again. */
 void hf_etcd_doubt(struct hf_etcd *etcd);
 /* Do what is due, and return when to call this again. */
