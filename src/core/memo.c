@@ -4,8 +4,8 @@
 
 #include "core/acquire.h"
 
-/* Some 5 MB, and 8 MB. */
-enum { GRANTS = 16384, RENEWALS_MAX = 100000 };
+/* Some 5 MB, and 8 MB for each set. */
+enum { GRANTS = 16384, GENERATION_SIZE = 100000 };
 
 /* Keyed with the secret of the store, so no client can find a collision. */
 static uint64_t mix(const struct hf_core *core, uint64_t hash, const void *data,
@@ -84,25 +84,60 @@ uint64_t hf_memo_digest(const struct hf_core *core, const char *session,
     return version ? digest : 0;
 }
 
+static void set_add(struct hf_memo_set *set, uint64_t digest)
+{
+    if (set->recent.count >= GENERATION_SIZE) {
+        hf_table_clear(&set->older);
+        set->older = set->recent;
+        set->recent = (struct hf_table){.rows = NULL};
+    }
+    if (digest && !hf_table_find(&set->recent, digest))
+        (void)hf_table_add(&set->recent, digest, set);
+}
+
+static bool set_has(const struct hf_memo_set *set, uint64_t digest)
+{
+    return hf_table_find(&set->recent, digest) ||
+           hf_table_find(&set->older, digest);
+}
+
+static void set_clear(struct hf_memo_set *set)
+{
+    hf_table_clear(&set->recent);
+    hf_table_clear(&set->older);
+}
+
 void hf_memo_put_renewal(struct hf_memo *memo, uint64_t digest)
 {
-    if (memo->renewals.count >= RENEWALS_MAX) {
-        hf_table_clear(&memo->old_renewals);
-        memo->old_renewals = memo->renewals;
-        memo->renewals = (struct hf_table){.rows = NULL};
-    }
-    if (digest)
-        (void)hf_table_add(&memo->renewals, digest, memo);
+    set_add(&memo->renewals, digest);
 }
 
 bool hf_memo_has_renewal(struct hf_memo *memo, uint64_t digest)
 {
-    if (hf_table_find(&memo->renewals, digest))
-        return true;
-    if (!hf_table_find(&memo->old_renewals, digest))
+    if (!set_has(&memo->renewals, digest))
         return false;
-    hf_memo_put_renewal(memo, digest);
+    set_add(&memo->renewals, digest); /* so that it stays among the recent */
     return true;
+}
+
+static uint64_t digest_of_grant(const struct hf_core *core, const char *key,
+                                const uint8_t grant[HF_GRANT_ID_SIZE])
+{
+    return mix(core, mix(core, 0, key, strlen(key)), grant, HF_GRANT_ID_SIZE);
+}
+
+void hf_memo_put_finished(struct hf_core *core, const char *key,
+                          const uint8_t grant[HF_GRANT_ID_SIZE])
+{
+    if (core->options.is_shared)
+        set_add(&core->memo.finished, digest_of_grant(core, key, grant));
+}
+
+bool hf_memo_is_finished(const struct hf_core *core, const char *key,
+                         const uint8_t grant[HF_GRANT_ID_SIZE])
+{
+    return core->options.is_shared &&
+           set_has(&core->memo.finished, digest_of_grant(core, key, grant));
 }
 
 void hf_memo_clear(struct hf_memo *memo)
@@ -111,6 +146,6 @@ void hf_memo_clear(struct hf_memo *memo)
         hf_value_clear(&memo->grants[i].holder);
     free(memo->grants);
     free(memo->holders);
-    hf_table_clear(&memo->renewals);
-    hf_table_clear(&memo->old_renewals);
+    set_clear(&memo->renewals);
+    set_clear(&memo->finished);
 }

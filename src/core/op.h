@@ -143,12 +143,18 @@ struct hf_memo_grant {
     bool has_session_record;
 };
 
+/* A set of digests. It has at least the last 100,000 that were added. */
+struct hf_memo_set {
+    struct hf_table recent;
+    struct hf_table older;
+};
+
 /* Starts zeroed. */
 struct hf_memo {
     struct hf_memo_grant *grants;
     struct hf_holder_cache *holders;
-    struct hf_table renewals; /* a set of digests */
-    struct hf_table old_renewals;
+    struct hf_memo_set renewals;
+    struct hf_memo_set finished;
 };
 
 /* An ACQUIRE has put its hold. Takes over its `holder_value`. Neither the
@@ -166,6 +172,13 @@ uint64_t hf_memo_digest(const struct hf_core *core, const char *session,
                         const struct hf_renew_in *renew, uint64_t version);
 void hf_memo_put_renewal(struct hf_memo *memo, uint64_t digest);
 bool hf_memo_has_renewal(struct hf_memo *memo, uint64_t digest);
+
+/* The job of this grant has told its result, so any further request for the
+ * grant is a late copy. Only a shared service remembers that. */
+void hf_memo_put_finished(struct hf_core *core, const char *key,
+                          const uint8_t grant[HF_GRANT_ID_SIZE]);
+bool hf_memo_is_finished(const struct hf_core *core, const char *key,
+                         const uint8_t grant[HF_GRANT_ID_SIZE]);
 
 void hf_memo_clear(struct hf_memo *memo);
 

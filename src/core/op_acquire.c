@@ -239,15 +239,28 @@ static bool grant_puts_session(const struct hf_op *op)
     return !op->core->options.traits.shows_all_leases;
 }
 
+/* True: the request may get nothing any more, and the operation has ended. */
+static bool is_too_late(struct hf_op *op)
+{
+    const struct hf_acquire *acquire = &op->u.acquire;
+
+    if (hf_policy_has_outlived_epoch(op->core, acquire->session.id))
+        hf_acquire_lost(op);
+    else if (!acquire->wait_revision &&
+             hf_memo_is_finished(op->core, op->request->key, acquire->grant))
+        hf_op_fail(op, HF_ERR_USAGE,
+                   "the job with this grant id has ended; choose a new id for "
+                   "each run");
+    else
+        return false;
+    return true;
+}
+
 static void send_grant(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
-    if (hf_policy_has_outlived_epoch(op->core, acquire->session.id)) {
-        hf_acquire_lost(op);
-        return;
-    }
-    if (!hf_policy_allows_here(op) || !hf_acquire_encode(op))
+    if (is_too_late(op) || !hf_policy_allows_here(op) || !hf_acquire_encode(op))
         return;
     /* Now, because the watch may show the record before the answer comes. */
     (void)hf_holder_cache_put(hf_memo_holders(op->core),
@@ -288,11 +301,9 @@ void hf_acquire_go(struct hf_op *op)
             hf_op_end(op);
         return;
     }
-    if (!hf_seal_need(op))
+    if (!hf_seal_need(op) || is_too_late(op))
         return;
-    if (hf_policy_has_outlived_epoch(op->core, acquire->session.id))
-        hf_acquire_lost(op);
-    else if (acquire->wait_revision)
+    if (acquire->wait_revision)
         hf_wait_look(op);
     else if (acquire->waits)
         hf_wait_enqueue(op);

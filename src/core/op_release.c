@@ -57,6 +57,7 @@ static void note_result(struct hf_op *op, const struct hf_holder *who)
 
     if (!info.result.ending || !hf_result_is_valid(&info.result))
         return;
+    hf_memo_put_finished(op->core, release->hold.key, who->grant);
     if (op->core->options.is_shared)
         info.age_ms = op->core->wall.ns / 1000000 - who->since_wall_ms;
     hf_last_run_path(release->ran_path, op->core->wall, HF_PERIOD_CURRENT,

@@ -298,6 +298,10 @@ static enum hf_err see(struct hf_core *core, const struct hf_change *change,
         err = hf_last_run_info(hf_memo_holders(core), &change->record,
                                &seen->info);
         seen->is_result = !err;
+        /* The trail of an arbiter watches all the time, so this is how the
+         * arbiter learns of the jobs that have ended at the others. */
+        if (seen->is_result && seen->info.token)
+            hf_memo_put_finished(core, seen->info.key, seen->info.who.grant);
     }
     return err == HF_ERR_NOMEM ? err : HF_ERR_OK;
 }

@@ -4,52 +4,20 @@
 load ../arbiter/arbiter
 load ../arbiter/hosts
 load etcd
+load fleet
 
-setup() {
-    arbiter_setup
-    etcd_find || skip 'there is no etcd; ./dev deps --peers gets it'
-    cd "$D"
-}
+setup() { fleet_setup; }
 teardown() {
     rm -f "$D/stay"
-    arbiter_teardown
-    etcd_end
-}
-
-# serve NAME: an arbiter on a free port, which is in $port.
-serve() {
-    port=$(free_port)
-    arbiter_run --store="etcd:$etcd_urls" --classes="$D/classes" \
-        --listen="unix:$D/$1,https:127.0.0.1:$port" --tls-certificate=server.pem \
-        --tls-key=server.key --tls-client-ca=ca.pem
-}
-
-certificate() {
-    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 90 \
-        -subj "/CN=$1" -keyout "$1.key" -out "$1.pem" "${@:2}" 2>/dev/null
+    fleet_teardown
 }
 
 has_runs() { [ "$(wc -l <runs)" -ge "$1" ]; }
-has_waiters() { lockctl ls --json | grep -F "\"waiting\":$1"; }
 
 @test "J49: with --class=batch a line never overlaps, also across a failover; without, it runs on each host" {
-    local host first first_pid job jobs=()
-    certificate ca
-    for host in server web1 web2 web3; do
-        certificate $host -CA ca.pem -CAkey ca.key -addext basicConstraints=CA:FALSE \
-            -addext "subjectAltName=DNS:$host,IP:127.0.0.1"
-    done
-    etcd_cluster one 1
-    serve first
-    first=$port first_pid=$arbiter_pid
-    serve second
-    export HOLDFAST_STORE=unix:$D/second HOLDFAST_RULES=$D/rules
-    first_epoch
-    for host in web1 web2 web3; do
-        printf 'store: https://127.0.0.1:%s,https://127.0.0.1:%s\n' "$first" "$port" >$host.yaml
-        printf '%s: |\n%s\n' ca "$(sed 's/^/  /' ca.pem)" certificate "$(sed 's/^/  /' $host.pem)" \
-            key "$(sed 's/^/  /' $host.key)" >>$host.yaml
-    done
+    local host job jobs=()
+    fleet_start first second
+    for host in web1 web2 web3; do enroll $host first second; done
     printf '%s\n' '#!/bin/sh' 'mkdir running || echo >>overlaps' 'echo >>runs' \
         'while [ -e stay ]; do sleep 0.05; done' 'rmdir running || :' >job.sh
     chmod +x job.sh
@@ -60,8 +28,8 @@ has_waiters() { lockctl ls --json | grep -F "\"waiting\":$1"; }
         jobs+=($!)
     done
     within 60 has_runs 1
-    within 60 has_waiters 2
-    kill -KILL "$first_pid"
+    within 60 at second has_waiters 2
+    stop first KILL
     for host in web1 web2 web3; do
         exits 75 cert:web on $host lockrun --class=batch -- ./job.sh nightly
     done

@@ -210,6 +210,22 @@ at_most_one() {
     [ -z "$holder" ] || socket=$D/$holder answers 204 DELETE "/v1/sessions/$session"
 }
 
+@test "the refusal during a move opens no class" {
+    mkdir "$D"/{old,new}.classes
+    echo 'quorum_loss: open' | tee "$D"/{old,new}.classes/soft.yaml
+    export HOLDFAST_RULES=$D/rules
+    serve old a 'coord: [a]'
+    move a
+    answers 201 POST /v1/locks/e/n/moves '{"class":"soft","ttl_ms":600000}'
+    serve new 'a b' "$ENTITY_B"
+    first_epoch b
+    lockctl cluster move --yes 2>"$D/said" 3>&- &
+    pids+=($!)
+    within 60 grep 'waiting until e/n/moves is free' "$D/said"
+    fails 69 'cluster move' lockrun --class=soft --key=e/n/moves -- touch "$D/ran"
+    [ ! -e "$D/ran" ]
+}
+
 @test "a move can be cut off after each of its writes" {
     local last=0 target cuts
     serve there 'a b' "$ENTITY_B"

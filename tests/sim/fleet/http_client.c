@@ -55,7 +55,7 @@ static void send_request(struct sim_client *client,
         tell(DETAIL_VERBOSE, client->machine->name, "to %s: %s %s %s",
              connection->socket->remote->name, request->method, request->target,
              request->body ? request->body : "");
-        proxy_see(client->machine, &text);
+        proxy_see(&text);
     }
     socket_send(connection->socket,
                 packet_new(PACKET_DATA, 0, text.data, text.size));

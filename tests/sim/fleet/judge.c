@@ -80,11 +80,11 @@ void judge_clean_stop(void)
     }
 }
 
-void judge_stray_request(void)
+void judge_stray_request(struct line *line, bool may_take_key)
 {
-
-    for (size_t i = 0; i < fleet.plan.line_count; i++)
-        abandon(&lines[i]);
+    line->has_strays = true;
+    if (may_take_key)
+        abandon(line);
 }
 
 /* Is the client surely waiting behind a job, so that its arbiter will see it

@@ -83,9 +83,9 @@ void judge_disturbance(void);
 /* An arbiter stops cleanly, which may leave requests behind, but prolongs no
  * lease. */
 void judge_clean_stop(void);
-/* A request for a key arrives that no client is waiting for, and that none has
- * barred. */
-void judge_stray_request(void);
+/* A copy of a request for this key arrives, and nobody waits for its answer.
+ * `may_take_key`: the arbiters cannot know that. */
+void judge_stray_request(struct line *line, bool may_take_key);
 /* The process of this run is about to be killed. */
 void judge_killed(struct run *run);
 

@@ -14,6 +14,7 @@
 /* When each was last seen to be bad, or to change. */
 static int64_t server_bad_at[SERVERS_MAX];
 static int64_t link_bad_at[HOSTS_MAX][SERVERS_MAX];
+static int64_t disk_full_at;
 static bool is_connected[SERVERS_MAX];
 
 static struct {
@@ -61,6 +62,8 @@ void paths_sample(void)
         is_connected[s] = paths_is_connected(&fleet.servers[s]);
         if (!is_connected[s])
             server_bad_at[s] = world.now;
+        if (fleet.servers[s].disk.fillings)
+            disk_full_at = world.now;
         for (size_t h = 0; h < fleet.plan.host_count; h++) {
             const struct host *host = &fleet.hosts[h];
 
@@ -127,7 +130,8 @@ int64_t paths_reachable_since(const struct host *host)
 
 int64_t paths_flawless_since(const struct host *host)
 {
-    int64_t since = paths_promised_since(host, MAY_REFUSE);
+    int64_t since =
+        MAX(paths_promised_since(host, MAY_REFUSE), disk_full_at + SETTLE);
 
     for (size_t s = 0; s < fleet.plan.server_count; s++)
         since = MAX(since, healthy_since(host, s));

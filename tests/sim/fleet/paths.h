@@ -32,7 +32,7 @@ void paths_withdraw(enum licence licence);
 int64_t paths_reachable_since(const struct host *host);
 /* Since when that is so, and the service has not had this licence. */
 int64_t paths_promised_since(const struct host *host, enum licence licence);
-/* Since when all paths of the host have been healthy, and not just one. */
+/* Since when all paths of the host have been healthy, and all disks. */
 int64_t paths_flawless_since(const struct host *host);
 /* Is some arbiter connected to all clusters, with nothing in the way of its
  * work? */

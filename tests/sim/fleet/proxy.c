@@ -4,16 +4,26 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/sim/fleet/judge.h"
+#include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/task.h"
+#include "tests/sim/fleet/workload.h"
 
 #define ANSWER_LIMIT (15 * SECOND)
+/* Until all arbiters have heard of the result of a job. */
+#define NEWS_LIMIT (3 * SECOND)
 
 struct copy {
-    struct machine *client;
+    TAILQ_ENTRY(copy) entry;
+    const struct run *run; /* only to compare it; it may have been freed */
+    const struct host *host;
+    struct line *line;
+    int64_t asked_at;
+    int64_t finished_at; /* when the run had told its result; or NEVER */
     struct packet *request;
     struct hf_sim_random random;
 };
+
+static TAILQ_HEAD(, copy) copies = TAILQ_HEAD_INITIALIZER(copies);
 
 static void wake_owner(struct socket *socket)
 {
@@ -35,6 +45,14 @@ static void await_answer(struct socket *socket)
     }
 }
 
+/* The client knows of no copy, so it has not withdrawn any. But the arbiters
+ * remember the jobs that they have seen end. */
+static bool is_known_to_be_late(const struct copy *copy)
+{
+    return copy->finished_at < world.now - NEWS_LIMIT &&
+           paths_flawless_since(copy->host) <= copy->asked_at;
+}
+
 static void repeat(void *argument)
 {
     static const int64_t longest[] = {10 * MS, SECOND, 10 * SECOND,
@@ -46,26 +64,17 @@ static void repeat(void *argument)
 
     task_sleep(between(&copy->random, 0, delay));
     tell(DETAIL_STORY, "proxy", "repeats a request of %s to %s: %.*s",
-         copy->client->name, server->machine->name,
+         copy->host->machine->name, server->machine->name,
          (int)strcspn(copy->request->data, "?\r"), copy->request->data);
-    /* The client knows of no copy, so it has not barred any. */
     if (strncmp(copy->request->data, "POST", strlen("POST")) == 0)
-        judge_stray_request();
-    socket = socket_connect(copy->client, server->machine, wake_owner,
+        judge_stray_request(copy->line, !is_known_to_be_late(copy));
+    socket = socket_connect(copy->host->machine, server->machine, wake_owner,
                             task_current());
     socket_send(socket, copy->request);
     await_answer(socket);
     socket_close(socket);
+    TAILQ_REMOVE(&copies, copy, entry);
     free(copy);
-}
-
-static bool is_host(const struct machine *machine)
-{
-    for (size_t i = 0; i < fleet.plan.host_count; i++) {
-        if (fleet.hosts[i].machine == machine)
-            return true;
-    }
-    return false;
 }
 
 /* Without a grant id, nobody could tell the copy of an ACQUIRE from a new
@@ -76,16 +85,33 @@ static bool can_be_recognized(const struct hf_buf *request)
            strstr(request->data, "\"grant\"");
 }
 
-void proxy_see(struct machine *client, const struct hf_buf *request)
+void proxy_see(const struct hf_buf *request)
+{
+    struct run *run = fleet.replays ? workload_current() : NULL;
+    struct copy *copy;
+
+    if (!run || !can_be_recognized(request) || !one_in(&run->random, 4))
+        return;
+    copy = world_alloc(sizeof(*copy));
+    *copy = (struct copy){
+        .run = run,
+        .host = run->host,
+        .line = run->line,
+        .asked_at = run->asked_at,
+        .finished_at = NEVER,
+        .request = packet_new(PACKET_DATA, 0, request->data, request->size),
+        .random = {hf_sim_random_next(&run->random)}};
+    TAILQ_INSERT_TAIL(&copies, copy, entry);
+    (void)task_start(fleet.stranger.machine, repeat, copy);
+}
+
+void proxy_note_finished(const struct run *run)
 {
     struct copy *copy;
 
-    if (!fleet.replays || !is_host(client) || !can_be_recognized(request) ||
-        !one_in(&client->random, 4))
-        return;
-    copy = world_alloc(sizeof(*copy));
-    copy->client = client;
-    copy->request = packet_new(PACKET_DATA, 0, request->data, request->size);
-    copy->random.state = hf_sim_random_next(&client->random);
-    (void)task_start(fleet.stranger.machine, repeat, copy);
+    TAILQ_FOREACH(copy, &copies, entry)
+    {
+        if (copy->run == run && copy->asked_at == run->asked_at)
+            copy->finished_at = world.now;
+    }
 }

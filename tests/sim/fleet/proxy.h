@@ -5,10 +5,11 @@
 #ifndef TESTS_SIM_FLEET_PROXY_H
 #define TESTS_SIM_FLEET_PROXY_H
 
-#include "base/buf.h"
-#include "tests/sim/fleet/world.h"
+#include "tests/sim/fleet/judge.h"
 
-/* A client on this machine sends this HTTP request. */
-void proxy_see(struct machine *client, const struct hf_buf *request);
+/* The current task sends this request. */
+void proxy_see(const struct hf_buf *request);
+/* This run has released its key, and told the result of its job. */
+void proxy_note_finished(const struct run *run);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "tests/sim/fleet/curl.h"
 #include "tests/sim/fleet/lockrun.h"
+#include "tests/sim/fleet/proxy.h"
 #include "tests/sim/fleet/task.h"
 
 /* One line on one host. */
@@ -24,9 +25,13 @@ static void run_client(void *argument)
     struct run *run = argument;
     const struct line_plan *plan = run->line->plan;
     struct entry *entry = &entries[run->line - lines][run->host - fleet.hosts];
+    bool is_clean;
 
     judge_asks(run);
-    judge_exits(run, run->is_curl ? curl(run) : lockrun(run));
+    is_clean = run->is_curl ? curl(run) : lockrun(run);
+    if (is_clean && run->stage == RUN_FINISHING)
+        proxy_note_finished(run);
+    judge_exits(run, is_clean);
     if (plan->wait)
         event_set(&entry->event,
                   world.now + between(&entry->random, 10 * MS, plan->period));
@@ -94,4 +99,18 @@ struct run *workload_pick(struct hf_sim_random *random, bool prefers_waiter)
         }
     }
     return picked || !prefers_waiter ? picked : workload_pick(random, false);
+}
+
+struct run *workload_current(void)
+{
+    for (size_t i = 0; i < fleet.plan.line_count; i++) {
+        struct run *run;
+
+        TAILQ_FOREACH(run, &lines[i].runs, entry)
+        {
+            if (run->task == task_current())
+                return run;
+        }
+    }
+    return NULL;
 }

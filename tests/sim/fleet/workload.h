@@ -11,4 +11,7 @@ void workload_begin(void);
  * is waiting for its key, if there is any. */
 struct run *workload_pick(struct hf_sim_random *random, bool prefers_waiter);
 
+/* The run of the current task, or NULL. */
+struct run *workload_current(void);
+
 #endif

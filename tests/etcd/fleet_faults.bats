@@ -1,0 +1,103 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Two arbiters and one ordinary fault, with real processes. The simulator finds each of
+# these faults by itself; see tests/sim/fleet/mutants.
+load ../arbiter/arbiter
+load ../arbiter/hosts
+load etcd
+load fleet
+
+setup() { fleet_setup; }
+teardown() { fleet_teardown; }
+
+@test "an arbiter without etcd does not tell the old rules of a class" {
+    echo 'key: site/backups/old' >classes/backup.yaml
+    fleet_start cut healthy
+    enroll web1 cut healthy
+    cut_link cut
+    echo 'key: site/backups/new' >classes/backup.yaml
+    at healthy lockctl policy apply
+    [ "$(on web1 lockrun --class=backup -- printenv LOCK_KEY)" = site/backups/new ]
+}
+
+@test "a waiter leaves an arbiter without etcd, and keeps its place" {
+    fleet_start cut healthy
+    enroll web1 cut healthy
+    enroll web2 healthy
+    holds web2 --key=t/n/k
+    on web1 lockrun -w 10m --key=t/n/k -- sh -c 'echo web1 >>runs' 3>&- &
+    within 60 at healthy has_waiters 1
+    on web2 lockrun -w 10m --key=t/n/k -- sh -c 'echo web2 >>runs' 3>&- &
+    within 60 at healthy has_waiters 2
+    cut_link cut
+    touch end
+    within 40 grep -s web2 runs
+    [ "$(xargs <runs)" = 'web1 web2' ]
+}
+
+@test "the copy of a request that was stuck at another arbiter takes no key" {
+    fleet_start cut healthy
+    enroll web1 cut healthy
+    cut_link cut
+    on web1 lockrun --key=t/n/k -- true
+    heal_link cut
+    within 60 at cut lockrun --key=t/n/other -- true
+    on web1 lockrun --key=t/n/k -- true
+    [ "$(at healthy lockctl history t/n/k | grep -c cert:web1)" = 2 ]
+}
+
+@test "a request that a proxy repeats after its job has ended takes no key" {
+    local request='{"grant":"00000000000000000000000000000007"}' token
+    fleet_start first second
+    token=$(at first answers 201 POST /v1/locks/t/n/k "$request" | member token)
+    at first answers 204 DELETE "/v1/locks/t/n/k?token=$token&outcome=exit"
+    at first answers 400 POST /v1/locks/t/n/k "$request"
+    # The answer of its trail shows that the other arbiter has heard of the release.
+    at second lockctl history t/n/k
+    at second answers 400 POST /v1/locks/t/n/k "$request"
+    grep 'has ended' body
+    at second lockrun --key=t/n/k -- true
+}
+
+@test "a key that is passed to a dead waiter goes on to the next one" {
+    local dead
+    fleet_start first second
+    enroll web1 first
+    enroll web2 second
+    holds web2 --key=t/n/k
+    env HOLDFAST_CONFIG=web1.yaml lockrun --ttl=5m -w 10m --key=t/n/k -- true 3>&- &
+    dead=$!
+    within 60 at first has_waiters 1
+    on web2 lockrun -w 10m --key=t/n/k -- touch next 3>&- &
+    within 60 at first has_waiters 2
+    kill -KILL "$dead"
+    touch end
+    within 30 test -e next
+}
+
+@test "an idle arbiter in front of a slow etcd refuses nobody" {
+    local n
+    link_fault=far fleet_start only
+    enroll web1 only
+    for n in 1 2 3 4 5 6; do
+        holds web1 --key=t/n/long$n --ttl=9s
+        rm began
+    done
+    for n in 1 2 3; do at only answers 201 POST /v1/locks/t/n/k$n '{}'; done
+    lacks only.log overloaded
+}
+
+@test "arbiters that restart in turn do not keep the key of a dead holder" {
+    local name
+    fleet_start first second
+    at first answers 201 POST /v1/locks/t/n/k '{"ttl_ms":8000}'
+    SECONDS=0
+    until at first lockrun --key=t/n/k -- true; do
+        ((SECONDS < 40))
+        for name in first second; do
+            stop $name
+            serve $name
+            within 30 is_ready $name
+        done
+    done
+}
