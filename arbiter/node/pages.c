@@ -101,12 +101,17 @@ static void send_page(struct arbiter_node *node, struct hf_exchange *exchange,
         {"Referrer-Policy", "no-referrer"},
         {"Cache-Control", "no-store"},
         {NULL, NULL}};
-    uint8_t random[NONCE_BYTES] = {0};
+    uint8_t random[NONCE_BYTES];
+    struct hf_error error;
     char nonce[2 * NONCE_BYTES + 1];
     struct hf_buf body = HF_BUF_INIT(PAGE_MAX);
     int status;
 
-    (void)context_random(&node->context, random, sizeof(random), NULL);
+    if (context_random(&node->context, random, sizeof(random), &error)) {
+        reply_error(&node->replier, exchange, 0, &error);
+        return;
+    }
+
     hf_hex(random, sizeof(random), nonce);
     (void)snprintf(policy, sizeof(policy), POLICY, nonce, nonce);
     status = print_page(node, exchange->peer, page, nonce, &body);

@@ -145,3 +145,18 @@ time.sleep(3)
 assert holder.ask(200, "GET", "locks/a/b/c").get("waiting") == 1
 END
 }
+
+@test "a waiter on a slow line keeps its position also in a session of its own" {
+    arbiter_start
+    PYTHONPATH=$HF_SRC/tests/etcd python3 -B - "$socket" <<'END'
+import sys, time
+from client import Client
+holder, slow = Client(sys.argv[1]), Client(sys.argv[1])
+holder.acquire("a/b/c")
+session = slow.ask(200, "POST", "sessions", ttl_ms=600000)["session"]
+slow.send_acquire("a/b/c", wait_ms=600000, session=session)
+slow.receive(202)
+time.sleep(3)
+assert holder.ask(200, "GET", "locks/a/b/c").get("waiting") == 1
+END
+}

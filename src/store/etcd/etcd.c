@@ -85,8 +85,9 @@ static void give_up(struct hf_etcd *etcd, struct hf_task *task)
         (void)hf_error_set(error, HF_ERR_SUSPENDED,
                            "sealed: failed check %s; repair etcd first",
                            failed);
-    else if (hf_etcd_space_is_exhausted(etcd))
-        (void)hf_error_set(error, HF_ERR_NOSPACE, "%s", etcd->status.no_grants);
+    else if (etcd->refusal.code &&
+             !hf_time_reached(etcd->refusal_ends, etcd->now))
+        *error = etcd->refusal;
     else
         (void)hf_error_set(error, HF_ERR_UNAVAILABLE, "%.255s",
                            why[0] ? why : "etcd does not answer");

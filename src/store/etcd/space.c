@@ -17,8 +17,6 @@
 
 enum { PERCENT_MAX = 80, MIB = 1024 * 1024 };
 #define ASK_EVERY hf_span_ms(2000)
-/* Longer than it takes to try each member. */
-#define REFUSAL_LASTS hf_span_ms(10000)
 #define COMPACT_EVERY hf_span_ms(5 * 60 * 1000)
 #define COMPACT_HALF_FULL hf_span_ms(60 * 1000)
 #define QUOTA_DEFAULT (INT64_C(2048) * MIB) /* that of etcd */
@@ -143,14 +141,8 @@ void hf_etcd_space_hear(struct hf_etcd *etcd, const struct hf_rpc *call)
         call->status == HF_RPC_RESOURCE_EXHAUSTED &&
         strstr(call->why, "database space exceeded")) {
         note(etcd, alarm_text);
-        etcd->exhausted_until = hf_time_add(etcd->now, REFUSAL_LASTS);
+        hf_etcd_note_refusal(etcd, HF_ERR_NOSPACE, alarm_text);
     }
-}
-
-bool hf_etcd_space_is_exhausted(const struct hf_etcd *etcd)
-{
-    return etcd->has_alarm &&
-           !hf_time_reached(etcd->exhausted_until, etcd->now);
 }
 
 static bool has_put(const struct hf_action *actions, size_t count)

@@ -16,7 +16,4 @@ bool hf_etcd_space_refuses(struct hf_etcd *etcd, struct hf_task *task);
 
 void hf_etcd_guard_answer(struct hf_etcd *etcd, struct hf_task *task);
 
-/* Has etcd refused a write for lack of space in the last seconds? */
-bool hf_etcd_space_is_exhausted(const struct hf_etcd *etcd);
-
 #endif

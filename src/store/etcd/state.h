@@ -44,8 +44,10 @@ struct hf_etcd {
     char told[HF_ERROR_TEXT_MAX];
 
     /* cluster.c */
-    uint64_t connection; /* the one that has been greeted, or is being */
-    bool is_ready;       /* requests may be sent on it */
+    uint64_t connection;     /* the one that has been greeted, or is being */
+    bool is_ready;           /* requests may be sent on it */
+    struct hf_error refusal; /* see hf_etcd_note_refusal */
+    struct hf_time refusal_ends;
     struct hf_store_identity identity;
     uint8_t secret[HF_ETCD_SECRET_SIZE];
     bool is_unusable;
@@ -136,7 +138,6 @@ struct hf_etcd {
     int64_t quota_bytes;
     struct hf_time space_at; /* ask again */
     bool is_half_full;
-    struct hf_time exhausted_until;
     bool has_alarm; /* NOSPACE: etcd takes no put at all */
     struct hf_store_status status;
 

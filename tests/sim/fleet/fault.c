@@ -445,23 +445,35 @@ static void no_space(struct fault *fault)
 
 /* ---- hosts --------------------------------------------------------------- */
 
-static void kill_client(struct fault *fault)
+static void kill_run(struct run *run)
 {
-    struct run *run = workload_pick(&fault->random, one_in(&fault->random, 2));
-
-    if (!run)
-        return;
     SAY("%s is killed", run->name);
     judge_killed(run);
     network_hang_up(run->task);
     task_kill(run->task);
 }
 
+/* One client, or one after the other for as long as the fault lasts. */
+static void kill_client(struct fault *fault)
+{
+    int64_t until =
+        world.now + (one_in(&fault->random, 2) ? fault->duration : 0);
+    bool only_waiters = one_in(&fault->random, 2);
+
+    do {
+        struct run *run = workload_pick(&fault->random, only_waiters);
+
+        if (run)
+            kill_run(run);
+        task_sleep(between(&fault->random, 0, 5 * SECOND));
+    } while (world.now < until && !task_is_killed());
+}
+
 static void interrupt(struct fault *fault)
 {
     struct run *run = workload_pick(&fault->random, true);
 
-    if (!run || run->stage != RUN_ASKING || run->is_curl)
+    if (!run || run->is_curl)
         return;
     SAY("%s gets SIGTERM", run->name);
     run->has_sigterm = true;

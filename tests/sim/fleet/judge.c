@@ -19,6 +19,11 @@
 /* A waiter has this long to notice that its arbiter is useless, and to get a
  * free key from another one. */
 #define WAIT_LIMIT (12 * SECOND)
+/* The same if no arbiter is useless. */
+#define WAIT_LIMIT_FLAWLESS (3 * SECOND)
+/* Until an arbiter sees that a client has died, over the slowest healthy link.
+ */
+#define HANG_UP (500 * MS)
 /* To pass a key on may take this long, over the slowest links that count as
  * healthy. */
 #define HAND_OVER (3 * SECOND)
@@ -95,7 +100,7 @@ static bool is_plainly_waiting(const struct run *waiter)
     const struct run *run;
 
     if (waiter->stage != RUN_ASKING || waiter->is_shared ||
-        world.now < waiter->asked_at + SECOND ||
+
         line->abandoned_until > waiter->asked_at ||
         line->may_stop_until > waiter->asked_at ||
         paths_flawless_since(waiter->host) > waiter->asked_at)
@@ -146,18 +151,30 @@ void judge_refused(const struct run *run, const struct hf_error *error)
                      run->name, error->text);
 }
 
+/* A waiter also depends on the paths of those that are ahead of it. */
+static bool is_all_flawless(int64_t since)
+{
+    for (size_t i = 0; i < fleet.plan.host_count; i++) {
+        if (paths_flawless_since(&fleet.hosts[i]) > since)
+            return false;
+    }
+    return true;
+}
+
 /* The times in which the key is free add up, so that others cannot hide the
  * fault by taking the key now and then. */
 static void check_wait(struct run *run)
 {
     int64_t since = MAX(MAX(run->asked_at, blocked_until(run->line)),
                         paths_promised_since(run->host, MAY_REFUSE));
+    int64_t limit =
+        is_all_flawless(run->asked_at) ? WAIT_LIMIT_FLAWLESS : WAIT_LIMIT;
 
     if (run->line->abandoned_until > world.now)
         run->waited_in_vain = 0;
     if (since < world.now - HAND_OVER)
         run->waited_in_vain += TICK;
-    if (run->waited_in_vain > WAIT_LIMIT && !run->is_curl)
+    if (run->waited_in_vain > limit && !run->is_curl)
         verdict_fail("wait",
                      "%s has a healthy path, and has waited for %.1f s for a "
                      "key that nobody can have",
@@ -340,6 +357,9 @@ void judge_stopped(const struct run *run, const struct hf_error *why)
 void judge_job_ends(struct run *run)
 {
     run->stage = RUN_FINISHING;
+    /* The key may be sent to a waiter whose death nobody knows yet. */
+    if (world.now < run->line->waiter_died_at + HANG_UP)
+        abandon(run->line);
 }
 
 void judge_exits(struct run *run, bool is_clean)

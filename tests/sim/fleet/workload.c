@@ -83,7 +83,7 @@ void workload_begin(void)
     }
 }
 
-struct run *workload_pick(struct hf_sim_random *random, bool prefers_waiter)
+struct run *workload_pick(struct hf_sim_random *random, bool only_waiters)
 {
     struct run *picked = NULL;
     int64_t seen = 0;
@@ -93,12 +93,12 @@ struct run *workload_pick(struct hf_sim_random *random, bool prefers_waiter)
 
         TAILQ_FOREACH(run, &lines[i].runs, entry)
         {
-            if ((!prefers_waiter || run->stage == RUN_ASKING) &&
+            if ((!only_waiters || run->stage == RUN_ASKING) &&
                 one_in(random, ++seen))
                 picked = run;
         }
     }
-    return picked || !prefers_waiter ? picked : workload_pick(random, false);
+    return picked;
 }
 
 struct run *workload_current(void)

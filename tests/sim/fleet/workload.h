@@ -7,9 +7,9 @@
 #include "tests/sim/fleet/judge.h"
 
 void workload_begin(void);
-/* One of the runs that are going on, or NULL. With `prefers_waiter`, one that
- * is waiting for its key, if there is any. */
-struct run *workload_pick(struct hf_sim_random *random, bool prefers_waiter);
+/* One of the runs that are going on, or of those that have no key yet; or NULL.
+ */
+struct run *workload_pick(struct hf_sim_random *random, bool only_waiters);
 
 /* The run of the current task, or NULL. */
 struct run *workload_current(void);

@@ -264,6 +264,7 @@ void hf_etcd_found_corrupt(struct hf_etcd *etcd)
 
     etcd->is_ready = false;
     give_up(etcd, why);
+    hf_etcd_note_refusal(etcd, HF_ERR_SUSPENDED, why);
     hf_etcd_seal(etcd, "%s", why);
 }
 
