@@ -3,6 +3,7 @@
 # lockfence file read: a holder claims a file before it reads, so no update is lost.
 
 load lib
+load increments
 
 setup() {
     D=$(mktemp -d)
@@ -91,22 +92,12 @@ get() { lockfence file read "$@"; }
     get f -t 1 | cmp f -
 }
 
-# increments READ: see increments.py.
-increments() {
-    put 0 f -t 1 --grant grant-1
-    python3 "$HF_SRC/tests/fence/increments.py" --holder sh \
-        --read "$1 2>>log || echo \$?" \
-        --write 'echo VALUE | lockfence file write f 2>>log; echo $?' \
-        --accepted 0 --refused 80 3>&-
-}
-
 @test "of 1,000 increments of a file by holders that are suspended at random, none is lost" {
-    expect 0 increments 'lockfence file read f'
-    contains 'faults 0'
-    [[ $output =~ refused\ [1-9][0-9]+, ]]
+    put 0 f -t 1 --grant grant-1
+    no_increment_is_lost 'lockfence file read f' 'echo VALUE | lockfence file write f'
 }
 
 @test "without the claim, the same test finds lost increments of the file" {
-    expect 1 increments 'LOCK_TOKEN= lockfence file read f'
-    contains 'was acknowledged, and is lost'
+    put 0 f -t 1 --grant grant-1
+    an_increment_is_lost 'LOCK_TOKEN= lockfence file read f' 'echo VALUE | lockfence file write f'
 }

@@ -39,8 +39,9 @@ class Holder:
         self.value = None  # what it has read and not yet written back
         self.was_suspended = False
         self.was_refused = False
+        # With bash, because sh may drop the functions that a test has exported.
         self.process = subprocess.Popen(
-            options.holder, shell=True, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            ["bash", "-c", options.holder], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
             bufsize=0, start_new_session=True,
             env=dict(os.environ, LOCK_TOKEN=str(token), LOCK_SESSION=f"grant-{token}"))
 
