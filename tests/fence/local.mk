@@ -5,6 +5,11 @@ SUITES += fence
 suite_fence = tests/fence
 needs_fence = lockfence
 
+# The slow tests of the recipes and examples in docs/fencing.md.
+RELEASE_SUITES += recipes
+suite_recipes = tests/fence/release
+needs_recipes = lockfence
+
 if HAVE_PQ
 check_PROGRAMS += tests/fence/pg_writers
 needs_fence += tests/fence/pg_writers

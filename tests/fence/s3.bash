@@ -22,8 +22,8 @@ need_peers() {
         skip 'no S3 server installed: run ./dev deps --peers'
 }
 
-# In setup_file: start a SeaweedFS for all tests of the file, with the bucket "fence", if it
-# is installed (need_s3 and need_peers skip the tests otherwise).
+# In setup_file: start a SeaweedFS for all tests of the file, with the buckets "fence" and
+# "www", if it is installed (need_s3 and need_peers skip the tests otherwise).
 weed_start() {
     local try base
     has_s3 && peers=$("$HF_SRC/tests/peers/build" --where) || return 0
@@ -34,7 +34,7 @@ weed_start() {
         # It also uses each port + 10000. Keep those out of the range of other tests.
         base=$(free_port 10000 250 8)
         "$peers/bin/weed" mini -dir="$weed_folder" -ip=127.0.0.1 \
-            -ip.bind=127.0.0.1 -bucket=fence -admin.ui=false -webdav=false \
+            -ip.bind=127.0.0.1 -bucket=fence,www -admin.ui=false -webdav=false \
             -master.telemetry=false -master.port=$base -volume.port=$((base + 1)) \
             -filer.port=$((base + 2)) -s3.port=$((base + 3)) \
             -admin.port=$((base + 4)) -s3.port.iceberg=0 -s3.port.lance=0 \
@@ -52,8 +52,9 @@ weed_start() {
 }
 weed_is_up() {
     kill -0 "$weed_pid" 2>/dev/null || return 0 # a port was in use: try others
-    # It answers before it has made the bucket.
+    # It answers before it has made the buckets.
     curl -fs --max-time 5 -o /dev/null "http://127.0.0.1:$((base + 2))/buckets/fence/" &&
+        curl -fs --max-time 5 -o /dev/null "http://127.0.0.1:$((base + 2))/buckets/www/" &&
         timeout 5 lockfence s3 status s3://fence/none >/dev/null 2>&1
 }
 weed_is_gone() { [ -z "${weed_pid-}" ] || ! kill -0 "$weed_pid" 2>/dev/null; }

@@ -4,6 +4,8 @@
 # checks each signature.
 
 load lib
+load increments
+load snippet
 . "$HF_SRC/tests/fence/s3.bash"
 
 setup_file() { weed_start; }
@@ -112,24 +114,38 @@ token_of() { lockfence s3 status "$1" | sed -n 's/^token *//p'; }
     [ "$(token_of "$O")" = 8 ]
 }
 
-# increments READ: see increments.py.
-increments() {
-    put 0 "$O" -t 1 --grant grant-1
-    python3 "$HF_SRC/tests/fence/increments.py" --holder sh \
-        --read "$1 2>>log || echo \$?" \
-        --write "echo VALUE | lockfence s3 put $O 2>>log; echo \$?" \
-        --accepted 0 --refused 80 3>&-
-}
-
 @test "of 1,000 increments of an object by holders that are suspended at random, none is lost" {
-    expect 0 increments "lockfence s3 get $O"
-    contains 'faults 0'
-    [[ $output =~ refused\ [1-9][0-9]+, ]]
+    put 0 "$O" -t 1 --grant grant-1
+    no_increment_is_lost "lockfence s3 get $O" "echo VALUE | lockfence s3 put $O"
 }
 
 @test "without the claim, the same test finds lost increments of the object" {
-    expect 1 increments "LOCK_TOKEN= lockfence s3 get $O"
-    contains 'was acknowledged, and is lost'
+    put 0 "$O" -t 1 --grant grant-1
+    an_increment_is_lost "LOCK_TOKEN= lockfence s3 get $O" "echo VALUE | lockfence s3 put $O"
+}
+
+@test "the examples that publish an object work as printed" {
+    export HOLDFAST_STORE=$D/db
+    own_command make 'echo site >"$1"'
+    snippet s3-publish >example.sh
+    expect 0 sh -e example.sh
+    [ "$(lockfence s3 get s3://www/site.tar.gz)" = site ]
+    echo site >site.tar
+    manual_snippet 'lockfence s3 probe' >example.sh
+    expect 0 sh -e example.sh
+    [ "$(lockfence s3 get s3://www/site.tar)" = site ]
+}
+
+@test "the example that changes an object works as printed, and claims before it reads" {
+    export HOLDFAST_STORE=$D/db
+    put first s3://www/index.json -t 1
+    # The older holder writes between the job's read and its write.
+    own_command add-entries 'echo second >>"$1"
+        echo late | lockfence s3 put s3://www/index.json -t 1 --grant ""; echo $? >late'
+    snippet s3-change >example.sh
+    expect 0 sh -e example.sh
+    [ "$(<late)" = 80 ]
+    [ "$(lockfence s3 get s3://www/index.json)" = $'first\nsecond' ]
 }
 
 @test "a pause test finds an object FENCED, and finds lost updates without the claim" {

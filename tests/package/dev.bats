@@ -8,7 +8,7 @@ setup() { cd "$BATS_TEST_TMPDIR"; }
 # that it wants, "servers" the calls of tests/peers, and "ran" the arguments of tests/run.
 # It knows the real suites.
 copy_dev() {
-    mkdir -p bin build/tests tests/peers/{etcd,keycloak,chdb}
+    mkdir -p bin build/tests tests/peers/{etcd,keycloak,chdb,kubernetes}
     cp "$HF_SRC/dev" .
     cp "$HF_BUILD/tests/suites.list" build/tests
     make -s --no-print-directory -C "$HF_BUILD" print-ci-suites >ci-suites
@@ -17,7 +17,7 @@ copy_dev() {
     echo : | tee bin/autoreconf >bin/apt-get
     echo 'case $* in *print-ci-suites) cat ci-suites ;; esac' >bin/make
     echo 'echo "$@" >ran' >tests/run
-    echo 'echo "$0" "$@" >>servers' | tee tests/peers/{etcd,keycloak,chdb}/build >tests/peers/build
+    echo 'echo "$0" "$@" >>servers' | tee tests/peers/{etcd,keycloak,chdb,kubernetes}/build >tests/peers/build
     chmod +x bin/* tests/run tests/peers/build tests/peers/*/build
     PATH=$PWD/bin:$PATH
 }
@@ -36,9 +36,9 @@ copy_dev() {
     copy_dev
     ./dev check --all
     for suite in hosts sim format sanitizers gate etcd; do grep -w $suite ran; done
-    run grep -wE 'lint|quality|mutants|gate_mutants|etcd_versions|keycloak' ran
+    run grep -wE 'lint|quality|mutants|gate_mutants|etcd_versions|keycloak|recipes' ran
     [ "$status" = 1 ]
-    run grep -E 'maven|valgrind|cppcheck|keycloak' asked servers
+    run grep -E 'maven|valgrind|cppcheck|keycloak|kubernetes' asked servers
     [ "$status" = 1 ]
     [ "$(grep etcd servers)" = 'tests/peers/etcd/build 3.6' ]
 }
@@ -49,15 +49,17 @@ copy_dev() {
     [ "$(cat ran)" = '-b build' ]
     for package in maven valgrind cppcheck postgresql; do grep -x $package asked; done
     grep -x tests/peers/keycloak/build servers
+    grep -x tests/peers/kubernetes/build servers
     grep -x tests/peers/etcd/build servers
 }
 
 @test "a suite of a release can be run by its name, and gets what it needs" {
     copy_dev
-    ./dev check keycloak etcd_versions lint quality
-    [ "$(cat ran)" = '-b build keycloak etcd_versions lint quality' ]
+    ./dev check keycloak recipes etcd_versions lint quality
+    [ "$(cat ran)" = '-b build keycloak recipes etcd_versions lint quality' ]
     for package in maven valgrind cppcheck; do grep -x $package asked; done
     grep -x tests/peers/keycloak/build servers
+    grep -x tests/peers/kubernetes/build servers
     grep -x tests/peers/etcd/build servers
 }
 

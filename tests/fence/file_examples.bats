@@ -1,0 +1,62 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# The examples for files in docs/fencing.md and lockfence(1), as they are printed.
+# Their pause tests are slow, and so are in release/pausetest_examples.bats.
+
+load lib
+load snippet
+
+setup() {
+    need_root
+    D=$(mktemp -d)
+    cd "$D"
+    mkdir srv
+    export HOLDFAST_STORE=$D/db
+}
+teardown() {
+    cd /
+    [ -z "${D-}" ] || rm -rf "$D"
+}
+
+# Checks an example that replaces /srv/report.csv.
+replaces_the_report() {
+    own_command make-report 'echo whole'
+    expect 0 with_own_srv example.sh
+    [ "$(<srv/report.csv)" = whole ]
+    own_command make-report 'echo half; exit 3'
+    expect 3 with_own_srv example.sh
+    [ "$(<srv/report.csv)" = whole ]
+}
+
+# increments_the_number FILE: checks an example that adds 1 to the number in that file.
+increments_the_number() {
+    echo 41 >"$1"
+    expect 0 with_own_srv example.sh
+    expect 0 with_own_srv example.sh
+    [ "$(<"$1")" = 43 ]
+    # The job dies between its read and its write, so only a claim can have raised the mark.
+    own_command lockfence "[ \"\$2\" != write ] || exit 3; exec '$(command -v lockfence)' \"\$@\""
+    expect 3 with_own_srv example.sh
+    expect 0 lockfence file status "$1"
+    contains claimed
+}
+
+@test "the guide's example replaces a file, but not with half a report" {
+    snippet file-replace >example.sh
+    replaces_the_report
+}
+
+@test "the manual's example replaces a file, but not with half a report" {
+    manual_snippet make-report >example.sh
+    replaces_the_report
+}
+
+@test "the guide's example that changes a file claims it first" {
+    snippet file-change >example.sh
+    increments_the_number srv/invoice-number
+}
+
+@test "the manual's example that changes a file claims it first" {
+    manual_snippet 'file read /srv/number' >example.sh
+    increments_the_number srv/number
+}

@@ -1,0 +1,25 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# The pause tests in docs/fencing.md and lockfence(1), as they are printed.
+
+load ../lib
+load ../snippet
+
+setup() {
+    cd "$BATS_TEST_TMPDIR"
+    export HOLDFAST_STORE=$PWD/db
+}
+
+@test "the guide's pause test finds a file FENCED" {
+    need_root
+    mkdir -p srv/test
+    snippet file-pausetest >example.sh
+    expect 0 with_own_srv example.sh
+    contains 'FENCED: the resource refused every stale write'
+}
+
+@test "the manual's pause test finds a file FENCED" {
+    manual_snippet 'lockfence pausetest' >example.sh
+    expect 0 sh -e example.sh
+    contains 'FENCED: the resource refused every stale write'
+}
