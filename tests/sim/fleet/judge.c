@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/param.h>
 
 #include "api/token.h"
@@ -92,30 +93,38 @@ void judge_stray_request(struct line *line, bool may_take_key)
         abandon(line);
 }
 
-/* Is the client surely waiting behind a job, so that its arbiter will see it
- * die before the key can be passed to it? */
-static bool is_plainly_waiting(const struct run *waiter)
+void judge_grant_sent(const char *path)
 {
-    const struct line *line = waiter->line;
-    const struct run *run;
+    const char *name = strrchr(path, '/');
 
-    if (waiter->stage != RUN_ASKING || waiter->is_shared ||
+    for (size_t i = 0; i < fleet.plan.line_count; i++) {
+        struct line *line = &lines[i];
 
-        line->abandoned_until > waiter->asked_at ||
-        line->may_stop_until > waiter->asked_at ||
-        paths_flawless_since(waiter->host) > waiter->asked_at)
-        return false;
-    TAILQ_FOREACH(run, &line->runs, entry)
-    {
-        if (run->stage == RUN_WORKING && !run->is_unlocked)
-            return true;
+        if (strcmp(strrchr(line->key, '/'), name) != 0)
+            continue;
+        if (world.now > line->granted_at + HAND_OVER)
+            line->grants_under_way = 0;
+        line->grants_under_way++;
+        line->granted_at = world.now;
+        if (world.now < line->waiter_died_at + HANG_UP)
+            abandon(line);
     }
-    return false;
+}
+
+/* Will its arbiter see this client die before it has sent it the key? */
+static bool dies_in_plain_sight(const struct run *run)
+{
+    const struct line *line = run->line;
+
+    return run->stage == RUN_ASKING &&
+           paths_flawless_since(run->host) <= run->asked_at &&
+           !(line->grants_under_way &&
+             world.now <= line->granted_at + HAND_OVER);
 }
 
 void judge_killed(struct run *run)
 {
-    if (is_plainly_waiting(run))
+    if (dies_in_plain_sight(run))
         run->line->waiter_died_at = world.now;
     else
         abandon(run->line);
@@ -296,6 +305,8 @@ void judge_starts(struct run *run)
     enum class_kind class = run->line->plan->class;
 
     run->stage = RUN_WORKING;
+    if (run->line->grants_under_way)
+        run->line->grants_under_way--;
     verdict->jobs++;
     check_overlap(run);
     if (hf_token_epoch(run->token) > run->line->epoch) {
@@ -357,9 +368,6 @@ void judge_stopped(const struct run *run, const struct hf_error *why)
 void judge_job_ends(struct run *run)
 {
     run->stage = RUN_FINISHING;
-    /* The key may be sent to a waiter whose death nobody knows yet. */
-    if (world.now < run->line->waiter_died_at + HANG_UP)
-        abandon(run->line);
 }
 
 void judge_exits(struct run *run, bool is_clean)

@@ -65,9 +65,11 @@ struct line {
     bool has_strays; /* a client has gone without knowing what became of a
                         request */
     int64_t waiter_died_at;
-    int64_t kept_until; /* by the minimum hold */
-    int64_t kept_since; /* when the run that has set it began */
-    uint32_t epoch;     /* the latest in which a job has started */
+    int64_t granted_at; /* when an arbiter has last sent the key to a client */
+    int grants_under_way; /* of those that were sent about then */
+    int64_t kept_until;   /* by the minimum hold */
+    int64_t kept_since;   /* when the run that has set it began */
+    uint32_t epoch;       /* the latest in which a job has started */
     int64_t epoch_since;
     uint64_t mark;   /* of the fence */
     int64_t counter; /* behind the fence */
@@ -86,6 +88,8 @@ void judge_clean_stop(void);
 /* A copy of a request for this key arrives, and nobody waits for its answer.
  * `may_take_key`: the arbiters cannot know that. */
 void judge_stray_request(struct line *line, bool may_take_key);
+/* An arbiter answers a request for this path with a grant. */
+void judge_grant_sent(const char *path);
 /* The process of this run is about to be killed. */
 void judge_killed(struct run *run);
 

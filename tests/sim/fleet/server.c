@@ -12,6 +12,7 @@
 #include "store/etcd/etcd.h"
 #include "tests/sim/fleet/dialer.h"
 #include "tests/sim/fleet/fleet.h"
+#include "tests/sim/fleet/judge.h"
 #include "tests/sim/fleet/task.h"
 
 /* As in the daemon. */
@@ -36,6 +37,8 @@ static void answer(struct arbiter_platform *platform,
 {
     (void)platform;
     (void)now;
+    if (status == 201)
+        judge_grant_sent(exchange->request->path);
     http_server_answer(exchange, status, headers, body);
 }
 
