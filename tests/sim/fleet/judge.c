@@ -20,11 +20,10 @@
 /* A waiter has this long to notice that its arbiter is useless, and to get a
  * free key from another one. */
 #define WAIT_LIMIT (12 * SECOND)
-/* The same if no arbiter is useless. */
+/* The same while there is no fault at all. */
 #define WAIT_LIMIT_FLAWLESS (3 * SECOND)
-/* Until an arbiter sees that a client has died, over the slowest healthy link.
- */
-#define HANG_UP (500 * MS)
+/* Until an arbiter sees that a client has died, if the network has no flaw. */
+#define HANG_UP (10 * MS)
 /* To pass a key on may take this long, over the slowest links that count as
  * healthy. */
 #define HAND_OVER (3 * SECOND)
@@ -117,7 +116,7 @@ static bool dies_in_plain_sight(const struct run *run)
     const struct line *line = run->line;
 
     return run->stage == RUN_ASKING &&
-           paths_flawless_since(run->host) <= run->asked_at &&
+           paths_flawless_since() <= run->asked_at &&
            !(line->grants_under_way &&
              world.now <= line->granted_at + HAND_OVER);
 }
@@ -160,24 +159,15 @@ void judge_refused(const struct run *run, const struct hf_error *error)
                      run->name, error->text);
 }
 
-/* A waiter also depends on the paths of those that are ahead of it. */
-static bool is_all_flawless(int64_t since)
-{
-    for (size_t i = 0; i < fleet.plan.host_count; i++) {
-        if (paths_flawless_since(&fleet.hosts[i]) > since)
-            return false;
-    }
-    return true;
-}
-
 /* The times in which the key is free add up, so that others cannot hide the
  * fault by taking the key now and then. */
 static void check_wait(struct run *run)
 {
     int64_t since = MAX(MAX(run->asked_at, blocked_until(run->line)),
                         paths_promised_since(run->host, MAY_REFUSE));
-    int64_t limit =
-        is_all_flawless(run->asked_at) ? WAIT_LIMIT_FLAWLESS : WAIT_LIMIT;
+    int64_t limit = paths_flawless_since() <= run->asked_at
+                        ? WAIT_LIMIT_FLAWLESS
+                        : WAIT_LIMIT;
 
     if (run->line->abandoned_until > world.now)
         run->waited_in_vain = 0;

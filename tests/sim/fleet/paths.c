@@ -14,7 +14,7 @@
 /* When each was last seen to be bad, or to change. */
 static int64_t server_bad_at[SERVERS_MAX];
 static int64_t link_bad_at[HOSTS_MAX][SERVERS_MAX];
-static int64_t disk_full_at;
+static int64_t flaw_seen_at;
 static bool is_connected[SERVERS_MAX];
 
 static struct {
@@ -56,14 +56,33 @@ bool paths_is_connected(const struct server *server)
     return true;
 }
 
+/* Also one that leaves all paths healthy. */
+static bool has_flaw(void)
+{
+    for (size_t s = 0; s < fleet.plan.server_count; s++) {
+        if (fleet.servers[s].disk.fillings)
+            return true;
+    }
+    for (size_t a = 0; a < world.machine_count; a++) {
+        for (size_t b = 0; b < world.machine_count; b++) {
+            const struct link *link =
+                network_link(&world.machines[a], &world.machines[b]);
+
+            if (link->cuts || link->refusals || link->delay)
+                return true;
+        }
+    }
+    return false;
+}
+
 void paths_sample(void)
 {
+    if (has_flaw())
+        flaw_seen_at = world.now;
     for (size_t s = 0; s < fleet.plan.server_count; s++) {
         is_connected[s] = paths_is_connected(&fleet.servers[s]);
         if (!is_connected[s])
             server_bad_at[s] = world.now;
-        if (fleet.servers[s].disk.fillings)
-            disk_full_at = world.now;
         for (size_t h = 0; h < fleet.plan.host_count; h++) {
             const struct host *host = &fleet.hosts[h];
 
@@ -128,13 +147,15 @@ int64_t paths_reachable_since(const struct host *host)
     return since <= world.now ? since : NEVER;
 }
 
-int64_t paths_flawless_since(const struct host *host)
+int64_t paths_flawless_since(void)
 {
-    int64_t since =
-        MAX(paths_promised_since(host, MAY_REFUSE), disk_full_at + SETTLE);
+    int64_t since = flaw_seen_at + SETTLE;
 
-    for (size_t s = 0; s < fleet.plan.server_count; s++)
-        since = MAX(since, healthy_since(host, s));
+    for (size_t h = 0; h < fleet.plan.host_count; h++) {
+        since = MAX(since, paths_promised_since(&fleet.hosts[h], MAY_REFUSE));
+        for (size_t s = 0; s < fleet.plan.server_count; s++)
+            since = MAX(since, healthy_since(&fleet.hosts[h], s));
+    }
     return since;
 }
 

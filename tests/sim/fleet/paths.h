@@ -32,8 +32,8 @@ void paths_withdraw(enum licence licence);
 int64_t paths_reachable_since(const struct host *host);
 /* Since when that is so, and the service has not had this licence. */
 int64_t paths_promised_since(const struct host *host, enum licence licence);
-/* Since when all paths of the host have been healthy, and all disks. */
-int64_t paths_flawless_since(const struct host *host);
+/* Since when nothing at all has been wrong with links, servers and disks. */
+int64_t paths_flawless_since(void);
 /* Is some arbiter connected to all clusters, with nothing in the way of its
  * work? */
 bool paths_has_working_server(void);

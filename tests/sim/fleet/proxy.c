@@ -50,7 +50,7 @@ static void await_answer(struct socket *socket)
 static bool is_known_to_be_late(const struct copy *copy)
 {
     return copy->finished_at < world.now - NEWS_LIMIT &&
-           paths_flawless_since(copy->host) <= copy->asked_at;
+           paths_flawless_since() <= copy->asked_at;
 }
 
 static void repeat(void *argument)
