@@ -196,32 +196,47 @@ BEGIN
 END
 $check$;
 
-CREATE OR REPLACE FUNCTION holdfast.check_grant(t bigint, g text)
-RETURNS void LANGUAGE plpgsql IMMUTABLE
+-- A token in text form must be strict decimal, as everywhere in Holdfast. A cast
+-- to bigint would also accept blanks, signs and, since PostgreSQL 16, 0x10.
+CREATE OR REPLACE FUNCTION holdfast.parse_token(token text)
+RETURNS bigint LANGUAGE plpgsql IMMUTABLE
 SET search_path = pg_catalog, pg_temp
-AS $check$
+AS $parse$
 BEGIN
-    IF t IS NULL OR t < 1 THEN
-        RAISE 'holdfast: % is not a valid token', coalesce(t::text, 'NULL')
+    IF token IS NULL OR token !~ '^[1-9][0-9]{0,18}$' OR (length(token) = 19
+        AND token COLLATE "C" > '9223372036854775807') THEN
+        RAISE 'holdfast: "%" is not a valid token', left(token, 40)
             USING ERRCODE = 'LK005';
-    ELSIF length(g) > 128 OR g !~ '^[A-Za-z0-9._@:+=%-]*$' THEN
+    END IF;
+    RETURN token::bigint;
+END
+$parse$;
+
+-- What a transaction must do before it raises the mark of key k to token t of
+-- grant g: check all three, and take the lock of the key exclusively.
+CREATE OR REPLACE FUNCTION holdfast.lock_to_raise(k text, t bigint, g text)
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $lock$
+BEGIN
+    PERFORM holdfast.check_key(k), holdfast.parse_token(t::text);
+    IF length(g) > 128 OR g !~ '^[A-Za-z0-9._@:+=%-]*$' THEN
         RAISE 'holdfast: "%" is not a valid grant id', left(g, 80)
             USING ERRCODE = 'LK005';
     END IF;
+    -- Show key and token to other sessions. Only locks are visible before the
+    -- commit, so take two advisory locks that nobody waits for: the number of
+    -- the first contains the token, and that of the second confirms key and
+    -- token. See holdfast.blockers.
+    PERFORM pg_try_advisory_xact_lock_shared(t # holdfast.digest(k)),
+        pg_try_advisory_xact_lock_shared(holdfast.digest(concat(k, ' ', t)));
+    PERFORM pg_advisory_xact_lock(1212565324, hashtext(k));
+    -- A crash must not lose the raised mark but keep later transactions.
+    IF current_setting('synchronous_commit') IN ('off', 'local') THEN
+        PERFORM set_config('synchronous_commit', 'on', true);
+    END IF;
 END
-$check$;
-
--- Shows other sessions with which key and token this transaction is about to
--- raise a mark. Only locks are visible before the commit, so it takes two
--- advisory locks that nobody waits for: the number of the first contains the
--- token, and that of the second confirms key and token. See holdfast.blockers.
-CREATE OR REPLACE FUNCTION holdfast.announce(k text, t bigint)
-RETURNS boolean LANGUAGE sql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $announce$
-    SELECT pg_try_advisory_xact_lock_shared(t # holdfast.digest(k))
-        AND pg_try_advisory_xact_lock_shared(holdfast.digest(concat(k, ' ', t)))
-$announce$;
+$lock$;
 
 -- Raises the error that explains why holdfast.guard refuses a token.
 CREATE OR REPLACE FUNCTION holdfast.refuse(k text, t bigint, g text)
@@ -296,10 +311,8 @@ BEGIN
         END INTO shared FROM holdfast.mark WHERE mark.key = k;
     IF shared IS NULL THEN
         known := FOUND;
-        PERFORM holdfast.check_grant(t, g), holdfast.announce(k, t);
-        PERFORM pg_advisory_xact_lock(1212565324, hashtext(k));
+        PERFORM holdfast.lock_to_raise(k, t, g);
         IF NOT known THEN
-            PERFORM holdfast.check_key(k);
             INSERT INTO holdfast.mark (key, token, grant_id) VALUES (k, t, g)
                 ON CONFLICT DO NOTHING;
             raised := FOUND;
@@ -313,13 +326,8 @@ BEGIN
         END IF;
     END IF;
 
-    IF raised THEN
-        -- A crash must not lose the raised mark but keep later transactions.
-        IF current_setting('synchronous_commit') IN ('off', 'local') THEN
-            PERFORM set_config('synchronous_commit', 'on', true);
-        END IF;
-    ELSE
-        -- Not raised, so this must be the same grant as the last writer.
+    IF NOT raised THEN
+        -- This must be the same grant as the last writer.
         IF current_setting('transaction_isolation') = 'read committed' THEN
             SELECT mark.token = t AND mark.grant_id = g AND NOT strict
                 INTO shared FROM holdfast.mark WHERE mark.key = k;
@@ -386,9 +394,7 @@ $guard$;
 COMMENT ON FUNCTION holdfast.guard(text, bigint, text, boolean) IS
     'Call first in a transaction: refuses a token that is not current for key.';
 
--- The same for a token in text form. It must be strict decimal, as everywhere
--- in Holdfast; a cast to bigint would also accept blanks, signs and, since
--- PostgreSQL 16, 0x10.
+-- The same for a token in text form.
 CREATE OR REPLACE FUNCTION holdfast.guard(
     key text, token text, grant_id text DEFAULT '',
     strict boolean DEFAULT false)
@@ -396,12 +402,7 @@ RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
 AS $guard$
 BEGIN
-    IF token IS NULL OR token !~ '^[1-9][0-9]{0,18}$' OR (length(token) = 19
-        AND token COLLATE "C" > '9223372036854775807') THEN
-        RAISE 'holdfast: "%" is not a valid token', left(token, 40)
-            USING ERRCODE = 'LK005';
-    END IF;
-    PERFORM holdfast.guard(key, token::bigint, grant_id, strict);
+    PERFORM holdfast.guard(key, holdfast.parse_token(token), grant_id, strict);
 END
 $guard$;
 
@@ -508,8 +509,7 @@ RETURNS void LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $try$
 BEGIN
-    PERFORM holdfast.check_key(k), holdfast.check_grant(t, g),
-        holdfast.check_right(k);
+    PERFORM holdfast.check_right(k), holdfast.parse_token(t::text);
     IF NOT EXISTS (SELECT FROM holdfast.mark m WHERE m.key = k AND m.token >= t)
     THEN
         -- With an old snapshot, a newer holder could be taken for an older one.
@@ -518,17 +518,13 @@ BEGIN
                 USING ERRCODE = '25000',
                     HINT = 'Run it in a transaction of its own at that level.';
         END IF;
-        PERFORM holdfast.announce(k, t);
-        PERFORM pg_advisory_xact_lock(1212565324, hashtext(k));
+        PERFORM holdfast.lock_to_raise(k, t, g);
         INSERT INTO holdfast.mark AS m (key, token, grant_id, is_unused)
             VALUES (k, t, g, true)
             ON CONFLICT ON CONSTRAINT mark_pkey DO UPDATE
             SET token = t, grant_id = g, accepted_at = now(),
                 accepted_by = session_user, is_unused = true
             WHERE m.token < t;
-        IF current_setting('synchronous_commit') IN ('off', 'local') THEN
-            PERFORM set_config('synchronous_commit', 'on', true);
-        END IF;
     END IF;
     PERFORM holdfast.look(k, t, g);
 END
@@ -607,6 +603,15 @@ END
 $claim$;
 COMMENT ON FUNCTION holdfast.claim(text, bigint, text) IS
     'Commit before the first read: shuts out all older holders of key.';
+
+-- The same for a token in text form.
+CREATE OR REPLACE FUNCTION holdfast.claim(
+    key text, token text, grant_id text DEFAULT '')
+RETURNS void LANGUAGE sql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $claim$
+    SELECT holdfast.claim(key, holdfast.parse_token(token), grant_id)
+$claim$;
 
 -- ---- guarding all writes to a table ----------------------------------------
 
@@ -979,9 +984,7 @@ BEGIN
         RAISE 'holdfast: no token is below %', coalesce(token::text, 'NULL')
             USING ERRCODE = 'LK005';
     END IF;
-    PERFORM holdfast.check_key(key);
-    PERFORM holdfast.announce(key, token - 1);
-    PERFORM pg_advisory_xact_lock(1212565324, hashtext(bump.key));
+    PERFORM holdfast.lock_to_raise(key, token - 1, 'bump');
     INSERT INTO holdfast.mark AS m (key, token, grant_id)
         VALUES (bump.key, bump.token - 1, 'bump')
         ON CONFLICT ON CONSTRAINT mark_pkey DO UPDATE
@@ -1016,6 +1019,8 @@ GRANT USAGE ON SCHEMA holdfast TO PUBLIC;
 GRANT SELECT ON ALL TABLES IN SCHEMA holdfast TO PUBLIC;
 GRANT SELECT ON ALL SEQUENCES IN SCHEMA holdfast TO PUBLIC;
 -- These change nothing, or check the rights of the caller themselves.
-GRANT EXECUTE ON FUNCTION holdfast.look, holdfast.claim, holdfast.try_claim,
-    holdfast.blockers, holdfast.note_ended, holdfast.refusal_count,
-    holdfast.was_refused, holdfast.family, holdfast.is_of_this_version TO PUBLIC;
+GRANT EXECUTE ON FUNCTION holdfast.look, holdfast.parse_token,
+    holdfast.claim(text, bigint, text), holdfast.claim(text, text, text),
+    holdfast.try_claim, holdfast.blockers, holdfast.note_ended,
+    holdfast.refusal_count, holdfast.was_refused, holdfast.family,
+    holdfast.is_of_this_version TO PUBLIC;
