@@ -125,6 +125,10 @@ $keep$;
 -- afterwards whether one of its transactions was stale. A refusal rolls back
 -- all rows, but not sequences. So the last eight tokens that were refused are
 -- kept in a ring of sequences, and holdfast.refusals counts the entries.
+--
+-- A negative token stands for a transaction that failed with 40001 because the
+-- mark had changed since its snapshot. That was a refusal if the token has
+-- turned out to be stale.
 CREATE SEQUENCE IF NOT EXISTS holdfast.refusals MINVALUE 0;
 DO $ring$
 BEGIN
@@ -162,7 +166,10 @@ AS $was$
     SELECT CASE
         WHEN EXISTS (SELECT FROM generate_series(0, 7) slot
             WHERE pg_sequence_last_value(('holdfast.refused_' || slot)::regclass)
-                = holdfast.digest(concat(k, ' ', t))) THEN true
+                IN (holdfast.digest(concat(k, ' ', t)),
+                    (SELECT holdfast.digest(concat(k, ' ', -t))
+                     FROM holdfast.mark m WHERE m.key = k AND m.token > t
+                        AND t > 0))) THEN true
         WHEN holdfast.refusal_count() - since BETWEEN 0 AND 8 THEN false
     END
 $was$;
@@ -332,8 +339,14 @@ BEGIN
             SELECT mark.token = t AND mark.grant_id = g AND NOT strict
                 INTO shared FROM holdfast.mark WHERE mark.key = k;
         ELSE
-            SELECT mark.token = t AND mark.grant_id = g AND NOT strict
-                INTO shared FROM holdfast.mark WHERE mark.key = k FOR SHARE;
+            BEGIN
+                SELECT mark.token = t AND mark.grant_id = g AND NOT strict
+                    INTO shared FROM holdfast.mark WHERE mark.key = k FOR SHARE;
+            EXCEPTION WHEN serialization_failure THEN
+                -- Probably a newer holder, but this snapshot cannot see it.
+                PERFORM holdfast.note_refusal(k, -t);
+                RAISE;
+            END;
         END IF;
         IF shared IS NOT TRUE THEN
             -- After a claim, one strict transaction is still to come. A second
