@@ -33,6 +33,7 @@
 --     LK008  a mark cannot be lowered or removed
 --     LK009  open transactions keep a claim out, and could not be ended
 --     LK010  installing the guard would stop logical replication
+--     LK011  the table can be written through a parent that has no guard
 
 DO $install$
 DECLARE
@@ -783,6 +784,40 @@ BEGIN
 END
 $detach$;
 
+-- A new partition gets a copy of its parent's row trigger, and PostgreSQL lets
+-- only roles that may call the trigger function create it.
+CREATE OR REPLACE FUNCTION holdfast.allow_partitions()
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $allow$
+DECLARE
+    owner regrole;
+BEGIN
+    FOR owner IN SELECT DISTINCT c.relowner
+        FROM holdfast.guarded g JOIN pg_class c ON c.oid = g.tab
+        WHERE c.relkind = 'p' AND NOT has_function_privilege(c.relowner,
+            'holdfast.guard_table()', 'EXECUTE')
+    LOOP
+        EXECUTE format('GRANT EXECUTE ON FUNCTION holdfast.guard_table TO %s',
+            owner);
+    END LOOP;
+END
+$allow$;
+
+-- A statement fires only the statement triggers of the table that it names. So
+-- writes through a parent without the guard of the key are not checked.
+CREATE OR REPLACE FUNCTION holdfast.unguarded_parents(tab regclass, key text)
+RETURNS SETOF text LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $parents$
+BEGIN
+    RETURN QUERY SELECT i.inhparent::regclass::text FROM pg_inherits i
+        WHERE i.inhrelid = unguarded_parents.tab AND NOT EXISTS (
+            SELECT FROM holdfast.guarded g
+            WHERE g.tab = i.inhparent AND g.key = unguarded_parents.key);
+END
+$parents$;
+
 -- Guards a table, with all of its current partitions and child tables, under a
 -- key. With strict, each grant has one transaction. Only the owner of the table
 -- can call this.
@@ -806,9 +841,16 @@ DECLARE
         CASE WHEN strict THEN 'holdfast.passed_first'
         ELSE 'holdfast.passed_key' END, key);
     names CONSTANT text[] := holdfast.names_of(tab);
+    parent CONSTANT text :=
+        (SELECT min(name) FROM holdfast.unguarded_parents(tab, key) name);
     wanted record;
 BEGIN
     PERFORM holdfast.check_key(key);
+    IF parent IS NOT NULL THEN
+        RAISE 'holdfast: writes to % through its parent would not be guarded: '
+            'give % to lockfence pg init instead', tab, parent
+            USING ERRCODE = 'LK011';
+    END IF;
     DELETE FROM holdfast.expected e WHERE e.name = ANY (names)
         AND (e.name, e.key) <> (tab::text, attach.key);
     INSERT INTO holdfast.expected VALUES (tab::text, key) ON CONFLICT DO NOTHING;
@@ -849,6 +891,7 @@ BEGIN
             CASE wanted.level WHEN 'ROW' THEN '' ELSE 'ONLY' END,
             wanted.member, wanted.trigger);
     END LOOP;
+    PERFORM holdfast.allow_partitions();
 END
 $attach$;
 
@@ -887,8 +930,8 @@ SELECT FROM holdfast.define_view('holdfast.guarded', $view$
       AND p.proname = 'guard_table'
 $view$);
 
--- Tables whose guard is gone or disabled. A table that was renamed is still
--- guarded, unless another table has taken its name.
+-- Tables whose guard is gone, disabled or bypassed. A table that was renamed is
+-- still guarded, unless another table has taken its name.
 SELECT FROM holdfast.define_view('holdfast.vanished', $view$
     SELECT e.name, e.key, CASE WHEN named.oid IS NULL
         THEN format('it was guarded under %s, and was dropped: create it and '
@@ -907,6 +950,13 @@ SELECT FROM holdfast.define_view('holdfast.vanished', $view$
         WHERE g.key = e.key AND g.trigger = '_holdfast_guard'
           AND g.tgenabled IN ('A', 'O')
           AND coalesce(g.tab = named.oid, g.attached_as = e.name))
+    UNION ALL
+    SELECT g.tab::text, g.key, format('writes through its parent %s are not '
+        'guarded: run lockfence pg init --key %s %s', parent, g.key, parent)
+    FROM holdfast.guarded g
+    CROSS JOIN LATERAL holdfast.unguarded_parents(g.tab, g.key) parent
+    WHERE g.trigger = '_holdfast_guard'
+      AND g.tab IN (SELECT inhrelid FROM pg_catalog.pg_inherits)
 $view$);
 
 -- The trigger runs for the statement of a cascade even if that changes no row.
@@ -934,7 +984,9 @@ SELECT FROM holdfast.define_view('holdfast.problem', $view$
     WHERE g.trigger = '_holdfast_guard'
       AND (g.tgtype & 63) <> CASE g.relkind WHEN 'f' THEN 30 ELSE 62 END
     UNION ALL
-    SELECT f.member, format('TRUNCATE of this part of %s is not guarded', g.tab)
+    SELECT f.member, format(CASE g.relkind
+        WHEN 'p' THEN 'TRUNCATE of this part of %s is not guarded'
+        ELSE 'direct writes to this child of %s are not guarded' END, g.tab)
     FROM holdfast.guarded g CROSS JOIN LATERAL holdfast.family(g.tab) f
     WHERE g.trigger = '_holdfast_guard' AND NOT EXISTS (
         SELECT FROM holdfast.guarded o
@@ -1036,4 +1088,5 @@ GRANT EXECUTE ON FUNCTION holdfast.look, holdfast.parse_token,
     holdfast.claim(text, bigint, text), holdfast.claim(text, text, text),
     holdfast.try_claim, holdfast.blockers, holdfast.note_ended,
     holdfast.refusal_count, holdfast.was_refused, holdfast.family,
-    holdfast.is_of_this_version TO PUBLIC;
+    holdfast.unguarded_parents, holdfast.is_of_this_version TO PUBLIC;
+SELECT FROM holdfast.allow_partitions();

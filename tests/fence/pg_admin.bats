@@ -229,6 +229,39 @@ copy_has() { [ "$(admin -d copy -c "$2")" = "$1" ]; }
     expect 84 lockfence pg check
 }
 
+@test "the owner of a guarded table can create and attach partitions, whose rows are guarded" {
+    sql -c 'CREATE TABLE p (id int) PARTITION BY LIST (id)'
+    init p
+    sql -c 'CREATE TABLE p1 PARTITION OF p FOR VALUES IN (1)' -c 'CREATE TABLE p2 (id int)' \
+        -c 'ALTER TABLE p ATTACH PARTITION p2 FOR VALUES IN (2)'
+    fenced 'INSERT INTO p VALUES (1), (2)'
+    for part in p1 p2; do
+        PGOPTIONS='-c holdfast.token=5' expect_state LK001 -c "DELETE FROM $part"
+    done
+}
+
+@test "a guarded table that can be written through an unguarded parent has lost its guard" {
+    sql -c 'CREATE TABLE p (id int) PARTITION BY LIST (id)' -c 'CREATE TABLE parent (id int)'
+    init t
+    sql -c 'ALTER TABLE t INHERIT parent'
+    expect 84 lockfence pg check
+    sql -c 'ALTER TABLE t NO INHERIT parent' -c 'ALTER TABLE p ATTACH PARTITION t DEFAULT'
+    expect 84 fenced 'SELECT 1'
+    contains 'writes through its parent public.p are not guarded'
+    expect 84 init t
+    contains 'give public.p to lockfence pg init instead'
+    init p
+    expect 0 lockfence pg check
+    expect 0 fenced 'INSERT INTO p VALUES (1)'
+}
+
+@test "pg check says that no write to a later child table is guarded" {
+    init t
+    sql -c 'CREATE TABLE child () INHERITS (t)'
+    expect 84 lockfence pg check
+    contains 'child: direct writes to this child of t are not guarded'
+}
+
 @test "a table that was dropped for good is an error until it is forgotten, but not for other keys" {
     sql -c 'CREATE TABLE "Odd ñame" (id int)'
     init t
