@@ -12,6 +12,8 @@
 --                         holder can write
 --     holdfast.guard()    call it first in a transaction: accepts the token, or
 --                         raises an error
+--     holdfast.session_name()
+--                         an application_name that shows key and token to claims
 --     holdfast.look()     would guard() accept it? changes and locks nothing
 --     holdfast.attach()   guards all writes to a table, with triggers
 --     holdfast.detach()   removes these triggers
@@ -508,6 +510,42 @@ AS $blockers$
     FROM blocker b LEFT JOIN pg_stat_activity s ON s.pid = b.pid
 $blockers$;
 
+-- How the application_name of a holder's sessions begins; lockfence pg run sets
+-- it. Unlike holdfast.token, every role can see it. At most 45 characters.
+CREATE OR REPLACE FUNCTION holdfast.session_name(k text, t bigint)
+RETURNS text LANGUAGE sql STABLE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $name$
+    SELECT concat('holdfast:', to_hex(holdfast.digest(k)), ':', t)
+$name$;
+
+-- The sessions whose name shows this key and a token below t, and that hold a
+-- lock: they are in a transaction, or have an advisory lock of the session. No
+-- rows if t has been claimed already.
+CREATE OR REPLACE FUNCTION holdfast.older_sessions(k text, t bigint)
+RETURNS TABLE (pid int, xact text, token bigint, login name)
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $older$
+DECLARE
+    pattern CONSTANT text :=
+        '^' || holdfast.session_name(k, NULL) || '([0-9]{1,19})(?::|$)';
+BEGIN
+    PERFORM holdfast.check_right(k), pg_stat_clear_snapshot();
+    -- Read pg_locks only if there is such a session.
+    IF EXISTS (SELECT FROM holdfast.mark m WHERE m.key = k AND m.token >= t)
+        OR NOT EXISTS (SELECT FROM pg_stat_activity s
+            WHERE substring(s.application_name FROM pattern)::numeric < t) THEN
+        RETURN;
+    END IF;
+    RETURN QUERY SELECT DISTINCT s.pid, l.virtualtransaction,
+            substring(s.application_name FROM pattern)::bigint, s.usename
+        FROM pg_stat_activity s JOIN pg_locks l ON l.pid = s.pid
+        WHERE s.datname = current_database() AND s.pid <> pg_backend_pid()
+            AND substring(s.application_name FROM pattern)::numeric < t;
+END
+$older$;
+
 -- The steps of holdfast.claim that need the rights of the owner of the marks.
 CREATE OR REPLACE FUNCTION holdfast.note_ended(k text, t bigint)
 RETURNS void LANGUAGE sql VOLATILE SECURITY DEFINER
@@ -544,13 +582,67 @@ BEGIN
 END
 $try$;
 
+-- Ends a session that has the stale token t of key k, with the rights of the
+-- caller. False if they do not suffice.
+CREATE OR REPLACE FUNCTION holdfast.end_session(pid int, k text, t bigint)
+RETURNS boolean LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $end$
+BEGIN
+    IF pg_terminate_backend(pid) THEN
+        PERFORM holdfast.note_ended(k, t);
+        RAISE WARNING 'holdfast: ended session %, whose open transaction has a '
+            'stale token of key %', pid, k;
+    END IF;
+    RETURN true;
+EXCEPTION WHEN insufficient_privilege THEN
+    RETURN false;
+END
+$end$;
+
+-- A transaction that has not passed the guard cannot keep a claim out, but its
+-- locks can block the new holder's job for ever. So give the sessions of older
+-- holders three seconds to finish what is open now, and then end them. One that
+-- cannot be ended may be a harmless reader, so it only gets a warning.
+CREATE OR REPLACE FUNCTION holdfast.end_older_sessions(k text, t bigint)
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $end$
+DECLARE
+    deadline CONSTANT timestamptz := clock_timestamp() + interval '3 s';
+    still_open text[] :=
+        ARRAY(SELECT s.xact FROM holdfast.older_sessions(k, t) s);
+    older record;
+BEGIN
+    WHILE still_open <> '{}' AND clock_timestamp() < deadline LOOP
+        PERFORM pg_sleep(0.1);
+        still_open := ARRAY(SELECT s.xact FROM holdfast.older_sessions(k, t) s
+            WHERE s.xact = ANY (still_open));
+    END LOOP;
+    IF still_open = '{}' THEN
+        RETURN;
+    END IF;
+    FOR older IN SELECT * FROM holdfast.older_sessions(k, t) s
+        WHERE s.xact = ANY (still_open)
+    LOOP
+        IF NOT holdfast.end_session(older.pid, k, older.token) THEN
+            RAISE WARNING 'holdfast: session % of role % has a stale token of '
+                'key %, and locks that may block this job. To let claims end '
+                'such sessions, except those of superusers: GRANT '
+                'pg_signal_backend TO %', older.pid, older.login, k,
+                quote_ident(current_user);
+        END IF;
+    END LOOP;
+END
+$end$;
+
 -- Raises the mark to the token. When the claim has been committed, no write
 -- with a lower token can take effect any more, so what the holder reads stays
 -- true. A claim does not use up the one transaction of a strict guard.
 --
 -- It waits three seconds for open transactions. Then it ends the sessions of
 -- those that are proved to have this key and a lower token, with the rights of
--- the caller. After seven seconds in all it fails with LK009.
+-- the caller. If it is still blocked it fails with LK009, within ten seconds.
 CREATE OR REPLACE FUNCTION holdfast.claim(
     key text, token bigint, grant_id text DEFAULT '')
 RETURNS void LANGUAGE plpgsql VOLATILE
@@ -563,25 +655,22 @@ DECLARE
     blocker record;
     denied  int[] := '{}';
 BEGIN
+    PERFORM set_config('lock_timeout', '1s', true);
+    PERFORM holdfast.end_older_sessions(key, token);
+
     -- The first try is short, so that a claim that nothing blocks never reads
     -- pg_locks, which holds up the whole server for a moment.
-    FOREACH wait IN ARRAY ARRAY['10ms', '3s', '2s', '2s'] LOOP
+    FOREACH wait IN ARRAY ARRAY['10ms', '3s', '2s', '1s'] LOOP
         -- Only end what has outlasted a whole wait. The session of a short
         -- transaction may already serve another client of a pooler.
         IF wait <> '10ms' THEN
             FOR blocker IN SELECT * FROM holdfast.blockers(key) b
                 WHERE b.xact = ANY (earlier) AND b.token < claim.token
             LOOP
-                BEGIN
-                    IF pg_terminate_backend(blocker.pid) THEN
-                        PERFORM holdfast.note_ended(key, blocker.token);
-                        RAISE WARNING 'holdfast: ended session %, whose open '
-                            'transaction has a stale token of key %',
-                            blocker.pid, key;
-                    END IF;
-                EXCEPTION WHEN insufficient_privilege THEN
+                IF NOT holdfast.end_session(blocker.pid, key, blocker.token)
+                THEN
                     denied := denied || blocker.pid;
-                END;
+                END IF;
             END LOOP;
             earlier := ARRAY(SELECT b.xact FROM holdfast.blockers(key) b);
         END IF;
@@ -1087,6 +1176,8 @@ GRANT SELECT ON ALL SEQUENCES IN SCHEMA holdfast TO PUBLIC;
 GRANT EXECUTE ON FUNCTION holdfast.look, holdfast.parse_token,
     holdfast.claim(text, bigint, text), holdfast.claim(text, text, text),
     holdfast.try_claim, holdfast.blockers, holdfast.note_ended,
-    holdfast.refusal_count, holdfast.was_refused, holdfast.family,
+    holdfast.session_name, holdfast.older_sessions, holdfast.end_session,
+    holdfast.end_older_sessions, holdfast.refusal_count,
+    holdfast.was_refused, holdfast.family,
     holdfast.unguarded_parents, holdfast.is_of_this_version TO PUBLIC;
 SELECT FROM holdfast.allow_partitions();

@@ -40,7 +40,7 @@ struct hf_pg_write {
  * commit. After that no write with a lower token can take effect. Ends the
  * sessions of older holders whose transactions stay open for three seconds.
  * Does nothing for a shared holder. Errors: those of hf_pg_run; UNAVAILABLE
- * also if other transactions still block the claim after seven seconds.
+ * also if other transactions still block the claim after six to nine seconds.
  */
 enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_claim *claim,
                         struct hf_error *error);

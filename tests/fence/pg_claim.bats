@@ -96,6 +96,22 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
     resume 6 86
 }
 
+@test "a write that fails because its snapshot is older than the next claim counts as refused" {
+    # The job's own application_name hides its token, so the claim does not end it.
+    paused 5 "SET application_name = 'job';" 'BEGIN ISOLATION LEVEL REPEATABLE READ;' \
+        'SELECT n FROM t \gset' "$PAUSE" 'UPDATE t SET n = :n + 10;' 'COMMIT;'
+    holder 6 true
+    resume 5 80
+    grep -q 'could not serialize access' "$T/out.5"
+    [ "$(counter)" = 100 ]
+}
+
+@test "a claim takes a token in text form, by the same rules as the guard" {
+    expect_state 00000 -c "SELECT holdfast.claim('t/n/k', '5'::text, 'g5')"
+    expect_state LK005 -c "SELECT holdfast.claim('t/n/k', ' +6', 'g6')"
+    [ "$(mark)" = 5 ]
+}
+
 @test "a claim is one commit, is durable, and writes nothing if it is repeated" {
     holder 5 true
     position=$(admin -c 'SELECT pg_current_wal_insert_lsn()')
@@ -134,7 +150,7 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
     PGUSER=reader expect 77 holder 9 touch "$T/ran"
     contains 'role reader may not claim key t/n/k'
     for call in "claim('t/n/k', 9)" "try_claim('t/n/k', 9, '')" "note_ended('t/n/k', 9)" \
-        "blockers('t/n/k')"; do
+        "blockers('t/n/k')" "older_sessions('t/n/k', 9)"; do
         PGUSER=reader expect_state 42501 -c "SELECT holdfast.$call"
     done
     PGUSER=postgres expect_state 42501 -c 'SET ROLE reader' -c "SELECT holdfast.claim('t/n/k', 9)"
@@ -196,6 +212,55 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
     contains 'whose open transaction has a stale token of key t/n/k'
     resume 5 80
     [ "$(counter)" = 101 ]
+}
+
+@test "the locks of dead hosts that never passed the guard delay the new holder by less than ten seconds" {
+    admin -c 'CREATE TABLE unguarded (id int PRIMARY KEY)' -c 'GRANT ALL ON unguarded TO app'
+    # Four connections of one holder: row locks, a key, a table lock and an advisory lock.
+    older=$(holder 5 printenv PGOPTIONS)
+    export PGAPPNAME=
+    for s in A B C D; do PGOPTIONS=$older session $s; done
+    ask A 'BEGIN; SELECT FROM t FOR UPDATE;'
+    ask B 'BEGIN; INSERT INTO unguarded VALUES (1);'
+    ask C 'BEGIN; SELECT FROM progress;'
+    ask D 'SELECT pg_advisory_lock(1);'
+    paused 5 'BEGIN;' 'SELECT FROM t;' "$PAUSE" 'COMMIT;'
+
+    # These must stay: another key, a higher token, no lock, and the next client of a pooler.
+    PGUSER=postgres PGAPPNAME=$(sql -c "SELECT holdfast.session_name('t/n/other', 1)") session E
+    PGUSER=postgres PGAPPNAME=$(sql -c "SELECT holdfast.session_name('t/n/k', 60)") session F
+    PGUSER=postgres PGOPTIONS=$older session G
+    bouncer_start 'ignore_startup_parameters = options'
+    holder 5 psql -Xq -U postgres -h "$PG_DIR/pool" -p 6543 -c 'SELECT'
+    PGUSER=postgres pooled session H
+    for s in E F H; do ask $s 'BEGIN; SELECT FROM t;'; done
+
+    PGUSER=postgres LOCK_TOKEN=6 expect 0 timeout 10 lockfence pg run -- \
+        psql -Xq -v ON_ERROR_STOP=1 -c 'UPDATE t SET n = n + 1' -c 'TRUNCATE progress' \
+        -c 'INSERT INTO unguarded VALUES (1)' -c 'SELECT pg_advisory_lock(1)'
+    [ "$(grep -c 'ended session' <<<"$output")" = 5 ]
+    resume 5 80
+    for s in E F G H; do
+        ask $s 'SELECT n FROM t;'
+        [ "$heard" = 101 ]
+    done
+}
+
+@test "a claim that may not end an older holder's reader names it, and goes on" {
+    LOCK_SHARED=1 PGUSER=reader paused 5 'BEGIN;' 'SELECT FROM t;' "$PAUSE" 'COMMIT;'
+    expect 0 holder 6 psql -Xqc 'UPDATE t SET n = 1'
+    [[ $output =~ "session "[0-9]+" of role reader has a stale token" ]]
+    contains 'GRANT pg_signal_backend TO app'
+    resume 5 0
+}
+
+@test "the name of a session keeps the token whole, followed by the name that the job had" {
+    name=$(sql -c "SELECT holdfast.session_name('t/n/k', 9223372036854775807)")
+    show=(holder 9223372036854775807 "$PG_BIN/psql" -XAtc 'SHOW application_name')
+    expect 0 "${show[@]}"
+    [ "$output" = "$name:psql" ]
+    PGAPPNAME='für the\nightly billing of all shops' expect 0 "${show[@]}"
+    [ "$output" = "$name:f__r_the_nightly_" ]
 }
 
 @test "an older holder that never claimed is ended too, also by pg write through a pooler" {

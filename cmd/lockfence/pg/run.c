@@ -10,6 +10,9 @@
 #include "fence/pg.h"
 #include "fence/pg_write.h"
 
+/* The server keeps 63 bytes of an application_name. */
+enum { SESSION_NAME_SIZE = 64 };
+
 /* What holdfast.refusal_count returned before the command started. */
 struct refusal_count {
     char text[24];
@@ -18,23 +21,84 @@ struct refusal_count {
 /* ---- the token on its way ----------------------------------------------- */
 
 /*
- * Append to PGOPTIONS, because the last setting wins. None of the values
- * contains a blank, a backslash or a quote.
+ * Append to PGOPTIONS, because the last setting wins. The value must contain no
+ * blank and no backslash.
  */
-static enum hf_err set_options(const struct hf_fence_claim *claim,
-                               struct hf_error *error)
+static enum hf_err add_option(const char *name, const char *value,
+                              struct hf_error *error)
 {
     const char *former = getenv("PGOPTIONS");
     struct hf_buf text = HF_BUF_INIT(65536);
     enum hf_err err = HF_ERR_OK;
 
-    hf_buf_printf(&text, "%s%s-c holdfast.token=%" PRIu64, former ? former : "",
-                  former ? " " : "", claim->token);
-    hf_buf_printf(&text, " -c holdfast.grant_id=%s -c holdfast.key=%s",
-                  claim->grant, claim->key);
+    hf_buf_printf(&text, "%s%s-c %s=%s", former ? former : "",
+                  former ? " " : "", name, value);
     if (text.failed || setenv("PGOPTIONS", text.data, 1))
         err = hf_error_set(error, HF_ERR_NOMEM, "cannot set PGOPTIONS");
     hf_buf_clear(&text);
+    return err;
+}
+
+static enum hf_err set_options(const struct hf_fence_claim *claim,
+                               struct hf_error *error)
+{
+    char token[HF_TOKEN_TEXT_SIZE];
+    enum hf_err err;
+
+    snprintf(token, sizeof(token), "%" PRIu64, claim->token);
+    err = add_option("holdfast.token", token, error);
+    if (!err)
+        err = add_option("holdfast.grant_id", claim->grant, error);
+    if (!err)
+        err = add_option("holdfast.key", claim->key, error);
+    return err;
+}
+
+/* What the user calls the command's sessions: PGAPPNAME, or the program. */
+static const char *given_name(const struct lockfence_run *run)
+{
+    const char *name = getenv("PGAPPNAME");
+    const char *slash = strrchr(run->operands[0], '/');
+
+    if (name && name[0])
+        return name;
+    return slash ? slash + 1 : run->operands[0];
+}
+
+/*
+ * Show key and token in the application_name of the command's sessions, so that
+ * a later claim can end them. The given name follows, as far as it fits.
+ *
+ * The name must not pass through PgBouncer, which leaves it in the connection
+ * for the next client. So it travels in PGOPTIONS, and as "application-name":
+ * the server reads the hyphen as an underscore, and PgBouncer does not. An
+ * empty PGAPPNAME keeps libpq from sending a name that would win over this one.
+ */
+static enum hf_err set_session_name(const struct lockfence_run *run,
+                                    struct hf_pg *pg,
+                                    const struct hf_fence_claim *claim)
+{
+    char token[HF_TOKEN_TEXT_SIZE];
+    const char *const parameters[] = {claim->key, token};
+    char name[SESSION_NAME_SIZE];
+    struct hf_pg_rows rows = {0};
+    enum hf_err err;
+
+    snprintf(token, sizeof(token), "%" PRIu64, claim->token);
+    err = hf_pg_query(pg, "SELECT holdfast.session_name($1::text, $2::bigint)",
+                      2, parameters, &rows, run->error);
+    if (!err) {
+        snprintf(name, sizeof(name), "%s:%s", hf_pg_value(&rows, 0, 0),
+                 given_name(run));
+        for (char *at = name; *at; at++) {
+            if (*at <= ' ' || *at > '~' || *at == '\\')
+                *at = '_';
+        }
+        err = add_option("application-name", name, run->error);
+    }
+    if (!err && setenv("PGAPPNAME", "", 1))
+        err = hf_error_set(run->error, HF_ERR_NOMEM, "cannot set PGAPPNAME");
+    hf_pg_rows_clear(&rows);
     return err;
 }
 
@@ -153,7 +217,8 @@ static enum hf_err look_at_token(const struct lockfence_run *run,
     return err;
 }
 
-/* Pass on the first line of a warning of the claim: it has ended a session. */
+/* Pass on the first line of a warning of the claim: it has ended a session,
+ * or may not end it. */
 static void show_warning(const char *text)
 {
     const char *ours = strstr(text, "holdfast: ");
@@ -187,6 +252,8 @@ static enum hf_err check_and_claim(const struct lockfence_run *run,
         err = look_at_tables(run, pg, claim);
     if (!err)
         err = look_at_keys(run, pg, claim);
+    if (!err)
+        err = set_session_name(run, pg, claim);
     if (!err)
         err = hf_pg_claim(pg, claim, run->error);
     hf_pg_close(pg);
