@@ -52,6 +52,7 @@ suite_arch = tests/arch/layers tests/arch/words tests/arch/symbols \
 
 include tests/unit/local.mk
 include tests/fence/local.mk
+include tests/drivers/local.mk
 include tests/store/local.mk
 include tests/sim/store/local.mk
 include tests/sim/local.mk

@@ -140,7 +140,7 @@ bouncer_start() {
         echo "pidfile = $PG_DIR/bouncer.pid"
         for line in "$@"; do echo "$line"; done
     } >"$PG_DIR/bouncer.ini"
-    echo '"postgres" ""' >"$PG_DIR/users"
+    printf '"%s" ""\n' postgres app >"$PG_DIR/users"
     chmod 644 "$PG_DIR/bouncer.ini" "$PG_DIR/users"
     mkdir -p "$PG_DIR/pool"
     chmod 777 "$PG_DIR/pool"

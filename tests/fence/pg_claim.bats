@@ -5,6 +5,7 @@
 
 load lib
 load pg
+load snippet
 
 setup_file() {
     pg_start -c max_prepared_transactions=1
@@ -189,6 +190,19 @@ is_alive() { [ "$(admin -c "SELECT count(*) FROM pg_stat_activity WHERE pid = $p
     [ -z "$output" ]
     expect 0 sql -c "$call; UPDATE t SET n = 2"
     [ -z "$output" ]
+}
+
+@test "the SQL for single transactions in docs/fencing.md works as printed" {
+    admin -c 'CREATE TABLE stock AS SELECT 7 AS id, 100 AS n' -c 'GRANT ALL ON stock TO app'
+    snippet postgresql-writer | PGUSER=postgres sh -e
+    for step in claim guard; do
+        snippet postgresql-$step >"$T/snippet"
+        expect 0 sql -f "$T/snippet"
+        [ -z "$output" ]
+    done
+    sql -c "SELECT holdfast.claim('shop/prod/nightly', 281949323036415)"
+    expect_state LK001 -f "$T/snippet"
+    [ "$(sql -c 'SELECT n FROM stock')" = 99 ]
 }
 
 # ---- open transactions -----------------------------------------------------------------

@@ -8,7 +8,7 @@ setup() { cd "$BATS_TEST_TMPDIR"; }
 # that it wants, "servers" the calls of tests/peers, and "ran" the arguments of tests/run.
 # It knows the real suites.
 copy_dev() {
-    mkdir -p bin build/tests tests/peers/{etcd,keycloak,chdb}
+    mkdir -p bin build/tests tests/peers/{etcd,keycloak,chdb,drivers}
     cp "$HF_SRC/dev" .
     cp "$HF_BUILD/tests/suites.list" build/tests
     make -s --no-print-directory -C "$HF_BUILD" print-ci-suites >ci-suites
@@ -17,7 +17,7 @@ copy_dev() {
     echo : | tee bin/autoreconf >bin/apt-get
     echo 'case $* in *print-ci-suites) cat ci-suites ;; esac' >bin/make
     echo 'echo "$@" >ran' >tests/run
-    echo 'echo "$0" "$@" >>servers' | tee tests/peers/{etcd,keycloak,chdb}/build >tests/peers/build
+    echo 'echo "$0" "$@" >>servers' | tee tests/peers/{etcd,keycloak,chdb,drivers}/build >tests/peers/build
     chmod +x bin/* tests/run tests/peers/build tests/peers/*/build
     PATH=$PWD/bin:$PATH
 }
@@ -59,6 +59,18 @@ copy_dev() {
     for package in maven valgrind cppcheck; do grep -x $package asked; done
     grep -x tests/peers/keycloak/build servers
     grep -x tests/peers/etcd/build servers
+}
+
+@test "the drivers are installed for their suite and for a release, but not for CI" {
+    copy_dev
+    ./dev check --all
+    run grep drivers ran servers
+    [ "$status" = 1 ]
+    for what in drivers --release; do
+        rm servers
+        ./dev check $what
+        grep -x tests/peers/drivers/build servers
+    done
 }
 
 @test "the demo stops at the first error of the build, and shows it" {

@@ -1,0 +1,8 @@
+# SPDX-License-Identifier: Apache-2.0
+# Real PostgreSQL drivers behind the fence.
+EXTRA_DIST += tests/drivers
+if HAVE_PQ
+RELEASE_SUITES += drivers
+suite_drivers = tests/drivers/release
+needs_drivers = lockfence
+endif
