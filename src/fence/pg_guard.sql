@@ -1040,6 +1040,11 @@ SELECT FROM holdfast.define_view('holdfast.vanished', $view$
           AND g.tgenabled IN ('A', 'O')
           AND coalesce(g.tab = named.oid, g.attached_as = e.name))
     UNION ALL
+    SELECT DISTINCT g.tab::text, g.key, 'its guard is disabled: run lockfence '
+        'pg init again, for a partition with its parent'
+    FROM holdfast.guarded g
+    WHERE g.attached_as = '' AND g.tgenabled NOT IN ('A', 'O')
+    UNION ALL
     SELECT g.tab::text, g.key, format('writes through its parent %s are not '
         'guarded: run lockfence pg init --key %s %s', parent, g.key, parent)
     FROM holdfast.guarded g

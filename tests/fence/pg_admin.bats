@@ -240,6 +240,15 @@ copy_has() { [ "$(admin -d copy -c "$2")" = "$1" ]; }
     done
 }
 
+@test "a partition whose trigger was left disabled has lost its guard" {
+    sql -c 'CREATE TABLE p (id int) PARTITION BY LIST (id)' -c 'CREATE TABLE p1 PARTITION OF p DEFAULT'
+    init p
+    expect 84 fenced 'ALTER TABLE p1 DISABLE TRIGGER USER'
+    contains 'table p1: its guard is disabled'
+    init p
+    expect 0 fenced 'INSERT INTO p1 VALUES (1)'
+}
+
 @test "a guarded table that can be written through an unguarded parent has lost its guard" {
     sql -c 'CREATE TABLE p (id int) PARTITION BY LIST (id)' -c 'CREATE TABLE parent (id int)'
     init t
