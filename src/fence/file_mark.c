@@ -294,7 +294,7 @@ static long find_lock_owner(const struct stat *stat)
             mode = strstr(line, " READ ");
         /* The pid follows the mode. The lines of waiters have "->". */
         if (mode && strstr(line, ": FLOCK ") && strstr(line, wanted))
-            owner = strtol(strchr(mode + 1, ' '), NULL, 10);
+            owner = strtol(mode + strcspn(mode, "0123456789"), NULL, 10);
     }
     fclose(locks);
     return owner;
