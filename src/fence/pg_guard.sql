@@ -12,6 +12,8 @@
 --                         holder can write
 --     holdfast.guard()    call it first in a transaction: accepts the token, or
 --                         raises an error
+--     holdfast.session_name()
+--                         an application_name that shows key and token to claims
 --     holdfast.look()     would guard() accept it? changes and locks nothing
 --     holdfast.attach()   guards all writes to a table, with triggers
 --     holdfast.detach()   removes these triggers
@@ -33,6 +35,7 @@
 --     LK008  a mark cannot be lowered or removed
 --     LK009  open transactions keep a claim out, and could not be ended
 --     LK010  installing the guard would stop logical replication
+--     LK011  the table can be written through a parent that has no guard
 
 DO $install$
 DECLARE
@@ -125,6 +128,10 @@ $keep$;
 -- afterwards whether one of its transactions was stale. A refusal rolls back
 -- all rows, but not sequences. So the last eight tokens that were refused are
 -- kept in a ring of sequences, and holdfast.refusals counts the entries.
+--
+-- A negative token stands for a transaction that failed with 40001 because the
+-- mark had changed since its snapshot. That was a refusal if the token has
+-- turned out to be stale.
 CREATE SEQUENCE IF NOT EXISTS holdfast.refusals MINVALUE 0;
 DO $ring$
 BEGIN
@@ -162,7 +169,10 @@ AS $was$
     SELECT CASE
         WHEN EXISTS (SELECT FROM generate_series(0, 7) slot
             WHERE pg_sequence_last_value(('holdfast.refused_' || slot)::regclass)
-                = holdfast.digest(concat(k, ' ', t))) THEN true
+                IN (holdfast.digest(concat(k, ' ', t)),
+                    (SELECT holdfast.digest(concat(k, ' ', -t))
+                     FROM holdfast.mark m WHERE m.key = k AND m.token > t
+                        AND t > 0))) THEN true
         WHEN holdfast.refusal_count() - since BETWEEN 0 AND 8 THEN false
     END
 $was$;
@@ -196,32 +206,47 @@ BEGIN
 END
 $check$;
 
-CREATE OR REPLACE FUNCTION holdfast.check_grant(t bigint, g text)
-RETURNS void LANGUAGE plpgsql IMMUTABLE
+-- A token in text form must be strict decimal, as everywhere in Holdfast. A cast
+-- to bigint would also accept blanks, signs and, since PostgreSQL 16, 0x10.
+CREATE OR REPLACE FUNCTION holdfast.parse_token(token text)
+RETURNS bigint LANGUAGE plpgsql IMMUTABLE
 SET search_path = pg_catalog, pg_temp
-AS $check$
+AS $parse$
 BEGIN
-    IF t IS NULL OR t < 1 THEN
-        RAISE 'holdfast: % is not a valid token', coalesce(t::text, 'NULL')
+    IF token IS NULL OR token !~ '^[1-9][0-9]{0,18}$' OR (length(token) = 19
+        AND token COLLATE "C" > '9223372036854775807') THEN
+        RAISE 'holdfast: "%" is not a valid token', left(token, 40)
             USING ERRCODE = 'LK005';
-    ELSIF length(g) > 128 OR g !~ '^[A-Za-z0-9._@:+=%-]*$' THEN
+    END IF;
+    RETURN token::bigint;
+END
+$parse$;
+
+-- What a transaction must do before it raises the mark of key k to token t of
+-- grant g: check all three, and take the lock of the key exclusively.
+CREATE OR REPLACE FUNCTION holdfast.lock_to_raise(k text, t bigint, g text)
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $lock$
+BEGIN
+    PERFORM holdfast.check_key(k), holdfast.parse_token(t::text);
+    IF length(g) > 128 OR g !~ '^[A-Za-z0-9._@:+=%-]*$' THEN
         RAISE 'holdfast: "%" is not a valid grant id', left(g, 80)
             USING ERRCODE = 'LK005';
     END IF;
+    -- Show key and token to other sessions. Only locks are visible before the
+    -- commit, so take two advisory locks that nobody waits for: the number of
+    -- the first contains the token, and that of the second confirms key and
+    -- token. See holdfast.blockers.
+    PERFORM pg_try_advisory_xact_lock_shared(t # holdfast.digest(k)),
+        pg_try_advisory_xact_lock_shared(holdfast.digest(concat(k, ' ', t)));
+    PERFORM pg_advisory_xact_lock(1212565324, hashtext(k));
+    -- A crash must not lose the raised mark but keep later transactions.
+    IF current_setting('synchronous_commit') IN ('off', 'local') THEN
+        PERFORM set_config('synchronous_commit', 'on', true);
+    END IF;
 END
-$check$;
-
--- Shows other sessions with which key and token this transaction is about to
--- raise a mark. Only locks are visible before the commit, so it takes two
--- advisory locks that nobody waits for: the number of the first contains the
--- token, and that of the second confirms key and token. See holdfast.blockers.
-CREATE OR REPLACE FUNCTION holdfast.announce(k text, t bigint)
-RETURNS boolean LANGUAGE sql VOLATILE
-SET search_path = pg_catalog, pg_temp
-AS $announce$
-    SELECT pg_try_advisory_xact_lock_shared(t # holdfast.digest(k))
-        AND pg_try_advisory_xact_lock_shared(holdfast.digest(concat(k, ' ', t)))
-$announce$;
+$lock$;
 
 -- Raises the error that explains why holdfast.guard refuses a token.
 CREATE OR REPLACE FUNCTION holdfast.refuse(k text, t bigint, g text)
@@ -296,10 +321,8 @@ BEGIN
         END INTO shared FROM holdfast.mark WHERE mark.key = k;
     IF shared IS NULL THEN
         known := FOUND;
-        PERFORM holdfast.check_grant(t, g), holdfast.announce(k, t);
-        PERFORM pg_advisory_xact_lock(1212565324, hashtext(k));
+        PERFORM holdfast.lock_to_raise(k, t, g);
         IF NOT known THEN
-            PERFORM holdfast.check_key(k);
             INSERT INTO holdfast.mark (key, token, grant_id) VALUES (k, t, g)
                 ON CONFLICT DO NOTHING;
             raised := FOUND;
@@ -313,19 +336,20 @@ BEGIN
         END IF;
     END IF;
 
-    IF raised THEN
-        -- A crash must not lose the raised mark but keep later transactions.
-        IF current_setting('synchronous_commit') IN ('off', 'local') THEN
-            PERFORM set_config('synchronous_commit', 'on', true);
-        END IF;
-    ELSE
-        -- Not raised, so this must be the same grant as the last writer.
+    IF NOT raised THEN
+        -- This must be the same grant as the last writer.
         IF current_setting('transaction_isolation') = 'read committed' THEN
             SELECT mark.token = t AND mark.grant_id = g AND NOT strict
                 INTO shared FROM holdfast.mark WHERE mark.key = k;
         ELSE
-            SELECT mark.token = t AND mark.grant_id = g AND NOT strict
-                INTO shared FROM holdfast.mark WHERE mark.key = k FOR SHARE;
+            BEGIN
+                SELECT mark.token = t AND mark.grant_id = g AND NOT strict
+                    INTO shared FROM holdfast.mark WHERE mark.key = k FOR SHARE;
+            EXCEPTION WHEN serialization_failure THEN
+                -- Probably a newer holder, but this snapshot cannot see it.
+                PERFORM holdfast.note_refusal(k, -t);
+                RAISE;
+            END;
         END IF;
         IF shared IS NOT TRUE THEN
             -- After a claim, one strict transaction is still to come. A second
@@ -386,9 +410,7 @@ $guard$;
 COMMENT ON FUNCTION holdfast.guard(text, bigint, text, boolean) IS
     'Call first in a transaction: refuses a token that is not current for key.';
 
--- The same for a token in text form. It must be strict decimal, as everywhere
--- in Holdfast; a cast to bigint would also accept blanks, signs and, since
--- PostgreSQL 16, 0x10.
+-- The same for a token in text form.
 CREATE OR REPLACE FUNCTION holdfast.guard(
     key text, token text, grant_id text DEFAULT '',
     strict boolean DEFAULT false)
@@ -396,12 +418,7 @@ RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
 AS $guard$
 BEGIN
-    IF token IS NULL OR token !~ '^[1-9][0-9]{0,18}$' OR (length(token) = 19
-        AND token COLLATE "C" > '9223372036854775807') THEN
-        RAISE 'holdfast: "%" is not a valid token', left(token, 40)
-            USING ERRCODE = 'LK005';
-    END IF;
-    PERFORM holdfast.guard(key, token::bigint, grant_id, strict);
+    PERFORM holdfast.guard(key, holdfast.parse_token(token), grant_id, strict);
 END
 $guard$;
 
@@ -493,6 +510,42 @@ AS $blockers$
     FROM blocker b LEFT JOIN pg_stat_activity s ON s.pid = b.pid
 $blockers$;
 
+-- How the application_name of a holder's sessions begins; lockfence pg run sets
+-- it. Unlike holdfast.token, every role can see it. At most 45 characters.
+CREATE OR REPLACE FUNCTION holdfast.session_name(k text, t bigint)
+RETURNS text LANGUAGE sql STABLE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $name$
+    SELECT concat('holdfast:', to_hex(holdfast.digest(k)), ':', t)
+$name$;
+
+-- The sessions whose name shows this key and a token below t, and that hold a
+-- lock: they are in a transaction, or have an advisory lock of the session. No
+-- rows if t has been claimed already.
+CREATE OR REPLACE FUNCTION holdfast.older_sessions(k text, t bigint)
+RETURNS TABLE (pid int, xact text, token bigint, login name)
+LANGUAGE plpgsql VOLATILE SECURITY DEFINER
+SET search_path = pg_catalog, pg_temp
+AS $older$
+DECLARE
+    pattern CONSTANT text :=
+        '^' || holdfast.session_name(k, NULL) || '([0-9]{1,19})(?::|$)';
+BEGIN
+    PERFORM holdfast.check_right(k), pg_stat_clear_snapshot();
+    -- Read pg_locks only if there is such a session.
+    IF EXISTS (SELECT FROM holdfast.mark m WHERE m.key = k AND m.token >= t)
+        OR NOT EXISTS (SELECT FROM pg_stat_activity s
+            WHERE substring(s.application_name FROM pattern)::numeric < t) THEN
+        RETURN;
+    END IF;
+    RETURN QUERY SELECT DISTINCT s.pid, l.virtualtransaction,
+            substring(s.application_name FROM pattern)::bigint, s.usename
+        FROM pg_stat_activity s JOIN pg_locks l ON l.pid = s.pid
+        WHERE s.datname = current_database() AND s.pid <> pg_backend_pid()
+            AND substring(s.application_name FROM pattern)::numeric < t;
+END
+$older$;
+
 -- The steps of holdfast.claim that need the rights of the owner of the marks.
 CREATE OR REPLACE FUNCTION holdfast.note_ended(k text, t bigint)
 RETURNS void LANGUAGE sql VOLATILE SECURITY DEFINER
@@ -508,8 +561,7 @@ RETURNS void LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
 AS $try$
 BEGIN
-    PERFORM holdfast.check_key(k), holdfast.check_grant(t, g),
-        holdfast.check_right(k);
+    PERFORM holdfast.check_right(k), holdfast.parse_token(t::text);
     IF NOT EXISTS (SELECT FROM holdfast.mark m WHERE m.key = k AND m.token >= t)
     THEN
         -- With an old snapshot, a newer holder could be taken for an older one.
@@ -518,21 +570,71 @@ BEGIN
                 USING ERRCODE = '25000',
                     HINT = 'Run it in a transaction of its own at that level.';
         END IF;
-        PERFORM holdfast.announce(k, t);
-        PERFORM pg_advisory_xact_lock(1212565324, hashtext(k));
+        PERFORM holdfast.lock_to_raise(k, t, g);
         INSERT INTO holdfast.mark AS m (key, token, grant_id, is_unused)
             VALUES (k, t, g, true)
             ON CONFLICT ON CONSTRAINT mark_pkey DO UPDATE
             SET token = t, grant_id = g, accepted_at = now(),
                 accepted_by = session_user, is_unused = true
             WHERE m.token < t;
-        IF current_setting('synchronous_commit') IN ('off', 'local') THEN
-            PERFORM set_config('synchronous_commit', 'on', true);
-        END IF;
     END IF;
     PERFORM holdfast.look(k, t, g);
 END
 $try$;
+
+-- Ends a session that has the stale token t of key k, with the rights of the
+-- caller. False if they do not suffice.
+CREATE OR REPLACE FUNCTION holdfast.end_session(pid int, k text, t bigint)
+RETURNS boolean LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $end$
+BEGIN
+    IF pg_terminate_backend(pid) THEN
+        PERFORM holdfast.note_ended(k, t);
+        RAISE WARNING 'holdfast: ended session %, whose open transaction has a '
+            'stale token of key %', pid, k;
+    END IF;
+    RETURN true;
+EXCEPTION WHEN insufficient_privilege THEN
+    RETURN false;
+END
+$end$;
+
+-- A transaction that has not passed the guard cannot keep a claim out, but its
+-- locks can block the new holder's job for ever. So give the sessions of older
+-- holders three seconds to finish what is open now, and then end them. One that
+-- cannot be ended may be a harmless reader, so it only gets a warning.
+CREATE OR REPLACE FUNCTION holdfast.end_older_sessions(k text, t bigint)
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $end$
+DECLARE
+    deadline CONSTANT timestamptz := clock_timestamp() + interval '3 s';
+    still_open text[] :=
+        ARRAY(SELECT s.xact FROM holdfast.older_sessions(k, t) s);
+    older record;
+BEGIN
+    WHILE still_open <> '{}' AND clock_timestamp() < deadline LOOP
+        PERFORM pg_sleep(0.1);
+        still_open := ARRAY(SELECT s.xact FROM holdfast.older_sessions(k, t) s
+            WHERE s.xact = ANY (still_open));
+    END LOOP;
+    IF still_open = '{}' THEN
+        RETURN;
+    END IF;
+    FOR older IN SELECT * FROM holdfast.older_sessions(k, t) s
+        WHERE s.xact = ANY (still_open)
+    LOOP
+        IF NOT holdfast.end_session(older.pid, k, older.token) THEN
+            RAISE WARNING 'holdfast: session % of role % has a stale token of '
+                'key %, and locks that may block this job. To let claims end '
+                'such sessions, except those of superusers: GRANT '
+                'pg_signal_backend TO %', older.pid, older.login, k,
+                quote_ident(current_user);
+        END IF;
+    END LOOP;
+END
+$end$;
 
 -- Raises the mark to the token. When the claim has been committed, no write
 -- with a lower token can take effect any more, so what the holder reads stays
@@ -540,7 +642,7 @@ $try$;
 --
 -- It waits three seconds for open transactions. Then it ends the sessions of
 -- those that are proved to have this key and a lower token, with the rights of
--- the caller. After seven seconds in all it fails with LK009.
+-- the caller. If it is still blocked it fails with LK009, within ten seconds.
 CREATE OR REPLACE FUNCTION holdfast.claim(
     key text, token bigint, grant_id text DEFAULT '')
 RETURNS void LANGUAGE plpgsql VOLATILE
@@ -553,25 +655,22 @@ DECLARE
     blocker record;
     denied  int[] := '{}';
 BEGIN
+    PERFORM set_config('lock_timeout', '1s', true);
+    PERFORM holdfast.end_older_sessions(key, token);
+
     -- The first try is short, so that a claim that nothing blocks never reads
     -- pg_locks, which holds up the whole server for a moment.
-    FOREACH wait IN ARRAY ARRAY['10ms', '3s', '2s', '2s'] LOOP
+    FOREACH wait IN ARRAY ARRAY['10ms', '3s', '2s', '1s'] LOOP
         -- Only end what has outlasted a whole wait. The session of a short
         -- transaction may already serve another client of a pooler.
         IF wait <> '10ms' THEN
             FOR blocker IN SELECT * FROM holdfast.blockers(key) b
                 WHERE b.xact = ANY (earlier) AND b.token < claim.token
             LOOP
-                BEGIN
-                    IF pg_terminate_backend(blocker.pid) THEN
-                        PERFORM holdfast.note_ended(key, blocker.token);
-                        RAISE WARNING 'holdfast: ended session %, whose open '
-                            'transaction has a stale token of key %',
-                            blocker.pid, key;
-                    END IF;
-                EXCEPTION WHEN insufficient_privilege THEN
+                IF NOT holdfast.end_session(blocker.pid, key, blocker.token)
+                THEN
                     denied := denied || blocker.pid;
-                END;
+                END IF;
             END LOOP;
             earlier := ARRAY(SELECT b.xact FROM holdfast.blockers(key) b);
         END IF;
@@ -607,6 +706,15 @@ END
 $claim$;
 COMMENT ON FUNCTION holdfast.claim(text, bigint, text) IS
     'Commit before the first read: shuts out all older holders of key.';
+
+-- The same for a token in text form.
+CREATE OR REPLACE FUNCTION holdfast.claim(
+    key text, token text, grant_id text DEFAULT '')
+RETURNS void LANGUAGE sql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $claim$
+    SELECT holdfast.claim(key, holdfast.parse_token(token), grant_id)
+$claim$;
 
 -- ---- guarding all writes to a table ----------------------------------------
 
@@ -765,6 +873,40 @@ BEGIN
 END
 $detach$;
 
+-- A new partition gets a copy of its parent's row trigger, and PostgreSQL lets
+-- only roles that may call the trigger function create it.
+CREATE OR REPLACE FUNCTION holdfast.allow_partitions()
+RETURNS void LANGUAGE plpgsql VOLATILE
+SET search_path = pg_catalog, pg_temp
+AS $allow$
+DECLARE
+    owner regrole;
+BEGIN
+    FOR owner IN SELECT DISTINCT c.relowner
+        FROM holdfast.guarded g JOIN pg_class c ON c.oid = g.tab
+        WHERE c.relkind = 'p' AND NOT has_function_privilege(c.relowner,
+            'holdfast.guard_table()', 'EXECUTE')
+    LOOP
+        EXECUTE format('GRANT EXECUTE ON FUNCTION holdfast.guard_table TO %s',
+            owner);
+    END LOOP;
+END
+$allow$;
+
+-- A statement fires only the statement triggers of the table that it names. So
+-- writes through a parent without the guard of the key are not checked.
+CREATE OR REPLACE FUNCTION holdfast.unguarded_parents(tab regclass, key text)
+RETURNS SETOF text LANGUAGE plpgsql STABLE
+SET search_path = pg_catalog, pg_temp
+AS $parents$
+BEGIN
+    RETURN QUERY SELECT i.inhparent::regclass::text FROM pg_inherits i
+        WHERE i.inhrelid = unguarded_parents.tab AND NOT EXISTS (
+            SELECT FROM holdfast.guarded g
+            WHERE g.tab = i.inhparent AND g.key = unguarded_parents.key);
+END
+$parents$;
+
 -- Guards a table, with all of its current partitions and child tables, under a
 -- key. With strict, each grant has one transaction. Only the owner of the table
 -- can call this.
@@ -788,9 +930,16 @@ DECLARE
         CASE WHEN strict THEN 'holdfast.passed_first'
         ELSE 'holdfast.passed_key' END, key);
     names CONSTANT text[] := holdfast.names_of(tab);
+    parent CONSTANT text :=
+        (SELECT min(name) FROM holdfast.unguarded_parents(tab, key) name);
     wanted record;
 BEGIN
     PERFORM holdfast.check_key(key);
+    IF parent IS NOT NULL THEN
+        RAISE 'holdfast: writes to % through its parent would not be guarded: '
+            'give % to lockfence pg init instead', tab, parent
+            USING ERRCODE = 'LK011';
+    END IF;
     DELETE FROM holdfast.expected e WHERE e.name = ANY (names)
         AND (e.name, e.key) <> (tab::text, attach.key);
     INSERT INTO holdfast.expected VALUES (tab::text, key) ON CONFLICT DO NOTHING;
@@ -831,6 +980,7 @@ BEGIN
             CASE wanted.level WHEN 'ROW' THEN '' ELSE 'ONLY' END,
             wanted.member, wanted.trigger);
     END LOOP;
+    PERFORM holdfast.allow_partitions();
 END
 $attach$;
 
@@ -869,8 +1019,8 @@ SELECT FROM holdfast.define_view('holdfast.guarded', $view$
       AND p.proname = 'guard_table'
 $view$);
 
--- Tables whose guard is gone or disabled. A table that was renamed is still
--- guarded, unless another table has taken its name.
+-- Tables whose guard is gone, disabled or bypassed. A table that was renamed is
+-- still guarded, unless another table has taken its name.
 SELECT FROM holdfast.define_view('holdfast.vanished', $view$
     SELECT e.name, e.key, CASE WHEN named.oid IS NULL
         THEN format('it was guarded under %s, and was dropped: create it and '
@@ -889,6 +1039,18 @@ SELECT FROM holdfast.define_view('holdfast.vanished', $view$
         WHERE g.key = e.key AND g.trigger = '_holdfast_guard'
           AND g.tgenabled IN ('A', 'O')
           AND coalesce(g.tab = named.oid, g.attached_as = e.name))
+    UNION ALL
+    SELECT DISTINCT g.tab::text, g.key, 'its guard is disabled: run lockfence '
+        'pg init again, for a partition with its parent'
+    FROM holdfast.guarded g
+    WHERE g.attached_as = '' AND g.tgenabled NOT IN ('A', 'O')
+    UNION ALL
+    SELECT g.tab::text, g.key, format('writes through its parent %s are not '
+        'guarded: run lockfence pg init --key %s %s', parent, g.key, parent)
+    FROM holdfast.guarded g
+    CROSS JOIN LATERAL holdfast.unguarded_parents(g.tab, g.key) parent
+    WHERE g.trigger = '_holdfast_guard'
+      AND g.tab IN (SELECT inhrelid FROM pg_catalog.pg_inherits)
 $view$);
 
 -- The trigger runs for the statement of a cascade even if that changes no row.
@@ -916,7 +1078,9 @@ SELECT FROM holdfast.define_view('holdfast.problem', $view$
     WHERE g.trigger = '_holdfast_guard'
       AND (g.tgtype & 63) <> CASE g.relkind WHEN 'f' THEN 30 ELSE 62 END
     UNION ALL
-    SELECT f.member, format('TRUNCATE of this part of %s is not guarded', g.tab)
+    SELECT f.member, format(CASE g.relkind
+        WHEN 'p' THEN 'TRUNCATE of this part of %s is not guarded'
+        ELSE 'direct writes to this child of %s are not guarded' END, g.tab)
     FROM holdfast.guarded g CROSS JOIN LATERAL holdfast.family(g.tab) f
     WHERE g.trigger = '_holdfast_guard' AND NOT EXISTS (
         SELECT FROM holdfast.guarded o
@@ -979,9 +1143,7 @@ BEGIN
         RAISE 'holdfast: no token is below %', coalesce(token::text, 'NULL')
             USING ERRCODE = 'LK005';
     END IF;
-    PERFORM holdfast.check_key(key);
-    PERFORM holdfast.announce(key, token - 1);
-    PERFORM pg_advisory_xact_lock(1212565324, hashtext(bump.key));
+    PERFORM holdfast.lock_to_raise(key, token - 1, 'bump');
     INSERT INTO holdfast.mark AS m (key, token, grant_id)
         VALUES (bump.key, bump.token - 1, 'bump')
         ON CONFLICT ON CONSTRAINT mark_pkey DO UPDATE
@@ -1016,6 +1178,11 @@ GRANT USAGE ON SCHEMA holdfast TO PUBLIC;
 GRANT SELECT ON ALL TABLES IN SCHEMA holdfast TO PUBLIC;
 GRANT SELECT ON ALL SEQUENCES IN SCHEMA holdfast TO PUBLIC;
 -- These change nothing, or check the rights of the caller themselves.
-GRANT EXECUTE ON FUNCTION holdfast.look, holdfast.claim, holdfast.try_claim,
-    holdfast.blockers, holdfast.note_ended, holdfast.refusal_count,
-    holdfast.was_refused, holdfast.family, holdfast.is_of_this_version TO PUBLIC;
+GRANT EXECUTE ON FUNCTION holdfast.look, holdfast.parse_token,
+    holdfast.claim(text, bigint, text), holdfast.claim(text, text, text),
+    holdfast.try_claim, holdfast.blockers, holdfast.note_ended,
+    holdfast.session_name, holdfast.older_sessions, holdfast.end_session,
+    holdfast.end_older_sessions, holdfast.refusal_count,
+    holdfast.was_refused, holdfast.family,
+    holdfast.unguarded_parents, holdfast.is_of_this_version TO PUBLIC;
+SELECT FROM holdfast.allow_partitions();
