@@ -260,6 +260,25 @@ static void check_overlap(const struct run *run)
     }
 }
 
+void judge_advanced(const struct cluster *cluster, uint32_t epoch)
+{
+    for (size_t i = 0; i < fleet.plan.line_count; i++) {
+        const struct run *run;
+
+        TAILQ_FOREACH(run, &lines[i].runs, entry)
+        {
+            if (is_at_work(run) && !may_overlap(run) &&
+                hf_token_epoch(run->token) < epoch &&
+                (fleet.plan.cluster_count == 1 ||
+                 hf_map_owns(&fleet.map, cluster->name, run->key)))
+                verdict_fail("advanced",
+                             "cluster %s is in epoch %" PRIu32
+                             ", but %s is still at work",
+                             cluster->name, epoch, run->name);
+        }
+    }
+}
+
 /* The minimum hold has begun after its client began to ask. */
 static void check_min_hold(const struct run *run)
 {

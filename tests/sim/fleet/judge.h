@@ -7,6 +7,7 @@
  *   unlocked  a job runs without a lock, although somebody can decide
  *   stopped   a job loses its lock, although its host has a healthy path
  *   renewed   a renewal succeeds, although a job of a later epoch has started
+ *   advanced  an advance without --now ends while an earlier job is at work
  *   min-hold  a job starts before the minimum hold of the one before has ended
  *   refused   a job gets an error, although its host has a healthy path
  *   busy      a key is said to be taken, although nobody can have it
@@ -33,6 +34,7 @@ struct run {
     bool is_shared;
     bool is_curl;
     bool has_sigterm;
+    char key[HF_KEY_SIZE]; /* that it has asked for */
 
     /* The client sets these two while it has the key. */
     uint64_t token;
@@ -90,6 +92,8 @@ void judge_clean_stop(void);
 void judge_stray_request(struct line *line, bool may_take_key);
 /* An arbiter answers a request for this path with a grant. */
 void judge_grant_sent(const char *path);
+/* An advance that was to wait for all holders has begun this epoch. */
+void judge_advanced(const struct cluster *cluster, uint32_t epoch);
 /* The process of this run is about to be killed. */
 void judge_killed(struct run *run);
 

@@ -61,7 +61,7 @@ static enum hf_news next_news(struct process *process, int64_t until)
 
 static void request_key(struct process *process)
 {
-    const struct run *run = process->run;
+    struct run *run = process->run;
     const struct hf_key_words words = {.command_path = run->line->key,
                                        .user = "0",
                                        .host = process->machine->name};
@@ -74,9 +74,8 @@ static void request_key(struct process *process)
     if (process->rules.fails_open)
         run->host->open_rules = process->rules;
     if (run->line->plan->class == CLASS_NAMED)
-        hf_assert(!hf_key_expand(process->rules.key, &words, want.key, NULL));
-    else
-        snprintf(want.key, sizeof(want.key), "%s", run->line->key);
+        hf_assert(!hf_key_expand(process->rules.key, &words, run->key, NULL));
+    memcpy(want.key, run->key, sizeof(want.key));
     if (want.wait_ms || run->line->plan->class == CLASS_NAMED)
         SAY(process, "asks for %s", want.key);
     hf_session_acquire(process->session, &want, NOW(process));

@@ -16,6 +16,7 @@
 #define RETRY_AFTER (500 * MS)
 
 static bool is_set_up;
+static struct etcd_data *first_snapshots[CLUSTERS_MAX];
 /* As the witnesses of a real site have it on record. */
 static uint32_t highest_epoch;
 /* Operators know of each other: they do one thing of each of these kinds at a
@@ -103,6 +104,8 @@ static bool advance_epoch(const struct server *server,
         highest_epoch = MAX(highest_epoch, request.out.epoch.epoch);
         SAY("cluster %s is in epoch %" PRIu32, cluster->name,
             request.out.epoch.epoch);
+        if (!in.now)
+            judge_advanced(cluster, request.out.epoch.epoch);
     }
     hf_request_clear(&request);
     return is_done;
@@ -116,10 +119,16 @@ static void insist_on_advance(struct hf_sim_random *random,
         struct hf_epoch_info epoch;
 
         if (show_epoch(server, cluster, &epoch)) {
+
             const struct hf_advance_in advance = {.revision = epoch.revision,
                                                   .above = highest_epoch,
                                                   .now = is_now};
 
+            /* No arbiter can tell this from a new cluster. So lockctl waits by
+             * itself, for longest_ttl of lockctl-cluster(8). */
+            if (is_set_up && !epoch.epoch && !epoch.checks.failed[0])
+                task_sleep(fleet.classes[CLASS_DEFAULT].ttl_max_ms * MS * 101 /
+                           100);
             if (advance_epoch(server, cluster, advance))
                 return;
         }
@@ -158,65 +167,6 @@ void operator_advance(struct fault *fault)
     begin_ending_holds(is_now);
     insist_on_advance(&fault->random, fleet_any_cluster(&fault->random),
                       is_now);
-    finish_ending_holds();
-}
-
-static void replace_data(struct fault *fault, struct cluster *cluster,
-                         const struct etcd_data *snapshot)
-{
-    int64_t bump = one_in(&fault->random, 2) ? 1000000 : 0;
-    bool is_renamed = one_in(&fault->random, 2);
-
-    SAY("stops cluster %s, and restores it%s%s", cluster->name,
-        bump ? " with --bump-revision" : "",
-        is_renamed ? " under a new token" : "");
-    for (size_t i = 0; i < cluster->member_count; i++)
-        member_stop(&cluster->members[i]);
-    cluster_notice_change(cluster);
-    task_sleep(between(&fault->random, 100 * MS, 5 * SECOND));
-    if (task_is_killed())
-        return;
-    cluster_restore(cluster, snapshot, bump, is_renamed);
-    for (size_t i = 0; i < cluster->member_count; i++)
-        member_start(&cluster->members[i]);
-    cluster_notice_change(cluster);
-}
-
-/* The snapshot is as old as the fault is long. */
-void operator_restore(struct fault *fault)
-{
-    struct cluster *cluster = fleet_any_cluster(&fault->random);
-    struct etcd_data *snapshot;
-
-    if (!take_turn(&is_ending_holds))
-        return;
-    SAY("takes a snapshot of cluster %s", cluster->name);
-    snapshot = etcd_data_copy(cluster->data, 0);
-    task_sleep(fault->duration);
-    begin_ending_holds(false);
-    if (!task_is_killed())
-        replace_data(fault, cluster, snapshot);
-    etcd_data_free(snapshot);
-    insist_on_advance(&fault->random, cluster, false);
-    finish_ending_holds();
-}
-
-/* Each hold of the cluster is suspect, so the operator advances afterwards. */
-void operator_mend(struct fault *fault)
-{
-    struct cluster *cluster = fleet_any_cluster(&fault->random);
-
-    if (!take_turn(&is_ending_holds))
-        return;
-    SAY("sees the alarm CORRUPT in cluster %s", cluster->name);
-    begin_ending_holds(false);
-    cluster->is_corrupt = true;
-    paths_changed(cluster->members[0].machine, NULL);
-    task_sleep(fault->duration);
-    SAY("has mended cluster %s", cluster->name);
-    cluster->is_corrupt = false;
-    paths_changed(cluster->members[0].machine, NULL);
-    insist_on_advance(&fault->random, cluster, false);
     finish_ending_holds();
 }
 
@@ -381,7 +331,87 @@ void operator_move(struct fault *fault)
     finish_ending_holds();
 }
 
-/* A new cluster has no shard map either, and a move gives it one. */
+/* ---- disasters ---------------------------------------------------------- */
+
+/* Arbiters usually run on the servers of etcd. So a disaster may hit them and
+ * their disks too, and they come back one by one. */
+static void share_disaster(void *argument)
+{
+    struct server *server = argument;
+    struct hf_sim_random *random = &server->machine->random;
+    bool loses_disk = one_in(random, 3);
+
+    SAY("has lost %s too%s", server->machine->name,
+        loses_disk ? ", and its disk" : "");
+    server_kill(server);
+    if (loses_disk)
+        server_wipe_disk(server);
+    paths_changed(server->machine, NULL);
+    task_sleep(between(random, SECOND, 15 * SECOND));
+    if (!task_is_killed())
+        server_start(server);
+}
+
+static void replace_data(struct fault *fault, struct cluster *cluster,
+                         const struct etcd_data *snapshot)
+{
+    int64_t bump = one_in(&fault->random, 2) ? 1000000 : 0;
+    bool is_renamed = one_in(&fault->random, 2);
+
+    SAY("stops cluster %s, and restores it%s%s", cluster->name,
+        bump ? " with --bump-revision" : "",
+        is_renamed ? " under a new token" : "");
+    for (size_t i = 0; i < cluster->member_count; i++)
+        member_stop(&cluster->members[i]);
+    cluster_notice_change(cluster);
+    task_sleep(between(&fault->random, 100 * MS, 5 * SECOND));
+    if (task_is_killed())
+        return;
+    cluster_restore(cluster, snapshot, bump, is_renamed);
+    for (size_t i = 0; i < cluster->member_count; i++)
+        member_start(&cluster->members[i]);
+    cluster_notice_change(cluster);
+}
+
+/* The data may have no shard map or an old one, and a move mends that. */
+static void restore(struct fault *fault, struct cluster *cluster,
+                    const struct etcd_data *snapshot)
+{
+    bool hits_servers = one_in(&fault->random, 2);
+
+    begin_ending_holds(false);
+    if (task_is_killed())
+        return;
+    for (size_t i = 0; hits_servers && i < fleet.plan.server_count; i++)
+        (void)task_start(fleet.alice.machine, share_disaster,
+                         &fleet.servers[i]);
+    replace_data(fault, cluster, snapshot);
+    insist_on_advance(&fault->random, cluster, false);
+    if (fleet.plan.cluster_count > 1)
+        insist_on_move(&fault->random);
+    finish_ending_holds();
+}
+
+/* The snapshot is from before the first job, or as old as the fault is long. */
+void operator_restore(struct fault *fault)
+{
+    struct cluster *cluster = fleet_any_cluster(&fault->random);
+    struct etcd_data *snapshot;
+
+    if (!take_turn(&is_ending_holds))
+        return;
+    if (one_in(&fault->random, 2)) {
+        SAY("has only the first snapshot of cluster %s", cluster->name);
+        restore(fault, cluster, first_snapshots[cluster - fleet.clusters]);
+        return;
+    }
+    SAY("takes a snapshot of cluster %s", cluster->name);
+    snapshot = etcd_data_copy(cluster->data, 0);
+    task_sleep(fault->duration);
+    restore(fault, cluster, snapshot);
+    etcd_data_free(snapshot);
+}
+
 void operator_rebuild(struct fault *fault)
 {
     struct cluster *cluster = fleet_any_cluster(&fault->random);
@@ -390,13 +420,27 @@ void operator_rebuild(struct fault *fault)
     if (!take_turn(&is_ending_holds))
         return;
     SAY("has no snapshot of cluster %s", cluster->name);
-    begin_ending_holds(false);
     nothing = etcd_data_new();
-    replace_data(fault, cluster, nothing);
+    restore(fault, cluster, nothing);
     etcd_data_free(nothing);
+}
+
+/* Each hold of the cluster is suspect, so the operator advances afterwards. */
+void operator_mend(struct fault *fault)
+{
+    struct cluster *cluster = fleet_any_cluster(&fault->random);
+
+    if (!take_turn(&is_ending_holds))
+        return;
+    SAY("sees the alarm CORRUPT in cluster %s", cluster->name);
+    begin_ending_holds(false);
+    cluster->is_corrupt = true;
+    paths_changed(cluster->members[0].machine, NULL);
+    task_sleep(fault->duration);
+    SAY("has mended cluster %s", cluster->name);
+    cluster->is_corrupt = false;
+    paths_changed(cluster->members[0].machine, NULL);
     insist_on_advance(&fault->random, cluster, false);
-    if (fleet.plan.cluster_count > 1)
-        insist_on_move(&fault->random);
     finish_ending_holds();
 }
 
@@ -412,6 +456,8 @@ static void set_up(void *argument)
         insist_on_advance(&random, &fleet.clusters[i], false);
     if (fleet.plan.cluster_count > 1)
         insist_on_move(&random);
+    for (size_t i = 0; i < fleet.plan.cluster_count; i++)
+        first_snapshots[i] = etcd_data_copy(fleet.clusters[i].data, 0);
     is_set_up = true;
 }
 

@@ -58,6 +58,7 @@ static void start_run(struct event *event)
         plan->has_readers && !run->is_curl && one_in(&run->random, 2);
     snprintf(run->name, sizeof(run->name), "line %zu on %s", plan->part,
              run->host->machine->name);
+    snprintf(run->key, sizeof(run->key), "%s", run->line->key);
     run->task = task_start(run->host->machine, run_client, run);
 }
 
