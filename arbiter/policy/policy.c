@@ -33,6 +33,9 @@ struct policy {
     struct hf_request_queue answered;
     struct hf_request_queue passed; /* these go on to their shard */
     bool has_new_revocations;
+    /* The apply that stands for a reload; see policy_reload. */
+    struct hf_request reload;
+    bool wants_reload;
 
     /* A round reads the head, then all parts if it is new, and may write. */
     enum {
@@ -263,6 +266,19 @@ static enum hf_err prepare(struct policy *policy, const char *by,
     return HF_ERR_OK;
 }
 
+static bool renames_keys(const struct policy_document *before,
+                         const struct policy_document *after)
+{
+    for (size_t i = 0; i < after->class_count; i++) {
+        const struct hf_class *class = &after->classes[i];
+        const struct hf_class *old = policy_document_class(before, class->name);
+
+        if (old && hf_class_naming(old) != hf_class_naming(class))
+            return true;
+    }
+    return false;
+}
+
 enum hf_err policy_reload(struct policy *policy, struct hf_error *error)
 {
     struct policy_document next = {0};
@@ -270,7 +286,10 @@ enum hf_err policy_reload(struct policy *policy, struct hf_error *error)
     enum hf_err err = prepare(policy, "arbiter", &next, &out, error);
 
     if (!err && out.count) {
-        install(policy, &next);
+        policy->wants_reload =
+            policy->current.version && renames_keys(&policy->current, &next);
+        if (!policy->wants_reload)
+            install(policy, &next);
         policy->is_wanted = true;
     }
     policy_document_clear(&next);
@@ -402,7 +421,10 @@ static void finish(struct policy *policy, const struct hf_error *error)
     policy->checked_at = policy->began_at;
     policy->stage = POLICY_IDLE;
     policy->serving = NULL;
-    if (!request)
+    if (request == &policy->reload && error)
+        context_log(policy->context, ARBITER_ERROR, "kept the old classes: %s",
+                    error->text);
+    if (!request || request == &policy->reload)
         return;
     request->answer = error ? HF_ANSWER_FAILED : HF_ANSWER_DONE;
     if (error)
@@ -693,6 +715,17 @@ static void note_stamps(struct policy *policy)
     }
 }
 
+/* For the next round. NULL: it only reads. */
+static struct hf_request *take_request(struct policy *policy)
+{
+    if (!policy->wants_reload)
+        return hf_request_remove(&policy->asked, policy->asked.first);
+    policy->wants_reload = false;
+    policy->reload.kind = HF_REQUEST_POLICY_APPLY;
+    policy->reload.caller.identity = "arbiter";
+    return &policy->reload;
+}
+
 struct hf_time policy_tick(struct policy *policy)
 {
     struct hf_error error;
@@ -715,7 +748,7 @@ struct hf_time policy_tick(struct policy *policy)
         return due;
     policy->is_wanted = false;
     policy->began_at = policy->context->now;
-    policy->serving = hf_request_remove(&policy->asked, policy->asked.first);
+    policy->serving = take_request(policy);
     read_head(policy);
     return policy->context->now;
 }
@@ -728,6 +761,7 @@ void policy_close(struct policy *policy)
     if (policy->began_at.ns)
         save(policy, true);
     announcement_free(policy->announcement);
+    hf_request_clear(&policy->reload);
     hf_store_request_clear(&policy->request);
     policy_document_clear(&policy->current);
     policy_document_clear(&policy->stored);

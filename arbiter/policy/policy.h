@@ -39,7 +39,9 @@ enum hf_err policy_open(const struct arbiter_context *context,
 /* Close the shards first. `policy` may be NULL. */
 void policy_close(struct policy *policy);
 /* For an arbiter with its own database: the files are in force from now on.
- * Errors: those of read_policy_files; then nothing has changed. */
+ * If they rename the keys of a class, they are applied in the next round
+ * instead, which logs a refusal if that class is in use. Errors: those of
+ * read_policy_files; then nothing has changed. */
 enum hf_err policy_reload(struct policy *policy, struct hf_error *error);
 /* Call this in each step of the arbiter. Returns when to call it again. */
 struct hf_time policy_tick(struct policy *policy);

@@ -644,6 +644,9 @@ const struct hf_class *hf_policy_class(struct hf_op *op);
 /* Does the shard map let the key have a new holder or waiter in this store? The
  * epoch must be known. False: the operation has failed and ended. */
 bool hf_policy_allows_here(struct hf_op *op);
+/* For an ACQUIRE in a shared service: the policy may have changed since it was
+ * admitted. False: the operation has failed and ended. */
+bool hf_policy_still_allows(struct hf_op *op);
 /* May the client learn anything about this key? NULL: about every key. */
 bool hf_policy_shows(const struct hf_op *op, const char *key);
 /* May it learn all rules of all classes? A change of the policy tells them. */

@@ -370,6 +370,22 @@ static const char *why_granted(const struct hf_op *op)
     return "";
 }
 
+/* Whoever passes a key on does not know the waiter's rights. So these are
+ * checked before the waiter is told. If they are gone, its arbiter takes the
+ * key back, as after any request that is unsettled. */
+static bool may_be_told(struct hf_op *op)
+{
+    struct hf_request *request = op->request;
+
+    if (!op->u.acquire.waits || !op->core->options.is_shared)
+        return true;
+    request->unsettled = true;
+    if (!hf_policy_still_allows(op))
+        return false;
+    request->unsettled = false;
+    return true;
+}
+
 void hf_acquire_granted(struct hf_op *op, uint64_t revision)
 {
     struct hf_acquire *acquire = &op->u.acquire;
@@ -389,6 +405,8 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
         release_orphan(op, revision);
         return;
     }
+    if (!may_be_told(op))
+        return;
     if (!hf_token_make(op->core->seal.epoch, revision,
                        &request->out.acquire.token)) {
         hf_op_reply(op, HF_ANSWER_FAILED);

@@ -640,8 +640,7 @@ static bool allows_cluster(struct hf_op *op)
     return false;
 }
 
-/* The policy may also have changed since the request was admitted. */
-static bool rests_on_current_class(struct hf_op *op)
+bool hf_policy_still_allows(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
     const struct hf_class *class = hf_policy_class(op);
@@ -661,7 +660,8 @@ static bool rests_on_current_class(struct hf_op *op)
             "class %s has just changed how it names its keys; begin again",
             class->name);
     else
-        return allows_client(op, class);
+        return allows_client(op, class) && allows_mode(op, class) &&
+               allows_key(op, class) && allows_lease(op, class);
     return false;
 }
 
@@ -669,5 +669,5 @@ bool hf_policy_allows_here(struct hf_op *op)
 {
     return allows_cluster(op) &&
            (op->request->kind != HF_REQUEST_ACQUIRE ||
-            !op->core->options.is_shared || rests_on_current_class(op));
+            !op->core->options.is_shared || hf_policy_still_allows(op));
 }

@@ -81,3 +81,23 @@ check() { run arbiter --config="$D/arbiter.yaml" --check "$@"; }
     answers 200 GET /v1/classes/two | grep -F '"ttl_default_ms":50000'
     answers 200 GET /v1/classes/batch
 }
+
+@test "neither SIGHUP nor a restart renames the keys of a class that is in use" {
+    local token
+    echo 'key: site/backups/old' >"$D/classes/one.yaml"
+    arbiter_start
+    answers 201 POST /v1/locks/site/backups/old '{"class":"one"}'
+    token=$(sed 's/.*"token":"\([0-9]*\)".*/\1/' "$D/body")
+    has_key() { answers 200 GET /v1/classes/one | grep -F "site/backups/$1"; }
+    echo 'key: site/backups/new' >"$D/classes/one.yaml"
+    kill -HUP "$arbiter_pid"
+    within 10 logged 'kept the old classes: class one would name its keys differently'
+    has_key old
+    arbiter_stop
+    arbiter_start
+    within 10 logged 'kept the old classes: class one would name its keys differently'
+    has_key old
+    answers 204 DELETE "/v1/locks/site/backups/old?token=$token"
+    kill -HUP "$arbiter_pid"
+    within 10 has_key new
+}

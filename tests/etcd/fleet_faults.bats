@@ -20,6 +20,24 @@ teardown() { fleet_teardown; }
     [ "$(on web1 lockrun --class=backup -- printenv LOCK_KEY)" = site/backups/new ]
 }
 
+@test "a waiter that a new policy shuts out is not given the key" {
+    local shut_out
+    echo 'allow: [cert:web1, cert:web2]' >classes/backup.yaml
+    fleet_start first second
+    enroll web1 first
+    enroll web2 second
+    holds web2 --class=backup --key=t/n/k
+    on web1 lockrun --class=backup --ttl=5m -w 10m --key=t/n/k -- touch ran 3>&- &
+    shut_out=$!
+    within 60 at first has_waiters 1
+    echo 'allow: [cert:web2]' >classes/backup.yaml
+    at second lockctl policy apply
+    touch end
+    wait "$shut_out" || [ $? = 77 ]
+    [ ! -e ran ]
+    on web2 lockrun --class=backup -w 30 --key=t/n/k -- true
+}
+
 @test "a waiter leaves an arbiter without etcd, and keeps its place" {
     fleet_start cut healthy
     enroll web1 cut healthy
