@@ -86,7 +86,7 @@ static int request_key(struct run *run)
         run_expect(run, false);
     memcpy(want.key, run->key, sizeof(want.key));
     want.wait_ms = wanted_ms(run);
-    want.naming = run->rules.naming;
+    want.digest = run->rules.digest;
     run->asked_at = run->now;
     if (limits_slots(run->options, &run->rules))
         return begin_slots(run);

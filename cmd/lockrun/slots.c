@@ -153,7 +153,7 @@ static void send_request(struct run *run, struct turn *turn,
                          const char *why_busy)
 {
     struct hf_session_want want = {.is_turn = turn != NULL,
-                                   .naming = run->rules.naming};
+                                   .digest = run->rules.digest};
 
     memcpy(want.key, run->key, sizeof(want.key));
     if (turn && may_wait(run))

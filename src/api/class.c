@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/class.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/fnv.h"
@@ -79,6 +81,17 @@ uint32_t hf_class_naming(const struct hf_class *class)
     uint64_t hash = hf_fnv(HF_FNV_START, class->key, strlen(class->key) + 1);
 
     return (uint32_t)hf_fnv(hash, rest, sizeof(rest)) | UINT32_C(1) << 31;
+}
+
+uint32_t hf_class_digest(const struct hf_class *class)
+{
+    char text[64];
+    int size =
+        snprintf(text, sizeof(text), "%" PRIu32 " %" PRId64 " %d",
+                 hf_class_naming(class), class->hold_min_ms, class->fails_open);
+
+    return (uint32_t)hf_fnv(HF_FNV_START, text, (size_t)size) | UINT32_C(1)
+                                                                    << 31;
 }
 
 bool hf_class_has_quota(const struct hf_class *class)

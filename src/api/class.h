@@ -64,8 +64,8 @@ struct hf_class {
     char allow[HF_CLASS_WHO_SIZE];
     char operators[HF_CLASS_WHO_SIZE];
     char reserves[HF_CLASS_WHO_SIZE]; /* patterns of keys, in the same form */
-    /* Only in an arbiter's answer to DESCRIBE: hf_class_naming of the class. */
-    uint32_t naming;
+    /* Only in an arbiter's answer to DESCRIBE: hf_class_digest of the class. */
+    uint32_t digest;
 };
 
 /* The built-in classes differ only in scope: `default`, which applies if no
@@ -83,6 +83,8 @@ int64_t hf_class_keep_max_ms(const struct hf_class *class);
 /* A digest of the rules that say which keys a job of the class takes. Never 0.
  */
 uint32_t hf_class_naming(const struct hf_class *class);
+/* The same for all rules that a client applies by itself. */
+uint32_t hf_class_digest(const struct hf_class *class);
 
 bool hf_class_has_quota(const struct hf_class *class);
 

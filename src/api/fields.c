@@ -153,7 +153,7 @@ static const struct hf_field DESCRIBE_out[] = {
     MEMBER("fails_open", out.rules.fails_open, BOOL, OPTIONAL),
     MEMBER("fenced", out.rules.fenced, BOOL, OPTIONAL),
     MEMBER("key", out.rules.key, TEXT, OPTIONAL),
-    MEMBER("naming", out.rules.naming, U32, OPTIONAL),
+    MEMBER("digest", out.rules.digest, U32, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,
 };
 
@@ -231,7 +231,7 @@ static const struct hf_field ACQUIRE_in[] = {
                       hf_mode_names),
     MEMBER("wait_ms", in.acquire.wait_ms, I64, OPTIONAL),
     MEMBER("grant", in.acquire.grant, HEX, OPTIONAL),
-    MEMBER("naming", in.acquire.naming, U32, OPTIONAL),
+    MEMBER("digest", in.acquire.digest, U32, OPTIONAL),
     WHO(struct hf_request, in.acquire.holder.),
     HF_FIELD_END,
 };

@@ -368,9 +368,9 @@ struct hf_acquire_in {
     uint8_t grant[HF_GRANT_ID_SIZE];
     /* The client sets host, pid, pid_namespace, program and note. */
     struct hf_holder holder;
-    /* Unless 0: `naming` of the rules by which the client has chosen the
-     * key. */
-    uint32_t naming;
+    /* Unless 0: `digest` of the rules that the client has read. If they have
+     * changed, the request fails with OUTDATED. */
+    uint32_t digest;
     /* Set `blockers` and `position` also when the wait begins. */
     bool tell_early;
     bool has_succeeded; /* EXPECT: a run has just done so */

@@ -172,7 +172,7 @@ static void acquire(struct hf_session *session, struct hf_time now,
     begin(session, request, HF_REQUEST_ACQUIRE);
     memcpy(request->key, session->want.key, sizeof(request->key));
     request->in.acquire.mode = session->want.mode;
-    request->in.acquire.naming = session->want.naming;
+    request->in.acquire.digest = session->want.digest;
     request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
     if (request->in.acquire.wait_ms > session->rules.wait_max_ms)
         request->in.acquire.wait_ms = session->rules.wait_max_ms;

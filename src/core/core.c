@@ -224,6 +224,29 @@ void hf_op_send(struct hf_op *op, struct hf_send *send)
     hf_timers_set(&core->timers, &op->timer, hf_time_add(core->now, limit));
 }
 
+void hf_op_grant_fixed_lease(struct hf_op *op, int64_t ttl_ms)
+{
+    struct hf_store_request *store = &op->txn.send.store;
+
+    hf_store_request_clear(store);
+    store->kind = HF_STORE_LEASE_GRANT;
+    store->ttl_ms = ttl_ms;
+    store->is_fixed = true;
+    hf_op_send(op, &op->txn.send);
+}
+
+void hf_op_start_fixed_lease(struct hf_op *op, hf_lease_id lease)
+{
+    struct hf_store_request *store = &op->txn.send.store;
+
+    hf_store_request_clear(store);
+    store->kind = HF_STORE_LEASE_PHASE;
+    store->lease = lease;
+    store->phase = HF_PHASE_STARTED;
+    store->cgroup = NULL;
+    hf_op_send(op, &op->txn.send);
+}
+
 bool hf_op_may_exist(const struct hf_op *op, const char *path)
 {
     const struct hf_store_traits *traits = &op->core->options.traits;

@@ -534,6 +534,11 @@ void hf_op_paths(struct hf_op *op, const char *key, const char *session,
                  const uint8_t grant[HF_GRANT_ID_SIZE]);
 /* Set op->paths to the prefixes for all keys that start with `prefix`. */
 void hf_op_prefixes(struct hf_op *op, const char *prefix);
+/* The two steps to a lease that is never renewed and outlives its client. The
+ * answers come on op->txn.send. Without the second step, a store on this
+ * machine would end the lease with the process that has got it. */
+void hf_op_grant_fixed_lease(struct hf_op *op, int64_t ttl_ms);
+void hf_op_start_fixed_lease(struct hf_op *op, hf_lease_id lease);
 /* Send a request, with a deadline for the answer. */
 void hf_op_send(struct hf_op *op, struct hf_send *send);
 /* The same without a deadline, for a watch. `op` is NULL if it belongs to a

@@ -13,7 +13,7 @@ static void describe_start(struct hf_op *op)
         return;
     op->request->out.rules = *class;
     if (op->core->options.is_shared)
-        op->request->out.rules.naming = hf_class_naming(class);
+        op->request->out.rules.digest = hf_class_digest(class);
     if (op->core->options.is_shared && !class->fleet &&
         !hf_key_template_for(op->request->out.rules.key, sizeof(class->key),
                              op->request->caller.identity)) {

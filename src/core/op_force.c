@@ -239,7 +239,6 @@ static void ask(struct hf_op *op)
     const struct hf_request *request = op->request;
     const struct hf_record *ours = hf_txn_record(&op->txn, READ_REQUEST);
     struct hf_force *force = &op->u.force.record;
-    struct hf_store_request *store = &op->txn.send.store;
 
     if (ours && ours->lease == op->u.force.lease) {
         done(op);
@@ -261,12 +260,8 @@ static void ask(struct hf_op *op)
     } else if (op->u.force.lease) {
         put_request(op);
     } else {
-        hf_store_request_clear(store);
-        store->kind = HF_STORE_LEASE_GRANT;
-        store->ttl_ms = HF_FORCE_OPEN_MS;
-        store->is_fixed = true;
         op->state = LEASE;
-        hf_op_send(op, &op->txn.send);
+        hf_op_grant_fixed_lease(op, HF_FORCE_OPEN_MS);
     }
 }
 

@@ -40,12 +40,8 @@ static void get_lease(struct hf_op *op, const uint8_t grant[HF_GRANT_ID_SIZE])
         hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
         return;
     }
-    hf_store_request_clear(&op->txn.send.store);
-    op->txn.send.store.kind = HF_STORE_LEASE_GRANT;
-    op->txn.send.store.ttl_ms = op->request->in.hold.keep_ms;
-    op->txn.send.store.is_fixed = true;
     op->state = LEASE;
-    hf_op_send(op, &op->txn.send);
+    hf_op_grant_fixed_lease(op, op->request->in.hold.keep_ms);
 }
 
 static void keep_start(struct hf_op *op)
@@ -68,14 +64,12 @@ static void keep_start(struct hf_op *op)
         get_lease(op, hold_of(op)->grant);
 }
 
-static void lease_request(struct hf_op *op, enum hf_store_kind kind, int state)
+static void revoke_lease(struct hf_op *op)
 {
     hf_store_request_clear(&op->txn.send.store);
-    op->txn.send.store.kind = kind;
+    op->txn.send.store.kind = HF_STORE_LEASE_REVOKE;
     op->txn.send.store.lease = op->u.keep.lease;
-    op->txn.send.store.phase = HF_PHASE_STARTED;
-    op->txn.send.store.cgroup = NULL;
-    op->state = state;
+    op->state = REVOKE;
     hf_op_send(op, &op->txn.send);
 }
 
@@ -104,7 +98,7 @@ static void give_up(struct hf_op *op, const struct hf_error *error)
         hf_op_reply(op, HF_ANSWER_FAILED);
     }
     if (op->u.keep.lease)
-        lease_request(op, HF_STORE_LEASE_REVOKE, REVOKE);
+        revoke_lease(op);
     else
         hf_op_end(op);
 }
@@ -177,7 +171,8 @@ static void keep_answer(struct hf_op *op, struct hf_send *send)
         looked(op);
         return;
     case LEASE:
-        lease_request(op, HF_STORE_LEASE_PHASE, PHASE);
+        op->state = PHASE;
+        hf_op_start_fixed_lease(op, op->u.keep.lease);
         return;
     case PHASE:
         put_min_hold(op);

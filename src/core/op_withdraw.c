@@ -24,35 +24,20 @@ static const char *hold_path(const struct hf_op *op)
 
 static void withdraw_start(struct hf_op *op)
 {
-    struct hf_store_request *store = &op->txn.send.store;
-
     if (!hf_policy_has_valid_key(op))
         return;
     hf_policy_name_grant(op, op->request->in.hold.grant, op->u.withdraw.grant);
     hf_path_of_withdrawal(op->u.withdraw.path, op->u.withdraw.grant);
     hf_op_paths(op, op->request->key, NULL, op->u.withdraw.grant);
-    hf_store_request_clear(store);
-    store->kind = HF_STORE_LEASE_GRANT;
-    store->ttl_ms = HF_WITHDRAWN_MS;
-    store->is_fixed = true;
     op->state = LEASE;
-    hf_op_send(op, &op->txn.send);
+    hf_op_grant_fixed_lease(op, HF_WITHDRAWN_MS);
 }
 
-/* Or a store on this machine would end the lease with the process that has got
- * it. */
 static void start_lease(struct hf_op *op)
 {
-    struct hf_store_request *store = &op->txn.send.store;
-
-    op->u.withdraw.lease = store->lease;
-    hf_store_request_clear(store);
-    store->kind = HF_STORE_LEASE_PHASE;
-    store->lease = op->u.withdraw.lease;
-    store->phase = HF_PHASE_STARTED;
-    store->cgroup = NULL;
+    op->u.withdraw.lease = op->txn.send.store.lease;
     op->state = PHASE;
-    hf_op_send(op, &op->txn.send);
+    hf_op_start_fixed_lease(op, op->u.withdraw.lease);
 }
 
 static void put_record(struct hf_op *op)

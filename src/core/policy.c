@@ -653,12 +653,10 @@ bool hf_policy_still_allows(struct hf_op *op)
             op, HF_ERR_SUSPENDED,
             "class %s is being changed by lockctl policy apply; try again",
             class->name);
-    else if (request->in.acquire.naming &&
-             request->in.acquire.naming != hf_class_naming(class))
-        hf_op_fail(
-            op, HF_ERR_OUTDATED,
-            "class %s has just changed how it names its keys; begin again",
-            class->name);
+    else if (request->in.acquire.digest &&
+             request->in.acquire.digest != hf_class_digest(class))
+        hf_op_fail(op, HF_ERR_OUTDATED,
+                   "class %s has just been changed; begin again", class->name);
     else
         return allows_client(op, class) && allows_mode(op, class) &&
                allows_key(op, class) && allows_lease(op, class);

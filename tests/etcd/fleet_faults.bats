@@ -38,6 +38,22 @@ teardown() { fleet_teardown; }
     on web2 lockrun --class=backup -w 30 --key=t/n/k -- true
 }
 
+@test "a waiter obeys the minimum hold that its class has got meanwhile" {
+    local waiter
+    echo 'hold_max: 1d' >classes/backup.yaml
+    fleet_start only
+    enroll web1 only
+    holds web1 --class=backup --key=t/n/k
+    on web1 lockrun --class=backup -w 10m --key=t/n/k -- true 3>&- &
+    waiter=$!
+    within 60 at only has_waiters 1
+    echo 'hold_min: 1h' >>classes/backup.yaml
+    at only lockctl policy apply
+    touch end
+    wait "$waiter"
+    exits 75 '' on web1 lockrun --class=backup --key=t/n/k -- true
+}
+
 @test "a waiter leaves an arbiter without etcd, and keeps its place" {
     fleet_start cut healthy
     enroll web1 cut healthy

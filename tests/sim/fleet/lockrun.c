@@ -70,7 +70,7 @@ static void request_key(struct process *process)
                                    .wait_ms = run->line->plan->wait / MS};
 
     process->rules = *hf_session_rules(process->session);
-    want.naming = process->rules.naming;
+    want.digest = process->rules.digest;
     if (process->rules.fails_open)
         run->host->open_rules = process->rules;
     if (run->line->plan->class == CLASS_NAMED)
