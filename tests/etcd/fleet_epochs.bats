@@ -61,6 +61,21 @@ would_wait() {
     within 60 would_wait ignorant 150 250
 }
 
+@test "an arbiter that cannot write its state grants no TTL that a crash would hide" {
+    trap '' XFSZ
+    fleet_start only
+    snapshot
+    at only answers 201 POST /v1/locks/t/n/first '{"ttl_ms":60000}'
+    prlimit --pid "${arbiter_of[only]}" --fsize=0:
+    at only answers 503 POST /v1/locks/t/n/longer '{"ttl_ms":240000}' | grep 'cannot write'
+    at only answers 201 POST /v1/locks/t/n/same '{"ttl_ms":60000}'
+    stop only KILL
+    restore
+    serve only
+    within 60 is_sealed only
+    would_wait only 20 61
+}
+
 @test "an advance does not wait for an arbiter that was replaced before the snapshot" {
     fleet_start first second
     stop second KILL

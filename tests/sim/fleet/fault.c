@@ -390,12 +390,17 @@ static void bad_disk(struct fault *fault)
         is_full ? "full" : "slow");
     server->disk.write_time += delay;
     server->disk.fillings += is_full;
+    /* A TTL that it has never granted cannot be saved. */
+    if (is_full)
+        paths_grant(MAY_REFUSE);
     note_change(server->machine, NULL);
     if (!sleep_through(fault))
         return;
     SAY("the disk of %s is well again", server->machine->name);
     server->disk.write_time -= delay;
     server->disk.fillings -= is_full;
+    if (is_full)
+        paths_withdraw(MAY_REFUSE);
     note_change(server->machine, NULL);
 }
 

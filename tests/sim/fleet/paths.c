@@ -59,10 +59,6 @@ bool paths_is_connected(const struct server *server)
 /* Also one that leaves all paths healthy. */
 static bool has_flaw(void)
 {
-    for (size_t s = 0; s < fleet.plan.server_count; s++) {
-        if (fleet.servers[s].disk.fillings)
-            return true;
-    }
     for (size_t a = 0; a < world.machine_count; a++) {
         for (size_t b = 0; b < world.machine_count; b++) {
             const struct link *link =

@@ -207,6 +207,11 @@ bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task)
         need_backings(etcd);
         return false;
     }
+    if (!request->is_fixed &&
+        hf_etcd_last_seen_allow_ttl(etcd, request->ttl_ms, &request->error)) {
+        hf_task_answer(etcd, task, HF_OUTCOME_FAILED);
+        return true;
+    }
     lease = hf_etcd_lease_add(etcd, etcd->backings[etcd->backing_count - 1]);
     if (!lease)
         return false;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/field.h"
 #include "base/hex.h"
@@ -32,6 +33,8 @@ static const struct hf_field fields[] = {
     FIELD("commit_size", commit.size, U64),
     FIELD("commit_hash", commit.hash, DECIMAL),
     FIELD("ttl_ms", ttl_ms, I64),
+    HF_FIELD(struct hf_etcd_memory, ttl_max_ms, I64, OPTIONAL),
+    HF_FIELD_AS("closed", struct hf_etcd_memory, is_closed, BOOL, OPTIONAL),
     HF_FIELD(struct hf_etcd_memory, arbiters, U32, OPTIONAL),
     FIELD("failed", failed, TEXT),
     HF_FIELD_END,
@@ -112,7 +115,11 @@ static enum hf_err load(struct hf_etcd *etcd, struct hf_error *error)
             "etcd has lost no data since this arbiter last ran",
             file->path);
     } else {
+        if (!memory->is_closed)
+            memory->ttl_ms = MAX(memory->ttl_ms, memory->ttl_max_ms);
+        memory->is_closed = false;
         etcd->revision = memory->revision;
+
         etcd->last_seen.ttl_ms = memory->ttl_ms;
     }
     hf_buf_clear(&text);
@@ -135,6 +142,7 @@ enum hf_err hf_etcd_last_seen_open(struct hf_etcd *etcd, const char *host,
     if (load(etcd, error))
         return error->code;
     errnum = save(etcd);
+    etcd->last_seen.is_loaded = !errnum;
     if (!errnum)
         return HF_ERR_OK;
     return hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
@@ -150,10 +158,13 @@ static bool is_dirty(const struct hf_etcd *etcd)
 
 void hf_etcd_last_seen_close(struct hf_etcd *etcd)
 {
-    if (is_dirty(etcd) || etcd->last_seen.is_saving)
+    if (!etcd->last_seen.file)
+        return;
+    if (etcd->last_seen.is_loaded) {
+        etcd->last_seen.memory.is_closed = true;
         (void)save(etcd);
-    if (etcd->last_seen.file)
-        etcd->last_seen.file->ops->close(etcd->last_seen.file);
+    }
+    etcd->last_seen.file->ops->close(etcd->last_seen.file);
 }
 
 struct hf_time hf_etcd_last_seen_tend(struct hf_etcd *etcd)
@@ -240,6 +251,26 @@ void hf_etcd_last_seen_renewal(struct hf_etcd *etcd, hf_lease_id lease,
                           (struct hf_bytes){0}, revision);
 }
 
+enum hf_err hf_etcd_last_seen_allow_ttl(struct hf_etcd *etcd, int64_t ttl_ms,
+                                        struct hf_error *error)
+{
+    struct hf_etcd_memory *memory = &etcd->last_seen.memory;
+    int64_t before = memory->ttl_max_ms;
+    int errnum;
+
+    if (!etcd->last_seen.file || ttl_ms <= before)
+        return HF_ERR_OK;
+    memory->ttl_max_ms = ttl_ms;
+    errnum = save(etcd);
+    if (!errnum)
+        return HF_ERR_OK;
+    memory->ttl_max_ms = before;
+    return hf_error_set(error, HF_ERR_SUSPENDED,
+                        "this arbiter grants no longer TTL than before, "
+                        "because it cannot write %s: %s",
+                        etcd->last_seen.file->path, strerror(errnum));
+}
+
 void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms)
 {
     struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
@@ -249,6 +280,5 @@ void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms)
     if (ttl_ms > last_seen->memory.ttl_ms) {
         last_seen->memory.ttl_ms = ttl_ms;
         last_seen->is_dirty = true;
-        last_seen->save_at = etcd->now; /* no other arbiter may know of it */
     }
 }

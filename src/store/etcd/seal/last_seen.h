@@ -30,7 +30,11 @@ struct hf_etcd_memory {
     uint64_t heartbeat;                /* the revision of the last one */
     struct hf_etcd_commit commit;      /* the newest */
     int64_t ttl_ms;                    /* the longest of the last minutes */
-    uint32_t arbiters;                 /* in the roster of the open epoch */
+    /* No lease that this arbiter has granted was longer. That is saved before
+     * the grant, so it stands in for `ttl_ms` after a crash. */
+    int64_t ttl_max_ms;
+    bool is_closed;    /* the arbiter has stopped cleanly */
+    uint32_t arbiters; /* in the roster of the open epoch */
     /* A seal, at identity.epoch_min, that is not in the cluster yet. */
     char failed[HF_ETCD_FAILED_SIZE];
 };
@@ -39,6 +43,7 @@ struct hf_etcd_last_seen {
     struct hf_etcd_memory memory;
     struct hf_durable_file *file; /* NULL: there is no state file */
     uint64_t place;               /* of that file; see roster.h */
+    bool is_loaded;
     bool is_saving;
     bool is_dirty;
     struct hf_time save_at; /* not before */
@@ -66,6 +71,10 @@ void hf_etcd_last_seen_txn(struct hf_etcd *etcd,
                            uint64_t revision);
 void hf_etcd_last_seen_renewal(struct hf_etcd *etcd, hf_lease_id lease,
                                uint64_t revision);
+/* Call this before a lease is granted. It waits for the disk if no lease so far
+ * was that long. Errors: SUSPENDED, if the state file cannot be written. */
+enum hf_err hf_etcd_last_seen_allow_ttl(struct hf_etcd *etcd, int64_t ttl_ms,
+                                        struct hf_error *error);
 /* A lease with this TTL is in use. */
 void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms);
 /* A hash that is the same in every process. `seed` chains several. */
