@@ -21,6 +21,8 @@ tests/gate/planted/%/mutant.o: tests/gate/mutants/%.patch sbin/arbiter lockrun-h
 	$(AM_V_GEN)$(PLANT)
 tests/gate/planted/%/mutant.o: tests/sim/mutants/%.patch sbin/arbiter lockrun-https
 	$(AM_V_GEN)$(PLANT)
+tests/gate/planted/%/mutant.o: tests/sim/fleet/mutants/%.patch sbin/arbiter lockrun-https
+	$(AM_V_GEN)$(PLANT)
 tests/gate/planted/%/arbiter: tests/gate/planted/%/mutant.o
 	$(AM_V_at)$(LINK) $(sbin_arbiter_OBJECTS) $< $(sbin_arbiter_LDADD) $(LIBS)
 tests/gate/planted/%/timekeeper: tests/gate/planted/%/mutant.o tests/store/timekeeper

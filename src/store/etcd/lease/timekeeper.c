@@ -90,21 +90,21 @@ void hf_etcd_set_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
     hf_timers_set(&etcd->timers[lease->is_fixed], &lease->timer, at);
 }
 
-/* A hundredth more than the TTL, because two clocks differ in their rates. */
-static void count_from(struct hf_etcd *etcd, struct hf_etcd_lease *lease,
-                       struct hf_time start)
+/* A hundredth more than the span, because two clocks differ in their rates. */
+static struct hf_time end_of(struct hf_time start, int64_t span_ms)
 {
-    struct hf_span ttl = hf_span_ms(lease->ttl_ms);
+    struct hf_span span = hf_span_ms(span_ms);
 
-    ttl.ns += ttl.ns / 100;
-    hf_etcd_set_timer(etcd, lease, hf_time_add(start, ttl));
+    span.ns += span.ns / 100;
+    return hf_time_add(start, span);
 }
 
 /* Not from etcd->now: the process may have been paused between reading the
  * clock and reading the socket. */
 void hf_etcd_restart_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
 {
-    count_from(etcd, lease, etcd->sys->steady(etcd->sys));
+    hf_etcd_set_timer(etcd, lease,
+                      end_of(etcd->sys->steady(etcd->sys), lease->ttl_ms));
 }
 
 static void look_later(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
@@ -131,6 +131,7 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
     uint64_t changed = (uint64_t)kv->mod_revision;
     struct hf_etcd_lease *lease;
     struct record record;
+    struct hf_time ends_by;
     hf_lease_id id;
 
     if (!hf_etcd_id_of(etcd, kv, "lease/", &id))
@@ -149,6 +150,9 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
         lease = hf_etcd_lease_add(etcd, id);
     if (!lease)
         return NULL;
+    /* Nobody renews a fixed lease, so a count that began earlier stays true. */
+    ends_by =
+        lease->is_fixed && lease->timer.place ? lease->timer.at : HF_TIME_NEVER;
     lease->ttl_ms = record.ttl_ms;
     hf_etcd_set_timer(etcd, lease, HF_TIME_NEVER);
     lease->is_fixed = !record.keeper;
@@ -163,8 +167,8 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
     if (lease->has_remainder)
         hf_etcd_set_timer(
             etcd, lease,
-            hf_time_add(etcd->sys->steady(etcd->sys),
-                        hf_span_ms(record.left_ms + record.left_ms / 100)));
+            hf_time_min(ends_by,
+                        end_of(etcd->sys->steady(etcd->sys), record.left_ms)));
     else if (lease->is_fixed)
         hf_etcd_restart_timer(etcd, lease);
     else
@@ -362,6 +366,8 @@ static Hf__Op *hand_over(struct hf_build *build, struct hf_etcd_lease *lease)
     struct hf_span left = hf_time_since(lease->timer.at, build->etcd->now);
     Hf__TxnRequest *txn = hf_build_txn(build, 1, 1, 0);
 
+    /* Without the hundredth of end_of, which each reader adds again. */
+    left.ns -= left.ns / 101;
     lease->kept = 0;
     hf_build_if(build, txn, hf_build_lease_key(build, "lease/", lease->id),
                 HF__COMPARE_TARGET__COMPARE_MOD,
