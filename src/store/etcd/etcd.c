@@ -85,9 +85,8 @@ static void give_up(struct hf_etcd *etcd, struct hf_task *task)
         (void)hf_error_set(error, HF_ERR_SUSPENDED,
                            "sealed: failed check %s; repair etcd first",
                            failed);
-    else if (etcd->refusal.code &&
-             !hf_time_reached(etcd->refusal_ends, etcd->now))
-        *error = etcd->refusal;
+    else if (hf_etcd_refusal(etcd))
+        *error = *hf_etcd_refusal(etcd);
     else
         (void)hf_error_set(error, HF_ERR_UNAVAILABLE, "%.255s",
                            why[0] ? why : "etcd does not answer");
@@ -108,7 +107,8 @@ static void begin_all(struct hf_etcd *etcd)
     while ((task = hf_task_take(&old))) {
         if (!task->request)
             hf_task_free(task);
-        else if (hf_time_reached(hf_time_add(task->since, WAIT_LIMIT),
+        else if (hf_etcd_refusal(etcd) ||
+                 hf_time_reached(hf_time_add(task->since, WAIT_LIMIT),
                                  etcd->now))
             give_up(etcd, task);
         else if (!etcd->is_ready || !begin(etcd, task))

@@ -139,10 +139,8 @@ void hf_etcd_space_hear(struct hf_etcd *etcd, const struct hf_rpc *call)
 {
     if (call->end == HF_RPC_ANSWERED &&
         call->status == HF_RPC_RESOURCE_EXHAUSTED &&
-        strstr(call->why, "database space exceeded")) {
+        strstr(call->why, "database space exceeded"))
         note(etcd, alarm_text);
-        hf_etcd_note_refusal(etcd, HF_ERR_NOSPACE, alarm_text);
-    }
 }
 
 static bool has_put(const struct hf_action *actions, size_t count)

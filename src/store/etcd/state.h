@@ -44,10 +44,8 @@ struct hf_etcd {
     char told[HF_ERROR_TEXT_MAX];
 
     /* cluster.c */
-    uint64_t connection;     /* the one that has been greeted, or is being */
-    bool is_ready;           /* requests may be sent on it */
-    struct hf_error refusal; /* see hf_etcd_note_refusal */
-    struct hf_time refusal_ends;
+    uint64_t connection; /* the one that has been greeted, or is being */
+    bool is_ready;       /* requests may be sent on it */
     struct hf_store_identity identity;
     uint8_t secret[HF_ETCD_SECRET_SIZE];
     bool is_unusable;

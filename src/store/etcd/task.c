@@ -9,9 +9,6 @@
 #include "store/etcd/state.h"
 #include "store/etcd/txn/txn_use.h"
 
-/* Longer than it takes to try each member. */
-#define REFUSAL_LASTS hf_span_ms(10000)
-
 void hf_task_reset(struct hf_task *task, enum hf_task_kind kind,
                    const char *path)
 {
@@ -191,11 +188,4 @@ void hf_task_again(struct hf_etcd *etcd, struct hf_task *task)
     }
     hf_task_append(&etcd->waiting, task);
     etcd->has_news = true;
-}
-
-void hf_etcd_note_refusal(struct hf_etcd *etcd, enum hf_err code,
-                          const char *why)
-{
-    (void)hf_error_set(&etcd->refusal, code, "%s", why);
-    etcd->refusal_ends = hf_time_add(etcd->now, REFUSAL_LASTS);
 }

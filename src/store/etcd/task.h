@@ -103,10 +103,5 @@ void hf_task_fail(struct hf_etcd *etcd, struct hf_task *task,
 /* This is the revision of the answer to `task`. */
 void hf_etcd_see(struct hf_etcd *etcd, struct hf_task *task,
                  const Hf__Header *header);
-/* etcd answers, but has an alarm that may keep the handle from using it. For
- * some seconds, requests that wait in vain get this error and not UNAVAILABLE.
- */
-void hf_etcd_note_refusal(struct hf_etcd *etcd, enum hf_err code,
-                          const char *why);
 
 #endif

@@ -21,6 +21,8 @@
 #include "store/etcd/txn/txn_read.h"
 
 #define ROUND_EVERY hf_span_ms(5000)
+/* Longer than it takes to try each member. */
+#define REFUSAL_LASTS hf_span_ms(10000)
 /* Much less than the five minutes of history that compaction leaves. */
 #define HEARTBEAT_EVERY hf_span_ms(60000)
 /* How long requests wait for the other members. One of them may be frozen. */
@@ -35,6 +37,23 @@ static void give_up(struct hf_etcd *etcd, const char *why)
     etcd->round.step = HF_STEP_NONE;
     if (!etcd->is_ready && hf_grpc_connection(etcd->grpc) == etcd->connection)
         hf_grpc_leave(etcd->grpc, why, etcd->now);
+}
+
+static void refuse(struct hf_etcd *etcd, enum hf_err code, const char *why)
+{
+    (void)hf_error_set(&etcd->round.refusal, code, "%s", why);
+    etcd->round.refusal_ends = hf_time_add(etcd->now, REFUSAL_LASTS);
+    give_up(etcd, why);
+}
+
+const struct hf_error *hf_etcd_refusal(const struct hf_etcd *etcd)
+{
+    const struct hf_etcd_round *round = &etcd->round;
+
+    if (etcd->is_ready || !round->refusal.code ||
+        hf_time_reached(round->refusal_ends, etcd->now))
+        return NULL;
+    return &round->refusal;
 }
 
 /* ---- questions ----------------------------------------------------------- */
@@ -263,8 +282,7 @@ void hf_etcd_found_corrupt(struct hf_etcd *etcd)
     static const char why[] = "corruption: etcd has raised its alarm CORRUPT";
 
     etcd->is_ready = false;
-    give_up(etcd, why);
-    hf_etcd_note_refusal(etcd, HF_ERR_SUSPENDED, why);
+    refuse(etcd, HF_ERR_SUSPENDED, why);
     hf_etcd_seal(etcd, "%s", why);
 }
 
@@ -352,6 +370,7 @@ static void conclude(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
     case HF_VERDICT_USE:
         break;
     }
+    round->refusal.code = HF_ERR_OK;
     round->passed_on = etcd->connection;
     round->term = round->first_term;
     if (revision > etcd->revision)
@@ -410,6 +429,8 @@ static void go_on(struct hf_etcd *etcd, struct hf_rpc *call, void **memory)
         ask_txn(etcd, HF_STEP_LAST); /* compacted, or in the future */
     else if (step == HF_STEP_HEARTBEAT && call->status != HF_RPC_OK)
         compare_members(etcd); /* a full cluster must still take releases */
+    else if (call->status == HF_RPC_RESOURCE_EXHAUSTED && etcd->has_alarm)
+        refuse(etcd, HF_ERR_NOSPACE, etcd->status.no_grants);
     else if (call->status != HF_RPC_OK)
         give_up(etcd, call->why);
     else if (step == HF_STEP_LOGIN)

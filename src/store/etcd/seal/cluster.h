@@ -26,6 +26,10 @@ struct hf_etcd_round {
     struct hf_time at;    /* NONE: begin the next round; AGREE: stop waiting */
     struct hf_time heartbeat_at;
     bool needs_login;
+    /* Why the last round has failed although etcd answered, and until when that
+     * counts. Code OK: it has not. */
+    struct hf_error refusal;
+    struct hf_time refusal_ends;
     uint64_t passed_on; /* the connection of the last good round */
     uint64_t term;      /* and its Raft term */
 
@@ -54,6 +58,9 @@ void hf_etcd_greet_answer(struct hf_etcd *etcd, struct hf_task *answered);
 bool hf_etcd_identify(struct hf_etcd *etcd, const Hf__KeyValue *kv);
 /* etcd has said that its alarm CORRUPT is raised. */
 void hf_etcd_found_corrupt(struct hf_etcd *etcd);
+/* Does an alarm of etcd keep the handle from using it? Then NOSPACE or
+ * SUSPENDED says so; otherwise the result is NULL. */
+const struct hf_error *hf_etcd_refusal(const struct hf_etcd *etcd);
 /* Send no request until everything has been checked again. */
 void hf_etcd_doubt(struct hf_etcd *etcd);
 /* Do what is due, and return when to call this again. */
