@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "client/call.h"
 #include "cmd/lockrun/busy.h"
@@ -14,6 +15,7 @@
 /* A poll reads the lease of each holder, so many slots are polled less often.
  */
 enum { POLL_MS = 200, POLL_MS_PER_SLOT = 4 };
+enum { TURN_TTL_MS = 10000 };
 
 enum hf_err slots_init(struct slots *slots,
                        const struct lockrun_options *options,
@@ -148,6 +150,17 @@ static bool may_wait(const struct run *run)
     return !hf_time_reached(run->slots.until, run->now);
 }
 
+/* The first in line holds a turn, so its death stops the line. An arbiter sees
+ * that only when the lease ends, which must not take as long as for a job. 0:
+ * as for the job. */
+static int64_t ttl_of_turn(const struct run *run)
+{
+    int64_t ttl_ms =
+        MIN(MAX(TURN_TTL_MS, run->rules.ttl_min_ms), run->rules.ttl_max_ms);
+
+    return hf_supports(run->transport, HF_FEATURE_MANY_HOSTS) ? ttl_ms : 0;
+}
+
 /* Ask for run->key. Only a turn is waited for. */
 static void send_request(struct run *run, struct turn *turn,
                          const char *why_busy)
@@ -156,6 +169,8 @@ static void send_request(struct run *run, struct turn *turn,
                                    .digest = run->rules.digest};
 
     memcpy(want.key, run->key, sizeof(want.key));
+    if (turn)
+        want.ttl_ms = ttl_of_turn(run);
     if (turn && may_wait(run))
         want.wait_ms =
             hf_span_to_ms_up(hf_time_since(run->slots.until, run->now));
@@ -298,8 +313,8 @@ static void choose(struct run *run, const struct hf_request *list)
 /* What a waiter in the queue of a key would sit out. */
 static bool sits_out(struct run *run, const struct hf_error *error)
 {
-    if ((error->code != HF_ERR_UNAVAILABLE &&
-         error->code != HF_ERR_OVERLOADED && error->code != HF_ERR_FROZEN) ||
+    if ((!hf_err_is_outage(error->code) && error->code != HF_ERR_OVERLOADED &&
+         error->code != HF_ERR_FROZEN) ||
         !may_wait(run))
         return false;
     pause_looking(run);

@@ -558,7 +558,7 @@ static enum hf_err read_all(struct reading *reading, struct hf_error *error)
         reading->is_restore_due = epoch->restored_epoch != 0;
         if (goes_on)
             return read_store(reading, error);
-        if (source->transport && source->away.code == HF_ERR_UNAVAILABLE &&
+        if (source->transport && hf_err_is_outage(source->away.code) &&
             hf_supports(source->transport, HF_FEATURE_TRAIL))
             return read_trail(reading, error);
         *error = source->away;

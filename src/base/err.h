@@ -32,6 +32,11 @@ int hf_err_status(enum hf_err code);
 const char *hf_err_name(enum hf_err code);
 /* The sentence from err.def. Static storage. */
 const char *hf_err_text(enum hf_err code);
+/* Does it say that the store cannot be used for the time being? */
+static inline bool hf_err_is_outage(enum hf_err code)
+{
+    return code == HF_ERR_UNAVAILABLE || code == HF_ERR_SUSPENDED;
+}
 
 /*
  * Fill in `error`, which may be NULL, and return `code`, so that a function can

@@ -50,10 +50,10 @@ struct hf_http_client_ops {
     void (*cancel)(struct hf_http_client *client, struct hf_http_call *call);
     /* Do the I/O of all calls: when `fd` is readable, and at `wake_at`. */
     void (*run)(struct hf_http_client *client, struct hf_time now);
-    /* Send a request to the current address, and wait up to HF_HTTP_TELL_MS for
-     * the answer, which is ignored. An arbiter drops a request whose client has
-     * gone before its turn. */
-    void (*tell)(struct hf_http_client *client,
+    /* Send a request to this address, and wait up to HF_HTTP_TELL_MS for the
+     * answer: an arbiter drops a request whose client has gone before its turn.
+     * False: another address should be told. */
+    bool (*tell)(struct hf_http_client *client, size_t address,
                  const struct hf_http_request *request);
     void (*close)(struct hf_http_client *client);
 };

@@ -310,20 +310,22 @@ static void https_cancel(struct hf_http_client *self, struct hf_http_call *call)
     transfer_free(transfer);
 }
 
-static void https_tell(struct hf_http_client *self,
+static bool https_tell(struct hf_http_client *self, size_t address,
                        const struct hf_http_request *request)
 {
-    struct hf_http_call call = {.request = request,
-                                .address = self->endpoints.current};
+    struct hf_http_call call = {.request = request, .address = address};
     struct transfer *transfer = transfer_new(own(self), &call);
+    long status = 0;
 
     if (!transfer)
-        return;
+        return false;
     hf_buf_init(&call.answer, 1 << 16);
     curl_easy_setopt(transfer->easy, CURLOPT_TIMEOUT_MS, (long)HF_HTTP_TELL_MS);
-    (void)curl_easy_perform(transfer->easy);
+    if (curl_easy_perform(transfer->easy) == CURLE_OK)
+        curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
     hf_buf_clear(&call.answer);
     transfer_free(transfer);
+    return status && status < 500;
 }
 
 /* ---- answers ------------------------------------------------------------- */

@@ -230,15 +230,15 @@ static void remote_submit(struct hf_transport *transport,
 }
 
 /* Send a RELEASE or WITHDRAW with the grant id of this ACQUIRE, and wait
- * briefly. */
-static void tell_about(struct remote *remote, struct trip *trip,
-                       enum hf_request_kind kind, uint64_t token,
-                       struct hf_time now)
+ * briefly. False: that arbiter has not carried it out. */
+static bool tell_about(struct remote *remote, struct trip *trip, size_t address,
+                       enum hf_request_kind kind, uint64_t token)
 {
     struct hf_request *acquire = trip->request;
     struct hf_hold_ref hold = {.mode = acquire->in.acquire.mode,
                                .token = token};
     struct hf_request message = {.kind = kind};
+    bool is_done;
 
     memcpy(hold.key, acquire->key, sizeof(hold.key));
     memcpy(hold.grant, acquire->in.acquire.grant, sizeof(hold.grant));
@@ -246,25 +246,35 @@ static void tell_about(struct remote *remote, struct trip *trip,
     if (kind == HF_REQUEST_WITHDRAW)
         memcpy(message.secret, remote->secret, sizeof(message.secret));
     trip->request = &message;
-    if (!encode(trip, now))
-        remote->http->ops->tell(remote->http, &trip->failover.request);
+    is_done =
+        !encode(trip, remote->sys->steady(remote->sys)) &&
+        remote->http->ops->tell(remote->http, address, &trip->failover.request);
     trip->request = acquire;
+    return is_done;
 }
 
 /* Leave the queue, or let go of what was granted just now. The arbiter that has
- * the request can do that by itself. */
-static void leave(struct remote *remote, struct trip *trip, struct hf_time now)
+ * the request does that by itself, but it may have lost the store without
+ * knowing it yet. So another one is told too. */
+static void leave(struct remote *remote, struct trip *trip)
 {
+    const struct hf_endpoints *endpoints = &remote->http->endpoints;
+
     hf_failover_clear(&trip->failover);
-    tell_about(remote, trip, HF_REQUEST_RELEASE, 0, now);
-    if (trip->failover.stray_copies > 1)
-        tell_about(remote, trip, HF_REQUEST_WITHDRAW, 0, now);
+    (void)tell_about(remote, trip, endpoints->current, HF_REQUEST_RELEASE, 0);
+    if (endpoints->count == 1 && trip->failover.stray_copies <= 1)
+        return;
+    for (size_t i = 1; i <= endpoints->count; i++) {
+        if (tell_about(remote, trip,
+                       (endpoints->current + i) % endpoints->count,
+                       HF_REQUEST_WITHDRAW, 0))
+            return;
+    }
 }
 
 /* An ACQUIRE has its answer, but other copies of it may still be on their way.
  */
-static void bar_copies(struct remote *remote, struct trip *trip,
-                       struct hf_time now)
+static void bar_copies(struct remote *remote, struct trip *trip)
 {
     const struct hf_request *request = trip->request;
     bool has_arbiter = trip->failover.answer != NULL;
@@ -272,10 +282,9 @@ static void bar_copies(struct remote *remote, struct trip *trip,
     hf_failover_clear(&trip->failover);
     if (!has_arbiter || !trip->failover.stray_copies)
         return;
-    tell_about(remote, trip, HF_REQUEST_WITHDRAW,
-               request->answer == HF_ANSWER_GRANTED ? request->out.acquire.token
-                                                    : 0,
-               now);
+    (void)tell_about(
+        remote, trip, remote->http->endpoints.current, HF_REQUEST_WITHDRAW,
+        request->answer == HF_ANSWER_GRANTED ? request->out.acquire.token : 0);
     trip->request->answered_at = remote->sys->steady(remote->sys);
 }
 
@@ -286,12 +295,13 @@ static void remote_cancel(struct hf_transport *transport,
     struct remote *remote = own(transport);
     struct trip *trip = remote->trips;
 
+    (void)now;
     (void)wall;
     while (trip && trip->request != request)
         trip = trip->next;
     if (trip) {
         if (request->kind == HF_REQUEST_ACQUIRE)
-            leave(remote, trip, now);
+            leave(remote, trip);
         trip_free(remote, trip);
         return;
     }
@@ -363,7 +373,7 @@ static void advance(struct remote *remote, struct trip *trip,
         return;
     } while (!take_result(trip, now));
     if (request->kind == HF_REQUEST_ACQUIRE)
-        bar_copies(remote, trip, now);
+        bar_copies(remote, trip);
     learn(remote, request);
     trip_free(remote, trip);
     hf_request_push(&remote->answered, request);

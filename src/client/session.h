@@ -61,6 +61,8 @@ struct hf_session_want {
     enum hf_mode mode;
     int64_t wait_ms; /* 0: try once; negative: the default of the class */
     bool is_turn;    /* only a turn in a queue: hold_min does not apply */
+    /* Unless 0: replaces the TTL of the options, and so their grace period. */
+    int64_t ttl_ms;
     /* Unless 0: `digest` of the rules that have led to this request. If they
      * have changed, it fails with OUTDATED. */
     uint32_t digest;

@@ -188,17 +188,20 @@ static void socket_cancel(struct hf_http_client *client,
     conn_free(own(client), call->conn);
 }
 
-static void socket_tell(struct hf_http_client *client,
+/* There is no other address. */
+static bool socket_tell(struct hf_http_client *client, size_t address,
                         const struct hf_http_request *request)
 {
     struct conn *conn = conn_new(own(client));
 
+    (void)address;
     if (!conn)
-        return;
+        return true;
     if (!write_request(request, &conn->out) && !send_more(own(client), conn))
         (void)poll(&(struct pollfd){.fd = conn->fd, .events = POLLIN}, 1,
                    HF_HTTP_TELL_MS);
     conn_free(own(client), conn);
+    return true;
 }
 
 /* ---- receiving ----------------------------------------------------------- */

@@ -109,6 +109,37 @@ teardown() { fleet_teardown; }
     within 30 test -e next
 }
 
+@test "a waiter that leaves through an arbiter without etcd is not given the key" {
+    local leaving
+    fleet_start cut healthy
+    enroll web1 cut healthy
+    enroll web2 healthy
+    holds web2 --key=t/n/k
+    HOLDFAST_CONFIG=web1.yaml lockrun --ttl=5m -w 10m --key=t/n/k -- true 3>&- &
+    leaving=$!
+    within 60 at healthy has_waiters 1
+    cut_link cut
+    kill -TERM "$leaving"
+    wait "$leaving" || [ $? = 143 ]
+    touch end
+    on web2 lockrun -w 30 --key=t/n/k -- true
+}
+
+@test "a dead waiter for a slot does not stop the line for the TTL of its job" {
+    local dead job=(lockrun --ttl=5m -w 10m --slots=1 --key=t/n/k --)
+    fleet_start only
+    enroll web1 only
+    holds web1 --slots=1 --key=t/n/k
+    HOLDFAST_CONFIG=web1.yaml "${job[@]}" true 3>&- &
+    dead=$!
+    has_turn() { at only lockctl ls | grep t/n/k/next-slot; }
+    within 60 has_turn
+    on web1 "${job[@]}" touch next 3>&- &
+    kill -KILL "$dead"
+    touch end
+    within 30 test -e next
+}
+
 @test "an idle arbiter in front of a slow etcd refuses nobody" {
     local n
     link_fault=far fleet_start only
@@ -134,4 +165,24 @@ teardown() { fleet_teardown; }
             within 30 is_ready $name
         done
     done
+}
+
+@test "restarts do not prolong a minimum hold" {
+    local began
+    fleet_start first late
+    stop late
+    began=$SECONDS
+    at first lockrun --hold-min=23h --key=t/n/daily -- true
+    at first lockrun --hold-min=20s --key=t/n/brief -- true
+    sleep 14
+    for _ in 1 2 3; do
+        serve late
+        within 30 is_ready late
+        stop late
+    done
+    within 60 at first lockrun --key=t/n/brief -- true
+    ((SECONDS - began < 32))
+    "$etcdctl" --endpoints="$etcd_urls" get --prefix '' | grep -a '"ttl_ms":82800000' >record
+    [[ $(<record) =~ \"left_ms\":([0-9]+) ]]
+    ((BASH_REMATCH[1] <= 82800000))
 }

@@ -209,7 +209,7 @@ bool restore_retries(const struct restore *restore, struct hf_time first_try,
 {
     struct hf_sys *sys = &restore->ctl->sys;
 
-    if ((err != HF_ERR_UNAVAILABLE && err != HF_ERR_SEALED) ||
+    if ((!hf_err_is_outage(err) && err != HF_ERR_SEALED) ||
         hf_time_reached(hf_time_add(first_try, START_LIMIT), sys->steady(sys)))
         return false;
     (void)poll(NULL, 0, 100);
@@ -284,7 +284,7 @@ static enum hf_err look_from_outside(struct command *command,
 
     if (!err)
         return refuse("the arbiter", "can read it", error);
-    if (err != HF_ERR_UNAVAILABLE && err != HF_ERR_SEALED)
+    if (!hf_err_is_outage(err) && err != HF_ERR_SEALED)
         return err;
     if (!cluster_config_etcdctl(&command->config, NULL, &child,
                                 CHILD_ARGV("--command-timeout=1s",

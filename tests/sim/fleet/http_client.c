@@ -185,14 +185,14 @@ void http_client_ask(struct hf_http_client *http, size_t address,
         cancel(http, call);
 }
 
-static void tell_arbiter(struct hf_http_client *http,
+static bool tell_arbiter(struct hf_http_client *http, size_t address,
                          const struct hf_http_request *request)
 {
     struct hf_http_call call;
 
-    http_client_ask(http, http->endpoints.current, request,
-                    HF_HTTP_TELL_MS * MS, &call);
+    http_client_ask(http, address, request, HF_HTTP_TELL_MS * MS, &call);
     hf_buf_clear(&call.answer);
+    return call.status && call.status < 500;
 }
 
 static void close_client(struct hf_http_client *http)
