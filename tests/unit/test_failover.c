@@ -155,11 +155,13 @@ static void net_run(struct hf_http_client *http, struct hf_time at)
     }
 }
 
-static void net_tell(struct hf_http_client *http,
+static bool net_tell(struct hf_http_client *http, size_t address,
                      const struct hf_http_request *request)
 {
     (void)http;
+    (void)address;
     (void)request;
+    return true;
 }
 
 static void net_close(struct hf_http_client *http)
