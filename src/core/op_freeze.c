@@ -135,10 +135,11 @@ static enum hf_err apply(struct hf_op *op, struct hf_freezes *freezes)
         return HF_ERR_NOMEM;
     }
     for (size_t i = 0; i < freezes->count; i++) {
-        if (freezes->list[i].until_wall_ms <= now_ms(op))
-            continue;
+        /* The named one goes even if it seems to have ended: our clock may be
+         * ahead. */
         if (strcmp(freezes->list[i].prefix, request->key) != 0) {
-            all[count++] = freezes->list[i];
+            if (freezes->list[i].until_wall_ms > now_ms(op))
+                all[count++] = freezes->list[i];
             continue;
         }
         *request->out.freezes.items = freezes->list[i];
