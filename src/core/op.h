@@ -406,6 +406,7 @@ struct hf_op {
         int64_t open_ttl_ms; /* as asked for; a store may give more */
         struct {
             hf_lease_id lease;
+            struct hf_time give_up_at;
             char adopted[HF_PATH_SIZE];
             char abandoned[HF_PATH_SIZE];
         } close;

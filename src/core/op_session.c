@@ -104,6 +104,8 @@ const struct hf_op_kind hf_op_session_open = {
 };
 
 enum { CLOSE_REVOKE, CLOSE_ABANDON };
+#define ABANDON_AGAIN hf_span_ms(500)
+#define ABANDON_LIMIT hf_span_ms(120000)
 
 static void revoke_lease(struct hf_op *op)
 {
@@ -135,6 +137,7 @@ static void abandon(struct hf_op *op)
 static void close_start(struct hf_op *op)
 {
     op->u.close.lease = op->request->session.lease;
+    op->u.close.give_up_at = hf_time_add(op->core->now, ABANDON_LIMIT);
     if (op->request->in.close.unless_adopted)
         abandon(op);
     else
@@ -156,11 +159,33 @@ static void plain_answer(struct hf_op *op, struct hf_send *send)
     hf_op_fail_with(op, &send->store.error);
 }
 
+/* No client will close this session. And a grant that is stuck on its way to
+ * the store may arrive at the moment when the store is back. */
+static bool must_try_again(const struct hf_op *op,
+                           const struct hf_store_request *store)
+{
+    return op->request && op->request->in.close.unless_adopted &&
+           (store->outcome == HF_OUTCOME_FAILED ||
+            store->outcome == HF_OUTCOME_UNKNOWN) &&
+           store->error.code == HF_ERR_UNAVAILABLE &&
+           !hf_time_reached(op->u.close.give_up_at, op->core->now);
+}
+
+static void close_again(struct hf_op *op)
+{
+    if (op->request)
+        abandon(op);
+    else
+        hf_op_end(op);
+}
+
 static void close_answer(struct hf_op *op, struct hf_send *send)
 {
     if (op->state == CLOSE_ABANDON &&
         send->store.outcome == HF_OUTCOME_COMMITTED && op->txn.branch.held)
         revoke_lease(op);
+    else if (must_try_again(op, &send->store))
+        hf_op_wake_at(op, hf_time_add(op->core->now, ABANDON_AGAIN));
     else
         plain_answer(op, send);
 }
@@ -170,6 +195,7 @@ const struct hf_op_kind hf_op_session_close = {
     .size = sizeof(((struct hf_op *)0)->u.close),
     .start = close_start,
     .answer = close_answer,
+    .timer = close_again,
 };
 
 static void job_start(struct hf_op *op)

@@ -80,6 +80,17 @@ teardown() { fleet_teardown; }
     [ "$(at healthy lockctl history t/n/k | grep -c cert:web1)" = 2 ]
 }
 
+@test "a grant that arrives after its client has given up is taken back" {
+    fleet_start only
+    at only lockrun --key=t/n/k -- true
+    cut_link only
+    at only answers 503 POST /v1/locks/t/n/k '{"ttl_ms":300000}'
+    sleep 12 # the first attempt to take it back fails
+    heal_link only
+    within 30 is_ready only
+    within 30 at only lockrun --key=t/n/k -- true
+}
+
 @test "a request that a proxy repeats after its job has ended takes no key" {
     local request='{"grant":"00000000000000000000000000000007"}' token
     fleet_start first second

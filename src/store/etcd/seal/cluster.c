@@ -173,6 +173,16 @@ void hf_etcd_doubt(struct hf_etcd *etcd)
     etcd->is_ready = false;
 }
 
+void hf_etcd_bar_late_writes(struct hf_etcd *etcd)
+{
+    /* A full etcd takes no put, neither this one nor a late one. */
+    if (etcd->has_alarm)
+        return;
+    etcd->round.needs_barrier = true;
+    if (etcd->is_ready)
+        hf_etcd_doubt(etcd);
+}
+
 bool hf_etcd_identify(struct hf_etcd *etcd, const Hf__KeyValue *kv)
 {
     if (kv && (uint64_t)kv->mod_revision == etcd->identity_revision)
@@ -394,6 +404,7 @@ static void txn(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
     if (!answer || !answer->header) {
         give_up(etcd, "its answer cannot be read");
     } else if (round->step == HF_STEP_BIND) {
+        round->needs_barrier = false;
         ask_first(etcd); /* whoever has written it */
     } else if (round->step == HF_STEP_HEARTBEAT) {
         etcd->last_seen.memory.heartbeat = (uint64_t)answer->header->revision;

@@ -26,6 +26,7 @@ struct hf_etcd_round {
     struct hf_time at;    /* NONE: begin the next round; AGREE: stop waiting */
     struct hf_time heartbeat_at;
     bool needs_login;
+    bool needs_barrier; /* see hf_etcd_bar_late_writes */
     /* Why the last round has failed although etcd answered, and until when that
      * counts. Code OK: it has not. */
     struct hf_error refusal;
@@ -63,6 +64,10 @@ void hf_etcd_found_corrupt(struct hf_etcd *etcd);
 const struct hf_error *hf_etcd_refusal(const struct hf_etcd *etcd);
 /* Send no request until everything has been checked again. */
 void hf_etcd_doubt(struct hf_etcd *etcd);
+/* Write the record of the store again before any further request is sent. Every
+ * transaction compares that record, so those that are still on their way fail.
+ */
+void hf_etcd_bar_late_writes(struct hf_etcd *etcd);
 /* Do what is due, and return when to call this again. */
 struct hf_time hf_etcd_round_tend(struct hf_etcd *etcd);
 

@@ -409,7 +409,8 @@ static enum hf_etcd_verdict judge_record(struct hf_etcd *etcd,
         plan_seal(etcd);
         return HF_VERDICT_WRITE;
     }
-    if (sign_roster(etcd) || record->member_count != etcd->member_count ||
+    if (sign_roster(etcd) || (etcd->round.needs_barrier && !etcd->has_alarm) ||
+        record->member_count != etcd->member_count ||
         common_members(etcd, record) != etcd->member_count)
         return HF_VERDICT_WRITE;
     know(etcd, record, kv);

@@ -11,6 +11,7 @@
 
 #include "store/etcd/lease/lease.h"
 #include "store/etcd/lease/timekeeper.h"
+#include "store/etcd/seal/cluster.h"
 #include "store/etcd/state.h"
 #include "store/etcd/txn/txn_read.h"
 #include "store/etcd/watch/cache.h"
@@ -316,6 +317,10 @@ void hf_etcd_uses_end(struct hf_etcd *etcd, struct hf_task *task,
             lease->is_unsure = true;
             etcd->sweep.leases_at = etcd->now; /* has it a record now? */
         }
+        /* Otherwise the lease could be found absent, and begin to exist later,
+         * with a key that nobody will release. */
+        if (is_unsure && use->kind == HF_USE_OPEN)
+            hf_etcd_bar_late_writes(etcd);
         /* Without the request nobody knows any more what it put. */
         if (is_unsure || (answer && !task->request))
             lease->is_spoilt = true;
