@@ -749,6 +749,10 @@ static void settled(struct hf_op *op)
         hf_acquire_granted(op, revision);
         return;
     }
+    /* Unless we have tried to queue, the row is that of another copy of the
+     * request. */
+    if (!acquire->waiter)
+        seen.wait = NULL;
     acquire->wait_revision = seen.wait ? seen.wait->changed : 0;
     acquire->wait_created = seen.wait ? seen.wait->created : 0;
     acquire->looked_at = store->revision;
