@@ -116,15 +116,18 @@ static void reply_still_waiting(struct dispatcher *dispatcher,
     pending->box.request->answer = answer;
 }
 
+/* The request must not be packed. */
+static int64_t wait_ms_of(const struct pending_request *pending)
+{
+    return pending->asked ? pending->asked->wait_ms
+                          : pending->box.request->in.acquire.wait_ms;
+}
+
 void acquire_end_poll(struct dispatcher *dispatcher,
                       struct pending_request *pending)
 {
-    const struct hf_acquire_in *in;
-
-    if (!pending->exchange || !hf_request_unpack(&pending->box))
-        return;
-    in = pending->asked ? pending->asked : &pending->box.request->in.acquire;
-    if (in->wait_ms)
+    if (pending->exchange && hf_request_unpack(&pending->box) &&
+        wait_ms_of(pending))
         reply_still_waiting(dispatcher, pending);
 }
 
@@ -188,7 +191,8 @@ void acquire_timer(struct dispatcher *dispatcher,
     if (send_away(dispatcher, pending))
         return;
     set_timer(dispatcher, pending, PATIENCE);
-    if (pending->exchange && hf_request_unpack(&pending->box)) {
+    if (pending->exchange && hf_request_unpack(&pending->box) &&
+        wait_ms_of(pending)) {
         pending->told_on = pending->exchange->connection;
         pending->told_at = dispatcher->context->now;
         reply_still_waiting(dispatcher, pending);
@@ -210,6 +214,9 @@ static void submit_acquire(struct dispatcher *dispatcher,
     pending->stage = PENDING_SUBMITTED;
     if (pending->exchange && request->in.acquire.wait_ms)
         begin_poll(dispatcher, pending, FIRST_POLL);
+    else if (pending->exchange) /* it may have to be sent away */
+        set_timer(dispatcher, pending, PATIENCE);
+
     pending_submit(dispatcher, pending);
 }
 

@@ -155,7 +155,8 @@ static enum hf_err apply(struct hf_op *op, struct hf_freezes *freezes)
     freezes->count = count;
     if (!has_changed)
         return HF_ERR_NOT_HELD;
-    request->out.freezes.count = 1;
+    request->out.freezes.count =
+        request->out.freezes.items->until_wall_ms > now_ms(op);
     return HF_ERR_OK;
 }
 

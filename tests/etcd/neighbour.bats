@@ -177,13 +177,21 @@ long_queue_elsewhere() {
     serve
     local body='{"class":"large","ttl_ms":600000}'
     curl -sSf --unix-socket "$socket" -d "$body" 'http://localhost/v1/locks/t/n/[1-1010]' >/dev/null
-    try() {
-        curl -s --cacert "$D/ca.pem" --cert "$D/spiffe.pem" --key "$D/key.pem" -d "$body" \
-            "${@:2}" "https://localhost:$port/v1/locks/t/n/more$1" &>/dev/null
-    }
-    try '[1-20]'
-    etcd_kill one 0 STOP
-    try '[1-100]' --parallel --parallel-immediate --parallel-max 100 3>&- &
+    # They connect first, so that they ask before the arbiter gives up on etcd.
+    PYTHONPATH=$HF_SRC/tests/etcd python3 -B - "$socket" "${etcd_pid[one/0]}" 3>&- <<'END' &
+import os, signal, sys
+from client import Client
+clients = [Client(sys.argv[1]) for _ in range(100)]
+def send(n):
+    clients[n].send_acquire(f"t/n/more{n}", **{"class": "large"})
+for n in range(20):
+    send(n)
+    clients[n].receive(429)
+os.kill(int(sys.argv[2]), signal.SIGSTOP)
+for n in range(100):
+    send(n)
+signal.pause()
+END
     pids+=($!)
     within 60 logged 'requests queue for too long'
     etcd_kill one 0 CONT

@@ -20,7 +20,10 @@
 /* A waiter has this long to notice that its arbiter is useless, and to get a
  * free key from another one. */
 #define WAIT_LIMIT (12 * SECOND)
-/* The same while there is no fault at all. */
+/* An arbiter keeps its waiters as long as etcd answers within 5 s, and a grant
+ * takes up to four answers. */
+#define WAIT_LIMIT_SLOW (25 * SECOND)
+/* While there is no fault at all. */
 #define WAIT_LIMIT_FLAWLESS (3 * SECOND)
 /* Until an arbiter sees that a client has died, if the network has no flaw. */
 #define HANG_UP (10 * MS)
@@ -159,21 +162,25 @@ void judge_refused(const struct run *run, const struct hf_error *error)
                      run->name, error->text);
 }
 
+static int64_t wait_limit(const struct run *run)
+{
+    if (paths_flawless_since() <= run->asked_at)
+        return WAIT_LIMIT_FLAWLESS;
+    return paths_was_slow_since(run->asked_at) ? WAIT_LIMIT_SLOW : WAIT_LIMIT;
+}
+
 /* The times in which the key is free add up, so that others cannot hide the
  * fault by taking the key now and then. */
 static void check_wait(struct run *run)
 {
     int64_t since = MAX(MAX(run->asked_at, blocked_until(run->line)),
                         paths_promised_since(run->host, MAY_REFUSE));
-    int64_t limit = paths_flawless_since() <= run->asked_at
-                        ? WAIT_LIMIT_FLAWLESS
-                        : WAIT_LIMIT;
 
     if (run->line->abandoned_until > world.now)
         run->waited_in_vain = 0;
     if (since < world.now - HAND_OVER)
         run->waited_in_vain += TICK;
-    if (run->waited_in_vain > limit && !run->is_curl)
+    if (run->waited_in_vain > wait_limit(run) && !run->is_curl)
         verdict_fail("wait",
                      "%s has a healthy path, and has waited for %.1f s for a "
                      "key that nobody can have",

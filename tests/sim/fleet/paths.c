@@ -15,6 +15,7 @@
 static int64_t server_bad_at[SERVERS_MAX];
 static int64_t link_bad_at[HOSTS_MAX][SERVERS_MAX];
 static int64_t flaw_seen_at;
+static int64_t slowness_seen_at = -1;
 static bool is_connected[SERVERS_MAX];
 
 static struct {
@@ -56,8 +57,7 @@ bool paths_is_connected(const struct server *server)
     return true;
 }
 
-/* Also one that leaves all paths healthy. */
-static bool has_flaw(void)
+static void sample_links(void)
 {
     for (size_t a = 0; a < world.machine_count; a++) {
         for (size_t b = 0; b < world.machine_count; b++) {
@@ -65,16 +65,16 @@ static bool has_flaw(void)
                 network_link(&world.machines[a], &world.machines[b]);
 
             if (link->cuts || link->refusals || link->delay)
-                return true;
+                flaw_seen_at = world.now;
+            if (link->delay > DELAY_MAX)
+                slowness_seen_at = world.now;
         }
     }
-    return false;
 }
 
 void paths_sample(void)
 {
-    if (has_flaw())
-        flaw_seen_at = world.now;
+    sample_links();
     for (size_t s = 0; s < fleet.plan.server_count; s++) {
         is_connected[s] = paths_is_connected(&fleet.servers[s]);
         if (!is_connected[s])
@@ -161,6 +161,11 @@ int64_t paths_promised_since(const struct host *host, enum licence licence)
         return NEVER;
     return MAX(paths_reachable_since(host),
                licences[licence].ended_at + RECOVER);
+}
+
+bool paths_was_slow_since(int64_t since)
+{
+    return slowness_seen_at >= since;
 }
 
 bool paths_has_working_server(void)
