@@ -87,6 +87,11 @@ static void give_up(struct hf_etcd *etcd, struct hf_task *task)
                            failed);
     else if (hf_etcd_refusal(etcd))
         *error = *hf_etcd_refusal(etcd);
+    else if (!etcd->is_unusable &&
+             !hf_time_reached(etcd->round.quorum_until, etcd->now))
+        (void)hf_error_set(
+            error, HF_ERR_SUSPENDED,
+            "etcd is slow, and this arbiter is still checking it");
     else
         (void)hf_error_set(error, HF_ERR_UNAVAILABLE, "%.255s",
                            why[0] ? why : "etcd does not answer");

@@ -23,6 +23,8 @@
 #define ROUND_EVERY hf_span_ms(5000)
 /* Longer than it takes to try each member. */
 #define REFUSAL_LASTS hf_span_ms(10000)
+/* Less than a request waits, so that an outage is known as one by then. */
+#define QUORUM_LASTS hf_span_ms(4000)
 /* Much less than the five minutes of history that compaction leaves. */
 #define HEARTBEAT_EVERY hf_span_ms(60000)
 /* How long requests wait for the other members. One of them may be frozen. */
@@ -401,6 +403,7 @@ static void txn(struct hf_etcd *etcd, const Hf__TxnResponse *answer)
     const Hf__RangeResponse *record =
         answer ? hf_etcd_range_at(answer, 1) : NULL;
 
+    round->quorum_until = hf_time_add(etcd->now, QUORUM_LASTS);
     if (!answer || !answer->header) {
         give_up(etcd, "its answer cannot be read");
     } else if (round->step == HF_STEP_BIND) {

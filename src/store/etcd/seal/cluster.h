@@ -25,6 +25,8 @@ struct hf_etcd_round {
     struct hf_task *task; /* the question that is on its way */
     struct hf_time at;    /* NONE: begin the next round; AGREE: stop waiting */
     struct hf_time heartbeat_at;
+    /* Until then a quorum counts as present, since one has answered a round. */
+    struct hf_time quorum_until;
     bool needs_login;
     bool needs_barrier; /* see hf_etcd_bar_late_writes */
     /* Why the last round has failed although etcd answered, and until when that
