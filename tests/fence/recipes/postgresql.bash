@@ -7,7 +7,7 @@ recipe_start() {
     # Debian's psql in /usr/bin is a wrapper, which starts slowly.
     PATH=$PG_BIN:$PATH
     snippet postgresql-columns >columns.sql
-    snippet postgresql-claim >claim.sql
+    snippet postgresql-row-claim >claim.sql
     snippet postgresql-write >write.sql
     sql -c 'CREATE TABLE job (id int PRIMARY KEY, v text)' -c 'INSERT INTO job VALUES (1)' \
         -f columns.sql
