@@ -361,13 +361,18 @@ static void session_opened(struct dispatcher *dispatcher,
     submit_acquire(dispatcher, pending);
 }
 
-/* Is it certain that the ACQUIRE has got nothing? */
+/* Is it certain that the ACQUIRE has got nothing? A waiter may be passed the
+ * key while its arbiter cannot use the store. */
 static bool has_got_nothing(const struct hf_request *request)
 {
-    return request->answer == HF_ANSWER_BUSY ||
-           (request->answer == HF_ANSWER_FAILED && !request->unsettled &&
-            request->error.code != HF_ERR_UNAVAILABLE &&
-            request->error.code != HF_ERR_NOMEM);
+    enum hf_err code = request->error.code;
+
+    if (request->answer != HF_ANSWER_FAILED)
+        return request->answer == HF_ANSWER_BUSY;
+    if (request->in.acquire.wait_ms && hf_err_is_outage(code))
+        return false;
+    return !request->unsettled && code != HF_ERR_UNAVAILABLE &&
+           code != HF_ERR_NOMEM;
 }
 
 /* The arbiter may not have known of an advance when it opened the session. The

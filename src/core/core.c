@@ -247,6 +247,16 @@ void hf_op_start_fixed_lease(struct hf_op *op, hf_lease_id lease)
     hf_op_send(op, &op->txn.send);
 }
 
+void hf_op_revoke_lease(struct hf_op *op, hf_lease_id lease)
+{
+    struct hf_store_request *store = &op->txn.send.store;
+
+    hf_store_request_clear(store);
+    store->kind = HF_STORE_LEASE_REVOKE;
+    store->lease = lease;
+    hf_op_send(op, &op->txn.send);
+}
+
 bool hf_op_may_exist(const struct hf_op *op, const char *path)
 {
     const struct hf_store_traits *traits = &op->core->options.traits;

@@ -540,6 +540,8 @@ void hf_op_prefixes(struct hf_op *op, const char *prefix);
  * machine would end the lease with the process that has got it. */
 void hf_op_grant_fixed_lease(struct hf_op *op, int64_t ttl_ms);
 void hf_op_start_fixed_lease(struct hf_op *op, hf_lease_id lease);
+/* End a lease of any kind. The answer comes in the same way. */
+void hf_op_revoke_lease(struct hf_op *op, hf_lease_id lease);
 /* Send a request, with a deadline for the answer. */
 void hf_op_send(struct hf_op *op, struct hf_send *send);
 /* The same without a deadline, for a watch. `op` is NULL if it belongs to a

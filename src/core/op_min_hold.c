@@ -64,15 +64,6 @@ static void keep_start(struct hf_op *op)
         get_lease(op, hold_of(op)->grant);
 }
 
-static void revoke_lease(struct hf_op *op)
-{
-    hf_store_request_clear(&op->txn.send.store);
-    op->txn.send.store.kind = HF_STORE_LEASE_REVOKE;
-    op->txn.send.store.lease = op->u.keep.lease;
-    op->state = REVOKE;
-    hf_op_send(op, &op->txn.send);
-}
-
 static void put_min_hold(struct hf_op *op)
 {
     const struct hf_hold_in *hold = hold_of(op);
@@ -97,8 +88,9 @@ static void give_up(struct hf_op *op, const struct hf_error *error)
         op->request->error = *error;
         hf_op_reply(op, HF_ANSWER_FAILED);
     }
+    op->state = REVOKE;
     if (op->u.keep.lease)
-        revoke_lease(op);
+        hf_op_revoke_lease(op, op->u.keep.lease);
     else
         hf_op_end(op);
 }

@@ -51,10 +51,7 @@ static void open_unwanted(struct hf_op *op, const struct hf_send *send)
         return;
     }
     op->state = 1;
-    hf_store_request_clear(&op->txn.send.store);
-    op->txn.send.store.kind = HF_STORE_LEASE_REVOKE;
-    op->txn.send.store.lease = lease;
-    hf_op_send(op, &op->txn.send);
+    hf_op_revoke_lease(op, lease);
 }
 
 static void open_answer(struct hf_op *op, struct hf_send *send)
@@ -109,11 +106,8 @@ enum { CLOSE_REVOKE, CLOSE_ABANDON };
 
 static void revoke_lease(struct hf_op *op)
 {
-    hf_store_request_clear(&op->txn.send.store);
-    op->txn.send.store.kind = HF_STORE_LEASE_REVOKE;
-    op->txn.send.store.lease = op->u.close.lease;
     op->state = CLOSE_REVOKE;
-    hf_op_send(op, &op->txn.send);
+    hf_op_revoke_lease(op, op->u.close.lease);
 }
 
 /*
@@ -167,7 +161,7 @@ static bool must_try_again(const struct hf_op *op,
     return op->request && op->request->in.close.unless_adopted &&
            (store->outcome == HF_OUTCOME_FAILED ||
             store->outcome == HF_OUTCOME_UNKNOWN) &&
-           store->error.code == HF_ERR_UNAVAILABLE &&
+           hf_err_is_outage(store->error.code) &&
            !hf_time_reached(op->u.close.give_up_at, op->core->now);
 }
 
