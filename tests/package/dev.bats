@@ -40,7 +40,7 @@ copy_dev() {
     [ "$status" = 1 ]
     run grep -E 'maven|valgrind|cppcheck|keycloak|kubernetes' asked servers
     [ "$status" = 1 ]
-    [ "$(grep etcd servers)" = 'tests/peers/etcd/build 3.6' ]
+    [ "$(grep etcd servers)" = 'tests/peers/etcd/build 3.6 3.7' ]
 }
 
 @test "check --release installs everything, and runs every suite" {
