@@ -16,6 +16,10 @@
 #define SLOW_POLL hf_span_ms(10000)
 /* How long a client that was sent away may take to ask the other arbiters. */
 #define ASKING_AROUND hf_span_ms(8000)
+/* How long a waiter that has found no faster arbiter stays. This is longer than
+ * ASKING_AROUND, so that the other slow arbiters have forgotten the waiter by
+ * then. They defer it again, and its request goes on here without a restart. */
+#define STAY hf_span_ms(9000)
 
 /* Two requests have the same name if the same client asks for the same grant.
  * Never 0. */
@@ -138,7 +142,8 @@ void acquire_give_up(struct dispatcher *dispatcher,
         set_timer(dispatcher, pending, PATIENCE);
         return;
     }
-    if (pending->stage != PENDING_GRANTED)
+    if (pending->stage == PENDING_SUBMITTED ||
+        pending->stage == PENDING_OPENING)
         pending_cancel(dispatcher, pending);
     abandon_own_session(dispatcher, pending);
     pending_free(dispatcher, pending);
@@ -165,20 +170,46 @@ static bool may_be_slow(const struct dispatcher *dispatcher,
            silence.ns < limit.ns;
 }
 
-/* If the store is out of reach, send the client to another arbiter. Its request
- * stays for a while, so that it keeps its place if it finds none. */
+/* Might another arbiter serve this client better? `why` is then the reason. The
+ * request must have an exchange. */
+static bool should_move(const struct dispatcher *dispatcher,
+                        const struct pending_request *pending,
+                        struct hf_error *why)
+{
+    struct hf_time now = dispatcher->context->now;
+
+    if (shard_check_contact(pending->shard, now, why))
+        return true;
+    return hf_time_reached(pending->stays_until, now) &&
+           shard_check_speed(pending->shard, why);
+}
+
+/* If the store is slow or out of reach, send the client to another arbiter. Its
+ * request stays for a while, so that it keeps its place if it finds none. */
 static bool send_away(struct dispatcher *dispatcher,
                       struct pending_request *pending)
 {
     struct hf_error error;
 
-    if (!pending->exchange ||
-        !shard_check_contact(pending->shard, dispatcher->context->now, &error))
+    if (!pending->exchange || !should_move(dispatcher, pending, &error))
         return false;
-    pending_refuse_unsettled(dispatcher, pending, &error);
+    if (pending->stage == PENDING_DEFERRED)
+        pending_refuse(dispatcher, pending, 0, &error);
+    else
+        pending_refuse_unsettled(dispatcher, pending, &error);
     pending->told_on = 0;
+    pending->was_sent_away = true;
     set_timer(dispatcher, pending, ASKING_AROUND);
     return true;
+}
+
+/* The client was sent away, and has come back: no other arbiter was better. */
+static void let_stay(const struct dispatcher *dispatcher,
+                     struct pending_request *pending)
+{
+    pending->was_sent_away = false;
+    if (hf_time_reached(pending->stays_until, dispatcher->context->now))
+        pending->stays_until = hf_time_add(dispatcher->context->now, STAY);
 }
 
 void acquire_timer(struct dispatcher *dispatcher,
@@ -268,6 +299,8 @@ static void resume(struct dispatcher *dispatcher,
         pending_free(dispatcher, pending);
         return;
     }
+    if (pending->was_sent_away)
+        let_stay(dispatcher, pending);
     if (!send_away(dispatcher, pending))
         begin_poll(dispatcher, pending, hf_wire_poll_span(pending->ttl_ms));
     pack(pending);
@@ -289,9 +322,16 @@ void acquire_begin(struct dispatcher *dispatcher,
     }
     name = name_of(dispatcher, request, grant);
     earlier = hf_table_find(&dispatcher->acquires, name);
-    if (earlier) {
+    if (earlier && earlier->stage != PENDING_DEFERRED) {
         resume(dispatcher, earlier, pending);
         return;
+    }
+    /* A client that does not wait asks a second arbiter by itself. */
+    if (!request->in.acquire.wait_ms)
+        pending->stays_until = HF_TIME_NEVER;
+    if (earlier) {
+        pending_free(dispatcher, earlier);
+        let_stay(dispatcher, pending);
     }
     if (shard_check_contact(pending->shard, dispatcher->context->now, &error)) {
         refuse(dispatcher, pending, &error);
@@ -304,6 +344,9 @@ void acquire_begin(struct dispatcher *dispatcher,
         return;
     }
     pending->name = name;
+    pending->stage = PENDING_DEFERRED;
+    if (send_away(dispatcher, pending))
+        return;
     if (request->session.id[0])
         submit_acquire(dispatcher, pending);
     else

@@ -24,7 +24,8 @@ struct dispatcher {
 enum pending_stage {
     PENDING_SUBMITTED, /* the service has the request */
     PENDING_OPENING,   /* it is opening a session for an ACQUIRE */
-    PENDING_GRANTED    /* an ACQUIRE whose answer nobody has got yet */
+    PENDING_GRANTED,   /* an ACQUIRE whose answer nobody has got yet */
+    PENDING_DEFERRED   /* an ACQUIRE that begins only if its client returns */
 };
 
 struct pending_request {
@@ -42,12 +43,15 @@ struct pending_request {
     enum pending_stage stage;
     bool has_own_session; /* the arbiter has opened `opened` for it */
     bool was_reopened;    /* the first one was of an epoch that had ended */
+    bool was_sent_away;   /* and its client has not asked again since */
     struct hf_session_ref opened;
     int64_t ttl_ms;              /* of that session */
     struct hf_acquire_in *asked; /* while the request is a SESSION_OPEN */
     struct hf_timer timer;       /* to end the long poll, or to give up */
     uint64_t told_on;            /* the connection of its last 202 */
     struct hf_time told_at;
+    /* Before this time, the client is not sent away because etcd is slow. */
+    struct hf_time stays_until;
 };
 
 static inline struct pending_request *pending_of(struct hf_request *request)

@@ -7,6 +7,9 @@
 #define EVERY hf_span_ms(2000)
 /* A store that has not answered for this long is away. */
 #define PATIENCE hf_span_ms(5000)
+/* A store that needs this long for an answer is slow. A grant takes up to four
+ * answers. */
+#define SLOW hf_span_ms(2500)
 
 struct probe {
     const struct arbiter_context *context;
@@ -17,6 +20,7 @@ struct probe {
     struct hf_request request;
     bool is_asked; /* the service has the request */
     struct hf_time asked_at;
+    bool was_slow; /* the last answer */
     struct hf_time next_at;
     uint64_t uncounted; /* rounds since holds and waiters were counted */
     uint64_t unlisted;  /* rounds since the expected jobs were read */
@@ -123,12 +127,21 @@ static void note_map(struct probe *probe, const struct hf_map_record *record)
     probe->report.is_settled = !mismatch.code && hf_map_is_empty(&record->next);
 }
 
+/* Has the current question been open for that long? */
+static bool is_open_for(const struct probe *probe, struct hf_span span)
+{
+    return probe->is_asked &&
+           hf_time_reached(hf_time_add(probe->asked_at, span),
+                           probe->context->now);
+}
+
 bool probe_take_answer(struct probe *probe, const struct hf_request *request)
 {
     struct hf_error trouble = {.code = HF_ERR_OK};
 
     if (request != &probe->request)
         return false;
+    probe->was_slow = is_open_for(probe, SLOW);
     if (request->kind == HF_REQUEST_MAP_SHOW && request->out.maps.count) {
         note_map(probe, &request->out.maps.items->record);
         hf_request_clear(&probe->request);
@@ -185,16 +198,14 @@ bool probe_take_answer(struct probe *probe, const struct hf_request *request)
     return true;
 }
 
-static bool is_overdue(const struct probe *probe)
+bool probe_is_slow(const struct probe *probe)
 {
-    return probe->is_asked &&
-           hf_time_reached(hf_time_add(probe->asked_at, PATIENCE),
-                           probe->context->now);
+    return probe->was_slow || is_open_for(probe, SLOW);
 }
 
 bool probe_is_unanswered(const struct probe *probe)
 {
-    return is_overdue(probe) ||
+    return is_open_for(probe, PATIENCE) ||
            probe->report.trouble.code == HF_ERR_UNAVAILABLE;
 }
 
@@ -206,7 +217,7 @@ enum hf_err probe_check(const struct probe *probe, bool for_grants,
 
     if (probe->context->is_draining)
         (void)hf_error_set(why, HF_ERR_UNAVAILABLE, "the arbiter is stopping");
-    else if (is_overdue(probe))
+    else if (is_open_for(probe, PATIENCE))
         (void)hf_error_set(why, HF_ERR_UNAVAILABLE,
                            "the store does not answer");
     else if (!probe->report.has_answer)

@@ -48,6 +48,8 @@ bool probe_take_answer(struct probe *probe, const struct hf_request *request);
 
 /* The probe owns the report, and updates it in place. */
 const struct probe_report *probe_report(const struct probe *probe);
+/* Does the store need seconds for an answer? */
+bool probe_is_slow(const struct probe *probe);
 /* Has its question been open for seconds, or has the last one got no answer? */
 bool probe_is_unanswered(const struct probe *probe);
 /* Can the shard renew sessions, and with `for_grants` also grant keys? Errors,

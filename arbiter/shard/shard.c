@@ -125,3 +125,13 @@ enum hf_err shard_check_contact(const struct shard *shard, struct hf_time now,
                         shard->label, trouble->code ? ": " : "",
                         trouble->code ? trouble->text : "");
 }
+
+enum hf_err shard_check_speed(const struct shard *shard, struct hf_error *error)
+{
+    if (!shard_traits(shard)->is_connected || !probe_is_slow(shard->probe))
+        return HF_ERR_OK;
+    return hf_error_set(error, HF_ERR_SUSPENDED,
+                        "%setcd is slow to answer this arbiter; ask another "
+                        "one, or ask again to wait here",
+                        shard->label);
+}

@@ -68,8 +68,12 @@ const struct hf_store_traits *shard_traits(const struct shard *shard);
 bool shard_is_connected(const struct shard *shard);
 /* Has the store been out of reach for some seconds? Then the arbiter does not
  * answer for the store: its clients must ask another arbiter. Errors:
- * UNAVAILABLE. */
+ * UNAVAILABLE; NOSPACE or SUSPENDED if etcd answers but may not be used. */
 enum hf_err shard_check_contact(const struct shard *shard, struct hf_time now,
                                 struct hf_error *error);
+/* Does etcd answer so slowly that a waiter would be better off at another
+ * arbiter? Errors: SUSPENDED. */
+enum hf_err shard_check_speed(const struct shard *shard,
+                              struct hf_error *error);
 
 #endif

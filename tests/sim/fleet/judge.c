@@ -20,9 +20,6 @@
 /* A waiter has this long to notice that its arbiter is useless, and to get a
  * free key from another one. */
 #define WAIT_LIMIT (12 * SECOND)
-/* An arbiter keeps its waiters as long as etcd answers within 5 s, and a grant
- * takes up to four answers. */
-#define WAIT_LIMIT_SLOW (25 * SECOND)
 /* While there is no fault at all. */
 #define WAIT_LIMIT_FLAWLESS (3 * SECOND)
 /* Until an arbiter sees that a client has died, if the network has no flaw. */
@@ -67,7 +64,6 @@ static int64_t blocked_until(const struct line *line)
 
 void judge_disturbance(void)
 {
-
     for (size_t i = 0; i < fleet.plan.line_count; i++) {
         struct line *line = &lines[i];
 
@@ -164,9 +160,8 @@ void judge_refused(const struct run *run, const struct hf_error *error)
 
 static int64_t wait_limit(const struct run *run)
 {
-    if (paths_flawless_since() <= run->asked_at)
-        return WAIT_LIMIT_FLAWLESS;
-    return paths_was_slow_since(run->asked_at) ? WAIT_LIMIT_SLOW : WAIT_LIMIT;
+    return paths_flawless_since() <= run->asked_at ? WAIT_LIMIT_FLAWLESS
+                                                   : WAIT_LIMIT;
 }
 
 /* The times in which the key is free add up, so that others cannot hide the

@@ -15,7 +15,6 @@
 static int64_t server_bad_at[SERVERS_MAX];
 static int64_t link_bad_at[HOSTS_MAX][SERVERS_MAX];
 static int64_t flaw_seen_at;
-static int64_t slowness_seen_at = -1;
 static bool is_connected[SERVERS_MAX];
 
 static struct {
@@ -66,8 +65,6 @@ static void sample_links(void)
 
             if (link->cuts || link->refusals || link->delay)
                 flaw_seen_at = world.now;
-            if (link->delay > DELAY_MAX)
-                slowness_seen_at = world.now;
         }
     }
 }
@@ -161,11 +158,6 @@ int64_t paths_promised_since(const struct host *host, enum licence licence)
         return NEVER;
     return MAX(paths_reachable_since(host),
                licences[licence].ended_at + RECOVER);
-}
-
-bool paths_was_slow_since(int64_t since)
-{
-    return slowness_seen_at >= since;
 }
 
 bool paths_has_working_server(void)

@@ -34,8 +34,6 @@ int64_t paths_reachable_since(const struct host *host);
 int64_t paths_promised_since(const struct host *host, enum licence licence);
 /* Since when nothing at all has been wrong with links, servers and disks. */
 int64_t paths_flawless_since(void);
-/* Has some link worked since then, but too slowly to count as healthy? */
-bool paths_was_slow_since(int64_t since);
 /* Is some arbiter connected to all clusters, with nothing in the way of its
  * work? */
 bool paths_has_working_server(void);
