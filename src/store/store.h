@@ -239,7 +239,9 @@ struct hf_branch {
 /* One executed put, or one key that a delete removed. */
 struct hf_change {
     bool is_delete;
-    bool by_lease; /* deleted because its lease lapsed or was revoked */
+    /* Deleted because its lease lapsed or was revoked. A store need not report
+     * that for a lease that was granted with `is_fixed`. */
+    bool by_lease;
     uint64_t revision;
     /* The wall clock at the commit, as the client that wrote it read it; 0: the
      * store does not know. It may jump, unlike revisions. */

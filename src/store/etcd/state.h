@@ -85,6 +85,7 @@ struct hf_etcd {
     uint64_t name;              /* random, for each handle */
     struct hf_timers timers[2]; /* of leases, by `is_fixed` */
     uint64_t versions;          /* the last lease_version; 1 is reserved */
+    bool is_turn_of_fixed;      /* which of the two is looked at next */
     bool has_timers_out;
     bool is_leaving;         /* it hands its leases over, and adopts none */
     unsigned int hand_overs; /* pages on their way */

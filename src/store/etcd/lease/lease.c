@@ -385,6 +385,7 @@ void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
         task = hf_task_new(etcd, HF_TASK_REVOKE, path);
     if (!task)
         return; /* the next sweep will find the keys */
+    task->lease = lease;
     task->is_chore = is_chore;
     etcd->revokes += is_chore;
     hf__lease_revoke_request__init(&revoke);
@@ -419,5 +420,6 @@ void hf_etcd_revoke_answer(struct hf_etcd *etcd, struct hf_task *task)
         hf_task_fail(etcd, task, call);
         return;
     }
+    hf_etcd_lease_drop(etcd, task->lease);
     hf_task_refuse(etcd, task, HF_REFUSED_NOT);
 }

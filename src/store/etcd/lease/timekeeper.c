@@ -26,6 +26,9 @@ enum { RECORD_VERSION = 2, RECORD_SIZE = 128 };
 enum { HAND_OVER_PAGES_MAX = 50 };
 
 #define RETRY_AFTER hf_span_ms(1000)
+/* Every handle times a fixed lease. Those that have not granted it end it this
+ * much later, so that etcd usually gets only one request. */
+#define FIXED_STAGGER hf_span_ms(500)
 
 /* ---- the record ---------------------------------------------------------- */
 
@@ -170,7 +173,10 @@ struct hf_etcd_lease *hf_etcd_lease_seen(struct hf_etcd *etcd,
             hf_time_min(ends_by,
                         end_of(etcd->sys->steady(etcd->sys), record.left_ms)));
     else if (lease->is_fixed)
-        hf_etcd_restart_timer(etcd, lease);
+        hf_etcd_set_timer(
+            etcd, lease,
+            hf_time_add(end_of(etcd->sys->steady(etcd->sys), lease->ttl_ms),
+                        lease->is_own ? hf_span_ms(0) : FIXED_STAGGER));
     else
         look_later(etcd, lease); /* by then it should have a timekeeper */
     return lease;
@@ -219,8 +225,16 @@ static bool take_timer(struct hf_etcd *etcd, struct hf_etcd_lease *lease)
         hf_etcd_lease_drop(etcd, lease->id);
         return false;
     }
-    if (lease->kept || lease->is_fixed ||
-        lease->has_remainder) { /* Rule 4: first stop being its timekeeper. */
+    /* No renewal can race with the end of a fixed lease. So its record need not
+     * be deleted first, and goes with its keys in one revision. */
+    if (lease->is_fixed) {
+        lease->has_lapsed = true;
+        look_later(etcd, lease); /* in case that fails */
+        hf_etcd_revoke_send(etcd, lease->id, NULL);
+        return false;
+    }
+    if (lease->kept || lease->has_remainder) {
+        /* Rule 4: first stop being its timekeeper. */
         lease->has_lapsed = true;
         lease->kept = 0;
     } else if (lease->keeper && !lease->keeper->is_dead) {
@@ -259,8 +273,11 @@ static struct hf_time next_timer(const struct hf_etcd *etcd)
 
 /* Sessions and fixed leases take turns, so that very many of one kind do not
  * hold up the other. */
-static struct hf_timer *ring(struct hf_etcd *etcd, bool is_fixed)
+static struct hf_timer *ring(struct hf_etcd *etcd)
 {
+    bool is_fixed = etcd->is_turn_of_fixed;
+
+    etcd->is_turn_of_fixed = !is_fixed;
     if (!hf_time_reached(hf_timers_next(&etcd->timers[is_fixed]), etcd->now))
         is_fixed = !is_fixed;
     return hf_timers_ring(&etcd->timers[is_fixed], etcd->now, UINT64_MAX);
@@ -289,8 +306,7 @@ struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
         return hf_time_add(etcd->now, RETRY_AFTER);
     }
     while (task->use_count < HF_ETCD_TOGETHER_MAX &&
-           etcd->revokes <= HF_ETCD_REVOKES_MAX &&
-           (timer = ring(etcd, task->use_count % 2))) {
+           etcd->revokes <= HF_ETCD_REVOKES_MAX && (timer = ring(etcd))) {
         struct hf_etcd_lease *lease = (struct hf_etcd_lease *)timer;
 
         if (!take_timer(etcd, lease))

@@ -112,8 +112,9 @@ static bool can_close(const struct hf_etcd *etcd, const struct hf_task *task,
                       const struct side *side,
                       const struct hf_etcd_lease *lease)
 {
-    if (!lease || !lease->has_record || lease->is_spoilt || lease->flights ||
-        find_use(task, lease->id))
+    /* Any handle may revoke what backs a fixed lease, however late. */
+    if (!lease || !lease->has_record || lease->is_fixed || lease->is_spoilt ||
+        lease->flights || find_use(task, lease->id))
         return false;
     for (size_t i = 0; i < HF_ETCD_KEYS_KNOWN; i++) {
         if (lease->keys[i] && !removes(etcd, side, lease->keys[i]))
