@@ -167,8 +167,8 @@ const struct identity_limit *usage_check(const struct usage *usage,
          (kind == HF_REQUEST_ACQUIRE && !request->session.id[0])))
         return &usage->limits[USAGE_SESSIONS];
     if (is_full[USAGE_RECORDS] &&
-        (kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_MIN_HOLD ||
-         kind == HF_REQUEST_FORCE || kind == HF_REQUEST_WITHDRAW))
+        (kind == HF_REQUEST_ACQUIRE || kind == HF_REQUEST_FORCE ||
+         kind == HF_REQUEST_WITHDRAW))
         return &usage->limits[USAGE_RECORDS];
     if (!is_full[USAGE_RESULTS] || !result_weight(request) ||
         hf_table_find(&usage->charges, record_id(usage, account, request)))
@@ -183,6 +183,17 @@ static void add_holds(struct charge *session, int change, struct hf_time now)
     set_amount(session, USAGE_RECORDS,
                session->amounts[USAGE_RECORDS] + (uint64_t)change);
     session->settled_at = hf_time_add(now, hf_span_ms(LAG_MS));
+}
+
+/* Such a record has a new lease, even if its key has had one before. It counts
+ * until the store has ended it, which may be later than `ms` from now. */
+static void add_fixed_lease(struct usage *usage, struct usage_account *account,
+                            hf_lease_id lease, int64_t ms)
+{
+    if (lease)
+        set_amount(extend(usage, account, account->id + lease,
+                          usage->context->now, ms),
+                   USAGE_RECORDS, 1);
 }
 
 void usage_note(struct usage *usage, struct usage_account *account,
@@ -210,6 +221,8 @@ void usage_note(struct usage *usage, struct usage_account *account,
         if (!session)
             session = extend(usage, account, id, now, UNKNOWN_TTL_MS);
         add_holds(session, !request->out.acquire.is_repeat, now);
+        add_fixed_lease(usage, account, request->fixed_lease,
+                        request->out.acquire.hold_min_ms);
         break;
     case HF_REQUEST_RELEASE:
         add_holds(session, -1, now);
@@ -217,17 +230,8 @@ void usage_note(struct usage *usage, struct usage_account *account,
     case HF_REQUEST_SESSION_CLOSE:
         drop(usage, session);
         return;
-    /* Each of these three has a new lease, even for the same key. Minimum holds
-     * can run out faster than the store ends them. */
-    case HF_REQUEST_MIN_HOLD:
-        set_amount(extend(usage, account, account->id + request->fixed_lease,
-                          now, request->in.hold.keep_ms),
-                   USAGE_RECORDS, 1);
-        return;
     case HF_REQUEST_WITHDRAW:
-        set_amount(extend(usage, account, account->id + request->fixed_lease,
-                          now, HF_WITHDRAWN_MS),
-                   USAGE_RECORDS, 1);
+        add_fixed_lease(usage, account, request->fixed_lease, HF_WITHDRAWN_MS);
         return;
     case HF_REQUEST_FORCE:
         set_amount(

@@ -72,6 +72,16 @@ static void close_own_session(struct dispatcher *dispatcher,
     pending->has_own_session = false;
 }
 
+/* The session may have the key, but the client's job has not started. */
+static void take_back(struct dispatcher *dispatcher,
+                      struct pending_request *pending, bool unless_adopted)
+{
+    if (pending->has_own_session)
+        pending_take_back(dispatcher, pending, &pending->opened,
+                          unless_adopted);
+    pending->has_own_session = false;
+}
+
 /*
  * The session that was opened here may have the key, and the client was not
  * told. It may have asked another arbiter of the cluster, which found the grant
@@ -81,10 +91,7 @@ static void close_own_session(struct dispatcher *dispatcher,
 static void abandon_own_session(struct dispatcher *dispatcher,
                                 struct pending_request *pending)
 {
-    if (!dispatcher->context->is_on_etcd)
-        close_own_session(dispatcher, pending);
-    else if (pending->has_own_session)
-        pending_close_unless_adopted(dispatcher, pending, &pending->opened);
+    take_back(dispatcher, pending, dispatcher->context->is_on_etcd);
 }
 
 /* ---- long polls ---------------------------------------------------------- */
@@ -353,6 +360,19 @@ void acquire_begin(struct dispatcher *dispatcher,
         open_session(dispatcher, pending);
 }
 
+/* The client has given up before it has heard of its grant. */
+static void release_grant(struct dispatcher *dispatcher,
+                          struct pending_request *pending)
+{
+    const struct hf_request *request = pending->box.request;
+
+    pending_submit_for(dispatcher, pending, HF_REQUEST_RELEASE,
+                       &request->session);
+    if (request->out.acquire.hold_min_ms)
+        pending_submit_for(dispatcher, pending, HF_REQUEST_END_MIN_HOLD,
+                           &request->session);
+}
+
 void acquire_withdraw(struct dispatcher *dispatcher,
                       struct pending_request *pending)
 {
@@ -369,9 +389,8 @@ void acquire_withdraw(struct dispatcher *dispatcher,
         if (waiting->exchange)
             reply_still_waiting(dispatcher, waiting);
         if (waiting->stage == PENDING_GRANTED)
-            pending_submit_for(dispatcher, waiting, HF_REQUEST_RELEASE,
-                               &waiting->box.request->session);
-        close_own_session(dispatcher, waiting);
+            release_grant(dispatcher, waiting);
+        take_back(dispatcher, waiting, false);
         acquire_give_up(dispatcher, waiting);
     }
     request->answer = HF_ANSWER_DONE;

@@ -108,8 +108,9 @@ static struct pending_request *new_for(struct dispatcher *dispatcher,
     request->caller.uid = asked->caller.uid;
     request->session = *session;
     memcpy(request->secret, asked->secret, sizeof(request->secret));
-    if (kind == HF_REQUEST_RELEASE) {
+    if (kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_END_MIN_HOLD)
         memcpy(request->key, asked->key, sizeof(request->key));
+    if (kind == HF_REQUEST_RELEASE) {
         memcpy(request->in.hold.grant, asked->out.acquire.grant,
                sizeof(request->in.hold.grant));
         request->in.hold.mode = asked->in.acquire.mode;
@@ -128,16 +129,22 @@ void pending_submit_for(struct dispatcher *dispatcher,
         pending_submit(dispatcher, pending);
 }
 
-void pending_close_unless_adopted(struct dispatcher *dispatcher,
-                                  struct pending_request *from,
-                                  const struct hf_session_ref *session)
+void pending_take_back(struct dispatcher *dispatcher,
+                       struct pending_request *from,
+                       const struct hf_session_ref *session,
+                       bool unless_adopted)
 {
+    const struct hf_request *acquire = from->box.request;
     struct pending_request *pending =
         new_for(dispatcher, from, HF_REQUEST_SESSION_CLOSE, session);
+    struct hf_request *close;
 
     if (!pending)
         return;
-    pending->box.request->in.close.unless_adopted = true;
+    close = pending->box.request;
+    memcpy(close->key, acquire->key, sizeof(close->key));
+    close->in.close.unless_adopted = unless_adopted;
+    close->in.close.ends_min_hold = acquire->in.acquire.holder.min_hold.ms != 0;
     pending_submit(dispatcher, pending);
 }
 

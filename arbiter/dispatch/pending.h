@@ -76,20 +76,22 @@ void pending_submit(struct dispatcher *dispatcher,
 void pending_cancel(struct dispatcher *dispatcher,
                     struct pending_request *pending);
 /*
- * Submit a RENEW or a SESSION_CLOSE of `session`, or a RELEASE of what `from`
- * was granted, in the name of the client of `from`. Nobody waits for the
- * answer. The new request takes over the ticket of `from`. Without memory
- * nothing is submitted, and the lease ends by itself.
+ * Submit a RENEW, SESSION_CLOSE or END_MIN_HOLD of `session`, or a RELEASE of
+ * what `from` was granted, in the name of the client of `from`. Nobody waits
+ * for the answer. The new request takes over the ticket of `from`. Without
+ * memory nothing is submitted, and the lease ends by itself.
  */
 void pending_submit_for(struct dispatcher *dispatcher,
                         struct pending_request *from, enum hf_request_kind kind,
                         const struct hf_session_ref *session);
 
-/* The same for a SESSION_CLOSE that leaves the session alone if another arbiter
- * has given it to the client. */
-void pending_close_unless_adopted(struct dispatcher *dispatcher,
-                                  struct pending_request *from,
-                                  const struct hf_session_ref *session);
+/* The same for a SESSION_CLOSE that takes back what the ACQUIRE `from` may have
+ * got, with its minimum hold. With `unless_adopted` it leaves the session alone
+ * if another arbiter has given it to the client. */
+void pending_take_back(struct dispatcher *dispatcher,
+                       struct pending_request *from,
+                       const struct hf_session_ref *session,
+                       bool unless_adopted);
 
 /* Send the answer that the request contains, or an error. Afterwards the
  * request has no exchange. A `status` of 0 stands for the usual one. */

@@ -32,8 +32,7 @@ static uint32_t claimed_uid(const struct hf_request *request)
     if (request->kind == HF_REQUEST_ACQUIRE ||
         request->kind == HF_REQUEST_NOT_STARTED)
         return request->in.acquire.holder.uid;
-    return request->kind == HF_REQUEST_MIN_HOLD ? request->in.hold.holder.uid
-                                                : 0;
+    return 0;
 }
 
 static enum hf_err check_class(const struct hf_classes *classes,

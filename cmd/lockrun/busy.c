@@ -22,6 +22,13 @@ static const char *const relations[] = {
     [HF_MIN_HOLD] = "is blocked by --hold-min of",
 };
 
+static const char *relation_of(const struct hf_hold_info *info)
+{
+    if (info->kind == HF_MIN_HOLD && info->who.min_hold.is_window)
+        return "has just been run by";
+    return relations[info->kind];
+}
+
 #define NS_PER_S INT64_C(1000000000)
 /* The wall clock counts as set when the date and the age differ by more than
  * this. An answer may be a moment old. */
@@ -61,7 +68,7 @@ void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
     const struct hf_holder *who = &info->who;
     uint64_t own = busy_pid_namespace();
 
-    (void)hf_buf_printf(to, "%s %s (pid %" PRIu32, relations[info->kind],
+    (void)hf_buf_printf(to, "%s %s (pid %" PRIu32, relation_of(info),
                         who->program[0] ? who->program : "a program", who->pid);
     if (who->pid_namespace && own && who->pid_namespace != own)
         (void)hf_buf_add_str(to, " in another pid namespace");

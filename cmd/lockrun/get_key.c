@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <string.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "client/refusals.h"
 #include "cmd/lockrun/busy.h"
@@ -162,6 +163,9 @@ static int tell_busy(struct run *run)
     uint64_t waiting = busy->out.acquire.blockers.waiting;
     struct hf_hold_info outer;
     struct hf_buf text = HF_BUF_INIT(HF_KEY_SIZE + BUSY_BYTES_MAX);
+    bool is_duplicate = busy->out.acquire.is_duplicate;
+    /* Cron would mail it, from all hosts but one. */
+    bool is_silent = options->skips || (is_duplicate && !isatty(STDERR_FILENO));
     const char *what;
 
     if (nested_find(run, &outer))
@@ -169,12 +173,12 @@ static int tell_busy(struct run *run)
     if (!has_waited(run))
         hf_count_refusal(run->transport, run->key);
     run->cause = hf_err_name(HF_ERR_BUSY);
-    run->was_refused = true;
+    run->was_refused = !is_duplicate;
     if (run->slots.why_busy)
         (void)hf_buf_printf(&text, "%s: ", run->slots.why_busy);
     (void)hf_buf_printf(&text, "%s ", run->key);
-    if (holder && (!options->skips || options->on_busy ||
-                   options->log.index != LOG_TO_NONE)) {
+    if (holder &&
+        (!is_silent || options->on_busy || options->log.index != LOG_TO_NONE)) {
         busy_look(&run->store, run->key, run->sys, holder);
         busy_describe(holder, run->sys, &text);
     } else {
@@ -192,7 +196,7 @@ static int tell_busy(struct run *run)
 
     what = text.data ? text.data : run->key;
     run_set_reason(run, what);
-    if (options->skips)
+    if (is_silent)
         say_step(&run->say, "%s is taken", run->key);
     else
         say(&run->say, "%s; nothing was run; for details: lockctl%s%s show %s",

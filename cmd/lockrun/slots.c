@@ -165,8 +165,7 @@ static int64_t ttl_of_turn(const struct run *run)
 static void send_request(struct run *run, struct turn *turn,
                          const char *why_busy)
 {
-    struct hf_session_want want = {.is_turn = turn != NULL,
-                                   .digest = run->rules.digest};
+    struct hf_session_want want = {.digest = run->rules.digest};
 
     memcpy(want.key, run->key, sizeof(want.key));
     if (turn)

@@ -12,7 +12,10 @@
     .ttl_max_ms = 600000, .wait_max_ms = INT64_C(86400000), .shared = true,    \
     .key = "local/" word "/{command path}"
 
-const struct hf_class hf_class_batch = {BUILT_IN("batch"), .fleet = true};
+/* The window is half of cron's shortest period. That leaves as much room for a
+ * host that is late as for one that is early the next time. */
+const struct hf_class hf_class_batch = {BUILT_IN("batch"), .fleet = true,
+                                        .duplicate_window_ms = 30000};
 const struct hf_class hf_class_default = {BUILT_IN("default")};
 const struct hf_class *const hf_classes_built_in[] = {&hf_class_batch,
                                                       &hf_class_default, NULL};
@@ -86,9 +89,8 @@ uint32_t hf_class_naming(const struct hf_class *class)
 uint32_t hf_class_digest(const struct hf_class *class)
 {
     char text[64];
-    int size =
-        snprintf(text, sizeof(text), "%" PRIu32 " %" PRId64 " %d",
-                 hf_class_naming(class), class->hold_min_ms, class->fails_open);
+    int size = snprintf(text, sizeof(text), "%" PRIu32 " %d",
+                        hf_class_naming(class), class->fails_open);
 
     return (uint32_t)hf_fnv(HF_FNV_START, text, (size_t)size) | UINT32_C(1)
                                                                     << 31;

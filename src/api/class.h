@@ -46,8 +46,9 @@ struct hf_class {
     int64_t ttl_max_ms;
     int64_t wait_default_ms;
     int64_t wait_max_ms;
-    int64_t hold_max_ms; /* 0: no limit */
-    int64_t hold_min_ms; /* of exclusive holds; 0: none */
+    int64_t hold_max_ms;         /* 0: no limit */
+    int64_t hold_min_ms;         /* of exclusive holds; 0: none */
+    int64_t duplicate_window_ms; /* see core/min_hold.h; 0: none */
     int64_t slots;     /* 0: none; otherwise it locks only slots (api/key.h) */
     bool one_per_host; /* a host gets only one slot of a key */
     bool entity;       /* tier: it may lock only keys of the entity tier */
@@ -68,8 +69,8 @@ struct hf_class {
     uint32_t digest;
 };
 
-/* The built-in classes differ only in scope: `default`, which applies if no
- * class is named, has host, and `batch` has fleet. */
+/* The built-in classes. `default` applies if no class is named. `batch` differs
+ * from it in that it has the scope fleet and a duplicate window. */
 extern const struct hf_class hf_class_default;
 extern const struct hf_class hf_class_batch;
 extern const struct hf_class *const hf_classes_built_in[]; /* by name; NULL */

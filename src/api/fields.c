@@ -27,6 +27,8 @@ static const char *const error_names[] = {
         HF_FIELD_AS("key", type, at key, TEXT, ALWAYS),                        \
         HF_FIELD_AS("token", type, at token, DECIMAL, OPTIONAL),               \
         HF_FIELD_AS("kept_token", type, at who.kept_token, DECIMAL, OPTIONAL), \
+        HF_FIELD_AS("duplicate_window", type, at who.min_hold.is_window, BOOL, \
+                    OPTIONAL),                                                 \
         HF_FIELD_NAMES_AS("mode", type, at who.mode, ALWAYS, hf_mode_names),   \
         HF_FIELD_AS("class", type, at who.class_name, TEXT, OPTIONAL),         \
         HF_FIELD_AS("identity", type, at who.identity, TEXT, OPTIONAL),        \
@@ -127,7 +129,7 @@ const struct hf_field hf_wire_problem_fields[] = {
 static const struct hf_field nothing[] = {HF_FIELD_END};
 #define DESCRIBE_in nothing
 #define SESSION_CLOSE_out nothing
-#define MIN_HOLD_out nothing
+#define END_MIN_HOLD_out nothing
 #define WITHDRAW_out nothing
 #define MAP_SHOW_in SHOW_in
 #define SHOW_out LIST_out
@@ -147,6 +149,7 @@ static const struct hf_field DESCRIBE_out[] = {
     MEMBER("wait_max_ms", out.rules.wait_max_ms, I64, OPTIONAL),
     MEMBER("hold_max_ms", out.rules.hold_max_ms, I64, OPTIONAL),
     MEMBER("hold_min_ms", out.rules.hold_min_ms, I64, OPTIONAL),
+    MEMBER("duplicate_window_ms", out.rules.duplicate_window_ms, I64, OPTIONAL),
     MEMBER("slots", out.rules.slots, I64, OPTIONAL),
     MEMBER("one_per_host", out.rules.one_per_host, BOOL, OPTIONAL),
     MEMBER("shared", out.rules.shared, BOOL, OPTIONAL),
@@ -232,6 +235,8 @@ static const struct hf_field ACQUIRE_in[] = {
     MEMBER("wait_ms", in.acquire.wait_ms, I64, OPTIONAL),
     MEMBER("grant", in.acquire.grant, HEX, OPTIONAL),
     MEMBER("digest", in.acquire.digest, U32, OPTIONAL),
+    MEMBER("hold_min_ms", in.acquire.hold_min_ms, I64, OPTIONAL),
+    MEMBER("owner_id", in.acquire.owner_id, HEX, OPTIONAL),
     WHO(struct hf_request, in.acquire.holder.),
     HF_FIELD_END,
 };
@@ -241,6 +246,8 @@ static const struct hf_field ACQUIRE_out[] = {
     SESSION,
     TTL(out.acquire),
     UNSURE,
+    MEMBER("hold_min_ms", out.acquire.hold_min_ms, I64, OPTIONAL),
+    MEMBER("duplicate", out.acquire.is_duplicate, BOOL, OPTIONAL),
     MEMBER("waited", out.acquire.waited, BOOL, OPTIONAL),
     MEMBER("place", out.acquire.position, U64, OPTIONAL),
     WAITING(out.acquire.blockers),
@@ -248,13 +255,11 @@ static const struct hf_field ACQUIRE_out[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
-static const struct hf_field MIN_HOLD_in[] = {
+static const struct hf_field END_MIN_HOLD_in[] = {
     SECRET,
-    CLASS,
     SESSION,
-    HOLD,
-    MEMBER("keep_ms", in.hold.keep_ms, I64, ALWAYS),
-    WHO(struct hf_request, in.hold.holder.),
+    MEMBER("token", in.hold.token, DECIMAL, OPTIONAL),
+    MEMBER("owner_id", in.hold.owner_id, HEX, OPTIONAL),
     HF_FIELD_END,
 };
 

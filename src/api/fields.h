@@ -43,6 +43,7 @@ extern const struct hf_field hf_wire_problem_fields[];
         HF_CLASS_MEMBER("wait_max_ms", wait_max_ms, I64),                      \
         HF_CLASS_MEMBER("hold_max_ms", hold_max_ms, I64),                      \
         HF_CLASS_MEMBER("hold_min_ms", hold_min_ms, I64),                      \
+        HF_CLASS_MEMBER("duplicate_window_ms", duplicate_window_ms, I64),      \
         HF_CLASS_MEMBER("slots", slots, I64),                                  \
         HF_CLASS_MEMBER("one_per_host", one_per_host, BOOL),                   \
         HF_CLASS_MEMBER("entity", entity, BOOL),                               \

@@ -226,6 +226,8 @@ static void add_responses(struct hf_json *json, enum hf_request_kind kind)
     }
     if (kind == HF_REQUEST_RELEASE)
         add_response(json, "412", "somebody else holds the key", type, out);
+    if (kind == HF_REQUEST_END_MIN_HOLD)
+        add_response(json, "412", "there is no such minimum hold", type, out);
     add_response(json, "default", "refused or failed; detail says why",
                  "application/problem+json", hf_wire_problem_fields);
     hf_json_object_end(json);

@@ -97,6 +97,7 @@ enum {
     HF_NOTE_SIZE = 201,
     HF_IDENTITY_SIZE = 256,
     HF_SECRET_SIZE = 16,
+    HF_OWNER_ID_SIZE = 16, /* client/owner_id.h */
     HF_PERSON_SIZE = 65,
     HF_FORCE_ID_SIZE = 9, /* 8 hex, NUL */
     HF_FORCE_DIGITS_SIZE = 7,
@@ -122,7 +123,18 @@ struct hf_session_ref {
     bool was_unsure;
 };
 
-/* The record of a hold, a share or a waiter. */
+/* The minimum hold that comes with a grant (core/min_hold.h). The service sets
+ * all members. */
+struct hf_min_hold {
+    int64_t ms;     /* 0: there is none */
+    uint64_t owner; /* a keyed hash of identity and owner id; 0: nobody */
+    bool is_window; /* a duplicate window, which binds only other owners */
+    /* An earlier run of the owner relies on this window too, so it stays even
+     * if its own job does not start. */
+    bool replaces_window;
+};
+
+/* The record of a hold, a share, a waiter or a minimum hold. */
 struct hf_holder {
     uint32_t version; /* 1 */
     uint8_t grant[HF_GRANT_ID_SIZE];
@@ -143,15 +155,15 @@ struct hf_holder {
      * age in struct hf_hold_info. */
     int64_t since_wall_ms;
     int64_t since_steady_ms; /* private to core/age.c */
-    uint64_t kept_token;     /* of a minimum hold: that of the hold before it */
+    struct hf_min_hold min_hold;
+    uint64_t kept_token; /* of a minimum hold: the token of its grant */
 };
 
 /* Where it runs, for people: the identity of a client on the network, such as
  * "cert:web1"; otherwise the name of its host. Points into `who`. */
 const char *hf_holder_where(const struct hf_holder *who);
 
-/* HF_MIN_HOLD: nobody else may get the key until this record's lease expires
- * (--hold-min). */
+/* HF_MIN_HOLD: the key stays taken until the lease of this record expires. */
 enum hf_hold_kind { HF_HOLD, HF_SHARE, HF_WAITER, HF_MIN_HOLD };
 
 /* How a job ended, as its client says when it releases the key. */
@@ -339,7 +351,12 @@ struct hf_open_out {
 };
 
 struct hf_close_in {
-    bool unless_adopted; /* see core/op_session.c; not on the wire */
+    /* Neither is on the wire. */
+    bool unless_adopted; /* see core/op_session.c */
+    bool ends_min_hold;  /* the arbiter then ends that of `key` */
+};
+struct hf_close_out {
+    bool was_adopted; /* or may have been; with `unless_adopted` only */
 };
 
 struct hf_job_in {
@@ -368,6 +385,10 @@ struct hf_acquire_in {
     uint8_t grant[HF_GRANT_ID_SIZE];
     /* The client sets host, pid, pid_namespace, program and note. */
     struct hf_holder holder;
+    /* The minimum hold of an exclusive hold: 0, or 1 s to 24 h. The class may
+     * raise it. */
+    int64_t hold_min_ms;
+    uint8_t owner_id[HF_OWNER_ID_SIZE]; /* all zeros: none */
     /* Unless 0: `digest` of the rules that the client has read. If they have
      * changed, the request fails with OUTDATED. */
     uint32_t digest;
@@ -385,19 +406,22 @@ struct hf_acquire_out {
     uint64_t token;
     /* The id in the record. A shared service does not use that of the input. */
     uint8_t grant[HF_GRANT_ID_SIZE];
-    int64_t ttl_ms; /* of the session, if the arbiter has opened it */
-    bool waited;    /* it was granted after a wait in the queue */
-    bool is_repeat; /* it was granted before; only known to the service */
+    int64_t ttl_ms;      /* of the session, if the arbiter has opened it */
+    int64_t hold_min_ms; /* of the minimum hold of the grant, or 0 */
+    bool is_duplicate;   /* BUSY: the key is in the window of another owner */
+    bool waited;         /* it was granted after a wait in the queue */
+    bool is_repeat;      /* it was granted before; only known to the service */
 };
 
-/* RELEASE and MIN_HOLD: one hold of `key`; see hf_request_set_hold. WITHDRAW:
- * the grant id and mode of an ACQUIRE, and the token that it has got, or 0. */
+/* RELEASE: one hold of `key`; see hf_request_set_hold. WITHDRAW: the grant id
+ * and mode of an ACQUIRE, and the token that it has got, or 0. END_MIN_HOLD:
+ * `token` and `owner_id`, unless the request names a session. */
 struct hf_hold_in {
     enum hf_mode mode;
     uint8_t grant[HF_GRANT_ID_SIZE];
     uint64_t token;
     struct hf_holder holder; /* as for ACQUIRE */
-    int64_t keep_ms;         /* MIN_HOLD: 1 s to 24 h */
+    uint8_t owner_id[HF_OWNER_ID_SIZE];
     bool last;               /* RELEASE: the session has no other hold */
     struct hf_result result; /* RELEASE: recorded unless UNKNOWN */
 };
@@ -663,11 +687,11 @@ struct hf_request {
 
     /* No answer changes the input, so a request can be submitted again. */
     union {
-        struct hf_hold_in hold; /* the largest first, for initializers */
+        struct hf_acquire_in acquire; /* the largest first, for initializers */
         struct hf_open_in open;
         struct hf_close_in close;
         struct hf_job_in job;
-        struct hf_acquire_in acquire;
+        struct hf_hold_in hold;
         struct hf_renew_in renew;
         struct hf_list_in list;
         struct hf_watch_in watch;
@@ -690,7 +714,8 @@ struct hf_request {
     bool is_overdue;
     uint8_t over; /* FAILED with QUOTA: enum hf_quota_kind; not on the wire */
     bool is_near_quota; /* so a large namespace was counted; not on the wire */
-    /* The lease of a MIN_HOLD or WITHDRAW that is DONE; not on the wire. */
+    /* The lease of the minimum hold of an ACQUIRE, or of the record of a
+     * WITHDRAW; not on the wire. */
     hf_lease_id fixed_lease;
     /* When the request behind this answer was sent. A local deadline is counted
      * from then. */
@@ -701,6 +726,7 @@ struct hf_request {
     union {
         struct hf_class rules; /* DESCRIBE */
         struct hf_open_out open;
+        struct hf_close_out close;
         struct hf_acquire_out acquire;
         struct hf_renew_out renew;
         struct hf_records records;
@@ -729,7 +755,7 @@ hf_request_row(const struct hf_request *request)
     return &hf_request_rows[request->kind];
 }
 
-/* Set or get the hold of a RELEASE or MIN_HOLD. */
+/* Set or get the hold of a RELEASE or WITHDRAW. */
 void hf_request_set_hold(struct hf_request *request,
                          const struct hf_hold_ref *hold);
 struct hf_hold_ref hf_request_hold(const struct hf_request *request);

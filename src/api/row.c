@@ -122,6 +122,7 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
     row->who.version = row->who.epoch = 0;
     row->who.pid_namespace = row->who.kept_token = 0;
     row->who.since_steady_ms = 0;
+    memset(&row->who.min_hold, 0, sizeof(row->who.min_hold));
     snprintf(row->change, sizeof(row->change), "%s",
              hf_event_names[event->kind]);
     snprintf(row->cause, sizeof(row->cause), "%s", cause_of(event->kind));

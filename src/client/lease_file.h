@@ -19,10 +19,4 @@ int hf_lease_file_make(struct hf_lease_file *file, struct hf_sys *sys);
 /* Remove the file. Does nothing if there is none. */
 void hf_lease_file_end(struct hf_lease_file *file, struct hf_sys *sys);
 
-/* The two functions above, for code that must not do I/O itself. */
-struct hf_lease_file_ops {
-    int (*make)(struct hf_lease_file *file, struct hf_sys *sys);
-    void (*end)(struct hf_lease_file *file, struct hf_sys *sys);
-};
-
 #endif

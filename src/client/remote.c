@@ -32,12 +32,13 @@ struct remote {
     struct hf_transport transport; /* first */
     char *store_name;
     struct hf_sys *sys;
-    const struct hf_lease_file_ops *files; /* may be NULL */
+    const struct hf_remote_files *files;
     struct hf_lease_file file; /* for LOCK_STATE; made for the first session */
     struct hf_http_client *http;
     struct trip *trips;
     uint8_t secret[HF_SECRET_SIZE]; /* of all our sessions */
     int64_t ttl_default_ms;         /* of the class that was described last */
+    bool class_has_min_hold;        /* the same */
     int64_t ttl_ms; /* of the session that is opened with the hold */
     /* The session that ended with the last release. */
     char ended[HF_SESSION_ID_SIZE];
@@ -175,8 +176,8 @@ static void open_later(struct remote *remote, struct hf_request *request,
     request->out.open.ttl_ms = remote->ttl_ms;
     request->sent_at = now;
     /* Without a file the job runs all the same, and knows no deadline. */
-    if (remote->files && remote->file.fd < 0)
-        (void)remote->files->make(&remote->file, remote->sys);
+    if (remote->files->make_lease_file && remote->file.fd < 0)
+        (void)remote->files->make_lease_file(&remote->file, remote->sys);
     request->out.open.state_fd = remote->file.fd;
     request->out.open.state_path =
         remote->file.path ? strdup(remote->file.path) : NULL;
@@ -193,6 +194,20 @@ static bool is_done_here(const struct remote *remote,
     return request->kind == HF_REQUEST_SESSION_CLOSE &&
            (!request->session.id[0] ||
             strcmp(request->session.id, remote->ended) == 0);
+}
+
+/* Most requests need no owner id, and are spared the look at its file. */
+static void add_owner_id(struct remote *remote, struct hf_request *request)
+{
+    struct hf_acquire_in *acquire = &request->in.acquire;
+
+    if (!remote->files->read_owner_id)
+        return;
+    if (request->kind == HF_REQUEST_ACQUIRE &&
+        (acquire->hold_min_ms || remote->class_has_min_hold))
+        remote->files->read_owner_id(remote->sys, acquire->owner_id);
+    if (request->kind == HF_REQUEST_END_MIN_HOLD && !request->session.id[0])
+        remote->files->read_owner_id(remote->sys, request->in.hold.owner_id);
 }
 
 static void remote_submit(struct hf_transport *transport,
@@ -225,6 +240,7 @@ static void remote_submit(struct hf_transport *transport,
     if (request->kind == HF_REQUEST_ACQUIRE)
         request->in.acquire.ttl_ms = remote->ttl_ms;
     memcpy(request->secret, remote->secret, sizeof(request->secret));
+    add_owner_id(remote, request);
     begin(trip, hf_span_ms(0), now);
     advance(remote, trip, now);
 }
@@ -315,8 +331,13 @@ static void learn(struct remote *remote, const struct hf_request *request)
     remote->transport.latency = remote->http->endpoints.latency;
     if (request->answer != HF_ANSWER_DONE)
         return;
-    if (request->kind == HF_REQUEST_DESCRIBE)
-        remote->ttl_default_ms = request->out.rules.ttl_default_ms;
+    if (request->kind == HF_REQUEST_DESCRIBE) {
+        const struct hf_class *class = &request->out.rules;
+
+        remote->ttl_default_ms = class->ttl_default_ms;
+        remote->class_has_min_hold =
+            class->hold_min_ms || class->duplicate_window_ms;
+    }
     if (request->kind == HF_REQUEST_RELEASE && request->in.hold.last)
         memcpy(remote->ended, request->session.id, sizeof(remote->ended));
 }
@@ -419,8 +440,8 @@ static void remote_close(struct hf_transport *transport)
     while (remote->trips)
         trip_free(remote, remote->trips);
     remote->http->ops->close(remote->http);
-    if (remote->files)
-        remote->files->end(&remote->file, remote->sys);
+    if (remote->files->end_lease_file)
+        remote->files->end_lease_file(&remote->file, remote->sys);
     free(remote->store_name);
     free(remote);
 }
@@ -437,7 +458,7 @@ static const struct hf_transport_ops remote_ops = {
 
 enum hf_err hf_remote_new(struct hf_sys *sys, const char *store_name,
                           struct hf_http_client *http,
-                          const struct hf_lease_file_ops *files,
+                          const struct hf_remote_files *files,
                           struct hf_transport **transport,
                           struct hf_error *error)
 {

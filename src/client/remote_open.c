@@ -4,6 +4,7 @@
 #include <sys/un.h>
 
 #include "client/https.h"
+#include "client/owner_id.h"
 #include "client/remote.h"
 
 static enum hf_err connect_socket(const char *store,
@@ -53,8 +54,8 @@ enum hf_err hf_remote_open(struct hf_sys *sys,
                            struct hf_transport **transport,
                            struct hf_error *error)
 {
-    static const struct hf_lease_file_ops files = {hf_lease_file_make,
-                                                   hf_lease_file_end};
+    static const struct hf_remote_files files = {
+        hf_lease_file_make, hf_lease_file_end, hf_owner_id_read};
     const char *store = options->store;
     struct hf_http_client *http = NULL;
     enum hf_err err = hf_remote_connect(sys, store, &http, error);

@@ -15,7 +15,6 @@ enum state {
     OPENING,    /* opening the session, which gets a lease */
     ACQUIRING,  /* perhaps waiting; the lease is renewed meanwhile */
     VERIFYING,  /* granted after a wait: checking that the lease is valid */
-    KEEPING,    /* granted: recording hold_min */
     HELD,
     RELEASING,
     CLOSING, /* closing the session; `ending` is the news that follows */
@@ -29,10 +28,8 @@ static const unsigned int moves[] = {
     [DESCRIBING] = TO(CHOOSING) | TO(CLOSING),
     [CHOOSING] = TO(OPENING) | TO(CLOSING) | TO(OVER),
     [OPENING] = TO(ACQUIRING) | TO(CLOSING),
-    [ACQUIRING] =
-        TO(VERIFYING) | TO(KEEPING) | TO(HELD) | TO(OPENING) | TO(CLOSING),
-    [VERIFYING] = TO(KEEPING) | TO(HELD) | TO(OPENING) | TO(CLOSING),
-    [KEEPING] = TO(VERIFYING) | TO(HELD) | TO(CLOSING),
+    [ACQUIRING] = TO(VERIFYING) | TO(HELD) | TO(OPENING) | TO(CLOSING),
+    [VERIFYING] = TO(HELD) | TO(OPENING) | TO(CLOSING),
     [HELD] = TO(RELEASING) | TO(CLOSING),
     [RELEASING] = TO(CLOSING),
     [CLOSING] = TO(OVER),
@@ -56,12 +53,12 @@ struct hf_session {
     struct hf_hold_ref hold;
     struct hf_result result;
     struct hf_lease lease;
-    bool kept; /* hold_min is recorded */
+    bool has_min_hold; /* it came with the grant */
 
     /* One request for each kind of work; *_out while the transport has it. */
     struct hf_request main;
     struct hf_request renew;
-    struct hf_request job;
+    struct hf_request job; /* its phase, or that it has never started */
     struct hf_request close;
     bool main_out;
     bool renew_out;
@@ -176,6 +173,8 @@ static void acquire(struct hf_session *session, struct hf_time now,
     request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
     if (request->in.acquire.wait_ms > session->rules.wait_max_ms)
         request->in.acquire.wait_ms = session->rules.wait_max_ms;
+    request->in.acquire.hold_min_ms =
+        hf_span_to_ms_up(session->options.hold_min);
     request->in.acquire.tell_early = true;
     request->in.acquire.holder = session->options.holder;
     pick_random(session, 8, request->in.acquire.grant,
@@ -202,10 +201,28 @@ static void renew(struct hf_session *session, struct hf_time now,
     submit(session, &session->renew, &session->renew_out, now, wall);
 }
 
+/* The session is about to be closed. A job that has not started must not keep
+ * others from running. */
+static void end_unused_min_hold(struct hf_session *session, struct hf_time now,
+                                struct hf_wall wall)
+{
+    bool is_unused = session->state == VERIFYING ||
+                     session->result.ending == HF_ENDING_NOT_STARTED;
+
+    if (!session->has_min_hold || !is_unused)
+        return;
+    session->has_min_hold = false;
+    withdraw(session, &session->job, &session->job_out, now, wall);
+    begin(session, &session->job, HF_REQUEST_END_MIN_HOLD);
+    memcpy(session->job.key, session->hold.key, sizeof(session->job.key));
+    submit(session, &session->job, &session->job_out, now, wall);
+}
+
 static void close_session(struct hf_session *session, enum hf_news ending,
                           struct hf_time now, struct hf_wall wall)
 {
     withdraw(session, &session->renew, &session->renew_out, now, wall);
+    end_unused_min_hold(session, now, wall);
     session->ending = ending;
     move(session, CLOSING);
     if (session->ref.lease == 0) {
@@ -235,6 +252,7 @@ static void rejoin(struct hf_session *session, struct hf_time now,
     withdraw(session, &session->main, &session->main_out, now, wall);
     withdraw(session, &session->renew, &session->renew_out, now, wall);
     withdraw(session, &session->close, &session->close_out, now, wall);
+    end_unused_min_hold(session, now, wall);
     /* Close what is left of the old session, without waiting for the answer. */
     begin(session, &session->close, HF_REQUEST_SESSION_CLOSE);
     submit(session, &session->close, &session->close_out, now, wall);
@@ -262,32 +280,10 @@ static void opened(struct hf_session *session, struct hf_time now,
     acquire(session, now, wall);
 }
 
-static int64_t hold_min_ms(const struct hf_session *session)
+static void hold(struct hf_session *session)
 {
-    int64_t own = hf_span_to_ms_up(session->options.hold_min);
-    int64_t least =
-        session->want.mode == HF_EXCLUSIVE ? session->rules.hold_min_ms : 0;
-
-    if (session->want.is_turn)
-        return 0;
-    return own > least ? own : least;
-}
-
-/* We hold the key. Record hold_min, if there is one, then report the grant. */
-static void hold(struct hf_session *session, struct hf_time now,
-                 struct hf_wall wall)
-{
-    if (session->kept || hold_min_ms(session) <= 0) {
-        move(session, HELD);
-        tell(session, HF_NEWS_GRANTED);
-        return;
-    }
-    begin(session, &session->main, HF_REQUEST_MIN_HOLD);
-    hf_request_set_hold(&session->main, &session->hold);
-    session->main.in.hold.holder = session->options.holder;
-    session->main.in.hold.keep_ms = hold_min_ms(session);
-    move(session, KEEPING);
-    submit(session, &session->main, &session->main_out, now, wall);
+    move(session, HELD);
+    tell(session, HF_NEWS_GRANTED);
 }
 
 /* An old lease may have expired while we were not running: renew it first. */
@@ -295,7 +291,7 @@ static void verify_and_hold(struct hf_session *session, struct hf_time now,
                             struct hf_wall wall)
 {
     if (!hf_lease_is_old(&session->lease, now)) {
-        hold(session, now, wall);
+        hold(session);
         return;
     }
     move(session, VERIFYING);
@@ -318,7 +314,7 @@ static void granted(struct hf_session *session, struct hf_time now,
     if (session->renew_out)
         hf_lease_unsent(&session->lease);
     withdraw(session, &session->renew, &session->renew_out, now, wall);
-    session->kept = false;
+    session->has_min_hold = request->out.acquire.hold_min_ms > 0;
     verify_and_hold(session, now, wall);
 }
 
@@ -364,10 +360,7 @@ static void main_answered(struct hf_session *session, struct hf_time now,
         fail(session, request, now, wall);
         return;
     }
-    if (session->state == KEEPING) {
-        session->kept = true;
-        verify_and_hold(session, now, wall);
-    } else if (session->state == DESCRIBING) {
+    if (session->state == DESCRIBING) {
         session->rules = request->out.rules;
         move(session, CHOOSING);
         tell(session, HF_NEWS_READY);
@@ -422,7 +415,7 @@ static void renewed(struct hf_session *session, struct hf_time now,
         if (hf_lease_is_old(&session->lease, now))
             renew(session, now, wall);
         else
-            hold(session, now, wall);
+            hold(session);
     } else if (is_news) {
         tell(session, HF_NEWS_RENEWED);
     }
@@ -509,9 +502,9 @@ static bool take(struct hf_session *session, struct hf_time *now,
     } else {
         hf_assert(request == &session->close);
         session->close_out = false;
-        if (session->state == CLOSING)
-            close_answered(session);
     }
+    if (session->state == CLOSING && !session->close_out && !session->job_out)
+        close_answered(session);
     return true;
 }
 

@@ -46,8 +46,8 @@ struct hf_session_options {
     char class_name[HF_CLASS_NAME_SIZE];
     int64_t ttl_ms;       /* 0: the class's default */
     struct hf_span grace; /* negative: the default */
-    /* Nobody else gets the key for this long after the grant, whatever happens
-     * to us: 1 s to 24 h; 0: no minimum. The class may raise it. */
+    /* Nobody gets the key again for this long after the grant, unless the job
+     * is not started: 1 s to 24 h; 0: no minimum. The class may raise it. */
     struct hf_span hold_min;
     struct hf_holder holder; /* host, pid, program, note ... */
     uint32_t uid;
@@ -60,7 +60,6 @@ struct hf_session_want {
     char key[HF_KEY_SIZE];
     enum hf_mode mode;
     int64_t wait_ms; /* 0: try once; negative: the default of the class */
-    bool is_turn;    /* only a turn in a queue: hold_min does not apply */
     /* Unless 0: replaces the TTL of the options, and so their grace period. */
     int64_t ttl_ms;
     /* Unless 0: `digest` of the rules that have led to this request. If they

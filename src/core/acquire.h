@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Shared by the files that implement ACQUIRE: op_acquire.c (getting the
- * key, settling unknown outcomes), acquire_busy.c and op_wait.c (the queue).
+ * key, settling unknown outcomes), acquire_busy.c, acquire_min_hold.c and
+ * op_wait.c (the queue).
  * Private to the core.
  */
 #ifndef HF_CORE_ACQUIRE_H
@@ -12,6 +13,7 @@
 enum hf_acquire_state {
     HF_ACQUIRE_START,   /* no request sent; waits for the epoch or a timer */
     HF_ACQUIRE_READ,    /* read first, if a failed try would cost a commit */
+    HF_ACQUIRE_LEASE,   /* get the lease for the minimum hold */
     HF_ACQUIRE_TRY,     /* put the hold if the key is free */
     HF_ACQUIRE_ENQUEUE, /* put our row into the queue; then, while we only wait,
                            there is no operation, see op_wait.c */
@@ -27,11 +29,12 @@ struct hf_acquire_seen {
     const struct hf_record *epoch;
     const struct hf_record *session;
     const struct hf_record *hold;
-    const struct hf_record *min_hold; /* --hold-min keeps the key */
+    const struct hf_record *min_hold; /* one that keeps us out */
     const struct hf_record *share;    /* our own */
     const struct hf_record *wait;     /* our own */
     const struct hf_action_result *shares;
     const struct hf_action_result *waits;
+    bool is_duplicate; /* `min_hold` is the window of another owner */
 };
 
 /* Change the state. A move that the table in op_acquire.c lacks is a bug. */
@@ -42,7 +45,7 @@ bool hf_acquire_is_crowded(const struct hf_op *op);
 /* Add the reads to one side of the transaction; get their results after
  * COMMITTED. */
 void hf_acquire_reads(struct hf_op *op, enum hf_side side);
-void hf_acquire_see(const struct hf_op *op, struct hf_acquire_seen *seen);
+void hf_acquire_see(struct hf_op *op, struct hf_acquire_seen *seen);
 /* Add the conditions that the epoch and session records are unchanged. */
 void hf_acquire_guard(struct hf_op *op);
 /* A condition for whatever puts the first record of a grant; see op_withdraw.c.
@@ -82,6 +85,21 @@ void hf_acquire_settle(struct hf_op *op);
 void hf_acquire_failed(struct hf_op *op, const struct hf_store_request *store);
 /* Handle the answers REFUSED and UNKNOWN. False for any other. */
 bool hf_acquire_refused(struct hf_op *op, const struct hf_store_request *store);
+
+/* ---- acquire_min_hold.c ---- */
+
+/* For hf_acquire_see: if the minimum hold that was read is a duplicate window
+ * that we may pass, take it out of `seen`, and remember its revision. */
+void hf_acquire_see_min_hold(struct hf_op *op, struct hf_acquire_seen *seen);
+/* Call this before a transaction that may grant the key. False: the lease for
+ * our minimum hold has been requested, in the state LEASE. */
+bool hf_acquire_need_lease(struct hf_op *op);
+/* Take the answer COMMITTED in that state. False: another one will follow. */
+bool hf_acquire_take_lease(struct hf_op *op);
+/* Add to that transaction: no minimum hold keeps us out, and ours is put. */
+void hf_acquire_put_min_hold(struct hf_op *op);
+/* Call this with each answer. It revokes a lease that was sent in vain. */
+void hf_acquire_check_lease(struct hf_op *op);
 
 /* ---- op_wait.c ---- */
 void hf_wait_enqueue(struct hf_op *op);

@@ -53,6 +53,8 @@ void hf_acquire_tell_who(struct hf_op *op, const struct hf_acquire_seen *seen)
 
 const char *hf_acquire_why_busy(const struct hf_acquire_seen *seen)
 {
+    if (seen->is_duplicate)
+        return "another owner has just got it, so this is a duplicate";
     if (seen->hold)
         return "somebody holds it";
     if (seen->min_hold)
@@ -76,6 +78,7 @@ void hf_acquire_busy(struct hf_op *op, const struct hf_acquire_seen *seen)
     hf_trace(op, "busy: %s", hf_acquire_why_busy(seen));
     if (op->request) {
         op->request->session = op->u.acquire.session;
+        op->request->out.acquire.is_duplicate = seen->is_duplicate;
         hf_acquire_tell_who(op, seen);
         if (!op->request->out.acquire.blockers.info_count && seen->hold &&
             hf_record_check_version(seen->hold, &error)) {

@@ -50,8 +50,6 @@ static void op_free(struct hf_op *op)
         free_next_holders(&op->u.release);
         hf_value_clear(&op->u.release.ran);
         free(op->u.release.stale);
-    } else if (op->kind == &hf_op_min_hold) {
-        hf_value_clear(&op->u.keep.value);
     } else if (op->kind == &hf_op_not_started) {
         hf_value_clear(&op->u.not_started.value);
     } else if (op->kind == &hf_op_expect) {
@@ -224,12 +222,23 @@ void hf_op_send(struct hf_op *op, struct hf_send *send)
     hf_timers_set(&core->timers, &op->timer, hf_time_add(core->now, limit));
 }
 
-void hf_op_grant_fixed_lease(struct hf_op *op, int64_t ttl_ms)
+struct hf_store_request *hf_op_lease_request(struct hf_op *op,
+                                             enum hf_store_kind kind,
+                                             hf_lease_id lease)
 {
     struct hf_store_request *store = &op->txn.send.store;
 
     hf_store_request_clear(store);
-    store->kind = HF_STORE_LEASE_GRANT;
+    store->kind = kind;
+    store->lease = lease;
+    return store;
+}
+
+void hf_op_grant_fixed_lease(struct hf_op *op, int64_t ttl_ms)
+{
+    struct hf_store_request *store =
+        hf_op_lease_request(op, HF_STORE_LEASE_GRANT, 0);
+
     store->ttl_ms = ttl_ms;
     store->is_fixed = true;
     hf_op_send(op, &op->txn.send);
@@ -237,11 +246,9 @@ void hf_op_grant_fixed_lease(struct hf_op *op, int64_t ttl_ms)
 
 void hf_op_start_fixed_lease(struct hf_op *op, hf_lease_id lease)
 {
-    struct hf_store_request *store = &op->txn.send.store;
+    struct hf_store_request *store =
+        hf_op_lease_request(op, HF_STORE_LEASE_PHASE, lease);
 
-    hf_store_request_clear(store);
-    store->kind = HF_STORE_LEASE_PHASE;
-    store->lease = lease;
     store->phase = HF_PHASE_STARTED;
     store->cgroup = NULL;
     hf_op_send(op, &op->txn.send);
@@ -249,12 +256,24 @@ void hf_op_start_fixed_lease(struct hf_op *op, hf_lease_id lease)
 
 void hf_op_revoke_lease(struct hf_op *op, hf_lease_id lease)
 {
-    struct hf_store_request *store = &op->txn.send.store;
-
-    hf_store_request_clear(store);
-    store->kind = HF_STORE_LEASE_REVOKE;
-    store->lease = lease;
+    (void)hf_op_lease_request(op, HF_STORE_LEASE_REVOKE, lease);
     hf_op_send(op, &op->txn.send);
+}
+
+static void discarded(struct hf_op *op, struct hf_send *send)
+{
+    (void)send;
+    hf_op_end(op);
+}
+
+void hf_core_discard_lease(struct hf_core *core, hf_lease_id lease)
+{
+    static const struct hf_op_kind discard = {.name = "DISCARD",
+                                              .answer = discarded};
+    struct hf_op *op = lease ? hf_op_new(core, &discard, NULL) : NULL;
+
+    if (op)
+        hf_op_revoke_lease(op, lease);
 }
 
 bool hf_op_may_exist(const struct hf_op *op, const char *path)
@@ -370,6 +389,7 @@ void hf_op_end(struct hf_op *op)
     hf_send_cancel(core, &op->txn.send);
     hf_timers_set(&core->timers, &op->timer, HF_TIME_NEVER);
     if (op->kind == &hf_op_acquire) {
+        hf_core_discard_lease(core, op->u.acquire.fixed_lease);
         hf_quota_end(op);
         hf_wait_over(op);
     }

@@ -304,7 +304,15 @@ struct hf_acquire {
     uint64_t wait_revision; /* of our row in the queue; 0: none */
     uint64_t wait_created;  /* revision that created the row */
     uint64_t looked_at;     /* revision of the last read; watch from here */
-    size_t reads_at[2];     /* index of the first read on each side */
+    /* Of the duplicate window that the last read has found, if we may pass it;
+     * and of the one that the last try has expected. 0: none. */
+    uint64_t window_revision;
+    uint64_t tried_window_revision;
+    /* The lease for our minimum hold is in one of these, or in none. */
+    hf_lease_id fixed_lease; /* for the next transaction */
+    hf_lease_id sent_lease;  /* in the transaction that is on its way */
+    hf_lease_id used_lease;  /* in one that has granted the key, or may have */
+    size_t reads_at[2];      /* index of the first read on each side */
     struct hf_time until;
     bool deep;       /* more rows are ahead of ours than fit into `ahead` */
     bool saw_free;   /* the last read found nothing in our way */
@@ -334,6 +342,7 @@ struct hf_release {
     bool unsure;                     /* the outcome of a try was unknown */
     struct hf_store_identity expect; /* the store that the token is from */
     unsigned retries;
+    uint64_t window_revision; /* of the duplicate window that was read, or 0 */
     size_t next_count;
     struct hf_next_holder
         *next_holders; /* HF_HANDOFF_MAX of them; allocated when needed */
@@ -397,12 +406,6 @@ struct hf_op {
         struct hf_release release;
         struct hf_looking looking;
         struct hf_forcing force;
-        struct {
-            struct hf_value value;
-            hf_lease_id lease;
-            unsigned retries;
-            char revoked[HF_PATH_SIZE];
-        } keep;
         int64_t open_ttl_ms; /* as asked for; a store may give more */
         struct {
             hf_lease_id lease;
@@ -535,6 +538,12 @@ void hf_op_paths(struct hf_op *op, const char *key, const char *session,
                  const uint8_t grant[HF_GRANT_ID_SIZE]);
 /* Set op->paths to the prefixes for all keys that start with `prefix`. */
 void hf_op_prefixes(struct hf_op *op, const char *prefix);
+/* Empty the store request of the operation, and make it one of this kind for
+ * this lease, which is 0 for a LEASE_GRANT. The caller sets the rest, and sends
+ * op->txn.send. */
+struct hf_store_request *hf_op_lease_request(struct hf_op *op,
+                                             enum hf_store_kind kind,
+                                             hf_lease_id lease);
 /* The two steps to a lease that is never renewed and outlives its client. The
  * answers come on op->txn.send. Without the second step, a store on this
  * machine would end the lease with the process that has got it. */
@@ -542,6 +551,9 @@ void hf_op_grant_fixed_lease(struct hf_op *op, int64_t ttl_ms);
 void hf_op_start_fixed_lease(struct hf_op *op, hf_lease_id lease);
 /* End a lease of any kind. The answer comes in the same way. */
 void hf_op_revoke_lease(struct hf_op *op, hf_lease_id lease);
+/* Revoke a lease without waiting for the answer. If that fails, the lease ends
+ * when its time is over. Does nothing if `lease` is 0. */
+void hf_core_discard_lease(struct hf_core *core, hf_lease_id lease);
 /* Send a request, with a deadline for the answer. */
 void hf_op_send(struct hf_op *op, struct hf_send *send);
 /* The same without a deadline, for a watch. `op` is NULL if it belongs to a
@@ -694,8 +706,9 @@ void hf_queue_ahead(struct hf_acquire *acquire, const char *mine,
                     enum hf_mode mode, const struct hf_action_result *rows);
 /* Set release->next holders to the waiters that get the key next, with their
  * encoded holds: the head of the queue and, if it is shared, the shared waiters
- * that directly follow it, at most HF_HANDOFF_MAX. If memory runs out there may
- * be none; the waiters then find the free key when they poll. */
+ * that directly follow it, at most HF_HANDOFF_MAX. There are none if the head
+ * needs a minimum hold, or if memory runs out; the waiters then find the free
+ * key when they poll. */
 void hf_queue_next_holders(struct hf_op *op,
                            const struct hf_action_result *rows);
 

@@ -2,6 +2,7 @@
 /*
  * ACQUIRE: get a hold on a key. One transaction grants it, if the epoch and
  * session records are unchanged and nobody holds, keeps or waits for the key.
+ * That transaction also puts the minimum hold, if the grant has one.
  *
  * If the outcome is unknown, a read alone cannot settle it, because the grant
  * may still commit later (this happens with etcd). So the session record is
@@ -12,6 +13,7 @@
 #include <string.h>
 
 #include "core/acquire.h"
+#include "core/min_hold.h"
 
 enum { RETRIES_MAX = 12 };
 #define ADOPT_AGAIN hf_span_ms(100)
@@ -32,10 +34,11 @@ void hf_acquire_move(struct hf_op *op, enum hf_acquire_state to)
 {
 #define TO(state) (1u << HF_ACQUIRE_##state)
     static const unsigned moves[] = {
-        [HF_ACQUIRE_START] =
-            TO(START) | TO(READ) | TO(TRY) | TO(ENQUEUE) | TO(LOOK) | TO(LEAVE),
-        [HF_ACQUIRE_READ] =
-            TO(START) | TO(TRY) | TO(SETTLE) | TO(ORPHAN) | TO(ADOPT),
+        [HF_ACQUIRE_START] = TO(START) | TO(READ) | TO(LEASE) | TO(TRY) |
+                             TO(ENQUEUE) | TO(LOOK) | TO(LEAVE),
+        [HF_ACQUIRE_READ] = TO(START) | TO(LEASE) | TO(TRY) | TO(SETTLE) |
+                            TO(ORPHAN) | TO(ADOPT),
+        [HF_ACQUIRE_LEASE] = TO(START) | TO(LEAVE),
         [HF_ACQUIRE_TRY] = TO(START) | TO(SETTLE) | TO(ORPHAN) | TO(ADOPT),
         [HF_ACQUIRE_ADOPT] = TO(START) | TO(ORPHAN),
         [HF_ACQUIRE_ENQUEUE] = TO(START) | TO(SETTLE) | TO(LEAVE),
@@ -83,7 +86,7 @@ void hf_acquire_reads(struct hf_op *op, enum hf_side side)
     hf_txn_list(txn, side, op->paths.waits, WAITS_READ);
 }
 
-void hf_acquire_see(const struct hf_op *op, struct hf_acquire_seen *seen)
+void hf_acquire_see(struct hf_op *op, struct hf_acquire_seen *seen)
 {
     const struct hf_txn *txn = &op->txn;
     size_t at =
@@ -99,6 +102,7 @@ void hf_acquire_see(const struct hf_op *op, struct hf_acquire_seen *seen)
         .shares = hf_txn_list_of(txn, at + READ_SHARES),
         .waits = hf_txn_list_of(txn, at + READ_WAITS),
     };
+    hf_acquire_see_min_hold(op, seen);
 }
 
 void hf_acquire_guard(struct hf_op *op)
@@ -171,6 +175,8 @@ bool hf_acquire_encode(struct hf_op *op)
     struct hf_holder *holder = &op->request->in.acquire.holder;
 
     holder->epoch = op->core->seal.epoch;
+    holder->min_hold.replaces_window =
+        holder->min_hold.is_window && op->u.acquire.window_revision;
     hf_since_now(op->core, holder);
     if (!hf_record_encode_holder(holder, &op->u.acquire.holder_value) &&
         !encode_session(op))
@@ -197,6 +203,7 @@ static bool prepare(struct hf_op *op)
     hf_policy_name_grant(op, request->in.acquire.grant, acquire->grant);
     holder->version = HF_RECORD_VERSION;
     holder->mode = (int)request->in.acquire.mode;
+    holder->min_hold = hf_min_hold_of(op, class);
     hf_policy_name_holder(op, holder);
     memcpy(holder->grant, acquire->grant, sizeof(acquire->grant));
     memcpy(holder->session, request->session.id, sizeof(request->session.id));
@@ -260,7 +267,8 @@ static void send_grant(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
-    if (is_too_late(op) || !hf_policy_allows_here(op) || !hf_acquire_encode(op))
+    if (is_too_late(op) || !hf_policy_allows_here(op) ||
+        !hf_acquire_need_lease(op) || !hf_acquire_encode(op))
         return;
     /* Now, because the watch may show the record before the answer comes. */
     (void)hf_holder_cache_put(hf_memo_holders(op->core),
@@ -269,7 +277,7 @@ static void send_grant(struct hf_op *op)
     hf_txn_begin(&op->txn);
     hf_acquire_guard(op);
     hf_txn_if_absent(&op->txn, op->paths.hold);
-    hf_txn_if_absent(&op->txn, op->paths.min_hold);
+    hf_acquire_put_min_hold(op);
     if (acquire->mode == HF_EXCLUSIVE)
         hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
     hf_txn_if_prefix_absent(&op->txn, op->paths.waits);
@@ -281,12 +289,17 @@ static void send_grant(struct hf_op *op)
                acquire->session.lease);
     hf_acquire_spare_share(op);
     acquire->has_tried = true;
-    acquire->is_blind = op->state == HF_ACQUIRE_START &&
-                        !op->core->options.traits.cheap_conflict;
+    acquire->tried_window_revision = acquire->window_revision;
     if (!acquire->is_blind)
         hf_acquire_reads(op, HF_OTHERWISE);
     hf_acquire_move(op, HF_ACQUIRE_TRY);
     hf_op_send(op, &op->txn.send);
+}
+
+static bool may_try_at_once(const struct hf_op *op)
+{
+    return (op->core->options.traits.cheap_conflict || looks_free(op)) &&
+           !op->u.acquire.quota.space && !hf_is_frozen(op);
 }
 
 void hf_acquire_go(struct hf_op *op)
@@ -303,15 +316,17 @@ void hf_acquire_go(struct hf_op *op)
     }
     if (!hf_seal_need(op) || is_too_late(op))
         return;
-    if (acquire->wait_revision)
+    if (acquire->wait_revision) {
         hf_wait_look(op);
-    else if (acquire->waits)
+    } else if (acquire->waits) {
         hf_wait_enqueue(op);
-    else if ((op->core->options.traits.cheap_conflict || looks_free(op)) &&
-             !acquire->quota.space && !hf_is_frozen(op))
+    } else if (may_try_at_once(op)) {
+        acquire->is_blind = !op->core->options.traits.cheap_conflict;
         send_grant(op);
-    else
+    } else {
+        acquire->is_blind = false;
         look_first(op);
+    }
 }
 
 void hf_acquire_retry(struct hf_op *op)
@@ -341,6 +356,9 @@ static void release_orphan(struct hf_op *op, uint64_t revision)
     hf_txn_begin(&op->txn);
     hf_txn_if_unchanged(&op->txn, hf_acquire_mine(op), revision);
     hf_txn_delete(&op->txn, HF_THEN, hf_acquire_mine(op));
+    /* While the hold exists, the minimum hold is that of its grant. */
+    if (op->u.acquire.used_lease)
+        hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     hf_acquire_move(op, HF_ACQUIRE_ORPHAN);
     hf_op_send(op, &op->txn.send);
 }
@@ -363,6 +381,7 @@ static const char *why_granted(const struct hf_op *op)
         return "an earlier copy of the request has got it";
     case HF_ACQUIRE_START:
     case HF_ACQUIRE_READ:
+    case HF_ACQUIRE_LEASE:
     case HF_ACQUIRE_ENQUEUE:
     case HF_ACQUIRE_ORPHAN:
         break;
@@ -418,6 +437,8 @@ void hf_acquire_granted(struct hf_op *op, uint64_t revision)
     request->session = acquire->session;
     memcpy(request->out.acquire.grant, acquire->grant,
            sizeof(request->out.acquire.grant));
+    request->out.acquire.hold_min_ms = request->in.acquire.holder.min_hold.ms;
+    request->fixed_lease = acquire->used_lease;
     request->out.acquire.waited = acquire->waits;
     request->out.acquire.is_repeat =
         op->state == HF_ACQUIRE_READ || op->state == HF_ACQUIRE_ADOPT;
@@ -604,6 +625,14 @@ static bool blocks_itself(const struct hf_op *op,
     return holder && holder->lease == op->u.acquire.session.lease;
 }
 
+/* May the key be granted, for all that the reads show? */
+static bool is_free(const struct hf_op *op, const struct hf_acquire_seen *seen)
+{
+    return !seen->hold && !seen->min_hold && seen->waits->count == 0 &&
+           (op->u.acquire.mode == HF_SHARED || seen->shares->count == 0) &&
+           !hf_is_frozen(op);
+}
+
 static void tried(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
@@ -637,9 +666,13 @@ static void tried(struct hf_op *op)
         hf_acquire_go(op);
         return;
     }
-    if (op->state == HF_ACQUIRE_READ && !seen.hold && !seen.min_hold &&
-        (acquire->mode == HF_SHARED || seen.shares->count == 0) &&
-        seen.waits->count == 0 && !hf_is_frozen(op)) {
+    if (op->state == HF_ACQUIRE_TRY && is_free(op, &seen) &&
+        acquire->tried_window_revision != acquire->window_revision) {
+        hf_trace(op, "tried again: a duplicate window has begun or ended");
+        hf_acquire_retry(op);
+        return;
+    }
+    if (op->state == HF_ACQUIRE_READ && is_free(op, &seen)) {
         /* The epoch may have changed since the read was sent. */
         if (!op->request)
             hf_op_end(op);
@@ -660,6 +693,46 @@ static void tried(struct hf_op *op)
         hf_acquire_tell_who(op, &seen);
     acquire->waits = true;
     hf_acquire_go(op);
+}
+
+/* Go on where hf_acquire_need_lease has stopped, without another read. */
+static void try_with_lease(struct hf_op *op)
+{
+    if (!op->request || op->u.acquire.wait_revision) {
+        hf_acquire_go(op);
+        return;
+    }
+    hf_acquire_move(op, HF_ACQUIRE_START);
+    if (!hf_seal_need(op))
+        return;
+    if (hf_is_frozen(op))
+        hf_acquire_go(op);
+    else
+        send_grant(op);
+}
+
+/* The store has answered a request for the lease of the minimum hold. */
+static void leased(struct hf_op *op)
+{
+    struct hf_acquire *acquire = &op->u.acquire;
+    const struct hf_store_request *store = &op->txn.send.store;
+
+    if (store->outcome == HF_OUTCOME_COMMITTED) {
+        if (hf_acquire_take_lease(op))
+            try_with_lease(op);
+        return;
+    }
+    hf_core_discard_lease(op->core, acquire->fixed_lease);
+    acquire->fixed_lease = 0;
+    if (store->outcome == HF_OUTCOME_REFUSED) {
+        hf_seal_forget(op->core);
+        hf_acquire_retry(op);
+    } else if (acquire->wait_revision) {
+        acquire->deaf = true;
+        hf_wait_stay(op);
+    } else {
+        hf_op_fail_with(op, &store->error);
+    }
 }
 
 /* ---- settling ------------------------------------------------------------ */
@@ -780,7 +853,11 @@ static void orphan_answer(struct hf_op *op)
 static void acquire_answer(struct hf_op *op, struct hf_send *send)
 {
     (void)send;
+    hf_acquire_check_lease(op);
     switch ((enum hf_acquire_state)op->state) {
+    case HF_ACQUIRE_LEASE:
+        leased(op);
+        break;
     case HF_ACQUIRE_READ:
     case HF_ACQUIRE_TRY:
         tried(op);

@@ -14,7 +14,7 @@
 #include <string.h>
 
 #include "core/last_run.h"
-#include "core/op.h"
+#include "core/min_hold.h"
 
 enum { START, LOOK, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP };
 enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_MIN_HOLD };
@@ -218,7 +218,7 @@ static void hand_off(struct hf_op *op)
     op->txn.send.store.expect = op->core->seal.identity;
     hf_txn_if_unchanged(&op->txn, op->paths.epoch, op->core->seal.revision);
     hf_txn_if_unchanged(&op->txn, mine(op), my_revision(op));
-    hf_txn_if_absent(&op->txn, op->paths.min_hold);
+    hf_min_hold_guard(op, op->u.release.window_revision);
     put_next_holders(op);
     if (!overwritten)
         hf_txn_delete(&op->txn, HF_THEN, mine(op));
@@ -237,7 +237,7 @@ static void pass_on_shared(struct hf_op *op)
     op->txn.send.store.expect = op->core->seal.identity;
     hf_txn_if_unchanged(&op->txn, op->paths.epoch, op->core->seal.revision);
     hf_txn_if_absent(&op->txn, op->paths.hold);
-    hf_txn_if_absent(&op->txn, op->paths.min_hold);
+    hf_min_hold_guard(op, op->u.release.window_revision);
     hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
     put_next_holders(op);
     op->state = SHARED_HANDOFF;
@@ -340,6 +340,8 @@ static void blocked(struct hf_op *op)
 {
     struct hf_release *release = &op->u.release;
     const struct hf_record *hold = hf_txn_record(&op->txn, READ_MINE);
+    const struct hf_record *min_hold = hf_txn_record(&op->txn, READ_MIN_HOLD);
+    struct hf_holder window;
 
     if (!hold || hold->changed != my_revision(op)) {
         /* If an earlier try had an unknown outcome, it did succeed. */
@@ -352,10 +354,13 @@ static void blocked(struct hf_op *op)
     if (!hf_seal_agrees(op->core, hf_txn_record(&op->txn, READ_EPOCH)))
         hf_seal_forget(op->core);
     hf_queue_next_holders(op, hf_txn_list_of(&op->txn, READ_WAITS));
-    /* While --hold-min keeps the key, it is passed to nobody; waiters poll. */
+    /* Waiters may pass a duplicate window. During any other minimum hold the
+     * key is passed to nobody, and they poll. */
+    release->window_revision =
+        hf_min_hold_is_window(min_hold, &window) ? min_hold->changed : 0;
     if (release->next_count == 0 || ++release->retries > RETRIES_MAX ||
         release->hold.mode == HF_SHARED ||
-        hf_txn_record(&op->txn, READ_MIN_HOLD)) {
+        (min_hold && !release->window_revision)) {
         release_alone(op, true);
         return;
     }

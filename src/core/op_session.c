@@ -10,16 +10,6 @@
 #include "base/hex.h"
 #include "core/op.h"
 
-static void lease_begin(struct hf_op *op, enum hf_store_kind kind)
-{
-    struct hf_store_request *store = &op->txn.send.store;
-
-    hf_store_request_clear(store);
-    store->kind = kind;
-    if (kind != HF_STORE_LEASE_GRANT)
-        store->lease = op->request->session.lease;
-}
-
 static void open_start(struct hf_op *op)
 {
     const struct hf_class *class;
@@ -36,8 +26,8 @@ static void open_start(struct hf_op *op)
     if (!class || (op->core->options.is_shared && !hf_seal_known(op)))
         return;
     op->u.open_ttl_ms = in->ttl_ms ? in->ttl_ms : class->ttl_default_ms;
-    lease_begin(op, HF_STORE_LEASE_GRANT);
-    op->txn.send.store.ttl_ms = op->u.open_ttl_ms;
+    hf_op_lease_request(op, HF_STORE_LEASE_GRANT, 0)->ttl_ms =
+        op->u.open_ttl_ms;
     hf_op_send(op, &op->txn.send);
 }
 
@@ -175,8 +165,14 @@ static void close_again(struct hf_op *op)
 
 static void close_answer(struct hf_op *op, struct hf_send *send)
 {
-    if (op->state == CLOSE_ABANDON &&
-        send->store.outcome == HF_OUTCOME_COMMITTED && op->txn.branch.held)
+    bool is_decided = op->state == CLOSE_ABANDON &&
+                      send->store.outcome == HF_OUTCOME_COMMITTED;
+
+    /* A lease that is gone may have been adopted, and have served its job. */
+    if (op->request && op->state == CLOSE_ABANDON)
+        op->request->out.close.was_adopted =
+            !is_decided || !op->txn.branch.held;
+    if (is_decided && op->txn.branch.held)
         revoke_lease(op);
     else if (must_try_again(op, &send->store))
         hf_op_wake_at(op, hf_time_add(op->core->now, ABANDON_AGAIN));
@@ -194,10 +190,13 @@ const struct hf_op_kind hf_op_session_close = {
 
 static void job_start(struct hf_op *op)
 {
-    lease_begin(op, HF_STORE_LEASE_PHASE);
-    op->txn.send.store.phase = op->request->in.job.phase;
-    op->txn.send.store.left = op->request->in.job.left;
-    op->txn.send.store.cgroup = op->request->in.job.cgroup;
+    const struct hf_job_in *job = &op->request->in.job;
+    struct hf_store_request *store = hf_op_lease_request(
+        op, HF_STORE_LEASE_PHASE, op->request->session.lease);
+
+    store->phase = job->phase;
+    store->left = job->left;
+    store->cgroup = job->cgroup;
     hf_op_send(op, &op->txn.send);
 }
 

@@ -395,7 +395,7 @@ static void take_if_free(struct hf_op *op)
     hf_acquire_guard(op);
     hf_txn_if_unchanged(&op->txn, op->paths.wait, acquire->wait_revision);
     hf_txn_if_absent(&op->txn, op->paths.hold);
-    hf_txn_if_absent(&op->txn, op->paths.min_hold);
+    hf_acquire_put_min_hold(op);
     if (acquire->mode == HF_EXCLUSIVE)
         hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
     for (i = 0; i < acquire->ahead_count; i++)
@@ -412,12 +412,14 @@ void hf_wait_look(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
-    if (!hf_acquire_encode(op))
-        return;
-    hf_txn_begin(&op->txn);
     acquire->only_reads =
         hf_is_frozen(op) ||
         (!op->core->options.traits.cheap_conflict && !acquire->saw_free);
+    if (!acquire->only_reads && !acquire->deep && !hf_acquire_need_lease(op))
+        return;
+    if (!hf_acquire_encode(op))
+        return;
+    hf_txn_begin(&op->txn);
     if (acquire->only_reads)
         only_read(op);
     else if (acquire->deep)

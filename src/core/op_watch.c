@@ -119,6 +119,12 @@ static bool is_forced(const struct step *step, const struct seen *of)
     return false;
 }
 
+/* Each run of a cron line has a duplicate window, which is not worth events. */
+static bool is_window(const struct seen *seen)
+{
+    return seen->info.kind == HF_MIN_HOLD && seen->info.who.min_hold.is_window;
+}
+
 /* Find the meaning of a put. False if there is nothing to report. */
 static bool judge_put(const struct step *step, const struct seen *seen,
                       enum hf_event_kind *kind)
@@ -143,7 +149,7 @@ static bool judge_put(const struct step *step, const struct seen *seen,
         return seen->change->record.created == seen->change->revision;
     case HF_MIN_HOLD:
         *kind = HF_EVENT_KEPT;
-        return true;
+        return !is_window(seen);
     }
     return false;
 }
@@ -153,7 +159,7 @@ static bool judge_delete(const struct step *step, const struct seen *seen,
 {
     bool is_waiter = seen->info.kind == HF_WAITER;
 
-    if (!is_waiter && is_forced(step, seen))
+    if (is_window(seen) || (!is_waiter && is_forced(step, seen)))
         return false;
     if (is_waiter && has_other_half(step, seen))
         return false;

@@ -7,11 +7,11 @@
  * So a record with the grant id is put on a fixed lease, and whatever puts the
  * first record of a grant requires that it is absent. What the copies have got
  * by then is removed: a row in the queue, and a hold other than the one that
- * the client is using.
+ * the client is using, with its minimum hold.
  */
 #include <string.h>
 
-#include "core/op.h"
+#include "core/min_hold.h"
 
 enum { START, LEASE, PHASE, PUT, RELEASE };
 enum { RETRIES_MAX = 3 };
@@ -70,6 +70,9 @@ static void release_stray_hold(struct hf_op *op)
     op->txn.branch.disturbs = found.lease;
     hf_txn_if_unchanged(&op->txn, hold_path(op), found.changed);
     hf_txn_delete(&op->txn, HF_THEN, hold_path(op));
+    /* While the hold exists, the minimum hold is that of its grant. */
+    if (who.min_hold.ms && hf_min_hold_is_unused(&who, who.session))
+        hf_txn_delete(&op->txn, HF_THEN, op->paths.min_hold);
     op->state = RELEASE;
     hf_op_send(op, &op->txn.send);
 }

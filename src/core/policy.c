@@ -9,7 +9,7 @@
 #include "base/array.h"
 #include "base/duration.h"
 #include "base/hex.h"
-#include "core/op.h"
+#include "core/min_hold.h"
 
 /* A TTL in one byte: each level is a fifteenth longer than the one below. */
 static uint8_t ttl_level(int64_t ttl_ms)
@@ -470,12 +470,6 @@ static bool allows_tier(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
-static enum hf_mode mode_of(const struct hf_request *request)
-{
-    return request->kind == HF_REQUEST_MIN_HOLD ? request->in.hold.mode
-                                                : request->in.acquire.mode;
-}
-
 /* Otherwise a client that knows nothing of slots would be one holder more. */
 static bool allows_slot(struct hf_op *op, const struct hf_class *class)
 {
@@ -483,7 +477,7 @@ static bool allows_slot(struct hf_op *op, const struct hf_class *class)
     unsigned slot = hf_key_slot(key);
 
     if (!class->slots ||
-        (mode_of(op->request) == HF_EXCLUSIVE &&
+        (op->request->in.acquire.mode == HF_EXCLUSIVE &&
          (slot ? slot <= class->slots : hf_key_is_slot_queue(key))))
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
@@ -495,7 +489,7 @@ static bool allows_slot(struct hf_op *op, const struct hf_class *class)
 
 static bool allows_mode(struct hf_op *op, const struct hf_class *class)
 {
-    if (mode_of(op->request) == HF_EXCLUSIVE || class->shared)
+    if (op->request->in.acquire.mode == HF_EXCLUSIVE || class->shared)
         return true;
     hf_op_fail(op, HF_ERR_DENIED,
                "class %s does not allow shared holds (mode: exclusive)",
@@ -515,17 +509,19 @@ static bool allows_wait(struct hf_op *op, const struct hf_class *class)
     return false;
 }
 
-static bool allows_keep(struct hf_op *op, const struct hf_class *class)
+static bool allows_min_hold(struct hf_op *op, const struct hf_class *class)
 {
-    int64_t keep_ms = op->request->in.hold.keep_ms;
+    const struct hf_acquire_in *asked = &op->request->in.acquire;
     int64_t most_ms = hf_class_keep_max_ms(class);
 
-    if (keep_ms >= HF_TTL_LEAST_MS && keep_ms <= most_ms)
+    if (asked->hold_min_ms == 0 ||
+        (asked->mode == HF_EXCLUSIVE && asked->hold_min_ms >= HF_TTL_LEAST_MS &&
+         asked->hold_min_ms <= most_ms))
         return true;
-    hf_op_fail(
-        op, HF_ERR_USAGE,
-        "a request to keep a key needs a time from 1 s to %s in class %s",
-        hf_duration_print(hf_span_ms(most_ms)).text, class->name);
+    hf_op_fail(op, HF_ERR_USAGE,
+               "a minimum hold needs an exclusive hold, and a time from 1 s to "
+               "%s in class %s",
+               hf_duration_print(hf_span_ms(most_ms)).text, class->name);
     return false;
 }
 
@@ -579,16 +575,13 @@ bool hf_policy_allows_forget(struct hf_op *op)
 static bool allows_lock(struct hf_op *op, const struct hf_class *class)
 {
     return hf_policy_has_valid_key(op) && allows_mode(op, class) &&
-           (op->request->kind == HF_REQUEST_MIN_HOLD
-                ? allows_keep(op, class)
-                : allows_wait(op, class)) &&
+           allows_wait(op, class) && allows_min_hold(op, class) &&
            allows_slot(op, class) && allows_key(op, class) &&
            allows_owner(op) && allows_lease(op, class) &&
            allows_tier(op, class);
 }
 
-/* The rules that depend on the store. A minimum hold is part of a grant that
- * the quota has admitted; it counts against the next one. */
+/* The rules that depend on the store. */
 static bool allows_now(struct hf_op *op, const struct hf_class *class)
 {
     struct hf_error error;
@@ -599,7 +592,7 @@ static bool allows_now(struct hf_op *op, const struct hf_class *class)
         hf_op_fail_with(op, &error);
         return false;
     }
-    return op->request->kind == HF_REQUEST_MIN_HOLD || hf_quota_pay(op, class);
+    return hf_quota_pay(op, class);
 }
 
 bool hf_policy_admits(struct hf_op *op)
@@ -640,9 +633,18 @@ static bool allows_cluster(struct hf_op *op)
     return false;
 }
 
+/* Has the class changed in a way that the client, or the record that stands for
+ * it, has not taken into account? */
+static bool is_outdated(const struct hf_op *op, const struct hf_class *class)
+{
+    const struct hf_acquire_in *asked = &op->request->in.acquire;
+
+    return (asked->digest && asked->digest != hf_class_digest(class)) ||
+           hf_min_hold_of(op, class).ms > asked->holder.min_hold.ms;
+}
+
 bool hf_policy_still_allows(struct hf_op *op)
 {
-    const struct hf_request *request = op->request;
     const struct hf_class *class = hf_policy_class(op);
 
     if (!class)
@@ -653,8 +655,7 @@ bool hf_policy_still_allows(struct hf_op *op)
             op, HF_ERR_SUSPENDED,
             "class %s is being changed by lockctl policy apply; try again",
             class->name);
-    else if (request->in.acquire.digest &&
-             request->in.acquire.digest != hf_class_digest(class))
+    else if (is_outdated(op, class))
         hf_op_fail(op, HF_ERR_OUTDATED,
                    "class %s has just been changed; begin again", class->name);
     else

@@ -109,6 +109,9 @@ void hf_queue_next_holders(struct hf_op *op,
         next_holder = &release->next_holders[release->next_count];
         if (!is_path(row) || hf_record_decode_holder(row->value, &who, NULL))
             return;
+        /* Its minimum hold needs a lease, so it takes the key itself. */
+        if (who.min_hold.ms)
+            return;
         shared = who.mode == HF_SHARED;
         if (release->next_count > 0 && !shared)
             return;

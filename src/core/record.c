@@ -24,7 +24,11 @@ static const struct hf_field holder_fields[] = {
     HF_FIELD(struct hf_holder, note, TEXT, OPTIONAL),
     HF_FIELD(struct hf_holder, since_wall_ms, I64, OPTIONAL),
     HF_FIELD(struct hf_holder, since_steady_ms, I64, OPTIONAL),
-    HF_FIELD(struct hf_holder, kept_token, DECIMAL, OPTIONAL),
+    HF_FIELD_AS("hold_min_ms", struct hf_holder, min_hold.ms, I64, OPTIONAL),
+    HF_FIELD_AS("owner", struct hf_holder, min_hold.owner, DECIMAL, OPTIONAL),
+    HF_FIELD_AS("window", struct hf_holder, min_hold.is_window, BOOL, OPTIONAL),
+    HF_FIELD_AS("replaces_window", struct hf_holder, min_hold.replaces_window,
+                BOOL, OPTIONAL),
     HF_FIELD_END,
 };
 
@@ -385,5 +389,8 @@ enum hf_err hf_holder_cache_info(struct hf_holder_cache *cache,
         return no_holds_key(error);
     if (hf_is_hold(info))
         (void)hf_token_make(info->who.epoch, record->changed, &info->token);
+    if (info->kind == HF_MIN_HOLD) /* it was put together with its hold */
+        (void)hf_token_make(info->who.epoch, record->changed,
+                            &info->who.kept_token);
     return HF_ERR_OK;
 }

@@ -7,13 +7,13 @@
  *   epoch              epoch, store id, who advanced it and why
  *   map                which keys this cluster serves, if there are several
  *   freezes            where nothing is granted, see core/freeze.c
- *   policy/...         classes, persons and revocations;
- * arbiter/policy/policy.c action             the last action of an operator
- * (action.c) session/ID         identity, user, host, start (session's lease)
+ *   policy/...         classes, persons and revocations; see arbiter/policy
+ *   action             the last action of an operator, see action.c
+ *   session/ID         identity, user, host, start            (session's lease)
  *   hold/KEY           the exclusive holder                   (session's lease)
  *   share/KEY//GRANT   a shared holder                        (session's lease)
  *   wait/KEY//GRANT    a waiter; ordered by creation revision (waiter's lease)
- *   floor/KEY          nobody gets the key while this exists  (its own lease)
+ *   floor/KEY          a minimum hold, see core/min_hold.h    (its own lease)
  *   ran/PERIOD/KEY     how the last job ended, see core/last_run.h
  *   expect/...         when a job must succeed, see op_expect.c
  */

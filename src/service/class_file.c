@@ -456,6 +456,18 @@ static enum hf_err check_waiver(const struct reader *reader)
     return HF_ERR_OK;
 }
 
+/* A window needs a lease, and no lease is shorter than a second. */
+static enum hf_err check_window(const struct reader *reader)
+{
+    int64_t ms = reader->class.duplicate_window_ms;
+
+    if (ms == 0 || ms >= HF_TTL_LEAST_MS)
+        return HF_ERR_OK;
+    return hf_yaml_error(
+        &reader->yaml, reader->said[index_of("duplicate_window")]->mark,
+        reader->error, "duplicate_window is 0s, or at least 1s");
+}
+
 static enum hf_err read_all(struct reader *reader)
 {
     const struct hf_yaml_node *root = reader->yaml.root;
@@ -470,6 +482,8 @@ static enum hf_err read_all(struct reader *reader)
         err = read_member(reader, node);
     if (!err)
         err = check_waiver(reader);
+    if (!err)
+        err = check_window(reader);
     if (!err)
         err = in_order(reader, "ttl.min", "ttl.default");
     if (!err)

@@ -164,8 +164,11 @@ revoked_holder_keeps_nothing() {
     session=$(member session <"$D/body")
     alice_asks
     approves games
-    answers 410 PUT /v1/locks/$key \
-        "{\"class\":\"advisory\",\"session\":\"$session\",\"token\":\"$token\",\"keep_ms\":60000}"
+    run answers 201 POST /v1/locks/$key \
+        "{\"class\":\"advisory\",\"session\":\"$session\",\"hold_min_ms\":60000}"
+    [ "$status" != 0 ]
+    answers 200 GET /v1/locks/$key
+    lacks "$D/body" '"kind":"floor"'
 }
 
 plain_renewal_fails() {

@@ -142,12 +142,9 @@ on_machine() {
     hosts_start mallory
     exits 64 'longer than class small allows' \
         on mallory lockrun --class=small --hold-min=24h --key=t/n/a -- true
-    api mallory locks/t/n/a -d '{"class":"small","ttl_ms":600000}' >grant
+    exits 0 'from 1 s to 1h' api mallory locks/t/n/a -d '{"class":"small","hold_min_ms":86400000}'
+    api mallory locks/t/n/a -d '{"class":"small","ttl_ms":600000,"hold_min_ms":3600000}' >grant
     token=$(member token <grant) session=$(member session <grant)
-    keep() { api mallory locks/t/n/a -X PUT -d "{\"session\":\"$session\",\"token\":\"$token\",$1}"; }
-    exits 0 'from 1 s to 1h' keep '"class":"small","keep_ms":86400000'
-    exits 0 'held in class small' keep '"keep_ms":86400000'
-    [ -z "$(keep '"class":"small","keep_ms":3600000')" ]
     api mallory "sessions/$session" -X DELETE
     exits 88 'holds: 1' on mallory lockrun --class=small --key=t/n/b -- true
     exits 0 cert:mallory lockctl show t/n/a

@@ -45,9 +45,8 @@ others_holds() {
             thief 410 POST locks/t/other "{\"session\":\"$as\"}"
         done
         hold="\"token\":\"$token\",\"grant\":\"$grant\",\"mode\":\"$mode\""
-        for as in "$session" "$own"; do
-            thief 410 PUT locks/$key "{$hold,\"session\":\"$as\",\"keep_ms\":60000}"
-        done
+        thief 410 DELETE "min-holds/$key?session=$session"
+        thief 412 DELETE "min-holds/$key?session=$own"
         thief 200 PUT "sessions/$own" "{\"holds\":[{\"key\":\"$key\",$hold}]}" >renewed
         lacks renewed '"stands":true'
         thief 409 POST locks/$key "{\"grant\":\"$grant\"}"
@@ -74,7 +73,7 @@ requests() {
 403 POST locks/KEY locks/pay/secret {}
 403 POST locks/KEY locks/pay/secret {"class":"pay"}
 403 POST locks/KEY locks/local/cert:web1/h/0/job {}
-403 PUT locks/KEY locks/pay/secret {$hold,"session":"$session","keep_ms":1000}
+412 DELETE min-holds/KEY min-holds/pay/secret?token=1
 412 DELETE locks/KEY locks/pay/secret?token=1
 204 PUT withdrawn/KEY withdrawn/pay/secret {"grant":"$(printf %032d 7)"}
 403 POST not-started/KEY not-started/pay/secret {}
@@ -144,12 +143,12 @@ borrowed_grant() {
     local view
     gets 201 web1 /v1/locks/t/k -d '{"ttl_ms":600000}' >theirs
     gets 204 web1 "/v1/sessions/$(member session theirs)" -X DELETE
-    thief 201 POST locks/t/k '{"ttl_ms":600000,"wait_ms":0,"host":"web1\nroot \u001b[2J\u202e",
+    thief 201 POST locks/t/k '{"grant":"'"$(member grant theirs)"'",
+        "ttl_ms":600000,"hold_min_ms":600000,"host":"web1\nroot \u001b[2J\u202e",
         "program":"\u009b2J\r","note":"\u001b]0;x\u0007\ncert:web1"}' >own
-    thief 204 PUT locks/t/k "{\"session\":\"$(member session own)\",\"keep_ms\":600000,
-        \"token\":\"$(member token own)\",\"grant\":\"$(member grant theirs)\"}"
     records | grep -o '"kind":"floor".*' >kept
     [ "$(member grant kept)" = "$(member grant own)" ]
+    [ "$(member grant kept)" != "$(member grant theirs)" ]
     for view in ls 'show t/k' 'history t/k' jobs; do
         lockctl $view | tee shown
         lacks shown $'[\e\r\a]|\u009b|\u202e|^root|^cert:web1'
@@ -157,9 +156,7 @@ borrowed_grant() {
 }
 
 what_is_left() {
-    thief 201 POST locks/t/k '{"ttl_ms":600000}' >own
-    thief 204 PUT locks/t/k "{\"session\":\"$(member session own)\",\"keep_ms\":600000,
-        \"token\":\"$(member token own)\"}"
+    thief 201 POST locks/t/k '{"ttl_ms":600000,"hold_min_ms":600000}'
     gets 204 web1 /v1/not-started/t/other -d '{}'
     exits 0 'did you mean cert:web3?' revoke wbe3
     exits 64 'not the exact name' revoke 'web*' --dry-run

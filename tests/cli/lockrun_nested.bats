@@ -150,6 +150,26 @@ teardown() { lockrun_teardown; }
     [ -e ran ]
 }
 
+@test "a job with --hold-min can run again once its user has released the key" {
+    local token
+    token=$("${L[@]}" --hold-min 23h -- printenv LOCK_TOKEN)
+    run "${L[@]}" -- true
+    [ "$status" = 75 ]
+    run lockctl release t/n/k --token $((token + 1))
+    run "${L[@]}" -- true
+    [ "$status" = 75 ]
+    lockctl release t/n/k --token "$token"
+    "${L[@]}" -- true
+}
+
+@test "a job that cannot be started keeps nothing with --hold-min" {
+    printf '#!/no/such/shell\n' >broken
+    chmod +x broken
+    run "${L[@]}" --hold-min 23h -- ./broken
+    [ "$status" != 0 ]
+    "${L[@]}" -- true
+}
+
 @test "F22: --hold-min still counts after kill -9 of everything" {
     begins --ttl 5s --hold-min 10s -- sh -c 'touch began; exec sleep 60'
     appears began

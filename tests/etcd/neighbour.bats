@@ -289,8 +289,7 @@ renew_for() {
 
 @test "a minimum hold counts until etcd has ended it" {
     serve --identity-records=2
-    bad 201 POST locks/t/n/1 '{"ttl_ms":600000}'
-    bad 204 PUT locks/t/n/1 "{\"session\":\"$(value session)\",\"token\":\"$(value token)\",\"keep_ms\":2000}"
+    bad 201 POST locks/t/n/1 '{"ttl_ms":600000,"hold_min_ms":2000}'
     kill -STOP "${etcd_pid[one/0]}"
     sleep 2.5
     bad 503 POST locks/t/n/2

@@ -57,7 +57,7 @@ static void write_again(const struct hf_request *request)
     must(same.kind == request->kind);
     must(!strcmp(same.key, request->key));
     if (request->kind == HF_REQUEST_RELEASE ||
-        request->kind == HF_REQUEST_MIN_HOLD)
+        request->kind == HF_REQUEST_END_MIN_HOLD)
         must(same.in.hold.token == request->in.hold.token);
     if (request->kind == HF_REQUEST_ACQUIRE)
         must(same.in.acquire.wait_ms == request->in.acquire.wait_ms);

@@ -283,11 +283,7 @@ static void was_granted(struct sim_run *run, struct sim_process *process,
 
     process->granted = true;
     process->token = hf_session_token(process->session);
-    /* After --hold-min, the last request was the one that wrote the floor. */
-    memcpy(process->grant,
-           request->kind == HF_REQUEST_MIN_HOLD ? request->in.hold.grant
-                                                : request->out.acquire.grant,
-           sizeof(process->grant));
+    memcpy(process->grant, request->out.acquire.grant, sizeof(process->grant));
     snprintf(process->session_id, sizeof(process->session_id), "%s",
              hf_session_id(process->session));
     note_deadline(run, process);

@@ -407,7 +407,7 @@ static void judge_ends(struct sim_run *run, bool advanced)
     }
 }
 
-/* Only a holder may keep its key with a floor. */
+/* A floor is put together with its hold, which is judged first. */
 static void judge_floor(struct sim_run *run, const struct row *row)
 {
     const struct grant *grant = sim_grant_find(run->oracle, row->grant);
@@ -439,8 +439,16 @@ static void judge_puts(struct sim_run *run, const uint64_t *queued)
             continue;
         if (sim_row_is_grant(&change->row))
             judge_grant(run, &change->row, queued[i]);
-        else if (change->row.kind == ROW_FLOOR)
-            judge_floor(run, &change->row);
+        if (change->row.kind != ROW_FLOOR)
+            row_add(&oracle->state, &change->row);
+    }
+    for (size_t i = 0; i < oracle->batch_count; i++) {
+        struct change *change = &oracle->batch[i];
+
+        if (change->kind != CHANGE_ROW || change->is_delete ||
+            change->row.kind != ROW_FLOOR)
+            continue;
+        judge_floor(run, &change->row);
         row_add(&oracle->state, &change->row);
     }
 }

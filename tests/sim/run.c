@@ -115,7 +115,7 @@ static void make_class(struct sim_run *run)
 {
     struct hf_class *class = &run->class;
 
-    *class = hf_class_batch;
+    *class = hf_class_default;
     snprintf(class->name, sizeof(class->name), "sim");
     class->ttl_min_ms = HF_TTL_LEAST_MS;
     class->ttl_max_ms = HF_TTL_MOST_MS;

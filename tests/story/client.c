@@ -41,7 +41,7 @@ void story_start_request(struct client *client, struct hf_request *request,
 {
     memset(request, 0, sizeof(*request));
     request->kind = kind;
-    memcpy(request->class_name, "batch", 6);
+    memcpy(request->class_name, "default", sizeof("default"));
     request->session = client->session;
     request->caller.identity = client->identity;
 }
@@ -96,6 +96,8 @@ static void acquired(struct story *story, struct client *client)
         if (request->out.acquire.blockers.info_count)
             snprintf(got, sizeof(got), "busy c%u",
                      (unsigned)request->out.acquire.blockers.infos[0].who.pid);
+        if (request->out.acquire.is_duplicate)
+            snprintf(got, sizeof(got), "duplicate");
         if (strstr(want, "place"))
             snprintf(got + strlen(got), sizeof(got) - strlen(got), " place %u",
                      (unsigned)request->out.acquire.position);
@@ -120,7 +122,13 @@ static void do_acquire(struct story *story, struct client *client, int number)
         if (strcmp(story->words[i], "wait") == 0)
             request->in.acquire.wait_ms =
                 story_duration_ms(story, story_word(story, i + 1));
+        if (strcmp(story->words[i], "keep") == 0)
+            request->in.acquire.hold_min_ms =
+                story_duration_ms(story, story_word(story, i + 1));
     }
+    request->in.acquire.owner_id[0] = client->machine;
+    if (story_has(story, "batch"))
+        memcpy(request->class_name, "batch", sizeof("batch"));
     if (story_has(story, "two-slots"))
         memcpy(request->class_name, "two-slots", sizeof("two-slots"));
     if (story_has(story, "again"))
@@ -199,14 +207,19 @@ static void do_release(struct story *story, struct client *client)
     hf_request_clear(&request);
 }
 
-static void do_keep(struct story *story, struct client *client)
+static void do_end_min_hold(struct story *story, struct client *client)
 {
     struct hf_request request;
     char text[LINE_MAX_];
+    int name;
 
-    story_start_request(client, &request, HF_REQUEST_MIN_HOLD);
-    hf_request_set_hold(&request, &client->hold);
-    request.in.hold.keep_ms = story_duration_ms(story, story_word(story, 2));
+    story_start_request(client, &request, HF_REQUEST_END_MIN_HOLD);
+    memcpy(request.key, client->hold.key, sizeof(request.key));
+    if (sscanf(story_word(story, 2), "T%d", &name) == 1) {
+        request.session = (struct hf_session_ref){0};
+        request.in.hold.token = story->tokens[name];
+        request.in.hold.owner_id[0] = client->machine;
+    }
     if (!story_ask(story, client, &request)) {
         compare(story, "silence");
         return;
@@ -402,8 +415,10 @@ void story_do_client(struct story *story, struct client *client, int number)
                           story_wall);
         client->waiting = false;
         story_look_after(story);
-    } else if (strcmp(verb, "keep") == 0) {
-        do_keep(story, client);
+    } else if (strcmp(verb, "ends-min-hold") == 0) {
+        do_end_min_hold(story, client);
+    } else if (strcmp(verb, "on-machine") == 0) {
+        client->machine = (uint8_t)strtol(story_word(story, 2), NULL, 10);
     } else if (strcmp(verb, "forces") == 0) {
         do_force(story, client, HF_REQUEST_FORCE);
     } else if (strcmp(verb, "approves") == 0) {

@@ -17,7 +17,8 @@ STORIES = \
 	tests/story/shared.story \
 	tests/story/slots.story \
 	tests/story/unknown.story \
-	tests/story/watch.story
+	tests/story/watch.story \
+	tests/story/window.story
 EXTRA_DIST += $(STORIES) tests/story/run
 SUITES += story
 suite_story = tests/story/run

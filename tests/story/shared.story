@@ -7,7 +7,7 @@ c2 open -> done
 c1 acquire k -> granted T1
 c2 steals c1
 c2 renew -> lost
-c2 keep 10s -> lost
+c2 ends-min-hold -> lost
 c2 close -> lost
 c2 acquire j -> lost
 c2 release -> not-held
@@ -21,7 +21,6 @@ c2 open -> done
 c1 acquire k -> granted T1
 c2 steals-hold c1
 c2 renew -> gone
-c2 keep 10s -> failed lost
 c2 release -> not-held
 c1 renew -> stands
 key k held by c1

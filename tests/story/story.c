@@ -15,7 +15,13 @@
  *   c1 renew -> stands | gone | lost | failed WORD
  *   c1 release [T1] [last] -> done | not-held | failed WORD
  *                             T1 or its newest grant; last: ends its session
- *   c1 keep TIME -> done      keeps its key taken, whatever happens to c1
+ *   c1 acquire KEY keep TIME ...  with a minimum hold
+ *   c1 acquire KEY batch ...  with a class that has a duplicate window; the
+ *                             answer may be "duplicate"
+ *   c1 on-machine N           has the owner id N from now on; 0: none
+ *   c1 ends-min-hold [T1] -> done | not-held | failed WORD
+ *                             as the owner of T1, or because its job has not
+ *                             started
  *   c1 acquire KEY two-slots ...  with a class that has two slots
  *   c1 acquire KEY again ...  repeats it with the same grant id
  *   c1 forgets                its service ends while it waits
@@ -57,9 +63,9 @@
 
 static const struct hf_class two_slots = {
     .name = "two-slots", .shared = true, .slots = 2};
-static const struct hf_class *const class_list[] = {&hf_class_batch,
-                                                    &two_slots};
-static const struct hf_core_classes classes = {.list = class_list, .count = 2};
+static const struct hf_class *const class_list[] = {
+    &hf_class_default, &hf_class_batch, &two_slots};
+static const struct hf_core_classes classes = {.list = class_list, .count = 3};
 const struct hf_wall story_wall = {INT64_C(1000000000)};
 
 void story_wrong(struct story *story, const char *what, const char *got)

@@ -13,6 +13,7 @@ struct client {
     struct hf_service *service;
     struct hf_store *store;
     char identity[8];
+    uint8_t machine; /* its owner id; 0: it has none */
     struct hf_session_ref session;
     struct hf_hold_ref hold;
     uint8_t grant[HF_GRANT_ID_SIZE]; /* of its last acquire */

@@ -59,14 +59,13 @@ c9 sees ended c1 granted c2
 chapter a_kept_key_is_reported_and_also_when_it_is_free_again
 c1 open 60s -> done
 c2 open 60s -> done
-c1 acquire k -> granted T1
 c9 watches
-c1 keep 2s -> done
+c1 acquire k keep 2s -> granted T1
 c1 release -> done
-c9 sees kept c0 released c1
+c9 sees kept c1 granted c1 released c1
 pass 3s
 c2 acquire k -> granted T2
-c9 sees freed c0 granted c2
+c9 sees freed c1 granted c2
 
 chapter an_advance_of_the_epoch_is_reported_as_the_cause
 c1 open 60s -> done

@@ -184,6 +184,7 @@ static void begin(size_t addresses, int64_t ttl)
 {
     static const struct hf_http_client_ops ops = {net_submit, net_cancel,
                                                   net_run, net_tell, net_close};
+    static const struct hf_remote_files no_files;
     static const struct hf_session_options options = {.class_name = "batch",
                                                       .grace = {-1}};
 
@@ -200,7 +201,7 @@ static void begin(size_t addresses, int64_t ttl)
         .renewed_at = START,
     };
     hf_sys_init_real(&world.sys);
-    assert_int_equal(hf_remote_new(&world.sys, "", &world.http, NULL,
+    assert_int_equal(hf_remote_new(&world.sys, "", &world.http, &no_files,
                                    &world.transport, NULL),
                      0);
     world.http.endpoints.random = 1;

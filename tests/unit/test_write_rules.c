@@ -56,10 +56,7 @@ static size_t submit(enum hf_request_kind kind, const struct attempt *attempt,
     snprintf(request.key, sizeof(request.key), "%s", attempt->key);
     snprintf(request.class_name, sizeof(request.class_name), "%s",
              attempt->class_name);
-    if (kind == HF_REQUEST_MIN_HOLD)
-        request.in.hold =
-            (struct hf_hold_in){.mode = attempt->mode, .keep_ms = 1000};
-    else if (kind == HF_REQUEST_FORCE)
+    if (kind == HF_REQUEST_FORCE)
         request.in.force.reason[0] = 'x';
     else if (kind == HF_REQUEST_FREEZE)
         request.in.freeze =
@@ -124,6 +121,7 @@ static void each_request_that_writes_is_checked_or_exempt(void **state)
             }
             assert_true(kind == HF_REQUEST_RELEASE ||
                         kind == HF_REQUEST_WITHDRAW ||
+                        kind == HF_REQUEST_END_MIN_HOLD ||
                         row->sender == HF_SENDER_OWNER);
             break;
         case HF_RULES_NO_CLASS:

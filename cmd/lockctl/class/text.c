@@ -59,10 +59,10 @@ void class_add_value(struct table *table, const struct hf_class *class,
  * granted the key by the release of the previous holder. */
 enum { COMMITS_PER_JOB = 2, COMMITS_PER_WAIT = 2, COMMITS_PER_LOSING_TRY = 0 };
 
-/* hold_min puts a record, and its end deletes it. */
+/* A minimum hold is put with the grant, but its end is a commit of its own. */
 static unsigned int commits_per_job(const struct hf_class *class)
 {
-    return COMMITS_PER_JOB + (class->hold_min_ms ? 2 : 0);
+    return COMMITS_PER_JOB + (class->hold_min_ms || class->duplicate_window_ms);
 }
 
 /* A session is renewed after each third of its TTL (client/deadline.h). */

@@ -2,7 +2,8 @@
 /*
  * lockctl release KEY --token TOKEN: ends exactly that hold. It first checks
  * that the kernel does not report the job as alive, because a running job must
- * not lose its lock. The store then compares the token once more.
+ * not lose its lock. The store then compares the token once more. If the job
+ * has ended, the same command ends its minimum hold.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -31,7 +32,8 @@ struct releasing {
     struct hf_request release;
     const struct hf_hold_info *hold;  /* with this token, or NULL */
     const struct hf_hold_info *other; /* of the same key, with another token */
-    bool is_ambiguous;                /* shared holds may have the same token */
+    const struct hf_hold_info *min_hold; /* with this token, or NULL */
+    bool is_ambiguous; /* shared holds may have the same token */
 };
 
 static void find(struct releasing *releasing)
@@ -42,6 +44,9 @@ static void find(struct releasing *releasing)
     for (size_t i = 0; i < show->out.records.info_count; i++) {
         const struct hf_hold_info *info = &show->out.records.infos[i];
 
+        if (info->kind == HF_MIN_HOLD &&
+            info->who.kept_token == releasing->token)
+            releasing->min_hold = info;
         if (!hf_is_hold(info))
             continue;
         if (info->token != releasing->token) {
@@ -63,7 +68,8 @@ static struct phrase describe(const struct hf_hold_info *info)
     return phrase_of("%s, pid %" PRIu32 " (%s), since %s, with token %" PRIu64,
                      hf_holder_where(&info->who), info->who.pid,
                      info->who.program,
-                     time_print(info->who.since_wall_ms).text, info->token);
+                     time_print(info->who.since_wall_ms).text,
+                     hf_is_hold(info) ? info->token : info->who.kept_token);
 }
 
 /* How to end the job: by a signal to its lockrun, or if that is gone, to the
@@ -257,6 +263,33 @@ static int release_kept(struct releasing *releasing, pid_t keeper)
     return tell(releasing, RELEASED);
 }
 
+/* The job has ended, and only its minimum hold keeps the key. */
+static int end_min_hold(struct releasing *releasing)
+{
+    struct hf_request *request = &releasing->release;
+    struct hf_error error;
+    enum hf_err err;
+
+    releasing->hold = releasing->min_hold;
+    if (releasing->ctl->options.is_dry_run)
+        return tell(releasing, WOULD_RELEASE);
+    request->kind = HF_REQUEST_END_MIN_HOLD;
+    memcpy(request->key, releasing->show.key, sizeof(request->key));
+    request->in.hold.token = releasing->token;
+    err = lockctl_call(releasing->ctl, request, &error);
+    if (err == HF_ERR_DENIED &&
+        hf_supports(releasing->ctl->transport, HF_FEATURE_MANY_HOSTS))
+        return lockctl_failf(
+            err,
+            "%s: nothing was changed; ask a second person with lockctl "
+            "force-release %s --token %" PRIu64 " --reason TEXT",
+            error.text, request->key, releasing->token);
+    if (err)
+        return lockctl_fail(&error);
+    return tell(releasing,
+                request->answer == HF_ANSWER_DONE ? RELEASED : NOT_HELD);
+}
+
 static int look_and_release(struct releasing *releasing)
 {
     struct lockctl *ctl = releasing->ctl;
@@ -271,6 +304,8 @@ static int look_and_release(struct releasing *releasing)
         lockctl_call(ctl, &releasing->show, &error))
         return lockctl_fail(&error);
     find(releasing);
+    if (!releasing->hold && releasing->min_hold)
+        return end_min_hold(releasing);
     if (!releasing->hold)
         return tell(releasing, NOT_HELD);
     keeper = keeper_find(releasing->hold);

@@ -137,9 +137,12 @@ static void add_min_hold(const struct shown *shown,
     struct hf_buf *to = &shown->ctl->out;
 
     (void)hf_buf_add(to, "\n", 1);
-    line_add(to, "kept", "until %s (%s more), for every job",
+    line_add(to, "kept", "until %s (%s more), for %s",
              hold_kept_until(info, shown->wall).text,
-             age_print(info->lease_remaining_ms).text);
+             age_print(info->lease_remaining_ms).text,
+             info->who.min_hold.is_window
+                 ? "other hosts and users, unless they wait"
+                 : "every job");
     line_add(to, "by", "%s, pid %" PRIu32 ", user %s",
              hf_holder_where(&info->who), info->who.pid,
              user_print(info->who.uid).text);

@@ -62,7 +62,10 @@ static void say_waiting(const struct why *why, struct hf_buf *to)
 static void say_kept(const struct why *why, const struct sum *sum,
                      struct hf_buf *to)
 {
-    (void)hf_buf_printf(to, "--hold-min keeps it locked until %s (%s more)",
+    (void)hf_buf_printf(to, "%s until %s (%s more)",
+                        sum->min_hold->who.min_hold.is_window
+                            ? "other hosts and users count as duplicates"
+                            : "--hold-min keeps it locked",
                         hold_kept_until(sum->min_hold, why->wall).text,
                         age_print(sum->min_hold->lease_remaining_ms).text);
     say_waiting(why, to);

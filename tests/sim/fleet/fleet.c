@@ -36,13 +36,14 @@ struct host *fleet_any_host(struct hf_sim_random *random)
 
 static void write_classes(void)
 {
-    static const char *const names[CLASS_KINDS] = {"default", "fenced", "open",
-                                                   "named", "kept"};
+    static const char *const names[CLASS_KINDS] = {
+        "default", "fenced", "open", "named", "kept", "batch"};
 
     for (size_t i = 0; i < CLASS_KINDS; i++) {
         struct hf_class *class = &fleet.classes[i];
 
         *class = hf_class_batch;
+        class->duplicate_window_ms = i == CLASS_BATCH ? HOLD_MIN / MS : 0;
         snprintf(class->name, sizeof(class->name), "%s", names[i]);
         snprintf(class->operators, sizeof(class->operators),
                  "cert:alice cert:bob");

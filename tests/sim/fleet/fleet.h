@@ -9,6 +9,7 @@
 #include "tests/sim/fleet/server.h"
 
 /* The minimum hold of CLASS_KEPT. */
+/* The minimum hold of CLASS_KEPT, and the duplicate window of CLASS_BATCH. */
 #define HOLD_MIN (8 * SECOND)
 
 struct host {

@@ -256,12 +256,22 @@ void http_client_set_headers(struct hf_http_client *client,
 
 /* ---- the real transport -------------------------------------------------- */
 
+/* Each machine has one user. */
+static void read_owner_id(struct hf_sys *sys, uint8_t id[HF_OWNER_ID_SIZE])
+{
+    const struct machine *machine = (const struct machine *)sys;
+
+    memset(id, (int)machine->index + 1, HF_OWNER_ID_SIZE);
+}
+
 struct hf_transport *transport_new(struct machine *machine,
                                    struct hf_http_client *client)
 {
+    static const struct hf_remote_files files = {.read_owner_id =
+                                                     read_owner_id};
     struct hf_transport *transport;
 
-    hf_assert(!hf_remote_new(&machine->sys, "the fleet", client, NULL,
+    hf_assert(!hf_remote_new(&machine->sys, "the fleet", client, &files,
                              &transport, NULL));
     return transport;
 }

@@ -50,16 +50,37 @@ static bool has_asking_run(const struct line *line)
     return false;
 }
 
-/* The last moment at which something other than a client that is asking may
- * have kept everybody from the key. */
-static int64_t blocked_until(const struct line *line)
+/* Does this run set a duplicate window, and must it respect that of others? */
+static bool uses_window(const struct run *run)
 {
-    int64_t kept_until = line->kept_until ? line->kept_until + LEASE_SLACK : 0;
+    return run->line->plan->class == CLASS_BATCH && !run->wait &&
+           !run->is_shared;
+}
+
+static int64_t kept_until(const struct line *line)
+{
+    return line->kept_until ? line->kept_until + LEASE_SLACK : 0;
+}
+
+/* The last moment at which something other than a client that is asking, or a
+ * minimum hold, may have kept everybody from the key. */
+static int64_t taken_until(const struct line *line)
+{
     int64_t dead_until =
         line->waiter_died_at ? line->waiter_died_at + DEAD_WAITER_LIMIT : 0;
 
     return MAX(MAX(line->held_at, line->abandoned_until),
-               MAX(line->frozen_until, MAX(kept_until, dead_until)));
+               MAX(line->frozen_until, dead_until));
+}
+
+/* The same, with a minimum hold that binds this run. */
+static int64_t blocked_until(const struct run *run)
+{
+    const struct line *line = run->line;
+    bool is_bound = line->plan->class == CLASS_KEPT ||
+                    (uses_window(run) && line->kept_for != run->host);
+
+    return MAX(taken_until(line), is_bound ? kept_until(line) : 0);
 }
 
 void judge_disturbance(void)
@@ -68,7 +89,7 @@ void judge_disturbance(void)
         struct line *line = &lines[i];
 
         if (!TAILQ_EMPTY(&line->runs) || line->has_strays ||
-            blocked_until(line) + SECOND >= world.now)
+            MAX(taken_until(line), kept_until(line)) + SECOND >= world.now)
             abandon(line);
     }
 }
@@ -142,11 +163,11 @@ void judge_busy(const struct run *run)
     const struct line *line = run->line;
     bool is_alone = TAILQ_FIRST(&line->runs) == run && !TAILQ_NEXT(run, entry);
 
-    if (is_alone && blocked_until(line) < run->asked_at)
+    if (is_alone && blocked_until(run) < run->asked_at)
         verdict_fail(
             "busy",
             "%s finds its key taken, but nobody can have had it for %.1f s",
-            run->name, seconds(world.now - blocked_until(line)));
+            run->name, seconds(world.now - blocked_until(run)));
 }
 
 void judge_refused(const struct run *run, const struct hf_error *error)
@@ -168,7 +189,7 @@ static int64_t wait_limit(const struct run *run)
  * fault by taking the key now and then. */
 static void check_wait(struct run *run)
 {
-    int64_t since = MAX(MAX(run->asked_at, blocked_until(run->line)),
+    int64_t since = MAX(MAX(run->asked_at, blocked_until(run)),
                         paths_promised_since(run->host, MAY_REFUSE));
 
     if (run->line->abandoned_until > world.now)
@@ -285,16 +306,35 @@ void judge_advanced(const struct cluster *cluster, uint32_t epoch)
 static void check_min_hold(const struct run *run)
 {
     struct line *line = run->line;
+    bool is_window = line->plan->class == CLASS_BATCH;
 
-    if (line->kept_since > line->may_stop_until &&
+    if (!(is_window && line->kept_for == run->host) &&
+        line->kept_since > line->may_stop_until &&
         run->asked_at > line->may_stop_until &&
         world.now < line->kept_since + HOLD_MIN * 99 / 100)
         verdict_fail(
-            "min-hold",
+            is_window ? "duplicate" : "min-hold",
             "%s starts %.1f s after the run before it has begun to ask",
             run->name, seconds(world.now - line->kept_since));
     line->kept_since = run->asked_at;
     line->kept_until = world.now + HOLD_MIN;
+    line->kept_for = run->host;
+}
+
+/* Such a run keeps nothing. But if its host may have had a window before, that
+ * has begun again. */
+void judge_not_started(struct run *run)
+{
+    struct line *line = run->line;
+
+    run->stage = RUN_FINISHING;
+    if (line->grants_under_way)
+        line->grants_under_way--;
+    if (uses_window(run) && line->abandoned_until >= run->asked_at)
+        abandon(line);
+    if (uses_window(run) && line->kept_for == run->host &&
+        kept_until(line) >= run->asked_at)
+        line->kept_until = world.now + HOLD_MIN;
 }
 
 /* The job claims the fence, and then reads the counter. */
@@ -324,7 +364,7 @@ void judge_starts(struct run *run)
         run->line->epoch = hf_token_epoch(run->token);
         run->line->epoch_since = world.now;
     }
-    if (class == CLASS_KEPT)
+    if (class == CLASS_KEPT || uses_window(run))
         check_min_hold(run);
     if (class == CLASS_FENCED)
         claim(run);

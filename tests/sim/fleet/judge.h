@@ -9,6 +9,7 @@
  *   renewed   a renewal succeeds, although a job of a later epoch has started
  *   advanced  an advance without --now ends while an earlier job is at work
  *   min-hold  a job starts before the minimum hold of the one before has ended
+ *   duplicate a job starts in the duplicate window of another host
  *   refused   a job gets an error, although its host has a healthy path
  *   busy      a key is said to be taken, although nobody can have it
  *   wait      a wait goes on, although nobody can have the key
@@ -31,6 +32,7 @@ struct run {
     struct task *task;
     char name[48]; /* for the story */
     struct hf_sim_random random;
+    int64_t wait; /* 0: it tries once */
     bool is_shared;
     bool is_curl;
     bool has_sigterm;
@@ -68,10 +70,11 @@ struct line {
                         request */
     int64_t waiter_died_at;
     int64_t granted_at; /* when an arbiter has last sent the key to a client */
-    int grants_under_way; /* of those that were sent about then */
-    int64_t kept_until;   /* by the minimum hold */
-    int64_t kept_since;   /* when the run that has set it began */
-    uint32_t epoch;       /* the latest in which a job has started */
+    int grants_under_way;        /* of those that were sent about then */
+    int64_t kept_until;          /* by the minimum hold */
+    int64_t kept_since;          /* when the run that has set it began */
+    const struct host *kept_for; /* that has the duplicate window */
+    uint32_t epoch;              /* the latest in which a job has started */
     int64_t epoch_since;
     uint64_t mark;   /* of the fence */
     int64_t counter; /* behind the fence */
@@ -99,9 +102,10 @@ void judge_killed(struct run *run);
 
 /* The client has begun to ask; */
 void judge_asks(struct run *run);
-/* and has exactly one of these three outcomes, unless it gives up by itself. */
+/* and has exactly one of these four outcomes, unless it gives up by itself. */
 void judge_busy(const struct run *run);
 void judge_refused(const struct run *run, const struct hf_error *error);
+void judge_not_started(struct run *run); /* although it has got the key */
 void judge_starts(struct run *run);
 /* The job starts or goes on without a lock. */
 void judge_unlocked(struct run *run, const struct hf_error *why);

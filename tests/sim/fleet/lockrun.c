@@ -67,7 +67,7 @@ static void request_key(struct process *process)
                                        .host = process->machine->name};
     struct hf_session_want want = {.mode = run->is_shared ? HF_SHARED
                                                           : HF_EXCLUSIVE,
-                                   .wait_ms = run->line->plan->wait / MS};
+                                   .wait_ms = run->wait / MS};
 
     process->rules = *hf_session_rules(process->session);
     want.digest = process->rules.digest;
@@ -189,6 +189,19 @@ static bool see_session_out(struct process *process)
     return news == HF_NEWS_RELEASED && !error_of(process)->code;
 }
 
+/* The command is missing on this host. */
+static bool fail_to_start(struct process *process)
+{
+    const struct hf_result result = {.ending = HF_ENDING_NOT_STARTED,
+                                     .status = 127};
+
+    SAY(process, "has its key, but cannot be started");
+    judge_not_started(process->run);
+    hf_session_set_result(process->session, &result);
+    hf_session_release(process->session, NOW(process));
+    return see_session_out(process) || task_is_killed();
+}
+
 static bool run_locked(struct process *process)
 {
     struct run *run = process->run;
@@ -223,7 +236,8 @@ static bool run_line(struct process *process)
     if (task_is_killed())
         return true;
     if (news == HF_NEWS_GRANTED)
-        return run_locked(process);
+        return one_in(&run->random, 16) ? fail_to_start(process)
+                                        : run_locked(process);
     if (news == HF_NEWS_BUSY) {
         SAY(process, "finds its key taken");
         judge_busy(run);

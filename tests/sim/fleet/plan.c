@@ -49,7 +49,11 @@ static struct line_plan draw_line(const struct plan *plan, size_t part)
     line.wait = PICK(&random, waits_s) * SECOND;
     line.period = between(&random, 2, 20) * SECOND;
     line.job_max = PICK(&random, jobs_ms) * MS;
-    line.has_readers = line.class == CLASS_DEFAULT && one_in(&random, 3);
+    if (line.class == CLASS_BATCH)
+        line.wait = 0;
+    line.has_readers =
+        (line.class == CLASS_DEFAULT || line.class == CLASS_BATCH) &&
+        one_in(&random, 3);
     line.has_curl = line.class == CLASS_DEFAULT && one_in(&random, 2);
     if (one_in(&random, 3))
         line.begins_at = between(&random, 0, plan->duration);
@@ -158,6 +162,7 @@ static void print_line(const struct line_plan *line)
         [CLASS_OPEN] = "a class with quorum_loss: open",
         [CLASS_NAMED] = "a class that names its keys",
         [CLASS_KEPT] = "a class with a minimum hold",
+        [CLASS_BATCH] = "a class with a duplicate window",
     };
 
     printf("  %2zu  line %zu runs on %zu hosts in %s, with a TTL of %d s, and ",

@@ -45,6 +45,7 @@ enum class_kind {
     CLASS_OPEN,  /* quorum_loss: open */
     CLASS_NAMED, /* it names its keys, and operators change how */
     CLASS_KEPT,  /* it has a minimum hold */
+    CLASS_BATCH, /* it has a duplicate window */
     CLASS_KINDS
 };
 

@@ -53,6 +53,9 @@ static void start_run(struct event *event)
     run->line = entry->line;
     run->host = entry->host;
     run->random.state = hf_sim_random_next(&entry->random);
+    run->wait = plan->wait;
+    if (plan->class == CLASS_BATCH && one_in(&run->random, 6))
+        run->wait = 20 * SECOND; /* somebody runs the cron line by hand */
     run->is_curl = plan->has_curl && one_in(&run->random, 2);
     run->is_shared =
         plan->has_readers && !run->is_curl && one_in(&run->random, 2);

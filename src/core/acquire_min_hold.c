@@ -1,0 +1,89 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What an ACQUIRE does about minimum holds: that of an earlier job, and its
+ * own. Each transaction that may grant the key gets a new fixed lease just
+ * before it is sent, because the time of a lease may count from its creation.
+ */
+#include "core/acquire.h"
+#include "core/min_hold.h"
+
+/* The client must still be there. */
+static const struct hf_min_hold *own_min_hold(const struct hf_op *op)
+{
+    return &op->request->in.acquire.holder.min_hold;
+}
+
+static bool is_duplicate(const struct hf_op *op, const struct hf_holder *window)
+{
+    const struct hf_acquire_in *asked = &op->request->in.acquire;
+
+    return asked->mode == HF_EXCLUSIVE && asked->wait_ms == 0 &&
+           !hf_min_hold_is_owner(op, asked->owner_id, window);
+}
+
+void hf_acquire_see_min_hold(struct hf_op *op, struct hf_acquire_seen *seen)
+{
+    struct hf_holder window;
+
+    op->u.acquire.window_revision = 0;
+    if (!op->request || !hf_min_hold_is_window(seen->min_hold, &window))
+        return;
+    seen->is_duplicate = is_duplicate(op, &window);
+    if (seen->is_duplicate)
+        return;
+    op->u.acquire.window_revision = seen->min_hold->changed;
+    seen->min_hold = NULL;
+}
+
+bool hf_acquire_need_lease(struct hf_op *op)
+{
+    if (!own_min_hold(op)->ms || op->u.acquire.fixed_lease)
+        return true;
+    hf_acquire_move(op, HF_ACQUIRE_LEASE);
+    hf_op_grant_fixed_lease(op, own_min_hold(op)->ms);
+    return false;
+}
+
+bool hf_acquire_take_lease(struct hf_op *op)
+{
+    const struct hf_store_request *store = &op->txn.send.store;
+
+    if (store->kind != HF_STORE_LEASE_GRANT)
+        return true;
+    op->u.acquire.fixed_lease = store->lease;
+    if (!op->core->options.traits.local)
+        return true;
+    hf_op_start_fixed_lease(op, store->lease);
+    return false;
+}
+
+void hf_acquire_put_min_hold(struct hf_op *op)
+{
+    struct hf_acquire *acquire = &op->u.acquire;
+
+    hf_min_hold_guard(op, acquire->window_revision);
+    if (!acquire->fixed_lease)
+        return;
+    hf_txn_put(&op->txn, HF_THEN, op->paths.min_hold,
+               acquire->holder_value.text, acquire->holder_value.size,
+               acquire->fixed_lease);
+    acquire->sent_lease = acquire->fixed_lease;
+    acquire->fixed_lease = 0;
+}
+
+void hf_acquire_check_lease(struct hf_op *op)
+{
+    struct hf_acquire *acquire = &op->u.acquire;
+    enum hf_outcome outcome = op->txn.send.store.outcome;
+    hf_lease_id lease = acquire->sent_lease;
+
+    if (!lease)
+        return;
+    acquire->sent_lease = 0;
+    /* A lease that was not used after all ends by itself. */
+    if (outcome == HF_OUTCOME_UNKNOWN ||
+        (outcome == HF_OUTCOME_COMMITTED && op->txn.branch.held))
+        acquire->used_lease = lease;
+    else
+        hf_core_discard_lease(op->core, lease);
+}

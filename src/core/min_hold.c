@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "core/min_hold.h"
+
+#include <string.h>
+#include <sys/param.h>
+
+#include "base/array.h"
+
+/* Records can be read by anybody, so they have only a keyed hash of the owner.
+ * 0: the client has sent no owner id, and so is the owner of nothing. */
+static uint64_t name_owner(const struct hf_op *op,
+                           const uint8_t owner_id[HF_OWNER_ID_SIZE])
+{
+    const char *identity = op->request->caller.identity;
+    /* No id of a session or of a grant is made from a text that begins so. */
+    char text[1 + HF_OWNER_ID_SIZE + HF_IDENTITY_SIZE] = "O";
+    size_t size;
+
+    if (!op->core->options.is_shared || hf_is_zero(owner_id, HF_OWNER_ID_SIZE))
+        return 0;
+    size = strlen(identity);
+    memcpy(text + 1, owner_id, HF_OWNER_ID_SIZE);
+    memcpy(text + 1 + HF_OWNER_ID_SIZE, identity, size);
+    return 1 | hf_siphash(op->core->options.session_key_at, text,
+                          1 + HF_OWNER_ID_SIZE + size);
+}
+
+/* One machine has no duplicates. And a job with slots tries one slot after the
+ * other, so a window would only make it miss a free slot. */
+static bool gets_window(const struct hf_op *op)
+{
+    const struct hf_request *request = op->request;
+
+    return op->core->options.is_shared && request->in.acquire.wait_ms == 0 &&
+           !hf_key_slot(request->key);
+}
+
+struct hf_min_hold hf_min_hold_of(const struct hf_op *op,
+                                  const struct hf_class *class)
+{
+    const struct hf_acquire_in *asked = &op->request->in.acquire;
+    struct hf_min_hold min_hold = {0};
+
+    if (asked->mode == HF_SHARED || hf_key_is_slot_queue(op->request->key))
+        return min_hold;
+    min_hold.ms = MAX(asked->hold_min_ms, class->hold_min_ms);
+    if (!min_hold.ms && class->duplicate_window_ms && gets_window(op)) {
+        min_hold.ms = class->duplicate_window_ms;
+        min_hold.is_window = true;
+    }
+    if (min_hold.ms)
+        min_hold.owner = name_owner(op, asked->owner_id);
+    return min_hold;
+}
+
+bool hf_min_hold_is_owner(const struct hf_op *op,
+                          const uint8_t owner_id[HF_OWNER_ID_SIZE],
+                          const struct hf_holder *who)
+{
+    uint32_t uid = op->request->caller.uid;
+
+    if (!op->core->options.is_shared)
+        return uid == who->uid || uid == 0;
+    return who->min_hold.owner &&
+           who->min_hold.owner == name_owner(op, owner_id);
+}
+
+bool hf_min_hold_is_unused(const struct hf_holder *who, const char *session)
+{
+    return !who->min_hold.replaces_window && strcmp(who->session, session) == 0;
+}
+
+bool hf_min_hold_is_window(const struct hf_record *record,
+                           struct hf_holder *who)
+{
+    return record && !hf_record_decode_holder(record->value, who, NULL) &&
+           who->min_hold.is_window;
+}
+
+void hf_min_hold_guard(struct hf_op *op, uint64_t window_revision)
+{
+    if (window_revision)
+        hf_txn_if_unchanged(&op->txn, op->paths.min_hold, window_revision);
+    else
+        hf_txn_if_absent(&op->txn, op->paths.min_hold);
+}
