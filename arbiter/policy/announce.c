@@ -231,9 +231,10 @@ static bool compare_classes(struct announcement *announcement,
     free(changes.items);
     for (size_t i = 0; i < after->class_count; i++) {
         const struct hf_class *class = &after->classes[i];
-        const struct hf_class *old = policy_document_class(before, class->name);
 
-        if (!old || hf_class_naming(old) != hf_class_naming(class))
+        /* A class that seems new may have been removed while it was in use. */
+        if (!policy_document_class(before, class->name) ||
+            policy_document_names_otherwise(before, class))
             memcpy(announcement->renamed[announcement->renamed_count++],
                    class->name, sizeof(class->name));
     }

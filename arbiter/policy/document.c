@@ -209,6 +209,14 @@ policy_document_class(const struct policy_document *document, const char *name)
                 sizeof(*document->classes));
 }
 
+bool policy_document_names_otherwise(const struct policy_document *document,
+                                     const struct hf_class *class)
+{
+    const struct hf_class *own = policy_document_class(document, class->name);
+
+    return own && hf_class_naming(own) != hf_class_naming(class);
+}
+
 static const struct arbiter_member *
 member_in(const struct policy_document *document,
           const struct arbiter_member *like)

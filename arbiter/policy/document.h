@@ -53,6 +53,9 @@ bool policy_document_fill(struct policy_document *to,
 /* NULL if it has no class of this name. */
 const struct hf_class *
 policy_document_class(const struct policy_document *document, const char *name);
+/* Does the document have a class of this name that names its keys otherwise? */
+bool policy_document_names_otherwise(const struct policy_document *document,
+                                     const struct hf_class *class);
 /* NULL if the identity was never revoked. Case does not matter. */
 const struct hf_revocation *
 policy_document_revocation(const struct policy_document *document,

@@ -270,10 +270,7 @@ static bool renames_keys(const struct policy_document *before,
                          const struct policy_document *after)
 {
     for (size_t i = 0; i < after->class_count; i++) {
-        const struct hf_class *class = &after->classes[i];
-        const struct hf_class *old = policy_document_class(before, class->name);
-
-        if (old && hf_class_naming(old) != hf_class_naming(class))
+        if (policy_document_names_otherwise(before, &after->classes[i]))
             return true;
     }
     return false;
