@@ -35,3 +35,17 @@ teardown() { arbiter_teardown; }
     arbiter_start
     lease_outlasts_pause "$arbiter_pid" '/^epoll_p?wait' 900
 }
+
+@test "without random bytes from the kernel, a request that brings no grant id gets no key" {
+    local tracer
+    arbiter_start
+    answers 201 POST /v1/locks/t/n/first
+    strace -p "$arbiter_pid" -o "$D/trace" -e trace=getrandom -e inject=getrandom:error=EIO:when=1 \
+        2>"$D/strace.log" 3>&- &
+    tracer=$!
+    within 15 grep -q attached "$D/strace.log"
+    answers 503 POST /v1/locks/t/n/k | grep 'random bytes'
+    kill "$tracer"
+    wait "$tracer" || :
+    answers 201 POST /v1/locks/t/n/k
+}
