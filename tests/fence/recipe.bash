@@ -27,11 +27,7 @@ recipe_setup() {
 }
 
 recipe_teardown() {
-    local pid
-    for pid in "${servers[@]}"; do
-        kill -9 "$pid"
-        wait "$pid"
-    done 2>/dev/null || :
+    kill_servers "${servers[@]}"
     pg_stop
     cd /
     rm -rf "$T"

@@ -80,11 +80,7 @@ stub() {
     export AWS_ENDPOINT_URL=http://127.0.0.1:$stub_port
 }
 stub_stop() {
-    local pid
-    for pid in "${stub_pids[@]}"; do
-        kill -9 "$pid"
-        wait "$pid"
-    done 2>/dev/null || :
+    kill_servers "${stub_pids[@]}"
     stub_pids=()
 }
 
