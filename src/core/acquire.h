@@ -96,7 +96,8 @@ void hf_acquire_see_min_hold(struct hf_op *op, struct hf_acquire_seen *seen);
 bool hf_acquire_need_lease(struct hf_op *op);
 /* Take the answer COMMITTED in that state. False: another one will follow. */
 bool hf_acquire_take_lease(struct hf_op *op);
-/* Add to that transaction: no minimum hold keeps us out, and ours is put. */
+/* Add our minimum hold to that transaction, if there is one. It goes after the
+ * hold, so that watchers see the grant first. */
 void hf_acquire_put_min_hold(struct hf_op *op);
 /* Call this with each answer. It revokes a lease that was sent in vain. */
 void hf_acquire_check_lease(struct hf_op *op);

@@ -61,7 +61,6 @@ void hf_acquire_put_min_hold(struct hf_op *op)
 {
     struct hf_acquire *acquire = &op->u.acquire;
 
-    hf_min_hold_guard(op, acquire->window_revision);
     if (!acquire->fixed_lease)
         return;
     hf_txn_put(&op->txn, HF_THEN, op->paths.min_hold,

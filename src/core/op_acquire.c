@@ -277,7 +277,7 @@ static void send_grant(struct hf_op *op)
     hf_txn_begin(&op->txn);
     hf_acquire_guard(op);
     hf_txn_if_absent(&op->txn, op->paths.hold);
-    hf_acquire_put_min_hold(op);
+    hf_min_hold_guard(op, acquire->window_revision);
     if (acquire->mode == HF_EXCLUSIVE)
         hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
     hf_txn_if_prefix_absent(&op->txn, op->paths.waits);
@@ -287,6 +287,7 @@ static void send_grant(struct hf_op *op)
     hf_txn_put(&op->txn, HF_THEN, hf_acquire_mine(op),
                acquire->holder_value.text, acquire->holder_value.size,
                acquire->session.lease);
+    hf_acquire_put_min_hold(op);
     hf_acquire_spare_share(op);
     acquire->has_tried = true;
     acquire->tried_window_revision = acquire->window_revision;

@@ -19,6 +19,7 @@
 
 #include "base/hex.h"
 #include "core/acquire.h"
+#include "core/min_hold.h"
 
 enum { RETRIES_MAX = 12 };
 /* Waiters far back poll less often; others notice if the head is dead. */
@@ -395,7 +396,7 @@ static void take_if_free(struct hf_op *op)
     hf_acquire_guard(op);
     hf_txn_if_unchanged(&op->txn, op->paths.wait, acquire->wait_revision);
     hf_txn_if_absent(&op->txn, op->paths.hold);
-    hf_acquire_put_min_hold(op);
+    hf_min_hold_guard(op, acquire->window_revision);
     if (acquire->mode == HF_EXCLUSIVE)
         hf_txn_if_prefix_absent(&op->txn, op->paths.shares);
     for (i = 0; i < acquire->ahead_count; i++)
@@ -404,6 +405,7 @@ static void take_if_free(struct hf_op *op)
     hf_txn_put(&op->txn, HF_THEN, hf_acquire_mine(op),
                acquire->holder_value.text, acquire->holder_value.size,
                acquire->session.lease);
+    hf_acquire_put_min_hold(op);
     hf_acquire_spare_share(op);
     hf_acquire_reads(op, HF_OTHERWISE);
 }

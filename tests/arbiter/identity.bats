@@ -102,7 +102,8 @@ on_machine() {
     printf '#!/bin/sh\n[ -n "$INNER" ] || INNER=1 HOLDFAST_CONFIG=web2.yaml exec %s\n' \
         'env -u LOCK_SESSION lockrun $1 -- ./job.sh $1' >job.sh
     chmod +x job.sh
-    exits 75 cert:web1 on web1 lockrun --class=batch -- ./job.sh --class=batch
+    exits 75 '' on web1 lockrun --class=batch -- ./job.sh --class=batch
+    [ -z "$output" ]
     on web1 lockrun -- ./job.sh
 }
 

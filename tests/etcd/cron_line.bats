@@ -29,8 +29,13 @@ on_a_clone() {
         'mount -t tmpfs none /run/lock && mount -t tmpfs none /dev/shm && exec "$@"' sh "$@"
 }
 
+# The revision of etcd, less the puts of heartbeat/NAME. An arbiter writes that at most
+# once a minute, however many jobs run (docs/internals/etcd-seal.md).
 revision() {
-    curl -sS "${etcd_urls%%,*}/v3/kv/range" -d '{"key":"AA=="}' | member revision
+    curl -sS "${etcd_urls%%,*}/v3/kv/range" -d "{\"key\":\"$(printf /holdfast/heartbeat/ | base64)\",
+        \"range_end\":\"$(printf /holdfast/heartbeat0 | base64)\"}" |
+        grep -oE '"(revision|version)":"[0-9]+' |
+        awk -F '"' '{ sum += $2 == "revision" ? $4 : -$4 } END { print sum }'
 }
 has_no_records() { at "$1" answers 200 GET /v1/locks >/dev/null && lacks "$D/body" '"kind"'; }
 
@@ -95,8 +100,8 @@ has_no_records() { at "$1" answers 200 GET /v1/locks >/dev/null && lacks "$D/bod
 }
 
 @test "a job raises the revision of etcd by three with the end of its window, and a duplicate not at all" {
-    local before
-    echo 'duplicate_window: 4s' >classes/batch.yaml
+    local before host
+    echo 'duplicate_window: 10s' >classes/batch.yaml
     fleet_start first second third
     enroll web1 first
     enroll web2 second

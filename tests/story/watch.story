@@ -62,7 +62,7 @@ c2 open 60s -> done
 c9 watches
 c1 acquire k keep 2s -> granted T1
 c1 release -> done
-c9 sees kept c1 granted c1 released c1
+c9 sees granted c1 kept c1 released c1
 pass 3s
 c2 acquire k -> granted T2
 c9 sees freed c1 granted c2
