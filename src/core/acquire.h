@@ -96,8 +96,7 @@ void hf_acquire_see_min_hold(struct hf_op *op, struct hf_acquire_seen *seen);
 bool hf_acquire_need_lease(struct hf_op *op);
 /* Take the answer COMMITTED in that state. False: another one will follow. */
 bool hf_acquire_take_lease(struct hf_op *op);
-/* Add our minimum hold to that transaction, if there is one. It goes after the
- * hold, so that watchers see the grant first. */
+/* Add our minimum hold to that transaction, if there is one. */
 void hf_acquire_put_min_hold(struct hf_op *op);
 /* Call this with each answer. It revokes a lease that was sent in vain. */
 void hf_acquire_check_lease(struct hf_op *op);

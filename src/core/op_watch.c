@@ -207,7 +207,16 @@ static size_t bytes_of(const struct seen *seen)
            (seen->is_force ? 6 * sizeof(seen->force) : 0);
 }
 
-/* Report first what has ended, then what has started. */
+/* The order of the events of a step. That of its changes is the store's own. */
+enum { ENDED, BEGUN, KEPT, RANKS };
+
+static int rank_of(const struct seen *seen)
+{
+    if (seen->change->is_delete)
+        return ENDED;
+    return seen->is_record && seen->info.kind == HF_MIN_HOLD ? KEPT : BEGUN;
+}
+
 static void judge_step(const struct hf_op *op, const struct step *step,
                        size_t *bytes)
 {
@@ -217,17 +226,16 @@ static void judge_step(const struct hf_op *op, const struct step *step,
                         ? request->in.watch.skip
                         : 0;
 
-    for (int is_put = 0; is_put < 2; is_put++) {
+    for (int rank = 0; rank < RANKS; rank++) {
         for (size_t i = 0; i < step->count; i++) {
             const struct seen *seen = &step->seen[i];
             struct hf_event *event =
                 &request->out.watch.events[request->out.watch.event_count];
 
             if (!(seen->is_record || seen->is_force || seen->is_not_started) ||
-                seen->change->is_delete == (is_put == 1) ||
-                !is_asked_for(request, &seen->info) ||
-                !(is_put ? judge_put(step, seen, &event->kind)
-                         : judge_delete(step, seen, &event->kind)))
+                rank_of(seen) != rank || !is_asked_for(request, &seen->info) ||
+                !(rank == ENDED ? judge_delete(step, seen, &event->kind)
+                                : judge_put(step, seen, &event->kind)))
                 continue;
             if (skip) {
                 skip--;
