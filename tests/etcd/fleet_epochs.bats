@@ -76,6 +76,25 @@ would_wait() {
     would_wait only 20 61
 }
 
+@test "right after an advance, an arbiter still misses one that it has not seen join again" {
+    fleet_start first second
+    within 30 grep -E '"arbiters": ?2' first.state/*
+    stop second
+    at first lockctl epoch advance --now --why=test --yes
+    snapshot
+    within 30 at first lockrun --key=t/n/lost -- true
+    stop first
+    serve second
+    within 30 is_ready second
+    at second answers 201 POST /v1/locks/t/n/k '{"ttl_ms":240000}'
+    stop second KILL
+    rm -r second.state
+    restore
+    serve first
+    within 60 is_sealed first
+    would_wait first 500 610
+}
+
 @test "an advance does not wait for an arbiter that was replaced before the snapshot" {
     fleet_start first second
     stop second KILL

@@ -121,6 +121,7 @@ static enum hf_err load(struct hf_etcd *etcd, struct hf_error *error)
         etcd->revision = memory->revision;
 
         etcd->last_seen.ttl_ms = memory->ttl_ms;
+        etcd->last_seen.arbiters = memory->arbiters;
     }
     hf_buf_clear(&text);
     return err;
@@ -167,17 +168,28 @@ void hf_etcd_last_seen_close(struct hf_etcd *etcd)
     etcd->last_seen.file->ops->close(etcd->last_seen.file);
 }
 
+/* Forget the highest figures of the minute before the one that has ended. */
+static void begin_minute(struct hf_etcd *etcd)
+{
+    struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
+    struct hf_etcd_memory *memory = &last_seen->memory;
+
+    last_seen->minute_ends = hf_time_add(etcd->now, hf_span_ms(60000));
+    last_seen->is_dirty |= memory->ttl_ms != last_seen->ttl_ms ||
+                           memory->arbiters != last_seen->arbiters;
+    memory->ttl_ms = last_seen->ttl_ms;
+    memory->arbiters = last_seen->arbiters;
+    last_seen->ttl_ms = hf_etcd_longest_ttl_ms(etcd);
+    last_seen->arbiters = (uint32_t)etcd->round.roster.count;
+}
+
 struct hf_time hf_etcd_last_seen_tend(struct hf_etcd *etcd)
 {
     struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
 
     if (etcd->is_ready && !etcd->checks.failed[0] &&
-        hf_time_reached(last_seen->minute_ends, etcd->now)) {
-        last_seen->minute_ends = hf_time_add(etcd->now, hf_span_ms(60000));
-        last_seen->is_dirty |= last_seen->memory.ttl_ms != last_seen->ttl_ms;
-        last_seen->memory.ttl_ms = last_seen->ttl_ms;
-        last_seen->ttl_ms = hf_etcd_longest_ttl_ms(etcd);
-    }
+        hf_time_reached(last_seen->minute_ends, etcd->now))
+        begin_minute(etcd);
     if (last_seen->is_saving)
         (void)finish_save(etcd, false);
     if (!last_seen->is_saving && is_dirty(etcd) &&
@@ -279,6 +291,17 @@ void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms)
         last_seen->ttl_ms = ttl_ms;
     if (ttl_ms > last_seen->memory.ttl_ms) {
         last_seen->memory.ttl_ms = ttl_ms;
+        last_seen->is_dirty = true;
+    }
+}
+
+void hf_etcd_last_seen_arbiters(struct hf_etcd *etcd, uint32_t count)
+{
+    struct hf_etcd_last_seen *last_seen = &etcd->last_seen;
+
+    last_seen->arbiters = MAX(last_seen->arbiters, count);
+    if (count > last_seen->memory.arbiters) {
+        last_seen->memory.arbiters = count;
         last_seen->is_dirty = true;
     }
 }

@@ -34,7 +34,7 @@ struct hf_etcd_memory {
      * the grant, so it stands in for `ttl_ms` after a crash. */
     int64_t ttl_max_ms;
     bool is_closed;    /* the arbiter has stopped cleanly */
-    uint32_t arbiters; /* in the roster of the open epoch */
+    uint32_t arbiters; /* the most in a roster of the last minutes */
     /* A seal, at identity.epoch_min, that is not in the cluster yet. */
     char failed[HF_ETCD_FAILED_SIZE];
 };
@@ -48,6 +48,7 @@ struct hf_etcd_last_seen {
     bool is_dirty;
     struct hf_time save_at; /* not before */
     int64_t ttl_ms;         /* the longest of this minute */
+    uint32_t arbiters;      /* the most of this minute */
     struct hf_time minute_ends;
 };
 
@@ -77,6 +78,10 @@ enum hf_err hf_etcd_last_seen_allow_ttl(struct hf_etcd *etcd, int64_t ttl_ms,
                                         struct hf_error *error);
 /* A lease with this TTL is in use. */
 void hf_etcd_last_seen_ttl(struct hf_etcd *etcd, int64_t ttl_ms);
+/* The roster of the open epoch has so many arbiters. A lower count is
+ * remembered only after a minute, because each advance empties the roster, and
+ * the others may join again and grant before this arbiter has noticed. */
+void hf_etcd_last_seen_arbiters(struct hf_etcd *etcd, uint32_t count);
 /* A hash that is the same in every process. `seed` chains several. */
 uint64_t hf_etcd_hash(uint64_t seed, const void *data, size_t size);
 

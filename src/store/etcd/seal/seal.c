@@ -359,8 +359,7 @@ static void know(struct hf_etcd *etcd, const struct record *record,
     if (!seal->failed[0]) {
         is_new |= memory->open_epoch != record->identity.epoch_min;
         memory->open_epoch = record->identity.epoch_min;
-        etcd->last_seen.is_dirty |= memory->arbiters != record->arbiter_count;
-        memory->arbiters = (uint32_t)record->arbiter_count;
+        hf_etcd_last_seen_arbiters(etcd, (uint32_t)record->arbiter_count);
         etcd->lost_leases_end = (struct hf_time){0};
         etcd->checks.unheard = 0;
     } else {
