@@ -37,7 +37,7 @@ revision() {
         grep -oE '"(revision|version)":"[0-9]+' |
         awk -F '"' '{ sum += $2 == "revision" ? $4 : -$4 } END { print sum }'
 }
-has_no_records() { at "$1" answers 200 GET /v1/locks >/dev/null && lacks "$D/body" '"kind"'; }
+has_no_records() { at "$1" answers 200 GET /v1/locks >/dev/null && ! grep -q '"kind"' "$D/body"; }
 
 @test "a short job runs on one host, the others exit in silence, and its owner may run it again" {
     local host
@@ -101,13 +101,14 @@ has_no_records() { at "$1" answers 200 GET /v1/locks >/dev/null && lacks "$D/bod
 
 @test "a job raises the revision of etcd by three with the end of its window, and a duplicate not at all" {
     local before host
-    echo 'duplicate_window: 10s' >classes/batch.yaml
+    echo 'duplicate_window: 12s' >classes/batch.yaml
     fleet_start first second third
     enroll web1 first
     enroll web2 second
     enroll web3 third
     # The first job of an arbiter records the longest TTL.
     for host in web1 web2 web3; do on $host lockrun --key=t/n/k -- true; done
+    echo 'sleep 3 # for a few heartbeats' >>job.sh
     before=$(revision)
     line on web1
     [ "$(revision)" = $((before + 2)) ]

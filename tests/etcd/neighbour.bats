@@ -169,7 +169,7 @@ long_queue_elsewhere() {
         sed -E 's|.*"([0-9]+)".*"|url=http://localhost/v1/locks/t/n/k?mode=shared\&token=\1\&grant=|' |
         curl -sSf --unix-socket "$socket" -X DELETE -K -
     local took=$(($(commits) - before))
-    ((took >= 50 && took < 100)) # some are heartbeats
+    ((took >= 50 && took < 100)) # some are the arbiters' own
 }
 
 @test "near the quota of a large namespace, few tries of one identity count it at once" {

@@ -78,15 +78,20 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
         "{\"holds\":[{\"key\":\"t/n/k\",\"token\":\"$token\",\"grant\":\"$grant\"}]}"
 }
 
-@test "a minimum hold is not adopted, and an old heartbeat is removed" {
+@test "a minimum hold is not adopted, and heartbeats write nothing" {
     serve second
     serve first
     lockrun --key=t/n/kept --hold-min=1h -- true
     hold
-    beats() { [ "$(ctl get --prefix --keys-only /holdfast/alive/ | grep -c alive)" = "$1" ]; }
-    within 30 beats 2
+    calls() {
+        curl -sS "$etcd_urls/metrics" |
+            awk '/^grpc_server_started_total.*LeaseTimeToLive/ { print $2 }'
+    }
+    within 30 eval '(($(calls) > 8))'
+    [ "$(writes | sort | paste -sd' ')" = '1 1' ]
+    [ -z "$(ctl get --prefix --keys-only /holdfast/ | grep -vE '^$|/(store|kv/|lease/|heartbeat/)')" ]
     kill -9 "$arbiter_pid"
-    within 30 beats 1
+    within 30 eval '[ "$(writes "${session:0:16}")" = 2 ]'
     [ "$(writes | sort | paste -sd' ')" = '1 2' ]
     [ "$(writes "${session:0:16}")" = 2 ]
 }
@@ -114,7 +119,7 @@ writes() { ctl get --prefix "/holdfast/lease/${1-}" -w fields | sed -n 's/^"Vers
     seq 4500 | sed 's|.*|url=http://localhost/v1/sessions|' | each -d '{"ttl_ms":600000}' |
         grep -oE '[0-9a-f]{32}' | sed 's|^|url=http://localhost/v1/sessions/|' >"$D/sessions"
     each -X DELETE <"$D/sessions"
-    within 30 eval '[[ $(ctl lease list) == "found 4096 leases"* ]]'
+    within 30 eval '[[ $(ctl lease list) == "found 4097 leases"* ]]' # one is for the heartbeat
 }
 
 @test "only the holder's release reads a long queue" {

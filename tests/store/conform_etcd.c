@@ -4,8 +4,8 @@
  * HF_ETCD; tests/etcd/conform starts them. HF_ETCD_CA, HF_ETCD_CERTIFICATE and
  * HF_ETCD_KEY name the files for https; HF_ETCD_GROUPED adds group commit. Each
  * store is a prefix of its own in that cluster. The time of the handles is the
- * test's, so that a lease lapses in milliseconds: with etcd, nobody but the
- * handles looks at a clock.
+ * test's, so that a lease lapses in milliseconds. etcd's clock only says
+ * how old a heartbeat is; see end_heartbeats.
  */
 #include <poll.h>
 #include <signal.h>
@@ -14,6 +14,7 @@
 
 #include "store/batch/batch.h"
 #include "store/etcd/lease/heartbeat.h"
+#include "store/etcd/lease/lease.h"
 #include "store/etcd/net/open.h"
 #include "store/etcd/state.h"
 #include "tests/store/kit.h"
@@ -34,6 +35,8 @@ struct bench {
     struct hf_time now;
     char prefix[40];
     struct handle *handles[HANDLES_MAX];
+    uint64_t closed[64]; /* the names of handles whose heartbeat still counts */
+    size_t closed_count;
 };
 
 /* ---- a handle that goes on while the test does something else ------------ */
@@ -109,11 +112,14 @@ static struct hf_time wake_at(struct hf_store *store)
 static void close_handle(struct hf_store *store)
 {
     struct handle *handle = handle_of(store);
+    struct bench *bench = handle->bench;
 
     for (size_t i = 0; i < HANDLES_MAX; i++) {
-        if (handle->bench->handles[i] == handle)
-            handle->bench->handles[i] = NULL;
+        if (bench->handles[i] == handle)
+            bench->handles[i] = NULL;
     }
+    assert_true(bench->closed_count < 64);
+    bench->closed[bench->closed_count++] = handle->etcd->name;
     handle->real->ops->close(handle->real);
     free(handle);
 }
@@ -138,9 +144,6 @@ static struct hf_store *open_handle(struct bench *bench)
     if (hf_etcd_open(&bench->sys, &options, &handle->real, &error))
         fail_msg("%s", error.text);
     handle->etcd = (struct hf_etcd *)handle->real;
-    /* A heartbeat raises the revision. None comes until a test lets time pass.
-     */
-    handle->etcd->beat_at = hf_time_add(bench->now, hf_span_ms(STEP_MS));
     if (getenv("HF_ETCD_GROUPED"))
         handle->real = hf_batch_wrap(handle->real);
     assert_non_null(handle->real);
@@ -194,25 +197,18 @@ static bool is_busy(const struct handle *handle)
     return !etcd->is_ready || etcd->calls || etcd->waiting.first;
 }
 
-/* Has another handle asked for its heartbeat, and its watch has yet to tell it?
- * If the clock of the test went on now, it would be taken for dead. */
-static bool is_behind(const struct handle *handle)
+/* The clock of the test runs much faster than etcd's, in which the last
+ * heartbeat of a closed handle would stay fresh. So revoke its lease. */
+static void end_heartbeats(struct handle *by)
 {
-    const struct bench *bench = handle->bench;
+    struct bench *bench = by->bench;
 
-    for (size_t i = 0; i < HANDLES_MAX; i++) {
-        const struct hf_etcd *other =
-            bench->handles[i] ? bench->handles[i]->etcd : NULL;
+    while (bench->closed_count && by->etcd->is_ready) {
+        uint64_t name = bench->closed[--bench->closed_count];
 
-        if (!other || hf_time_reached(other->ask_until, bench->now))
-            continue;
-        for (const struct hf_etcd_peer *peer = other->peers; peer;
-             peer = peer->next) {
-            if (peer->name == handle->etcd->name && peer->missed)
-                return hf_time_reached(handle->etcd->asked_until, bench->now);
-        }
+        hf_etcd_revoke_send(
+            by->etcd, (hf_lease_id)hf_etcd_heartbeat_id(name) << 16, NULL);
     }
-    return false;
 }
 
 /* Let all handles go on until etcd has answered everything. */
@@ -225,7 +221,8 @@ static void pump(struct bench *bench)
         if (!handle)
             continue;
         collect(handle, bench->now);
-        while ((is_busy(handle) || is_behind(handle)) && rounds++ < PUMP_MAX) {
+        end_heartbeats(handle);
+        while (is_busy(handle) && rounds++ < PUMP_MAX) {
             struct pollfd ready = {.fd = fd(&handle->store), .events = POLLIN};
 
             (void)poll(&ready, 1, 1);

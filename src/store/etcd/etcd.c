@@ -132,7 +132,7 @@ static bool has_committed(const struct hf_task *task)
         return !task->is_reading;
     case HF_TASK_TIMERS:
     case HF_TASK_HAND_OVER:
-    case HF_TASK_BEAT:
+    case HF_TASK_BEAT_GRANT:
     case HF_TASK_END:
     case HF_TASK_REVOKE:
     case HF_TASK_BACKING:
@@ -212,6 +212,12 @@ static void take_answer(struct hf_etcd *etcd, struct hf_task *task)
         break;
     case HF_TASK_BEAT:
         hf_etcd_beat_answer(etcd, task);
+        break;
+    case HF_TASK_BEAT_GRANT:
+        hf_etcd_beat_grant_answer(etcd, task);
+        break;
+    case HF_TASK_PEER:
+        hf_etcd_peer_answer(etcd, task);
         break;
     case HF_TASK_SPACE:
         hf_etcd_space_answer(etcd, task);

@@ -99,9 +99,8 @@ struct hf_etcd {
     /* heartbeat.c */
     struct hf_etcd_peer *peers;
     struct hf_time beat_at;
-    struct hf_time ask_until;   /* others keep leases, so we want their beats */
-    struct hf_time asked_until; /* others want ours */
-    bool is_beating;
+    unsigned int beats; /* on their way */
+    bool is_granting_heartbeat;
 
     /* sample.c */
     ProtobufCBinaryData *samples;

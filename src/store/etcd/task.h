@@ -12,23 +12,25 @@
 struct hf_etcd;
 
 enum hf_task_kind {
-    HF_TASK_TXN,       /* for a request: a transaction */
-    HF_TASK_RENEW,     /* read or write the records of many leases */
-    HF_TASK_END,       /* for a request: delete the record of a lease */
-    HF_TASK_TIMERS,    /* end or adopt the leases whose timers have run out */
-    HF_TASK_REVOKE,    /* revoke a backing lease */
-    HF_TASK_BACKING,   /* grant a backing lease */
-    HF_TASK_KEEP,      /* keep backing leases alive */
-    HF_TASK_HAND_OVER, /* write how much time leases have left */
-    HF_TASK_BEAT,      /* write our heartbeat, and read those of the others */
-    HF_TASK_SWEEP,     /* one page of the sweep */
-    HF_TASK_LOOKUP,    /* read the records that deletes have removed */
-    HF_TASK_SPACE,     /* how full is the database? */
-    HF_TASK_WATCH,     /* the stream of all watches */
-    HF_TASK_GUARD,     /* before a compaction: is it still our store? */
-    HF_TASK_COMPACT,   /* forget old changes */
-    HF_TASK_CHECK,     /* a question of cluster.c */
-    HF_TASK_BIND       /* one that writes */
+    HF_TASK_TXN,        /* for a request: a transaction */
+    HF_TASK_RENEW,      /* read or write the records of many leases */
+    HF_TASK_END,        /* for a request: delete the record of a lease */
+    HF_TASK_TIMERS,     /* end or adopt the leases whose timers have run out */
+    HF_TASK_REVOKE,     /* revoke a backing lease */
+    HF_TASK_BACKING,    /* grant a backing lease */
+    HF_TASK_KEEP,       /* keep backing leases alive */
+    HF_TASK_HAND_OVER,  /* write how much time leases have left */
+    HF_TASK_BEAT,       /* our heartbeat */
+    HF_TASK_BEAT_GRANT, /* grant the etcd lease for it */
+    HF_TASK_PEER,       /* ask for the heartbeat of another handle */
+    HF_TASK_SWEEP,      /* one page of the sweep */
+    HF_TASK_LOOKUP,     /* read the records that deletes have removed */
+    HF_TASK_SPACE,      /* how full is the database? */
+    HF_TASK_WATCH,      /* the stream of all watches */
+    HF_TASK_GUARD,      /* before a compaction: is it still our store? */
+    HF_TASK_COMPACT,    /* forget old changes */
+    HF_TASK_CHECK,      /* a question of cluster.c */
+    HF_TASK_BIND        /* one that writes */
 };
 
 /*
@@ -44,6 +46,7 @@ struct hf_task {
     void *memory;      /* what was read; goes to the request with the answer */
     uint64_t revision; /* of the answer; 0: it does not come from etcd */
     hf_lease_id lease;
+    uint64_t peer;     /* PEER: its name */
     uint64_t kept;     /* a renewal: `kept` of its lease when it arrived */
     size_t index;      /* and its operation in the common transaction */
     bool is_reading;   /* it changes nothing, so it may be asked again */

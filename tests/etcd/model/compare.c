@@ -32,6 +32,7 @@ static const ProtobufCMessageDescriptor *const answer_types[ETCD_METHODS] = {
     [ETCD_LEASE_GRANT] = &hf__lease_revoke_response__descriptor,
     [ETCD_LEASE_REVOKE] = &hf__lease_revoke_response__descriptor,
     [ETCD_LEASE_KEEP_ALIVE] = &hf__lease_keep_alive_response__descriptor,
+    [ETCD_LEASE_TIME_TO_LIVE] = &hf__lease_time_to_live_response__descriptor,
     [ETCD_WATCH] = &hf__watch_response__descriptor,
 };
 
@@ -192,6 +193,14 @@ static void expect_equal(const struct comparison *run, struct hf_buf *real,
 }
 
 /* Frees `answer`, which may be NULL. */
+/* The model's clock stands still here, so only whole hours can agree. That
+ * still shows that etcd rounds down. */
+static void drop_seconds(Hf__LeaseTimeToLiveResponse *answer)
+{
+    if (answer->ttl > 0)
+        answer->ttl -= answer->ttl % 3600;
+}
+
 static void print_outcome(struct etcd_status status, ProtobufCMessage *answer,
                           struct hf_buf *to)
 {
@@ -199,6 +208,8 @@ static void print_outcome(struct etcd_status status, ProtobufCMessage *answer,
         (void)hf_buf_printf(to, "status %d: %s\n", status.code, status.message);
     if (!answer)
         return;
+    if (answer->descriptor == answer_types[ETCD_LEASE_TIME_TO_LIVE])
+        drop_seconds((Hf__LeaseTimeToLiveResponse *)answer);
     print_message(answer, to);
     protobuf_c_message_free_unpacked(answer, NULL);
 }

@@ -197,7 +197,7 @@ static Hf__TxnRequest *new_txn(struct generator *generator, int depth)
 static struct etcd_request new_lease_request(struct generator *generator)
 {
     int64_t id = between(generator, 1, LEASES);
-    int64_t choice = between(generator, 0, 5);
+    int64_t choice = between(generator, 0, 6);
     Hf__LeaseGrantRequest *grant;
 
     if (choice == 0) {
@@ -213,6 +213,13 @@ static struct etcd_request new_lease_request(struct generator *generator)
 
         keep->id = id;
         return (struct etcd_request){ETCD_LEASE_KEEP_ALIVE, &keep->base};
+    }
+    if (choice == 2) {
+        Hf__LeaseTimeToLiveRequest *ask =
+            new_message(generator, &hf__lease_time_to_live_request__descriptor);
+
+        ask->id = id;
+        return (struct etcd_request){ETCD_LEASE_TIME_TO_LIVE, &ask->base};
     }
     grant = new_message(generator, &hf__lease_grant_request__descriptor);
     grant->id = id;

@@ -4,7 +4,7 @@
  * their history, transactions, leases, compaction and watches. It speaks the
  * messages of src/store/etcd/etcd.proto. It has no members and no clock; those
  * are in tests/sim/fleet/cluster.c. Leases never expire, because Holdfast's
- * last for a day.
+ * last for an hour or more.
  */
 #ifndef TESTS_SIM_ETCD_DATA_H
 #define TESTS_SIM_ETCD_DATA_H
@@ -23,6 +23,7 @@ enum etcd_method {
     ETCD_LEASE_GRANT,
     ETCD_LEASE_REVOKE,
     ETCD_LEASE_KEEP_ALIVE,
+    ETCD_LEASE_TIME_TO_LIVE,
     ETCD_WATCH,
     ETCD_STATUS,
     ETCD_MEMBER_LIST,
@@ -65,12 +66,16 @@ void etcd_data_free(struct etcd_data *data);
  * --bump-revision and --mark-compacted. */
 struct etcd_data *etcd_data_copy(const struct etcd_data *data, int64_t bump);
 int64_t etcd_data_revision(const struct etcd_data *data);
+/* Set the time of the requests that follow, in milliseconds from any origin. */
+void etcd_data_set_time(struct etcd_data *data, int64_t now_ms);
+/* A new leader lets the time of each lease begin again, at `from_ms`. */
+void etcd_data_restart_leases(struct etcd_data *data, int64_t from_ms);
 /* Raise or disarm the alarm NOSPACE. */
 void etcd_data_set_alarm(struct etcd_data *data, bool is_raised);
 bool etcd_data_has_alarm(const struct etcd_data *data);
 
 /*
- * Execute a request of the methods from ETCD_RANGE to ETCD_LEASE_KEEP_ALIVE,
+ * Execute a request of the methods from ETCD_RANGE to ETCD_LEASE_TIME_TO_LIVE,
  * and append the framed answer unless it fails. `member` gives the ids and the
  * term for the answer's header. A request with ETCD_LOCAL sees the data as it
  * was at member->revision.

@@ -13,7 +13,7 @@
 #include "store/etcd/grpc/rpc.h"
 #include "tests/sim/etcd/history.h"
 
-enum { OPS_MAX = 128 /* --max-txn-ops */, LEASE_TTL_S = 86400 };
+enum { OPS_MAX = 128 /* --max-txn-ops */ };
 
 static const struct etcd_status ok = {HF_RPC_OK, ""};
 static const struct etcd_status compacted = {
@@ -82,10 +82,10 @@ static const Hf__KeyValue *get(const struct execution *run,
                          current(run));
 }
 
-static int64_t *find_lease(const struct etcd_data *data, int64_t id)
+static struct etcd_lease *find_lease(const struct etcd_data *data, int64_t id)
 {
     for (size_t i = 0; i < data->lease_count; i++) {
-        if (data->leases[i] == id)
+        if (data->leases[i].id == id)
             return &data->leases[i];
     }
     return NULL;
@@ -457,7 +457,8 @@ static struct etcd_status serve_grant(struct etcd_data *data,
         return lease_exists;
     if (!HF_ARRAY_RESERVE(data->leases, data->lease_count, data->lease_room))
         abort();
-    data->leases[data->lease_count++] = grant->id;
+    data->leases[data->lease_count++] =
+        (struct etcd_lease){grant->id, grant->ttl, data->now_ms};
     return answer_header(header, to);
 }
 
@@ -467,7 +468,7 @@ static struct etcd_status serve_revoke(struct execution *run,
                                        struct hf_buf *to)
 {
     struct etcd_data *data = run->data;
-    int64_t *lease = find_lease(data, revoke->id);
+    struct etcd_lease *lease = find_lease(data, revoke->id);
 
     if (!lease)
         return no_lease;
@@ -480,16 +481,37 @@ static struct etcd_status serve_revoke(struct execution *run,
     return answer_header(header, to);
 }
 
-static struct etcd_status serve_keep_alive(const struct etcd_data *data,
+static struct etcd_status serve_keep_alive(struct etcd_data *data,
                                            Hf__Header *header,
                                            const Hf__LeaseKeepAlive *keep,
                                            struct hf_buf *to)
 {
     Hf__LeaseKeepAliveResponse answer = HF__LEASE_KEEP_ALIVE_RESPONSE__INIT;
+    struct etcd_lease *lease = find_lease(data, keep->id);
 
     answer.header = header;
     answer.id = keep->id;
-    answer.ttl = find_lease(data, keep->id) ? LEASE_TTL_S : 0;
+    if (lease) {
+        lease->renewed_ms = data->now_ms;
+        answer.ttl = lease->ttl_s;
+    }
+    etcd_frame(&answer.base, to);
+    return ok;
+}
+
+/* Some time has always passed since the renewal, and etcd rounds down. */
+static struct etcd_status
+serve_time_to_live(const struct etcd_data *data, Hf__Header *header,
+                   const Hf__LeaseTimeToLiveRequest *request, struct hf_buf *to)
+{
+    Hf__LeaseTimeToLiveResponse answer = HF__LEASE_TIME_TO_LIVE_RESPONSE__INIT;
+    const struct etcd_lease *lease = find_lease(data, request->id);
+
+    answer.header = header;
+    answer.ttl = -1;
+    if (lease)
+        answer.ttl =
+            (lease->renewed_ms + 1000 * lease->ttl_s - data->now_ms - 1) / 1000;
     etcd_frame(&answer.base, to);
     return ok;
 }
@@ -513,6 +535,8 @@ static struct etcd_status serve(struct execution *run, Hf__Header *header,
         return serve_revoke(run, header, message, to);
     case ETCD_LEASE_KEEP_ALIVE:
         return serve_keep_alive(run->data, header, message, to);
+    case ETCD_LEASE_TIME_TO_LIVE:
+        return serve_time_to_live(run->data, header, message, to);
     default:
         return (struct etcd_status){HF_RPC_UNIMPLEMENTED, "unknown method"};
     }

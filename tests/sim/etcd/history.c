@@ -135,6 +135,17 @@ int64_t etcd_data_revision(const struct etcd_data *data)
     return data->revision;
 }
 
+void etcd_data_set_time(struct etcd_data *data, int64_t now_ms)
+{
+    data->now_ms = now_ms;
+}
+
+void etcd_data_restart_leases(struct etcd_data *data, int64_t from_ms)
+{
+    for (size_t i = 0; i < data->lease_count; i++)
+        data->leases[i].renewed_ms = from_ms;
+}
+
 void etcd_data_set_alarm(struct etcd_data *data, bool is_raised)
 {
     data->has_alarm = is_raised;

@@ -12,7 +12,14 @@ struct etcd_change {
     struct etcd_change *older; /* of the same key */
 };
 
+struct etcd_lease {
+    int64_t id;
+    int64_t ttl_s;
+    int64_t renewed_ms;
+};
+
 struct etcd_data {
+    int64_t now_ms;
     int64_t revision;
     int64_t compacted; /* reads below this revision are refused; -1: none */
     bool has_alarm;
@@ -25,7 +32,7 @@ struct etcd_data {
     struct etcd_change **log;
     size_t log_count;
     size_t log_room;
-    int64_t *leases;
+    struct etcd_lease *leases;
     size_t lease_count;
     size_t lease_room;
 };

@@ -19,6 +19,8 @@ static const struct {
                            &hf__lease_revoke_request__descriptor},
     [ETCD_LEASE_KEEP_ALIVE] = {"/etcdserverpb.Lease/LeaseKeepAlive",
                                &hf__lease_keep_alive__descriptor},
+    [ETCD_LEASE_TIME_TO_LIVE] = {"/etcdserverpb.Lease/LeaseTimeToLive",
+                                 &hf__lease_time_to_live_request__descriptor},
     [ETCD_WATCH] = {"/etcdserverpb.Watch/Watch",
                     &hf__watch_request__descriptor},
     [ETCD_STATUS] = {"/etcdserverpb.Maintenance/Status",
@@ -91,7 +93,8 @@ enum etcd_access etcd_access_of(const struct etcd_request *request)
     case ETCD_LEASE_REVOKE:
         return ETCD_WRITE;
     case ETCD_LEASE_KEEP_ALIVE:
-        return ETCD_READ; /* the leader answers it */
+    case ETCD_LEASE_TIME_TO_LIVE:
+        return ETCD_READ; /* the leader answers them */
     default:
         return ETCD_LOCAL;
     }

@@ -199,6 +199,7 @@ static void execute(struct call *call)
     Hf__Header header = header_of(call->member);
 
     header.raft_term = cluster->term;
+    etcd_data_set_time(cluster->data, world.now / MS);
     if (cluster->is_corrupt && is_write(call))
         call->status = (struct etcd_status){HF_RPC_DATA_LOSS,
                                             "etcdserver: corrupt cluster"};
@@ -311,6 +312,8 @@ static void run_election(struct event *event)
     if (!cluster->leader)
         return;
     cluster->term++;
+    /* etcd adds its election timeout. */
+    etcd_data_restart_leases(cluster->data, (world.now + SECOND) / MS);
     cluster->applied_index++;
     tell(DETAIL_STORY, cluster->leader->machine->name, "is the leader now");
     TAILQ_FOREACH(call, &cluster->calls, entry)

@@ -3,9 +3,9 @@
  * Finds timekeepers that have died, so that their leases are adopted. Safety
  * does not rest on this: adoption is always safe, and only restarts a timer.
  *
- * A handle writes the key alive/NAME while others keep leases, with a value
- * that asks them to write theirs, and while it is asked. So a single arbiter,
- * or a store without leases, has no heartbeats.
+ * Each handle has an etcd lease without keys. Its heartbeat is a keep-alive of
+ * that lease, and the others ask etcd how long ago the last one was. etcd's
+ * leader answers both from its memory, so neither is a commit.
  */
 #include "store/etcd/lease/heartbeat.h"
 
@@ -16,110 +16,129 @@
 #include "store/etcd/lease/timekeeper.h"
 #include "store/etcd/pb.h"
 #include "store/etcd/state.h"
-#include "store/etcd/task.h"
-#include "store/etcd/txn/txn_read.h"
 
 #define BEAT_EVERY hf_span_ms(500)
-/* Dead: silent for this long, while so many of our own beats were committed. A
- * slow etcd delays ours too. */
-#define SILENCE hf_span_ms(2000)
-enum { MISSED_MAX = 4 };
-/* After a peer's last lease: it may die before it has revoked that. */
-#define ASK_LONGER hf_span_ms(3000)
+enum {
+    /* Only so that etcd removes the lease of a dead handle some time. */
+    HEARTBEAT_TTL_S = 60 * 60,
+    /* A heartbeat does not wait for the answer to the one before, so that a
+     * slow link is not taken for a death. So many may be on their way. */
+    BEATS_MAX = 16,
+    /* A peer is dead if so many answers in a row show no heartbeat in the last
+     * second. */
+    MISSED_MAX = 4
+};
 
-struct hf_etcd_peer *hf_etcd_peer(struct hf_etcd *etcd, uint64_t name)
+/* The ids of backing leases are odd. */
+int64_t hf_etcd_heartbeat_id(uint64_t name)
+{
+    return (int64_t)((name >> 18 | 1) << 1);
+}
+
+/* ---- our own heartbeat --------------------------------------------------- */
+
+static void grant(struct hf_etcd *etcd)
+{
+    struct hf_task *task =
+        hf_task_new(etcd, HF_TASK_BEAT_GRANT, "/etcdserverpb.Lease/LeaseGrant");
+    Hf__LeaseGrantRequest message = HF__LEASE_GRANT_REQUEST__INIT;
+
+    if (!task)
+        return;
+    message.id = hf_etcd_heartbeat_id(etcd->name);
+    message.ttl = HEARTBEAT_TTL_S;
+    etcd->is_granting_heartbeat = true;
+    (void)hf_task_once(etcd, task, &message.base);
+}
+
+/* If the grant has failed, the next heartbeat finds no lease and asks again. */
+void hf_etcd_beat_grant_answer(struct hf_etcd *etcd, struct hf_task *task)
+{
+    etcd->is_granting_heartbeat = false;
+    hf_task_free(task);
+}
+
+static void beat(struct hf_etcd *etcd)
+{
+    struct hf_task *task =
+        hf_task_new(etcd, HF_TASK_BEAT, "/etcdserverpb.Lease/LeaseKeepAlive");
+    Hf__LeaseKeepAlive message = HF__LEASE_KEEP_ALIVE__INIT;
+
+    if (!task)
+        return;
+    message.id = hf_etcd_heartbeat_id(etcd->name);
+    etcd->beats++;
+    (void)hf_task_once(etcd, task, &message.base);
+}
+
+void hf_etcd_beat_answer(struct hf_etcd *etcd, struct hf_task *task)
+{
+    const Hf__LeaseKeepAliveResponse *answer = hf_etcd_unpack(
+        &task->call, &hf__lease_keep_alive_response__descriptor, &task->memory);
+
+    etcd->beats--;
+    if (answer && answer->ttl <= 0 && etcd->is_ready && !etcd->has_alarm &&
+        !etcd->is_granting_heartbeat)
+        grant(etcd);
+    hf_task_free(task);
+}
+
+/* ---- the heartbeats of the others ---------------------------------------- */
+
+static struct hf_etcd_peer *find_peer(struct hf_etcd *etcd, uint64_t name)
 {
     struct hf_etcd_peer *peer = etcd->peers;
 
     while (peer && peer->name != name)
         peer = peer->next;
+    return peer;
+}
+
+struct hf_etcd_peer *hf_etcd_peer(struct hf_etcd *etcd, uint64_t name)
+{
+    struct hf_etcd_peer *peer = find_peer(etcd, name);
+
     if (peer || name == etcd->name)
         return peer;
     peer = malloc(sizeof(*peer));
     if (peer) {
-        *peer = (struct hf_etcd_peer){
-            .next = etcd->peers, .name = name, .since = etcd->now};
+        *peer = (struct hf_etcd_peer){.next = etcd->peers, .name = name};
         etcd->peers = peer;
     }
     return peer;
 }
 
-void hf_etcd_beat_seen(struct hf_etcd *etcd, const Hf__KeyValue *kv)
+static void check_peer(struct hf_etcd *etcd, struct hf_etcd_peer *peer)
 {
-    uint64_t name;
-    struct hf_etcd_peer *peer = hf_etcd_id_of(etcd, kv, "alive/", &name)
-                                    ? hf_etcd_peer(etcd, name)
-                                    : NULL;
-
-    if (!peer || (uint64_t)kv->mod_revision <= peer->heartbeat)
-        return;
-    peer->heartbeat = (uint64_t)kv->mod_revision;
-    peer->since = etcd->now;
-    peer->missed = 0;
-    peer->is_dead = false;
-    if (kv->value.len)
-        etcd->asked_until = hf_time_add(etcd->now, SILENCE);
-}
-
-static bool is_asking(const struct hf_etcd *etcd)
-{
-    return !hf_time_reached(etcd->ask_until, etcd->now);
-}
-
-/* Forget one dead peer that has no leases, and return its name; or 0. */
-static uint64_t forget_peer(struct hf_etcd *etcd)
-{
-    for (struct hf_etcd_peer **at = &etcd->peers; *at; at = &(*at)->next) {
-        struct hf_etcd_peer *peer = *at;
-        uint64_t name = peer->name;
-
-        if (peer->is_dead && !peer->leases) {
-            *at = peer->next;
-            free(peer);
-            return name;
-        }
-    }
-    return 0;
-}
-
-static void beat(struct hf_etcd *etcd)
-{
-    uint8_t ask[] = "ask";
-    struct hf_build build;
-    Hf__TxnRequest *txn = hf_build_guarded(etcd, &build, 3);
-    struct hf_task *task = txn ? hf_task_new(etcd, HF_TASK_BEAT, "") : NULL;
-    uint64_t gone;
+    struct hf_task *task =
+        hf_task_new(etcd, HF_TASK_PEER, "/etcdserverpb.Lease/LeaseTimeToLive");
+    Hf__LeaseTimeToLiveRequest message = HF__LEASE_TIME_TO_LIVE_REQUEST__INIT;
 
     if (!task)
         return;
-    gone = forget_peer(etcd);
-    if (gone)
-        txn->success[txn->n_success++] =
-            hf_build_delete(&build, hf_build_lease_key(&build, "alive/", gone));
-    txn->success[txn->n_success++] = hf_build_put(
-        &build, hf_build_lease_key(&build, "alive/", etcd->name),
-        (ProtobufCBinaryData){is_asking(etcd) ? sizeof(ask) - 1 : 0, ask}, 0);
-    txn->success[txn->n_success++] = hf_build_area(&build, "alive/");
-    etcd->is_beating = true;
-    hf_task_send_txn(etcd, task, txn);
+    task->peer = peer->name;
+    message.id = hf_etcd_heartbeat_id(peer->name);
+    peer->is_checked = true;
+    (void)hf_task_once(etcd, task, &message.base);
 }
 
-struct hf_time hf_etcd_beat_tend(struct hf_etcd *etcd)
+/* Ask about each peer that keeps leases, and forget the others. */
+static void check_peers(struct hf_etcd *etcd)
 {
-    if (!etcd->peers || etcd->is_beating)
-        return HF_TIME_NEVER;
-    if (!hf_time_reached(etcd->beat_at, etcd->now))
-        return etcd->beat_at;
-    etcd->beat_at = hf_time_add(etcd->now, BEAT_EVERY);
-    for (const struct hf_etcd_peer *peer = etcd->peers; peer;
-         peer = peer->next) {
-        if (peer->leases)
-            etcd->ask_until = hf_time_add(etcd->now, ASK_LONGER);
+    struct hf_etcd_peer **at = &etcd->peers;
+
+    while (*at) {
+        struct hf_etcd_peer *peer = *at;
+
+        if (!peer->leases) {
+            *at = peer->next;
+            free(peer);
+            continue;
+        }
+        if (!peer->is_checked)
+            check_peer(etcd, peer);
+        at = &peer->next;
     }
-    if (!etcd->has_alarm &&
-        (is_asking(etcd) || !hf_time_reached(etcd->asked_until, etcd->now)))
-        beat(etcd);
-    return etcd->beat_at;
 }
 
 /* timekeeper.c adopts its leases when their timers ring. */
@@ -136,21 +155,45 @@ static void declare_dead(struct hf_etcd *etcd, struct hf_etcd_peer *peer)
     hf_etcd_sweep_soon(etcd);
 }
 
-void hf_etcd_beat_answer(struct hf_etcd *etcd, struct hf_task *task)
+/* etcd rounds what is left down to whole seconds. It says -1 if there is no
+ * such lease. */
+static bool shows_heartbeat(const Hf__LeaseTimeToLiveResponse *answer)
 {
-    const Hf__TxnResponse *answer = hf_task_guarded_answer(etcd, task);
-    const Hf__RangeResponse *all =
-        answer ? hf_etcd_range_at(answer, answer->n_responses - 1) : NULL;
+    return answer->ttl >= HEARTBEAT_TTL_S - 1;
+}
 
-    etcd->is_beating = false;
-    for (size_t i = 0; all && i < all->n_kvs; i++)
-        hf_etcd_beat_seen(etcd, all->kvs[i]);
-    for (struct hf_etcd_peer *peer = etcd->peers; all && peer;
-         peer = peer->next) {
-        if (!peer->is_dead && (peer->leases || is_asking(etcd)) &&
-            ++peer->missed > MISSED_MAX &&
-            hf_time_reached(hf_time_add(peer->since, SILENCE), etcd->now))
-            declare_dead(etcd, peer);
+void hf_etcd_peer_answer(struct hf_etcd *etcd, struct hf_task *task)
+{
+    struct hf_etcd_peer *peer = find_peer(etcd, task->peer);
+    const Hf__LeaseTimeToLiveResponse *answer = hf_etcd_unpack(
+        &task->call, &hf__lease_time_to_live_response__descriptor,
+        &task->memory);
+
+    if (peer)
+        peer->is_checked = false;
+    if (peer && answer && shows_heartbeat(answer)) {
+        peer->missed = 0;
+        peer->is_dead = false;
+    } else if (peer && answer && !peer->is_dead && !etcd->has_alarm &&
+               ++peer->missed >= MISSED_MAX) {
+        declare_dead(etcd, peer);
     }
     hf_task_free(task);
+}
+
+/* The first heartbeat is sent at the start, to get the lease. After that a
+ * store without leases has none. */
+struct hf_time hf_etcd_beat_tend(struct hf_etcd *etcd)
+{
+    bool is_first = !etcd->beat_at.ns;
+
+    if (!is_first && !etcd->leases.count)
+        return HF_TIME_NEVER;
+    if (!hf_time_reached(etcd->beat_at, etcd->now))
+        return etcd->beat_at;
+    etcd->beat_at = hf_time_add(etcd->now, BEAT_EVERY);
+    if (etcd->beats < BEATS_MAX)
+        beat(etcd);
+    check_peers(etcd);
+    return etcd->beat_at;
 }

@@ -61,9 +61,8 @@ void hf_etcd_lease_recycle(struct hf_etcd *etcd, struct hf_etcd_lease *lease);
 /* Answer the request, or send it. False: it has to wait. */
 bool hf_etcd_lease_grant(struct hf_etcd *etcd, struct hf_task *task);
 bool hf_etcd_lease_revoke(struct hf_etcd *etcd, struct hf_task *task);
-/* Revoke the backing lease of a lease that is fixed, or has no record any more;
- * `task` has
- * the request that wants it, or is NULL. */
+/* Revoke the backing lease of a lease that is fixed, or has no record any more.
+ * `task` has the request that wants it, or is NULL. */
 void hf_etcd_revoke_send(struct hf_etcd *etcd, hf_lease_id lease,
                          struct hf_task *task);
 /* The watch has seen the put or the delete of ended/ID. */

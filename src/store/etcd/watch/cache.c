@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "base/siphash.h"
-#include "store/etcd/lease/heartbeat.h"
 #include "store/etcd/lease/lease.h"
 #include "store/etcd/lease/sweep.h"
 #include "store/etcd/lease/timekeeper.h"
@@ -124,9 +123,9 @@ void hf_etcd_cache_take(struct hf_etcd *etcd, const Hf__Event *event)
         take_change(etcd, &record);
     else if (hf_etcd_id_of(etcd, kv, "ended/", &id))
         hf_etcd_ended_seen(etcd, id, event->is_delete);
-    else if (!event->is_delete && !hf_etcd_lease_seen(etcd, kv))
-        hf_etcd_beat_seen(etcd, kv);
-    else if (event->is_delete && hf_etcd_id_of(etcd, kv, "lease/", &id))
+    else if (!event->is_delete)
+        (void)hf_etcd_lease_seen(etcd, kv);
+    else if (hf_etcd_id_of(etcd, kv, "lease/", &id))
         hf_etcd_lease_absent(etcd, id, (uint64_t)kv->mod_revision);
 }
 
