@@ -45,7 +45,7 @@ teardown() { lockrun_teardown; }
         [ "$(as_cron cluster.crontab $job JOBS="$D")" = ran ]
     done
     [ -z "$(as_cron cluster.crontab report JOBS="$D" 2>&1)" ]
-    sed 's,$JOBS/,,' "$HF_SRC/examples/cluster.crontab" | grep -xF "$(recipe CRON)"
+    sed 's,$JOBS/,,' "$HF_SRC/examples/cluster.crontab" | grep -xF "$(recipe holdfast-recipes.7 'cron/invoices')"
 }
 
 @test "a waiter that has lost its turns queues again" {

@@ -1,5 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
-# Runs lines of examples/*.crontab like cron. Sourced; $D is the directory of the test.
+# Runs lines of examples/*.crontab, and recipes, like cron. Sourced; $D is the directory of
+# the test.
+. "$HF_SRC/tests/lib/recipe.bash"
 
 # as_cron CRONTAB WORD [NAME=VALUE...]: run the only line of that crontab that contains
 # WORD, with sh, in the root directory, and with empty input. The environment has only
@@ -21,4 +23,36 @@ as_cron() {
     (cd / && env -i HOME="$D" LOGNAME=nobody "${given[@]}" \
         EXAMPLES="$HF_SRC/examples" PATH="$PATH" HOLDFAST_STORE="${PLACE:-$D/store/db}" "$@" \
         /bin/sh -c "$command" </dev/null)
+}
+
+# in_cron: run the script or all crontab lines on standard input, up to the first that fails.
+# As under cron, the shell is /bin/sh, the environment is bare, the input is empty, and all
+# output goes into one pipe. $D is the home directory, and has the folders that recipes name.
+in_cron() {
+    local script
+    script=$(script_of_crontab) || return 99
+    script=$(sed -E "s,/usr/local/bin,$D/bin,g; s,/(srv|etc)/,$D/\1/,g
+        s,/run/holdfast-arbiter/socket,${HOLDFAST_STORE#unix:},g" <<<"$script")
+    mkdir -p "$D/bin"
+    ln -sf "$HF_BUILD"/lock{run,ctl,fence,audit} "$D/bin"
+    (cd "$D" && env -i HOME="$D" LOGNAME=root SHELL=/bin/sh PATH="$D/bin:/usr/bin:/bin" \
+        HOLDFAST_STORE="$HOLDFAST_STORE" HOLDFAST_RULES="$D/rules" \
+        ${HOLDFAST_CONFIG:+HOLDFAST_CONFIG="$HOLDFAST_CONFIG"} \
+        ${CRON_AS-} /bin/sh -ec "$script" </dev/null 2>&1 3>&-) | cat
+    return "${PIPESTATUS[0]}"
+}
+
+# program PATH [LINE...]: a job that appends its name to $D/ran, and then runs the lines.
+program() {
+    mkdir -p "$(dirname "$D/$1")"
+    printf '%s\n' '#!/bin/sh' "echo ${1##*/} >>'$D/ran'" "${@:2}" >"$D/$1"
+    chmod +x "$D/$1"
+}
+
+# have_run NAME...: exactly these jobs have run since the last call, in this order.
+have_run() {
+    local ran
+    ran=$(cat "$D/ran" 2>/dev/null | xargs)
+    rm -f "$D/ran"
+    [ "$ran" = "$*" ] || { echo "these have run: $ran"; return 1; }
 }

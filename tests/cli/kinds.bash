@@ -26,11 +26,6 @@ exits() {
     [[ $status == "$1" && $output == *"$2"* ]] || { echo "$status: $output"; return 1; }
 }
 
-# recipe SECTION: its example in the manual.
-recipe() {
-    sed -n "/^\.Sh $1/,/^\.Ed/p" "$HF_SRC/man/holdfast-recipes.7" | sed '1,/^\.Bd/d;$d'
-}
-
 slots_in_order() {
     wants a one --slots 2
     gets a 1
@@ -119,7 +114,7 @@ script() {
 }
 
 acquire_and_release() {
-    exits 0 'needs no lock' sh -ec "$(recipe LOCKS); lockrun -n --key deploy true"
+    exits 0 'needs no lock' sh -ec "$(recipe holdfast-recipes.7 'lockctl acquire'); lockrun -n --key deploy true"
     [[ ${lines[0]} == 'deploying with token '[1-9]* ]]
     script :
     within 60 test -s lock

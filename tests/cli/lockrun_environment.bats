@@ -3,6 +3,7 @@
 # What the job inherits: environment, descriptors, standard streams and signal
 # dispositions. Everything that the caller passed on, plus what belongs to the lease.
 load lockrun
+load ../lib/recipe
 
 setup() { lockrun_setup; }
 teardown() { lockrun_teardown; }
@@ -74,7 +75,7 @@ END
     runs "${L[@]}" -- sudo -n "$held" held
     [ "$status" = 2 ]
     [[ $output == *'LOCK_STATE is not set'*'--preserve-env'* ]] || { echo "$output"; false; }
-    line=$(sed -n "s/^\\(sudo --preserve-env=[A-Z_,]*\\) cmd\$/\\1/p" "$HF_SRC/man/lockrun-details.7")
+    line=$(recipe lockrun-details.7 'sudo' | sed -n 's/^\(sudo .*\) cmd$/\1/p')
     [[ $line == 'sudo --preserve-env=LOCK_TOKEN,'*LOCK_STATE ]]
     [ "$("${L[@]}" -- $line -n env 2>err | grep -c ^LOCK_)" = 4 ]
     "${L[@]}" -- $line -n "$held" held

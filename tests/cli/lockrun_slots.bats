@@ -12,7 +12,7 @@ teardown() { lockrun_teardown; }
 
 @test "the example of the manual" {
     touch {1..5}.log
-    exits 0 '' sh -c "$(recipe SLOTS)"
+    exits 0 '' sh -c "$(recipe holdfast-recipes.7 '--slots')"
     ls {1..5}.log.gz
     [ -z "$(lockctl jobs --failed)" ]
 }

@@ -47,7 +47,7 @@ increments_the_number() {
 }
 
 @test "the manual's example replaces a file, but not with half a report" {
-    manual_snippet make-report >example.sh
+    recipe lockfence.1 'make-report' >example.sh
     replaces_the_report
 }
 
@@ -57,6 +57,6 @@ increments_the_number() {
 }
 
 @test "the manual's example that changes a file claims it first" {
-    manual_snippet 'file read /srv/number' >example.sh
+    recipe lockfence.1 'file read /srv/number' >example.sh
     increments_the_number srv/number
 }

@@ -131,7 +131,7 @@ token_of() { lockfence s3 status "$1" | sed -n 's/^token *//p'; }
     expect 0 sh -e example.sh
     [ "$(lockfence s3 get s3://www/site.tar.gz)" = site ]
     echo site >site.tar
-    manual_snippet 'lockfence s3 probe' >example.sh
+    recipe lockfence.1 'lockfence s3 probe' >example.sh
     expect 0 sh -e example.sh
     [ "$(lockfence s3 get s3://www/site.tar)" = site ]
 }

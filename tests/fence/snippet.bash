@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Takes examples out of the documentation, so that tests run them as they are printed.
+. "$HF_SRC/tests/lib/recipe.bash"
 
 # snippet NAME: print the code block after <!-- snippet: NAME --> in docs/fencing.md.
 snippet() {
@@ -8,19 +9,6 @@ snippet() {
         found && /^```/ { if (inside) exit; inside = 1; next }
         inside' "$HF_SRC/docs/fencing.md" | grep '' || {
         echo "docs/fencing.md has no snippet $1" >&2
-        return 1
-    }
-}
-
-# manual_snippet TEXT: print the first literal block of lockfence(1) that contains TEXT.
-manual_snippet() {
-    awk -v text="$1" '
-        /^\.Bd -literal/ { inside = 1; block = ""; next }
-        /^\.Ed/ && index(block, text) { printf "%s", block; exit }
-        /^\.Ed/ { inside = 0 }
-        inside { block = block $0 "\n" }' "$HF_SRC/man/lockfence.1.in" |
-        sed 's/\\e/\\/g' | grep '' || {
-        echo "lockfence(1) has no example with: $1" >&2
         return 1
     }
 }

@@ -4,8 +4,8 @@
 
 recipe_start() {
     mariadb_start
-    manual_snippet 'UPDATE job SET fence' >claim.sql
-    manual_snippet 'UPDATE job SET v' >write.sql
+    recipe lockfence.1 'UPDATE job SET fence' >claim.sql
+    recipe lockfence.1 'UPDATE job SET v' >write.sql
     my -e "CREATE TABLE job (id int PRIMARY KEY, v text, fence bigint NOT NULL DEFAULT 0,
         fence_grant varchar(128) NOT NULL DEFAULT '', fence_writes bigint NOT NULL DEFAULT 0)"
 }

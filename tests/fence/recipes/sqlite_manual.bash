@@ -4,8 +4,8 @@
 
 recipe_start() {
     command -v python3 >/dev/null || skip 'no Python here'
-    manual_snippet 'UPDATE job SET fence' >claim.sql
-    manual_snippet 'UPDATE job SET v' >write.sql
+    recipe lockfence.1 'UPDATE job SET fence' >claim.sql
+    recipe lockfence.1 'UPDATE job SET v' >write.sql
     query "CREATE TABLE job (id INTEGER PRIMARY KEY, v TEXT, fence INTEGER NOT NULL DEFAULT 0,
         fence_grant TEXT NOT NULL DEFAULT '', fence_writes INTEGER NOT NULL DEFAULT 0)"
 }

@@ -19,7 +19,7 @@ setup() {
 }
 
 @test "the manual's pause test finds a file FENCED" {
-    manual_snippet 'lockfence pausetest' >example.sh
+    recipe lockfence.1 'lockfence pausetest' >example.sh
     expect 0 sh -e example.sh
     contains 'FENCED: the resource refused every stale write'
 }

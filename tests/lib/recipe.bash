@@ -1,0 +1,31 @@
+# SPDX-License-Identifier: Apache-2.0
+# Takes recipes out of the documentation, so that tests run them as they are printed. A
+# PAGE is a manual, such as lockrun.1, or the path of a Markdown file. Sourced.
+
+# recipes PAGE: print its literal blocks and lines, each with a form feed at its end.
+recipes() {
+    local file=$HF_SRC/man/$1
+    [[ $1 != *.md ]] || file=$HF_SRC/$1
+    awk '/^(\.Ed|```)/ && inside { inside = 0; printf "\f"; next }
+        /^(\.Bd -literal|```)/ { inside = 1; next }
+        /^\.Dl / { printf "%s\n\f", substr($0, 5) }
+        inside' "$file" | sed 's/\\e/\\/g'
+}
+
+# recipe PAGE 'TEXT': print the first recipe that contains TEXT. Write both arguments out,
+# as here: tests/cli/recipes.bats searches for these calls, to find recipes without a test.
+recipe() {
+    recipes "$1" | text=$2 awk 'BEGIN { RS = "\f" }
+        !found && index($0, ENVIRON["text"]) { printf "%s", $0; found = 1 }
+        END { exit !found }' || {
+        echo "$1 has no recipe with: $2" >&2
+        return 1
+    }
+}
+
+# script_of_crontab: copy the input, without the five fields of the time in crontab lines.
+# It fails for empty input, and at a percent sign in such a line, where cron would cut it.
+script_of_crontab() {
+    awk '/^[*0-9]/ { if (/[^\\]%/) exit 1; for (i = 0; i < 5; i++) sub(/^[^ ]+ +/, "") }
+        { print } END { if (!NR) exit 1 }'
+}
