@@ -163,6 +163,31 @@ enum hf_err hf_config_read_credentials(const char *path,
     return err;
 }
 
+/* Nothing is at `path`. That is in order only if nobody meant a file to be
+ * there: without it, jobs take locks that other hosts do not see. */
+static enum hf_err check_missing(struct hf_sys *sys, const char *path,
+                                 struct hf_error *error)
+{
+    static const char misspelled[] = "/etc/holdfast/holdfast.yml";
+    struct stat about;
+
+    if (!sys->lstat(sys, AT_FDCWD, path, &about))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s is a symlink to a file that does not exist; "
+                            "repair or remove it",
+                            path);
+    if (strcmp(path, HF_CONFIG_FILE) != 0)
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s does not exist; correct or unset "
+                            "HOLDFAST_CONFIG, which names it",
+                            path);
+    if (!sys->lstat(sys, AT_FDCWD, misspelled, &about))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s is not read; rename it to %s", misspelled,
+                            path);
+    return HF_ERR_OK;
+}
+
 enum hf_err hf_config_read(struct hf_sys *sys, const char *path,
                            struct hf_config *config, struct hf_error *error)
 {
@@ -174,7 +199,7 @@ enum hf_err hf_config_read(struct hf_sys *sys, const char *path,
 
     *config = (struct hf_config){.store = NULL};
     if (fd == -ENOENT || fd == -ENOTDIR)
-        return HF_ERR_OK;
+        return check_missing(sys, path, error);
     if (fd == -EACCES)
         return hf_error_set(error, HF_ERR_CONFIG,
                             "you may not read %s, which says where the locks "

@@ -33,10 +33,10 @@ struct hf_config {
 /* HF_CONFIG_FILE, or the value of HOLDFAST_CONFIG. */
 const char *hf_config_file(void);
 /*
- * Read `path`. A file that does not exist is like an empty one. Errors: CONFIG
- * (with line and column; also if it cannot be read, since a job that falls back
- * to locks of its own machine may run twice), NOMEM. After an error *config is
- * empty.
+ * Read `path`. Only HF_CONFIG_FILE may be absent, and then sets nothing.
+ * Errors: CONFIG (with line and column; also if the file is missing or cannot
+ * be read, since a job that falls back to locks of its own machine may run
+ * twice), NOMEM. After an error *config is empty.
  */
 enum hf_err hf_config_read(struct hf_sys *sys, const char *path,
                            struct hf_config *config, struct hf_error *error);

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/open.h"
 
+#include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,6 +27,46 @@ struct hf_store_name hf_store_name(const char *given)
 static bool has_scheme(const char *store)
 {
     return strcspn(store, ":") < strcspn(store, "/");
+}
+
+/* Without its scheme, the name of an arbiter would become a new file, with
+ * locks that nobody else sees. */
+static enum hf_err check_name(struct hf_sys *sys, struct hf_store_name name,
+                              struct hf_error *error)
+{
+    struct stat about;
+
+    if (!*name.text || strpbrk(name.text, ":/") ||
+        !sys->lstat(sys, AT_FDCWD, name.text, &about))
+        return HF_ERR_OK;
+    return hf_error_set(error, HF_ERR_CONFIG,
+                        "%s: there is no store \"%.200s\"; write "
+                        "https://HOST:PORT for an arbiter, or ./NAME to create "
+                        "a file in this directory",
+                        name.from, name.text);
+}
+
+/* Does the file say, beyond doubt, where the locks of this machine are? */
+static enum hf_err check_config(const struct hf_config *config,
+                                struct hf_error *error)
+{
+    const char *path = config->store;
+
+    if (!path && (config->credentials || config->certificate || config->ca))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s has credentials for an arbiter, but does not "
+                            "name one; add \"store: https://HOST:PORT\"",
+                            hf_config_file());
+    if (path && hf_begins_with(path, "sqlite:"))
+        path += strlen("sqlite:");
+    if (path && !has_scheme(path) && path[0] != '/')
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "%s: store \"%.200s\" would be another file in each "
+            "directory; write https://HOST:PORT for an arbiter, "
+            "or an absolute path",
+            hf_config_file(), config->store);
+    return HF_ERR_OK;
 }
 
 static enum hf_err open_named(struct hf_sys *sys,
@@ -85,13 +126,17 @@ enum hf_err hf_open(struct hf_sys *sys, const struct hf_open_options *options,
 {
     struct hf_open_options with = *options;
     struct hf_config config = {.store = NULL};
-    enum hf_err err = HF_ERR_OK;
+    struct hf_store_name name = hf_store_name(options->store);
+    enum hf_err err;
 
-    with.store = hf_store_name(options->store).text;
-    if (!with.store)
+    if (name.text) {
+        err = check_name(sys, name, error);
+    } else {
         err = hf_config_read(sys, hf_config_file(), &config, error);
-    if (config.store)
-        with.store = config.store;
+        if (!err)
+            err = check_config(&config, error);
+    }
+    with.store = name.text ? name.text : config.store;
     if (!err)
         err = open_named(sys, &with, transport, error);
     sys->has_store |= !err;

@@ -44,8 +44,9 @@ bool hf_store_is_remote(struct hf_sys *sys, const char *given);
  */
 void hf_open_prepare(struct hf_sys *sys, const char *given);
 
-/* Errors: USAGE (no such kind of store), and those of the kind, such as
- * UNAVAILABLE, DENIED, DAMAGED and NOMEM. */
+/* Errors: USAGE (no such kind of store), CONFIG (it is in doubt which store is
+ * meant), and those of the kind, such as UNAVAILABLE, DENIED, DAMAGED and
+ * NOMEM. */
 enum hf_err hf_open(struct hf_sys *sys, const struct hf_open_options *options,
                     struct hf_transport **transport, struct hf_error *error);
 

@@ -103,6 +103,32 @@ static enum hf_err read_file(struct hf_sys *sys, const char *folder,
     return slurp(sys, fd, path, name, &reading->class, error);
 }
 
+/* A directory that somebody has named must exist. Otherwise the built-in
+ * classes would apply, which may give a job another key than its files do. */
+static enum hf_err check_folder(const char *folder, struct hf_error *error)
+{
+    if (strcmp(folder, HF_CLASSES_FOLDER) == 0 || !access(folder, F_OK))
+        return HF_ERR_OK;
+    return hf_error_set_errno(error, HF_ERR_CONFIG, errno,
+                              "cannot read the class directory %s (named by "
+                              "HOLDFAST_CLASSES or --classes)",
+                              folder);
+}
+
+/* A built-in class has no file. Checks that none was meant. */
+static enum hf_err check_no_file(struct hf_sys *sys, const char *folder,
+                                 const char *name, struct hf_error *error)
+{
+    char path[PATH_SIZE];
+    struct stat about;
+
+    if (snprintf(path, sizeof(path), "%s/%s.yml", folder, name) < PATH_SIZE &&
+        !sys->lstat(sys, AT_FDCWD, path, &about))
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "%s: only files that end in .yaml are read", path);
+    return check_folder(folder, error);
+}
+
 enum hf_err hf_class_read(struct hf_sys *sys, const char *folder,
                           const char *name, bool even_so,
                           struct hf_class_reading *reading,
@@ -124,7 +150,7 @@ enum hf_err hf_class_read(struct hf_sys *sys, const char *folder,
     if (fd == -ENOENT && hf_class_built_in(name)) {
         reading->class = *hf_class_built_in(name);
         reading->is_built_in = true;
-        return HF_ERR_OK;
+        return check_no_file(sys, folder, name, error);
     }
     if (fd == -ENOENT)
         return hf_error_set(error, HF_ERR_CONFIG,
@@ -278,11 +304,10 @@ enum hf_err hf_classes_read_all(struct hf_classes *classes,
     if (folder) {
         err = read_folder(&fresh, folder, findings, error);
         (void)closedir(folder);
-    } else if (errno == ENOENT) {
-        err = HF_ERR_OK;
     } else {
-        err = cannot_read(error, -errno, classes->folder);
-        if (findings)
+        err = errno == ENOENT ? check_folder(classes->folder, error)
+                              : cannot_read(error, -errno, classes->folder);
+        if (err && findings)
             (void)hf_buf_printf(findings, "%s\n", error->text);
     }
     for (size_t i = 0; !err && hf_classes_built_in[i]; i++)

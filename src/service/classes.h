@@ -65,7 +65,7 @@ enum hf_err hf_classes_need(struct hf_classes *classes, const char *name,
 /*
  * Read all class files, in place of what was known: for an arbiter, whose rules
  * change only when its operator says so. A class that is new since then is
- * still read when it is needed. A folder that does not exist has no classes.
+ * still read when it is needed. Only HF_CLASSES_FOLDER may be missing.
  * `findings` may be NULL; otherwise one line is appended to it for everything
  * that is wrong. Errors as for hf_class_read, of the first bad file; the known
  * classes are then unchanged.

@@ -127,7 +127,8 @@ teardown() { lockctl_teardown; }
     run lockctl class lint --json
     [ "$status" = 78 ]
     [[ $output == '{"files":[{"file":"'*'/a.yaml","ok":true,'*'{"file":"'*'/b.yaml","ok":false,"error":"'*'"errors":1}' ]]
-    run lockctl class ls --json --classes "$D/none"
+    mkdir "$D/empty"
+    run lockctl class ls --json --classes "$D/empty"
     [[ $output == *'"classes":[{"class":"batch","built_in":true,'* ]]
 }
 

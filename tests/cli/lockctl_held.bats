@@ -58,6 +58,6 @@ teardown() { lockctl_teardown; }
     echo 'stor: x' >"$D/host.yaml"
     run lockctl config
     [[ "$status $output" == "78 lockctl: $D/host.yaml:1:1: "* ]]
-    rm "$D/host.yaml"
+    unset HOLDFAST_CONFIG
     lockctl config | grep -Ex 'store +/var/.*/lock.db +default'
 }

@@ -146,6 +146,6 @@ token_row() {
     expect 0 lockrun --store="$T/other" --key=t/n/k -- \
         sh -c 'cd / && lockfence check "$LOCK_KEY" "$LOCK_TOKEN"'
     # Of nested jobs, that of the inner one.
-    expect 0 lockrun --store=other --key=t/n/k -- lockrun --store=third --key=t/n/inner -- \
+    expect 0 lockrun --store=./other --key=t/n/k -- lockrun --store=./third --key=t/n/inner -- \
         sh -c 'lockfence check "$LOCK_KEY" "$LOCK_TOKEN"'
 }

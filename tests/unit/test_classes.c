@@ -79,20 +79,21 @@ static void is_refused(struct bed *bed, const char *name, const char *part)
     assert_int_equal(bed->classes.known.count, 0);
 }
 
-static void the_built_in_class_costs_one_open_that_fails(void **state)
+static void the_built_in_class_costs_one_open_and_one_lstat(void **state)
 {
     struct bed *bed = *state;
 
     assert_int_equal(hf_classes_need(&bed->classes, "batch", &bed->error),
                      HF_ERR_OK);
-    assert_int_equal(bed->fake.count[FAKE_ANY], 1);
+    /* The lstat looks for batch.yml. */
+    assert_int_equal(bed->fake.count[FAKE_ANY], 2);
     assert_int_equal(bed->fake.count[FAKE_OPEN], 1);
     assert_int_equal(bed->classes.known.count, 1);
     assert_ptr_equal(bed->classes.known.list[0], &hf_class_batch);
     /* Later calls open nothing. */
     assert_int_equal(hf_classes_need(&bed->classes, "batch", &bed->error),
                      HF_ERR_OK);
-    assert_int_equal(bed->fake.count[FAKE_ANY], 1);
+    assert_int_equal(bed->fake.count[FAKE_ANY], 2);
     assert_int_equal(bed->classes.known.count, 1);
 }
 
@@ -148,14 +149,14 @@ static void a_class_without_a_file_is_named_with_its_place(void **state)
     is_refused(bed, "nightly", "/nightly.yaml");
 }
 
-static void a_folder_that_is_missing_leaves_the_built_in_class(void **state)
+static void a_named_folder_that_is_missing_has_no_class_at_all(void **state)
 {
     struct bed *bed = *state;
     struct hf_classes classes;
 
     hf_classes_init(&classes, &bed->fake.sys, "/nonexistent/classes.d");
     assert_int_equal(hf_classes_need(&classes, "batch", &bed->error),
-                     HF_ERR_OK);
+                     HF_ERR_CONFIG);
     assert_int_equal(hf_classes_need(&classes, "nightly", &bed->error),
                      HF_ERR_CONFIG);
     hf_classes_clear(&classes);
@@ -377,12 +378,12 @@ int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
     const struct CMUnitTest tests[] = {
-        T(the_built_in_class_costs_one_open_that_fails),
+        T(the_built_in_class_costs_one_open_and_one_lstat),
         T(a_file_is_read_once_and_kept),
         T(a_file_takes_the_place_of_the_built_in_class),
         T(a_bad_file_never_means_the_built_in_class),
         T(a_class_without_a_file_is_named_with_its_place),
-        T(a_folder_that_is_missing_leaves_the_built_in_class),
+        T(a_named_folder_that_is_missing_has_no_class_at_all),
         T(files_that_others_can_write_are_refused),
         T(what_belongs_to_another_user_is_refused),
         T(a_link_is_refused),
