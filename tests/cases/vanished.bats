@@ -19,6 +19,16 @@ teardown() { lockrun_teardown; }
     [ "$output" -gt "$(cat up)" ]
 }
 
+# rebooted LINE: run the line with another boot id, and with a steady clock that began at
+# another time. The offset of that clock is hidden, because Holdfast would subtract it.
+rebooted() {
+    echo 'monotonic 0 0' >offsets
+    unshare -m --time --monotonic 100 --fork sh -ec '
+        mount --bind boot_id /proc/sys/kernel/random/boot_id
+        mount --bind offsets /proc/$$/timens_offsets
+        '"$1"
+}
+
 @test "C13: after a reboot the key is free immediately, and the next token is higher" {
     [ "$(id -u)" = 0 ] || skip 'only root can mount'
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
@@ -36,13 +46,11 @@ teardown() { lockrun_teardown; }
     cat /proc/sys/kernel/random/uuid >boot_id
     # lockctl reports this whether the session files have survived the reboot or not.
     for run in kept gone; do
-        runs unshare -m sh -c 'mount --bind boot_id /proc/sys/kernel/random/boot_id
-            [ "$1" = kept ] || mount -t tmpfs none "$HOLDFAST_STORE.run"
-            lockctl show t/n/k' x "$run"
+        runs rebooted "[ $run = kept ] || mount -t tmpfs none $HOLDFAST_STORE.run
+            exec lockctl show t/n/k"
         [[ $output == *"the kernel reports that its holder is dead"* ]] || { echo "$run: $output"; false; }
     done
-    runs unshare -m sh -c 'mount --bind boot_id /proc/sys/kernel/random/boot_id
-        exec setpriv --reuid 65534 --regid 65534 --clear-groups \
+    runs rebooted 'exec setpriv --reuid 65534 --regid 65534 --clear-groups \
             lockrun -n --key t/n/k -- sh -c "echo \$LOCK_TOKEN"'
     [ "$status" = 0 ] || { echo "$status $output"; false; }
     [ "$output" -gt "$(cat up)" ]

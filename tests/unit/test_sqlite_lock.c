@@ -616,6 +616,7 @@ static void a_reader_changes_nothing(void **state)
     lab_close(store);
     /* The holder is from before a reboot: it is reported, not removed. */
     lab->fake.boot_id[1] ^= 1;
+    lab->fake.steady.ns = 5;
     lab_close(look);
     look = lab_look(lab);
     assert_true(lab_exists(lab, look, "held"));

@@ -338,7 +338,9 @@ static void a_boot_leaves_no_session_files(void **state)
 
     lab_close(lab_open(lab));
     lab_die(lab, hold, &script);
+    /* The new boot has lasted as long as the old one. */
     lab->fake.boot_id[5] ^= 1;
+    lab->fake.wall.ns += lab->fake.steady.ns;
     lab_close(lab_open(lab));
     snprintf(folder, sizeof(folder), "%s.run", lab->path);
     files = opendir(folder);

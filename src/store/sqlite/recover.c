@@ -291,7 +291,7 @@ static void tidy(struct hf_sqlite *sq, hf_lease_id lease, void *argument)
 
     hf_sqlite_session_prove(sq, lease, &found);
     if (found.exists && found.proof != HF_PROOF_LIVES &&
-        (!hf_sqlite_is_same(found.session.job.boot, sq->boot) ||
+        (!hf_sqlite_session_is_of_this_boot(sq, &found.session) ||
          (!plan->commit_now && found.session.term.is_placeholder)))
         hf_sqlite_session_unlink(sq, lease);
 }

@@ -91,10 +91,41 @@ bool hf_sqlite_session_is_intact(struct hf_sqlite *sq,
            about.st_ino == own->ino;
 }
 
-static bool may_have_job(struct hf_sqlite *sq, const struct hf_sqlite_job *job)
+/* When the steady clock was 0. This changes only with a reboot, a suspension
+ * or a step of the wall clock. */
+static int64_t booted_wall_ns(struct hf_sys *sys)
 {
-    return hf_sqlite_is_same(job->boot, sq->boot) &&
-           (job->phase == HF_PHASE_STARTED || job->phase == HF_PHASE_LEFT);
+    return hf_sum_ns(sys->wall(sys).ns, -sys->steady(sys).ns);
+}
+
+/*
+ * A container may have a boot id of its own, but it has the kernel's clocks. So
+ * another boot id means a reboot only if the steady clock has begun anew.
+ */
+bool hf_sqlite_session_is_of_this_boot(struct hf_sqlite *sq,
+                                       const struct hf_sqlite_session *session)
+{
+    /* Less than any reboot takes, and more than lies between two readings. */
+    const int64_t tolerance_ns = hf_span_ms(5000).ns;
+    struct hf_time renewed_at =
+        hf_time_sub((struct hf_time){session->term.expires},
+                    hf_span_ms(session->term.ttl_ms));
+    int64_t booted;
+
+    if (hf_sqlite_is_same(session->job.boot, sq->boot))
+        return true;
+    booted = booted_wall_ns(sq->sys);
+    return session->job.booted_wall_ns > booted - tolerance_ns &&
+           session->job.booted_wall_ns < booted + tolerance_ns &&
+           hf_time_reached(renewed_at, sq->sys->steady(sq->sys));
+}
+
+static bool may_have_job(struct hf_sqlite *sq,
+                         const struct hf_sqlite_session *session)
+{
+    return (session->job.phase == HF_PHASE_STARTED ||
+            session->job.phase == HF_PHASE_LEFT) &&
+           hf_sqlite_session_is_of_this_boot(sq, session);
 }
 
 /* A free lock alone proves nothing: programs close descriptors that they
@@ -121,7 +152,7 @@ void hf_sqlite_session_examine(struct hf_sqlite *sq, int fd,
         if (!fcntl(fd, F_OFD_GETLK, &term))
             found->expires.ns = MAX(found->expires.ns, term.l_len);
     } else if (!locked && found->is_valid &&
-               (!may_have_job(sq, &session->job) ||
+               (!may_have_job(sq, session) ||
                 hf_sqlite_cgroup_is_empty(sq, session->cgroup,
                                           &session->job))) {
         found->proof = HF_PROOF_DEAD;
@@ -161,22 +192,26 @@ bool hf_sqlite_sessions(struct hf_sqlite *sq,
     return hf_db_ok(&sq->db);
 }
 
-static void find_living(struct hf_sqlite *sq, hf_lease_id lease, void *lives)
+static void find_of_this_boot(struct hf_sqlite *sq, hf_lease_id lease,
+                              void *exists)
 {
     struct hf_sqlite_evidence found;
 
     hf_sqlite_session_prove(sq, lease, &found);
-    *(bool *)lives |= found.is_valid && found.proof == HF_PROOF_LIVES;
+    /* A reboot frees all locks on files. */
+    *(bool *)exists |= found.is_valid &&
+                       (found.proof == HF_PROOF_LIVES ||
+                        hf_sqlite_session_is_of_this_boot(sq, &found.session));
 }
 
-/* Containers may have boot ids of their own. But a reboot frees all locks. */
 bool hf_sqlite_was_rebooted(struct hf_sqlite *sq)
 {
-    bool lives = false;
+    bool exists = false;
 
     return !hf_sqlite_is_same(sq->db.meta.boot, sq->boot) &&
-           (sq->run_fd < 0 || hf_sqlite_sessions(sq, find_living, &lives)) &&
-           !lives;
+           (sq->run_fd < 0 ||
+            hf_sqlite_sessions(sq, find_of_this_boot, &exists)) &&
+           !exists;
 }
 
 /* ---- writing ---- */
@@ -203,6 +238,7 @@ static void describe_job(struct hf_sqlite *sq,
 
     *job = (struct hf_sqlite_job){.magic = MAGIC,
                                   .lease = lease->id,
+                                  .booted_wall_ns = booted_wall_ns(sq->sys),
                                   .pid = sq->pid,
                                   .phase = lease->phase,
                                   .is_fixed = lease->is_fixed,
@@ -371,7 +407,7 @@ bool hf_sqlite_session_stop(struct hf_sqlite *sq,
     const struct hf_sqlite_job *job = &session->job;
     bool is_empty;
 
-    if (!found->is_valid || !may_have_job(sq, job))
+    if (!found->is_valid || !may_have_job(sq, session))
         return true;
     /* This may take a second, so not at each try. */
     is_empty = (sq->waits_for_jobs && sq->late_job == job->lease) ||

@@ -22,6 +22,7 @@ struct hf_sqlite_session {
         uint8_t id[16]; /* of the store */
         uint8_t boot[HF_BOOT_ID_SIZE];
         uint64_t lease;
+        int64_t booted_wall_ns; /* the wall clock minus the steady clock */
         int64_t pid;    /* for people to read; in its own pid namespace */
         uint32_t phase; /* enum hf_lease_phase */
         uint32_t cgroup_size;
@@ -32,7 +33,7 @@ struct hf_sqlite_session {
         uint64_t is_fixed; /* never renewed, so no guardian ends its job */
         uint64_t sum;      /* of everything above and of `cgroup` */
     } job;
-    uint8_t unused[64];
+    uint8_t unused[56];
     int64_t wanted;   /* the `expires` after which others asked for its keys */
     uint64_t changed; /* revision at which others last changed its keys */
     /* Written by each renewal. */
@@ -112,6 +113,9 @@ void hf_sqlite_session_end(struct hf_sqlite *sq, hf_lease_id lease);
 bool hf_sqlite_sessions(struct hf_sqlite *sq,
                         void (*visit)(struct hf_sqlite *, hf_lease_id, void *),
                         void *argument);
+/* Was this session file written since the machine was last booted? */
+bool hf_sqlite_session_is_of_this_boot(struct hf_sqlite *sq,
+                                       const struct hf_sqlite_session *session);
 /* Was the machine rebooted since the database was last used? */
 bool hf_sqlite_was_rebooted(struct hf_sqlite *sq);
 
