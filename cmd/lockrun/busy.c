@@ -11,6 +11,7 @@
 
 #include "base/duration.h"
 #include "base/proc.h"
+#include "base/words.h"
 #include "cli/date.h"
 #include "cli/user.h"
 #include "client/call.h"
@@ -62,19 +63,45 @@ static void add_since(const struct hf_hold_info *info, struct hf_sys *sys,
                         hf_duration_print(ago).text);
 }
 
+/* Whether the holder claims our host name, and no identity contradicts it. */
+static bool is_on_this_host(const struct hf_hold_info *info)
+{
+    struct utsname here;
+
+    return !info->is_foreign && !uname(&here) &&
+           strcmp(info->who.host, here.nodename) == 0;
+}
+
+/* An enrolled host is known by the name in its certificate. A client on the
+ * arbiter's socket can claim any name, and must not pass for such a host. */
+static void add_host(const struct hf_holder *who, bool is_local,
+                     struct hf_buf *to)
+{
+    const char *where = hf_holder_where(who);
+
+    if (where == who->identity && hf_begins_with(where, "cert:"))
+        where += strlen("cert:");
+    else if (!is_local && hf_begins_with(who->identity, "unix:"))
+        (void)hf_buf_add_str(to, "the arbiter's machine ");
+    (void)hf_buf_add_str(to, *where ? where : "(no name)");
+}
+
 void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
                    struct hf_buf *to)
 {
     const struct hf_holder *who = &info->who;
     uint64_t own = busy_pid_namespace();
+    bool is_local = is_on_this_host(info);
 
     (void)hf_buf_printf(to, "%s %s (pid %" PRIu32, relation_of(info),
                         who->program[0] ? who->program : "a program", who->pid);
-    if (who->pid_namespace && own && who->pid_namespace != own)
+    if (is_local && who->pid_namespace && own && who->pid_namespace != own)
         (void)hf_buf_add_str(to, " in another pid namespace");
-    (void)hf_buf_printf(to, ", user %s, host %s)", hf_user_name(who->uid).text,
-                        *hf_holder_where(who) ? hf_holder_where(who)
-                                              : "unknown");
+    /* On another host, the same number may be another user, unless it is 0. */
+    if (is_local || who->uid == 0)
+        (void)hf_buf_printf(to, ", user %s", hf_user_name(who->uid).text);
+    (void)hf_buf_add_str(to, ") on ");
+    add_host(who, is_local, to);
     add_since(info, sys, to);
     if (who->note[0])
         (void)hf_buf_printf(to, ", note \"%s\"", who->note);
@@ -90,11 +117,8 @@ void busy_describe(const struct hf_hold_info *info, struct hf_sys *sys,
 
 bool busy_is_here(const struct hf_hold_info *info)
 {
-    struct utsname here;
-
     /* The first pid namespace has the same number on all machines. */
-    return !info->is_foreign && !uname(&here) &&
-           strcmp(info->who.host, here.nodename) == 0 &&
+    return is_on_this_host(info) &&
            info->who.pid_namespace == busy_pid_namespace();
 }
 

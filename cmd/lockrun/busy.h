@@ -42,7 +42,7 @@ bool busy_is_here(const struct hf_hold_info *info);
 bool busy_is_dying(const struct hf_hold_info *info);
 
 /*
- * Appends "is held by PROGRAM (pid N, user U, host H) since T (S ago), note
+ * Appends "is held by PROGRAM (pid N, user U) on HOST since T (S ago), note
  * \"...\"". The command's arguments are private and never shown. If the lease
  * is known and only leftover processes of the job hold the key, the text says
  * so.

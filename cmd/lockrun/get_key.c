@@ -154,11 +154,32 @@ static bool has_waited(const struct run *run)
     return wait_ms(run) > 0;
 }
 
+/* A key that was made from the command line has hashes, which nobody wants to
+ * read. The result is the subject of what busy_describe says about `holder`. */
+static const char *name_of_lock(const struct run *run,
+                                const struct hf_hold_info *holder)
+{
+    if (run->options->key)
+        return run->key;
+    return holder && holder->kind == HF_MIN_HOLD ? "this job"
+                                                 : "this job's lock";
+}
+
+/* Nobody wants to type such a key either. lockctl ls lists it. */
+static void say_refused(const struct run *run, const char *what)
+{
+    const char *store = hf_store_name(run->options->store).text;
+    const char *key = run->slots.count ? run->slots.key : run->key;
+
+    say(&run->say, "%s; nothing was run; for details: lockctl%s%s %s%s", what,
+        store ? " --store=" : "", store ? store : "",
+        run->options->key ? "show " : "ls", run->options->key ? key : "");
+}
+
 static int tell_busy(struct run *run)
 {
     const struct hf_request *busy = hf_session_busy(run->session);
     const struct lockrun_options *options = run->options;
-    const char *store = hf_store_name(options->store).text;
     struct hf_hold_info *holder = first_blocker(run);
     uint64_t waiting = busy->out.acquire.blockers.waiting;
     struct hf_hold_info outer;
@@ -176,7 +197,7 @@ static int tell_busy(struct run *run)
     run->was_refused = !is_duplicate;
     if (run->slots.why_busy)
         (void)hf_buf_printf(&text, "%s: ", run->slots.why_busy);
-    (void)hf_buf_printf(&text, "%s ", run->key);
+    (void)hf_buf_printf(&text, "%s ", name_of_lock(run, holder));
     if (holder &&
         (!is_silent || options->on_busy || options->log.index != LOG_TO_NONE)) {
         busy_look(&run->store, run->key, run->sys, holder);
@@ -199,9 +220,7 @@ static int tell_busy(struct run *run)
     if (is_silent)
         say_step(&run->say, "%s is taken", run->key);
     else
-        say(&run->say, "%s; nothing was run; for details: lockctl%s%s show %s",
-            what, store ? " --store=" : "", store ? store : "",
-            run->slots.count ? run->slots.key : run->key);
+        say_refused(run, what);
     run_event_busy(run, EVENT_BUSY, holder);
     hooks_busy(run, holder, what, busy_status(options));
     hf_buf_clear(&text);
@@ -312,7 +331,7 @@ int run_get_key(struct run *run, bool *is_held)
                 "(lockrun was stopped, suspended or could not reach the store "
                 "for too long, or the epoch was advanced): queueing again at "
                 "the end",
-                run->key);
+                run_name(run));
             break;
         case HF_NEWS_NONE:
             status = wait_a_while(run);

@@ -53,7 +53,7 @@ void run_expect(struct run *run, bool has_succeeded)
     request.in.acquire.every_ms =
         hf_span_to_ms_up(run->options->expect_every.span);
     if (record(run, &request, &error))
-        say(&run->say, "%s: %s is not recorded: %s", run->key,
+        say(&run->say, "%s: %s is not recorded: %s", run_name(run),
             has_succeeded ? "this success" : "--expect-every", error.text);
     run_turn(run);
 }

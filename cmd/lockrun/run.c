@@ -68,6 +68,11 @@ static void tell_notice(struct run *run)
         say(&run->say, "%s", notice);
 }
 
+const char *run_name(const struct run *run)
+{
+    return run->options->key ? run->key : run->program.absolute;
+}
+
 void run_set_reason(struct run *run, const char *text)
 {
     snprintf(run->reason, sizeof(run->reason), "%.*s",

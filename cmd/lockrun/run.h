@@ -295,6 +295,9 @@ void run_see_session_out(struct run *run);
 /* From now on signals are read, and have no default effect. Returns 0, or an
  * exit status; the error was reported. */
 int run_take_signals(struct run *run);
+/* What people call this job, once it has asked for its key: the key if they
+ * have chosen it, otherwise the program. */
+const char *run_name(const struct run *run);
 /* Keeps the start of the text as run->reason. */
 void run_set_reason(struct run *run, const char *text);
 /* Reports the error and returns its exit status. */

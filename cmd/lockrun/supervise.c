@@ -180,7 +180,7 @@ static int start_job(struct run *run)
         say(&run->say,
             "%s: the lease was about to expire before %s had started (slow "
             "file system, or everything was stopped): killed it",
-            run->key, run->program.absolute);
+            run_name(run), run->program.absolute);
         run_event_reason(run, EVENT_LOST, late_reason);
         return 0;
     }
@@ -204,8 +204,30 @@ static void tell_renewed(const struct run *run)
         "overloaded), past the time to end the job; nobody took the key, so "
         "the job continues. A longer --ttl tolerates longer stalls: class %s "
         "allows %s",
-        run->key, hf_duration_print(hf_span_ms(stood.ns / 1000000)).text,
+        run_name(run), hf_duration_print(hf_span_ms(stood.ns / 1000000)).text,
         rules->name, hf_duration_print(hf_span_ms(rules->ttl_max_ms)).text);
+}
+
+static void stop_for_lease(struct run *run)
+{
+    const struct hf_deadline *deadline = hf_session_deadline(run->session);
+    const struct hf_error *why = hf_session_error(run->session);
+    struct hf_span left =
+        hf_span_min(hf_time_since(hf_deadline_kill_at(deadline), run->now),
+                    deadline->grace);
+    struct hf_span rounded = hf_span_ms(hf_span_to_ms_up(left));
+
+    /* The store has answered: two operators have revoked the hold. */
+    if (why->code == HF_ERR_LOST)
+        say(&run->say, "%s: %s; sent SIGTERM to the job, SIGKILL follows in %s",
+            run_name(run), why->text, hf_duration_print(rounded).text);
+    else
+        say(&run->say,
+            "%s: the lease is about to expire (%s): sent SIGTERM to the job, "
+            "SIGKILL follows in %s",
+            run_name(run), why->text, hf_duration_print(rounded).text);
+    run_event_stopping(run, why->text, left);
+    job_terminate(&run->job, HF_TIME_NEVER);
 }
 
 static void hear(struct run *run, enum hf_news news)
@@ -214,7 +236,6 @@ static void hear(struct run *run, enum hf_news news)
     struct hf_time end = hf_time_add(deadline->sent_at, deadline->ttl);
     struct hf_time later = hf_time_add(run->now, GIVE_UP_AFTER);
     const char *why = hf_session_error(run->session)->text;
-    struct hf_span left;
 
     switch (news) {
     case HF_NEWS_DOUBT:
@@ -231,16 +252,7 @@ static void hear(struct run *run, enum hf_news news)
         tell_renewed(run);
         break;
     case HF_NEWS_TERM:
-        left = hf_time_since(hf_deadline_kill_at(deadline), run->now);
-        if (left.ns > deadline->grace.ns) /* the hold was revoked */
-            left = deadline->grace;
-        say(&run->say,
-            "%s: the lease is about to expire (%s): sent SIGTERM to the job, "
-            "SIGKILL follows in %s",
-            run->key, why,
-            hf_duration_print(hf_span_ms(hf_span_to_ms_up(left))).text);
-        run_event_stopping(run, why, left);
-        job_terminate(&run->job, HF_TIME_NEVER);
+        stop_for_lease(run);
         break;
     case HF_NEWS_KILL:
         say(&run->say, "sent SIGKILL to the job: %s", why);
@@ -319,7 +331,7 @@ static void tell_of_guardian(struct run *run)
     say(&run->say,
         "%s: lockrun was stalled (stopped or stuck) when the lease was about "
         "to expire: its guardian sent %s to the job",
-        run->key,
+        run_name(run),
         guardian_has_killed(&run->job.guardian) ? "SIGKILL" : "SIGTERM");
     run_event_reason(run, EVENT_LOST, guarded_reason);
 }
@@ -341,7 +353,8 @@ static void check_max_run(struct run *run)
     run->is_over_max_run = true;
     run->max_run_at = HF_TIME_NEVER;
     say(&run->say, "%s: %s: sent SIGTERM to the job, SIGKILL follows in %s",
-        run->key, too_long_reason(run), hf_duration_print(grace_of(run)).text);
+        run_name(run), too_long_reason(run),
+        hf_duration_print(grace_of(run)).text);
     run_event_stopping(run, too_long_reason(run), grace_of(run));
     job_terminate(&run->job, hf_time_add(run->now, grace_of(run)));
 }
@@ -405,7 +418,7 @@ static void release_orphan(struct run *run)
     hf_session_release(run->session, run->now, run->wall);
     run_see_session_out(run);
     if (hf_session_error(run->session)->code)
-        say(&run->say, "could not release %s: %s", run->key,
+        say(&run->say, "could not release %s: %s", run_name(run),
             hf_session_error(run->session)->text);
     else
         say_step(&run->say, "released the key");
@@ -501,7 +514,7 @@ int run_job(struct run *run)
         say(&run->say,
             "%s: the lease has expired, but some processes of the job could "
             "not be stopped",
-            run->key);
+            run_name(run));
     }
     return status;
 }

@@ -55,7 +55,7 @@ void unlocked_begin(struct run *run)
     say(&run->say,
         "%s: running WITHOUT A LOCK, because class %s has quorum_loss: open "
         "(%s)",
-        run->key, run->rules.name, reason);
+        run_name(run), run->rules.name, reason);
     run_event_reason(run, EVENT_UNLOCKED, reason);
     if (hf_rules_record(run->sys, run->transport->name, run->key, reason,
                         &error))

@@ -6,6 +6,6 @@
     run "$HF_SRC/examples/fleet.sh"
     echo "$output"
     [ "$status" = 0 ]
-    [[ $output == *'running on alpha'*'jobs/nightly is held by '*'host cert:alpha'* ]]
+    [[ $output == *'running on alpha'*'jobs/nightly is held by '*') on alpha since'* ]]
     [[ $output == *'runs on alpha'*'runs on beta'*'services/mail '*beta* ]]
 }

@@ -20,12 +20,14 @@ teardown() { arbiter_teardown; }
     lockaudit tail --once --sink=trail.db
     for view in 'lockctl ls' 'lockctl ls --json' 'lockctl show pay/ledger' \
         'lockctl history pay/ledger' 'lockaudit export --sink=trail.db' \
-        'lockaudit who pay/ledger --sink=trail.db' 'lockaudit who pay/ledger --json' \
-        'on web1 lockrun -n --key=pay/ledger -- true'; do
+        'lockaudit who pay/ledger --sink=trail.db' 'lockaudit who pay/ledger --json'; do
         run $view
         echo "$view: $output"
         [[ $output == *cert:mallory* && $output != *'on web1'* ]]
     done
+    exits 75 ') on mallory since' on web1 lockrun -n --key=pay/ledger -- true
+    curl -sS --unix-socket "$socket" http://a/v1/locks/pay/local -d '{"host":"mallory"}' | grep token
+    exits 75 ") on the arbiter's machine mallory since" on web1 lockrun -n --key=pay/local -- true
     api mallory "locks/pay/ledger?token=$(member token <grant)&outcome=exit" -X DELETE
     lockctl jobs --json | grep -F '"identity":"cert:mallory"'
 }
@@ -40,8 +42,8 @@ forged() {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     hosts_start web1 mallory
     api mallory locks/t/remote -d "$(forged $$)" | grep token
-    exits 75 cert:mallory on web1 lockrun -n --nested=join --key=t/remote -- touch ran
-    exits 75 cert:mallory lockrun -n --nested=join --key=t/remote -- touch ran
+    exits 75 'on mallory since' on web1 lockrun -n --nested=join --key=t/remote -- touch ran
+    exits 75 'on mallory since' lockrun -n --nested=join --key=t/remote -- touch ran
     exits 1 'not held' on web1 lockctl held t/remote
     setpriv --reuid nobody curl -sS --unix-socket "$socket" http://a/v1/locks/t/local \
         -d "$(forged $$)" | grep token
@@ -54,10 +56,24 @@ forged() {
 @test "J41: nor one that was forged with a copy of this host's own file" {
     hosts_start web1
     api web1 locks/t/k -d "$(forged $$)" | grep token
-    exits 75 cert:web1 on web1 lockrun -n --nested=join --key=t/k -- touch ran
+    exits 75 'on web1 since' on web1 lockrun -n --nested=join --key=t/k -- touch ran
     [ ! -e ran ]
     on web1 lockrun --key=t/true -- env -u LOCK_SESSION lockrun --nested=join --key=t/true -- touch ran
     [ -e ran ]
+}
+
+@test "the message about another host's job has names, and no hash or pid namespace" {
+    unshare --pid --fork true 2>/dev/null || skip 'no pid namespaces here'
+    hosts_start web1 web2
+    env -u HOLDFAST_STORE HOLDFAST_CONFIG="$D/web1.yaml" \
+        unshare --pid --fork --kill-child lockrun --class=batch -- /bin/sleep 300 3>&- &
+    local holder=$!
+    pids+=("$holder")
+    within 20 sh -c 'lockctl ls | grep -q sleep'
+    exits 75 "lockrun: this job's lock is held by /bin/sleep (pid 1, user root) on web1 since" \
+        on web2 lockrun --class=batch -w 0.1 -- /bin/sleep 300
+    [[ $output == *'; nothing was run; for details: lockctl ls' ]]
+    kill -9 "$holder"
 }
 
 key_on() { on "$1" lockrun --dry-run "${@:2}" | awk '$1 == "key" { print $2 }'; }

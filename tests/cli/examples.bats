@@ -80,7 +80,7 @@ ends_first() {
     plain rotate-reports
     [ "$status" = 0 ]
     [ "${#lines[@]}" = 1 ]
-    [[ $output == *'rotate-reports is held by '*'jobs/rotate-reports (pid '* ]] || { echo "$output"; false; }
+    [[ $output == *"this job's lock is held by "*'jobs/rotate-reports (pid '* ]] || { echo "$output"; false; }
     ran rotate-reports
     ends_first
 }

@@ -12,7 +12,7 @@ teardown() { lockrun_teardown; }
     [ "$status" = 75 ]
     [ ! -e ran ]
     [ "${#lines[@]}" = 1 ]
-    [[ $output =~ ^lockrun:\ t/n/k\ is\ held\ by\ /[^\ ]*sh\ \(pid\ $started,\ user\ $(id -un),\ host\ $(uname -n)\) ]]
+    [[ $output =~ ^lockrun:\ t/n/k\ is\ held\ by\ /[^\ ]*sh\ \(pid\ $started,\ user\ $(id -un)\)\ on\ $(uname -n)\ since ]]
     [[ $output =~ since\ 20[0-9][0-9]-[0-9-]{5}T[0-9:]{8}Z\ \([0-9]+s\ ago\) ]]
     [[ $output == *', note "nightly work"'* ]]
     [[ $output == *"; for details: lockctl --store=$HOLDFAST_STORE show t/n/k" ]] ||

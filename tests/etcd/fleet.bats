@@ -31,7 +31,7 @@ has_runs() { [ "$(wc -l <runs)" -ge "$1" ]; }
     within 60 at second has_waiters 2
     stop first KILL
     for host in web1 web2 web3; do
-        exits 75 cert:web on $host lockrun --class=batch -- ./job.sh nightly
+        exits 75 ') on web' on $host lockrun --class=batch -- ./job.sh nightly
     done
     [ "$(wc -l <runs)" = 1 ]
     rm stay
