@@ -110,7 +110,7 @@ static enum hf_err judge_cron(const struct lockrun_options *options,
             options->is_cluster_cron ? "--cluster-cron" : "--require-arbiter");
     if (!options->is_cluster_cron)
         return HF_ERR_OK;
-    if (!options->key && strstr(rules->key, "{host}"))
+    if (!options->key && hf_key_template_is_per_host(rules->key))
         return hf_error_set(error, HF_ERR_USAGE,
                             "--cluster-cron needs --key, or a class with "
                             "scope: fleet, such as batch; "

@@ -10,9 +10,9 @@
 
 #include "base/buf.h"
 #include "base/hex.h"
-#include "base/proc.h"
 #include "base/siphash.h"
 #include "base/utf8.h"
+#include "client/machine.h"
 #include "cmd/lockrun/busy.h"
 
 /* More than the kernel accepts: three quarters of 8 MiB, as of Linux 4.13. */
@@ -44,56 +44,17 @@ static bool depends_on_folder(char *const *command)
 }
 
 /*
- * Arguments hold passwords, and other hosts see the name of a lock. So a name
- * that only this host needs is hashed with a key that only this host knows. It
- * must not change while a job runs, as a certificate or a cluster can. `key` is
- * left alone if the machine has no id.
- */
-static enum hf_err read_host_key(uint8_t key[HF_SIPHASH_KEY_SIZE],
-                                 struct hf_error *error)
-{
-    static const char *const paths[] = {"/etc/machine-id",
-                                        "/proc/sys/kernel/random/boot_id"};
-    /* As machine-id(5) asks, the id is not used directly. */
-    static const uint8_t uses[2][HF_SIPHASH_KEY_SIZE] = {"holdfast name 0",
-                                                         "holdfast name 1"};
-    enum { ID_SIZE = 32 };
-
-    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
-        char id[64];
-        ssize_t size = hf_proc_read(paths[i], id, sizeof(id));
-
-        /* After a passing error, the same line would get a second name. */
-        if (size < 0 && size != -ENOENT && size != -EACCES)
-            return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, (int)-size,
-                                      "cannot read %s for the lock's name",
-                                      paths[i]);
-        if (size < ID_SIZE)
-            continue;
-        for (size_t half = 0; half < 2; half++) {
-            uint64_t made = hf_siphash(uses[half], id, ID_SIZE);
-
-            memcpy(key + half * sizeof(made), &made, sizeof(made));
-        }
-        break;
-    }
-    return HF_ERR_OK;
-}
-
-/*
  * A hash of what the path of the command does not say: the arguments, and the
  * working directory if it counts. Where each of them ends counts too.
  */
-static enum hf_err hash_line(char *const *command, bool is_of_host, char to[17],
-                             struct hf_error *error)
+static enum hf_err hash_line(char *const *command,
+                             const uint8_t key[HF_SIPHASH_KEY_SIZE],
+                             char to[17], struct hf_error *error)
 {
-    uint8_t key[HF_SIPHASH_KEY_SIZE] = {0};
     char folder[PATH_MAX];
     struct hf_buf all = HF_BUF_INIT(LINE_BYTES_MAX);
     enum hf_err err = HF_ERR_OK;
 
-    if (is_of_host && read_host_key(key, error))
-        return error->code;
     if (depends_on_folder(command)) {
         if (!program_folder(folder))
             return hf_error_set_errno(
@@ -130,11 +91,14 @@ enum hf_err naming_key(const struct lockrun_options *options,
     char user[16];
     char host[HF_HOST_SIZE] = "";
     char hash[17];
+    /* A key that all hosts share is hashed without a secret. */
+    struct hf_machine machine = {.name = ""};
     struct hf_key_words words = {
         .command_path =
             is_bare || options->line ? command[0] : program->absolute,
         .user = user,
         .host = host,
+        .machine = machine.name,
     };
 
     if (options->key) {
@@ -143,9 +107,11 @@ enum hf_err naming_key(const struct lockrun_options *options,
     }
     snprintf(user, sizeof(user), "%u", (unsigned int)geteuid());
     read_host(host);
+    if (hf_key_template_is_per_host(class->key) &&
+        hf_machine_read(&machine, error))
+        return error->code;
     if (is_bare || command[1]) {
-        enum hf_err err = hash_line(
-            command, strstr(class->key, "{host}") != NULL, hash, error);
+        enum hf_err err = hash_line(command, machine.secret, hash, error);
 
         if (err)
             return err;

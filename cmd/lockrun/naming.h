@@ -15,7 +15,7 @@
  * line as written, so that one line never runs twice at once: all arguments
  * count, and so does the working directory, unless the command and every
  * argument that is no option are absolute paths. What exists at the moment does
- * not matter. Errors: USAGE, NOMEM.
+ * not matter. Errors: USAGE, NOMEM, UNAVAILABLE.
  */
 enum hf_err naming_key(const struct lockrun_options *options,
                        const struct program *program,

@@ -209,10 +209,12 @@ static enum hf_err fill_word(struct filling *f, const char *word, size_t size,
         value = words->user;
     else if (word_is(word, size, "host"))
         value = words->host;
+    else if (word_is(word, size, "machine"))
+        value = words->machine;
     else
         return hf_error_set(error, HF_ERR_USAGE,
                             "key template: unknown word {%.*s}; use {command "
-                            "path}, {user} or {host}",
+                            "path}, {user}, {host} or {machine}",
                             (int)(size > 40 ? 40 : size), word);
     if (!value)
         return hf_error_set(error, HF_ERR_USAGE,
@@ -287,12 +289,17 @@ bool hf_key_template_for(char *template, size_t room, const char *identity)
     if (strncmp(template, LOCAL, strlen(LOCAL)) != 0)
         return true;
     fill_segment(&f, identity, strlen(identity));
-    size = snprintf(whole, sizeof(whole), LOCAL "%s/{host}/{user}/%s", owner,
+    size = snprintf(whole, sizeof(whole), LOCAL "%s/{machine}/{user}/%s", owner,
                     template + strlen(LOCAL));
     if ((size_t)size >= room || (size_t)size >= sizeof(whole))
         return false;
     memcpy(template, whole, (size_t)size + 1);
     return true;
+}
+
+bool hf_key_template_is_per_host(const char *template)
+{
+    return strstr(template, "{host}") || strstr(template, "{machine}");
 }
 
 bool hf_key_is_of_other(const char *key, const char *identity)
@@ -377,7 +384,7 @@ bool hf_key_is_slot_queue(const char *key)
 enum hf_err hf_key_check_template(const char *template, struct hf_error *error)
 {
     static const struct hf_key_words any = {
-        .command_path = "/c", .user = "0", .host = "h"};
+        .command_path = "/c", .user = "0", .host = "h", .machine = "m"};
     char key[HF_KEY_SIZE];
 
     return hf_key_expand(template, &any, key, error);

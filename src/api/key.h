@@ -42,11 +42,15 @@ struct hf_key_words {
     const char *line_hash;    /* hash of the rest of the command line, or NULL;
                                  the path gets one more segment, "line-HASH" */
     const char *user;         /* {user}: the numeric user id */
-    const char *host;         /* {host} */
+    const char *host;         /* {host}: the host name, which may change */
+    const char *machine;      /* {machine}: see client/machine.h */
 };
 
 /* Check a template. Errors: USAGE, with the position. */
 enum hf_err hf_key_check_template(const char *template, struct hf_error *error);
+
+/* Does each host get a key of its own from this template? */
+bool hf_key_template_is_per_host(const char *template);
 
 /*
  * Expand a template. The values are percent-encoded, except for '/' in a path.
@@ -60,7 +64,7 @@ enum hf_err hf_key_expand(const char *template,
 /*
  * A key below local/IDENTITY/ belongs to that identity of an arbiter. All
  * identities have a colon. The first function changes a template that begins
- * with "local/" so that its keys are those of one identity, host and user.
+ * with "local/" so that its keys are those of one identity, machine and user.
  * False: that needs more than `room` bytes, and nothing was changed.
  */
 bool hf_key_template_for(char *template, size_t room, const char *identity);

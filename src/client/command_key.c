@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "client/call.h"
+#include "client/machine.h"
 
 enum hf_err hf_command_key(struct hf_sys *sys, struct hf_transport *transport,
                            const char *path, char key[HF_KEY_SIZE],
@@ -15,13 +16,18 @@ enum hf_err hf_command_key(struct hf_sys *sys, struct hf_transport *transport,
                                   .class_name = "default",
                                   .out.rules = hf_class_default};
     struct utsname here = {.nodename = ""};
+    struct hf_machine machine = {.name = ""};
     char user[16];
-    struct hf_key_words words = {
-        .command_path = path, .host = here.nodename, .user = user};
+    struct hf_key_words words = {.command_path = path,
+                                 .host = here.nodename,
+                                 .machine = machine.name,
+                                 .user = user};
     enum hf_err err = HF_ERR_OK;
 
     if (transport && hf_supports(transport, HF_FEATURE_CLASSES))
         err = hf_call(sys, transport, &describe, error);
+    if (!err && hf_key_template_is_per_host(describe.out.rules.key))
+        err = hf_machine_read(&machine, error);
     (void)uname(&here);
     snprintf(user, sizeof(user), "%u", (unsigned int)geteuid());
     return err ? err

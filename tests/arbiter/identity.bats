@@ -82,7 +82,7 @@ key_on() { on "$1" lockrun --dry-run "${@:2}" | awk '$1 == "key" { print $2 }'; 
     local key
     hosts_start web1 mallory
     key=$(key_on web1 -- touch ran)
-    [[ $key == "local/cert:web1/$(hostname)/$(id -u)/default/touch/line-"* ]]
+    [[ $key == local/cert:web1/????????/"$(id -u)/default/touch/line-"* ]]
     api mallory "locks/$key" -d '{}' | grep -F '"status":403'
     api mallory "not-started/$key" -d '{"status":127}' | grep -F '"status":403'
     exits 77 'belongs to the identity' on mallory lockrun --class=batch --key="$key" -- true

@@ -63,7 +63,7 @@ as() {
 @test "without --key a lock is that of one host and user, unless the class says fleet" {
     echo 'scope: fleet' >"$D/classes/everywhere.yaml"
     arbiter_start
-    [[ $(lockrun --dry-run -- /bin/true) == *"local/unix:0/$(hostname)/0/default/bin/true"* ]]
+    [[ $(lockrun --dry-run -- /bin/true) == *local/unix:0/????????/0/default/bin/true* ]]
     [[ $(lockrun --dry-run --class=everywhere -- /bin/true) == *" local/everywhere/bin/true"* ]]
 }
 

@@ -18,7 +18,7 @@ lockctl_setup() {
 # HF_THROUGH_ARBITER=yes gives each test an arbiter instead of an embedded store; see
 # tests/cli/through-arbiter.
 through_arbiter() {
-    PLACE=unix:$D/arbiter.socket EPOCH=100 OWN=local/unix:$UID/$HOSTNAME/$UID/default
+    PLACE=unix:$D/arbiter.socket EPOCH=100
     mkdir -p "$D/arbiter"
     : >"$D/arbiter/log"
     # Not a child of the test, which may wait for all of those.
@@ -26,6 +26,7 @@ through_arbiter() {
         --classes="$HOLDFAST_CLASSES" >>"$D/arbiter/log" 2>&1 3>&- & echo $!)
     within 30 grep -q ready "$D/arbiter/log" || { cat "$D/arbiter/log"; return 1; }
     export HOLDFAST_STORE=$PLACE HOLDFAST_RULES=$D/rules
+    OWN=$(lockrun --dry-run /bin/true | sed -n 's,^key  *\(.*\)/bin/true$,\1,p')
 }
 kill_arbiter() {
     [ -z "$arbiter_pid" ] || { kill -9 "$arbiter_pid" && within 15 gone "$arbiter_pid"; }

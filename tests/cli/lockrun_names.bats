@@ -58,6 +58,29 @@ refuses() {
     exits 78 'only files that end in .yaml' lockrun --class=batch true
 }
 
+@test "a line does not run beside itself after the host was renamed" {
+    needs_hosts
+    [ -n "$arbiter_pid" ] || through_arbiter
+    program job.sh 'exec sleep 300'
+    "${ON[@]}" before lockrun -- "$D/job.sh" 3>&- &
+    pids+=($!)
+    appears ran
+    exits 75 ' before since' "${ON[@]}" after lockrun -- "$D/job.sh"
+    exits 0 'why       held' "${ON[@]}" after lockctl show "$D/job.sh"
+}
+
+@test "two machines with one identity and one host name have locks of their own" {
+    unshare -m true 2>/dev/null || skip 'no mount namespaces here'
+    [ -n "$arbiter_pid" ] || through_arbiter
+    mkdir etc
+    key_with_id() {
+        printf '%032d\n' "$1" >etc/machine-id
+        unshare -m sh -c 'mount --bind etc /etc && exec lockrun --dry-run /bin/true' | grep '^key'
+    }
+    [ "$(key_with_id 1)" = "$(key_with_id 1)" ]
+    [ "$(key_with_id 1)" != "$(key_with_id 2)" ]
+}
+
 # bats test_tags=embedded:files
 @test "the boot id of a container ends no minimum hold, and no lease of a job that may run" {
     unshare -m true 2>/dev/null || skip 'no mount namespaces here'
