@@ -319,6 +319,31 @@ static bool is_operator(const struct hf_op *op, const char *class_name)
            hf_class_names(operators, op->request->caller.names);
 }
 
+struct caller_name {
+    char text[HF_IDENTITY_SIZE];
+};
+
+/* The caller's identity, but "unix:alice" for "unix:1000" if it has that name.
+ */
+static struct caller_name name_of(const struct hf_caller *caller)
+{
+    const char *at = caller->names ? caller->names : "";
+    struct caller_name name;
+
+    snprintf(name.text, sizeof(name.text), "%s", caller->identity);
+    while (is_on_socket(caller->identity) && *(at += strspn(at, " "))) {
+        size_t size = strcspn(at, " ");
+
+        if (is_on_socket(at) && (size != strlen(caller->identity) ||
+                                 strncmp(at, caller->identity, size) != 0)) {
+            snprintf(name.text, sizeof(name.text), "%.*s", (int)size, at);
+            break;
+        }
+        at += size;
+    }
+    return name;
+}
+
 /* How many of the keys below a prefix a class reserves. */
 enum reach { NONE, SOME, ALL };
 
@@ -374,7 +399,7 @@ bool hf_policy_allows_freeze(struct hf_op *op)
         hf_op_fail(op, HF_ERR_DENIED,
                    "%s is not among the operators of class %s, which may lock "
                    "these keys; ask one of them",
-                   request->caller.identity, class->name);
+                   name_of(&request->caller).text, class->name);
         return false;
     }
     return true;
@@ -399,10 +424,28 @@ bool hf_policy_allows_person(struct hf_op *op)
                    "the arbiter does not know which person %s is; use lockctl "
                    "login, or list it for "
                    "one of the persons in its configuration",
-                   op->request->caller.identity);
+                   name_of(&op->request->caller).text);
     else
         return true;
     return false;
+}
+
+static void refuse_force(struct hf_op *op, const char *class_name)
+{
+    const struct hf_class *class = hf_policy_find_class(op->core, class_name);
+    struct caller_name name = name_of(&op->request->caller);
+
+    if (class && class->operators[0])
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "%s is not among the operators of class %s; ask one of "
+                   "them (see lockctl class show %s)",
+                   name.text, class_name, class_name);
+    else
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "class %s has no operators; on the arbiter, put "
+                   "\"operators: [%s, ...]\" into classes.d/%s.yaml, and run "
+                   "lockctl policy apply",
+                   class_name, name.text, class_name);
 }
 
 bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force)
@@ -410,9 +453,7 @@ bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force)
     const struct hf_request *request = op->request;
 
     if (!is_operator(op, force->hold.who.class_name))
-        hf_op_fail(op, HF_ERR_DENIED,
-                   "%s is not among the operators of class %s; ask one of them",
-                   request->caller.identity, force->hold.who.class_name);
+        refuse_force(op, force->hold.who.class_name);
     /* The identity too, because the person may have been renamed. */
     else if (request->kind == HF_REQUEST_APPROVE &&
              (strcmp(request->caller.person, force->words.asked_by) == 0 ||

@@ -33,7 +33,7 @@ teardown() {
 @test "F23: refusals and dry runs change nothing" {
     stuck fenced
     asks() { as "$1" lockctl force-release $key --token "${2:-$token}" --reason "${3:-x}" "${@:4}"; }
-    exits 77 'which person unix:0 is' asks root
+    exits 77 'which person unix:root is' asks root
     exits 77 'not among the operators' asks nobody
     exits 1 'not held with token' asks daemon $((token - 1))
     exits 1 'not held with token' asks daemon $((token + (1 << 48)))
@@ -41,7 +41,7 @@ teardown() {
     exits 0 'reason    a\nkey \x1b[2J' asks daemon '' $'a\nkey \e[2J' --dry-run
     [ -z "$(lockctl requests)" ]
     alice_asks
-    exits 77 'which person unix:0 is' approves root
+    exits 77 'which person unix:root is' approves root
     exits 77 'not among the operators' approves nobody
     bob() { as games lockctl approve "$@" </dev/null; }
     exits 1 'no request' bob 123
