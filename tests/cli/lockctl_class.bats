@@ -50,8 +50,8 @@ teardown() { lockctl_teardown; }
     [ "$output" = "$D/classes/a.yaml: ok
   commits      2 per job (grant, release), 2 per job that waits, 0 per failed try
   renewals     0.100/s per running job (every 10s), 0.500/s at the shortest TTL;
-               each one is a commit
-  dead holder  frees its key immediately if the kernel proves its death,
+               none is a commit, unless the job has changed to another arbiter
+  dead holder  frees its key at once if a local store can prove its death,
                otherwise after the TTL: 30s by default, at most 1h
   long TTL     fewer renewals, and jobs survive longer pauses; but a holder
                whose death is not proved blocks the key for longer" ]

@@ -94,13 +94,14 @@ void class_cost_text(struct hf_buf *to, const struct hf_class *class,
         to, "/s per running job (every %s), ",
         hf_duration_print(renewal_every(class->ttl_default_ms)).text);
     rate_text(to, renewal_every(class->ttl_min_ms));
-    (void)hf_buf_printf(to,
-                        "/s at the shortest TTL;\n%s             each one "
-                        "is a commit\n",
-                        indent);
     (void)hf_buf_printf(
         to,
-        "%sdead holder  frees its key immediately if the kernel proves its "
+        "/s at the shortest TTL;\n%s             none is a commit, "
+        "unless the job has changed to another arbiter\n",
+        indent);
+    (void)hf_buf_printf(
+        to,
+        "%sdead holder  frees its key at once if a local store can prove its "
         "death,\n"
         "%s             otherwise after the TTL: %s by default, at most %s\n",
         indent, indent,
