@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <unistd.h>
+
+#include "cmd/lockrun/mailed.h"
 
 static const char *const nested_words[] = {"refuse", "join", NULL};
 const char *const leftover_names[] = {
@@ -169,21 +169,6 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
     return read_command(options, opts, error);
 }
 
-/*
- * Do standard output and error lead to one pipe or nameless file, as under
- * cron? A setting for all jobs must not swallow the data of `lockrun dump |
- * gzip`, a log, or what a person at a terminal is waiting for.
- */
-static bool is_output_mailed(void)
-{
-    struct stat out;
-    struct stat err;
-
-    return !fstat(STDOUT_FILENO, &out) && !fstat(STDERR_FILENO, &err) &&
-           out.st_dev == err.st_dev && out.st_ino == err.st_ino &&
-           (S_ISFIFO(out.st_mode) || (S_ISREG(out.st_mode) && !out.st_nlink));
-}
-
 void options_add_defaults(struct lockrun_options *options,
                           const struct hf_config *config)
 {
@@ -194,6 +179,8 @@ void options_add_defaults(struct lockrun_options *options,
         options->on_failure = config->on_failure;
     if (options->on_failure && !options->on_failure[0])
         options->on_failure = NULL;
+    /* A setting for all jobs must not swallow the data of `lockrun dump |
+     * gzip`, a log, or what a person at a terminal is waiting for. */
     if (options->output == OUTPUT_DEFAULT && config->output_on_failure &&
         strcmp(config->output_on_failure, "true") == 0 && is_output_mailed())
         options->output = OUTPUT_ON_FAILURE;

@@ -6,6 +6,7 @@
 #include "base/hex.h"
 #include "cmd/lockrun/environment.h"
 #include "cmd/lockrun/limits.h"
+#include "cmd/lockrun/mailed.h"
 #include "cmd/lockrun/run.h"
 
 /* After the lease has expired, wait at least this long for killed processes to
@@ -122,6 +123,17 @@ static int start_in(struct run *run, struct spawn *spawn, size_t words_added)
     return status;
 }
 
+/* Under cron, a warning at each start would be a mail for each run. There it
+ * is printed only when lockrun has stopped the job. */
+static void warn_of_work_elsewhere(const struct run *run)
+{
+    say(&run->say,
+        "%s starts its work outside of lockrun's process tree: lockrun "
+        "cannot stop that work, and it may continue after the key is "
+        "released",
+        run->program.name);
+}
+
 static int start_job(struct run *run)
 {
     const struct environment_words words = {
@@ -160,12 +172,8 @@ static int start_job(struct run *run)
     spawn.envp = environment.list;
     if (!run->is_unlocked)
         keeper_write(&run->keeper, run->session, run->sys, &run->say);
-    if (program_sends_work_away(run->program.absolute))
-        say(&run->say,
-            "%s starts its work outside of lockrun's process tree: lockrun "
-            "cannot stop that work, and it may continue after the key is "
-            "released",
-            run->program.name);
+    if (program_sends_work_away(run->program.absolute) && !is_output_mailed())
+        warn_of_work_elsewhere(run);
     if (run->options->output == OUTPUT_ON_FAILURE)
         spawn.output_fd = output_start(&run->output, &run->say);
     if (spawn.output_fd)
@@ -505,6 +513,9 @@ int run_job(struct run *run)
     if (run->cause) {
         run_set_reason(run, reason_of(run));
         hooks_lost(run, reason_of(run), status);
+        if (program_sends_work_away(run->program.absolute) &&
+            is_output_mailed())
+            warn_of_work_elsewhere(run);
     }
     if (run->job.is_gone) {
         release_orphan(run);

@@ -300,10 +300,15 @@ END
 @test "F25: lockrun warns once about work that runs elsewhere, and does not claim to stop it" {
     printf '#!/bin/sh\nsleep 0.1\n' >docker
     chmod +x docker
-    PATH=$D:$PATH runs lockrun --key t/n/k -- docker run --name x image
-    [ "$status" = 0 ]
-    [ "${#lines[@]}" = 1 ]
-    [[ $output == "lockrun: docker starts its work outside of lockrun's process tree: "* ]]
+    PATH=$D:$PATH lockrun --key t/n/k -- docker run --name x image 2>err
+    [ "$(wc -l <err)" = 1 ]
+    grep "^lockrun: docker starts its work outside of lockrun's process tree: " err
+    # Under cron, where each line is a mail, only if it has stopped the job.
+    runs "${L[@]}" -- ./docker
+    [ "$status:$output" = 0: ]
+    echo 'exec sleep 300' >>docker
+    runs "${L[@]}" --max-run 100ms -- ./docker
+    [[ $status == 124 && $output == *'docker starts its work outside'* ]]
     runs "${L[@]}" -- sh -c ':' docker
     [ -z "$output" ]
 }

@@ -32,7 +32,7 @@ HF_FUZZ_LIBS = tests/fuzz/libhf_fuzz.a
 
 tests_fuzz_fuzz_arguments_SOURCES = tests/fuzz/fuzz_arguments.c \
 	$(HF_FUZZ_DRIVE) cmd/lockctl/options.c cmd/lockfence/options.c \
-	cmd/lockrun/options.c
+	cmd/lockrun/mailed.c cmd/lockrun/options.c
 tests_fuzz_fuzz_arguments_LDADD = $(HF_FUZZ_LIBS) $(HF_CORE_LIBS)
 tests_fuzz_fuzz_class_SOURCES = tests/fuzz/fuzz_class.c $(HF_FUZZ_DRIVE)
 tests_fuzz_fuzz_class_LDADD = $(HF_FUZZ_LIBS) $(HF_SERVICE_LIBS) $(YAML_LIBS)

@@ -138,7 +138,7 @@ tests_unit_test_lockrun_events_LDADD = $(HF_UNIT_LIBS) $(HF_BASE_LIBS) \
 	$(JANSSON_LIBS)
 tests_unit_test_lockrun_events_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_lockrun_options_SOURCES = tests/unit/test_lockrun_options.c \
-	cmd/lockrun/options.c
+	cmd/lockrun/mailed.c cmd/lockrun/options.c
 tests_unit_test_lockrun_options_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_lockrun_tree_SOURCES = tests/unit/test_lockrun_tree.c \
 	src/job/cgroup.c src/job/pids.c src/job/tree.c
