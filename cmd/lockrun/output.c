@@ -23,6 +23,7 @@ struct collector {
     int pipe;
     int file;      /* -1: output is passed on as it comes */
     uint64_t size; /* of all that was written to the file */
+    bool is_empty; /* the job has printed nothing so far */
 };
 
 /* The second part of the file is a ring. */
@@ -81,6 +82,7 @@ static int copy_piece(struct collector *to)
 
     if (size <= 0)
         return 0;
+    to->is_empty = false;
     if (to->file >= 0 &&
         pwrite(to->file, piece, (size_t)size, offset_of(to->size)) != size) {
         print(full, sizeof(full) - 1);
@@ -121,7 +123,7 @@ static _Noreturn void collect(int pipe_fd, int lockrun_fd)
     const int kept[] = {STDERR_FILENO, pipe_fd, lockrun_fd};
     struct pollfd ready[] = {{.fd = pipe_fd, .events = POLLIN},
                              {.fd = lockrun_fd, .events = POLLIN}};
-    struct collector collector = {.pipe = pipe_fd};
+    struct collector collector = {.pipe = pipe_fd, .is_empty = true};
     char prints = true; /* if lockrun dies without a word */
     char dropped[4096];
     int left = 0;
@@ -142,6 +144,7 @@ static _Noreturn void collect(int pipe_fd, int lockrun_fd)
         got = copy_piece(&collector);
     if (prints)
         print_kept(&collector);
+    (void)send(lockrun_fd, &collector.is_empty, 1, MSG_NOSIGNAL);
     /* Processes that were left running must not die of SIGPIPE. */
     descriptors_close_all_but(&pipe_fd, 1);
     while (read(pipe_fd, dropped, sizeof(dropped)) > 0)
@@ -182,4 +185,12 @@ void output_decide(const struct output *output, bool prints)
     char word = prints;
 
     (void)send(output->fd, &word, 1, MSG_NOSIGNAL);
+}
+
+bool output_was_empty(const struct output *output)
+{
+    char is_empty = true; /* if the collector was killed, the output is lost */
+
+    (void)recv(output->fd, &is_empty, 1, MSG_DONTWAIT);
+    return is_empty;
 }

@@ -13,6 +13,7 @@
 
 #include "base/duration.h"
 #include "base/escape.h"
+#include "cmd/lockrun/naming.h"
 
 enum { TEXT_SIZE = 1024, ENTRY_SIZE = 4096 };
 
@@ -80,8 +81,10 @@ static void explain_status(struct run *run, int status)
                  status, hf_duration_print(ran).text);
 }
 
-static void finish_output(struct run *run, bool has_failed)
+/* Returns whether the job has printed anything. */
+static bool finish_output(struct run *run, bool has_failed)
 {
+    bool has_printed;
     struct pollfd ready[] = {{.fd = run->output.fd, .events = POLLIN},
                              {.fd = run->signals.fd, .events = POLLIN}};
 
@@ -90,7 +93,21 @@ static void finish_output(struct run *run, bool has_failed)
         (void)poll(ready, 2, -1);
         run->late_signal = run_take_ending_signal(run);
     }
+    has_printed = !output_was_empty(&run->output);
     close(run->output.fd);
+    return has_printed;
+}
+
+/* Cron sends a mail only if there is output. */
+static void tell_silent_failure(const struct run *run)
+{
+    char program[HF_PROGRAM_SIZE];
+    char host[HF_HOST_SIZE] = "";
+
+    program_describe(&run->program, run->options->command, program);
+    naming_host(host);
+    say(&run->say, "%s failed on %s and printed nothing: %s", program, host,
+        run->reason);
 }
 
 void report_end(struct run *run, int status)
@@ -98,8 +115,10 @@ void report_end(struct run *run, int status)
     bool is_refused =
         run->cause && strcmp(run->cause, hf_err_name(HF_ERR_BUSY)) == 0;
     bool has_failed = status != 0 && !is_refused;
+    /* Whatever has set a reason has also printed it. */
+    bool is_silent = has_failed && !run->reason[0];
 
-    if (has_failed && !run->reason[0])
+    if (is_silent)
         explain_status(run, status);
     /* The run may have failed before it asked for its key. */
     if (!run->key[0] && (run->options->on_failure || run->options->log.index))
@@ -108,6 +127,6 @@ void report_end(struct run *run, int status)
         write_log(run, is_refused, status);
     if (has_failed)
         hooks_failure(run, run->reason, status);
-    if (run->output.pid)
-        finish_output(run, has_failed);
+    if (run->output.pid && !finish_output(run, has_failed) && is_silent)
+        tell_silent_failure(run);
 }

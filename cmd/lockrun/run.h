@@ -91,6 +91,8 @@ struct output {
 int output_start(struct output *output, const struct say *say);
 /* The job has ended: have its output printed, or dropped. Does not wait. */
 void output_decide(const struct output *output, bool prints);
+/* When output->fd is readable: has the job printed nothing at all? */
+bool output_was_empty(const struct output *output);
 
 /*
  * state_writer.c: keeps the state file (client/state_file.h) up to date: writes

@@ -38,6 +38,17 @@ hook='--on-failure=echo "$LOCK_EVENT $LOCK_KEY $LOCK_STATUS $LOCK_REASON" >>told
     [ "$status:${lines[*]}" = '3:a b c' ]
 }
 
+@test "with --output-on-failure, no failure is silent, and none is reported twice" {
+    run lockrun --output-on-failure -- /bin/false
+    [[ $output == "lockrun: /bin/false failed on $HOSTNAME and printed nothing: exited with 1 after "* ]]
+    run lockrun --output-on-failure -c 'kill -9 $$'
+    [[ $output == *'printed nothing: killed by SIGKILL after '* ]]
+    run lockrun --output-on-failure --max-run=100ms -- /bin/sleep 300
+    [[ ${#lines[@]} == 1 && $output == 'lockrun: /bin/sleep: --max-run reached'* ]]
+    run lockrun -- /bin/false
+    [ -z "$output" ]
+}
+
 @test "of long output the start and the end are kept, in a file of 1 MiB" {
     seq 500000 >all
     {
@@ -71,8 +82,8 @@ hook='--on-failure=echo "$LOCK_EVENT $LOCK_KEY $LOCK_STATUS $LOCK_REASON" >>told
 
 @test "G62: holdfast.yaml sets them for all jobs, and options override it" {
     printf 'on_failure: echo hook; lockrun false; true\noutput_on_failure: true\n' >holdfast.yaml
-    [ "$(lockrun false 2>&1)" = hook ]
-    [ -z "$(lockrun --on-failure= false 2>&1)" ]
+    [ "$(lockrun false 2>&1 | grep -v 'printed nothing')" = hook ]
+    [ -z "$(lockrun --on-failure= false 2>&1 | grep -v 'printed nothing')" ]
     [ -z "$(lockrun echo a 2>&1)" ]
     [ "$(lockrun --output-always echo a 2>&1)" = a ]
     # Data and logs are not swallowed.
