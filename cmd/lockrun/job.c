@@ -54,6 +54,7 @@ void job_clear(struct job *job)
     guardian_clear(&job->guardian);
     if (job->events_fd >= 0)
         close(job->events_fd);
+    termination_clear(&job->termination);
     pids_clear(&job->told);
     tree_clear(&job->tree);
 }
@@ -70,6 +71,23 @@ static void signal_all(struct job *job, int number, enum tree_whom whom)
     if (number == SIGTERM || number == SIGKILL)
         job_tell_refused(job, &refused);
     pids_clear(&refused);
+}
+
+static void begin_termination(struct job *job, struct hf_span left,
+                              struct hf_time now)
+{
+    struct pids refused = {.list = NULL};
+
+    termination_begin(&job->termination, &job->tree, left, now, &refused);
+    job_tell_refused(job, &refused);
+}
+
+static void continue_termination(struct job *job, struct hf_time now)
+{
+    struct pids refused = {.list = NULL};
+
+    termination_tick(&job->termination, &job->tree, now, &refused);
+    job_tell_refused(job, &refused);
 }
 
 /* lockrun got SIGCONT. */
@@ -289,19 +307,23 @@ static void command_changed(struct job *job, const struct tree_change *change,
  * The command has exited and others are running. A signal that told lockrun to
  * end was meant for all of them, but only the command has got it so far.
  */
-static void begin_leftovers(struct job *job)
+static void begin_leftovers(struct job *job, struct hf_time now)
 {
     bool died_of_it = job->passed_on && job->status == 128 + job->passed_on;
-    enum tree_whom whom = job->told_group ? TREE_OTHER_GROUPS : TREE_ALL;
+    int number = died_of_it ? job->passed_on : SIGTERM;
 
     if (job->tree.cgroup.fd >= 0)
         job->events_fd = cgroup_events_fd(&job->tree.cgroup);
     if (job->is_asked || job->is_killed || job->leftover == LEFTOVER_LEAVE)
         return;
-    if (died_of_it)
-        signal_all(job, job->passed_on, whom);
-    else if (job->was_told_to_end)
-        signal_all(job, SIGTERM, whom);
+    if (!died_of_it && !job->was_told_to_end)
+        return;
+    if (job->told_group)
+        signal_all(job, number, TREE_OTHER_GROUPS);
+    else if (number == SIGTERM)
+        begin_termination(job, job->grace, now);
+    else
+        signal_all(job, number, TREE_ALL);
 }
 
 /* Without a guardian nobody would end the job if lockrun were killed. */
@@ -317,7 +339,7 @@ static void guardian_ended(struct job *job, struct hf_time now)
     if (job->is_killed)
         return;
     say(job->say, "the job's guardian was killed: sent SIGTERM to the job");
-    job_terminate(job, hf_time_add(now, job->grace));
+    job_end(job, now);
 }
 
 static void take_changes(struct job *job, struct hf_time now)
@@ -386,18 +408,23 @@ void job_look(struct job *job, struct hf_time now)
         look_whether_gone(job);
     follow_guardian(job, now);
     if (job->has_ended && !job->is_gone && !had_ended)
-        begin_leftovers(job);
+        begin_leftovers(job, now);
 }
 
-void job_terminate(struct job *job, struct hf_time kill_at)
+void job_terminate(struct job *job, struct hf_span left, struct hf_time now)
 {
-    job->kill_at = hf_time_min(job->kill_at, kill_at);
     if (job->is_asked || job->is_gone)
         return;
     job->is_asked = true;
     guardian_note_asked(&job->guardian);
-    signal_all(job, SIGTERM, TREE_ALL);
+    begin_termination(job, left, now);
     tree_wake(&job->tree);
+}
+
+void job_end(struct job *job, struct hf_time now)
+{
+    job->kill_at = hf_time_min(job->kill_at, hf_time_add(now, job->grace));
+    job_terminate(job, job->grace, now);
 }
 
 void job_kill(struct job *job, struct hf_time give_up_at, struct hf_time now)
@@ -409,6 +436,7 @@ void job_kill(struct job *job, struct hf_time give_up_at, struct hf_time now)
     if (!job->is_killed)
         job->stuck_at = hf_time_add(now, STUCK_AFTER);
     job->is_killed = true;
+    termination_clear(&job->termination);
     guardian_note_asked(&job->guardian);
     job->give_up_at = hf_time_min(job->give_up_at, give_up_at);
     job->retry_at = hf_time_add(
@@ -426,6 +454,7 @@ struct hf_time job_wake_at(const struct job *job)
     at = hf_time_min(guardian_wake_at(&job->guardian), job->wake_at);
     at = hf_time_min(at, job->sentinel_at);
     at = hf_time_min(at, job->stop_look_at);
+    at = hf_time_min(at, termination_wake_at(&job->termination));
     for (size_t i = 0; i < HELD_KINDS; i++)
         at = hf_time_min(at, job->held[i].at);
     if (job->is_asked && !job->is_killed)
@@ -446,7 +475,7 @@ static void see_to_leftovers(struct job *job, struct hf_time now)
         return;
     job_tell_leftovers(job);
     if (job->leftover == LEFTOVER_KILL)
-        job_terminate(job, hf_time_add(now, job->grace));
+        job_end(job, now);
 }
 
 void job_tick(struct job *job, struct hf_time now)
@@ -458,6 +487,7 @@ void job_tick(struct job *job, struct hf_time now)
         tree_spare(&job->tree, job->sentinel.pid);
     }
     let_go_by(job, now);
+    continue_termination(job, now);
     if (hf_time_reached(job->wake_at, now))
         continue_stopped(job);
     if (job->is_asked && !job->is_killed && hf_time_reached(job->kill_at, now))

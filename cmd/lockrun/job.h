@@ -18,6 +18,7 @@
 #include "job/signal_sentinel.h"
 #include "job/signals.h"
 #include "job/spawn.h"
+#include "job/termination.h"
 #include "job/tree.h"
 
 /* A signal that was perhaps sent to every process of the job. */
@@ -42,7 +43,8 @@ struct job {
     bool is_gone;   /* no process is left, or they were left running */
     bool given_up;  /* some processes cannot be killed, and the time is up */
 
-    bool is_asked;             /* SIGTERM was sent to all */
+    struct termination termination;
+    bool is_asked;             /* the job is being ended with SIGTERM */
     bool is_killed;            /* SIGKILL was sent to all */
     struct hf_time kill_at;    /* after SIGTERM; NEVER: only by job_kill */
     struct hf_time retry_at;   /* after SIGKILL: look again */
@@ -99,9 +101,11 @@ void job_signal(struct job *job, const struct arrived *arrived,
                 struct hf_time now);
 /* Call this after SIGCHLD or a cgroup event: handles state changes. */
 void job_look(struct job *job, struct hf_time now);
-/* Sends SIGTERM to all processes, once, and SIGKILL at `kill_at` (NEVER: only
- * when job_kill is called). */
-void job_terminate(struct job *job, struct hf_time kill_at);
+/* Begins to send SIGTERM to all processes, in the order of job/termination.h,
+ * unless that has begun. The caller will call job_kill when `left` is over. */
+void job_terminate(struct job *job, struct hf_span left, struct hf_time now);
+/* The same, and the job is killed when its grace period is over. */
+void job_end(struct job *job, struct hf_time now);
 /* Sends SIGKILL to all processes; at `give_up_at` sets `given_up` if some are
  * still there. */
 void job_kill(struct job *job, struct hf_time give_up_at, struct hf_time now);

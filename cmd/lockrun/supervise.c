@@ -235,7 +235,7 @@ static void stop_for_lease(struct run *run)
             "SIGKILL follows in %s",
             run_name(run), why->text, hf_duration_print(rounded).text);
     run_event_stopping(run, why->text, left);
-    job_terminate(&run->job, HF_TIME_NEVER);
+    job_terminate(&run->job, left, run->now);
 }
 
 static void hear(struct run *run, enum hf_news news)
@@ -364,7 +364,7 @@ static void check_max_run(struct run *run)
         run_name(run), too_long_reason(run),
         hf_duration_print(grace_of(run)).text);
     run_event_stopping(run, too_long_reason(run), grace_of(run));
-    job_terminate(&run->job, hf_time_add(run->now, grace_of(run)));
+    job_end(&run->job, run->now);
 }
 
 /* The main loop: runs until no process of the job is left, or those that are

@@ -13,6 +13,7 @@
 #include "client/local.h"
 #include "job/descriptors.h"
 #include "job/proc.h"
+#include "job/termination.h"
 
 /* lockrun sends SIGTERM when it is due. If it did not, the guardian does so
  * this much later. */
@@ -59,6 +60,7 @@ struct guard {
     int64_t went_on_for;         /* the term_at that was due then */
     bool has_ended; /* the command has exited; others may be running */
     bool is_asked;  /* the guardian sent SIGTERM */
+    struct termination termination;
     bool is_killed;
     struct hf_time kill_at; /* after SIGTERM */
     struct hf_time retry_at;
@@ -252,10 +254,21 @@ static void terminate(struct guard *guard, struct hf_time kill_at)
 
     guard->is_asked = true;
     guard->kill_at = kill_at;
-    tree_signal(guard->tree, SIGTERM, TREE_ALL, &refused);
+    termination_begin(&guard->termination, guard->tree,
+                      hf_time_since(kill_at, guard->now), guard->now, &refused);
     tree_wake(guard->tree);
     pids_clear(&refused);
     did(guard, GUARDIAN_ASKED);
+}
+
+/* Returns when to call it again. */
+static struct hf_time continue_termination(struct guard *guard)
+{
+    struct pids refused = {.list = NULL};
+
+    termination_tick(&guard->termination, guard->tree, guard->now, &refused);
+    pids_clear(&refused);
+    return termination_wake_at(&guard->termination);
 }
 
 static void kill_all(struct guard *guard)
@@ -400,7 +413,9 @@ static struct hf_time judge(struct guard *guard)
         return hf_time_min(kill_at, hf_time_add(guard->now, STOP_LOOK_AFTER));
     if (hf_time_reached(terminate_at(guard), guard->now))
         terminate(guard, kill_at);
-    return hf_time_min(kill_due(guard), terminate_at(guard));
+    return hf_time_min(kill_due(guard), guard->is_asked
+                                            ? continue_termination(guard)
+                                            : terminate_at(guard));
 }
 
 /* ---- the loop ----------------------------------------------------------- */
@@ -533,5 +548,6 @@ void guardian_watch(struct guardian_page *page,
         wait_until(&guard, at);
     }
     finish(&guard);
+    termination_clear(&guard.termination);
     _exit(0);
 }

@@ -173,8 +173,7 @@ bool tree_can_walk(struct tree *tree)
     return tree->can_walk;
 }
 
-/* Collects all descendants, including zombies. */
-static void collect(struct tree *tree, struct pids *to)
+void tree_collect(struct tree *tree, struct pids *to)
 {
     bool is_listed;
 
@@ -202,7 +201,7 @@ void tree_list(struct tree *tree, struct pids *to)
     struct pids all = {.list = NULL};
     struct hf_proc_about about;
 
-    collect(tree, &all);
+    tree_collect(tree, &all);
     for (size_t i = 0; i < all.count; i++) {
         if (!tree_can_walk(tree) ||
             (hf_proc_about(all.list[i], &about) && !about.is_over))
@@ -248,8 +247,7 @@ bool tree_signal_job(struct tree *tree, int number)
            !pidfd_send_signal(tree->job_fd, number, NULL, 0) || errno != EPERM;
 }
 
-/* False: not permitted. */
-static bool signal_one(struct tree *tree, pid_t pid, int number)
+bool tree_signal_one(struct tree *tree, pid_t pid, int number)
 {
     bool is_permitted = true;
     int fd;
@@ -279,7 +277,7 @@ static bool has_guardians(struct tree *tree)
 
     if (!tree_can_walk(tree))
         return false;
-    collect(tree, &all);
+    tree_collect(tree, &all);
     for (size_t i = 0; i < all.count && !has; i++)
         has = is_guardian(all.list[i]);
     pids_clear(&all);
@@ -301,14 +299,14 @@ void tree_signal(struct tree *tree, int number, enum tree_whom whom,
         (void)kill(-1, number);
         return;
     }
-    collect(tree, &all);
+    tree_collect(tree, &all);
     for (size_t i = 0; i < all.count; i++) {
         pid_t pid = all.list[i];
 
         if ((whom == TREE_OTHER_GROUPS && getpgid(pid) == group) ||
             (whom == TREE_NO_GUARDIANS && is_guardian(pid)))
             continue;
-        if (!signal_one(tree, pid, number))
+        if (!tree_signal_one(tree, pid, number))
             pids_add(refused, pid);
     }
     pids_clear(&all);
@@ -329,10 +327,10 @@ void tree_wake(struct tree *tree)
 
     if (tree->cgroup.fd >= 0)
         cgroup_thaw(&tree->cgroup);
-    collect(tree, &all);
+    tree_collect(tree, &all);
     for (size_t i = 0; tree_can_walk(tree) && i < all.count; i++) {
         if (is_stopped(all.list[i]))
-            (void)signal_one(tree, all.list[i], SIGCONT);
+            (void)tree_signal_one(tree, all.list[i], SIGCONT);
     }
     pids_clear(&all);
 }

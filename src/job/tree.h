@@ -123,6 +123,8 @@ void tree_let_go(struct tree *tree);
 /* Whether processes can be found through /proc. If /proc is missing or shows
  * another pid namespace, only the command itself and the cgroup are known. */
 bool tree_can_walk(struct tree *tree);
+/* Adds all processes, unsorted; also zombies, and those that /proc hides. */
+void tree_collect(struct tree *tree, struct pids *to);
 /* Lists all running processes, unsorted; without zombies. */
 void tree_list(struct tree *tree, struct pids *to);
 
@@ -138,6 +140,8 @@ enum tree_whom {
  */
 void tree_signal(struct tree *tree, int number, enum tree_whom whom,
                  struct pids *refused);
+/* Signals one process, if it still belongs to the job. False: not permitted. */
+bool tree_signal_one(struct tree *tree, pid_t pid, int number);
 /* Signals the command itself only. False: not permitted. */
 bool tree_signal_job(struct tree *tree, int number);
 /* Resumes stopped and frozen processes. */

@@ -64,6 +64,44 @@ END
     with_and_without asks_first
 }
 
+# Like Terraform with its provider: at SIGTERM, the manager still needs its child.
+a_manager() {
+    cat >manager <<'END'
+sh -c 'trap "echo child >>order; exit" TERM; touch up; while :; do sleep 0.05; done' &
+trap 'sleep 0.5; echo manager >>order; exit' TERM
+while :; do sleep 0.05; done
+END
+    rm -f up order
+}
+has_stopped_in_order() { [ "$(xargs <order)" = 'manager child' ]; }
+
+@test "--max-run lets a program stop before its children get SIGTERM, also below a script" {
+    for line in 'exec sh manager' 'sh manager; :'; do
+        a_manager
+        runs "${L[@]}" --max-run 3s --grace 60s --ttl 5m -c "$line"
+        [ "$status" = 124 ]
+        has_stopped_in_order
+    done
+}
+
+@test "the same order holds after SIGTERM or SIGKILL to lockrun" {
+    for signal in TERM KILL; do
+        a_manager
+        begins --key t/n/$signal --grace 60s --ttl 5m -c 'sh manager; :'
+        appears up
+        kill -$signal "$started"
+        within 20 grep -qs child order
+        has_stopped_in_order
+    done
+}
+
+@test "the children of a command that ignores SIGTERM get it within the grace period" {
+    echo 'trap "touch asked; exit" TERM; while :; do sleep 0.05; done' >child
+    runs "${L[@]}" --max-run 2s --grace 4s -c 'trap : TERM; sh child'
+    [ "$status" = 124 ]
+    [ -e asked ]
+}
+
 lets_the_stopped_end() {
     runs ${AS-} lockrun --key t/n/k --max-run 4s --grace 20s -- \
         sh -c 'trap "touch ended; exit 0" TERM; kill -STOP $$; sleep 300'
