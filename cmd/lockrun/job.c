@@ -5,11 +5,19 @@
 #include <unistd.h>
 
 #include "base/proc.h"
+#include "cmd/lockrun/mailed.h"
 #include "job/proc.h"
 
 /* When the command has exited, its other processes get this long to exit before
  * they are reported. */
 #define LEFTOVERS_AFTER hf_span_ms(300)
+/* Programs such as git finish their work in the background, in a session of
+ * their own. That is worth a mail only if it takes this long. */
+#define DETACHED_AFTER hf_span_ms(60000)
+/* The kernel does not report that a process has become a daemon, so we poll,
+ * less and less often. */
+#define DAEMONS_PAUSE_FIRST hf_span_ms(5)
+#define DAEMONS_PAUSE_MOST hf_span_ms(1000)
 /* A process that is still there this long after SIGKILL is reported. */
 #define STUCK_AFTER hf_span_ms(5000)
 /* How soon a killed tree is searched for survivors again, before and after they
@@ -37,6 +45,10 @@ void job_init(struct job *job, const struct say *say, enum leftover leftover)
         .stuck_at = HF_TIME_NEVER,
         .give_up_at = HF_TIME_NEVER,
         .leftovers_at = HF_TIME_NEVER,
+        .report_at = HF_TIME_NEVER,
+        .daemons = {.fd = -1},
+        .daemons_at = HF_TIME_NEVER,
+        .daemons_pause = DAEMONS_PAUSE_FIRST,
         .stop_look_at = HF_TIME_NEVER,
         .wake_at = HF_TIME_NEVER,
         .sentinel_at = HF_TIME_NEVER,
@@ -54,6 +66,7 @@ void job_clear(struct job *job)
     guardian_clear(&job->guardian);
     if (job->events_fd >= 0)
         close(job->events_fd);
+    daemons_clear(&job->daemons);
     termination_clear(&job->termination);
     pids_clear(&job->told);
     tree_clear(&job->tree);
@@ -464,18 +477,60 @@ struct hf_time job_wake_at(const struct job *job)
         at = hf_time_min(at, job->stuck_at);
         return hf_time_min(at, job->give_up_at);
     }
+    at = hf_time_min(at, job->daemons_at);
+    at = hf_time_min(at, job->report_at);
     return hf_time_min(at, job->leftovers_at);
+}
+
+/* Whether the command has exited, and nobody is ending the rest of the job. */
+static bool is_waiting_for_leftovers(const struct job *job)
+{
+    return job->has_ended && !job->is_gone && !job->is_asked && !job->is_killed;
+}
+
+int job_hangup_fd(const struct job *job)
+{
+    return is_waiting_for_leftovers(job) ? job->daemons.fd : -1;
+}
+
+/* Daemons do not keep the key. */
+static void check_for_daemons(struct job *job, struct hf_time now)
+{
+    job->daemons_at = HF_TIME_NEVER;
+    if (!is_waiting_for_leftovers(job) ||
+        !daemons_marker_is_closed(&job->daemons))
+        return;
+    if (daemons_only(&job->daemons, &job->tree)) {
+        job->leftovers_at = job->report_at = HF_TIME_NEVER;
+        guardian_let_go(&job->guardian);
+        return;
+    }
+    job->daemons_at = hf_time_add(now, job->daemons_pause);
+    job->daemons_pause.ns *= 2;
+    job->daemons_pause = hf_span_min(job->daemons_pause, DAEMONS_PAUSE_MOST);
 }
 
 /* Processes that were about to exit have had time to do so; these stay. */
 static void see_to_leftovers(struct job *job, struct hf_time now)
 {
     job->leftovers_at = HF_TIME_NEVER;
-    if (job->is_asked || job->is_killed)
+    if (!is_waiting_for_leftovers(job))
         return;
-    job_tell_leftovers(job);
+    if (job->leftover == LEFTOVER_WAIT && is_output_mailed() &&
+        daemons_all_detached(&job->tree))
+        job->report_at = hf_time_add(now, DETACHED_AFTER);
+    else
+        job_tell_leftovers(job);
+    job_event_leftovers(job);
     if (job->leftover == LEFTOVER_KILL)
         job_end(job, now);
+}
+
+static void report_detached(struct job *job)
+{
+    job->report_at = HF_TIME_NEVER;
+    if (is_waiting_for_leftovers(job))
+        job_tell_leftovers(job);
 }
 
 void job_tick(struct job *job, struct hf_time now)
@@ -504,8 +559,11 @@ void job_tick(struct job *job, struct hf_time now)
     }
     if (hf_time_reached(job->give_up_at, now))
         job->given_up = true;
+    check_for_daemons(job, now);
     if (hf_time_reached(job->leftovers_at, now))
         see_to_leftovers(job, now);
+    if (hf_time_reached(job->report_at, now))
+        report_detached(job);
 }
 
 /* ---- job control -------------------------------------------------------- */

@@ -14,6 +14,7 @@
 #include "base/time.h"
 #include "cmd/lockrun/leftover.h"
 #include "cmd/lockrun/say.h"
+#include "job/daemons.h"
 #include "job/guardian.h"
 #include "job/signal_sentinel.h"
 #include "job/signals.h"
@@ -55,8 +56,12 @@ struct job {
     bool was_guarded; /* the guardian began to end the job */
 
     bool has_leftovers; /* after the command's exit: others are running */
-    struct hf_time leftovers_at; /* then: when to report or end them */
-    int events_fd;               /* then: of the cgroup; -1: none */
+    struct hf_time leftovers_at; /* then: when to record or end them */
+    struct hf_time report_at;    /* then: when to tell people about them */
+    struct daemons daemons;
+    struct hf_time daemons_at;    /* then: when to check for daemons */
+    struct hf_span daemons_pause; /* between those checks; it grows */
+    int events_fd;                /* then: of the cgroup; -1: none */
     struct held held[HELD_KINDS];
     struct sentinel sentinel;
     struct hf_time sentinel_at; /* when to start it */
@@ -86,11 +91,11 @@ const char *job_make_cgroup(struct job *job, const char *session);
 void job_drop_cgroup(struct job *job);
 
 /*
- * Starts the command; fills in `spawn->cgroup_fd`. Returns 0, or an exit status
- * with a message in `error`: then the command never ran and no process of it is
- * left. If *needs_no_cgroup is set, the kernel does not allow a process to be
- * created in the cgroup, and nothing was started: call job_drop_cgroup and try
- * again.
+ * Starts the command; fills in `spawn->cgroup_fd` and `spawn->marker_fd`.
+ * Returns 0, or an exit status with a message in `error`: then the command
+ * never ran and no process of it is left. If *needs_no_cgroup is set, the
+ * kernel does not allow a process to be created in the cgroup, and nothing was
+ * started: call job_drop_cgroup and try again.
  */
 int job_start(struct job *job, const struct guardian_orders *orders,
               struct spawn *spawn, size_t words_added, bool *needs_no_cgroup,
@@ -111,6 +116,9 @@ void job_end(struct job *job, struct hf_time now);
 void job_kill(struct job *job, struct hf_time give_up_at, struct hf_time now);
 
 struct hf_time job_wake_at(const struct job *job);
+/* A descriptor whose POLLHUP makes job_tick due, or -1; also -1 for an all-zero
+ * struct. */
+int job_hangup_fd(const struct job *job);
 /* Does what is due. */
 void job_tick(struct job *job, struct hf_time now);
 
@@ -126,8 +134,10 @@ void job_stand_still(struct job *job);
 void job_tell_refused(struct job *job, struct pids *refused);
 /* Reports each process that is still there after SIGKILL, once. */
 void job_tell_stuck(struct job *job);
-/* Reports processes that are still running after the command has exited. */
+/* Reports processes that are still running after the command has exited: to
+ * people, and as the --json event. The latter sets `has_leftovers`. */
 void job_tell_leftovers(struct job *job);
+void job_event_leftovers(struct job *job);
 /* The --json event for the command's exit. */
 void job_event_ended(const struct job *job);
 

@@ -122,6 +122,17 @@ static void event_leftovers(struct job *job, const struct pids *living)
     event_end(&event);
 }
 
+void job_event_leftovers(struct job *job)
+{
+    struct pids living = {.list = NULL};
+
+    tree_list(&job->tree, &living);
+    job->has_leftovers = living.count > 0;
+    if (job->has_leftovers)
+        event_leftovers(job, &living);
+    pids_clear(&living);
+}
+
 void job_tell_leftovers(struct job *job)
 {
     struct pids living = {.list = NULL};
@@ -132,7 +143,6 @@ void job_tell_leftovers(struct job *job)
         const char *text = name_processes(&job->tree, &living, false, &names);
         bool is_one = living.count == 1;
 
-        job->has_leftovers = true;
         if (job->leftover == LEFTOVER_KILL)
             say_step(job->say, "the command left %s running: sent SIGTERM",
                      text);
@@ -143,7 +153,6 @@ void job_tell_leftovers(struct job *job)
                 job->status, living.count, is_one ? "is" : "are", text,
                 is_one ? "it exits" : "they exit");
         hf_buf_clear(&names);
-        event_leftovers(job, &living);
     }
     pids_clear(&living);
 }

@@ -122,8 +122,14 @@ int job_start(struct job *job, const struct guardian_orders *orders,
     job->sys = orders->sys;
     job->grace = orders->grace;
     spawn->cgroup_fd = job->tree.cgroup.fd;
+    daemons_clear(&job->daemons);
+    spawn->marker_fd = job->leftover == LEFTOVER_WAIT
+                           ? daemons_prepare(&job->daemons, spawn->output_fd)
+                           : -1;
     errnum = guardian_start(&job->guardian, orders, spawn, &job->tree,
                             &job->pid, &exec_errnum);
+    if (spawn->marker_fd >= 0)
+        close(spawn->marker_fd);
     if (errnum == ETIME) {
         (void)hf_error_set(error, HF_ERR_LOST,
                            "lockrun was stalled (stopped or stuck) until the "

@@ -8,7 +8,7 @@
 #define LOCKRUN_LEFTOVER_H
 
 enum leftover {
-    LEFTOVER_WAIT, /* keep the key until they have exited */
+    LEFTOVER_WAIT, /* keep the key until only daemons are left */
     LEFTOVER_KILL, /* send SIGTERM, and SIGKILL after the grace */
     LEFTOVER_LEAVE /* leave them running and release the key */
 };

@@ -51,6 +51,7 @@ void run_wait(struct run *run, struct hf_time at, int events_fd)
         {.fd = run->signals.fd, .events = POLLIN},
         {.fd = hf_session_fd(run->session), .events = POLLIN},
         {.fd = events_fd, .events = POLLPRI},
+        {.fd = job_hangup_fd(&run->job)},
         {.fd = slots_fd(&run->slots, TURN_OF_HOST), .events = POLLIN},
         {.fd = slots_fd(&run->slots, TURN_OF_ALL), .events = POLLIN},
     };

@@ -266,3 +266,11 @@ void guardian_note_asked(struct guardian *guardian)
     if (guardian->page)
         guardian->page->has_asked = true;
 }
+
+void guardian_let_go(struct guardian *guardian)
+{
+    if (!guardian->pid)
+        return;
+    guardian->page->may_let_go = true;
+    (void)kill(guardian->pid, SIGCHLD);
+}

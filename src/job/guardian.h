@@ -97,5 +97,8 @@ void guardian_set_limits(struct guardian *guardian,
                          const struct guardian_limits *limits);
 /* lockrun has sent SIGTERM or SIGKILL to the job. */
 void guardian_note_asked(struct guardian *guardian);
+/* The command has exited: have the guardian leave the other processes running,
+ * unless the job is being ended. guardian_has_let_go tells when it has. */
+void guardian_let_go(struct guardian *guardian);
 
 #endif

@@ -54,7 +54,8 @@ struct guardian_page {
     _Atomic int64_t term_at;
     _Atomic int64_t kill_at;
     _Atomic int64_t over_at;
-    _Atomic bool has_asked; /* SIGTERM or SIGKILL was sent to the job */
+    _Atomic bool has_asked;  /* SIGTERM or SIGKILL was sent to the job */
+    _Atomic bool may_let_go; /* only daemons are left */
 };
 
 /* The guardian's own process: starts the command, detaches from everything of

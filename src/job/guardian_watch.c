@@ -424,8 +424,9 @@ static struct hf_time judge(struct guard *guard)
  * by itself and nobody is ending the job. */
 static bool lets_go(const struct guard *guard)
 {
-    return guard->orders->leaves && guard->has_ended && !guard->is_asked &&
-           !guard->is_killed && !guard->page->has_asked;
+    return (guard->orders->leaves || guard->page->may_let_go) &&
+           guard->has_ended && !guard->is_asked && !guard->is_killed &&
+           !guard->page->has_asked;
 }
 
 /* A command that is resumed when SIGTERM is already due gets a short delay.

@@ -64,6 +64,14 @@ static int exec_first_that_works(const struct spawn *spawn)
     return was_refused ? EACCES : errnum;
 }
 
+/* Lets a descriptor (or -1) survive execve(), if possible under a number that
+ * no script uses for its own files. */
+static void pass_to_command(int fd)
+{
+    if (fd >= 0 && fcntl(fd, F_DUPFD, INHERITED_FD_LEAST) < 0)
+        (void)fcntl(fd, F_SETFD, 0);
+}
+
 /* Runs in the child. Returns only if the child could not become the command:
  * its exit status. */
 static int become_command(void *argument)
@@ -82,9 +90,8 @@ static int become_command(void *argument)
     if (getppid() != child->parent)
         return 127;
     activation_readdress(spawn->activation, getpid());
-    if (spawn->session_fd >= 0 &&
-        fcntl(spawn->session_fd, F_DUPFD, SESSION_FD_LEAST) < 0)
-        (void)fcntl(spawn->session_fd, F_DUPFD, STDERR_FILENO + 1);
+    pass_to_command(spawn->session_fd);
+    pass_to_command(spawn->marker_fd);
     for (int fd = 0; fd <= STDERR_FILENO; fd++) {
         if (spawn->closed & 1U << fd)
             close(fd);

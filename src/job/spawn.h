@@ -45,8 +45,9 @@ void activation_find(struct activation *activation, char **environment,
  * parent's memory can use it. */
 void activation_readdress(struct activation *activation, pid_t pid);
 
-/* The lowest descriptor that the session file gets in the job, if possible. */
-enum { SESSION_FD_LEAST = 700 };
+/* The lowest descriptor that the session file and the marker get in the job, if
+ * possible. */
+enum { INHERITED_FD_LEAST = 700 };
 
 struct spawn {
     const struct program *program;
@@ -57,6 +58,7 @@ struct spawn {
     const struct signals *signals;
     int cgroup_fd;  /* directory of the cgroup to start in; -1: ours */
     int session_fd; /* inherited as a high descriptor; -1: none */
+    int marker_fd;  /* the same; see job/daemons.h */
     int output_fd;  /* replaces standard output and error; 0: none does */
     /* Bit mask of the descriptors 0 to 2 that the caller had closed. */
     unsigned int closed;

@@ -109,11 +109,11 @@ open_in() {
 }
 
 # bats test_tags=embedded:files
-@test "C33: the job inherits the caller's descriptors, and the session file with a high number" {
+@test "C33: the job inherits the caller's descriptors, and with high numbers the session file and the marker" {
     open_in plain env
     open_in held "${L[@]}" --
-    extra=$(comm -13 plain held)
-    [[ $extra =~ ^[0-9]+$ ]] || { paste plain held; false; }
+    extra=$(comm -13 plain held | head -n 1)
+    [ "$(comm -13 plain held | xargs)" = "$extra $((extra + 1))" ] || { paste plain held; false; }
     [ -z "$(comm -23 plain held)" ]
     [ "$extra" -ge 100 ]
     "${L[@]}" -- sh -c 'readlink "/proc/$$/fd/$1"; echo "$LOCK_STATE"' x "$extra" >names

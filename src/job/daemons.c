@@ -1,0 +1,117 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "job/daemons.h"
+
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+int daemons_prepare(struct daemons *daemons, int output_fd)
+{
+    struct stat output = {.st_ino = 0};
+    int ends[2];
+
+    *daemons = (struct daemons){.fd = -1};
+    if ((output_fd && fstat(output_fd, &output)) || pipe2(ends, O_CLOEXEC))
+        return -1;
+    daemons->fd = ends[0];
+    daemons->output_pipe = output.st_ino;
+    return ends[1];
+}
+
+void daemons_clear(struct daemons *daemons)
+{
+    if (daemons->fd >= 0)
+        close(daemons->fd);
+    daemons->fd = -1;
+}
+
+bool daemons_marker_is_closed(struct daemons *daemons)
+{
+    struct pollfd marker = {.fd = daemons->fd};
+
+    if (daemons->fd >= 0 && poll(&marker, 1, 0) > 0) {
+        daemons_clear(daemons);
+        daemons->is_marker_closed = true;
+    }
+    return daemons->is_marker_closed;
+}
+
+static bool is_output_of_job(const struct daemons *daemons,
+                             const struct stat *file)
+{
+    struct stat other;
+
+    /* Daemons open /dev/null themselves, so it proves nothing. */
+    if (S_ISCHR(file->st_mode) && !stat("/dev/null", &other) &&
+        file->st_rdev == other.st_rdev)
+        return false;
+    if (daemons->output_pipe)
+        return S_ISFIFO(file->st_mode) && file->st_ino == daemons->output_pipe;
+    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+        if (!fstat(fd, &other) && file->st_dev == other.st_dev &&
+            file->st_ino == other.st_ino)
+            return true;
+    }
+    return false;
+}
+
+/* False also if /proc does not tell us, as for a process of another user. The
+ * marker and the session then decide alone. */
+static bool has_output_of_job(const struct daemons *daemons, pid_t pid)
+{
+    for (int fd = STDOUT_FILENO; fd <= STDERR_FILENO; fd++) {
+        struct stat file;
+        char path[64];
+
+        snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)pid, fd);
+        if (!stat(path, &file) && is_output_of_job(daemons, &file))
+            return true;
+    }
+    return false;
+}
+
+/* The job was started in our own session. A process that has gone meanwhile
+ * may have left a child that is not in the list, so it counts as attached. */
+static bool is_detached(pid_t pid)
+{
+    pid_t session = getsid(pid);
+
+    return session >= 0 && session != getsid(0);
+}
+
+/* Unless `daemons` is NULL, the processes must not have the job's output. */
+static bool check_all(const struct daemons *daemons, struct tree *tree)
+{
+    struct pids all = {.list = NULL};
+    bool is_so;
+
+    if (!tree_can_walk(tree))
+        return false;
+    tree_collect(tree, &all);
+    is_so = all.count > 0 && !all.is_cut;
+    for (size_t i = 0; is_so && i < all.count; i++) {
+        is_so = is_detached(all.list[i]) &&
+                !(daemons && has_output_of_job(daemons, all.list[i]));
+    }
+    pids_clear(&all);
+    return is_so;
+}
+
+bool daemons_all_detached(struct tree *tree)
+{
+    return check_all(NULL, tree);
+}
+
+bool daemons_only(struct daemons *daemons, struct tree *tree)
+{
+    /* A search misses a process whose parent exits at that very moment. The
+     * second search finds it among the orphans. */
+    enum { SEARCHES = 2 };
+    bool is_so = daemons_marker_is_closed(daemons);
+
+    for (int i = 0; is_so && i < SEARCHES; i++)
+        is_so = check_all(daemons, tree);
+    return is_so;
+}

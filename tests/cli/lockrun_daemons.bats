@@ -1,0 +1,138 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# A daemon that the job has started does not keep the lock. Any other leftover process does.
+load lockrun
+
+setup() {
+    lockrun_setup
+    # leave WHAT...: leaves a process behind that has done these things, and exits with 3.
+    cat >leave <<'END'
+#!/usr/bin/env python3
+import os, sys, time
+if os.fork():
+    while not os.path.exists("up"):
+        time.sleep(0.01)
+    sys.exit(3)
+def wait_for(name):
+    while not os.path.exists(name):
+        time.sleep(0.02)
+def announce():
+    with open("up.new", "w") as file:
+        print(os.getpid(), file=file)
+    os.rename("up.new", "up")
+if "later" in sys.argv:
+    announce()
+    wait_for("stop.staying")
+if "session" in sys.argv:
+    os.setsid()
+if "descriptors" in sys.argv:
+    os.closerange(3, 4096)
+if "output" in sys.argv:
+    for fd in 0, 1, 2:
+        os.close(fd)
+        os.open("/dev/null", os.O_RDWR)
+announce()
+wait_for("stop")
+END
+    chmod +x leave
+    PATH=$HF_BUILD:/usr/bin:/bin:$PATH
+}
+teardown() {
+    [ ! -s "$D/up" ] || kill "$(cat "$D/up")" 2>/dev/null || :
+    [ ! -d "$D/gnupg" ] || GNUPGHOME=$D/gnupg gpgconf --kill all
+    lockrun_teardown
+}
+
+stop_leftover() {
+    touch stop
+    within 20 gone "$(cat up)"
+    rm up stop
+}
+
+leaves_a_daemon() {
+    for options in '' --output-on-failure; do
+        runs timeout 60 ${AS-} lockrun --key t/n/k $options -- sh -c './leave "$@" || :' x \
+            session descriptors output
+        [ "$status:$output" = 0: ] || { echo "$status: $output"; false; }
+        ${AS-} lockrun --key t/n/k -n -- true
+        ! gone "$(cat up)" || false
+        stop_leftover
+    done
+}
+@test "a daemon goes on running, and the key is free without a word" {
+    with_and_without leaves_a_daemon
+}
+
+@test "a process that has kept its session, a descriptor or the output keeps the key" {
+    for options in '' --output-on-failure; do
+        for done in 'descriptors output' 'session output' 'session descriptors'; do
+            begins $options -- ./leave $done
+            within 20 grep -q 'still running' err
+            runs "${L[@]}" -n -- true
+            [ "$status" = 75 ]
+            stop_leftover
+            ended "$started"
+            [ "$status" = 3 ]
+            rm err
+        done
+    done
+}
+
+@test "the key is free when the last leftover process becomes a daemon, or exits" {
+    begins -- ./leave later session descriptors output
+    within 20 grep -q 'still running' err
+    touch stop.staying
+    ended "$started"
+    [ "$status" = 3 ]
+    stop_leftover
+    rm err
+    begins -- sh -c './leave session descriptors output; sleep 300 & echo $! >worker'
+    within 20 grep -q 'still running' err
+    kill "$(cat worker)"
+    ended "$started"
+    [ "$status" = 0 ]
+    ! gone "$(cat up)" || false
+}
+
+@test "--leftover=kill and --max-run end daemons too" {
+    runs "${L[@]}" --leftover=kill -- ./leave session descriptors output
+    [ "$status" = 3 ]
+    gone "$(cat up)"
+    rm up
+    runs "${L[@]}" --max-run=3s -c './leave session descriptors output; exec sleep 300'
+    [ "$status" = 124 ]
+    [ ! -e up ] || gone "$(cat up)"
+}
+
+@test "a backup that starts gpg-agent runs each time" {
+    export GNUPGHOME=$D/gnupg
+    mkdir -m 700 gnupg
+    for run in 1 2 3; do
+        timeout 60 "${L[@]}" -n -c 'echo data | gpg -q --batch --pinentry-mode=loopback \
+            --passphrase=test -c >backup.gpg' 3>&-
+    done
+    [ -n "$(running "gpg-agent --homedir $D/gnupg")" ]
+}
+
+@test "the background gc of git keeps the key, as with flock, and causes no mail" {
+    export GIT_CONFIG_GLOBAL=/dev/null
+    git init -q repository
+    cd repository
+    git config gc.autoPackLimit 1
+    for n in 1 2; do git hash-object -w --stdin <<<$n | git pack-objects -q .git/objects/pack/pack; done
+    # This command runs in the background part, and holds it up.
+    mkdir "$D/git-core"
+    ln -s "$(git --exec-path)"/* "$D/git-core"
+    rm "$D/git-core/git"
+    printf '#!/bin/sh\n[ $1 != repack ] || until [ -e "%s" ]; do sleep 0.05; done\nexec %s "$@"\n' \
+        "$D/stop" "$(command -v git)" >"$D/git-core/git"
+    chmod +x "$D/git-core/git"
+    GIT_EXEC_PATH=$D/git-core "${L[@]}" --json-fd 5 -- git gc --auto --quiet 5>"$D/events" 2>&1 3>&- |
+        cat >"$D/mail" 3>&- &
+    within 20 grep -qs '"event":"leftovers"' "$D/events"
+    runs "${L[@]}" -n -- true
+    touch "$D/stop"
+    [ "$status" = 75 ]
+    wait $!
+    diff /dev/null "$D/mail"
+}
