@@ -148,6 +148,9 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
         return HF_ERR_OK;
     options->joins = options->nested.index == 1;
     options->leftover = (enum leftover)options->leftover_word.index;
+    /* The worker of a service that has crashed must not keep the lock. */
+    if (options->restarts && !options->leftover_word.is_given)
+        options->leftover = LEFTOVER_KILL;
     if (options->is_cluster_cron && read_cluster_cron(options, error))
         return error->code;
     if (options->hold_min.is_given && options->mode == HF_SHARED)
@@ -157,10 +160,11 @@ enum hf_err options_read(int argc, char **argv, struct lockrun_options *options,
         return refuse(error, "--expect-every must see the job end, so it "
                              "cannot be used with --nested=join");
     if (options->restarts &&
-        (options->joins || options->leftover == LEFTOVER_LEAVE))
-        return refuse(error,
-                      "--restart must see the whole job end, so it cannot be "
-                      "used with --nested=join or --leftover=leave");
+        (options->joins || options->leftover != LEFTOVER_KILL))
+        return refuse(
+            error,
+            "--restart ends the whole job before the next run, so it cannot be "
+            "used with --nested=join, --leftover=wait or --leftover=leave");
     if (strlen(options->class_name) >= HF_CLASS_NAME_SIZE)
         return refuse(error, "--class: the name is too long");
     if (options->key &&

@@ -38,6 +38,14 @@ has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
     is_free
 }
 
+@test "the worker of a service that has crashed is ended, and the service runs again" {
+    begins --restart -- sh -c 'sleep 300 & echo $! >>workers; echo $$ >>pids; exec sleep 300'
+    within 20 has_lines pids 1
+    kill -9 "$(cat pids)"
+    within 20 has_lines pids 2
+    gone "$(head -n 1 workers)"
+}
+
 @test "after a lost lease the job is started again" {
     begins --restart --ttl 5s -- sh -c 'echo $$ >>pids; exec sleep 300'
     within 20 has_lines pids 1
@@ -53,5 +61,7 @@ has_lines() { [ -e "$1" ] && [ "$(wc -l <"$1")" -ge "$2" ]; }
     runs timeout 20 "${L[@]}" --restart --class=none -- true
     [ "$status" = 78 ]
     runs timeout 20 "${L[@]}" --restart --leftover=leave -- true
+    [ "$status" = 64 ]
+    runs timeout 20 "${L[@]}" --restart --leftover=wait -- true
     [ "$status" = 64 ]
 }
