@@ -45,6 +45,14 @@ static const struct hf_opt acquire_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt held_options[] = {
+    OPT(counts_waiters, FLAG, .names = "or-waiting",
+        .help = "Also exit with 0 if a job on this host waits for the key. "
+                "This checks that a service is alive, as the leader or as a "
+                "standby.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt release_options[] = {
     OPT(token, TEXT, .names = "token", .argument = "TOKEN",
         .help = "The token of the hold, as printed by show. Required.")

@@ -15,7 +15,7 @@ static bool is_ours(const struct hf_hold_info *info)
     struct process_tree tree;
     struct utsname here;
 
-    if (!hf_is_hold(info) || !hold_is_valid(hold_state_of(info)) ||
+    if (info->kind == HF_MIN_HOLD || !hold_is_valid(hold_state_of(info)) ||
         info->is_foreign || uname(&here) ||
         strcmp(info->who.host, here.nodename) != 0)
         return false;
@@ -24,30 +24,76 @@ static bool is_ours(const struct hf_hold_info *info)
     return !tree.has_lost_holder;
 }
 
+/* The hold of this host, or else its place in the queue if that counts. */
+static const struct hf_hold_info *find_ours(const struct hf_records *records,
+                                            bool counts_waiters)
+{
+    const struct hf_hold_info *waiter = NULL;
+
+    for (size_t i = 0; i < records->info_count; i++) {
+        const struct hf_hold_info *info = &records->infos[i];
+
+        if (hf_is_hold(info) && is_ours(info))
+            return info;
+        if (counts_waiters && !waiter && is_ours(info))
+            waiter = info;
+    }
+    return waiter;
+}
+
+/* Does the answer leave out records that would count? */
+static bool is_cut_off(const struct hf_records *records, bool counts_waiters)
+{
+    uint64_t holds = 0;
+
+    for (size_t i = 0; i < records->info_count; i++)
+        holds += hf_is_hold(&records->infos[i]);
+    return records->more && (counts_waiters || records->held > holds);
+}
+
+static void add_answer(struct hf_json *json, const char *name, int status,
+                       bool is_so)
+{
+    if (status == STATUS_UNKNOWN)
+        hf_json_null(json, name);
+    else
+        hf_json_bool(json, name, is_so);
+}
+
 static void print_json(struct lockctl *ctl, const char *key, int status,
                        const struct hf_hold_info *ours)
 {
+    bool is_held = ours && hf_is_hold(ours);
     struct hf_json json;
 
     hf_json_begin_line(&json, &ctl->out);
     hf_json_text(&json, "key", key);
-    if (status == STATUS_UNKNOWN)
-        hf_json_null(&json, "held");
-    else
-        hf_json_bool(&json, "held", ours != NULL);
-    if (ours)
+    add_answer(&json, "held", status, is_held);
+    if (ctl->options.counts_waiters)
+        add_answer(&json, "waiting", status, ours && !is_held);
+    if (is_held)
         hf_json_decimal(&json, "token", ours->token);
     hf_json_end_line(&json);
+}
+
+static void print_text(struct lockctl *ctl, const char *key,
+                       const struct hf_hold_info *ours)
+{
+    if (ours && !hf_is_hold(ours))
+        (void)hf_buf_printf(&ctl->out, "this host waits for %s\n", key);
+    else
+        (void)hf_buf_printf(&ctl->out, "%s is %sheld by this host\n", key,
+                            ours ? "" : "not ");
 }
 
 int lockctl_held(struct lockctl *ctl)
 {
     struct hf_request *show = lockctl_request(ctl, HF_REQUEST_SHOW);
     const char *operand = ctl->opts.operands[0];
-    const struct hf_hold_info *ours = NULL;
+    bool counts_waiters = ctl->options.counts_waiters;
+    const struct hf_hold_info *ours;
     struct hf_error error;
     int status = STATUS_NOT_HELD;
-    uint64_t seen = 0;
 
     if (operand_key(ctl, operand, show->key, &error) ||
         lockctl_open(ctl, true, &error) ||
@@ -58,21 +104,17 @@ int lockctl_held(struct lockctl *ctl)
         lockctl_note("cannot tell: %s", error.text);
         status = STATUS_UNKNOWN;
     }
-    for (size_t i = 0; i < show->out.records.info_count && !ours; i++) {
-        seen += hf_is_hold(&show->out.records.infos[i]);
-        if (is_ours(&show->out.records.infos[i]))
-            ours = &show->out.records.infos[i];
-    }
+    ours = find_ours(&show->out.records, counts_waiters);
     if (ours) {
         status = STATUS_HELD;
-    } else if (show->out.records.more && show->out.records.held > seen) {
-        lockctl_note("cannot tell: too many jobs share %s", show->key);
+    } else if (is_cut_off(&show->out.records, counts_waiters)) {
+        lockctl_note("cannot tell: too many jobs share or wait for %s",
+                     show->key);
         status = STATUS_UNKNOWN;
     }
     if (ctl->options.is_json)
         print_json(ctl, show->key, status, ours);
     else if (status != STATUS_UNKNOWN)
-        (void)hf_buf_printf(&ctl->out, "%s is %sheld by this host\n", show->key,
-                            ours ? "" : "not ");
+        print_text(ctl, show->key, ours);
     return status;
 }
