@@ -7,14 +7,16 @@
 # than LIMIT is stopped. The new archive replaces the old one in one step. If this backup
 # has lost its lock meanwhile, it cannot replace the archive of a newer backup.
 set -eu
+is_locked=
+[ "${1-}" != --locked ] || { is_locked=yes; shift; }
 [ $# = 2 ] || { echo "usage: backup.sh DIRECTORY ARCHIVE.tar.gz" >&2; exit 64; }
 key=site/backup/$(basename "$2" .tar.gz)
 
-# Without the lock, start this script again under lockrun. LOCK_KEY alone does not
-# prove that the lock is still held: the variable stays set after the lock is lost.
-if [ "${LOCK_KEY-}" != "$key" ] || ! lockfence held -q; then
-    exec lockrun --key="$key" -w "${WAIT:-30m}" --max-run="${LIMIT:-4h}" \
-        --note="backup of $1" -- "$0" "$@"
+# Without the lock, start this script again under lockrun. An argument tells it so,
+# because a variable would stay set in processes that outlive the lock.
+if [ -z "$is_locked" ]; then
+    exec lockrun --key="$key" --nested=join -w "${WAIT:-30m}" --max-run="${LIMIT:-4h}" \
+        --note="backup of $1" -- "$0" --locked "$@"
 fi
 
 # Write the whole archive to a temporary file first: if tar fails, the old archive

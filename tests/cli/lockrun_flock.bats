@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Options that flock(1) has too mean the same in lockrun: each test runs both.
 load lockrun
+load ../lib/recipe
 
 setup() {
     lockrun_setup
@@ -255,7 +256,7 @@ status_of() {
 @test "the manual's first lines of a script that locks itself work" {
     {
         printf '#!/bin/sh\nset -u\n'
-        section | sed -n '/^\[ "\${LOCK_KEY-}"/,/^\.Ed/{/^\.Ed/!p}' | sed 's/NAME/name/; s/\\e$/\\/'
+        recipe lockrun.1 '--locked' | sed 's/NAME/name/'
         echo 'echo "$LOCK_KEY $#:${2-}"; exit 3'
     } >script
     chmod +x script
@@ -278,6 +279,9 @@ status_of() {
     within 20 test -s late
     [ "$(cat late)" = 1 ] || { cat late late.out; false; }
     ends b "$started"
+    # Under its own lock it joins that.
+    run lockrun --key name -- ./script
+    [ "$status $output" = '3 local/default/name 0:' ]
     # Under another lock the script takes its own.
     run lockrun --key other -- ./script
     [ "$status" = 3 ]
@@ -288,8 +292,9 @@ status_of() {
     local install line
     [ "$(id -u)" = 0 ] || skip 'only root can be several users'
     unset HOLDFAST_STORE
-    install=$(sed -n '/^install /{s/-g [a-z]*/-g 60100/; s|/srv/locks|locks|p}' "$page")
-    line=$(sed -n "/^HOLDFAST_STORE=/{s|/srv/locks|$PWD/locks|; s/ cmd\$//; s/=NAME/=name/p}" "$page")
+    recipe lockrun.1 '/srv/locks' >recipe
+    install=$(sed -n '/^install /{s/-g [a-z]*/-g 60100/; s|/srv/locks|locks|p}' recipe)
+    line=$(sed -n "/^HOLDFAST_STORE=/{s|/srv/locks|$PWD/locks|; s/ cmd\$//; s/=NAME/=name/p}" recipe)
     [ -n "$install" ]
     [ -n "$line" ]
     chmod 755 .
