@@ -4,6 +4,7 @@
 load ../fence/lib
 . "$HF_SRC/tests/fence/s3.bash"
 . "$HF_SRC/tests/audit/story.bash"
+load ../lib/recipe
 
 setup() {
     story_setup
@@ -49,6 +50,9 @@ round_trip() {
     within 60 gives 1 'it is missing' verify s3://fence/audit
     round_trip s3://fence/audit/a
     gives 1 'it is missing' verify s3://fence/audit
+    rm copy.db*
+    sh -ec "$(recipe lockaudit.1 'lockaudit archive' | sed 's,s3://audit,s3://fence,')"
+    is_same copy.db
 }
 
 @test "S3: a lost answer stores nothing twice, and a store that overwrites is refused" {

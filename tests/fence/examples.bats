@@ -83,3 +83,16 @@ teardown() {
     expect 80 as_cron fenced.crontab pg-nightly "${there[@]}"
     [ "$(sql -c 'SELECT orders FROM rollup')" = 0 ]
 }
+
+@test "the recipes of lockfence(1) for PostgreSQL" {
+    pg_start
+    export HOLDFAST_STORE=$D/store/db
+    in_database() { { echo "export PGHOST=$PGHOST PGUSER=postgres"; cat; } | in_cron; }
+    sql -c 'CREATE TABLE orders (n int); CREATE TABLE stock (n int)'
+    echo 'INSERT INTO orders VALUES (1)' >"$D/job.sql"
+    program bin/less cat
+    recipe lockfence.1 'pg plan' | in_database
+    recipe lockfence.1 'job.sql' | in_database
+    [ "$(sql -c 'SELECT n FROM orders')" = 1 ]
+    recipe lockfence.1 'pg bump' | in_database
+}

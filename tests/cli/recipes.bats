@@ -1,0 +1,332 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# The recipes of the manuals and of docs/cron.md, taken from the text and run in cron's
+# environment. Those that need systemd are in tests/hosts, those of fences in tests/fence.
+load kinds
+
+setup() { lockrun_setup; }
+teardown() { lockrun_teardown; }
+
+# mails STATUS PATTERN: the recipe on standard input exits like this, and prints that.
+mails() {
+    runs in_cron
+    [[ $status == $1 && $output == $2 ]] || { echo "$status: $output"; return 1; }
+}
+is_silent() { mails 0 ''; }
+
+# behind OUTPUT RECIPE: start it in the background. Its last command has the pid $started.
+behind() {
+    rm -f pid
+    in_cron <<<"echo \$\$ >pid; exec $2" >"$1" 3>&- &
+    within 20 test -s pid
+    started=$(cat pid)
+    pids+=("$started")
+}
+
+# The persons of the guide are two users whom every Debian has.
+two_persons() {
+    [ "$(id -u)" = 0 ] || skip 'needs other users'
+    chmod 755 "$D"
+    mkdir -p etc/holdfast arbiter
+    echo "store: sqlite:$D/arbiter/db" >etc/holdfast/arbiter.yaml
+    export HOLDFAST_STORE=unix:$D/socket
+    arbiter_pid=$(arbiter --config=etc/holdfast/arbiter.yaml --listen="$HOLDFAST_STORE" \
+        --classes=classes >arbiter/log 2>&1 3>&- & echo $!)
+    within 30 grep -qs ready arbiter/log
+    ln -s "$D/classes" etc/holdfast/classes.d
+    alice='setpriv --reuid daemon --regid daemon --clear-groups'
+    bob='setpriv --reuid bin --regid bin --clear-groups'
+}
+name_persons() {
+    recipe docs/cron.md 'persons:' | sed 's/unix:alice/unix:daemon/; s/unix:bob/unix:bin/' |
+        mails 0 '*batch*'
+}
+
+@test "every recipe of these pages is taken from the text by some test" {
+    local page block text untested=
+    for page in docs/cron.md lockrun.1 lockrun-details.7 lockctl.1 lockfence.1 lockaudit.1 \
+        holdfast-recipes.7 holdfast-class.5; do
+        grep -rhoE "recipe $page '[^']+'" "$HF_SRC/tests" | cut -d"'" -f2 | sort -u >texts
+        while IFS= read -r text; do recipe "$page" "$text" | cksum; done <texts >tested
+        while IFS= read -r -d $'\f' block; do
+            grep -qxF "$(printf %s "$block" | cksum)" tested || untested+="$page: $block"
+        done < <(recipes "$page")
+    done
+    [ -z "$untested" ] || { echo "$untested"; false; }
+}
+
+@test "README: the first line, and the crontab" {
+    program job.sh
+    for name in fetch-mail reindex backup; do program bin/$name; done
+    recipe README.md './job.sh' | is_silent
+    recipe README.md 'fetch-mail' | is_silent
+    have_run job.sh fetch-mail reindex backup
+}
+
+# ---- the guide ----------------------------------------------------------------
+
+@test "guide: the line runs again at once, and an overlap is reported without a hash" {
+    program job.sh '[ ! -e slow ] || exec sleep 300'
+    line=$(recipe docs/cron.md '*/5' | script_of_crontab)
+    is_silent <<<"$line; $line"
+    have_run job.sh job.sh
+    touch slow
+    behind first "$line"
+    appears ran
+    mails 75 "lockrun: this job's lock is held by $D/job.sh (pid $started, user *) on $HOSTNAME since *" <<<"$line"
+    recipe docs/cron.md '--dry-run' | mails 0 "*job.sh*job.sh*the key is held by*"
+    kill "$started"
+    within 20 gone "$started"
+    have_run job.sh
+}
+
+@test "guide: a directory of tasks" {
+    program etc/cluster.hourly/first
+    program etc/cluster.hourly/second
+    recipe docs/cron.md 'run-parts' | is_silent
+    have_run first second
+}
+
+@test "guide: no mail for a job that succeeds; one that fails in silence is reported twice" {
+    recipe docs/cron.md '--output-on-failure' >crontab
+    program job.sh 'echo chatter'
+    is_silent <crontab
+    program job.sh 'exit 3'
+    head -n 1 crontab | mails 3 "lockrun: $D/job.sh failed on $HOSTNAME and printed nothing: exited with 3 after *"
+    within 30 mails_check
+}
+mails_check() { tail -n 1 crontab | mails 1 '*job.sh*exit 3*'; }
+
+@test "guide: a job with --hold-min is run again" {
+    token=$(lockrun --key=daily --hold-min=23h -- printenv LOCK_TOKEN)
+    exits 75 '' lockrun --key=daily -- true
+    says "$token" lockctl show daily
+    recipe docs/cron.md 'lockctl release' | sed "s/KEY/daily/; s/TOKEN/$token/" | mails 0 '*'
+    lockrun --key=daily -- true
+}
+
+@test "guide: two persons can force a lock of each built-in class, and are told how before" {
+    two_persons
+    echo 'persons: {alice: [unix:daemon]}' >>etc/holdfast/arbiter.yaml
+    lockctl policy apply
+    holds a t/n/k --class=batch
+    exits 77 'class batch has no operators; on the arbiter, put "operators: [unix:daemon,' \
+        $alice lockctl force-release t/n/k --token "$(token_of t/n/k)" --reason x
+    sed -i /persons/d etc/holdfast/arbiter.yaml
+    name_persons
+    for class in default batch; do
+        holds $class t/n/$class --class=$class --ttl=5s
+        token=$(token_of t/n/$class)
+        recipe docs/cron.md 'force-release' | sed "s,KEY,t/n/$class,; s/TOKEN/$token/" |
+            CRON_AS=$alice in_cron >asked
+        $bob $(tail -n 1 asked) --key=t/n/$class --digits="${token: -6}"
+        ended "$started"
+        [ "$status" = 79 ]
+        [[ $(head -n 1 $class.err) == *'was revoked by alice and bob: hangs on NFS; sent SIGTERM'* ]]
+        [[ $(cat $class.err) != *expire* ]]
+    done
+}
+
+# ---- lockrun(1) ---------------------------------------------------------------
+
+@test "lockrun(1): the lines that run a job print nothing" {
+    for name in poll.sh backup.sh query.sh rebuild.sh prune create; do program bin/$name; done
+    recipe lockrun.1 'Skip this run' | is_silent
+    recipe lockrun.1 '--expect-every' | is_silent
+    recipe lockrun.1 'weekly backup' | is_silent
+    recipe lockrun.1 'rebuild.sh' | is_silent
+    recipe lockrun.1 'prune && create' | is_silent
+    have_run poll.sh backup.sh backup.sh backup.sh query.sh rebuild.sh prune create
+}
+
+@test "lockrun(1): the hooks" {
+    program bin/poll.sh 'exec sleep 300'
+    program bin/logger 'echo "$@"'
+    behind first "$(recipe lockrun.1 '--on-busy')"
+    appears ran
+    recipe lockrun.1 '--on-busy' | mails 0 "-t poll *is held by $D/bin/poll.sh*"
+    program bin/notify 'echo "notified: $*"'
+    recipe lockrun.1 'on_failure:' | sed "s,/usr/local,$D," >holdfast.yaml
+    echo 'lockrun --log=none --key=k false' |
+        HOLDFAST_CONFIG=$D/holdfast.yaml mails 1 '*notified: local/default/k exited with 1*'
+}
+
+@test "lockrun(1) and lockctl(1): kill PID stops a job, and kill -9 PID one that ignores it" {
+    for line in "$(recipe lockrun.1 'kill PID')" "$(recipe lockctl.1 'kill PID')"; do
+        holds $((++n)) t/n/k
+        is_silent <<<"${line/PID/$started}"
+        within 20 gone "$job"
+    done
+    for line in "$(recipe lockrun.1 'kill -9 PID')" "$(recipe lockctl.1 'kill -9 PID')"; do
+        starts deaf --key t/n/$((++n)) --grace 100ms -c "trap '' TERM; echo \$\$ >up$n; exec sleep 300"
+        within 20 test -s up$n
+        is_silent <<<"${line/PID/$started}"
+        within 20 gone "$(cat up$n)"
+    done
+}
+
+@test "lockrun(1) and lockfence(1): a loop of items, and a file that is replaced" {
+    program bin/next-item '[ "$(wc -l <ran)" -lt 3 ]'
+    recipe lockrun.1 'next-item' | is_silent
+    have_run next-item next-item next-item
+    recipe lockfence.1 'next-item' >loop
+    is_silent <<<'lockrun -- sh loop'
+    have_run next-item next-item next-item
+    program bin/make-report 'echo report'
+    mkdir srv
+    recipe lockrun.1 'make-report' | is_silent
+    [ "$(cat srv/report)" = report ]
+}
+
+@test "lockrun(1): a standby passes the health check, and only the leader the other one" {
+    needs_hosts
+    program bin/scheduler 'exec sleep 300'
+    service=$(recipe lockrun.1 '--restart')
+    alive=$(recipe lockrun.1 '--or-waiting')
+    leads=$(recipe lockrun.1 'held services')
+    printf '#!/bin/bash\nexec %s new "$@"\n' "${ON[*]@Q}" >bin/on-new
+    chmod +x bin/on-new
+    behind old.out "$service"
+    old=$started
+    appears ran
+    mails 0 '*' <<<"$alive; $leads"
+    mails 1 '*' <<<"on-new $alive"
+    behind new.out "on-new $service"
+    succeeds() { mails 0 '*' <<<"$1"; }
+    within 20 succeeds "on-new $alive"
+    mails 0 '{"key":"services/scheduler","held":false,"waiting":true}' <<<"on-new $alive --json"
+    mails 1 '*' <<<"on-new $leads"
+    kill "$old"
+    within 20 succeeds "on-new $leads"
+}
+
+@test "lockrun(1): a script that locks itself runs once in an open class without its arbiter" {
+    echo 'quorum_loss: open' >classes/default.yaml
+    through_arbiter
+    program script "$(recipe lockrun.1 '--locked')" 'echo "work: $*"'
+    mails 0 'work: a b' <<<'./script a b'
+    have_run script script
+    kill_arbiter
+    mails 0 '*WITHOUT A LOCK*work: a b' <<<'./script a b'
+    have_run script script
+}
+
+@test "lockrun(1): a locked part of a bash script keeps its shell and set -e" {
+    line=$(recipe lockrun.1 '-w 30')
+    echo STAGE=production >activate
+    mails 1 production <<<"${line/line/source ./activate; echo \$STAGE; false; echo too far}"
+}
+
+# ---- holdfast-recipes(7) and holdfast-class(5) --------------------------------
+
+@test "holdfast-recipes(7): a second host runs no task of a list, neither beside it nor later" {
+    through_arbiter
+    program bin/import 'until [ -e go ]; do sleep 0.05; done'
+    program bin/send-invoices
+    program etc/cluster.hourly/task
+    recipe holdfast-recipes.7 'cron/nightly' >crontab
+    behind first "$(head -n 1 crontab | script_of_crontab)"
+    appears ran
+    head -n 1 crontab | is_silent
+    have_run import
+    touch go
+    within 20 gone "$started"
+    is_silent <crontab
+    is_silent <crontab
+    have_run send-invoices task
+    for host in 1 2; do recipe holdfast-recipes.7 'cron/invoices' | is_silent; done
+    have_run send-invoices
+}
+
+@test "holdfast-recipes(7): slots, and a lock in a script" {
+    touch {1..5}.log
+    recipe holdfast-recipes.7 '--slots' | is_silent
+    ls {1..5}.log.gz
+    recipe holdfast-recipes.7 'lockctl acquire' | mails 0 'deploying with token *needs no lock'
+}
+
+@test "holdfast-class(5): the class file is valid" {
+    recipe holdfast-class.5 'backups.yaml:' >backups.yaml
+    recipe holdfast-class.5 'class lint' | mails 0 '*'
+}
+
+# ---- lockctl(1) ---------------------------------------------------------------
+
+@test "lockctl(1): the commands that look at jobs" {
+    program bin/backup
+    program bin/report 'exit 3'
+    recipe lockctl.1 '--expect-every' | is_silent
+    recipe lockctl.1 '-w forever' | is_silent
+    mails 3 '' <<<'lockrun /usr/local/bin/report'
+    recipe lockctl.1 '--log=journal' | mails 3 '*'
+    holds a backup
+    waits b backup
+    recipe lockctl.1 'lockctl ls' | mails 0 '*local/default/backup*'
+    recipe lockctl.1 'show backup' | mails 0 '*why *held*'
+    recipe lockctl.1 'queue backup' | mails 0 "*$started*"
+    recipe lockctl.1 '--since 7d' | mails 0 '*ok*'
+    recipe lockctl.1 'show /usr/local' | mails 0 "*$D/bin/backup*"
+    recipe lockctl.1 'history /usr/local' | mails 0 '*exit 3*'
+    recipe lockctl.1 '--failed' | mails 0 '*report*report*'
+    recipe lockctl.1 'epoch advance' | mails 0 '*backup*'
+}
+
+@test "lockctl(1): the commands that watch" {
+    a_store
+    behind top.out "$(recipe lockctl.1 'top --batch')"
+    within 20 test -s holds.log
+    behind changes "$(recipe lockctl.1 'watch --json team')"
+    sees_a_job() { lockrun --key=team/prod/x true && grep -q team/prod/x changes; }
+    within 20 sees_a_job
+    # The watch itself ends at its next line after grep has exited.
+    recipe lockctl.1 'grep -E' | in_cron >release 3>&- &
+    has_ended() { lockrun --key=backup true && gone $!; }
+    within 20 has_ended
+    grep '"change":"released"' release
+}
+
+@test "lockctl(1): freeing a key, alone and by two persons" {
+    token=$(lockrun --key=backup --hold-min=1h -- printenv LOCK_TOKEN)
+    recipe lockctl.1 'release backup' | sed "s/TOKEN/$token/" | mails 0 '*'
+    lockrun --key=backup true
+    two_persons
+    name_persons
+    holds a team/prod/ledger --ttl=5s
+    token=$(token_of team/prod/ledger)
+    recipe lockctl.1 'force-release' | sed "s/TOKEN/$token/" | CRON_AS=$alice in_cron >asked
+    # Without a terminal, options take the place of the answers.
+    recipe lockctl.1 'approve ID' |
+        sed "s,ID,$(tail -n 1 asked | awk '{ print $3 }') --key=team/prod/ledger --digits=${token: -6}," |
+        CRON_AS=$bob mails 0 '*revoked by alice and bob*'
+    ended "$started"
+    [ "$status" = 79 ]
+}
+
+# ---- lockaudit(1) and arbiter(8) ----------------------------------------------
+
+@test "lockaudit(1): questions, a sink, and a check of recorded changes" {
+    lockrun --key=billing/eu/invoices true
+    recipe lockaudit.1 'lockaudit who' >questions
+    head -n 1 questions | mails '[12]' '*nightly*'
+    tail -n 1 questions | mails 0 '*'
+    grep -q billing/eu/invoices incident.svg
+    recipe lockaudit.1 'tail --once' | mails 0 '*'
+    [ -s trail.db ]
+    recipe lockaudit.1 'lockctl watch' >check
+    behind watch.out "$(head -n 1 check)"
+    sees_a_job() { lockrun --key=t/n/k true && grep -qs released changes; }
+    within 20 sees_a_job
+    kill "$started"
+    within 20 gone "$started"
+    tail -n 1 check | mails 0 '*'
+}
+
+@test "arbiter(8): a lock is taken and released with curl" {
+    [ -n "$arbiter_pid" ] || through_arbiter
+    recipe arbiter.8 'alias ask' >lines
+    head -n 3 lines | in_cron >answers
+    member() { grep -o "\"$1\":\"[^\"]*" answers | sed -n '1s/.*"//p'; }
+    exits 75 '' lockrun --key=team/jobs/nightly true
+    sed "2,3d; s/=T/=$(member token)/; s/=G/=$(member grant)/" lines | mails 0 '*'
+    lockrun --key=team/jobs/nightly true
+}
