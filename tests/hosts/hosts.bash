@@ -1,8 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # Machines under systemd-nspawn, in a network of their own. Each is an overlay over the
 # bare root, in memory. $D has the files NAME.pid and NAME.log of each.
-
-declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
+#
+# The tests of a file that loads this are the steps of one story. The file names its machines
+# in the associative array `ip`, with their addresses. The stories run side by side.
+load ../lib/recipe
+load ../package/release
 
 # within SECONDS COMMAND...: repeat COMMAND until it succeeds.
 within() {
@@ -85,4 +88,85 @@ guide() {
         "$HF_SRC/docs/operations.md")
     [ -n "$block" ]
     on s1 "set -x; $block" </dev/null
+}
+
+setup_file() {
+    [ "$(id -u)" = 0 ] || return 0
+    D=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-hosts.XXXXXX")
+    export D root=$D/root
+    need_packages
+    # With what the packages need, but without them. HF_ROOT names one that is ready.
+    needed=$(for package in "$packages"/holdfast{,-arbiter}_*.deb; do
+        dpkg-deb -f "$package" Depends; done | tr , '\n' | awk '$1 ~ /^lib/ { print $1 }' | paste -sd,)
+    if [ -n "${HF_ROOT-}" ]; then
+        cp -a "$HF_ROOT" "$root"
+    else
+        debian "$root" --include="$needed,cron,curl,dbus,dma,iproute2,openssh-server,openssl" \
+            --include=procps,systemd-sysv
+    fi
+    mkdir -p "$root/root/packages" "$root/root/.ssh"
+    cp "$packages"/holdfast{,-arbiter,-etcd}_*.deb "$root/root/packages/"
+    rm -f "$root/etc/machine-id" "$root/usr/sbin/policy-rc.d"
+    touch "$root/etc/machine-id"
+    for name in "${!ip[@]}"; do echo "${ip[$name]} $name"; done >"$root/etc/hosts"
+    chroot "$root" sh -ec 'cd /root/.ssh
+        echo "StrictHostKeyChecking no" >config
+        echo "LogLevel error" >>config
+        echo "KexAlgorithms curve25519-sha256" >>config
+        echo "UsePAM no" >/etc/ssh/sshd_config.d/test.conf
+        ssh-keygen -q -t ed25519 -N "" -f id_ed25519; cp id_ed25519.pub authorized_keys
+        for user in alice bob carol; do useradd $user; done
+        ln -s /dev/null /etc/systemd/system/timers.target'
+    hub_start
+    for name in "${!ip[@]}"; do power_on "$name"; done
+    for name in "${!ip[@]}"; do within 300 is_up "$name" || { cat "$D"/*.log; false; }; done
+}
+
+teardown_file() {
+    [ ! -s "${D-}/hub.pid" ] || hub_stop
+    [ -z "${D-}" ] || rm -rf "$D"
+}
+
+setup() {
+    [ "$(id -u)" = 0 ] || skip 'not root'
+    [ ! -e "$D/failed" ] || { echo 'an earlier step has failed'; false; }
+}
+
+teardown() {
+    [ -z "${BATS_TEST_COMPLETED-}" ] && [ -n "${D-}" ] && [ ! -e "$D/failed" ] || return 0
+    touch "$D/failed"
+    for name in "${!ip[@]}"; do
+        echo "== $name"
+        on "$name" 'journalctl -n 25 -u holdfast-arbiter -u holdfast-snapshot -u long
+            journalctl -n 8 -u holdfast-etcd | cut -c -400' || :
+    done
+}
+
+# exits STATUS TEXT NAME LINE
+exits() {
+    run on "$3" "$4"
+    echo "$output"
+    [[ $status = "$1" && $output == *"$2"* ]]
+}
+
+# write_job MACHINE NAME LINE: a job that records the minute in which it starts.
+write_job() {
+    printf '#!/bin/sh\necho $(($(date +%%s) / 60)) >>%s.ran\n%s\n' "$2" "$3" |
+        on "$1" "install /dev/stdin $2.sh"
+}
+
+# runs_of JOB: the minute of each of its runs on any machine, in order.
+runs_of() { for name in "${!ip[@]}"; do on "$name" "cat $1.ran 2>/dev/null || :"; done | sort -n; }
+
+# Cron has a child for each job, until its mail is sent.
+is_cron_idle() { for name in "${!ip[@]}"; do on "$name" '[ "$(pgrep -cx cron)" = 1 ]' || return; done; }
+
+# force_by_guide MACHINE KEY: alice asks, and bob approves, as docs/cron.md says.
+force_by_guide() {
+    local as='setpriv --clear-groups --reuid' token approve
+    token=$(on "$1" "lockctl show $2" | awk '$1 == "token" { print $2; exit }')
+    approve=$(recipe docs/cron.md 'force-release' | sed "s,KEY,$2,; s/TOKEN/$token/" |
+        on "$1" "$as alice --regid alice sh -e" | tail -n 1)
+    on "$1" "export $(recipe docs/cron.md 'force-release' | grep -o 'HOLDFAST_STORE=[^ ]*')
+        $as bob --regid bob $approve --key=$2 --digits=${token: -6}"
 }

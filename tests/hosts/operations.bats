@@ -3,66 +3,8 @@
 # The life of a cluster, by the commands of docs/operations.md: three servers and a host
 # with systemd, the packages and cron. The tests are the steps of one story.
 load hosts
-load ../package/release
 
-setup_file() {
-    [ "$(id -u)" = 0 ] || return 0
-    D=$(mktemp -d "${TMPDIR:-/tmp}/holdfast-hosts.XXXXXX")
-    export D root=$D/root
-    need_packages
-    # With what the packages need, but without them. HF_ROOT names one that is ready.
-    needed=$(for package in "$packages"/holdfast{,-arbiter}_*.deb; do
-        dpkg-deb -f "$package" Depends; done | tr , '\n' | awk '$1 ~ /^lib/ { print $1 }' | paste -sd,)
-    if [ -n "${HF_ROOT-}" ]; then
-        cp -a "$HF_ROOT" "$root"
-    else
-        debian "$root" --include="$needed,cron,curl,dbus,iproute2,openssh-server,openssl" \
-            --include=procps,systemd-sysv
-    fi
-    mkdir -p "$root/root/packages" "$root/root/.ssh"
-    cp "$packages"/holdfast{,-arbiter,-etcd}_*.deb "$root/root/packages/"
-    rm -f "$root/etc/machine-id" "$root/usr/sbin/policy-rc.d"
-    touch "$root/etc/machine-id"
-    for name in "${!ip[@]}"; do echo "${ip[$name]} $name"; done >"$root/etc/hosts"
-    chroot "$root" sh -ec 'cd /root/.ssh
-        echo "StrictHostKeyChecking no" >config
-        echo "LogLevel error" >>config
-        echo "KexAlgorithms curve25519-sha256" >>config
-        echo "UsePAM no" >/etc/ssh/sshd_config.d/test.conf
-        ssh-keygen -q -t ed25519 -N "" -f id_ed25519; cp id_ed25519.pub authorized_keys
-        for user in alice bob; do useradd $user; done
-        ln -s /dev/null /etc/systemd/system/timers.target'
-    hub_start
-    for name in "${!ip[@]}"; do power_on "$name"; done
-    for name in "${!ip[@]}"; do within 300 is_up "$name" || { cat "$D"/*.log; false; }; done
-}
-
-teardown_file() {
-    [ ! -s "${D-}/hub.pid" ] || hub_stop
-    [ -z "${D-}" ] || rm -rf "$D"
-}
-
-setup() {
-    [ "$(id -u)" = 0 ] || skip 'not root'
-    [ ! -e "$D/failed" ] || { echo 'an earlier step has failed'; false; }
-}
-
-teardown() {
-    [ -z "${BATS_TEST_COMPLETED-}" ] && [ -n "${D-}" ] && [ ! -e "$D/failed" ] || return 0
-    touch "$D/failed"
-    for name in "${!ip[@]}"; do
-        echo "== $name"
-        on "$name" 'journalctl -n 25 -u holdfast-arbiter -u holdfast-snapshot -u long
-            journalctl -n 8 -u holdfast-etcd | cut -c -400' || :
-    done
-}
-
-# exits STATUS TEXT NAME LINE
-exits() {
-    run on "$3" "$4"
-    echo "$output"
-    [[ $status = "$1" && $output == *"$2"* ]]
-}
+declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11)
 
 is_healthy() { on web1 'lockctl doctor' >"$D/doctor"; }
 becomes_healthy() {
@@ -117,21 +59,11 @@ job_lives() {
     done
 }
 
-# All four start it in the same second, and have the same clock.
-write_job() {
-    on "$1" 'cat >job.sh' <<'END'
-#!/bin/sh
-began=$(date +%s%N)
-sleep 3
-echo "$began $(date +%s%N)" >>ran
-END
-}
-
+# Root is one identity on all servers, but they are not one owner of the line.
 @test "cron and a long job start" {
     for name in "${!ip[@]}"; do
-        write_job "$name"
-        on "$name" 'chmod +x job.sh
-            echo "* * * * * lockrun --class=batch -- ./job.sh" | crontab'
+        write_job "$name" job :
+        on "$name" 'echo "* * * * * lockrun --class=batch -- ./job.sh" | crontab'
     done
     on web1 'systemd-run -d -u long lockrun --key=jobs/long --ttl=60s -- \
         sh -c "printenv LOCK_TOKEN >token; until [ -e end ]; do sleep 1; done"'
@@ -180,28 +112,24 @@ END
     guide Drill
 }
 
-has_cron_run() { for name in "${!ip[@]}"; do on "$name" 'cat ran 2>/dev/null || :'; done | grep .; }
+has_cron_run() { runs_of job | grep .; }
 
-@test "the long job ends well, and the runs of cron's job have not overlapped" {
+@test "the long job ends well, and cron's job has never run twice in a minute" {
     job_lives
     on web1 'touch end'
     within 60 on web1 'lockctl jobs | grep "jobs/long  *ok"'
     within 150 has_cron_run
     for name in "${!ip[@]}"; do on "$name" 'crontab -r 2>/dev/null || :'; done
-    within 120 on web1 '! lockctl ls | grep job.sh'
-    has_cron_run | sort -n | awk '$1 < ended { exit 1 } { print; ended = $2 }'
+    within 120 is_cron_idle
+    [ -z "$(runs_of job | uniq -d)" ]
 }
 
 @test "two persons force a lock" {
-    guide 'Change classes and persons'
-    on s1 'systemd-run -d lockrun --class=ops --key=jobs/stuck --ttl=30s -- \
+    recipe docs/cron.md 'persons:' | on s1 'sh -e'
+    on s1 'systemd-run -d lockrun --key=jobs/stuck --ttl=30s -- \
         sh -c "printenv LOCK_TOKEN >stuck; exec sleep 1000"'
     within 60 on s1 'test -s stuck'
-    token=$(on s1 'cat stuck')
-    as='setpriv --clear-groups --reuid'
-    on s1 "$as alice --regid alice lockctl force-release jobs/stuck --token $token --reason stuck"
-    id=$(on s1 'lockctl requests --json' | grep -o '"id":"[^"]*' | cut -d'"' -f4)
-    on s1 "$as bob --regid bob lockctl approve $id --key=jobs/stuck --digits=${token: -6}"
+    force_by_guide s1 jobs/stuck
     on web1 'lockrun -w 120 --key=jobs/stuck -- true'
 }
 
@@ -220,7 +148,7 @@ has_cron_run() { for name in "${!ip[@]}"; do on "$name" 'cat ran 2>/dev/null || 
 
 @test "lockaudit check passes on the whole story, which any host can ask about" {
     on web1 'lockaudit check'
-    on web1 'lockctl history jobs/stuck | grep "alice and bob: stuck"'
+    on web1 'lockctl history jobs/stuck | grep "alice and bob: hangs on NFS"'
     on web1 'lockctl history jobs/long | grep cert:web1'
 }
 

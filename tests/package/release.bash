@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: Apache-2.0
 # What the suites "package" and "hosts" share. Each thing is made once in a run.
 
-# once NAME COMMAND...: unless it has succeeded in this run of tests/run.
-once() {
-    local stamp=$HF_BUILD/tests/$1.made
+# once NAME COMMAND...: unless it has succeeded in this run of tests/run. A caller who comes
+# meanwhile waits for it.
+once() (
+    local stamp=$HF_BUILD/tests/$1.made lock
+    exec {lock}>"$stamp.lock"
+    flock "$lock"
     [ -z "${HF_RUN_MARK-}" ] || [ "$(cat "$stamp" 2>/dev/null)" != "$HF_RUN_MARK" ] || return 0
-    "${@:2}"
+    "${@:2}" {lock}>&-
     echo "${HF_RUN_MARK-}" >"$stamp"
-}
+)
 
 # Sets $packages. HF_PACKAGES names a directory with files that are already built.
 need_packages() {
