@@ -18,6 +18,13 @@ groups:
     annotations:
       summary: '{{ $labels.instance }} does not answer, or is not ready.'
       description: /readyz and the log say why.
+  - alert: HoldfastMemberMissing
+    expr: min without (instance) (holdfast_etcd_members_missing) > 0
+    for: 10m
+    labels: {severity: warning}
+    annotations:
+      summary: A member of etcd does not answer, so the next failure may stop all jobs.
+      description: See systemctl status holdfast-etcd on each server.
   - alert: HoldfastSealed
     expr: max without (instance) (holdfast_sealed) == 1
     labels: {severity: critical}
@@ -81,7 +88,7 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: Certificates of hosts expire within 30 days.
-      description: The log names the hosts. Enroll them again.
+      description: The log names the hosts. Run lockctl host renew there.
 
 - name: holdfast-use
   rules:

@@ -9,6 +9,8 @@ nobase_dist_doc_DATA = \
 	examples/holdfast-arbiter.service \
 	examples/holdfast-audit.service \
 	examples/holdfast-etcd.service \
+	examples/holdfast-renew.service \
+	examples/holdfast-renew.timer \
 	examples/holdfast-snapshot.service \
 	examples/holdfast-snapshot.timer \
 	examples/holdfast.tmpfiles.conf \

@@ -131,8 +131,13 @@ static struct account *account_of(struct admission *admission,
                                        exchange, name, &error);
     uint64_t id;
 
-    /* A thief must not use up the limits of the host that was enrolled anew. */
-    if (status == 403 || (status && !identity_of_peer(exchange->peer, name)))
+    /* However many addresses they come from, all clients without credentials
+     * together get the share of one identity. And a thief must not use up the
+     * limits of the host that was enrolled anew. */
+    if (identity_is_unenrolled(exchange))
+        snprintf(name, HF_IDENTITY_SIZE, ARBITER_UNENROLLED);
+    else if (status == 403 ||
+             (status && !identity_of_peer(exchange->peer, name)))
         snprintf(name, HF_IDENTITY_SIZE, "anonymous:%u",
                  exchange->peer->source);
     id = hf_siphash(admission->context->hash_key, name, strlen(name));

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "arbiter/config/config.h"
+#include "base/buf.h"
 
 enum { ARBITER_ADDRESS_SIZE = 256 };
 
@@ -35,5 +36,9 @@ struct arbiter_address {
 enum hf_err arbiter_public_address(const struct arbiter_options *options,
                                    struct arbiter_address *address,
                                    struct hf_error *error);
+/* Append the addresses that a host is given, as "NAME:PORT,NAME:PORT": those of
+ * all arbiters, or else that of this one. Error: CONFIG. */
+enum hf_err arbiter_all_addresses(const struct arbiter_options *options,
+                                  struct hf_buf *to, struct hf_error *error);
 
 #endif

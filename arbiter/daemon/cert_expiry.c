@@ -69,5 +69,5 @@ void arbiter_expiry_see(struct arbiter_expiry *expiry,
         expiry->count++;
     expiry->clients[i] = seen;
     warn(seen.identity, seen.expires, now,
-         "give that host a new one (arbiter enroll)");
+         "run lockctl host renew there, or give it a new one");
 }

@@ -21,8 +21,9 @@ static enum hf_err own_tls(const struct arbiter_options *options,
     char folder[PATH_MAX];
     char own[PATH_MAX + sizeof(HF_TLS_OWN_FILE)];
     char ca[PATH_MAX + sizeof(HF_TLS_CA_FILE)];
+    /* A host that comes with a join token has no certificate yet. */
     struct hf_tls_files files = {
-        .chain = own, .key = own, .client_ca = ca, .is_required = true};
+        .chain = own, .key = own, .client_ca = ca, .is_required = false};
     enum hf_err err = arbiter_tls_folder(options, folder, error);
 
     if (!err)

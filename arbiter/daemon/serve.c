@@ -18,6 +18,7 @@
 #include "arbiter/config/paths.h"
 #include "arbiter/daemon/daemon.h"
 #include "arbiter/daemon/listen.h"
+#include "arbiter/daemon/own_ca.h"
 #include "arbiter/daemon/sd_notify.h"
 #include "arbiter/daemon/store.h"
 #include "arbiter/log/log.h"
@@ -124,6 +125,8 @@ static enum hf_err start(struct daemon *daemon, struct hf_error *error)
         arbiter_listen(daemon->server, hf_server_handed(), options,
                        &daemon->tls, error))
         return error->code;
+    if (daemon->tls && arbiter_has_own_tls(options))
+        daemon->platform.ca = &daemon_ca_ops;
     if (!daemon->is_on_etcd)
         arbiter_store_mark_used(options);
     return HF_ERR_OK;
@@ -313,7 +316,7 @@ int arbiter_serve(const struct arbiter_options *options)
 
     hf_sys_init_real(&sys);
     daemon.platform =
-        (struct arbiter_platform){&daemon_platform_ops, &sys, geteuid()};
+        (struct arbiter_platform){&daemon_platform_ops, &sys, geteuid(), NULL};
     arbiter_notify_open(&notify);
     if (start(&daemon, &error)) {
         arbiter_log(ARBITER_ERROR, "%s", error.text);

@@ -7,6 +7,7 @@
 #include "api/wire.h"
 #include "arbiter/config/config.h"
 #include "arbiter/dispatch/acquire.h"
+#include "arbiter/dispatch/enrollment.h"
 #include "arbiter/dispatch/route.h"
 #include "arbiter/identity/identity.h"
 
@@ -150,6 +151,9 @@ void dispatch_request(struct dispatcher *dispatcher,
         acquire_begin(dispatcher, pending);
     } else if (is_withdrawal(request)) {
         acquire_withdraw(dispatcher, pending);
+    } else if (enrollment_concerns(request)) {
+        if (pending_admit(dispatcher, pending))
+            enrollment_begin(dispatcher, pending);
     } else if (pending_admit(dispatcher, pending) &&
                !policy_take(dispatcher->policy, request, pending->shard)) {
         submit(dispatcher, pending);
@@ -293,6 +297,8 @@ static void take_answer(struct dispatcher *dispatcher,
     }
     if (request->kind == HF_REQUEST_MAP_MOVE)
         probe_refresh(pending->shard->probe);
+    if (pending->exchange && enrollment_concerns(request))
+        enrollment_finish(dispatcher, request);
     if (pending->exchange)
         pending_reply(dispatcher, pending, 0);
     if (request->kind == HF_REQUEST_RELEASE && request->in.hold.last &&

@@ -64,7 +64,9 @@ int permit_request(const struct arbiter_context *context,
     int status =
         identity_authenticate(context, document, exchange, identity, error);
 
-    if (status)
+    if (status == 401 && hf_request_row(request)->sender == HF_SENDER_UNKNOWN)
+        memcpy(identity, ARBITER_UNENROLLED, sizeof(ARBITER_UNENROLLED));
+    else if (status)
         return status;
     if (identity_check_reader(document, identity, request, error))
         return peer->kind == HF_PEER_TCP ? 401 : 403;

@@ -51,6 +51,14 @@ bool identity_of_peer(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE])
     return size > 0 && size < HF_IDENTITY_SIZE;
 }
 
+bool identity_is_unenrolled(const struct hf_exchange *exchange)
+{
+    const struct hf_peer *peer = exchange->peer;
+
+    return peer->kind == HF_PEER_TLS && !peer->expires && !peer->name &&
+           !peer->spiffe;
+}
+
 /* Returns 0 or 403. `issued` is when its certificate became valid. */
 static int check_revoked(const struct policy_document *policy,
                          const char *identity, time_t issued,

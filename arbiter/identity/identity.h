@@ -13,6 +13,11 @@
 #include "arbiter/platform/context.h"
 #include "arbiter/policy/document.h"
 
+/* Stands for all clients of https that have no credentials yet. */
+#define ARBITER_UNENROLLED "unenrolled"
+
+/* Has the client come by https, without any credentials? */
+bool identity_is_unenrolled(const struct hf_exchange *exchange);
 /* The name of the peer itself. False: it has none. */
 bool identity_of_peer(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE]);
 /* The identity of the client; behind a listed proxy, that of the proxy's

@@ -4,12 +4,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
+#include <openssl/core_names.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -31,7 +33,6 @@ enum {
     HOST_DAYS = 5 * 365,
     RENEW_DAYS = 30,
     EARLY_SECONDS = 86400,
-    HOST_NAME_MAX_BYTES = 64, /* of a common name, by X.509 */
     PEM_MAX = 65536
 };
 
@@ -105,22 +106,33 @@ struct purpose {
     const char *host;     /* name or address of a server, or NULL */
     int days;
     bool is_ca;
-    bool is_exact; /* valid from now, since a revocation goes by that time */
+    /* Seconds since 1970, instead of `days` from yesterday. A revocation goes
+     * by the time from which a certificate is valid. */
+    time_t from;
+    time_t until;
 };
+
+static bool set_lifetime(X509 *certificate, const struct purpose *purpose)
+{
+    time_t now = time(NULL);
+    time_t from = purpose->from ? purpose->from : now - EARLY_SECONDS;
+    time_t until =
+        purpose->until ? purpose->until : now + (time_t)purpose->days * 86400;
+
+    return ASN1_TIME_set(X509_getm_notBefore(certificate), from) &&
+           ASN1_TIME_set(X509_getm_notAfter(certificate), until);
+}
 
 static bool fill(X509 *certificate, const struct purpose *purpose, X509 *issuer)
 {
     X509_NAME *name = X509_get_subject_name(certificate);
-    char names[HOST_NAME_MAX_BYTES + 8];
+    char names[HF_HOST_NAME_SIZE + 8];
 
     if (purpose->host)
         (void)snprintf(names, sizeof(names), "%s:%s",
                        is_address(purpose->host) ? "IP" : "DNS", purpose->host);
     return X509_set_version(certificate, 2) == 1 && set_serial(certificate) &&
-           X509_gmtime_adj(X509_getm_notBefore(certificate),
-                           purpose->is_exact ? 0 : -EARLY_SECONDS) &&
-           X509_time_adj_ex(X509_getm_notAfter(certificate), purpose->days, 0,
-                            NULL) &&
+           set_lifetime(certificate, purpose) &&
            X509_NAME_add_entry_by_txt(
                name, "CN", MBSTRING_ASC,
                (const unsigned char *)purpose->common_name, -1, -1, 0) == 1 &&
@@ -141,11 +153,12 @@ static bool fill(X509 *certificate, const struct purpose *purpose, X509 *issuer)
             extend(certificate, issuer, NID_subject_alt_name, names));
 }
 
-/* `by` NULL: it signs itself. */
+/* Certify to->key, or a new key if that is NULL. `by` NULL: it signs itself. */
 static enum hf_err make(const struct purpose *purpose, const struct pair *by,
                         struct pair *to, struct hf_error *error)
 {
-    to->key = EVP_EC_gen("P-256");
+    if (!to->key)
+        to->key = EVP_EC_gen("P-256");
     to->certificate = X509_new();
     if (to->key && to->certificate &&
         X509_set_pubkey(to->certificate, to->key) == 1 &&
@@ -345,17 +358,6 @@ static bool suits(X509 *own, const struct pair *authority, const char *name)
            X509_cmp_time(X509_get0_notAfter(own), &soon) > 0;
 }
 
-/* A name that could be taken for something else in a certificate is refused. */
-bool hf_tls_is_host(const char *name)
-{
-    size_t size = strlen(name);
-
-    return size > 0 && size <= HOST_NAME_MAX_BYTES && name[0] != '-' &&
-           name[0] != '.' &&
-           strspn(name, "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"
-                        "0123456789.-") == size;
-}
-
 static enum hf_err need_own(int folder, const char *path,
                             const struct pair *authority, const char *name,
                             struct hf_error *error)
@@ -369,7 +371,7 @@ static enum hf_err need_own(int folder, const char *path,
     struct pair own = {NULL, NULL};
     enum hf_err err;
 
-    if (!hf_tls_is_host(name) && !is_address(name))
+    if (!hf_is_host_name(name) && !is_address(name))
         return hf_error_set(error, HF_ERR_CONFIG,
                             "address: \"%.80s\" is not the name or IP address "
                             "of a host",
@@ -405,42 +407,193 @@ enum hf_err hf_tls_ca_prepare(const char *path, const char *name,
 
 /* ---- hosts --------------------------------------------------------------- */
 
+/* As `load`, for the CA, which must exist. Its file is only ever replaced as a
+ * whole, so this takes no lock, and never waits for another process. */
+static enum hf_err load_authority(const char *path, struct pair *authority,
+                                  struct hf_buf *all, struct hf_error *error)
+{
+    int folder = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    enum hf_err err;
+
+    if (folder < 0)
+        return hf_error_set_errno(error, HF_ERR_CONFIG, errno, "cannot open %s",
+                                  path);
+    err = load(folder, path, HF_TLS_CA_FILE, authority, all, error);
+    (void)close(folder);
+    if (!err && !authority->key)
+        err = hf_error_set(error, HF_ERR_CONFIG, "%s has no CA", path);
+    return err;
+}
+
 enum hf_err hf_tls_ca_enroll(const char *path, const char *host,
-                             struct hf_buf *to, int64_t *expires,
-                             struct hf_error *error)
+                             struct hf_buf *to, struct hf_error *error)
 {
     const struct purpose purpose = {
         .common_name = host,
         .extended = "clientAuth",
         .days = HOST_DAYS,
-        .is_exact = true,
+        .from = time(NULL),
     };
     struct pair authority = {NULL, NULL};
     struct pair pair = {NULL, NULL};
     struct hf_buf trusted = HF_BUF_INIT(PEM_MAX);
     enum hf_err err;
-    int folder;
 
-    if (!hf_tls_is_host(host))
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "\"%.80s\" cannot be the name of a host: use 1 to "
-                            "%d letters, digits, dots and dashes",
-                            host, HOST_NAME_MAX_BYTES);
-    folder = open_folder(path, error);
-    if (folder < 0)
-        return error->code;
-    err = load(folder, path, HF_TLS_CA_FILE, &authority, &trusted, error);
-    (void)close(folder);
-    if (!err && !authority.key)
-        err = hf_error_set(error, HF_ERR_CONFIG, "%s has no CA", path);
+    hf_assert(hf_is_host_name(host));
+    err = load_authority(path, &authority, &trusted, error);
     if (!err)
         err = make(&purpose, &authority, &pair, error);
     if (!err &&
         (add_certificate(pair.certificate, to) ||
          hf_buf_add(to, trusted.data, trusted.size) || add_key(pair.key, to)))
         err = failed(error, "a certificate");
+    hf_buf_clear(&trusted);
+    pair_clear(&authority);
+    pair_clear(&pair);
+    return err;
+}
+
+static bool is_signed_by_one_of(X509 *certificate, const char *trusted)
+{
+    BIO *bio = BIO_new_mem_buf(trusted, -1);
+    bool is_signed = false;
+    X509 *ca;
+
+    while (bio && !is_signed &&
+           (ca = PEM_read_bio_X509(bio, NULL, NULL, NULL))) {
+        is_signed = X509_verify(certificate, X509_get0_pubkey(ca)) == 1;
+        X509_free(ca);
+    }
+    BIO_free(bio);
+    return is_signed;
+}
+
+static bool describe_host(X509 *certificate, struct hf_host *host)
+{
+    struct hf_tls_names names = {NULL};
+    size_t size = 0;
+    bool is_host =
+        !hf_tls_names_read(certificate, &names) && names.name &&
+        hf_is_host_name(names.name) &&
+        EVP_PKEY_get_octet_string_param(
+            X509_get0_pubkey(certificate), OSSL_PKEY_PARAM_ENCODED_PUBLIC_KEY,
+            host->public_key, sizeof(host->public_key), &size) == 1 &&
+        size == sizeof(host->public_key);
+
+    if (is_host) {
+        (void)snprintf(host->name, sizeof(host->name), "%s", names.name);
+        host->issued_ms = (int64_t)names.issued * 1000;
+        host->expires_ms = (int64_t)names.expires * 1000;
+    }
+    hf_tls_names_clear(&names);
+    return is_host;
+}
+
+enum hf_err hf_tls_ca_read_host(const char *path, const char *pem,
+                                struct hf_host *host, struct hf_error *error)
+{
+    struct hf_buf trusted = HF_BUF_INIT(PEM_MAX);
+    struct pair authority = {NULL, NULL};
+    struct pair pair = {NULL, NULL};
+    BIO *bio = BIO_new_mem_buf(pem, -1);
+    enum hf_err err = load_authority(path, &authority, &trusted, error);
+
+    if (!err && !(read_pair(bio, &pair) &&
+                  is_signed_by_one_of(pair.certificate, trusted.data) &&
+                  describe_host(pair.certificate, host)))
+        err = hf_error_set(error, HF_ERR_CONFIG,
+                           "it has no valid certificate of this CA");
+    ERR_clear_error();
+    BIO_free(bio);
+    pair_clear(&pair);
+    pair_clear(&authority);
+    hf_buf_clear(&trusted);
+    return err;
+}
+
+bool hf_tls_sha256(const void *bytes, size_t size, uint8_t to[HF_SHA256_SIZE])
+{
+    return EVP_Digest(bytes, size, to, NULL, EVP_sha256(), NULL) == 1;
+}
+
+enum hf_err hf_tls_ca_fingerprint(const char *path, uint8_t to[HF_SHA256_SIZE],
+                                  struct hf_error *error)
+{
+    struct pair authority = {NULL, NULL};
+    enum hf_err err = load_authority(path, &authority, NULL, error);
+
+    if (!err && X509_digest(authority.certificate, EVP_sha256(), to, NULL) != 1)
+        err = failed(error, "a fingerprint");
+    pair_clear(&authority);
+    return err;
+}
+
+/* NULL: it is not a point on the curve. */
+static EVP_PKEY *public_key_of(const struct hf_host *host)
+{
+    char curve[] = "P-256";
+    uint8_t point[HF_PUBLIC_KEY_SIZE];
+    OSSL_PARAM parameters[] = {
+        OSSL_PARAM_construct_utf8_string(OSSL_PKEY_PARAM_GROUP_NAME, curve, 0),
+        OSSL_PARAM_construct_octet_string(OSSL_PKEY_PARAM_PUB_KEY, point,
+                                          sizeof(point)),
+        OSSL_PARAM_construct_end()};
+    EVP_PKEY_CTX *context = EVP_PKEY_CTX_new_from_name(NULL, "EC", NULL);
+    EVP_PKEY *key = NULL;
+
+    memcpy(point, host->public_key, sizeof(point));
+    if (context && EVP_PKEY_fromdata_init(context) == 1)
+        (void)EVP_PKEY_fromdata(context, &key, EVP_PKEY_PUBLIC_KEY, parameters);
+    EVP_PKEY_CTX_free(context);
+    ERR_clear_error();
+    return key;
+}
+
+/* Cut PEM text into its certificates. False: no memory, or one is too long. */
+static bool split_certificates(const char *pem, struct hf_enrollment_out *out)
+{
+    while (*pem) {
+        const char *next = strstr(pem + 1, BEGIN_CERTIFICATE);
+        size_t size = next ? (size_t)(next - pem) : strlen(pem);
+        struct hf_certificate *all = reallocarray(
+            out->certificates, out->certificate_count + 1, sizeof(*all));
+
+        if (all)
+            out->certificates = all;
+        if (!all || size >= sizeof(all->pem))
+            return false;
+        (void)snprintf(all[out->certificate_count++].pem, size + 1, "%s", pem);
+        pem += size;
+    }
+    return true;
+}
+
+enum hf_err hf_tls_ca_certify(const char *path, struct hf_enrollment_out *out,
+                              struct hf_error *error)
+{
+    const struct purpose purpose = {
+        .common_name = out->host.name,
+        .extended = "clientAuth",
+        .from = (time_t)(out->host.issued_ms / 1000),
+        .until = (time_t)(out->host.expires_ms / 1000),
+    };
+    struct hf_buf trusted = HF_BUF_INIT(PEM_MAX);
+    struct hf_buf own = HF_BUF_INIT(PEM_MAX);
+    struct pair authority = {NULL, NULL};
+    struct pair pair = {NULL, public_key_of(&out->host)};
+    enum hf_err err;
+
+    if (!pair.key)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "the public key is not a point on the curve P-256");
+    err = load_authority(path, &authority, &trusted, error);
     if (!err)
-        *expires = hf_tls_expiry_of(pair.certificate);
+        err = make(&purpose, &authority, &pair, error);
+    if (!err && (add_certificate(pair.certificate, &own) ||
+                 !split_certificates(own.data, out) ||
+                 !split_certificates(trusted.data, out)))
+        err = failed(error, "a certificate");
+    hf_buf_clear(&own);
     hf_buf_clear(&trusted);
     pair_clear(&authority);
     pair_clear(&pair);

@@ -14,6 +14,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "api/enrollment.h"
 #include "base/buf.h"
 #include "base/err.h"
 
@@ -31,18 +32,27 @@
 enum hf_err hf_tls_ca_prepare(const char *folder, const char *name,
                               struct hf_error *error);
 
-/* 1 to 64 letters, digits, dots and dashes, the first a letter or digit? */
-bool hf_tls_is_host(const char *name);
-
 /*
  * Make the credentials of a host, whose name becomes the common name. Appends,
- * as PEM: its certificate, those of the CAs, and its key. `expires` is in
- * seconds since 1970. Call hf_tls_ca_prepare before. Errors: as above, and
- * USAGE (the name).
+ * as PEM: its certificate, those of the CAs, and its key. Call
+ * hf_tls_ca_prepare before, and check the name with hf_is_host_name. Errors: as
+ * above.
  */
 enum hf_err hf_tls_ca_enroll(const char *folder, const char *host,
-                             struct hf_buf *to, int64_t *expires,
-                             struct hf_error *error);
+                             struct hf_buf *to, struct hf_error *error);
+/* Describe such credentials. Errors: CONFIG (also if they have expired, or are
+ * from another CA), DENIED. */
+enum hf_err hf_tls_ca_read_host(const char *folder, const char *pem,
+                                struct hf_host *host, struct hf_error *error);
+/* Set out->certificates for the name, the key and the times in out->host; the
+ * caller frees them. Errors: USAGE (the key), CONFIG, DENIED, NOMEM. */
+enum hf_err hf_tls_ca_certify(const char *folder, struct hf_enrollment_out *out,
+                              struct hf_error *error);
+/* The SHA-256 of the certificate of the CA that signs for arbiters. Errors:
+ * CONFIG, DENIED, NOMEM. */
+enum hf_err hf_tls_ca_fingerprint(const char *folder,
+                                  uint8_t to[HF_SHA256_SIZE],
+                                  struct hf_error *error);
 
 /* Append the certificate and the key of a new CA. Error: NOMEM. */
 enum hf_err hf_tls_ca_new(const char *name, struct hf_buf *to,
@@ -55,6 +65,9 @@ enum hf_err hf_tls_ca_new(const char *name, struct hf_buf *to,
 enum hf_err hf_tls_ca_sign(const char *authority_pem, const char *member,
                            struct hf_buf *ca, struct hf_buf *to,
                            struct hf_error *error);
+
+/* False: out of memory. */
+bool hf_tls_sha256(const void *bytes, size_t size, uint8_t to[HF_SHA256_SIZE]);
 
 /* hf_buf_clear for text with a private key. */
 void hf_tls_pem_clear(struct hf_buf *pem);

@@ -158,6 +158,7 @@ static void print_stores(const struct arbiter_node *node, struct hf_buf *to)
         HOLDS,
         WAITERS,
         FREEZES,
+        MEMBERS_MISSING,
 
         TRAIL_OK,
         TRAIL_LAG,
@@ -170,7 +171,11 @@ static void print_stores(const struct arbiter_node *node, struct hf_buf *to)
     for (size_t i = 0; i < node->shards.count; i++) {
         const struct shard *shard = &node->shards.at[i];
         const struct trail_health *trail = trail_health(shard->trail);
+        const struct hf_store_checks *checks = shard_traits(shard)->checks;
 
+        if (checks && checks->members > checks->members_agree)
+            values[MEMBERS_MISSING][i] =
+                checks->members - checks->members_agree;
         values[TRAIL_OK][i] = !trail->trouble.code;
         values[TRAIL_LAG][i] =
             (uint64_t)(hf_time_since(node->context.now, trail->whole_at).ns /
@@ -193,6 +198,9 @@ static void print_stores(const struct arbiter_node *node, struct hf_buf *to)
                        "Clients in the queues of keys.", values[WAITERS]);
     metrics_for_shards(node, to, "freezes", "gauge",
                        "Prefixes that are frozen.", values[FREEZES]);
+    metrics_for_shards(node, to, "etcd_members_missing", "gauge",
+                       "Members that have not answered with the same data.",
+                       values[MEMBERS_MISSING]);
     metrics_for_shards(node, to, "trail_ok", "gauge",
                        "1 if the trail can be written; the log says why not.",
                        values[TRAIL_OK]);

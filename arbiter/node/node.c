@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "api/wire.h"
+#include "arbiter/identity/identity.h"
 #include "arbiter/node/pages.h"
 #include "arbiter/node/state.h"
 
@@ -81,6 +83,30 @@ void arbiter_node_close(struct arbiter_node *node)
     free(node);
 }
 
+/* A client without credentials may only enroll, and keeps no connection: each
+ * new one waits behind those of known clients. True: it has been refused. */
+static bool refuse_unenrolled(struct arbiter_node *node,
+                              struct hf_exchange *exchange)
+{
+    struct arbiter_platform *platform = node->context.platform;
+    enum hf_request_kind kind;
+    unsigned int none = 0;
+    struct hf_error error;
+
+    if (!identity_is_unenrolled(exchange))
+        return false;
+    (void)platform->ops->count_connection(platform, exchange, &none, 0);
+    kind = hf_wire_kind(exchange->request);
+    if (kind != HF_REQUEST_COUNT &&
+        hf_request_rows[kind].sender == HF_SENDER_UNKNOWN)
+        return false;
+    (void)hf_error_set(&error, HF_ERR_DENIED,
+                       "not authenticated: the arbiter needs a client "
+                       "certificate; see lockctl host enroll");
+    reply_error(&node->replier, exchange, 401, &error);
+    return true;
+}
+
 void arbiter_node_receive(struct arbiter_node *node,
                           struct hf_exchange *exchange, struct hf_time now)
 {
@@ -89,7 +115,8 @@ void arbiter_node_receive(struct arbiter_node *node,
     node->context.now = now;
     if (exchange->news == HF_EXCHANGE_GONE)
         dispatch_disconnect(node->dispatcher, exchange);
-    else if (admission_enqueue(node->admission, exchange, &error))
+    else if (!refuse_unenrolled(node, exchange) &&
+             admission_enqueue(node->admission, exchange, &error))
         reply_error(&node->replier, exchange, 0, &error);
 }
 

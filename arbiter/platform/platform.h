@@ -52,6 +52,22 @@ struct arbiter_worker_ops {
 typedef void arbiter_worker_function(struct arbiter_worker *worker,
                                      void *argument);
 
+/* The arbiter's own certificate authority. */
+struct arbiter_ca_ops {
+    /* SHA-256. False: out of memory. */
+    bool (*hash)(const void *bytes, size_t size, uint8_t to[HF_SHA256_SIZE]);
+    /* The join token with this secret, as a host is given it. Errors: CONFIG
+     * (other hosts cannot reach the arbiter), NOMEM. */
+    enum hf_err (*print_join_token)(struct arbiter_platform *platform,
+                                    const uint8_t secret[HF_JOIN_SECRET_SIZE],
+                                    char to[HF_JOIN_LINE_SIZE],
+                                    struct hf_error *error);
+    /* Set out->certificates for out->host. Errors: USAGE (its key is invalid),
+     * CONFIG, NOMEM. */
+    enum hf_err (*sign)(struct arbiter_platform *platform,
+                        struct hf_enrollment_out *out, struct hf_error *error);
+};
+
 struct arbiter_platform_ops {
     /* Answer an exchange, which must not be used afterwards. `headers` may be
      * NULL. */
@@ -116,6 +132,8 @@ struct arbiter_platform {
     const struct arbiter_platform_ops *ops;
     struct hf_sys *sys; /* only its clocks and random bytes are used */
     uid_t uid;          /* as which the arbiter runs */
+    /* NULL: the arbiter has no https, or the certificates of another CA. */
+    const struct arbiter_ca_ops *ca;
 };
 
 #endif

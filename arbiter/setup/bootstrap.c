@@ -22,7 +22,7 @@ static enum hf_err check_names(const struct arbiter_join_file *file,
     if (file->server_count != 3 && file->server_count != 5)
         return hf_error_set(error, HF_ERR_USAGE,
                             "a cluster has a name, and three or five servers");
-    if (!hf_tls_is_host(file->cluster) || strlen(file->cluster) > 63)
+    if (!hf_is_host_name(file->cluster) || strlen(file->cluster) > 63)
         return hf_error_set(error, HF_ERR_USAGE,
                             "\"%.80s\" cannot be the name of a cluster: use 1 "
                             "to 63 letters, digits, dots and dashes",
@@ -30,7 +30,7 @@ static enum hf_err check_names(const struct arbiter_join_file *file,
     for (size_t i = 0; i < file->server_count; i++) {
         const char *server = file->servers[i];
 
-        if (!hf_tls_is_host(server) || strlen(server) > 63)
+        if (!hf_is_host_name(server) || strlen(server) > 63)
             return hf_error_set(error, HF_ERR_USAGE,
                                 "\"%.80s\" is not a host name or an IPv4 "
                                 "address, of up to 63 bytes",

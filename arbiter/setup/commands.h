@@ -48,8 +48,9 @@ enum hf_err arbiter_join(const char *path, bool is_dry_run,
                          struct hf_error *error);
 
 /* arbiter enroll HOST: the settings and the credentials of a host.
- * Write HOST.yaml and HOST.pem into the current directory. Errors: USAGE,
- * CONFIG (also if a file exists), and those of hf_tls_ca_prepare. */
+ * Write HOST.yaml and HOST.pem into the current directory unless they exist,
+ * and record the host at the running arbiter. Errors: USAGE, CONFIG (also if
+ * HOST.pem is something else), and those of hf_tls_ca_prepare. */
 enum hf_err arbiter_enroll(const struct arbiter_options *options,
                            const char *host, struct hf_error *error);
 

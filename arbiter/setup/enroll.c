@@ -13,53 +13,43 @@
 #include "arbiter/daemon/listen.h"
 #include "arbiter/log/log.h"
 #include "arbiter/net/tls_ca.h"
+#include "arbiter/setup/connect.h"
 #include "base/file.h"
 #include "base/utc.h"
+#include "client/call.h"
 
 enum { FILE_MAX = 65536 };
 
 /* ---- the files ----------------------------------------------------------- */
 
-static void add_settings(const struct arbiter_options *options,
-                         const struct arbiter_address *address,
-                         const char *host, struct hf_buf *to)
+static enum hf_err add_settings(const struct arbiter_options *options,
+                                const char *host, struct hf_buf *to,
+                                struct hf_error *error)
 {
-    bool is_v6 = strchr(address->name, ':') != NULL;
-    const char *rest = options->arbiters;
+    struct hf_buf addresses = HF_BUF_INIT(FILE_MAX);
+    enum hf_err err = arbiter_all_addresses(options, &addresses, error);
 
     (void)hf_buf_printf(to,
                         "# The settings of the host %s. Install this file "
                         "there as\n# /etc/holdfast/holdfast.yaml, with %s.pem "
                         "beside it.\nstore: ",
                         host, host);
-    if (!rest)
-        (void)hf_buf_printf(to, "https://%s%s%s:%u", is_v6 ? "[" : "",
-                            address->name, is_v6 ? "]" : "", address->port);
-    while (rest && *rest) {
-        int size = (int)strcspn(rest, ",");
-
-        (void)hf_buf_printf(to, "https://%.*s%s", size, rest,
-                            rest[size] ? "," : "");
-        rest += size + (rest[size] == ',');
-    }
+    if (addresses.size)
+        hf_store_of_addresses(addresses.data, to);
     (void)hf_buf_printf(to, "\ncredentials: %s.pem\n", host);
+    hf_buf_clear(&addresses);
+    return err;
 }
 
-static enum hf_err refuse_existing(const char *path, struct hf_error *error)
-{
-    return hf_error_set(error, HF_ERR_CONFIG,
-                        "%s already exists; move it away to make a new one",
-                        path);
-}
-
+/* A file that exists stays as it is. */
 static enum hf_err write_file(const char *path, const struct hf_buf *text,
                               mode_t mode, struct hf_error *error)
 {
-    int errnum = hf_file_write(AT_FDCWD, path, text, mode,
-                               HF_FILE_DURABLE | HF_FILE_EXCLUSIVE);
+    int errnum = 0;
 
-    if (errnum == EEXIST)
-        return refuse_existing(path, error);
+    if (access(path, F_OK) != 0)
+        errnum = hf_file_write(AT_FDCWD, path, text, mode,
+                               HF_FILE_DURABLE | HF_FILE_EXCLUSIVE);
     return errnum ? hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errnum,
                                        "cannot write %s", path)
                   : HF_ERR_OK;
@@ -88,42 +78,71 @@ static enum hf_err become_owner(const char *folder, struct hf_error *error)
     return HF_ERR_OK;
 }
 
+/* Make credentials unless `pem` has some, and describe them in `record`. */
 static enum hf_err sign(const struct arbiter_options *options, const char *host,
-                        const struct arbiter_address *address,
-                        struct hf_buf *pem, int64_t *expires,
+                        struct hf_buf *pem, struct hf_host *record,
                         struct hf_error *error)
 {
     uid_t uid = geteuid();
     gid_t gid = getegid();
+    struct arbiter_address address;
     char folder[PATH_MAX];
-    enum hf_err err = arbiter_tls_folder(options, folder, error);
+    enum hf_err err;
 
-    if (err)
-        return err;
+    if (arbiter_tls_folder(options, folder, error) ||
+        arbiter_public_address(options, &address, error))
+        return error->code;
     err = become_owner(folder, error);
     if (!err)
-        err = hf_tls_ca_prepare(folder, address->name, error);
-    if (!err)
-        err = hf_tls_ca_enroll(folder, host, pem, expires, error);
+        err = hf_tls_ca_prepare(folder, address.name, error);
+    if (!err && !pem->size)
+        err = hf_tls_ca_enroll(folder, host, pem, error);
+    if (!err && (hf_tls_ca_read_host(folder, pem->data, record, error) ||
+                 strcmp(record->name, host) != 0))
+        err = hf_error_set(error, HF_ERR_CONFIG,
+                           "%s.pem exists, but is not a valid certificate of "
+                           "this CA for %s; move it away to make a new one",
+                           host, host);
     if (seteuid(uid) != 0 || setegid(gid) != 0)
         return hf_error_set_errno(error, HF_ERR_INTERNAL, errno,
                                   "cannot become user %u again", uid);
     return err;
 }
 
+/* ---- the command --------------------------------------------------------- */
+
+/* So that no join token gets this name. */
+static enum hf_err record_host(const struct arbiter_options *options,
+                               const struct hf_host *host,
+                               struct hf_error *error)
+{
+    struct hf_request request = {.kind = HF_REQUEST_HOST_RECORD};
+    struct hf_transport *transport;
+    struct hf_sys sys;
+    enum hf_err err;
+
+    request.in.enrollment.host = *host;
+    hf_sys_init_real(&sys);
+    if (arbiter_connect(options, &sys, &transport, error))
+        return error->code;
+    err = hf_call(&sys, transport, &request, error);
+    transport->ops->close(transport);
+    hf_request_clear(&request);
+    return err;
+}
+
 static enum hf_err check(const struct arbiter_options *options,
-                         const struct arbiter_address *address,
-                         struct hf_error *error)
+                         const char *host, struct hf_error *error)
 {
     if (!arbiter_has_own_tls(options))
         return hf_error_set(error, HF_ERR_CONFIG,
                             "this arbiter uses the certificates of another CA "
                             "(tls.client_ca); ask that one to sign for hosts");
-    if (!address->port)
-        return hf_error_set(error, HF_ERR_CONFIG,
-                            "other hosts cannot reach this arbiter: add an "
-                            "address such as https:0.0.0.0:7420 to \"listen\" "
-                            "in " ARBITER_CONFIG);
+    if (!hf_is_host_name(host))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "\"%.80s\" cannot be the name of a host: use 1 to "
+                            "64 letters, digits, dots and dashes",
+                            host);
     if (arbiter_cluster(options) && !options->arbiters)
         arbiter_log(ARBITER_WARNING,
                     "the host gets one address, and no failover: list all "
@@ -131,38 +150,55 @@ static enum hf_err check(const struct arbiter_options *options,
     return arbiter_check_listen(options, error);
 }
 
+static enum hf_err write_files(const struct arbiter_options *options,
+                               const char *host, struct hf_buf *yaml,
+                               struct hf_buf *pem, struct hf_host *record,
+                               struct hf_error *error)
+{
+    char yaml_path[128], pem_path[128];
+    int errnum;
+
+    (void)snprintf(yaml_path, sizeof(yaml_path), "%s.yaml", host);
+    (void)snprintf(pem_path, sizeof(pem_path), "%s.pem", host);
+    errnum = hf_file_read(AT_FDCWD, pem_path, pem);
+    if (!errnum && !pem->size)
+        errnum = ENODATA;
+    if (errnum && errnum != ENOENT)
+        return hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
+                                  "cannot read %s", pem_path);
+    if (add_settings(options, host, yaml, error) ||
+        sign(options, host, pem, record, error) ||
+        write_file(pem_path, pem, 0600, error) ||
+        write_file(yaml_path, yaml, 0644, error))
+        return error->code;
+    printf("%s: copy it to %s as /etc/holdfast/holdfast.yaml, unless that "
+           "names %s already\n"
+           "%s: copy it to %s as /etc/holdfast/%s; secret, and valid until "
+           "%.10s%s\n",
+           yaml_path, host, pem_path, pem_path, host, pem_path,
+           hf_utc_print_ms(record->expires_ms, 0).text,
+           errnum ? "" : "; it existed already");
+    (void)fflush(stdout);
+    return HF_ERR_OK;
+}
+
 enum hf_err arbiter_enroll(const struct arbiter_options *options,
                            const char *host, struct hf_error *error)
 {
-    struct arbiter_address address;
-    char yaml_path[128], pem_path[128];
-    struct hf_buf yaml, pem;
-    int64_t expires = 0;
-    enum hf_err err = arbiter_public_address(options, &address, error);
+    struct hf_buf yaml = HF_BUF_INIT(FILE_MAX);
+    struct hf_buf pem = HF_BUF_INIT(FILE_MAX);
+    struct hf_host record = {.issued_ms = 0};
+    enum hf_err err = check(options, host, error);
 
-    if (err || check(options, &address, error))
-        return error->code;
-    (void)snprintf(yaml_path, sizeof(yaml_path), "%.64s.yaml", host);
-    (void)snprintf(pem_path, sizeof(pem_path), "%.64s.pem", host);
-    if (access(yaml_path, F_OK) == 0)
-        return refuse_existing(yaml_path, error);
-    hf_buf_init(&yaml, FILE_MAX);
-    hf_buf_init(&pem, FILE_MAX);
-    add_settings(options, &address, host, &yaml);
-    err = sign(options, host, &address, &pem, &expires, error);
     if (!err)
-        err = write_file(pem_path, &pem, 0600, error);
-    if (!err && write_file(yaml_path, &yaml, 0644, error)) {
-        err = error->code;
-        (void)unlink(pem_path);
-    }
-    if (!err)
-        printf("%s: copy it to %s as /etc/holdfast/holdfast.yaml, unless that "
-               "names %s already\n"
-               "%s: copy it to %s as /etc/holdfast/%s; secret, and valid until "
-               "%.10s\n",
-               yaml_path, host, pem_path, pem_path, host, pem_path,
-               hf_utc_print_ms(expires * 1000, 0).text);
+        err = write_files(options, host, &yaml, &pem, &record, error);
+    /* Hosts may be enrolled before the arbiter has ever been started. */
+    if (!err && record_host(options, &record, error))
+        arbiter_log(ARBITER_WARNING,
+                    "%s is not in the list of hosts until its first renewal, "
+                    "so a join token could get its name; run this again when "
+                    "the arbiter is ready (%s)",
+                    host, error->text);
     hf_buf_clear(&yaml);
     hf_tls_pem_clear(&pem);
     return err;

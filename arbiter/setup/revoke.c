@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "arbiter/setup/commands.h"
 
-#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,10 +8,10 @@
 
 #include "arbiter/config/persons.h"
 #include "arbiter/log/log.h"
+#include "arbiter/setup/connect.h"
 #include "base/spelling.h"
 #include "base/utc.h"
 #include "client/call.h"
-#include "client/remote.h"
 
 /* Print what `identity` holds. Only its records show that a name is in use. */
 static enum hf_err report(struct hf_sys *sys, struct hf_transport *transport,
@@ -63,12 +62,9 @@ static enum hf_err report(struct hf_sys *sys, struct hf_transport *transport,
 enum hf_err arbiter_revoke(const struct arbiter_options *options,
                            const char *host, struct hf_error *error)
 {
-    const char *place = strstr(options->listen ? options->listen : "", "unix:");
     struct hf_request request = {.kind = HF_REQUEST_REVOKE,
                                  .in.policy.dry_run = options->is_dry_run};
     const struct hf_revocation *done = &request.out.revocation;
-    char store[PATH_MAX] = ARBITER_DEFAULT_LISTEN;
-    const struct hf_open_options open = {.store = store};
     struct hf_transport *transport;
     struct hf_sys sys;
     enum hf_err err;
@@ -77,10 +73,8 @@ enum hf_err arbiter_revoke(const struct arbiter_options *options,
                  strchr(host, ':') ? "" : "cert:", host) >= HF_IDENTITY_SIZE)
         return hf_error_set(error, HF_ERR_USAGE, "\"%.64s...\" is too long",
                             host);
-    if (place)
-        snprintf(store, sizeof(store), "%.*s", (int)strcspn(place, ","), place);
     hf_sys_init_real(&sys);
-    if (hf_remote_open(&sys, &open, &transport, error))
+    if (arbiter_connect(options, &sys, &transport, error))
         return error->code;
     err = hf_call(&sys, transport, &request, error);
     if (!err) {

@@ -253,10 +253,16 @@ static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
     check_expiry(doctor, where, value(metrics, "certificate_expires_seconds"),
                  answered, "restart that arbiter, or give it a new one");
     if (!doctor->has_seen_host)
-        check_expiry(doctor, "this host",
-                     value(metrics, "caller_certificate_expires_seconds"),
-                     answered, "enroll it again");
+        check_expiry(
+            doctor, "this host",
+            value(metrics, "caller_certificate_expires_seconds"), answered,
+            "run lockctl host renew, and see why holdfast-renew.timer has not");
     doctor->has_seen_host = true;
+    if (value(metrics, "client_certificates_expiring") > 0)
+        say(doctor, WARNING, "hosts", where,
+            "lockctl host ls and the arbiter's log name them",
+            "certificates that expire within 30 days: %lld",
+            (long long)value(metrics, "client_certificates_expiring"));
     check_trail(doctor, where, metrics);
     check_etcd(doctor, where, metrics, now);
 }

@@ -34,6 +34,8 @@ struct lockctl_options {
     const char *slots;
     bool is_one_per_host;
     bool is_shared;
+    const char *name; /* of a host, or a pattern */
+    const char *group;
     const char *until;
     const char *snapshot;
     const char *report;

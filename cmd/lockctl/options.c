@@ -199,6 +199,30 @@ static const struct hf_opt apply_options[] = {
     HF_OPT_END,
 };
 
+static const struct hf_opt join_token_options[] = {
+    OPT(name, TEXT, .names = "names", .argument = "PATTERN", .least = 1,
+        .most = HF_HOST_NAME_SIZE - 1,
+        .help = "The name that a host may take, or the start of the names "
+                "and *. The default is *.")
+    OPT(count, NUMBER, .names = "uses", .argument = "N", .least = 1,
+        .most = HF_JOIN_USES_MAX,
+        .help = "How many hosts may enroll; the default is 1.")
+    OPT(max_age, SPAN, .names = "ttl", .argument = "TIME",
+        .help = "How long the token is valid, up to 365d; the default is 24h.")
+    HF_OPT_END,
+};
+
+static const struct hf_opt enroll_options[] = {
+    OPT(name, TEXT, .names = "name", .argument = "NAME", .least = 1,
+        .most = HF_HOST_NAME_SIZE - 1,
+        .help = "The name of this host; the default is its host name, in "
+                "lower case.")
+    OPT(group, TEXT, .names = "group", .argument = "GROUP", .least = 1,
+        .help = "The group whose members may take locks as this host. The "
+                "default is holdfast; without that group, only you may.")
+    HF_OPT_END,
+};
+
 static const struct hf_opt move_options[] = {
     OPT(is_dry_run, FLAG, .names = "dry-run", .letters = "n",
         .help = "Print the maps and what must be drained, and change nothing.")

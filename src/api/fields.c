@@ -569,6 +569,62 @@ static const struct hf_field QUOTA_LIST_out[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
+#define ENROLLMENT(name, member, kind)                                         \
+    MEMBER(name, in.enrollment.member, kind, ALWAYS)
+#define ENROLLMENT_LIST(items, count, of)                                      \
+    HF_FIELD_LIST_AS(#items, struct hf_request, out.enrollment.items,          \
+                     out.enrollment.count, ALWAYS, of)
+static const struct hf_field JOIN_TOKEN_CREATE_in[] = {
+    ENROLLMENT("names", token.names, TEXT),
+    ENROLLMENT("uses", token.uses, U32),
+    ENROLLMENT("ttl_ms", ttl_ms, I64),
+    HF_FIELD_END,
+};
+static const struct hf_field JOIN_TOKEN_CREATE_out[] = {
+    MEMBER("join_token", out.enrollment.line, TEXT, ALWAYS),
+    HF_FIELD_IGNORE_OTHERS};
+static const struct hf_field JOIN_TOKEN_REVOKE_in[] = {
+    ENROLLMENT("id", token.id, TEXT), HF_FIELD_END};
+#define JOIN_TOKEN_REVOKE_out nothing
+#define JOIN_TOKEN_LIST_in HOST_LIST_in
+static const struct hf_field JOIN_TOKEN_LIST_out[] = {
+    ENROLLMENT_LIST(tokens, token_count, hf_join_token_fields),
+    MEMBER("more", out.enrollment.more, BOOL, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
+static const struct hf_field certificate_fields[] = {
+    HF_FIELD(struct hf_certificate, pem, TEXT, ALWAYS), HF_FIELD_IGNORE_OTHERS};
+static const struct hf_field HOST_ENROLL_in[] = {
+    ENROLLMENT("join_secret", secret, HEX),
+    ENROLLMENT("name", host.name, TEXT),
+    ENROLLMENT("public_key", host.public_key, HEX),
+    HF_FIELD_END,
+};
+static const struct hf_field HOST_ENROLL_out[] = {
+    ENROLLMENT_LIST(certificates, certificate_count, certificate_fields),
+    MEMBER("expires_ms", out.enrollment.host.expires_ms, I64, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+static const struct hf_field HOST_RENEW_in[] = {
+    ENROLLMENT("public_key", host.public_key, HEX), HF_FIELD_END};
+#define HOST_RENEW_out HOST_ENROLL_out
+static const struct hf_field HOST_RECORD_in[] = {
+    ENROLLMENT("name", host.name, TEXT),
+    ENROLLMENT("public_key", host.public_key, HEX),
+    ENROLLMENT("issued_ms", host.issued_ms, I64),
+    ENROLLMENT("expires_ms", host.expires_ms, I64),
+    HF_FIELD_END,
+};
+#define HOST_RECORD_out nothing
+static const struct hf_field HOST_LIST_in[] = {
+    MEMBER("after", in.enrollment.after, TEXT, OPTIONAL), HF_FIELD_END};
+static const struct hf_field HOST_LIST_out[] = {
+    ENROLLMENT_LIST(hosts, host_count, hf_host_fields),
+    MEMBER("more", out.enrollment.more, BOOL, OPTIONAL),
+    HF_FIELD_IGNORE_OTHERS,
+};
+
 const struct hf_wire_row hf_wire_rows[HF_REQUEST_COUNT] = {
 #define HF_REQUEST(name, op, method, path, ...)                                \
     [HF_REQUEST_##name] = {method, path, name##_in, name##_out},

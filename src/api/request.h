@@ -14,6 +14,7 @@
 #include <stdint.h>
 
 #include "api/class.h"
+#include "api/enrollment.h"
 #include "api/key.h"
 #include "api/shard_map.h"
 #include "api/token.h"
@@ -34,10 +35,11 @@ struct hf_request_row {
     const char *meaning;
     /* Who may send it to an arbiter. Classes may ask for more. */
     enum hf_sender {
-        HF_SENDER_ANYONE, /* with an identity */
-        HF_SENDER_OWNER,  /* of the session that it names */
-        HF_SENDER_PERSON, /* an operator; a login counts */
-        HF_SENDER_ROOT    /* on the arbiter's socket */
+        HF_SENDER_ANYONE,  /* with an identity */
+        HF_SENDER_OWNER,   /* of the session that it names */
+        HF_SENDER_UNKNOWN, /* it needs no identity, but has a join token */
+        HF_SENDER_PERSON,  /* an operator; a login counts */
+        HF_SENDER_ROOT     /* on the arbiter's socket */
     } sender;
     enum hf_effect {
         HF_EFFECT_READS,
@@ -702,6 +704,7 @@ struct hf_request {
         struct hf_epoch_show_in epoch_show;
         struct hf_advance_in advance;
         struct hf_policy_in policy;
+        struct hf_enrollment_in enrollment;
         struct hf_map_step step; /* MAP_MOVE; NOT_HELD if it is outdated */
     } in;
 
@@ -741,6 +744,7 @@ struct hf_request {
         struct hf_quota_out quotas;
         struct hf_policy_out policy;
         struct hf_revocation revocation;
+        struct hf_enrollment_out enrollment;
     } out;
 
     /* Used by the service; zero before submit. */

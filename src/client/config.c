@@ -6,10 +6,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "base/file.h"
 #include "base/words.h"
 #include "base/yaml.h"
+#include "service/names.h"
 
 static const struct {
     const char *name;
@@ -132,28 +135,52 @@ static enum hf_err split_pem(const char *file, const char *text,
                : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
 }
 
+void hf_config_credentials_path(const char *path, const char *credentials,
+                                char to[HF_CREDENTIALS_PATH_SIZE])
+{
+    const char *slash = strrchr(path, '/');
+    int folder = slash && credentials[0] != '/' ? (int)(slash + 1 - path) : 0;
+
+    (void)snprintf(to, HF_CREDENTIALS_PATH_SIZE, "%.*s%s", folder, path,
+                   credentials);
+}
+
+/* Never advise a store of one's own: the job would not exclude other hosts. */
+static enum hf_err refuse_credentials(const char *file, struct hf_error *error)
+{
+    char names[HF_NAMES_SIZE];
+    struct stat about;
+
+    if (stat(file, &about) != 0 || !(about.st_mode & S_IRGRP) || !about.st_gid)
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "you may not read %s, which lets this host take locks: ask root to "
+            "give it to the group " HF_CREDENTIALS_GROUP " with mode 640, and "
+            "to run usermod -aG " HF_CREDENTIALS_GROUP " USER",
+            file);
+    /* The last of these is the name of the group, or else its number. */
+    hf_names_of(geteuid(), &about.st_gid, 1, names);
+    return hf_error_set(error, HF_ERR_CONFIG,
+                        "you may not read %s, which lets this host take locks: "
+                        "ask root to run usermod -aG %s USER, and log in again",
+                        file, strrchr(names, ':') + 1);
+}
+
 enum hf_err hf_config_read_credentials(const char *path,
                                        struct hf_config *config,
                                        struct hf_error *error)
 {
-    const char *slash = strrchr(path, '/');
-    char file[2 * PATH_MAX];
+    char file[HF_CREDENTIALS_PATH_SIZE];
     struct hf_buf text = HF_BUF_INIT(HF_YAML_BYTES_MAX);
     enum hf_err err;
     int errnum;
 
     if (!config->credentials)
         return HF_ERR_OK;
-    (void)snprintf(
-        file, sizeof(file), "%.*s%s",
-        slash && config->credentials[0] != '/' ? (int)(slash + 1 - path) : 0,
-        path, config->credentials);
+    hf_config_credentials_path(path, config->credentials, file);
     errnum = hf_file_read(AT_FDCWD, file, &text);
     if (errnum == EACCES)
-        err = hf_error_set(error, HF_ERR_CONFIG,
-                           "you may not read %s, which lets this host take "
-                           "locks: ask root, or use --store",
-                           file);
+        err = refuse_credentials(file, error);
     else if (errnum)
         err = hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
                                  "cannot read the credentials %s", file);
@@ -201,10 +228,11 @@ enum hf_err hf_config_read(struct hf_sys *sys, const char *path,
     if (fd == -ENOENT || fd == -ENOTDIR)
         return check_missing(sys, path, error);
     if (fd == -EACCES)
-        return hf_error_set(error, HF_ERR_CONFIG,
-                            "you may not read %s, which says where the locks "
-                            "of this machine are: ask root, or use --store",
-                            path);
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "you may not read %s, which says where the locks "
+            "of this machine are: ask root to run chmod 644 on it",
+            path);
     if (fd < 0)
         return hf_error_set_errno(error, HF_ERR_CONFIG, -fd, "%s", path);
     bytes = malloc(HF_YAML_BYTES_MAX + 1);

@@ -7,10 +7,16 @@
 #ifndef HF_CLIENT_CONFIG_H
 #define HF_CLIENT_CONFIG_H
 
+#include <limits.h>
+
 #include "base/err.h"
 #include "base/sys.h"
 
 #define HF_CONFIG_FILE "/etc/holdfast/holdfast.yaml"
+/* Its members may read the credentials of the host. The package creates it. */
+#define HF_CREDENTIALS_GROUP "holdfast"
+
+enum { HF_CREDENTIALS_PATH_SIZE = 2 * PATH_MAX };
 
 /* Each text is NULL if the file does not have it. */
 struct hf_config {
@@ -48,6 +54,9 @@ enum hf_err hf_config_read(struct hf_sys *sys, const char *path,
 enum hf_err hf_config_read_credentials(const char *path,
                                        struct hf_config *config,
                                        struct hf_error *error);
+/* The file that the setting `credentials` names in the file at `path`. */
+void hf_config_credentials_path(const char *path, const char *credentials,
+                                char to[HF_CREDENTIALS_PATH_SIZE]);
 void hf_config_clear(struct hf_config *config);
 
 #endif

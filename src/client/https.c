@@ -196,6 +196,9 @@ static bool set_route(const struct hf_config *config, struct transfer *transfer)
     curl_easy_setopt(easy, CURLOPT_CONNECT_TO, transfer->connect_to);
     /* Or all attempts would wait for the same silent address of the name. */
     curl_easy_setopt(easy, CURLOPT_DNS_SHUFFLE_ADDRESSES, 1L);
+    /* Otherwise libcurl trusts the CAs of the system as well. */
+    if (config->ca)
+        curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
     set_pem(easy, CURLOPT_CAINFO, CURLOPT_CAINFO_BLOB, config->ca);
     set_pem(easy, CURLOPT_SSLCERT, CURLOPT_SSLCERT_BLOB, config->certificate);
     set_pem(easy, CURLOPT_SSLKEY, CURLOPT_SSLKEY_BLOB, config->key);

@@ -63,6 +63,10 @@ static void op_free(struct hf_op *op)
         hf_value_clear(&op->u.freeze.value);
         hf_value_clear(&op->u.freeze.epoch);
         hf_value_clear(&op->u.freeze.action);
+    } else if (op->kind == &hf_op_enrollment) {
+        hf_value_clear(&op->u.enrollment.value);
+        hf_value_clear(&op->u.enrollment.host);
+        hf_value_clear(&op->u.enrollment.action);
     } else if (op->kind == &hf_op_seal) {
         hf_value_clear(&op->u.seal.value);
     } else if (op->kind == &hf_op_epoch_advance ||

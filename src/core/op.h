@@ -278,6 +278,10 @@ struct hf_op_kind {
 #pragma GCC diagnostic pop
 extern const struct hf_op_kind hf_op_seal; /* internal, without a request */
 
+/* op_enrollment.c: the size of its paths, and how many records each of its
+ * writes checks for being long expired. */
+enum { HF_ENROLLMENT_PATH_SIZE = 96, HF_ENROLLMENT_SWEPT = 4 };
+
 enum { HF_HANDOFF_MAX = 6 };
 /* Holds that one read of a renewal checks, beside three other records. */
 enum { HF_RENEW_PAGE = HF_STORE_ACTIONS_MAX - 3 };
@@ -442,6 +446,16 @@ struct hf_op {
             unsigned retries;
         } freeze;
         struct {
+            struct hf_value value; /* of the token */
+            struct hf_value host;
+            struct hf_value action;
+            unsigned retries;
+            char token_path[HF_ENROLLMENT_PATH_SIZE];
+            char host_path[HF_ENROLLMENT_PATH_SIZE];
+            char after[HF_ENROLLMENT_PATH_SIZE];
+            char swept[HF_ENROLLMENT_SWEPT][HF_ENROLLMENT_PATH_SIZE];
+        } enrollment;
+        struct {
             size_t left; /* rows that have not been counted */
             char paths[HF_COUNT_READS][HF_COUNT_PATH_SIZE];
         } quota;
@@ -509,6 +523,7 @@ struct hf_core {
     struct hf_time sweep_at; /* look for old results again; see op_release.c */
     struct hf_time watch_at; /* decode the next changes; see op_watch.c */
     struct hf_time decoding_until;
+    char enrollment_swept[HF_ENROLLMENT_PATH_SIZE]; /* the last path so far */
     struct hf_space *spaces; /* the most recently used first */
     /* The last leases that renewals have found revoked; see op_renew.c. */
     hf_lease_id revoked[HF_REVOKED_MAX];
@@ -650,7 +665,10 @@ bool hf_policy_allows_force(struct hf_op *op, const struct hf_force *force);
 /* May the client freeze or thaw the prefix of its request? False: the operation
  * has failed and ended. */
 bool hf_policy_allows_freeze(struct hf_op *op);
-/* The same for retiring the job of its key. */
+/* Is the client root, or an operator of any class? */
+bool hf_policy_is_any_operator(const struct hf_op *op);
+/* May the client retire the job of its key? False: the operation has failed and
+ * ended. */
 bool hf_policy_allows_forget(struct hf_op *op);
 /* NULL if there is no such class. */
 const struct hf_class *hf_policy_find_class(const struct hf_core *core,

@@ -344,6 +344,15 @@ static struct caller_name name_of(const struct hf_caller *caller)
     return name;
 }
 
+bool hf_policy_is_any_operator(const struct hf_op *op)
+{
+    for (size_t i = 0; i < op->core->classes->count; i++) {
+        if (is_operator(op, op->core->classes->list[i]->name))
+            return true;
+    }
+    return op->request->caller.sees_all;
+}
+
 /* How many of the keys below a prefix a class reserves. */
 enum reach { NONE, SOME, ALL };
 

@@ -9,6 +9,7 @@ tests:
   - {series: 'up{job="holdfast",instance="a"}', values: 1x5 0 0 1x12 0x20}
   - {series: 'holdfast_ready{job="holdfast",instance="b"}', values: 1x20 0x20}
   - {series: 'holdfast_sealed{instance="b"}', values: 0x20 1x20}
+  - {series: 'holdfast_etcd_members_missing{instance="b"}', values: 0x5 1 1 0x12 1x20}
   promql_expr_test:
   - {eval_time: 20m, expr: 'count_over_time(ALERTS{alertstate="firing"}[20m])'}
   - eval_time: 40m
@@ -16,6 +17,7 @@ tests:
     exp_samples:
     - {labels: '{alertname="HoldfastUnavailable"}', value: 1}
     - {labels: '{alertname="HoldfastArbiterDown"}', value: 2}
+    - {labels: '{alertname="HoldfastMemberMissing"}', value: 1}
     - {labels: '{alertname="HoldfastSealed"}', value: 1}
 - name: a burst is no alert, but a lasting overload is
   interval: 1m

@@ -89,8 +89,8 @@ from() {
 @test "without a certificate of this CA nobody gets in" {
     https_start
     enroll web1 "$port"
-    run curl -sS --cacert state/tls/authority.pem "https://localhost:$port/healthz"
-    [ "$status" != 0 ]
+    run curl -fsS --cacert state/tls/authority.pem "https://localhost:$port/healthz"
+    [[ $status != 0 && $output == *401* ]]
     mv state/tls other
     enroll stranger "$port"
     run curl -sS --cacert other/authority.pem --cert stranger.pem \
@@ -119,9 +119,12 @@ from() {
     enroll web1
     before=$(cat web1.* state/tls/*)
     run enroll web1
-    [ "$status" = 78 ]
-    [[ $output == *"web1.yaml already exists"* ]]
+    [[ $status = 0 && $output == *'it existed already'* ]]
     [ "$before" = "$(cat web1.* state/tls/*)" ]
+    cp web1.pem web2.pem
+    run enroll web2
+    [[ $status = 78 && $output == *'web2.pem exists, but is not a valid certificate'* ]]
+    cmp web1.pem web2.pem
     for name in ../web a/b '' 'a b' "$(printf 'x%.0s' {1..65})"; do
         run enroll "$name"
         [ "$status" = 64 ]

@@ -64,7 +64,7 @@ others_holds() {
 
 # Each request of request.def, well-formed: the status for the thief, and the request.
 requests() {
-    local session=$1 hold=$2
+    local session=$1 hold=$2 key="\"public_key\":\"$(printf %0130d 7)\""
     cat <<END
 200 GET classes/CLASS classes/batch
 200 GET classes classes
@@ -102,6 +102,13 @@ $map_status GET map map
 200 GET quotas quotas
 403 PUT policy policy
 403 POST revocations revocations {"identity":"cert:web1"}
+403 POST join-tokens join-tokens {"names":"*","uses":1,"ttl_ms":60000}
+403 DELETE join-tokens join-tokens?id=000000000000
+403 GET join-tokens join-tokens
+404 POST enrollments enrollments {"join_secret":"$(printf %032d 7)","name":"web9",$key}
+200 PUT enrollments enrollments {$key}
+403 PUT hosts hosts {"name":"web9",$key,"issued_ms":1,"expires_ms":2}
+403 GET hosts hosts
 204 DELETE sessions/SESSION sessions/$session
 END
 }

@@ -13,6 +13,8 @@ EXTRA_DIST += tests/bench/cluster tests/bench/cluster.py
 # Very many sessions: `./dev bench scale`.
 EXTRA_DIST += tests/bench/scale tests/bench/scale.bash tests/bench/load tests/bench/plot.py
 CLEANFILES += tests/bench/load-generator latency.svg
+# Many hosts that enroll at once: `./dev bench enroll`.
+EXTRA_DIST += tests/bench/enroll
 # The lag of the audit trail: `./dev bench audit`.
 EXTRA_DIST += tests/bench/audit
 if HAVE_ETCD

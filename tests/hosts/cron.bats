@@ -58,7 +58,7 @@ END
     on web1 "systemd-run $(recipe arbiter.8 'sleep 60')"
     within 60 on web2 'lockctl ls | grep team/jobs/nightly'
     exits 75 'on web1 since' web2 "$(recipe arbiter.8 'sleep 60')"
-    on web1 "$(recipe arbiter.8 'chmod 644')
+    on web1 "$(recipe arbiter.8 'usermod' | sed s/USER/bob/)
         runuser -u bob -- env -C / HOME=/ lockrun --key=jobs/bob -- true"
     recipe arbiter.8 'policy apply' | at_arbiter
 }

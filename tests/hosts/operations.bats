@@ -47,6 +47,11 @@ job_lives() {
 @test "J73: a host is enrolled; its certificate opens the arbiters, but not etcd" {
     guide 'Enroll a host'
     guide 'Enroll a host' 2
+    on web1 'lockctl doctor; systemctl is-enabled holdfast-renew.timer
+        before=$(cat /etc/holdfast/web1.pem); systemctl start holdfast-renew
+        test "$before" != "$(cat /etc/holdfast/web1.pem)"'
+    exits 78 'usermod -aG holdfast USER' web1 'runuser -u bob -- lockrun --key=jobs/bob -- true'
+    on web1 'usermod -aG holdfast bob; runuser -u bob -- env -C / HOME=/ lockrun --key=jobs/bob -- true'
     becomes_healthy
     cat "$D/doctor"
     [ "$(grep -c '^ok  *\(arbiter\|space\|snapshot\|trail\) ' "$D/doctor")" = 12 ]
@@ -152,8 +157,10 @@ has_cron_run() { runs_of job | grep .; }
     on web1 'lockctl history jobs/long | grep cert:web1'
 }
 
-@test "a revoked host is refused" {
+@test "a revoked host is refused, until it is enrolled by hand" {
     guide 'Revoke a host'
     within 60 on web1 '! lockctl --store=https://s3:7420 ls'
     exits 77 revoked web1 'lockctl --store=https://s3:7420 ls'
+    guide 'Enroll a host by hand'
+    on web1 'lockctl host renew; lockctl ls'
 }

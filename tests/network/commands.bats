@@ -45,6 +45,11 @@ lockctl class show|default|0|cert:web1
 lockctl policy apply|--dry-run|77|only root on the arbiter's machine
 lockctl config||0|locks.test
 lockctl login||78|oidc
+lockctl join-token create||77|only root on the arbiter's machine
+lockctl join-token ls||77|only root on the arbiter's machine
+lockctl join-token revoke|000000000000|77|only root on the arbiter's machine
+lockctl host renew||0|
+lockctl host ls||0|
 lockctl epoch show||0|epoch
 lockctl epoch advance|--yes --why test|77|only root on the arbiter's machine
 lockctl cluster status||64|not an arbiter of an etcd cluster
@@ -62,9 +67,9 @@ END
 }
 
 # These talk to no arbiter, or only as root on its socket. doctor reports a dead
-# address; see arbiter/setup.bats.
+# address; see arbiter/setup.bats. For host enroll, see arbiter/join_tokens.bats.
 others() {
-    printf 'lockctl %s\n' logout doctor 'class lint' 'cluster '{snapshot,restore,drill}
+    printf 'lockctl %s\n' logout doctor 'class lint' 'host enroll' 'cluster '{snapshot,restore,drill}
     printf 'lockfence %s\n' held filter 'file '{read,write,status} 'pg '{plan,init,check,write,run} \
         's3 '{put,get,guard,status,probe}
     printf 'lockaudit %s\n' export archive verify import

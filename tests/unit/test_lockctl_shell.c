@@ -123,8 +123,9 @@ static void commands_come_first(void **state)
         "", "",
         "help exit quit ls show held queue watch top jobs history forget risk "
         "report acquire release force-release approve requests freeze thaw "
-        "freezes quota class policy config doctor login logout shell epoch "
-        "cluster ",
+        "freezes quota class policy config doctor login logout shell "
+        "join-token "
+        "host epoch cluster ",
         HF_OFFER_NOTHING, "");
     offers("", "sh", "show shell ", HF_OFFER_NOTHING, "sh");
     offers("", "comp", "", HF_OFFER_NOTHING, NULL);

@@ -296,6 +296,16 @@ static enum hf_err ask_witnesses(struct advancing *advancing,
 }
 
 /* Find out what would end, before the store is opened for writing. */
+/* Has an earlier cluster init done all that this one is asked for? */
+static bool is_initialized(const struct advancing *advancing)
+{
+    const struct hf_epoch_info *epoch = &advancing->show.out.epoch;
+
+    return advancing->name && !epoch->sealed &&
+           strcmp(epoch->name, advancing->name) == 0 &&
+           epoch->epoch > advancing->ctl->options.above.number;
+}
+
 static enum hf_err look(struct advancing *advancing, struct hf_error *error)
 {
     struct lockctl *ctl = advancing->ctl;
@@ -318,6 +328,8 @@ static enum hf_err look(struct advancing *advancing, struct hf_error *error)
                             "%s: the cluster is empty; restore it, or start it "
                             "with lockctl cluster init NAME",
                             ctl->transport->name);
+    if (is_initialized(advancing))
+        return HF_ERR_OK;
     if (advancing->name && (epoch->epoch || !epoch->sealed))
         return hf_error_set(
             error, HF_ERR_NOT_HELD,
@@ -342,6 +354,16 @@ static int look_and_advance(struct advancing *advancing)
 
     if (look(advancing, &error))
         return lockctl_fail(&error);
+    if (is_initialized(advancing)) {
+        if (ctl->options.is_json)
+            print_json(advancing, "unchanged", &advancing->show.out.epoch);
+        else
+            (void)hf_buf_printf(
+                &ctl->out,
+                "cluster %s is ready already, with epoch %" PRIu32 "\n",
+                advancing->name, advancing->show.out.epoch.epoch);
+        return 0;
+    }
     if (ctl->options.is_dry_run) {
         if (ctl->options.is_json)
             print_json(advancing,

@@ -348,8 +348,8 @@ void server_install(struct server *server, size_t index)
 {
     server->index = index;
     server->machine = machine_new("arbiter%zu", index + 1);
-    server->platform =
-        (struct arbiter_platform){&platform_ops, &server->machine->sys, 0};
+    server->platform = (struct arbiter_platform){
+        &platform_ops, &server->machine->sys, 0, NULL};
     server->disk.machine = server->machine;
     server->disk.write_time = 5 * MS;
     server->disk.random = world_random("disk", index);

@@ -1,0 +1,52 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/daemon/own_ca.h"
+
+#include "arbiter/config/paths.h"
+#include "arbiter/daemon/daemon.h"
+#include "arbiter/net/tls_ca.h"
+
+static const struct arbiter_options *
+options_of(const struct arbiter_platform *platform)
+{
+    return ((const struct daemon *)platform)->options;
+}
+
+static enum hf_err print_join_token(struct arbiter_platform *platform,
+                                    const uint8_t secret[HF_JOIN_SECRET_SIZE],
+                                    char to[HF_JOIN_LINE_SIZE],
+                                    struct hf_error *error)
+{
+    struct hf_buf addresses = HF_BUF_INIT(HF_JOIN_LINE_SIZE);
+    struct hf_join_line line;
+    char folder[PATH_MAX];
+    enum hf_err err = HF_ERR_OK;
+
+    memcpy(line.secret, secret, sizeof(line.secret));
+    if (arbiter_tls_folder(options_of(platform), folder, error) ||
+        hf_tls_ca_fingerprint(folder, line.ca_fingerprint, error) ||
+        arbiter_all_addresses(options_of(platform), &addresses, error))
+        err = error->code;
+    line.addresses = addresses.data;
+    if (!err && (addresses.failed || !hf_join_line_print(&line, to)))
+        err = hf_error_set(error, HF_ERR_CONFIG,
+                           "the setting \"arbiters\" is too long for a join "
+                           "token");
+    hf_buf_clear(&addresses);
+    return err;
+}
+
+static enum hf_err sign(struct arbiter_platform *platform,
+                        struct hf_enrollment_out *out, struct hf_error *error)
+{
+    char folder[PATH_MAX];
+
+    if (arbiter_tls_folder(options_of(platform), folder, error))
+        return error->code;
+    return hf_tls_ca_certify(folder, out, error);
+}
+
+const struct arbiter_ca_ops daemon_ca_ops = {
+    .hash = hf_tls_sha256,
+    .print_join_token = print_join_token,
+    .sign = sign,
+};

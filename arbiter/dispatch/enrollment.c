@@ -1,0 +1,283 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "arbiter/dispatch/enrollment.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/param.h>
+
+#include "arbiter/config/config.h"
+#include "arbiter/identity/identity.h"
+#include "base/hex.h"
+
+/* Hosts renew daily, so one may be switched off for nearly as long. */
+#define CERTIFICATE_LASTS_MS (INT64_C(90) * 86400000)
+/* For arbiters whose clocks are behind. It helps no thief: a certificate that
+ * begins earlier is hit by more revocations, not by fewer. */
+#define BACKDATE_MS INT64_C(300000)
+
+bool enrollment_concerns(const struct hf_request *request)
+{
+    return request->kind >= HF_REQUEST_JOIN_TOKEN_CREATE &&
+           request->kind <= HF_REQUEST_HOST_LIST;
+}
+
+/* Certificates count in whole seconds. */
+static int64_t now_ms(const struct dispatcher *dispatcher)
+{
+    return dispatcher->context->wall.ns / 1000000000 * 1000;
+}
+
+/* When the certificates of this name were last revoked, or 0. */
+static int64_t revoked_ms(const struct dispatcher *dispatcher, const char *name)
+{
+    const struct hf_revocation *revocation;
+    char identity[HF_IDENTITY_SIZE];
+
+    snprintf(identity, sizeof(identity), "cert:%s", name);
+    revocation = policy_document_revocation(policy_current(dispatcher->policy),
+                                            identity);
+    return revocation ? revocation->at_ms : 0;
+}
+
+/* ---- names that no join token gets --------------------------------------- */
+
+/* Is `name` a part of this list of addresses, URLs or identities? */
+static bool is_mentioned(const char *list, const char *name)
+{
+    while (list && *list) {
+        size_t size = strcspn(list, ",:/");
+
+        if (size == strlen(name) && strncasecmp(list, name, size) == 0)
+            return true;
+        list += size + (list[size] != '\0');
+    }
+    return false;
+}
+
+/* If etcd trusts the same CA, it takes the name in a certificate for a user. */
+static bool is_name_of_server(const struct arbiter_options *options,
+                              const char *name)
+{
+    const char *const lists[] = {options->address,   options->arbiters,
+                                 options->store,     options->proxies,
+                                 options->etcd_user, "root,localhost"};
+
+    for (size_t i = 0; i < sizeof(lists) / sizeof(lists[0]); i++) {
+        /* The parts of a path are no servers. */
+        if (lists[i] && strncmp(lists[i], "sqlite:", strlen("sqlite:")) != 0 &&
+            is_mentioned(lists[i], name))
+            return true;
+    }
+    for (size_t i = 0; i < HF_CLUSTERS_MAX; i++) {
+        if (is_mentioned(options->stores[i], name))
+            return true;
+    }
+    return false;
+}
+
+static bool has_special_rights(const struct policy_document *policy,
+                               const char *name)
+{
+    char identity[HF_IDENTITY_SIZE];
+
+    snprintf(identity, sizeof(identity), "cert:%s", name);
+    for (size_t i = 0; i < policy->member_count; i++) {
+        if (strcasecmp(policy->members[i].identity, identity) == 0)
+            return true;
+    }
+    for (size_t i = 0; i < policy->class_count; i++) {
+        if (hf_class_names(policy->classes[i].operators, identity))
+            return true;
+    }
+    return false;
+}
+
+/* ---- the input ----------------------------------------------------------- */
+
+/* Set the hash and the id of the token from its secret. */
+static enum hf_err identify_token(const struct dispatcher *dispatcher,
+                                  struct hf_enrollment_in *in,
+                                  struct hf_error *error)
+{
+    const struct arbiter_ca_ops *ca = dispatcher->context->platform->ca;
+
+    if (!ca)
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "join tokens need an arbiter that listens on https "
+                            "with its own CA; see arbiter(8)");
+    if (!ca->hash(in->secret, sizeof(in->secret), in->token.hash))
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    hf_hex(in->token.hash, HF_JOIN_ID_SIZE / 2, in->token.id);
+    return HF_ERR_OK;
+}
+
+static bool is_name_pattern(const char *names)
+{
+    char example[HF_HOST_NAME_SIZE];
+    size_t size = strlen(names);
+
+    memcpy(example, names, sizeof(example));
+    if (size && example[size - 1] == '*')
+        example[size - 1] = 'x';
+    return hf_is_lower_host_name(example);
+}
+
+static enum hf_err prepare_token(const struct dispatcher *dispatcher,
+                                 struct hf_enrollment_in *in,
+                                 struct hf_error *error)
+{
+    if (!is_name_pattern(in->token.names))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "\"%s\" is not a host name in lower case, or the "
+                            "start of such names followed by *",
+                            in->token.names);
+    if (in->token.uses < 1 || in->token.uses > HF_JOIN_USES_MAX ||
+        in->ttl_ms < 1000 || in->ttl_ms > HF_JOIN_TTL_MAX_MS)
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "a join token has 1 to %d uses, and lasts from 1 s "
+                            "to 365 days",
+                            HF_JOIN_USES_MAX);
+    if (context_random(dispatcher->context, in->secret, sizeof(in->secret),
+                       error))
+        return error->code;
+    return identify_token(dispatcher, in, error);
+}
+
+static enum hf_err prepare_enrollment(const struct dispatcher *dispatcher,
+                                      struct hf_enrollment_in *in,
+                                      struct hf_error *error)
+{
+    const char *name = in->host.name;
+
+    if (!hf_is_lower_host_name(name))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "\"%s\" cannot be the name of a host: use 1 to 64 "
+                            "small letters, digits, dots and dashes",
+                            name);
+    if (identify_token(dispatcher, in, error))
+        return error->code;
+    in->is_name_reserved =
+        revoked_ms(dispatcher, name) ||
+        is_name_of_server(dispatcher->context->options, name) ||
+        has_special_rights(policy_current(dispatcher->policy), name);
+    memcpy(in->host.token, in->token.id, sizeof(in->host.token));
+    in->host.issued_ms = now_ms(dispatcher) - BACKDATE_MS;
+    in->host.expires_ms = now_ms(dispatcher) + CERTIFICATE_LASTS_MS;
+    return HF_ERR_OK;
+}
+
+/* Has our own CA signed the certificate of this client? Behind a proxy that is
+ * not known. */
+static bool is_renewable(const struct dispatcher *dispatcher,
+                         const struct pending_request *pending)
+{
+    const struct hf_peer *peer = pending->exchange->peer;
+    char identity[HF_IDENTITY_SIZE];
+
+    return dispatcher->context->platform->ca && peer->name && !peer->spiffe &&
+           hf_is_host_name(peer->name) && identity_of_peer(peer, identity) &&
+           strcmp(identity, pending->caller.identity) == 0;
+}
+
+/* The new certificate begins when the old one did, so that every revocation
+ * that hits the old one hits it too, even one that has not arrived here yet. */
+static enum hf_err prepare_renewal(const struct dispatcher *dispatcher,
+                                   const struct hf_peer *peer,
+                                   struct hf_enrollment_in *in,
+                                   struct hf_error *error)
+{
+    int64_t expires_ms = (int64_t)peer->expires * 1000;
+
+    /* A connection can outlast its certificate. */
+    if (expires_ms <= now_ms(dispatcher))
+        return hf_error_set(error, HF_ERR_DENIED,
+                            "the certificate has expired; enroll the host "
+                            "again");
+    snprintf(in->host.name, sizeof(in->host.name), "%s", peer->name);
+    in->host.issued_ms = (int64_t)peer->issued * 1000;
+    in->host.expires_ms =
+        MAX(expires_ms, now_ms(dispatcher) + CERTIFICATE_LASTS_MS);
+    in->revoked_ms = revoked_ms(dispatcher, peer->name);
+    return HF_ERR_OK;
+}
+
+static enum hf_err prepare(const struct dispatcher *dispatcher,
+                           struct pending_request *pending,
+                           struct hf_error *error)
+{
+    struct hf_request *request = pending->box.request;
+    struct hf_enrollment_in *in = &request->in.enrollment;
+
+    /* Without the policy, no name is known to be reserved or revoked. */
+    if (policy_need(dispatcher->policy, error))
+        return error->code;
+    if (request->kind == HF_REQUEST_JOIN_TOKEN_CREATE)
+        return prepare_token(dispatcher, in, error);
+    if (request->kind == HF_REQUEST_HOST_ENROLL)
+        return prepare_enrollment(dispatcher, in, error);
+    if (request->kind == HF_REQUEST_HOST_RENEW)
+        return prepare_renewal(dispatcher, pending->exchange->peer, in, error);
+    if (request->kind == HF_REQUEST_HOST_RECORD &&
+        (!hf_is_host_name(in->host.name) || in->host.issued_ms <= 0 ||
+         in->host.expires_ms <= in->host.issued_ms))
+        return hf_error_set(error, HF_ERR_USAGE,
+                            "this is not the name and the lifetime of a "
+                            "certificate");
+    return HF_ERR_OK;
+}
+
+void enrollment_begin(struct dispatcher *dispatcher,
+                      struct pending_request *pending)
+{
+    struct shard *shards = dispatcher->shards->at;
+    struct hf_error error;
+
+    if (pending->box.request->kind == HF_REQUEST_HOST_RENEW &&
+        !is_renewable(dispatcher, pending)) {
+        pending_reply(dispatcher, pending, 0);
+        pending_free(dispatcher, pending);
+    } else if (prepare(dispatcher, pending, &error)) {
+        pending_refuse(dispatcher, pending, 0, &error);
+        pending_free(dispatcher, pending);
+    } else {
+        /* The records are in the cluster that has the policy. */
+        pending->shard = &shards[policy_home(dispatcher->policy) - shards];
+        pending_submit(dispatcher, pending);
+    }
+}
+
+/* ---- the answer ---------------------------------------------------------- */
+
+static void mark_revoked(const struct dispatcher *dispatcher,
+                         struct hf_enrollment_out *out)
+{
+    for (size_t i = 0; i < out->host_count; i++) {
+        struct hf_host *host = &out->hosts[i];
+
+        if (host->issued_ms <= revoked_ms(dispatcher, host->name))
+            host->state = HF_ENROLLMENT_REVOKED;
+    }
+}
+
+void enrollment_finish(const struct dispatcher *dispatcher,
+                       struct hf_request *request)
+{
+    struct arbiter_platform *platform = dispatcher->context->platform;
+    struct hf_enrollment_out *out = &request->out.enrollment;
+    enum hf_err err = HF_ERR_OK;
+
+    if (request->answer != HF_ANSWER_DONE)
+        return;
+    if (request->kind == HF_REQUEST_HOST_LIST)
+        mark_revoked(dispatcher, out);
+    else if (request->kind == HF_REQUEST_JOIN_TOKEN_CREATE)
+        err = platform->ca->print_join_token(platform,
+                                             request->in.enrollment.secret,
+                                             out->line, &request->error);
+    else if (request->kind == HF_REQUEST_HOST_ENROLL ||
+             request->kind == HF_REQUEST_HOST_RENEW)
+        err = platform->ca->sign(platform, out, &request->error);
+    if (err)
+        request->answer = HF_ANSWER_FAILED;
+}

@@ -1,0 +1,133 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl host enroll and host renew: the credentials of this host. */
+#include <ctype.h>
+#include <grp.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/utc.h"
+#include "client/enroll.h"
+#include "cmd/lockctl/lockctl.h"
+
+/* (gid_t)-1 if /etc/group has no such group. */
+static gid_t find_group(const char *name)
+{
+    FILE *file = fopen("/etc/group", "re");
+    const struct group *group;
+    gid_t gid = (gid_t)-1;
+
+    while (file && gid == (gid_t)-1 && (group = fgetgrent(file))) {
+        if (strcmp(group->gr_name, name) == 0)
+            gid = group->gr_gid;
+    }
+    if (file)
+        (void)fclose(file);
+    return gid;
+}
+
+static enum hf_err choose_name(const struct lockctl *ctl,
+                               char name[HF_HOST_NAME_SIZE],
+                               struct hf_error *error)
+{
+    if (ctl->options.name) {
+        snprintf(name, HF_HOST_NAME_SIZE, "%s", ctl->options.name);
+    } else if (gethostname(name, HF_HOST_NAME_SIZE) == 0) {
+        for (char *at = name; *at; at++)
+            *at = (char)tolower((unsigned char)*at);
+    }
+    if (hf_is_lower_host_name(name))
+        return HF_ERR_OK;
+    return hf_error_set(error, HF_ERR_USAGE,
+                        "\"%s\" cannot be the name of a host: give --name with "
+                        "1 to 64 small letters, digits, dots and dashes",
+                        name);
+}
+
+static void print_json(struct lockctl *ctl, const struct hf_enrolled *result)
+{
+    struct hf_json json;
+
+    hf_json_begin_line(&json, &ctl->out);
+    hf_json_bool(&json, "changed", result->has_changed);
+    hf_json_text(&json, "credentials", result->path);
+    if (result->has_changed)
+        hf_json_i64(&json, "expires_ms", result->expires_ms);
+    hf_json_end_line(&json);
+}
+
+static void print_enrolled(struct lockctl *ctl, const char *name,
+                           const char *group, const struct hf_enrolled *result)
+{
+    if (!result->has_changed) {
+        (void)hf_buf_printf(&ctl->out, "%s is enrolled already\n", name);
+        return;
+    }
+    (void)hf_buf_printf(&ctl->out,
+                        "%s is enrolled until %.10s; its credentials are in "
+                        "%s\n",
+                        name, hf_utc_print_ms(result->expires_ms, 0).text,
+                        result->path);
+    if (group)
+        (void)hf_buf_printf(&ctl->out,
+                            "Jobs of other users need them too: usermod -aG %s "
+                            "USER\n",
+                            group);
+    else
+        (void)hf_buf_add_str(&ctl->out,
+                             "Jobs of other users need them too: give the file "
+                             "to their group, with mode 640\n");
+}
+
+int lockctl_host_enroll(struct lockctl *ctl)
+{
+    const char *group =
+        ctl->options.group ? ctl->options.group : HF_CREDENTIALS_GROUP;
+    const char *text = ctl->opts.operands[0];
+    char line[HF_JOIN_LINE_SIZE + 1];
+    char name[HF_HOST_NAME_SIZE] = "";
+    gid_t gid = find_group(group);
+    struct hf_join_line token;
+    struct hf_enrolled result;
+    struct hf_error error;
+
+    if (strcmp(text, "-") == 0)
+        text = lockctl_ask(ctl, isatty(STDIN_FILENO) ? "Join token: " : "",
+                           line, sizeof(line));
+    if (!hf_join_line_parse(text, &token))
+        return lockctl_failf(HF_ERR_USAGE,
+                             "this is not a whole join token; lockctl "
+                             "join-token create prints one");
+    if (ctl->options.group && gid == (gid_t)-1)
+        return lockctl_failf(HF_ERR_USAGE, "/etc/group has no group \"%.64s\"",
+                             group);
+    /* Only root may give a file to any group. */
+    if (!ctl->options.group && geteuid() != 0)
+        gid = (gid_t)-1;
+    if (choose_name(ctl, name, &error) ||
+        hf_enroll(&ctl->sys, &token, name, gid, &result, &error))
+        return lockctl_fail(&error);
+    if (ctl->options.is_json)
+        print_json(ctl, &result);
+    else
+        print_enrolled(ctl, name, gid == (gid_t)-1 ? NULL : group, &result);
+    return 0;
+}
+
+int lockctl_host_renew(struct lockctl *ctl)
+{
+    struct hf_enrolled result;
+    struct hf_error error;
+
+    if (hf_renew_credentials(&ctl->sys, &result, &error))
+        return lockctl_fail(&error);
+    if (ctl->options.is_json)
+        print_json(ctl, &result);
+    else if (result.has_changed)
+        (void)hf_buf_printf(&ctl->out, "%s is valid until %.10s\n", result.path,
+                            hf_utc_print_ms(result.expires_ms, 0).text);
+    else
+        (void)hf_buf_add_str(&ctl->out, "this host has no credentials that its "
+                                        "arbiter renews\n");
+    return 0;
+}

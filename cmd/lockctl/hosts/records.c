@@ -1,0 +1,195 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* lockctl join-token create, ls and revoke, and host ls. */
+#include <stdio.h>
+#include <string.h>
+
+#include "base/utc.h"
+#include "cli/table.h"
+#include "cmd/lockctl/lockctl.h"
+
+#define TTL_DEFAULT_MS INT64_C(86400000)
+
+int lockctl_join_token_create(struct lockctl *ctl)
+{
+    struct hf_request *request =
+        lockctl_request(ctl, HF_REQUEST_JOIN_TOKEN_CREATE);
+    struct hf_enrollment_in *in = &request->in.enrollment;
+    const struct lockctl_options *options = &ctl->options;
+    struct hf_error error;
+    struct hf_json json;
+
+    snprintf(in->token.names, sizeof(in->token.names), "%s",
+             options->name ? options->name : "*");
+    in->token.uses =
+        options->count.is_given ? (uint32_t)options->count.number : 1;
+    in->ttl_ms = options->max_age.is_given
+                     ? hf_span_to_ms_up(options->max_age.span)
+                     : TTL_DEFAULT_MS;
+    if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, request, &error))
+        return lockctl_fail(&error);
+    if (!options->is_json) {
+        (void)hf_buf_printf(&ctl->out, "%s\n", request->out.enrollment.line);
+        return 0;
+    }
+    lockctl_begin_json(ctl, &json);
+    hf_json_text(&json, "join_token", request->out.enrollment.line);
+    hf_json_end_line(&json);
+    return 0;
+}
+
+int lockctl_join_token_revoke(struct lockctl *ctl)
+{
+    struct hf_request *request =
+        lockctl_request(ctl, HF_REQUEST_JOIN_TOKEN_REVOKE);
+    const char *id = ctl->opts.operands[0];
+    struct hf_error error;
+    struct hf_json json;
+
+    if (strlen(id) != HF_JOIN_ID_SIZE - 1 || id[strspn(id, "0123456789abcdef")])
+        return lockctl_failf(HF_ERR_USAGE,
+                             "the ID of a join token has 12 hexadecimal "
+                             "digits; see lockctl join-token ls");
+    memcpy(request->in.enrollment.token.id, id, HF_JOIN_ID_SIZE);
+    if (lockctl_open(ctl, true, &error) || lockctl_call(ctl, request, &error))
+        return lockctl_fail(&error);
+    if (!ctl->options.is_json) {
+        (void)hf_buf_printf(&ctl->out, "the join token %s is revoked\n", id);
+        return 0;
+    }
+    lockctl_begin_json(ctl, &json);
+    hf_json_text(&json, "revoked", id);
+    hf_json_end_line(&json);
+    return 0;
+}
+
+/* ---- the lists ----------------------------------------------------------- */
+
+/* Fill the command's request with all pages of a list of hosts or tokens. */
+static enum hf_err read_all_pages(struct lockctl *ctl,
+                                  enum hf_request_kind kind,
+                                  struct hf_error *error)
+{
+    struct hf_request *all = lockctl_request(ctl, kind);
+    struct hf_request page = {.kind = kind};
+    const struct hf_enrollment_out *out = &page.out.enrollment;
+    enum hf_err err = lockctl_open(ctl, true, error);
+
+    for (bool more = !err; more; hf_request_clear(&page)) {
+        err = lockctl_call(ctl, &page, error);
+        if (!err && !hf_request_merge(all, &page))
+            err = hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+        more = !err && out->more && (out->host_count || out->token_count);
+        if (more)
+            snprintf(page.in.enrollment.after, HF_HOST_NAME_SIZE, "%s",
+                     out->host_count ? out->hosts[out->host_count - 1].name
+                                     : out->tokens[out->token_count - 1].id);
+    }
+    return err;
+}
+
+static void print_tokens_json(struct lockctl *ctl,
+                              const struct hf_enrollment_out *out)
+{
+    struct hf_json json;
+
+    lockctl_begin_json(ctl, &json);
+    hf_json_array(&json, "tokens");
+    for (size_t i = 0; i < out->token_count; i++) {
+        const struct hf_join_token *token = &out->tokens[i];
+
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "id", token->id);
+        hf_json_text(&json, "state", hf_enrollment_state_names[token->state]);
+        hf_json_text(&json, "names", token->names);
+        hf_json_u64(&json, "used", token->used);
+        hf_json_u64(&json, "uses", token->uses);
+        hf_json_i64(&json, "expires_ms", token->expires_ms);
+        hf_json_object_end(&json);
+    }
+    hf_json_array_end(&json);
+    hf_json_end_line(&json);
+}
+
+int lockctl_join_token_ls(struct lockctl *ctl)
+{
+    static const struct table_column columns[] = {
+        {.title = "ID"},      {.title = "STATE"},
+        {.title = "NAMES"},   {.title = "USED", .is_right = true},
+        {.title = "EXPIRES"}, {.title = NULL},
+    };
+    const struct hf_enrollment_out *out = &ctl->request.out.enrollment;
+    struct hf_error error;
+    struct table table;
+
+    if (read_all_pages(ctl, HF_REQUEST_JOIN_TOKEN_LIST, &error))
+        return lockctl_fail(&error);
+    if (ctl->options.is_json) {
+        print_tokens_json(ctl, out);
+        return 0;
+    }
+    table_init(&table, columns);
+    for (size_t i = 0; i < out->token_count; i++) {
+        const struct hf_join_token *token = &out->tokens[i];
+
+        table_add(&table, token->id);
+        table_add(&table, hf_enrollment_state_names[token->state]);
+        table_add(&table, token->names);
+        table_addf(&table, "%u/%u", token->used, token->uses);
+        table_add(&table, hf_utc_print_ms(token->expires_ms, 0).text);
+    }
+    table_finish(&table, terminal_width(), &ctl->out);
+    return 0;
+}
+
+static void print_hosts_json(struct lockctl *ctl,
+                             const struct hf_enrollment_out *out)
+{
+    struct hf_json json;
+
+    lockctl_begin_json(ctl, &json);
+    hf_json_array(&json, "hosts");
+    for (size_t i = 0; i < out->host_count; i++) {
+        const struct hf_host *host = &out->hosts[i];
+
+        hf_json_object(&json, NULL);
+        hf_json_text(&json, "name", host->name);
+        hf_json_text(&json, "state", hf_enrollment_state_names[host->state]);
+        hf_json_i64(&json, "issued_ms", host->issued_ms);
+        hf_json_i64(&json, "expires_ms", host->expires_ms);
+        hf_json_text(&json, "join_token", host->token);
+        hf_json_object_end(&json);
+    }
+    hf_json_array_end(&json);
+    hf_json_end_line(&json);
+}
+
+int lockctl_host_ls(struct lockctl *ctl)
+{
+    static const struct table_column columns[] = {
+        {.title = "HOST", .folds = true}, {.title = "STATE"},
+        {.title = "SINCE", .drop = 1},    {.title = "EXPIRES"},
+        {.title = "JOIN-TOKEN"},          {.title = NULL},
+    };
+    const struct hf_enrollment_out *out = &ctl->request.out.enrollment;
+    struct hf_error error;
+    struct table table;
+
+    if (read_all_pages(ctl, HF_REQUEST_HOST_LIST, &error))
+        return lockctl_fail(&error);
+    if (ctl->options.is_json) {
+        print_hosts_json(ctl, out);
+        return 0;
+    }
+    table_init(&table, columns);
+    for (size_t i = 0; i < out->host_count; i++) {
+        const struct hf_host *host = &out->hosts[i];
+
+        table_add(&table, host->name);
+        table_add(&table, hf_enrollment_state_names[host->state]);
+        table_add(&table, hf_utc_print_ms(host->issued_ms, 0).text);
+        table_add(&table, hf_utc_print_ms(host->expires_ms, 0).text);
+        table_add(&table, host->token[0] ? host->token : "-");
+    }
+    table_finish(&table, terminal_width(), &ctl->out);
+    return 0;
+}

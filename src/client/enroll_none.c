@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* client/enroll.h, for programs without libcurl. */
+#include "client/enroll.h"
+
+enum hf_err hf_enroll(struct hf_sys *sys, const struct hf_join_line *token,
+                      const char *name, gid_t group, struct hf_enrolled *result,
+                      struct hf_error *error)
+{
+    (void)token;
+    (void)name;
+    (void)group;
+    return hf_renew_credentials(sys, result, error);
+}
+
+enum hf_err hf_renew_credentials(struct hf_sys *sys, struct hf_enrolled *result,
+                                 struct hf_error *error)
+{
+    (void)sys;
+    (void)result;
+    return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                        "this needs https, but Holdfast was configured "
+                        "--without-curl");
+}

@@ -1,0 +1,292 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Hosts enroll themselves with a join token and renew their certificates; and what an
+# attacker gets from that.
+load arbiter
+load hosts
+load join
+
+setup() {
+    arbiter_setup
+    cd "$D"
+    mkdir state
+    port=$(free_port)
+    printf '%s\n' "store: sqlite:$D/state/lock.db" "classes: $D/classes" \
+        "listen: [unix:$socket, https:127.0.0.1:$port]" "address: localhost:$port" >arbiter.yaml
+    export HOLDFAST_STORE=unix:$socket HOLDFAST_RULES=$D/rules
+}
+teardown() {
+    touch "$D/end"
+    arbiter_teardown
+}
+
+serve() { arbiter_run --config=arbiter.yaml "$@"; }
+token() { lockctl join-token create "$@"; }
+by_hand() { arbiter enroll "$1" --config=arbiter.yaml; }
+revoke() { arbiter revoke "$1" --config=arbiter.yaml; }
+token_id() { lockctl join-token ls --json | member id; }
+stranger() { curl -sk -o body -w '%{http_code}' "https://localhost:$port$1" "${@:2}"; }
+
+# resign HOST SECONDS: its certificate again, for that long from now.
+resign() {
+    local pem=$D/$1/$1.pem
+    touch index; printf '%s\n' '[ca]' 'default_ca=c' '[c]' 'database=index' 'new_certs_dir=.' \
+        'rand_serial=yes' 'unique_subject=no' 'default_md=sha256' 'policy=p' '[p]' \
+        'commonName=supplied' >ca.cnf
+    openssl req -new -key "$pem" -subj "/CN=$1" -out request.pem
+    openssl ca -batch -notext -config ca.cnf -cert state/tls/authority.pem -in request.pem \
+        -keyfile state/tls/authority.pem -out short.pem \
+        -startdate "$(date -ud "$(dates "$1" | sed -n s/notBefore=//p)" +%y%m%d%H%M%SZ)" \
+        -enddate "$(date -ud "$2 seconds" +%y%m%d%H%M%SZ)"
+    sed '1,/END CERT/d' "$pem" >>short.pem
+    mv short.pem "$pem"
+}
+
+job_start() {
+    at "$1" lockrun --ttl=6s --json --key=t/long -- \
+        sh -c 'touch up; until [ -e end ]; do sleep 0.1; done' 2>events 3>&- &
+    job=$!
+    within 30 test -e up
+}
+job_ends_well() {
+    touch end
+    wait "$job"
+    lacks events lost
+}
+
+@test "one command enrolls a host, and a second run changes nothing" {
+    serve
+    line=$(token --names='web*')
+    mkdir web1
+    echo 'log: none' >web1/holdfast.yaml
+    exits 0 'web1 is enrolled until 20' joins web1 - <<<"$line"
+    grep -x 'log: none' web1/holdfast.yaml
+    [ "$(ls web1 | xargs)" = 'holdfast.yaml web1.pem' ]
+    at web1 lockrun --key=t/k -- lockctl ls | grep cert:web1
+    openssl verify -purpose sslclient -CAfile state/tls/authority.pem web1/web1.pem
+    run openssl verify -purpose sslserver -CAfile state/tls/authority.pem web1/web1.pem
+    [ "$status" != 0 ]
+    before=$(cat web1/*)
+    exits 0 '"changed":false' joins web1 "$line" --json
+    [ "$before" = "$(cat web1/*)" ]
+    exits 78 'is enrolled as web1' joins web1 "$line" --name=web2
+    lockctl host ls | grep -E "^web1 +valid .* $(token_id)$"
+    lockctl join-token ls | grep -E 'used-up +web\* +1/1'
+}
+
+@test "making, using and revoking a token are on record, and its secret is nowhere" {
+    serve --verbose
+    line=$(token --uses=2)
+    joins web1 "$line"
+    id=$(token_id)
+    lockctl join-token revoke "$id"
+    lockctl join-token revoke "$id"
+    exits 64 'there is no join token' lockctl join-token revoke 000000000000
+    within 30 eval 'ask GET /v1/trail >trail; grep -q "$id: revoked" trail'
+    grep "join token $id: made for" trail
+    grep "host web1: enrolled with the join token $id" trail
+    secret=$(cut -d. -f2 <<<"$line")
+    run grep -rl "$secret" state log trail web1
+    [ "$status" = 1 ]
+}
+
+@test "a token that is guessed, expired, used up, revoked or for other names enrolls nobody" {
+    serve
+    line=$(token --names='web*' --uses=2)
+    exits 77 'does not know this join token' joins web1 "hf1.$(printf %032d 7).${line#hf1.*.}"
+    exits 77 'is for web*, not for db1' joins db1 "$line"
+    joins web1 "$line"
+    lockctl join-token revoke "$(token_id)"
+    exits 77 'is revoked' joins web2 "$line"
+    line=$(token)
+    joins web2 "$line"
+    exits 77 'is used-up' joins web3 "$line"
+    line=$(token --ttl=1s)
+    within 30 eval 'lockctl join-token ls | grep -q expired'
+    exits 77 'is expired' joins web3 "$line"
+    [ ! -e web3/holdfast.yaml ]
+    exits 64 'not a whole join token' joins web3 "${line%@*}"
+    exits 64 'in lower case' token --names='w*b'
+    exits 77 'only root' at web1 lockctl join-token create
+}
+
+@test "no token gets the name of a host, a person, an operator, a reader, a proxy or a server" {
+    printf '%s\n' 'persons: {alice: [cert:Laptop]}' 'readers: [cert:prometheus]' \
+        'proxies: [cert:envoy]' "arbiters: [localhost:$port, s2:7420]" >>arbiter.yaml
+    echo 'operators: [cert:ops-*]' >classes/ops.yaml
+    serve
+    line=$(token --uses=100)
+    joins web1 "$line"
+    by_hand WEB2
+    revoke web3
+    for name in web1 web2 web3 laptop ops-7 prometheus envoy s2 localhost root; do
+        exits 77 "the name $name is taken, revoked or reserved" joins thief "$line" --name=$name
+        # Without the secret, nobody learns which names are special.
+        exits 77 'does not know' joins thief "hf1.$(printf %032d 7).${line#hf1.*.}" --name=$name
+    done
+    for name in Web4 'a b' web4,DNS:s2 ''; do
+        [ "$(stranger /v1/enrollments -d "{\"join_secret\":\"$(cut -d. -f2 <<<"$line")\",
+            \"name\":\"$name\",\"public_key\":\"$(printf %0130d 4)\"}")" = 400 ]
+    done
+    lockctl join-token ls | grep ' 1/100'
+}
+
+@test "a host whose answer was lost asks again with the same key, unless it is revoked" {
+    serve
+    line=$(token)
+    joins web1 "$line"
+    begin=$(dates web1 | head -n1)
+    forget() { openssl pkey -in web1/web1.pem -out web1/web1.pem.key; rm web1/{*.yaml,*.pem}; }
+    forget
+    joins web1 "$line"
+    [ "$begin" = "$(dates web1 | head -n1)" ]
+    revoke web1
+    forget
+    exits 77 revoked joins web1 "$line"
+}
+
+@test "a false server never gets the secret, even if it shows the real CA" {
+    serve
+    line=$(token)
+    openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
+        -addext subjectAltName=DNS:localhost -keyout false.key -out false.pem 2>/dev/null
+    mkfifo silence
+    openssl x509 -in state/tls/authority.pem -out ca.pem
+    false_server() {
+        false_port=$(free_port)
+        openssl s_server -accept "127.0.0.1:$false_port" "$@" <>silence >>heard 2>&1 3>&- &
+        pids+=($!)
+        within 30 eval "(: </dev/tcp/127.0.0.1/$false_port) 2>/dev/null"
+    }
+    false_server -cert false.pem -key false.key
+    exits 77 'does not have the CA' joins web1 "$(token_at "$line" "localhost:$false_port")"
+    false_server -cert false.pem -key false.key -cert_chain ca.pem
+    exits 69 'SSL certificate problem' joins web1 "$(token_at "$line" "localhost:$false_port")"
+    lacks heard 'POST|join_secret'
+    # Nor does a CA that the system trusts vouch for an arbiter.
+    if [ "$(id -u)" = 0 ]; then
+        mkdir system
+        cp false.pem "system/$(openssl x509 -in false.pem -noout -hash).0"
+        exits 69 'SSL certificate problem' at web1 unshare --mount sh -c \
+            'mount --bind system /etc/ssl/certs; lockctl host enroll "$0" --name=web1' \
+            "$(token_at "$line" "localhost:$false_port")"
+        lacks heard 'POST|join_secret'
+    fi
+    # The real arbiter is found behind a dead address.
+    joins web1 "$(token_at "$line" "localhost:$(free_port),localhost:$port")"
+}
+
+@test "without credentials nothing else can be asked, and a flood costs no job its lock" {
+    serve
+    line=$(token --uses=2)
+    joins web1 "$line"
+    for path in / /metrics /healthz /login /v1/openapi.json /v1/locks /v1/hosts /v1/nothing; do
+        [ "$(stranger $path)" = 401 ]
+    done
+    [ "$(stranger /v1/locks/t/k -d '{}' -D headers)" = 401 ]
+    grep -i '^connection: close' headers
+    [ "$(stranger /v1/enrollments -X PUT -d '{}')" = 401 ]
+    job_start web1
+    guess="{\"join_secret\":\"$(printf %032d 7)\",\"name\":\"x\",\"public_key\":\"$(printf %0130d 4)\"}"
+    curl -sk -Z --parallel-max 100 --parallel-immediate -d "$guess" \
+        "https://localhost:$port/v1/enrollments#[1-1000000]" >flood 2>/dev/null 3>&- &
+    pids+=($!)
+    renewed() { ask GET /metrics | grep -E 'total\{request="renew",code="200"\} ([3-9]|[0-9]{2,})$'; }
+    within 60 renewed
+    at web1 lockrun --key=t/new -- true
+    grep -q 'does not know this join token' flood
+    job_ends_well
+}
+
+@test "a renewal keeps the key, the start and the mode, and a running job does not notice" {
+    serve
+    joins web1 "$(token)"
+    begin=$(dates web1 | head -n1)
+    key=$(openssl pkey -in web1/web1.pem)
+    resign web1 864000
+    chmod 604 web1/web1.pem
+    job_start web1
+    exits 1 'lockctl host renew' at web1 lockctl doctor
+    exits 0 'web1.pem is valid until' at web1 lockctl host renew
+    openssl x509 -in web1/web1.pem -noout -checkend $((89 * 86400))
+    [ "$begin" = "$(dates web1 | head -n1)" ]
+    [ "$key" = "$(openssl pkey -in web1/web1.pem)" ]
+    [ "$(stat -c %a web1/web1.pem)" = 604 ]
+    within 30 at web1 lockctl doctor
+    job_ends_well
+    echo 'log: none' >local.yaml
+    exits 0 'no credentials' on local lockctl host renew
+}
+
+@test "no renewal outruns a revocation" {
+    serve
+    joins web1 "$(token)"
+    while at web1 lockctl host renew; do touch renewed; done >/dev/null 2>&1 3>&- &
+    thief=$!
+    within 30 test -e renewed
+    revoke web1
+    wait $thief
+    exits 77 'was revoked' at web1 lockctl ls
+    lockctl host ls | grep -E '^web1 +revoked'
+    # The real host is enrolled by hand, and can renew; the thief still cannot.
+    by_hand web1
+    on web1 lockctl host renew
+    openssl x509 -in web1.pem -noout -checkend $((4 * 365 * 86400))
+    exits 77 'was revoked' at web1 lockctl host renew
+    lockctl host ls | grep -E '^web1 +valid'
+}
+
+@test "a host that was enrolled while the arbiter was away is recorded by its renewal" {
+    exits 0 'not in the list of hosts' by_hand web1
+    mkdir other; (cd other && arbiter enroll web1 --config=../arbiter.yaml)
+    serve
+    on web1 lockctl host renew
+    exits 77 taken joins thief "$(token)" --name=web1
+    exits 77 'enrolled with another key' on other/web1 lockctl host renew
+    exits 77 'not among the operators' on web1 lockctl host ls
+    echo 'operators: [cert:web1]' >classes/ops.yaml
+    lockctl policy apply
+    exits 0 web1 on web1 lockctl host ls
+}
+
+@test "a restore does not bring a used token back" {
+    serve
+    line=$(token)
+    arbiter_stop
+    cp -a state backup
+    serve
+    joins web1 "$line"
+    arbiter_stop
+    rm -r state; cp -a backup state
+    serve
+    exits 77 'is void' joins web2 "$line"
+    lockctl join-token ls | grep -E 'void .* 0/1'
+}
+
+@test "records of hosts that are long gone are removed" {
+    serve
+    record() {
+        answers 204 PUT /v1/hosts "{\"name\":\"$1\",\"public_key\":\"$(printf %0130d 4)\",
+            \"issued_ms\":1000,\"expires_ms\":$(date -d "$2" +%s)000}"
+    }
+    record gone '40 days ago'
+    record late yesterday
+    lockctl host ls >listed
+    lacks listed gone
+    grep -E '^late +expired' listed
+    joins late "$(token)"
+}
+
+@test "a user who may not read the credentials is told how to join their group" {
+    [ "$(id -u)" = 0 ] || skip 'not root'
+    serve
+    chmod 755 "$D"
+    (umask 077; joins web1 "$(token)" --group=daemon)
+    cp "$(command -v lockctl)" .
+    as() { at web1 setpriv --reuid=65534 --regid=65534 "$1" ./lockctl ls; }
+    as --groups=daemon
+    exits 78 'usermod -aG daemon USER' as --clear-groups
+    [[ $output != *--store* ]]
+    chmod 600 web1/web1.pem
+    exits 78 'with mode 640' as --groups=daemon
+}

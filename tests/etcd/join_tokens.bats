@@ -1,0 +1,53 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Join tokens with two arbiters on one etcd. arbiter/join_tokens.bats has the rest.
+load ../arbiter/arbiter
+load ../arbiter/hosts
+load ../arbiter/join
+load etcd
+load own_ca
+
+setup() {
+    etcd_setup
+    [ "$(id -u)" = 0 ] || skip 'needs namespaces'
+    cd "$D"
+    etcd_cluster one 1 --unsafe-no-fsync
+    own_ca_start 2
+}
+teardown() { etcd_teardown; }
+
+# race TOKEN [OPTION...]: twelve hosts enroll at once, half at each arbiter. Prints how
+# many have succeeded.
+race() {
+    local i
+    local -a hosts
+    rm -rf host[0-9]*
+    for i in {1..12}; do
+        joins host$i "$(token_at "$1" "localhost:${ports[1 + i % 2]}")" "${@:2}" >&2 3>&- &
+        hosts+=($!)
+    done
+    for i in "${hosts[@]}"; do wait "$i" && echo 0 || echo $?; done >statuses
+    lacks statuses '^([1-68-9]|7[^7])' >&2
+    grep -c '^0' statuses
+}
+
+@test "through two arbiters at once, no use is spent twice, and no name is given twice" {
+    [ "$(race "$(lockctl join-token create --uses=3)")" = 3 ]
+    [ "$(race "$(lockctl join-token create --uses=12)" --name=same)" = 1 ]
+    [ "$(lockctl host ls | grep -c valid)" = 4 ]
+    lockctl join-token ls | grep ' 1/12'
+}
+
+@test "an advance voids all tokens and keeps the hosts; a second cluster init changes nothing" {
+    line=$(lockctl join-token create --uses=2)
+    joins web1 "$line"
+    exits 0 'is ready already, with epoch 1000' first_epoch
+    exits 1 'not an empty cluster' first_epoch other
+    lockctl epoch advance --yes --why=test
+    for port in "${ports[@]}"; do
+        exits 77 'is void' joins web2 "$(token_at "$line" "localhost:$port")"
+    done
+    exits 77 taken joins web2 "$(lockctl join-token create)" --name=web1
+    at web1 lockctl host renew
+    at web1 lockrun -w 30 --key=t/k -- true
+}
