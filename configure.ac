@@ -162,11 +162,13 @@ AS_IF([test "$with_curl" != no], [
         [AC_MSG_ERROR([curl/curl.h is missing (on Debian: apt-get install libcurl4-openssl-dev; without the S3 fence: --without-curl)])])
     AC_CHECK_LIB([curl], [curl_easy_perform], [CURL_LIBS=-lcurl],
         [AC_MSG_ERROR([cannot link -lcurl (on Debian: apt-get install libcurl4-openssl-dev; without the S3 fence: --without-curl)])])
-    # For signatures. libcurl has loaded it anyway.
+    # For signatures and certificates. libcurl has loaded OpenSSL anyway.
     AC_CHECK_HEADER([openssl/evp.h], [],
         [AC_MSG_ERROR([openssl/evp.h is missing (on Debian: apt-get install libssl-dev; without the S3 fence: --without-curl)])])
-    AC_CHECK_LIB([crypto], [EVP_Digest], [CURL_LIBS="$CURL_LIBS -lcrypto"],
-        [AC_MSG_ERROR([cannot link -lcrypto (on Debian: apt-get install libssl-dev; without the S3 fence: --without-curl)])])])
+    AC_CHECK_LIB([ssl], [SSL_CTX_set_cert_verify_callback],
+        [CURL_LIBS="$CURL_LIBS -lssl -lcrypto"],
+        [AC_MSG_ERROR([cannot link -lssl (on Debian: apt-get install libssl-dev; without the S3 fence: --without-curl)])],
+        [-lcrypto])])
 AC_SUBST([CURL_LIBS])
 AM_CONDITIONAL([HAVE_CURL], [test "$with_curl" != no])
 

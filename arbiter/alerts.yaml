@@ -82,7 +82,13 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: The certificate of {{ $labels.instance }} expires within 14 days.
-      description: Replace it, and reload the arbiter.
+      description: Replace it. If it is from the arbiter's own CA, restart the arbiter.
+  - alert: HoldfastCertificateNotRotated
+    expr: holdfast_short_lived_certificate_expires_seconds < time()
+    labels: {severity: warning}
+    annotations:
+      summary: The certificate of {{ $labels.instance }} has expired.
+      description: Check what writes its files, such as the SPIRE agent.
   - alert: HoldfastHostCertificatesExpire
     expr: max without (instance) (holdfast_client_certificates_expiring) > 0
     labels: {severity: warning}

@@ -3,6 +3,10 @@
 #
 # Change the addresses, the name arbiter.example.org and the files in /etc/envoy/holdfast.
 # Each arbiter needs the name in envoy.pem in its setting "proxies"; see arbiter(8).
+#
+# envoy-certificate.yaml and envoy-ca.yaml name the files. Envoy reads them again whenever a
+# file is renamed into their directory. To take them from SPIRE, apply envoy-spire.patch.
+node: {id: holdfast, cluster: holdfast}
 static_resources:
   listeners:
     - name: holdfast
@@ -15,11 +19,12 @@ static_resources:
               "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.DownstreamTlsContext
               require_client_certificate: true
               common_tls_context:
-                tls_certificates:
-                  - certificate_chain: {filename: /etc/envoy/holdfast/envoy.pem}
-                    private_key: {filename: /etc/envoy/holdfast/key.pem}
-                validation_context:
-                  trusted_ca: {filename: /etc/envoy/holdfast/ca.pem}
+                tls_certificate_sds_secret_configs: &certificate
+                  - name: default
+                    sds_config: {path_config_source: {path: /etc/envoy/holdfast/envoy-certificate.yaml}}
+                validation_context_sds_secret_config: &ca
+                  name: ROOTCA
+                  sds_config: {path_config_source: {path: /etc/envoy/holdfast/envoy-ca.yaml}}
           filters:
             - name: envoy.filters.network.http_connection_manager
               typed_config:
@@ -110,10 +115,9 @@ static_resources:
         typed_config:
           "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext
           common_tls_context:
-            tls_certificates:
-              - certificate_chain: {filename: /etc/envoy/holdfast/envoy.pem}
-                private_key: {filename: /etc/envoy/holdfast/key.pem}
-            validation_context:
-              trusted_ca: {filename: /etc/envoy/holdfast/ca.pem}
-              match_typed_subject_alt_names:
-                - {san_type: DNS, matcher: {exact: arbiter.example.org}}
+            tls_certificate_sds_secret_configs: *certificate
+            combined_validation_context:
+              validation_context_sds_secret_config: *ca
+              default_validation_context:
+                match_typed_subject_alt_names:
+                  - {san_type: DNS, matcher: {exact: arbiter.example.org}}

@@ -4,6 +4,9 @@ exampledir = $(docdir)/examples
 nobase_dist_doc_DATA = \
 	examples/README.md \
 	examples/cluster.crontab \
+	examples/envoy-ca.yaml \
+	examples/envoy-certificate.yaml \
+	examples/envoy-spire.patch \
 	examples/envoy.yaml \
 	examples/fenced.crontab \
 	examples/holdfast-arbiter.service \

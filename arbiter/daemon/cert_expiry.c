@@ -20,6 +20,11 @@ static void warn(const char *whose, int64_t expires, int64_t now,
                 advice);
 }
 
+static bool is_expiring(int64_t issued, int64_t expires, int64_t now)
+{
+    return expires < now + SOON && !hf_is_short_lived(issued, expires);
+}
+
 bool arbiter_expiry_is_due(const struct arbiter_expiry *expiry,
                            struct hf_wall wall)
 {
@@ -36,10 +41,10 @@ void arbiter_expiry_check(struct arbiter_expiry *expiry,
     if (etcd_expires && etcd_expires < now + SOON)
         warn("this arbiter for etcd", etcd_expires, now,
              "replace it and send SIGHUP");
-    if (tls && hf_tls_expires(tls) < now + SOON)
+    if (tls && is_expiring(hf_tls_issued(tls), hf_tls_expires(tls), now))
         warn("this arbiter", hf_tls_expires(tls), now,
-             "replace it and send SIGHUP; if it is from the arbiter's own CA, "
-             "restart the arbiter");
+             "replace it; if it is from the arbiter's own CA, restart the "
+             "arbiter");
     for (size_t i = expiry->count; i-- > 0;)
         if (expiry->clients[i].expires + FORGET < now)
             expiry->clients[i] = expiry->clients[--expiry->count];
@@ -57,7 +62,7 @@ void arbiter_expiry_see(struct arbiter_expiry *expiry,
     while (i < expiry->count &&
            strcmp(expiry->clients[i].identity, seen.identity) != 0)
         i++;
-    if (seen.expires >= now + SOON) {
+    if (!is_expiring(peer->issued, peer->expires, now)) {
         if (i < expiry->count)
             expiry->clients[i] = expiry->clients[--expiry->count];
         return;

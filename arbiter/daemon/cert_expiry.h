@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Warns once a day of each certificate that expires within 30 days. */
+/* Warns once a day of each certificate that expires within 30 days, unless it
+ * is short-lived (hf_is_short_lived). */
 #ifndef ARBITER_DAEMON_CERT_EXPIRY_H
 #define ARBITER_DAEMON_CERT_EXPIRY_H
 

@@ -211,7 +211,13 @@ static void print_metrics(struct arbiter_platform *platform, struct hf_buf *to)
                 daemon->reload_failures);
     if (!daemon->tls)
         return;
-    metrics_one(to, "certificate_expires_seconds", "gauge",
+    /* Two metrics, since an alert for one would always fire for the other. */
+    metrics_one(to,
+                hf_is_short_lived(hf_tls_issued(daemon->tls),
+                                  hf_tls_expires(daemon->tls))
+                    ? "short_lived_certificate_expires_seconds"
+                    : "certificate_expires_seconds",
+                "gauge",
                 "When the certificate of the arbiter expires, since 1970.",
                 (uint64_t)hf_tls_expires(daemon->tls));
     metrics_one(

@@ -22,7 +22,12 @@ struct daemon {
     size_t store_count;
 
     struct hf_server *server;
-    struct hf_tls *tls; /* NULL: nothing listens with TLS */
+    struct hf_tls *tls;            /* NULL: nothing listens with TLS */
+    struct hf_time tls_checked_at; /* whether its files have changed */
+    /* Why the files could not be read, and when to log that. Code OK: they
+     * could, or it has been logged. */
+    struct hf_error tls_trouble;
+    struct hf_time tls_trouble_due;
     struct arbiter_oidc oidc;
     struct arbiter_expiry expiry;
     int worker_event; /* an eventfd, with which workers wake the loop */

@@ -27,6 +27,10 @@
 enum { FILES_RESERVE = 64 };
 /* Clients have this time to read their last answers. */
 #define DRAIN_LIMIT hf_span_ms(5000)
+/* How often the certificates are checked for a change, and how long their files
+ * may disagree, because one is replaced after the other. */
+#define TLS_CHECK_EVERY hf_span_ms(1000)
+#define TLS_SETTLE_LIMIT hf_span_ms(5000)
 
 /* ---- start --------------------------------------------------------------- */
 
@@ -182,6 +186,7 @@ static void reload(struct daemon *daemon, const struct arbiter_notify *notify)
     else
         report_reload(daemon, "classes",
                       arbiter_node_reload_policy(daemon->node, &error), &error);
+    daemon->tls_trouble.code = HF_ERR_OK;
     if (daemon->tls)
         report_reload(daemon, "certificates",
                       hf_tls_reload(daemon->tls, &error), &error);
@@ -220,6 +225,31 @@ static void obey(struct daemon *daemon, int signals,
 
 /* ---- the loop ------------------------------------------------------------ */
 
+/* Certificates may be replaced at any time. That is routine, so only a lasting
+ * failure is logged. Returns when to call this again. */
+static struct hf_time follow_certificates(struct daemon *daemon,
+                                          struct hf_time now)
+{
+    struct hf_time due = hf_time_add(daemon->tls_checked_at, TLS_CHECK_EVERY);
+    struct hf_error *trouble = &daemon->tls_trouble;
+
+    if (!daemon->tls)
+        return HF_TIME_NEVER;
+    if (!hf_time_reached(due, now))
+        return due;
+    daemon->tls_checked_at = now;
+    if (hf_tls_has_changed(daemon->tls)) {
+        if (!trouble->code)
+            daemon->tls_trouble_due = hf_time_add(now, TLS_SETTLE_LIMIT);
+        trouble->code = hf_tls_reload(daemon->tls, trouble);
+    }
+    if (trouble->code && hf_time_reached(daemon->tls_trouble_due, now)) {
+        report_reload(daemon, "certificates", trouble->code, trouble);
+        trouble->code = HF_ERR_OK;
+    }
+    return hf_time_add(now, TLS_CHECK_EVERY);
+}
+
 static void check_certificates(struct daemon *daemon)
 {
     struct hf_wall wall = daemon->platform.sys->wall(daemon->platform.sys);
@@ -249,6 +279,7 @@ static struct hf_time turn(struct daemon *daemon)
     for (size_t i = 0; i < daemon->store_count; i++)
         arbiter_store_notice(daemon->is_on_etcd, daemon->stores[i].label,
                              daemon->stores[i].store);
+    wake_at = hf_time_min(wake_at, follow_certificates(daemon, now));
     wake_at = hf_time_min(wake_at, arbiter_oidc_tick(&daemon->oidc, now));
     return hf_time_min(wake_at, hf_server_wake_at(daemon->server));
 }

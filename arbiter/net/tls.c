@@ -5,12 +5,14 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
 #include "arbiter/net/tls_name.h"
+#include "base/fnv.h"
 
 /*
  * A client that comes back within this time need not prove again who it is,
@@ -24,6 +26,7 @@ struct hf_tls {
     char *key;
     char *client_ca; /* or NULL */
     bool is_required;
+    uint64_t version; /* of the files, when they were last read */
 };
 
 struct hf_tls_conn {
@@ -108,12 +111,37 @@ static enum hf_err load_client_ca(const struct hf_tls *tls, SSL_CTX *context,
     return HF_ERR_OK;
 }
 
+/* A number that changes with any of the files. */
+static uint64_t version_of_files(const struct hf_tls *tls)
+{
+    const char *const paths[] = {tls->chain, tls->key, tls->client_ca};
+    uint64_t version = HF_FNV_START;
+
+    for (size_t i = 0; i < sizeof(paths) / sizeof(paths[0]); i++) {
+        struct stat about;
+
+        if (!paths[i] || stat(paths[i], &about) != 0)
+            continue;
+        version = hf_fnv(version, &about.st_ino, sizeof(about.st_ino));
+        version = hf_fnv(version, &about.st_size, sizeof(about.st_size));
+        version = hf_fnv(version, &about.st_ctim, sizeof(about.st_ctim));
+    }
+    return version;
+}
+
+bool hf_tls_has_changed(const struct hf_tls *tls)
+{
+    return version_of_files(tls) != tls->version;
+}
+
 enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error)
 {
     static const unsigned char session_id[] = "holdfast";
     SSL_CTX *context = SSL_CTX_new(TLS_server_method());
     enum hf_err err;
 
+    /* Before they are read, so that a change meanwhile is noticed. */
+    tls->version = version_of_files(tls);
     if (!context ||
         SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) != 1 ||
         SSL_CTX_set_session_id_context(context, session_id,
@@ -173,6 +201,13 @@ enum hf_err hf_tls_new(const struct hf_tls_files *files, struct hf_tls **to,
     }
     *to = tls;
     return HF_ERR_OK;
+}
+
+int64_t hf_tls_issued(const struct hf_tls *tls)
+{
+    const X509 *own = SSL_CTX_get0_certificate(tls->context);
+
+    return own ? hf_tls_start_of(own) : 0;
 }
 
 int64_t hf_tls_expires(const struct hf_tls *tls)

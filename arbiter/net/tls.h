@@ -36,7 +36,12 @@ enum hf_err hf_tls_new(const struct hf_tls_files *files, struct hf_tls **tls,
  * ones are left alone. After an error (as above) nothing has changed.
  */
 enum hf_err hf_tls_reload(struct hf_tls *tls, struct hf_error *error);
-/* Seconds since 1970 at which the server's own certificate expires. */
+/* Has a file been rewritten, replaced or swapped by a link since the last try
+ * to read it? This takes a stat(2) for each. */
+bool hf_tls_has_changed(const struct hf_tls *tls);
+/* Seconds since 1970 at which the server's own certificate becomes valid, and
+ * at which it expires. */
+int64_t hf_tls_issued(const struct hf_tls *tls);
 int64_t hf_tls_expires(const struct hf_tls *tls);
 /* Connections may outlive it. */
 void hf_tls_free(struct hf_tls *tls);

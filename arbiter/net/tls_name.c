@@ -141,26 +141,32 @@ static enum hf_err read_issuer(const X509 *certificate, char **to)
     return err;
 }
 
-time_t hf_tls_expiry_of(const X509 *certificate)
+static time_t seconds_of(const ASN1_TIME *date)
 {
     struct tm tm;
 
-    return ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &tm) == 1
-               ? timegm(&tm)
-               : 0;
+    return ASN1_TIME_to_tm(date, &tm) == 1 ? timegm(&tm) : 0;
+}
+
+time_t hf_tls_start_of(const X509 *certificate)
+{
+    return seconds_of(X509_get0_notBefore(certificate));
+}
+
+time_t hf_tls_expiry_of(const X509 *certificate)
+{
+    return seconds_of(X509_get0_notAfter(certificate));
 }
 
 enum hf_err hf_tls_names_read(X509 *certificate, struct hf_tls_names *names)
 {
     enum hf_err err;
-    struct tm begin;
 
     /* The handshake has checked this, unless it resumed an older session. */
     if (X509_cmp_current_time(X509_get0_notAfter(certificate)) <= 0 ||
         X509_check_ca(certificate) != 0)
         return HF_ERR_DENIED;
-    if (ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &begin) == 1)
-        names->issued = timegm(&begin);
+    names->issued = hf_tls_start_of(certificate);
     names->expires = hf_tls_expiry_of(certificate);
     err = read_alternatives(certificate, names);
     if (!err && !names->name)

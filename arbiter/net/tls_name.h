@@ -19,6 +19,7 @@ struct hf_tls_names {
 };
 
 /* Seconds since 1970; 0 if the date cannot be read. */
+time_t hf_tls_start_of(const struct x509_st *certificate);
 time_t hf_tls_expiry_of(const struct x509_st *certificate);
 /*
  * Errors: NOMEM, DENIED (it has expired, belongs to a CA, or has a SPIFFE name

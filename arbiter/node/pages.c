@@ -82,7 +82,10 @@ static int print_page(const struct arbiter_node *node,
     if (page == HTML)
         print_html(nonce, to);
     else if (page == METRICS)
-        (void)metrics_print(node, peer->expires, to);
+        (void)metrics_print(
+            node,
+            hf_is_short_lived(peer->issued, peer->expires) ? 0 : peer->expires,
+            to);
     else if (page == OPENAPI)
         (void)hf_wire_add_openapi(PACKAGE_VERSION, to);
     else

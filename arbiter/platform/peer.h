@@ -6,6 +6,7 @@
 #ifndef ARBITER_PLATFORM_PEER_H
 #define ARBITER_PLATFORM_PEER_H
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 enum hf_peer_kind {
@@ -32,5 +33,12 @@ struct hf_peer {
     /* A hash of the user or the host, below HF_SOURCES. */
     unsigned int source;
 };
+
+/* A certificate for a week or less is from a CA that replaces it by itself, as
+ * SPIRE does. That it expires soon is no reason for a warning. */
+static inline bool hf_is_short_lived(time_t issued, time_t expires)
+{
+    return expires - issued <= 7 * 86400;
+}
 
 #endif

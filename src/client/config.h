@@ -29,6 +29,9 @@ struct hf_config {
     /* Instead of those three: the path of one PEM file with the certificate,
      * the CAs and the key, in this order. See hf_config_read_credentials. */
     char *credentials;
+    /* The SPIFFE IDs that an arbiter may have, with commas in between. They are
+     * checked instead of the host name in `store`. */
+    char *arbiter_id;
     char *proxy; /* a URL: the forward proxy that leads to the arbiters */
     /* Defaults for the options of lockrun with these names. */
     char *on_failure;

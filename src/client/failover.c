@@ -27,6 +27,7 @@ void hf_failover_clear(struct hf_failover *failover)
         failover->causes[i].code = HF_ERR_OK;
     failover->answer = NULL;
     failover->is_unsettled = failover->is_timed_out = false;
+    failover->has_reauthenticated = false;
 }
 
 void hf_failover_begin(struct hf_failover *failover, struct hf_time now)
@@ -111,8 +112,19 @@ static bool take_call(struct hf_failover *failover, size_t slot,
 {
     struct hf_http_call *call = &failover->calls[slot];
     struct hf_error *cause = &failover->causes[call->address];
-    enum outcome outcome = judge(failover->http, call);
+    enum outcome outcome;
 
+    /* The connection may be older than our certificate. A request that gets 401
+     * was not carried out, so it can be sent again in any case. */
+    if (call->status == 401 && !failover->http->is_local &&
+        !failover->has_reauthenticated) {
+        failover->has_reauthenticated = true;
+        failover->http->reconnects[call->address] = true;
+        send_attempt(failover, slot, now);
+        if (call->conn)
+            return false;
+    }
+    outcome = judge(failover->http, call);
     /* A name or a load balancer may lead to another arbiter next time. One
      * that is overloaded is spared the handshakes. */
     if (call->status)

@@ -32,6 +32,7 @@ struct hf_failover {
     bool is_timed_out; /* the timeout of `plan` has passed */
 
     bool is_probing;
+    bool has_reauthenticated; /* once for each request; see take_call */
     struct hf_retry retry;
     struct hf_http_call calls[HF_RETRY_SLOTS];
     struct hf_error causes[HF_ADDRESSES_MAX]; /* the last of each address */

@@ -63,7 +63,8 @@ struct hf_http_client {
     int fd; /* of epoll(7) */
     struct hf_time wake_at;
     const char *addresses[HF_ADDRESSES_MAX];
-    /* Set by the caller: the next call there needs a new connection. */
+    /* Set by the caller: the next call there needs a new connection, and the
+     * credentials as they are now. */
     bool reconnects[HF_ADDRESSES_MAX];
     struct hf_endpoints endpoints;
     bool is_local; /* no connection is ever lost in silence */

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* HTTP over TLS, with libcurl. https.h says which programs link this file. */
+#include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
@@ -8,11 +9,16 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "base/file.h"
+#include "base/words.h"
 #include "client/https.h"
+#include "client/https_trust.h"
 #include "client/login.h"
 #include "http/curl.h"
 
-enum { READ_MS = 1000 };
+#define PEM_BEGIN "-----BEGIN"
+
+enum { READ_MS = 1000, PEM_MAX = 65536 };
 
 /* What is known about one address. While its name cannot be looked up, the IP
  * address that answered last is used, so that a job outlives its name servers.
@@ -31,6 +37,7 @@ struct https_client {
     struct host hosts[HF_ADDRESSES_MAX];
     struct hf_config config;
     struct hf_time read_at; /* when to read that again */
+    char *arbiter_id;       /* as it was at first: connections point to it */
 };
 
 /* One request of libcurl. */
@@ -40,6 +47,7 @@ struct transfer {
     CURL *easy;
     struct curl_slist *headers;
     struct curl_slist *connect_to; /* NULL: by name */
+    char *arbiter_id; /* borrowed; NULL: the host name is checked */
     bool has_proxy;
     char why[CURL_ERROR_SIZE];
 };
@@ -79,11 +87,12 @@ static int before_connect(void *context, curl_socket_t fd, curlsocktype type)
 
 static CURLcode before_handshake(CURL *easy, void *tls, void *context)
 {
-    struct hf_http_call *call = context;
+    struct transfer *transfer = context;
 
     (void)easy;
-    (void)tls;
-    call->stage = "the TLS handshake";
+    transfer->call->stage = "the TLS handshake";
+    if (transfer->arbiter_id)
+        hf_require_spiffe_id(tls, transfer->arbiter_id);
     return CURLE_OK;
 }
 
@@ -142,7 +151,7 @@ static void set_pem(CURL *easy, CURLoption as_file, CURLoption as_text,
 
     if (!value)
         return;
-    if (strncmp(value, "-----BEGIN", 10) != 0) {
+    if (!hf_begins_with(value, PEM_BEGIN)) {
         curl_easy_setopt(easy, as_file, value);
         return;
     }
@@ -151,23 +160,64 @@ static void set_pem(CURL *easy, CURLoption as_file, CURLoption as_text,
     curl_easy_setopt(easy, as_text, &blob);
 }
 
+/*
+ * If a setting is a path, replace it with the PEM text in that file. libcurl
+ * keeps a connection while its settings are the same, so with a path it would
+ * go on showing a certificate that has long been replaced. False: the file has
+ * no PEM text at the moment.
+ */
+static bool load_pem(char **setting)
+{
+    struct hf_buf text = HF_BUF_INIT(PEM_MAX);
+    const char *begin = NULL;
+    char *pem;
+    int errnum;
+
+    if (!*setting || hf_begins_with(*setting, PEM_BEGIN))
+        return true;
+    errnum = hf_file_read(AT_FDCWD, *setting, &text);
+    if (!errnum && text.size && strstr(text.data, "-----END"))
+        begin = strstr(text.data, PEM_BEGIN);
+    pem = begin ? strdup(begin) : NULL;
+    hf_buf_clear(&text);
+    if (pem) {
+        free(*setting);
+        *setting = pem;
+    }
+    /* A bundle as large as that of the system stays a path. */
+    return pem || errnum == EFBIG;
+}
+
+/* The certificate and its key are two files, which change one after the other.
+ */
+static bool has_usable_pair(const struct hf_config *fresh,
+                            const struct hf_config *used)
+{
+    if (!fresh->certificate || !fresh->key)
+        return false;
+    return (used->certificate && used->key &&
+            strcmp(fresh->certificate, used->certificate) == 0 &&
+            strcmp(fresh->key, used->key) == 0) ||
+           hf_is_key_of(fresh->certificate, fresh->key);
+}
+
 /* A job may outlive the certificate that it began with. A file that is being
  * replaced, is broken, or names another store changes nothing. */
-static void read_certificates(struct https_client *client)
+static void read_credentials(struct https_client *client)
 {
     struct hf_config config;
     struct hf_error error;
     struct hf_sys sys;
 
-    if (!hf_time_reached(client->read_at, client->now))
-        return;
     client->read_at = hf_time_add(client->now, hf_span_ms(READ_MS));
     hf_sys_init_real(&sys);
-    if (hf_config_read(&sys, hf_config_file(), &config, &error))
+    if (!client->config.store ||
+        hf_config_read(&sys, hf_config_file(), &config, &error))
         return;
-    if (!hf_config_read_credentials(hf_config_file(), &config, &error) &&
-        config.certificate && config.key && config.store &&
-        client->config.store && !strcmp(config.store, client->config.store)) {
+    if (config.store && strcmp(config.store, client->config.store) == 0 &&
+        !hf_config_read_credentials(hf_config_file(), &config, &error) &&
+        load_pem(&config.ca) && load_pem(&config.certificate) &&
+        load_pem(&config.key) && has_usable_pair(&config, &client->config)) {
         hf_config_clear(&client->config);
         client->config = config;
     } else {
@@ -218,8 +268,11 @@ static void follow_stages(struct transfer *transfer)
     curl_easy_setopt(easy, CURLOPT_RESOLVER_START_DATA, transfer);
     curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, before_connect);
     curl_easy_setopt(easy, CURLOPT_SOCKOPTDATA, transfer);
-    curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, before_handshake);
-    curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, transfer->call);
+    /* The host name may go unchecked only if before_handshake is called. */
+    if (!curl_easy_setopt(easy, CURLOPT_SSL_CTX_FUNCTION, before_handshake) &&
+        !curl_easy_setopt(easy, CURLOPT_SSL_CTX_DATA, transfer) &&
+        transfer->arbiter_id)
+        curl_easy_setopt(easy, CURLOPT_SSL_VERIFYHOST, 0L);
     curl_easy_setopt(easy, CURLOPT_PREREQFUNCTION, before_request);
     curl_easy_setopt(easy, CURLOPT_PREREQDATA, transfer->call);
 }
@@ -267,6 +320,7 @@ static struct transfer *transfer_new(struct https_client *client,
     call->conn = transfer;
     transfer->call = call;
     transfer->host = &client->hosts[call->address];
+    transfer->arbiter_id = client->arbiter_id;
     transfer->easy = curl_easy_init();
     if (set_up(client, transfer))
         return transfer;
@@ -295,7 +349,9 @@ static void https_submit(struct hf_http_client *self, struct hf_http_call *call,
     struct transfer *transfer;
 
     client->now = now;
-    read_certificates(client);
+    if (self->reconnects[call->address] ||
+        hf_time_reached(client->read_at, now))
+        read_credentials(client);
     (void)hf_error_set(&call->error, HF_ERR_NOMEM, "out of memory");
     transfer = transfer_new(client, call);
     if (!transfer)
@@ -370,6 +426,9 @@ static void take_failure(struct transfer *transfer, CURLcode result)
             why);
         return;
     }
+    if (transfer->arbiter_id && strstr(why, "application verification"))
+        why =
+            "the server does not have the SPIFFE ID in the setting arbiter_id";
     if (result == CURLE_SSL_CERTPROBLEM || result == CURLE_SSL_CACERT_BADFILE)
         call->stage = "reading the TLS certificates";
     (void)hf_error_set(&call->error, HF_ERR_UNAVAILABLE, "%s failed: %s",
@@ -431,6 +490,7 @@ static void https_close(struct hf_http_client *self)
     if (client->client.fd >= 0)
         close(client->client.fd);
     hf_config_clear(&client->config);
+    free(client->arbiter_id);
     free(client->store);
     free(client->addresses);
     free(client);
@@ -473,6 +533,19 @@ static enum hf_err split(struct https_client *client, const char *store,
     return HF_ERR_OK;
 }
 
+static enum hf_err take_arbiter_id(struct https_client *client, const char *id,
+                                   struct hf_error *error)
+{
+    if (!hf_can_check_spiffe_id())
+        return hf_error_set(error, HF_ERR_CONFIG,
+                            "the setting arbiter_id needs a libcurl that uses "
+                            "the same OpenSSL as Holdfast");
+    client->arbiter_id = strdup(id);
+    return client->arbiter_id
+               ? HF_ERR_OK
+               : hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+}
+
 enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
                                 struct hf_http_client **made,
                                 struct hf_error *error)
@@ -491,6 +564,8 @@ enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
         client->multi = curl_multi_init();
     if (!err && !client->multi)
         err = hf_error_set(error, HF_ERR_UNAVAILABLE, "cannot start libcurl");
+    if (!err && config->arbiter_id)
+        err = take_arbiter_id(client, config->arbiter_id, error);
     if (err) {
         https_close(&client->client);
         return err;

@@ -12,8 +12,8 @@
 
 /*
  * `store` is a list of "https://HOST:PORT" with commas. Takes over the texts of
- * `config` if it succeeds. Errors: USAGE, NOMEM, UNAVAILABLE (the other program
- * is not installed).
+ * `config` if it succeeds. Errors: USAGE, CONFIG, NOMEM, UNAVAILABLE (the other
+ * program is not installed).
  */
 enum hf_err hf_https_client_new(const char *store, struct hf_config *config,
                                 struct hf_http_client **made,

@@ -1,8 +1,16 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "client/https_trust.h"
 
+#include <stdio.h>
+#include <string.h>
+
+#include <curl/curl.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/ssl.h>
+#include <openssl/x509v3.h>
+
+#include "base/words.h"
 
 bool hf_is_key_of(const char *certificate_pem, const char *key_pem)
 {
@@ -24,4 +32,57 @@ bool hf_is_key_of(const char *certificate_pem, const char *key_pem)
     BIO_free(key_bio);
     ERR_clear_error();
     return is_pair;
+}
+
+bool hf_can_check_spiffe_id(void)
+{
+    const char *library = curl_version_info(CURLVERSION_NOW)->ssl_version;
+    char ours[32];
+
+    snprintf(ours, sizeof(ours), "OpenSSL/%d.", OPENSSL_VERSION_MAJOR);
+    return library && hf_begins_with(library, ours);
+}
+
+/* By the X509-SVID specification, a workload has exactly one URI and is no CA.
+ */
+static bool has_spiffe_id(X509 *certificate, const char *ids)
+{
+    GENERAL_NAMES *names =
+        X509_get_ext_d2i(certificate, NID_subject_alt_name, NULL, NULL);
+    bool is_listed = false;
+    int uris = 0;
+
+    for (int i = 0; i < sk_GENERAL_NAME_num(names); i++) {
+        int kind;
+        const ASN1_STRING *value =
+            GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names, i), &kind);
+        size_t size;
+        char *uri;
+
+        if (kind != GEN_URI)
+            continue;
+        uris++;
+        size = (size_t)ASN1_STRING_length(value);
+        uri = strndup((const char *)ASN1_STRING_get0_data(value), size);
+        is_listed =
+            uri && strlen(uri) == size && hf_word_index(ids, ", ", uri) >= 0;
+        free(uri);
+    }
+    GENERAL_NAMES_free(names);
+    return is_listed && uris == 1 && X509_check_ca(certificate) == 0;
+}
+
+static int verify_server(X509_STORE_CTX *chain, void *ids)
+{
+    if (X509_verify_cert(chain) != 1)
+        return 0;
+    if (has_spiffe_id(X509_STORE_CTX_get0_cert(chain), ids))
+        return 1;
+    X509_STORE_CTX_set_error(chain, X509_V_ERR_APPLICATION_VERIFICATION);
+    return 0;
+}
+
+void hf_require_spiffe_id(void *context, char *ids)
+{
+    SSL_CTX_set_cert_verify_callback(context, verify_server, ids);
 }

@@ -9,4 +9,10 @@
 /* Does the private key belong to the first certificate? Both are PEM text. */
 bool hf_is_key_of(const char *certificate, const char *key);
 
+/* Does libcurl use the OpenSSL that the next function needs? */
+bool hf_can_check_spiffe_id(void);
+/* Let the SSL_CTX `context` accept only a server whose chain is valid and whose
+ * SPIFFE ID is among `ids`, which have commas in between and are borrowed. */
+void hf_require_spiffe_id(void *context, char *ids);
+
 #endif

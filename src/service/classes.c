@@ -7,12 +7,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include "base/yaml.h"
 #include "service/class_file.h"
 
 enum { PATH_SIZE = 4096 };
+/* O_NONBLOCK: do not hang if it is a FIFO. */
+enum { OPEN_FLAGS = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY };
 
 /* Could anybody but root and us have written it? If so, set `error`. */
 static enum hf_err distrust(const struct stat *about, const char *path,
@@ -40,9 +43,11 @@ static enum hf_err cannot_read(struct hf_error *error, int result,
                                const char *path)
 {
     if (result == -ELOOP)
-        return hf_error_set(error, HF_ERR_CONFIG,
-                            "%s is a symlink: replace it with the file itself",
-                            path);
+        return hf_error_set(
+            error, HF_ERR_CONFIG,
+            "%s is a symlink that does not lead to a file in its directory or "
+            "one below: replace it with the file itself",
+            path);
     return hf_error_set_errno(error, HF_ERR_CONFIG, -result, "cannot read %s",
                               path);
 }
@@ -70,6 +75,62 @@ static enum hf_err slurp(struct hf_sys *sys, int fd, const char *path,
     return err;
 }
 
+/* Kubernetes mounts a ConfigMap with mode 777, but read-only. */
+static bool is_read_only(const char *folder)
+{
+    struct statvfs about;
+
+    return statvfs(folder, &about) == 0 && (about.f_flag & ST_RDONLY);
+}
+
+/*
+ * Open the file that the link `path` leads to. Kubernetes keeps the files of a
+ * ConfigMap in a subdirectory, and replaces that as a whole. Any other target
+ * is refused, since others might be able to write to a directory on the way.
+ * Returns a descriptor or -errno; -ENOENT if the target has just been replaced.
+ */
+static int open_link(struct hf_sys *sys, const char *folder, const char *path)
+{
+    char top[PATH_MAX], target[PATH_MAX];
+    struct hf_error ignored;
+    struct stat about;
+    size_t size;
+    char *slash;
+
+    if (!realpath(folder, top) || !realpath(path, target))
+        return -errno;
+    size = strlen(top);
+    if (strncmp(target, top, size) != 0 || target[size] != '/')
+        return -ELOOP;
+    slash = strchr(target + size + 1, '/');
+    if (slash) {
+        int result;
+
+        *slash = '\0';
+        result = sys->lstat(sys, AT_FDCWD, target, &about);
+        if (result < 0)
+            return result;
+        if (strchr(slash + 1, '/') || distrust(&about, target, &ignored))
+            return -ELOOP;
+        *slash = '/';
+    }
+    return sys->open(sys, AT_FDCWD, target, OPEN_FLAGS, 0);
+}
+
+/* Returns a descriptor or -errno. A link that leads nowhere is not ENOENT,
+ * which would put a built-in class in its place. */
+static int open_class(struct hf_sys *sys, const char *folder, const char *path)
+{
+    int fd = sys->open(sys, AT_FDCWD, path, OPEN_FLAGS, 0);
+
+    if (fd != -ELOOP)
+        return fd;
+    fd = open_link(sys, folder, path);
+    if (fd == -ENOENT)
+        fd = open_link(sys, folder, path);
+    return fd == -ENOENT ? -ELOOP : fd;
+}
+
 /* `fd` is the open file at `path`. Check it and its directory, then read it. */
 static enum hf_err read_file(struct hf_sys *sys, const char *folder,
                              const char *path, const char *name, int fd,
@@ -93,6 +154,8 @@ static enum hf_err read_file(struct hf_sys *sys, const char *folder,
     if (!S_ISREG(about.st_mode))
         return hf_error_set(error, HF_ERR_CONFIG, "%s is not a regular file",
                             path);
+    if ((above.st_mode & (S_IWGRP | S_IWOTH)) && is_read_only(folder))
+        above.st_mode &= ~(mode_t)(S_IWGRP | S_IWOTH);
     if (!distrust(&above, folder, &reading->distrust))
         (void)distrust(&about, path, &reading->distrust);
     if (reading->distrust.code && !even_so) {
@@ -144,9 +207,7 @@ enum hf_err hf_class_read(struct hf_sys *sys, const char *folder,
     if (snprintf(path, sizeof(path), "%s/%s.yaml", folder, name) >= PATH_SIZE)
         return hf_error_set(error, HF_ERR_CONFIG,
                             "the path of the class directory is too long");
-    /* O_NONBLOCK: do not hang if it is a FIFO. */
-    fd = sys->open(sys, AT_FDCWD, path,
-                   O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
+    fd = open_class(sys, folder, path);
     if (fd == -ENOENT && hf_class_built_in(name)) {
         reading->class = *hf_class_built_in(name);
         reading->is_built_in = true;

@@ -56,6 +56,7 @@ tests:
   - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
   - {series: 'holdfast_reload_failures_total', values: 2x20 3x20}
   - {series: 'holdfast_certificate_expires_seconds', values: 1211400x40}
+  - {series: 'holdfast_short_lived_certificate_expires_seconds', values: 40+60x25 1540x15}
   - {series: 'holdfast_client_certificates_expiring', values: 0x20 1x20}
   - {series: 'holdfast_waiver_expires_seconds{class="soon"}', values: 1211400x40}
   - {series: 'holdfast_waiver_expires_seconds{class="over"}', values: _x21 2400x20}
@@ -66,6 +67,7 @@ tests:
     exp_samples:
     - {labels: '{alertname="HoldfastReloadFailed"}', value: 1}
     - {labels: '{alertname="HoldfastCertificateExpires"}', value: 1}
+    - {labels: '{alertname="HoldfastCertificateNotRotated"}', value: 1}
     - {labels: '{alertname="HoldfastHostCertificatesExpire"}', value: 1}
     - {labels: '{alertname="HoldfastWaiverExpires"}', value: 1}
     - {labels: '{alertname="HoldfastWaiverOverdue"}', value: 1}

@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # A real Envoy with examples/envoy.yaml, in front of two arbiters on one cluster.
 load ../arbiter/arbiter
+load envoy
 load etcd
 
 setup_file() { "$HF_SRC/tests/lib/certificates" "$BATS_FILE_TMPDIR"; }
@@ -43,13 +44,9 @@ forwarded() { printf 'Cert="%s"' "$(sed 's/ /%20/g; s/$/%0A/' "$tls/$1.pem" | tr
 envoy_start() {
     for port in "${ports[@]}"; do within 30 is_ready; done
     port=$(free_port)
-    sed -e "s/0.0.0.0, port_value: 7420/127.0.0.1, port_value: $port/" \
-        -e "s/192.0.2.1, port_value: 7420/127.0.0.1, port_value: ${ports[1]}/" \
-        -e "s/192.0.2.2, port_value: 7420/127.0.0.1, port_value: ${ports[2]}/" \
-        -e "s|/etc/envoy/holdfast|$tls|; s/envoy.pem/server.pem/; s/arbiter.example.org/localhost/" \
-        -e "${1-}" "$HF_SRC/examples/envoy.yaml" >"$D/envoy.yaml"
-    "$peers/bin/envoy" -c "$D/envoy.yaml" --concurrency 1 --disable-hot-restart -l error 3>&- &
-    pids+=($!)
+    envoy_run "$port" "${ports[1]}" "${ports[2]}" "s|/etc/envoy/holdfast|$tls|
+        s/envoy.pem/server.pem/; s/arbiter.example.org/localhost/
+        ${1-}"
     within 30 is_ready
     export HOLDFAST_CONFIG=$D/holdfast.yaml
     printf '%s\n' "store: https://127.0.0.1:$port" "ca: $tls/ca.pem" \

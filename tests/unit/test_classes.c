@@ -212,15 +212,17 @@ static void what_belongs_to_another_user_is_refused(void **state)
     is_refused(bed, "nightly", " belongs to user 4711");
 }
 
-static void a_link_is_refused(void **state)
+static void a_link_that_leads_elsewhere_is_refused(void **state)
 {
     struct bed *bed = *state;
     char path[4096];
 
-    put(bed, "nightly.yaml", "{}");
     path_of(bed, "other.yaml", path);
-    assert_int_equal(symlink("nightly.yaml", path), 0);
+    assert_int_equal(symlink("/etc/passwd", path), 0);
     is_refused(bed, "other", "is a symlink");
+    path_of(bed, "default.yaml", path);
+    assert_int_equal(symlink("missing.yaml", path), 0);
+    is_refused(bed, "default", "is a symlink");
 }
 
 static void only_regular_files_are_read_and_nothing_hangs(void **state)
@@ -386,7 +388,7 @@ int main(void)
         T(a_named_folder_that_is_missing_has_no_class_at_all),
         T(files_that_others_can_write_are_refused),
         T(what_belongs_to_another_user_is_refused),
-        T(a_link_is_refused),
+        T(a_link_that_leads_elsewhere_is_refused),
         T(only_regular_files_are_read_and_nothing_hangs),
         T(a_file_that_is_too_large_is_refused),
         T(every_call_that_fails_is_told),

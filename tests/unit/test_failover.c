@@ -21,7 +21,8 @@ enum fault {
     BAD_GATEWAY,
     OVERLOADED,
     LOSES_ANSWERS,
-    CUT_OFF /* from etcd; a new connection leads to another arbiter */
+    OLD_CERTIFICATE, /* of this connection; a new one has the current one */
+    CUT_OFF          /* from etcd; a new connection leads to another arbiter */
 };
 
 static struct world {
@@ -65,7 +66,8 @@ static void net_submit(struct hf_http_client *http, struct hf_http_call *call,
     struct flight *flight = world.flights;
 
     (void)at;
-    if (world.faults[call->address] == CUT_OFF &&
+    if ((world.faults[call->address] == CUT_OFF ||
+         world.faults[call->address] == OLD_CERTIFICATE) &&
         http->reconnects[call->address])
         world.faults[call->address] = WORKS;
     while (flight->call)
@@ -118,6 +120,7 @@ static void arrive(struct flight *flight)
 {
     static const struct hf_error full = {HF_ERR_OVERLOADED, "full"};
     static const struct hf_error away = {HF_ERR_UNAVAILABLE, "no quorum"};
+    static const struct hf_error unknown = {HF_ERR_DENIED, "expired"};
     struct hf_http_call *call = flight->call;
     enum fault fault = world.faults[call->address];
 
@@ -136,6 +139,10 @@ static void arrive(struct flight *flight)
         assert_int_equal(
             hf_wire_add_problem(&full, &call->status, &call->answer), 0);
         call->retry_after = hf_span_ms(3000);
+    } else if (fault == OLD_CERTIFICATE) {
+        call->status = 401;
+        assert_int_equal(
+            hf_wire_add_problem(&unknown, &call->status, &call->answer), 0);
     } else if (fault == CUT_OFF) {
         assert_int_equal(
             hf_wire_add_problem(&away, &call->status, &call->answer), 0);
@@ -441,6 +448,14 @@ static void J17_a_proxy_that_refuses_is_no_outage(void **state)
     }
 }
 
+static void a_401_is_tried_again_on_a_new_connection(void **state)
+{
+    (void)state;
+    begin(1, 60000);
+    world.faults[0] = OLD_CERTIFICATE;
+    assert_int_equal(run(60000), HF_NEWS_GRANTED);
+}
+
 static void a_job_that_can_never_start_gives_up_its_key(void **state)
 {
     (void)state;
@@ -507,6 +522,7 @@ int main(void)
         cmocka_unit_test(an_approval_is_never_sent_twice),
         cmocka_unit_test(J17_a_refusal_outweighs_a_dead_address),
         cmocka_unit_test(J17_a_proxy_that_refuses_is_no_outage),
+        cmocka_unit_test(a_401_is_tried_again_on_a_new_connection),
         cmocka_unit_test(a_job_that_can_never_start_gives_up_its_key),
         cmocka_unit_test(the_backoff_doubles_and_has_jitter),
         cmocka_unit_test(J20_a_refusal_by_another_version_names_both),

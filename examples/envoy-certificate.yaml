@@ -1,0 +1,8 @@
+# SPDX-License-Identifier: Apache-2.0
+# For envoy.yaml: Envoy's own certificate, towards clients and towards the arbiters.
+resources:
+  - "@type": type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.Secret
+    name: default
+    tls_certificate:
+      certificate_chain: {filename: /etc/envoy/holdfast/envoy.pem}
+      private_key: {filename: /etc/envoy/holdfast/key.pem}
