@@ -78,17 +78,18 @@ groups:
       summary: '{{ $labels.instance }} kept its old classes or certificates.'
       description: It would not start with the new ones. Run arbiter --check.
   - alert: HoldfastCertificateExpires
-    expr: holdfast_certificate_expires_seconds - time() < 14 * 86400
+    expr: holdfast_certificate_expires_seconds - time() < 14 * 86400 * (1 - holdfast_certificate_short_lived)
     labels: {severity: warning}
     annotations:
-      summary: The certificate of {{ $labels.instance }} expires within 14 days.
+      summary: The certificate of {{ $labels.instance }} expires within 14 days, or is short-lived and has expired.
       description: Replace it. If it is from the arbiter's own CA, restart the arbiter.
-  - alert: HoldfastCertificateNotRotated
-    expr: holdfast_short_lived_certificate_expires_seconds < time()
+  - alert: HoldfastIssuerUnreachable
+    expr: holdfast_issuer_unreachable == 1
+    for: 10m
     labels: {severity: warning}
     annotations:
-      summary: The certificate of {{ $labels.instance }} has expired.
-      description: Check what writes its files, such as the SPIRE agent.
+      summary: '{{ $labels.instance }} cannot get the keys of {{ $labels.issuer }}.'
+      description: Its logins or pods are refused within an hour. The log says why.
   - alert: HoldfastHostCertificatesExpire
     expr: max without (instance) (holdfast_client_certificates_expiring) > 0
     labels: {severity: warning}

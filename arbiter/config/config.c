@@ -6,10 +6,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "arbiter/config/issuers.h"
 #include "arbiter/config/persons.h"
 #include "base/fnv.h"
 #include "base/proc.h"
 #include "base/spelling.h"
+#include "base/words.h"
 
 enum { LIST_BYTES_MAX = 4096 };
 /* A NUL, and one byte more than is allowed, so that the parser notices a file
@@ -88,25 +90,6 @@ static const struct setting settings[] = {
 enum { SETTINGS = sizeof(settings) / sizeof(settings[0]) };
 
 /* ---- values -------------------------------------------------------------- */
-
-static enum hf_err check_oidc(const struct arbiter_oidc_options *options,
-                              const struct hf_yaml *yaml,
-                              struct hf_yaml_mark mark, struct hf_error *error)
-{
-    static const char known[] =
-        "RS256 RS384 RS512 PS256 PS384 PS512 ES256 ES384 ES512";
-
-    if (!options->client || !options->issuer ||
-        strncmp(options->issuer, "https://", strlen("https://")) != 0)
-        return hf_yaml_error(
-            yaml, mark, error,
-            "oidc needs a client, and an issuer that starts with https://");
-    if (strchr(options->algorithm, ' ') ||
-        !hf_class_names(known, options->algorithm))
-        return hf_yaml_error(yaml, mark, error, "oidc.algorithm is one of %s",
-                             known);
-    return HF_ERR_OK;
-}
 
 static enum hf_err take_list(struct arbiter_config *config,
                              const struct setting *setting,
@@ -248,8 +231,9 @@ static enum hf_err read_group(struct arbiter_config *config, const char *group,
         size_t i = 0;
         bool is_group = false;
 
-        if (!*group && (strcmp(node->name, "clusters") == 0 ||
-                        strcmp(node->name, "tiers") == 0))
+        /* These have readers of their own. */
+        if (!*group &&
+            hf_word_index("clusters tiers kubernetes", " ", node->name) >= 0)
             continue;
         for (; i < SETTINGS; i++) {
             const char *rest = within(&settings[i], group);
@@ -325,14 +309,8 @@ enum hf_err arbiter_config_read(struct arbiter_config *config,
             number->number = setting->standard_number;
         }
     }
-    if (!err && config->yaml.root) {
-        const struct hf_yaml_node *oidc =
-            hf_yaml_find(config->yaml.root, "oidc");
-
-        if (oidc)
-            err = check_oidc(&options->oidc, &config->yaml, oidc->name_mark,
-                             error);
-    }
+    if (!err && config->yaml.root)
+        err = arbiter_config_issuers(&config->yaml, options, error);
     return err;
 }
 

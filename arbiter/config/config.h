@@ -14,13 +14,22 @@
 #define ARBITER_DEFAULT_LISTEN "unix:/run/holdfast-arbiter/socket"
 #define ARBITER_DATABASE "/var/lib/holdfast-arbiter/lock.db"
 
-/* Only from the file. Without an issuer nobody can log in. */
+enum { ARBITER_KUBERNETES_MAX = 16 };
+
+/* Who signs tokens: the provider at which people log in, or a cluster of
+ * Kubernetes. Only from the file. Without `issuer` there is none. */
 struct arbiter_oidc_options {
     const char *issuer;
-    const char *client;
+    const char *client; /* the audience of the tokens */
     const char *algorithm;
+    /* Only for logins. */
     const char *claim; /* that has the name of the user */
     const char *scope;
+    /* Only for a cluster. */
+    const char *name;
+    const char *keys; /* the URL of its key set; NULL: ask the issuer */
+    const char *ca;   /* of that server; NULL: those of the system */
+    const struct hf_yaml_node *namespaces; /* a list of those that it admits */
 };
 
 /* The members are those of options.def and of the table in config.c. */
@@ -45,6 +54,8 @@ struct arbiter_options {
     const struct hf_yaml_node *persons; /* only from the file; may be NULL */
     const struct hf_yaml_node *readers; /* the same */
     struct arbiter_oidc_options oidc;
+    struct arbiter_oidc_options kubernetes[ARBITER_KUBERNETES_MAX];
+    size_t kubernetes_count;
     struct hf_opt_number connections;
     struct hf_opt_number operations;
     struct hf_opt_number identity_connections;

@@ -96,6 +96,18 @@ static enum hf_err verify_login(struct arbiter_platform *platform,
                                header, identity, names, error);
 }
 
+static enum hf_err verify_pod(struct arbiter_platform *platform,
+                              const char *header,
+                              char identity[HF_IDENTITY_SIZE],
+                              struct hf_error *error)
+{
+    struct daemon *daemon = daemon_of(platform);
+
+    return arbiter_oidc_verify_pod(daemon->kubernetes,
+                                   daemon->options->kubernetes_count,
+                                   platform->sys, header, identity, error);
+}
+
 /* ---- files, threads and the log ------------------------------------------ */
 
 static enum hf_err read_policy_files(struct arbiter_platform *platform,
@@ -195,12 +207,30 @@ static void print_stores(const struct daemon *daemon, struct hf_buf *to)
             snapshot_time(daemon->options));
 }
 
+static void print_issuers(const struct daemon *daemon, struct hf_buf *to)
+{
+    metrics_head(
+        to, "issuer_unreachable", "gauge",
+        "1 if the last try to get the keys of an issuer of tokens has failed.");
+    if (daemon->options->oidc.issuer)
+        (void)hf_buf_printf(to,
+                            "holdfast_issuer_unreachable{issuer=\"oidc\"} %d\n",
+                            daemon->oidc.has_failed);
+    for (size_t i = 0; i < daemon->options->kubernetes_count; i++)
+        (void)hf_buf_printf(
+            to,
+            "holdfast_issuer_unreachable{issuer=\"" HF_POD_PREFIX "%s\"} %d\n",
+            daemon->options->kubernetes[i].name,
+            daemon->kubernetes[i].has_failed);
+}
+
 static void print_metrics(struct arbiter_platform *platform, struct hf_buf *to)
 {
     const struct daemon *daemon = daemon_of(platform);
 
     print_connections(daemon, to);
     print_stores(daemon, to);
+    print_issuers(daemon, to);
     metrics_one(to, "log_lines_dropped_total", "counter",
                 "Lines that the reader of the log had no room for.",
                 arbiter_log_dropped());
@@ -211,15 +241,14 @@ static void print_metrics(struct arbiter_platform *platform, struct hf_buf *to)
                 daemon->reload_failures);
     if (!daemon->tls)
         return;
-    /* Two metrics, since an alert for one would always fire for the other. */
-    metrics_one(to,
-                hf_is_short_lived(hf_tls_issued(daemon->tls),
-                                  hf_tls_expires(daemon->tls))
-                    ? "short_lived_certificate_expires_seconds"
-                    : "certificate_expires_seconds",
-                "gauge",
+    metrics_one(to, "certificate_expires_seconds", "gauge",
                 "When the certificate of the arbiter expires, since 1970.",
                 (uint64_t)hf_tls_expires(daemon->tls));
+    metrics_one(
+        to, "certificate_short_lived", "gauge",
+        "1 if it is for a week or less, and so is replaced automatically.",
+        hf_is_short_lived(hf_tls_issued(daemon->tls),
+                          hf_tls_expires(daemon->tls)));
     metrics_one(
         to, "client_certificates_expiring", "gauge",
         "Clients whose certificates expire within 30 days; the log names "
@@ -235,6 +264,7 @@ const struct arbiter_platform_ops daemon_platform_ops = {
     .unix_names = unix_names,
     .read_forwarded = read_forwarded,
     .verify_login = verify_login,
+    .verify_pod = verify_pod,
     .read_policy_files = read_policy_files,
     .start_worker = start_worker,
     .log = log_line,

@@ -29,6 +29,7 @@ struct daemon {
     struct hf_error tls_trouble;
     struct hf_time tls_trouble_due;
     struct arbiter_oidc oidc;
+    struct arbiter_oidc kubernetes[ARBITER_KUBERNETES_MAX]; /* as in options */
     struct arbiter_expiry expiry;
     int worker_event; /* an eventfd, with which workers wake the loop */
     bool is_draining;

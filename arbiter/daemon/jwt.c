@@ -129,7 +129,7 @@ static const char *judge_header(const struct arbiter_oidc_options *rules,
     if (!json_is_object(header))
         return "it is not a signed JWT of up to 12 KB";
     if (!has(header, "alg", rules->algorithm))
-        return "its algorithm is not oidc.algorithm";
+        return "its algorithm is not the configured one";
     if (json_object_get(header, "crit"))
         return "it needs extensions";
     if (type && (!json_is_string(type) ||
@@ -140,22 +140,42 @@ static const char *judge_header(const struct arbiter_oidc_options *rules,
 
 /* ---- the claims ---------------------------------------------------------- */
 
-static bool is_for(const json_t *claims, const char *client)
+static bool has_audience(const json_t *claims, const char *name)
 {
     const json_t *audience = json_object_get(claims, "aud");
-    bool is_named = is_text(audience, client);
+    bool is_named = is_text(audience, name);
 
     for (size_t i = 0; i < json_array_size(audience); i++)
-        is_named = is_named || is_text(json_array_get(audience, i), client);
-    return is_named && (json_array_size(audience) > 1
-                            ? has(claims, "azp", client)
-                            : lacks_or_has(claims, "azp", client));
+        is_named = is_named || is_text(json_array_get(audience, i), name);
+    return is_named;
+}
+
+static bool is_for(const json_t *claims, const char *client)
+{
+    return has_audience(claims, client) &&
+           (json_array_size(json_object_get(claims, "aud")) > 1
+                ? has(claims, "azp", client)
+                : lacks_or_has(claims, "azp", client));
 }
 
 static bool is_ahead(const json_t *time, double now_s)
 {
     return time &&
            (!json_is_number(time) || json_number_value(time) > now_s + SKEW_S);
+}
+
+static const char *check_lifetime(const json_t *claims, double now_s)
+{
+    const json_t *expiry = json_object_get(claims, "exp");
+
+    if (!json_is_number(expiry))
+        return "it has no expiry";
+    if (json_number_value(expiry) <= now_s - SKEW_S)
+        return "it has expired";
+    if (is_ahead(json_object_get(claims, "nbf"), now_s) ||
+        is_ahead(json_object_get(claims, "iat"), now_s))
+        return "it is not valid yet, by the arbiter's clock";
+    return NULL;
 }
 
 /* A blank would make two names of one. */
@@ -171,7 +191,7 @@ static bool is_name(const char *name)
 static const char *judge_claims(const struct arbiter_oidc_options *rules,
                                 const json_t *claims, double now_s)
 {
-    const json_t *expiry = json_object_get(claims, "exp");
+    const char *untimely = check_lifetime(claims, now_s);
 
     if (!json_is_object(claims))
         return "its claims cannot be parsed";
@@ -182,13 +202,8 @@ static const char *judge_claims(const struct arbiter_oidc_options *rules,
     /* Keycloak tells its tokens apart here; a logout token has events. */
     if (!lacks_or_has(claims, "typ", "ID") || json_object_get(claims, "events"))
         return "it is not an ID token";
-    if (!json_is_number(expiry))
-        return "it has no expiry";
-    if (json_number_value(expiry) <= now_s - SKEW_S)
-        return "it has expired";
-    if (is_ahead(json_object_get(claims, "nbf"), now_s) ||
-        is_ahead(json_object_get(claims, "iat"), now_s))
-        return "it is not valid yet, by the arbiter's clock";
+    if (untimely)
+        return untimely;
     if (!is_name(json_string_value(json_object_get(claims, rules->claim))))
         return "it has no usable name in oidc.claim";
     if (strcmp(rules->claim, "email") == 0 &&
@@ -231,9 +246,9 @@ enum hf_err arbiter_jwt_check(const struct arbiter_oidc_options *rules,
             error, HF_ERR_DENIED,
             "the token of your login is refused: %s; run lockctl login", wrong);
     } else if (!key) {
-        err = hf_error_set(error, HF_ERR_UNAVAILABLE,
+        err = hf_error_set(error, HF_ERR_SUSPENDED,
                            "the arbiter does not have the key that signed your "
-                           "login; try again in 10 s, then see its log");
+                           "login; try again, then see its log");
     } else {
         snprintf(identity, HF_IDENTITY_SIZE, "oidc:%s",
                  json_string_value(json_object_get(claims, rules->claim)));
@@ -244,4 +259,99 @@ enum hf_err arbiter_jwt_check(const struct arbiter_oidc_options *rules,
     json_decref(header);
     json_decref(jws);
     return err;
+}
+
+/* ---- pods ---------------------------------------------------------------- */
+
+bool arbiter_jwt_claims_issuer(const char *token, const char *issuer)
+{
+    json_t *jws = split(token);
+    json_t *claims = decode(jws, "payload");
+    bool is_same = has(claims, "iss", issuer);
+
+    json_decref(claims);
+    json_decref(jws);
+    return is_same;
+}
+
+static bool is_admitted(const struct arbiter_oidc_options *cluster,
+                        const char *namespace, size_t size)
+{
+    for (const struct hf_yaml_node *at = cluster->namespaces->first; at;
+         at = at->next) {
+        if (at->size == size && memcmp(at->text, namespace, size) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The subject is "system:serviceaccount:NAMESPACE:ACCOUNT". */
+static const char *name_pod(const struct arbiter_oidc_options *cluster,
+                            const char *subject,
+                            char identity[HF_IDENTITY_SIZE])
+{
+    static const char prefix[] = "system:serviceaccount:";
+    const char *namespace, *account;
+    size_t size;
+
+    if (!subject || strncmp(subject, prefix, strlen(prefix)) != 0)
+        return "it is not that of a service account";
+    namespace = subject + strlen(prefix);
+    size = strcspn(namespace, ":");
+    if (!is_admitted(cluster, namespace, size))
+        return "its namespace is not in the arbiter's setting kubernetes";
+    account = namespace + size + (namespace[size] == ':');
+    if (!*account ||
+        account[strspn(account, "abcdefghijklmnopqrstuvwxyz0123456789.-")] ||
+        snprintf(identity, HF_IDENTITY_SIZE, HF_POD_PREFIX "%s/%.*s/%s",
+                 cluster->name, (int)size, namespace,
+                 account) >= HF_IDENTITY_SIZE)
+        return "the name of its service account is invalid or too long";
+    return NULL;
+}
+
+static const char *check_pod_claims(const struct arbiter_oidc_options *cluster,
+                                    const json_t *claims, double now_s,
+                                    char identity[HF_IDENTITY_SIZE])
+{
+    const char *untimely = check_lifetime(claims, now_s);
+
+    if (!has(claims, "iss", cluster->issuer))
+        return "it is from another issuer";
+    if (!has_audience(claims, cluster->client))
+        return "it is for another audience";
+    if (untimely)
+        return untimely;
+    return name_pod(cluster, json_string_value(json_object_get(claims, "sub")),
+                    identity);
+}
+
+enum hf_err arbiter_jwt_check_pod(const struct arbiter_oidc_options *cluster,
+                                  const json_t *keys, const char *token,
+                                  struct hf_wall now,
+                                  char identity[HF_IDENTITY_SIZE],
+                                  struct hf_error *error)
+{
+    json_t *jws = split(token);
+    json_t *header = decode(jws, "protected");
+    json_t *claims = decode(jws, "payload");
+    const json_t *key = find_key(keys, header);
+    const char *wrong = judge_header(cluster, header);
+
+    if (!wrong && key && !is_signed(jws, key))
+        wrong = "its signature is wrong";
+    if (!wrong)
+        wrong =
+            check_pod_claims(cluster, claims, (double)now.ns / 1e9, identity);
+    json_decref(claims);
+    json_decref(header);
+    json_decref(jws);
+    if (wrong)
+        return hf_error_set(error, HF_ERR_DENIED,
+                            "the token of this pod is refused: %s", wrong);
+    if (!key)
+        return hf_error_set(error, HF_ERR_SUSPENDED,
+                            "the arbiter does not have the key that signed the "
+                            "token of this pod; try again, then see its log");
+    return HF_ERR_OK;
 }

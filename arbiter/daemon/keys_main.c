@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * arbiter-keys ISSUER: prints the key set of an OpenID Connect provider, or
- * with exit status 1 the reason why it cannot. The arbiter runs it, so that its
+ * arbiter-keys ISSUER URL CA: prints the key set of an issuer of tokens, or
+ * with exit status 1 the reason why it cannot. Without a URL, the issuer is
+ * asked for it. URL and CA may be empty. The arbiter runs it, so that its
  * own loop never waits for a name server or for the provider.
  */
 #include <signal.h>
@@ -14,10 +15,21 @@
 
 enum { LIMIT_S = 60 };
 
+static enum hf_err fetch(const char *issuer, const char *url, const char *ca,
+                         struct hf_buf *keys, struct hf_error *error)
+{
+    struct hf_provider provider;
+
+    if (*ca && setenv("SSL_CERT_FILE", ca, 1) != 0)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    if (!*url && hf_provider_discover(issuer, &provider, error))
+        return error->code;
+    return hf_provider_fetch(*url ? url : provider.jwks_uri, NULL, keys, error);
+}
+
 int main(int argc, char **argv)
 {
-    struct hf_error error = {HF_ERR_USAGE, "usage: arbiter-keys ISSUER"};
-    struct hf_provider provider;
+    struct hf_error error = {HF_ERR_USAGE, "usage: arbiter-keys ISSUER URL CA"};
     struct hf_buf keys = HF_BUF_INIT(HF_PROVIDER_ANSWER_MAX);
     sigset_t none;
     bool has_failed;
@@ -26,9 +38,7 @@ int main(int argc, char **argv)
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
     (void)alarm(LIMIT_S);
-    has_failed = argc != 2 ||
-                 hf_provider_discover(argv[1], &provider, &error) ||
-                 hf_provider_fetch(provider.jwks_uri, NULL, &keys, &error);
+    has_failed = argc != 4 || fetch(argv[1], argv[2], argv[3], &keys, &error);
     if (has_failed)
         puts(error.text);
     else if (keys.size)

@@ -44,7 +44,7 @@ enum hf_err arbiter_tls(const struct arbiter_options *options,
         .chain = options->certificate,
         .key = options->key,
         .client_ca = options->client_ca,
-        .is_required = true,
+        .is_required = !options->kubernetes_count, /* a pod has a token */
     };
 
     if (arbiter_has_own_tls(options))

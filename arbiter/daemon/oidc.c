@@ -29,7 +29,10 @@ enum { TEXT_MAX = 512 * 1024 };
 /* Returns 0 or an errno. */
 static int spawn(struct arbiter_oidc *oidc, char *path)
 {
-    char *words[] = {path, (char *)(uintptr_t)oidc->options->issuer, NULL};
+    const struct arbiter_oidc_options *options = oidc->options;
+    const char *const words[] = {path, options->issuer,
+                                 options->keys ? options->keys : "",
+                                 options->ca ? options->ca : "", NULL};
     posix_spawn_file_actions_t actions;
     int errnum = posix_spawn_file_actions_init(&actions);
 
@@ -38,8 +41,8 @@ static int spawn(struct arbiter_oidc *oidc, char *path)
     errnum =
         posix_spawn_file_actions_adddup2(&actions, oidc->output, STDOUT_FILENO);
     if (!errnum)
-        errnum =
-            posix_spawn(&oidc->child, path, &actions, NULL, words, environ);
+        errnum = posix_spawn(&oidc->child, path, &actions, NULL,
+                             (char *const *)(uintptr_t)words, environ);
     (void)posix_spawn_file_actions_destroy(&actions);
     return errnum;
 }
@@ -58,6 +61,7 @@ static void begin_fetch(struct arbiter_oidc *oidc, struct hf_time now)
     if (!errnum)
         return;
     oidc->child = 0;
+    oidc->has_failed = true;
     if (oidc->output >= 0)
         (void)close(oidc->output);
     (void)hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, errnum,
@@ -75,7 +79,7 @@ static void end_fetch(struct arbiter_oidc *oidc, struct hf_time now)
         arbiter_jwt_keys_new(said, strlen(said), oidc->options->algorithm);
 
     if (keys) {
-        if (!oidc->keys)
+        if (!oidc->keys || oidc->has_failed)
             arbiter_log(ARBITER_NOTICE, "oidc: got the keys of %s",
                         oidc->options->issuer);
         arbiter_jwt_keys_free(oidc->keys);
@@ -86,6 +90,7 @@ static void end_fetch(struct arbiter_oidc *oidc, struct hf_time now)
         arbiter_log(ARBITER_WARNING, "oidc: got no keys: %.*s",
                     (int)strcspn(said, "\n"), said);
     }
+    oidc->has_failed = !keys;
     free(text);
     (void)close(oidc->output);
     oidc->child = 0;
@@ -114,24 +119,69 @@ void arbiter_oidc_clear(struct arbiter_oidc *oidc)
 
 /* ---- requests ------------------------------------------------------------ */
 
+/* NULL if the header has another scheme. */
+static const char *token_in(const char *header)
+{
+    static const char scheme[] = "Bearer ";
+
+    return strncasecmp(header, scheme, strlen(scheme)) == 0
+               ? header + strlen(scheme)
+               : NULL;
+}
+
+/* NULL if there are none, or they are too old. */
+static const struct json_t *usable_keys(const struct arbiter_oidc *oidc,
+                                        struct hf_sys *sys)
+{
+    return hf_time_reached(oidc->keys_until, sys->steady(sys)) ? NULL
+                                                               : oidc->keys;
+}
+
 enum hf_err arbiter_oidc_verify(struct arbiter_oidc *oidc, struct hf_sys *sys,
                                 const char *header,
                                 char identity[HF_IDENTITY_SIZE],
                                 struct hf_buf *names, struct hf_error *error)
 {
-    static const char scheme[] = "Bearer ";
-    bool is_stale = hf_time_reached(oidc->keys_until, sys->steady(sys));
+    const char *token = token_in(header);
     enum hf_err err;
 
-    if (!oidc->options->issuer ||
-        strncasecmp(header, scheme, strlen(scheme)) != 0)
+    if (!oidc->options->issuer || !token)
         return hf_error_set(
             error, HF_ERR_DENIED,
             "the arbiter takes no such login; run lockctl logout");
-    err = arbiter_jwt_check(oidc->options, is_stale ? NULL : oidc->keys,
-                            header + strlen(scheme), sys->wall(sys), identity,
-                            names, error);
-    if (err == HF_ERR_UNAVAILABLE)
-        oidc->fetch_at = oidc->not_before;
-    return err;
+    err = arbiter_jwt_check(oidc->options, usable_keys(oidc, sys), token,
+                            sys->wall(sys), identity, names, error);
+    if (err != HF_ERR_SUSPENDED)
+        return err;
+    oidc->fetch_at = oidc->not_before;
+    if (!oidc->has_failed)
+        return err;
+    return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                        "provider unreachable: the arbiter cannot get the keys "
+                        "of %s to check your login; see its log",
+                        oidc->options->issuer);
+}
+
+enum hf_err arbiter_oidc_verify_pod(struct arbiter_oidc *clusters, size_t count,
+                                    struct hf_sys *sys, const char *header,
+                                    char identity[HF_IDENTITY_SIZE],
+                                    struct hf_error *error)
+{
+    const char *token = token_in(header);
+
+    for (size_t i = 0; token && i < count; i++) {
+        struct arbiter_oidc *cluster = &clusters[i];
+        enum hf_err err;
+
+        if (!arbiter_jwt_claims_issuer(token, cluster->options->issuer))
+            continue;
+        err = arbiter_jwt_check_pod(cluster->options, usable_keys(cluster, sys),
+                                    token, sys->wall(sys), identity, error);
+        if (err == HF_ERR_SUSPENDED)
+            cluster->fetch_at = cluster->not_before;
+        return err;
+    }
+    return hf_error_set(error, HF_ERR_DENIED,
+                        "the token of this pod is refused: its issuer is not "
+                        "in the arbiter's setting kubernetes");
 }

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * People who have logged in at an OpenID Connect provider, and the keys of that
- * provider. A child process fetches them (keys_main.c); nothing here waits.
+ * The keys of one issuer of tokens: the OpenID Connect provider at which people
+ * log in, or a cluster of Kubernetes. A child process fetches the keys
+ * (keys_main.c); nothing here waits.
  */
 #ifndef ARBITER_OIDC_H
 #define ARBITER_OIDC_H
@@ -18,6 +19,7 @@ struct arbiter_oidc {
     struct hf_time keys_until;
     struct hf_time fetch_at;
     struct hf_time not_before; /* the earliest time for the next fetch */
+    bool has_failed;           /* the last fetch */
     pid_t child;               /* 0: no fetch is running */
     int output;                /* of the child */
 };
@@ -31,5 +33,10 @@ enum hf_err arbiter_oidc_verify(struct arbiter_oidc *oidc, struct hf_sys *sys,
                                 const char *header,
                                 char identity[HF_IDENTITY_SIZE],
                                 struct hf_buf *names, struct hf_error *error);
+/* See verify_pod there. `clusters` has `count` entries. */
+enum hf_err arbiter_oidc_verify_pod(struct arbiter_oidc *clusters, size_t count,
+                                    struct hf_sys *sys, const char *header,
+                                    char identity[HF_IDENTITY_SIZE],
+                                    struct hf_error *error);
 
 #endif

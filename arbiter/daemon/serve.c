@@ -281,6 +281,9 @@ static struct hf_time turn(struct daemon *daemon)
                              daemon->stores[i].store);
     wake_at = hf_time_min(wake_at, follow_certificates(daemon, now));
     wake_at = hf_time_min(wake_at, arbiter_oidc_tick(&daemon->oidc, now));
+    for (size_t i = 0; i < daemon->options->kubernetes_count; i++)
+        wake_at = hf_time_min(wake_at,
+                              arbiter_oidc_tick(&daemon->kubernetes[i], now));
     return hf_time_min(wake_at, hf_server_wake_at(daemon->server));
 }
 
@@ -331,6 +334,8 @@ static void stop(struct daemon *daemon)
         hf_server_close(daemon->server);
     arbiter_node_close(daemon->node);
     arbiter_oidc_clear(&daemon->oidc);
+    for (size_t i = 0; i < daemon->options->kubernetes_count; i++)
+        arbiter_oidc_clear(&daemon->kubernetes[i]);
     hf_tls_free(daemon->tls);
 }
 
@@ -345,6 +350,8 @@ int arbiter_serve(const struct arbiter_options *options)
     int signals = take_signals();
     int status;
 
+    for (size_t i = 0; i < options->kubernetes_count; i++)
+        daemon.kubernetes[i].options = &options->kubernetes[i];
     hf_sys_init_real(&sys);
     daemon.platform =
         (struct arbiter_platform){&daemon_platform_ops, &sys, geteuid(), NULL};

@@ -6,6 +6,7 @@
 
 #include "arbiter/config/config.h"
 #include "arbiter/identity/identity.h"
+#include "base/array.h"
 
 /* An old etcd can grant a lock twice, and only a fence would notice. */
 static bool is_too_risky(const struct arbiter_context *context,
@@ -48,6 +49,43 @@ static enum hf_err check_class(const struct hf_classes *classes,
                         name, name);
 }
 
+/*
+ * As identity_authenticate, but with two exceptions. A host that enrolls has no
+ * identity yet. And a job must not die because the keys of its cluster cannot
+ * be fetched: the id of a session is signed together with its identity and
+ * secret, and the lock service refuses it unless all three fit.
+ */
+static int authenticate(const struct arbiter_context *context,
+                        const struct policy_document *document,
+                        const struct hf_exchange *exchange,
+                        const struct hf_request *request,
+                        char identity[HF_IDENTITY_SIZE], struct hf_error *error)
+{
+    int status =
+        identity_authenticate(context, document, exchange, identity, error);
+
+    if (status != 401)
+        return status;
+    if (hf_request_row(request)->sender == HF_SENDER_UNKNOWN) {
+        memcpy(identity, ARBITER_UNENROLLED, sizeof(ARBITER_UNENROLLED));
+        return 0;
+    }
+    if (exchange->pod.state != HF_POD_UNCHECKED)
+        return status;
+    /* A release without a token cancels a wait, which needs no session. */
+    if (!identity_is_proved_by_session(request->kind) ||
+        !request->session.id[0] ||
+        hf_is_zero(request->secret, HF_SECRET_SIZE) ||
+        (request->kind == HF_REQUEST_RELEASE && !request->in.hold.token)) {
+        (void)hf_error_set(error, HF_ERR_SUSPENDED,
+                           "the arbiter cannot check the token of this pod at "
+                           "the moment, so this needs a session with a secret");
+        return 503;
+    }
+    memcpy(identity, exchange->pod.identity, HF_IDENTITY_SIZE);
+    return 0;
+}
+
 int permit_request(const struct arbiter_context *context,
                    const struct policy *policy,
                    const struct hf_exchange *exchange,
@@ -62,12 +100,16 @@ int permit_request(const struct arbiter_context *context,
     bool names_class = hf_request_row(request)->names_class;
     bool is_personal = hf_request_row(request)->sender == HF_SENDER_PERSON;
     int status =
-        identity_authenticate(context, document, exchange, identity, error);
+        authenticate(context, document, exchange, request, identity, error);
 
-    if (status == 401 && hf_request_row(request)->sender == HF_SENDER_UNKNOWN)
-        memcpy(identity, ARBITER_UNENROLLED, sizeof(ARBITER_UNENROLLED));
-    else if (status)
+    if (status)
         return status;
+    if (is_personal && exchange->pod.state != HF_POD_NONE) {
+        (void)hf_error_set(error, HF_ERR_DENIED,
+                           "%s is a pod, and only an operator may %s", identity,
+                           hf_request_row(request)->meaning);
+        return 403;
+    }
     if (identity_check_reader(document, identity, request, error))
         return peer->kind == HF_PEER_TCP ? 401 : 403;
     request->caller.sees_all = identity_is_root(context, peer);

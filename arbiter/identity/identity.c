@@ -15,6 +15,9 @@
     "not authenticated: the arbiter needs a client certificate, "              \
     "or a connection to its Unix socket"
 
+/* For so long a connection may go on with a token that has expired. */
+#define POD_CHECK_EVERY hf_span_ms(10000)
+
 enum { NAMES_BYTES_MAX = 512 * 1024 };
 
 /* A blank separates the names of a client, so it becomes %20. */
@@ -51,12 +54,52 @@ bool identity_of_peer(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE])
     return size > 0 && size < HF_IDENTITY_SIZE;
 }
 
-bool identity_is_unenrolled(const struct hf_exchange *exchange)
+static bool lacks_certificate(const struct hf_peer *peer)
 {
-    const struct hf_peer *peer = exchange->peer;
-
     return peer->kind == HF_PEER_TLS && !peer->expires && !peer->name &&
            !peer->spiffe;
+}
+
+enum hf_err identity_read_pod_token(const struct arbiter_context *context,
+                                    struct hf_exchange *exchange,
+                                    struct hf_error *error)
+{
+    struct arbiter_platform *platform = context->platform;
+    struct hf_pod_token *pod = &exchange->pod;
+    const char *header = NULL;
+    enum hf_err err;
+    uint64_t hash;
+
+    if (context->options->kubernetes_count && lacks_certificate(exchange->peer))
+        header = hf_http_header(exchange->request, "Authorization");
+    if (!header) {
+        pod->state = HF_POD_NONE;
+        return HF_ERR_OK;
+    }
+    hash = hf_siphash(context->hash_key, header, strlen(header));
+    if (pod->state == HF_POD_VERIFIED && pod->hash == hash &&
+        !hf_time_reached(pod->check_at, context->now))
+        return HF_ERR_OK;
+    pod->hash = hash;
+    pod->check_at = hf_time_add(context->now, POD_CHECK_EVERY);
+    err = platform->ops->verify_pod(platform, header, pod->identity, error);
+    if (!err)
+        pod->state = HF_POD_VERIFIED;
+    else
+        pod->state = err == HF_ERR_SUSPENDED ? HF_POD_UNCHECKED : HF_POD_NONE;
+    return err;
+}
+
+bool identity_is_proved_by_session(enum hf_request_kind kind)
+{
+    return kind == HF_REQUEST_RENEW || kind == HF_REQUEST_RELEASE ||
+           kind == HF_REQUEST_SESSION_CLOSE;
+}
+
+bool identity_is_unenrolled(const struct hf_exchange *exchange)
+{
+    return lacks_certificate(exchange->peer) &&
+           exchange->pod.state != HF_POD_VERIFIED;
 }
 
 /* Returns 0 or 403. `issued` is when its certificate became valid. */
@@ -114,6 +157,10 @@ int identity_authenticate(const struct arbiter_context *context,
     const char *header = hf_http_header(exchange->request, FORWARDED);
     bool is_named = identity_of_peer(exchange->peer, to);
 
+    if (exchange->pod.state == HF_POD_VERIFIED && !header) {
+        memcpy(to, exchange->pod.identity, HF_IDENTITY_SIZE);
+        return 0;
+    }
     if (is_named && check_revoked(policy, to, exchange->peer->issued, error))
         return 403;
     /* A proxy never acts in its own name: all its clients would share it. */

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Who has sent a request? An identity is "unix:UID", "cert:NAME",
- * "spiffe://ID", "oidc:NAME" or ARBITER_ANONYMOUS. It comes from the kernel, a
- * verified certificate or a verified login, never from what a client claims.
+ * "spiffe://ID", "kubernetes:CLUSTER/NAMESPACE/ACCOUNT", "oidc:NAME" or
+ * ARBITER_ANONYMOUS. It comes from the kernel, a verified certificate or a
+ * verified token, never from what a client claims.
  *
  * A function that returns an int returns 0, or else the HTTP status of the
  * refusal that it has put into `error`.
@@ -16,7 +17,15 @@
 /* Stands for all clients of https that have no credentials yet. */
 #define ARBITER_UNENROLLED "unenrolled"
 
-/* Has the client come by https, without any credentials? */
+/* Set exchange->pod; call this first for each request. Errors, for a token that
+ * is not VERIFIED: those of verify_pod. */
+enum hf_err identity_read_pod_token(const struct arbiter_context *context,
+                                    struct hf_exchange *exchange,
+                                    struct hf_error *error);
+/* May such a request be sent with a token that is UNCHECKED? The secret of its
+ * session must then prove the identity. */
+bool identity_is_proved_by_session(enum hf_request_kind kind);
+/* Has the client come by https, without a certificate or a verified token? */
 bool identity_is_unenrolled(const struct hf_exchange *exchange);
 /* The name of the peer itself. False: it has none. */
 bool identity_of_peer(const struct hf_peer *peer, char to[HF_IDENTITY_SIZE]);

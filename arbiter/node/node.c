@@ -83,8 +83,9 @@ void arbiter_node_close(struct arbiter_node *node)
     free(node);
 }
 
-/* A client without credentials may only enroll, and keeps no connection: each
- * new one waits behind those of known clients. True: it has been refused. */
+/* A client without verified credentials may only enroll, or go on with a
+ * session. It keeps no connection, and each new one waits behind those of known
+ * clients. True: it has been refused. */
 static bool refuse_unenrolled(struct arbiter_node *node,
                               struct hf_exchange *exchange)
 {
@@ -92,18 +93,24 @@ static bool refuse_unenrolled(struct arbiter_node *node,
     enum hf_request_kind kind;
     unsigned int none = 0;
     struct hf_error error;
+    enum hf_err err = identity_read_pod_token(&node->context, exchange, &error);
 
     if (!identity_is_unenrolled(exchange))
         return false;
     (void)platform->ops->count_connection(platform, exchange, &none, 0);
     kind = hf_wire_kind(exchange->request);
-    if (kind != HF_REQUEST_COUNT &&
+    if (exchange->pod.state == HF_POD_UNCHECKED &&
+        identity_is_proved_by_session(kind))
+        return false;
+    if (!err && kind != HF_REQUEST_COUNT &&
         hf_request_rows[kind].sender == HF_SENDER_UNKNOWN)
         return false;
-    (void)hf_error_set(&error, HF_ERR_DENIED,
-                       "not authenticated: the arbiter needs a client "
-                       "certificate; see lockctl host enroll");
-    reply_error(&node->replier, exchange, 401, &error);
+    if (!err)
+        (void)hf_error_set(&error, HF_ERR_DENIED,
+                           "not authenticated: the arbiter needs a client "
+                           "certificate; see lockctl host enroll");
+    reply_error(&node->replier, exchange,
+                error.code == HF_ERR_DENIED ? 401 : 503, &error);
     return true;
 }
 

@@ -8,6 +8,7 @@
 
 #include <stdint.h>
 
+#include "api/request.h"
 #include "arbiter/platform/peer.h"
 #include "base/time.h"
 #include "http/http.h"
@@ -23,6 +24,19 @@ enum hf_exchange_news {
 struct admission_ticket;
 struct pending_request;
 
+/* What arbiter/identity has found out about the token of a pod. It stays with
+ * the connection, so that not every request costs a signature check. */
+struct hf_pod_token {
+    enum {
+        HF_POD_NONE,
+        HF_POD_UNCHECKED, /* the arbiter lacks the key; `identity` is a claim */
+        HF_POD_VERIFIED
+    } state;
+    uint64_t hash; /* of the header */
+    struct hf_time check_at;
+    char identity[HF_IDENTITY_SIZE];
+};
+
 /* One request and its answer. A connection has one at a time. */
 struct hf_exchange {
     enum hf_exchange_news news;
@@ -33,6 +47,7 @@ struct hf_exchange {
     struct hf_time asked_at;         /* when the request was complete */
     struct pending_request *pending; /* the arbiter's; NULL at first */
     struct admission_ticket *ticket; /* the same */
+    struct hf_pod_token pod;         /* the arbiter's; zero at first */
 };
 
 #endif

@@ -102,12 +102,20 @@ struct arbiter_platform_ops {
                                   char identity[HF_IDENTITY_SIZE],
                                   time_t *issued);
     /* Verify the value of an Authorization header. Sets `identity`, and appends
-     * it and the person's groups to `names`. Errors: DENIED, UNAVAILABLE (the
-     * key of the provider is not known yet). */
+     * it and the person's groups to `names`. Errors: DENIED, SUSPENDED (the
+     * key of the provider is not known yet), UNAVAILABLE (nor can it be had).
+     */
     enum hf_err (*verify_login)(struct arbiter_platform *platform,
                                 const char *header,
                                 char identity[HF_IDENTITY_SIZE],
                                 struct hf_buf *names, struct hf_error *error);
+    /* The same for the token of a pod; only called if the settings name a
+     * cluster of Kubernetes. Errors: DENIED; SUSPENDED if the key is not known,
+     * and `identity` is then what the token claims. */
+    enum hf_err (*verify_pod)(struct arbiter_platform *platform,
+                              const char *header,
+                              char identity[HF_IDENTITY_SIZE],
+                              struct hf_error *error);
 
     /* Read the class files and the settings into an empty document. Blocks.
      * Errors: CONFIG with file, line and column; DENIED, NOMEM. */

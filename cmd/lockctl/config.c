@@ -83,6 +83,7 @@ static void add_all(struct lockctl *ctl, struct settings *to,
     add_pem(to, "ca", config->ca);
     add_pem(to, "certificate", config->certificate);
     add_pem(to, "key", config->key);
+    add_of_file(to, "token_file", config->token_file, "");
     add_of_file(to, "arbiter_id", config->arbiter_id, "");
     add_url(to, "proxy", config->proxy);
     add_of_file(to, "on_failure", config->on_failure, "");

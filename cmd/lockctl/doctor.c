@@ -214,6 +214,28 @@ static void check_trail(struct doctor *doctor, const char *where,
             age_print(lag * 1000).text);
 }
 
+/* Those of logins and of pods. The metric has one label, the issuer. */
+static void check_issuers(struct doctor *doctor, const char *where,
+                          const char *metrics)
+{
+    static const char label[] = "{issuer=\"";
+
+    while ((metrics = find(metrics, "issuer_unreachable"))) {
+        const char *name;
+        bool is_away;
+
+        if (strncmp(metrics, label, strlen(label)) != 0)
+            continue;
+        name = metrics + strlen(label);
+        is_away = strncmp(name + strcspn(name, " "), " 0", 2) != 0;
+        say(doctor, is_away ? WARNING : OK, "issuer", where,
+            "its tokens are refused, or will be within an hour; see the log of "
+            "that arbiter",
+            "%.*s%s", (int)strcspn(name, "\""), name,
+            is_away ? " is unreachable" : "");
+    }
+}
+
 static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
                           int64_t answered)
 {
@@ -250,8 +272,10 @@ static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
         "this host has " PACKAGE_VERSION "; upgrade arbiters first, then hosts",
         "%s", text);
     check_clock(doctor, where, now, asked, answered);
-    check_expiry(doctor, where, value(metrics, "certificate_expires_seconds"),
-                 answered, "restart that arbiter, or give it a new one");
+    if (value(metrics, "certificate_short_lived") != 1)
+        check_expiry(doctor, where,
+                     value(metrics, "certificate_expires_seconds"), answered,
+                     "restart that arbiter, or give it a new one");
     if (!doctor->has_seen_host)
         check_expiry(
             doctor, "this host",
@@ -263,6 +287,7 @@ static void check_arbiter(struct doctor *doctor, size_t i, int64_t asked,
             "lockctl host ls and the arbiter's log name them",
             "certificates that expire within 30 days: %lld",
             (long long)value(metrics, "client_certificates_expiring"));
+    check_issuers(doctor, where, metrics);
     check_trail(doctor, where, metrics);
     check_etcd(doctor, where, metrics, now);
 }

@@ -89,6 +89,9 @@ uint32_t hf_class_digest(const struct hf_class *class);
 
 bool hf_class_has_quota(const struct hf_class *class);
 
+/* The identity of a pod continues with "CLUSTER/NAMESPACE/ACCOUNT". */
+#define HF_POD_PREFIX "kubernetes:"
+
 /*
  * Does one of the patterns in `list` fit one of the names in `names`? Both have
  * blanks in between. A pattern may end with '*'. Names are "unix:alice",

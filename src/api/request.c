@@ -252,3 +252,9 @@ const char *hf_holder_where(const struct hf_holder *who)
 
     return !who->identity[0] || is_on_socket ? who->host : who->identity;
 }
+
+bool hf_holder_is_workload(const struct hf_holder *who)
+{
+    return strncmp(who->identity, HF_POD_PREFIX, strlen(HF_POD_PREFIX)) == 0 ||
+           strncmp(who->identity, "spiffe://", strlen("spiffe://")) == 0;
+}

@@ -164,6 +164,9 @@ struct hf_holder {
 /* Where it runs, for people: the identity of a client on the network, such as
  * "cert:web1"; otherwise the name of its host. Points into `who`. */
 const char *hf_holder_where(const struct hf_holder *who);
+/* Is it a pod, or another workload of which several can have one identity? Only
+ * `host` then tells them apart, and `uid` is no user of any machine. */
+bool hf_holder_is_workload(const struct hf_holder *who);
 
 /* HF_MIN_HOLD: the key stays taken until the lease of this record expires. */
 enum hf_hold_kind { HF_HOLD, HF_SHARE, HF_WAITER, HF_MIN_HOLD };

@@ -24,6 +24,7 @@ static const struct {
     {"certificate", offsetof(struct hf_config, certificate), NULL},
     {"key", offsetof(struct hf_config, key), NULL},
     {"credentials", offsetof(struct hf_config, credentials), NULL},
+    {"token_file", offsetof(struct hf_config, token_file), NULL},
     {"arbiter_id", offsetof(struct hf_config, arbiter_id), NULL},
     {"proxy", offsetof(struct hf_config, proxy), NULL},
     {"on_failure", offsetof(struct hf_config, on_failure), NULL},
@@ -86,8 +87,8 @@ static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
             return hf_yaml_error(
                 yaml, node->name_mark, error,
                 "there is no setting \"%.64s\"; there are "
-                "store, credentials, ca, certificate, key, arbiter_id, "
-                "proxy, on_failure, output_on_failure and log",
+                "store, credentials, ca, certificate, key, token_file, "
+                "arbiter_id, proxy, on_failure, output_on_failure and log",
                 node->name);
         if (node->kind == HF_YAML_LIST && strcmp(node->name, "store") == 0) {
             config->store = join_list(node);
@@ -111,6 +112,10 @@ static enum hf_err take(const struct hf_yaml *yaml, struct hf_config *config,
         return hf_yaml_error(
             yaml, hf_yaml_find(yaml->root, "credentials")->name_mark, error,
             "credentials replaces ca, certificate and key; remove those");
+    if (config->token_file && (config->credentials || config->certificate))
+        return hf_yaml_error(
+            yaml, hf_yaml_find(yaml->root, "token_file")->name_mark, error,
+            "token_file replaces credentials and certificate; remove those");
     if (config->arbiter_id &&
         (!hf_begins_with(config->arbiter_id, "spiffe://") ||
          !(config->ca || config->credentials)))

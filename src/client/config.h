@@ -29,6 +29,9 @@ struct hf_config {
     /* Instead of those three: the path of one PEM file with the certificate,
      * the CAs and the key, in this order. See hf_config_read_credentials. */
     char *credentials;
+    /* Instead of a certificate: the path of a file with the service-account
+     * token of a pod. */
+    char *token_file;
     /* The SPIFFE IDs that an arbiter may have, with commas in between. They are
      * checked instead of the host name in `store`. */
     char *arbiter_id;

@@ -3,6 +3,9 @@
 
 #include "api/wire.h"
 
+/* An arbiter asks its provider for keys at most every 10 s. */
+#define NEW_KEY_LIMIT hf_span_ms(15000)
+
 /* A request that cannot be hedged must not go to a dead address. So this one,
  * which can, goes first, unless an arbiter has just answered. */
 static const struct hf_http_request probe = {.method = "GET",
@@ -145,6 +148,12 @@ static bool take_call(struct hf_failover *failover, size_t slot,
     /* An overloaded arbiter may also drop connections. */
     if (call->status || !is_refusal(cause))
         *cause = call->error;
+    /* The provider has a new key, which the arbiter is fetching. */
+    if (call->request->as_person && call->status == 503 &&
+        outcome == NOT_DONE && call->error.code == HF_ERR_SUSPENDED) {
+        failover->retry.plan.retry_for = NEW_KEY_LIMIT;
+        call->retry_after.ns = 0;
+    }
     hf_retry_failed(&failover->retry, slot, call->retry_after, now);
     failover->is_unsettled = outcome == PERHAPS_DONE &&
                              failover->at_most_once && !failover->is_probing;

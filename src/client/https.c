@@ -38,6 +38,7 @@ struct https_client {
     struct hf_config config;
     struct hf_time read_at; /* when to read that again */
     char *arbiter_id;       /* as it was at first: connections point to it */
+    struct hf_error provider_trouble; /* see hf_login_token */
 };
 
 /* One request of libcurl. */
@@ -328,13 +329,39 @@ static struct transfer *transfer_new(struct https_client *client,
     return NULL;
 }
 
-static enum hf_err add_login(const struct https_client *client,
+/* Kubernetes replaces the file long before the token in it expires. */
+static enum hf_err read_pod_token(const char *path,
+                                  char token[HF_LOGIN_TOKEN_SIZE],
+                                  struct hf_error *error)
+{
+    struct hf_buf text = HF_BUF_INIT(HF_LOGIN_TOKEN_SIZE - 1);
+    int errnum = hf_file_read(AT_FDCWD, path, &text);
+
+    if (!errnum && !text.size)
+        errnum = ENODATA;
+    if (!errnum)
+        snprintf(token, HF_LOGIN_TOKEN_SIZE, "%.*s",
+                 (int)strcspn(text.data, "\r\n"), text.data);
+    hf_buf_clear(&text);
+    return errnum ? hf_error_set_errno(error, HF_ERR_CONFIG, errnum,
+                                       "cannot read the token_file %s", path)
+                  : HF_ERR_OK;
+}
+
+/* Send the token of this pod, or of the user's login if the request needs it.
+ */
+static enum hf_err add_token(struct https_client *client,
                              struct transfer *transfer)
 {
-    char token[HF_LOGIN_TOKEN_SIZE];
-    enum hf_err err =
-        hf_login_token(client->store, token, &transfer->call->error);
+    struct hf_http_call *call = transfer->call;
+    char token[HF_LOGIN_TOKEN_SIZE] = "";
+    enum hf_err err = HF_ERR_OK;
 
+    if (client->config.token_file)
+        err = read_pod_token(client->config.token_file, token, &call->error);
+    else if (call->request->as_person)
+        err = hf_login_token(client->store, &client->provider_trouble, token,
+                             &call->error);
     if (!err && token[0]) {
         curl_easy_setopt(transfer->easy, CURLOPT_HTTPAUTH, CURLAUTH_BEARER);
         curl_easy_setopt(transfer->easy, CURLOPT_XOAUTH2_BEARER, token);
@@ -356,7 +383,7 @@ static void https_submit(struct hf_http_client *self, struct hf_http_call *call,
     transfer = transfer_new(client, call);
     if (!transfer)
         return;
-    if ((call->request->as_person && add_login(client, transfer)) ||
+    if (add_token(client, transfer) ||
         curl_multi_add_handle(client->multi, transfer->easy) != CURLM_OK)
         transfer_free(transfer);
 }
@@ -380,7 +407,8 @@ static bool https_tell(struct hf_http_client *self, size_t address,
         return false;
     hf_buf_init(&call.answer, 1 << 16);
     curl_easy_setopt(transfer->easy, CURLOPT_TIMEOUT_MS, (long)HF_HTTP_TELL_MS);
-    if (curl_easy_perform(transfer->easy) == CURLE_OK)
+    if (!add_token(own(self), transfer) &&
+        curl_easy_perform(transfer->easy) == CURLE_OK)
         curl_easy_getinfo(transfer->easy, CURLINFO_RESPONSE_CODE, &status);
     hf_buf_clear(&call.answer);
     transfer_free(transfer);

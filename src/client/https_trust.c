@@ -4,13 +4,13 @@
 #include <stdio.h>
 #include <string.h>
 
-#include <curl/curl.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include "base/words.h"
+#include "http/curl.h"
 
 bool hf_is_key_of(const char *certificate_pem, const char *key_pem)
 {

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "api/wire.h"
@@ -32,9 +33,11 @@ struct login {
     char revoke_url[HF_URL_SIZE];
     char id_token[HF_LOGIN_TOKEN_SIZE];
     char refresh_token[HF_LOGIN_TOKEN_SIZE];
+    int64_t expires_s; /* of the ID token, since 1970; 0: not known */
 };
 
 static const struct hf_field login_fields[] = {
+    HF_FIELD(struct login, expires_s, I64, OPTIONAL),
     HF_FIELD(struct login, client, TEXT, ALWAYS),
     HF_FIELD(struct login, token_url, TEXT, ALWAYS),
     HF_FIELD(struct login, revoke_url, TEXT, OPTIONAL),
@@ -176,8 +179,11 @@ static enum hf_err post(const char *url, const char *const *form,
 /* What a refresh leaves out stays. The ID token goes into a header. */
 static void take_tokens(struct login *login, const struct reply *reply)
 {
-    if (reply->id_token[0] && !strpbrk(reply->id_token, "\r\n"))
+    if (reply->id_token[0] && !strpbrk(reply->id_token, "\r\n")) {
         memcpy(login->id_token, reply->id_token, HF_LOGIN_TOKEN_SIZE);
+        login->expires_s =
+            reply->expires_in ? time(NULL) + reply->expires_in : 0;
+    }
     if (reply->refresh_token[0])
         memcpy(login->refresh_token, reply->refresh_token, HF_LOGIN_TOKEN_SIZE);
 }
@@ -338,8 +344,8 @@ enum hf_err hf_logout(const char *store, struct hf_error *error)
 }
 
 /* A token is needed so rarely that it is refreshed each time. */
-enum hf_err hf_login_token(const char *store, char to[HF_LOGIN_TOKEN_SIZE],
-                           struct hf_error *error)
+enum hf_err hf_login_token(const char *store, struct hf_error *trouble,
+                           char to[HF_LOGIN_TOKEN_SIZE], struct hf_error *error)
 {
     struct login login = {.client = ""};
     const char *const form[] = {
@@ -350,20 +356,28 @@ enum hf_err hf_login_token(const char *store, char to[HF_LOGIN_TOKEN_SIZE],
 
     if (path_of(store, path) && load(path, &login, error))
         return error->code;
-    if (login.refresh_token[0]) {
+    if (login.refresh_token[0] && !trouble->code) {
         enum hf_err err = post(login.token_url, form, &reply, error);
 
         if (err == HF_ERR_DENIED)
             return hf_error_set(error, err,
                                 "your login has ended (%s); run lockctl login",
                                 error->text);
-        /* If the provider is away, the old token may still be good. */
-        if (!err) {
+        if (err) {
+            *trouble = *error;
+        } else {
             take_tokens(&login, &reply);
             if (save(path, &login, error))
                 return error->code;
         }
     }
+    /* If the provider is away, the old token may still be good. */
+    if (trouble->code && login.expires_s && login.expires_s <= time(NULL))
+        return hf_error_set(error, HF_ERR_SUSPENDED,
+                            "provider unreachable, so your login cannot be "
+                            "refreshed (%s); try again later, or work on the "
+                            "arbiter's socket",
+                            trouble->text);
     memcpy(to, login.id_token, HF_LOGIN_TOKEN_SIZE);
     return HF_ERR_OK;
 }

@@ -30,10 +30,15 @@ enum hf_err hf_login(struct hf_sys *sys, const char *store,
 /* Remove the file, if there is one, and tell the provider. Errors: UNAVAILABLE.
  */
 enum hf_err hf_logout(const char *store, struct hf_error *error);
-/* For client/https: the ID token, a new one if possible; "" if nobody has
- * logged in. Errors: DENIED (the login has ended, or others can read the file),
- * UNAVAILABLE. */
-enum hf_err hf_login_token(const char *store, char to[HF_LOGIN_TOKEN_SIZE],
+/*
+ * For client/https: the ID token, a new one if possible; "" if nobody has
+ * logged in. `trouble` starts zeroed, and remembers a provider that did not
+ * answer, so that later calls do not wait for it again. Errors: DENIED (the
+ * login has ended, or others can read the file), SUSPENDED (the token has
+ * expired, and the provider is unreachable), UNAVAILABLE.
+ */
+enum hf_err hf_login_token(const char *store, struct hf_error *trouble,
+                           char to[HF_LOGIN_TOKEN_SIZE],
                            struct hf_error *error);
 
 #endif

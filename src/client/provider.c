@@ -7,7 +7,8 @@
 
 #include "http/curl.h"
 
-enum { LIMIT_MS = 20000 };
+/* Somebody waits for the answer to a form, and only the arbiter for keys. */
+enum { FORM_LIMIT_MS = 5000, LIMIT_MS = 20000 };
 
 /* False: out of memory. */
 static bool set_form(CURL *easy, const char *const *form)
@@ -47,7 +48,11 @@ enum hf_err hf_provider_fetch(const char *url, const char *const *form,
         curl_easy_cleanup(easy);
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     }
-    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)LIMIT_MS);
+    curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS,
+                     (long)(form ? FORM_LIMIT_MS : LIMIT_MS));
+    /* Otherwise libcurl trusts the CAs of the system as well. */
+    if (options.ca_file && *options.ca_file)
+        curl_easy_setopt(easy, CURLOPT_CAPATH, NULL);
     result = curl_easy_perform(easy);
     curl_easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
     curl_easy_cleanup(easy);
@@ -97,9 +102,10 @@ enum hf_err hf_provider_discover(const char *issuer,
     if (hf_provider_ask(url, NULL, fields, provider, error))
         return error->code;
     if (strcmp(provider->issuer, issuer) != 0)
-        return hf_error_set(error, HF_ERR_UNAVAILABLE,
-                            "the provider at %s calls itself %s; oidc.issuer "
-                            "must be exactly its name",
-                            issuer, provider->issuer);
+        return hf_error_set(
+            error, HF_ERR_UNAVAILABLE,
+            "the provider at %s calls itself %s; the setting issuer "
+            "must be exactly its name",
+            issuer, provider->issuer);
     return HF_ERR_OK;
 }

@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * Requests to an OpenID Connect provider, with libcurl. Each blocks for up to
- * 20 s. The provider's certificate is checked against those of the system, or
- * those in the file that SSL_CERT_FILE names. Only https is spoken, and no
- * redirection is followed.
+ * 20 s, or 5 s with a form. The provider's certificate is checked against those
+ * of the system, or those in the file that SSL_CERT_FILE names. Only https is
+ * spoken, and no redirection is followed.
  */
 #ifndef HF_CLIENT_PROVIDER_H
 #define HF_CLIENT_PROVIDER_H

@@ -168,9 +168,14 @@ static enum hf_err read_text(struct reader *reader,
 static bool is_who(const struct hf_class_field *field, const char *name)
 {
     static const char *const kinds[] = {
-        "unix:", "group:", "cert:", "spiffe://", "oidc:", "oidc-group:"};
+        "unix:", "group:",      "cert:",      "spiffe://",
+        "oidc:", "oidc-group:", HF_POD_PREFIX};
 
     if (strncmp(name, "oidc", 4) == 0 && strcmp(field->path, "operators") != 0)
+        return false;
+    /* A pod is never a person. */
+    if (strncmp(name, HF_POD_PREFIX, strlen(HF_POD_PREFIX)) == 0 &&
+        strcmp(field->path, "operators") == 0)
         return false;
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         size_t size = strlen(kinds[i]);

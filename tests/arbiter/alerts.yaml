@@ -56,7 +56,10 @@ tests:
   - {series: 'holdfast_ready{job="holdfast"}', values: 1x40}
   - {series: 'holdfast_reload_failures_total', values: 2x20 3x20}
   - {series: 'holdfast_certificate_expires_seconds', values: 1211400x40}
-  - {series: 'holdfast_short_lived_certificate_expires_seconds', values: 40+60x25 1540x15}
+  - {series: 'holdfast_certificate_short_lived', values: 0x40}
+  - {series: 'holdfast_certificate_expires_seconds{instance="spire"}', values: 40+60x25 1540x15}
+  - {series: 'holdfast_certificate_short_lived{instance="spire"}', values: 1x40}
+  - {series: 'holdfast_issuer_unreachable{issuer="oidc"}', values: 0x5 1 0x13 1x20}
   - {series: 'holdfast_client_certificates_expiring', values: 0x20 1x20}
   - {series: 'holdfast_waiver_expires_seconds{class="soon"}', values: 1211400x40}
   - {series: 'holdfast_waiver_expires_seconds{class="over"}', values: _x21 2400x20}
@@ -66,8 +69,8 @@ tests:
     expr: count by (alertname) (ALERTS{alertstate="firing"})
     exp_samples:
     - {labels: '{alertname="HoldfastReloadFailed"}', value: 1}
-    - {labels: '{alertname="HoldfastCertificateExpires"}', value: 1}
-    - {labels: '{alertname="HoldfastCertificateNotRotated"}', value: 1}
+    - {labels: '{alertname="HoldfastCertificateExpires"}', value: 2}
+    - {labels: '{alertname="HoldfastIssuerUnreachable"}', value: 1}
     - {labels: '{alertname="HoldfastHostCertificatesExpire"}', value: 1}
     - {labels: '{alertname="HoldfastWaiverExpires"}', value: 1}
     - {labels: '{alertname="HoldfastWaiverOverdue"}', value: 1}

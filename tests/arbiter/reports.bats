@@ -132,8 +132,8 @@ END
 
 @test "arbiter and lockaudit export every metric and label that the alert rules select" {
     waiver a 2099-01-01
-    mkdir "$D/state"
-    https_start lock.db "unix:$socket"
+    echo 'oidc: {issuer: "https://127.0.0.1:1", client: a}' >"$D/arbiter.yaml"
+    arbiter_start --config="$D/arbiter.yaml" --listen="unix:$socket,https:127.0.0.1:$(free_port)"
     locks t/n default
     answers 410 PUT "/v1/sessions/$(printf %032d 1)"
     answers 200 PUT /v1/expected/t/n/k '{"every_ms":1000}'

@@ -101,7 +101,7 @@ for fd in map(int, os.listdir("/proc/self/fd")):
         openssl x509 -req -copy_extensions copy -CA state/tls/authority.pem -days 10 >short.pem
     sed '1,/END CERT/d' web1.pem >>short.pem
     mv short.pem web1.pem
-    ends 1 'days; enroll it again' lockctl doctor
+    ends 1 'days; run lockctl host renew' lockctl doctor
     lockctl doctor --json | python3 -c 'import json, sys
 assert json.load(sys.stdin)["level"] == "warning"'
     sed -i '$d' web1.pem

@@ -10,3 +10,24 @@ oidc_setup() {
     export SSL_CERT_FILE=$D/tls.pem no_proxy='*'
     provider=https://127.0.0.1:$(free_port)
 }
+
+# issuer_start: tests/oidc/issuer at $provider, with the key "one".
+issuer_start() {
+    [ -e published ] || echo one >published
+    "$HF_SRC/tests/oidc/issuer" serve "$provider" 2>>issuer.log 3>&- &
+    issuer_pid=$!
+    pids+=($!)
+    within 60 curl -sf -o /dev/null --cacert tls.pem "$provider/keys"
+}
+issuer_stop() {
+    kill "$issuer_pid"
+    wait "$issuer_pid" || :
+}
+
+# serve SETTING...: an arbiter with its own CA on $port, and with these lines in arbiter.yaml.
+serve() {
+    : "${port:=$(free_port)}"
+    printf '%s\n' "store: sqlite:$D/lock.db" "classes: $D/classes" "address: localhost:$port" \
+        "listen: [unix:$socket, https:127.0.0.1:$port]" "$@" >arbiter.yaml
+    arbiter_run --config=arbiter.yaml
+}

@@ -204,3 +204,16 @@ void hold_event_json(struct hf_json *json, const struct hf_event *event)
     hold_force_json(json, &event->force);
     hold_record_json(json, &event->info);
 }
+
+void holder_add_cells(struct table *table, const struct hf_holder *who)
+{
+    if (hf_holder_is_workload(who)) {
+        table_add(table, phrase_of("%s (%s)", who->identity, who->host).text);
+        table_addf(table, "%" PRIu32, who->pid);
+        table_addf(table, "%" PRIu32, who->uid);
+    } else {
+        table_add(table, hf_holder_where(who));
+        table_addf(table, "%" PRIu32, who->pid);
+        table_add(table, hf_user_name(who->uid).text);
+    }
+}

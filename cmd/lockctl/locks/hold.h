@@ -71,4 +71,7 @@ const char *hold_event_text(enum hf_event_kind kind);
  * UTC. */
 struct hf_utc_text time_print(int64_t wall_ms);
 
+/* Add three cells: where a holder or waiter runs, its pid and its user. */
+void holder_add_cells(struct table *table, const struct hf_holder *who);
+
 #endif

@@ -105,9 +105,7 @@ static void add_line(struct table *table, const struct list_line *line)
         return;
     }
     table_add(table, hf_mode_names[who->mode]);
-    table_add(table, hf_holder_where(who));
-    table_addf(table, "%" PRIu32, who->pid);
-    table_add(table, hf_user_name(who->uid).text);
+    holder_add_cells(table, who);
     table_add(table, who->program);
     table_add(table, who->class_name);
     table_add(table, time_print(info->who.since_wall_ms).text);

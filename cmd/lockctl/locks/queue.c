@@ -34,9 +34,7 @@ void waiters_add(struct table *table, const struct hf_hold_info *info,
     table_addf(table, "%" PRIu64, position);
     table_add(table, hold_state_name(hold_state_of(info)));
     table_add(table, hf_mode_names[who->mode]);
-    table_add(table, hf_holder_where(who));
-    table_addf(table, "%" PRIu32, who->pid);
-    table_add(table, hf_user_name(who->uid).text);
+    holder_add_cells(table, who);
     table_add(table, who->program);
     table_add(table, time_print(info->who.since_wall_ms).text);
     table_add(table, age_print(info->age_ms).text);

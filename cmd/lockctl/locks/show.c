@@ -108,7 +108,9 @@ static void add_holder(const struct shown *shown,
 
     (void)hf_buf_add(to, "\n", 1);
     line_add(to, "holder", "%s, pid %" PRIu32 ", user %s, %s",
-             hf_holder_where(who), who->pid, user_print(who->uid).text,
+             hf_holder_where(who), who->pid,
+             hf_holder_is_workload(who) ? phrase_of("%" PRIu32, who->uid).text
+                                        : user_print(who->uid).text,
              who->uid == geteuid() && !info->is_foreign ? "which is you"
                                                         : "not you");
     if (hf_holder_where(who) != who->host)
