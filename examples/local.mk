@@ -3,6 +3,13 @@
 exampledir = $(docdir)/examples
 nobase_dist_doc_DATA = \
 	examples/README.md \
+	examples/ansible/inventory.yaml \
+	examples/ansible/roles/holdfast/defaults/main.yaml \
+	examples/ansible/roles/holdfast/tasks/host.yaml \
+	examples/ansible/roles/holdfast/tasks/main.yaml \
+	examples/ansible/roles/holdfast/tasks/server.yaml \
+	examples/ansible/site.yaml \
+	examples/cloud-init.yaml \
 	examples/cluster.crontab \
 	examples/envoy-ca.yaml \
 	examples/envoy-certificate.yaml \

@@ -102,7 +102,7 @@ setup_file() {
         cp -a "$HF_ROOT" "$root"
     else
         debian "$root" --include="$needed,cron,curl,dbus,dma,iproute2,openssh-server,openssl" \
-            --include=procps,systemd-sysv
+            --include=procps,python3,systemd-sysv
     fi
     mkdir -p "$root/root/packages" "$root/root/.ssh"
     cp "$packages"/holdfast{,-arbiter,-etcd}_*.deb "$root/root/packages/"

@@ -1,0 +1,8 @@
+# SPDX-License-Identifier: Apache-2.0
+---
+# The name of the cluster.
+holdfast_cluster: main
+# The name in the certificate of a host.
+holdfast_name: "{{ inventory_hostname | lower }}"
+# The users of a host who may take locks, besides root. They must exist.
+holdfast_users: []

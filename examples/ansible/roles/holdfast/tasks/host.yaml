@@ -1,0 +1,32 @@
+# SPDX-License-Identifier: Apache-2.0
+---
+# First, so that their jobs can read the credentials as soon as they need them.
+- name: Let users take locks
+  ansible.builtin.user:
+    name: "{{ item }}"
+    groups: holdfast
+    append: true
+  loop: "{{ holdfast_users }}"
+
+- name: Look for the credentials
+  ansible.builtin.stat:
+    path: /etc/holdfast/{{ holdfast_name }}.pem
+    get_checksum: false
+  register: holdfast_credentials
+
+- name: Enroll the host
+  when: not holdfast_credentials.stat.exists
+  block:
+    - name: Make a join token for this host alone
+      ansible.builtin.command: lockctl join-token create --names={{ holdfast_name | quote }} --ttl=1h
+      delegate_to: "{{ groups.holdfast_servers[0] }}"
+      register: holdfast_token
+      changed_when: true
+      no_log: true
+
+    # The token is good only for this name, and is used up if the command succeeds.
+    - name: Use the join token
+      ansible.builtin.command:
+        cmd: lockctl host enroll - --name={{ holdfast_name | quote }}
+        stdin: "{{ holdfast_token.stdout }}"
+      changed_when: true

@@ -1,0 +1,10 @@
+# SPDX-License-Identifier: Apache-2.0
+---
+- name: Set up the servers
+  ansible.builtin.import_tasks: server.yaml
+  when: inventory_hostname in groups.holdfast_servers
+
+# A server uses the socket of its own arbiter.
+- name: Enroll the hosts
+  ansible.builtin.import_tasks: host.yaml
+  when: inventory_hostname not in groups.holdfast_servers

@@ -1,0 +1,90 @@
+# SPDX-License-Identifier: Apache-2.0
+---
+- name: Look for the CAs of the cluster
+  ansible.builtin.stat:
+    path: /etc/holdfast/etcd/authority.pem
+    get_checksum: false
+  register: holdfast_authority
+
+# Only a server that has joined knows the CAs. In a new cluster, the first one makes them.
+- name: Choose the server that writes the join files
+  ansible.builtin.set_fact:
+    holdfast_source: >-
+      {{ groups.holdfast_servers | map('extract', hostvars)
+         | selectattr('holdfast_authority.stat.exists', 'defined')
+         | selectattr('holdfast_authority.stat.exists')
+         | map(attribute='inventory_hostname') | first | default(groups.holdfast_servers[0]) }}
+
+# Otherwise a run that is limited to a new machine would found a second cluster.
+- name: Check that new CAs are made only with all servers present
+  ansible.builtin.assert:
+    that: >-
+      hostvars[holdfast_source].holdfast_authority.stat.exists | default(false)
+      or groups.holdfast_servers is subset(ansible_play_hosts)
+    fail_msg: Run the role for all servers, or for one that has joined as well.
+    quiet: true
+
+# The files have the keys of the cluster, so they stay on no disk.
+- name: Get the join files
+  ansible.builtin.shell: |
+    set -e
+    folder=$(mktemp -d -p /run)
+    trap 'rm -r "$folder"' EXIT
+    cd "$folder"
+    arbiter bootstrap {{ ([holdfast_cluster] + groups.holdfast_servers) | map('quote') | join(' ') }} >&2
+    for server in {{ groups.holdfast_servers | map('quote') | join(' ') }}; do
+        base64 -w 0 "$server.join"
+        echo
+    done
+  when: inventory_hostname == holdfast_source
+  register: holdfast_bootstrap
+  changed_when: false
+  no_log: true
+
+# The status 69 means that another server was just starting.
+- name: Join the cluster
+  ansible.builtin.command:
+    cmd: arbiter join /dev/stdin
+    stdin: >-
+      {{ hostvars[holdfast_source].holdfast_bootstrap.stdout_lines[
+         groups.holdfast_servers.index(inventory_hostname)] | b64decode }}
+  register: holdfast_join
+  until: holdfast_join.rc != 69
+  retries: 10
+  delay: 2
+  changed_when: holdfast_join.stdout_lines | select('match', 'write |add ') | list | length > 0
+  failed_when: false
+  no_log: true
+
+- name: Say why a server could not join
+  ansible.builtin.assert:
+    that: holdfast_join.rc == 0
+    fail_msg: "{{ holdfast_join.stderr }}"
+    quiet: true
+
+# Not if the servers had joined before: an empty cluster has then lost its data, and an
+# operator must decide between a restore and a new beginning.
+- name: Start the first epoch
+  ansible.builtin.command: lockctl cluster init {{ holdfast_cluster | quote }} --yes
+  when: inventory_hostname == holdfast_source and not holdfast_authority.stat.exists
+  register: holdfast_init
+  until: holdfast_init.rc == 0
+  retries: 60
+  delay: 1
+  changed_when: true
+
+- name: Look for a snapshot
+  ansible.builtin.stat:
+    path: /var/lib/holdfast-arbiter/snapshot.stamp
+    get_checksum: false
+  register: holdfast_snapshot
+
+- name: Save the first snapshot
+  ansible.builtin.systemd:
+    name: holdfast-snapshot.service
+    state: started
+  when: not holdfast_snapshot.stat.exists
+  register: holdfast_saved
+  until: holdfast_saved is succeeded
+  retries: 20
+  delay: 3

@@ -1,0 +1,62 @@
+#!/usr/bin/env bats
+# SPDX-License-Identifier: Apache-2.0
+# Nobody logs in: the Ansible role of the examples sets up three servers and a host, and another
+# host enrolls itself with the example for cloud-init.
+load hosts
+
+declare -gA ip=([s1]=192.0.2.1 [s2]=192.0.2.2 [s3]=192.0.2.3 [web1]=192.0.2.11 [new]=192.0.2.12)
+
+export ANSIBLE_HOME=$BATS_FILE_TMPDIR/ansible XDG_CACHE_HOME=$BATS_FILE_TMPDIR/cache
+
+# Ansible runs out here, and uses the ssh of web1, which is in the machines' network.
+playbook() {
+    printf '#!/bin/sh\nexec nsenter -t %s -n -m -p nsenter -t %s -a ssh "$@"\n' \
+        "$(<"$D/hub.pid")" "$(<"$D/web1.pid")" | install /dev/stdin "$D/ssh"
+    ANSIBLE_SSH_EXECUTABLE=$D/ssh ANSIBLE_SSH_ARGS=-T ANSIBLE_PIPELINING=true \
+        ansible-playbook -e ansible_become=false -e ansible_python_interpreter=/usr/bin/python3 \
+        -i "$HF_SRC"/examples/ansible/{inventory,site}.yaml "$@" </dev/null 2>&1 | tee "$D/played"
+    return "${PIPESTATUS[0]}"
+}
+
+@test "the role passes ansible-lint" {
+    cp -r "$HF_SRC/examples/ansible" "$D/role"
+    cd "$D/role"
+    ansible-lint --offline --strict site.yaml roles/holdfast </dev/null 2>&1 | tee "$D/lint"
+    [ "${PIPESTATUS[0]}" = 0 ]
+}
+
+@test "the role sets up the servers and a host, and doctor is content" {
+    for name in s1 s2 s3; do on $name 'dpkg -i packages/*.deb'; done
+    for name in web1 new; do on $name 'dpkg -i packages/holdfast_*.deb'; done
+    run playbook --limit=s2
+    [[ $status != 0 && $output == *'Run the role for all servers'* ]]
+    playbook
+    on web1 'runuser -u alice -- env -C / HOME=/ lockrun --key=jobs/alice -- true; lockctl doctor'
+}
+
+@test "a new host gets from its package to a running cron line by one command" {
+    token=$(on s1 "lockctl join-token create --names='web-*'")
+    on new 'printf "#!/bin/sh\necho \$LOCK_TOKEN >ran\n" | install /dev/stdin /usr/local/bin/report
+        rm -r .ssh'
+    sed -n "s/TOKEN/$token/; s/^    //p" "$HF_SRC/examples/cloud-init.yaml" | on new 'cat >runcmd; sh runcmd'
+    on s1 'lockctl host ls' | grep -E '^web-[0-9a-f]{12} +valid'
+}
+
+@test "the role's second run changes nothing" {
+    state() {
+        for name in s1 s2 s3 web1; do
+            on $name 'find /etc/holdfast -type f -exec sha256sum {} +
+                systemctl show -P MainPID holdfast-arbiter holdfast-etcd'
+        done
+        on s1 'lockctl join-token ls'
+    }
+    before=$(state)
+    playbook
+    [ "$(grep -c 'changed=0 .*failed=0' "$D/played")" = 4 ]
+    [ "$before" = "$(state)" ]
+}
+
+@test "cron has run the line of the new host" {
+    within 120 on new 'test -s ran'
+    within 60 on s1 'lockctl history | grep cert:web-'
+}
