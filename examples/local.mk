@@ -24,6 +24,10 @@ nobase_dist_doc_DATA = \
 	examples/holdfast-snapshot.service \
 	examples/holdfast-snapshot.timer \
 	examples/holdfast.tmpfiles.conf \
+	examples/kubernetes/Containerfile \
+	examples/kubernetes/cronjob.yaml \
+	examples/kubernetes/deployment.yaml \
+	examples/kubernetes/settings.yaml \
 	examples/pg-nightly.sql \
 	examples/plain.crontab \
 	examples/systemd/backup.service.d/lockrun.conf \

@@ -70,6 +70,7 @@ include tests/attack/local.mk
 include tests/gate/local.mk
 include tests/package/local.mk
 include tests/hosts/local.mk
+include tests/pods/local.mk
 include tests/sanitizers/local.mk
 
 SUITES += format
