@@ -191,6 +191,12 @@ struct hf_result {
 };
 /* Are all members in their ranges? */
 bool hf_result_is_valid(const struct hf_result *result);
+/* Is it known, and anything but an exit with status 0? */
+static inline bool hf_result_has_failed(const struct hf_result *result)
+{
+    return result->ending > HF_ENDING_EXIT ||
+           (result->ending == HF_ENDING_EXIT && result->status);
+}
 
 /* A record, as LIST, SHOW and the answer BUSY return it. */
 struct hf_hold_info {

@@ -7,8 +7,9 @@
  * waiter's row is attached to its lease, so an unchanged row proves that the
  * lease exists.
  *
- * If the client says how its job ended, that is put as well (core/last_run.h).
- * A store that does not take it is asked again without: a full one can delete.
+ * If the client says how its job ended, every try puts that as well
+ * (core/last_run.h). Only a store that has no room for the record is asked
+ * again without it, because a full store can still delete.
  */
 #include <stdlib.h>
 #include <string.h>
@@ -16,7 +17,7 @@
 #include "core/last_run.h"
 #include "core/min_hold.h"
 
-enum { START, LOOK, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP };
+enum { START, LOOK, TRY, HANDOFF, PLAIN, SHARED_HANDOFF, SWEEP, REVOKE };
 enum { READ_MINE, READ_EPOCH, READ_WAITS, READ_HOLD, READ_MIN_HOLD };
 enum { RETRIES_MAX = 6 };
 /* With more shared holds, none is taken for the last: to check that, etcd would
@@ -435,6 +436,35 @@ static void went(struct hf_op *op)
         released(op);
 }
 
+/* Is the record of the result the reason why this try has not succeeded? A
+ * local commit has an unknown outcome only if the disk has refused a write. */
+static bool has_no_room_for_result(const struct hf_op *op,
+                                   const struct hf_store_request *store)
+{
+    if (!op->u.release.ran.text || op->state == LOOK)
+        return false;
+    if (store->outcome == HF_OUTCOME_UNKNOWN)
+        return op->core->options.traits.keeps_epoch ||
+               store->error.code == HF_ERR_NOSPACE;
+    return store->error.code != HF_ERR_UNAVAILABLE || store->remaining_ms;
+}
+
+/* A plain release would hide that the job has failed. If the lease is ended
+ * instead, the history shows a run that died, which raises the same alarm. */
+static void release_without_result(struct hf_op *op)
+{
+    struct hf_release *release = &op->u.release;
+
+    hf_value_clear(&release->ran);
+    if (hf_result_has_failed(&release->result) && release->last &&
+        release->lease && release->lease == release->session.lease) {
+        op->state = REVOKE;
+        hf_op_revoke_lease(op, release->lease);
+        return;
+    }
+    release_alone(op, op->state != TRY);
+}
+
 static void release_answer(struct hf_op *op, struct hf_send *send)
 {
     struct hf_release *release = &op->u.release;
@@ -443,6 +473,14 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
     if (op->state == SHARED_HANDOFF || op->state == SWEEP) {
         /* Our hold is released already. If this failed, the waiters poll. */
         released(op);
+        return;
+    }
+    if (op->state == REVOKE) {
+        if (store->outcome == HF_OUTCOME_COMMITTED ||
+            store->outcome == HF_OUTCOME_REFUSED)
+            released(op);
+        else
+            hf_op_fail_with(op, &store->error);
         return;
     }
     switch (store->outcome) {
@@ -471,21 +509,20 @@ static void release_answer(struct hf_op *op, struct hf_send *send)
         return;
     case HF_OUTCOME_UNKNOWN:
         /* Harmless to repeat, because it compares our own revision. */
-        hf_value_clear(&release->ran); /* "no space" can end like this */
         release->unsure = release->unsure || op->state != LOOK;
         if (++release->retries <= RETRIES_MAX) {
             if (op->state == LOOK)
                 look(op);
+            else if (has_no_room_for_result(op, store))
+                release_without_result(op);
             else
                 release_alone(op, op->state != TRY);
             return;
         }
         break;
     case HF_OUTCOME_FAILED:
-        if (release->ran.text && op->state != LOOK &&
-            (store->error.code != HF_ERR_UNAVAILABLE || store->remaining_ms)) {
-            hf_value_clear(&release->ran);
-            release_alone(op, op->state != TRY);
+        if (has_no_room_for_result(op, store)) {
+            release_without_result(op);
             return;
         }
         if (op->state == HANDOFF && ++release->retries <= RETRIES_MAX) {
