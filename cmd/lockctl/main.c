@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * lockctl: parses the command line, runs one command and writes its output. A
- * command that fails prints nothing to standard output, except acquire.
+ * command that fails prints nothing to standard output, except acquire, and
+ * ls in the middle of a very long list.
  */
 #include <signal.h>
 #include <stdarg.h>

@@ -6,8 +6,6 @@
 
 #include "api/page.h"
 
-/* Records. An arbiter decodes a page in one turn, while renewals wait. */
-enum { FURTHER_PAGE = 200 };
 /* Longer than any store may take for an answer: the embedded one waits 10 s for
  * other processes, and a cluster as long for a new leader. */
 #define ANSWER_LIMIT hf_span_ms(30000)
@@ -77,7 +75,7 @@ static enum hf_err follow_pages(struct hf_sys *sys,
 
         memset(&page.out, 0, sizeof(page.out));
         memcpy(page.in.list.after, all->next, HF_CURSOR_SIZE);
-        page.in.list.limit = FURTHER_PAGE;
+        page.in.list.limit = HF_CALL_FURTHER_PAGE;
         err = call_once(sys, transport, &page, error);
         if (!err && !hf_request_merge(list, &page))
             err =

@@ -12,6 +12,10 @@
 #include "base/sys.h"
 #include "client/transport.h"
 
+/* The limit for the later pages of a LIST. An arbiter decodes a page in one
+ * turn, while renewals wait. */
+enum { HF_CALL_FURTHER_PAGE = 200 };
+
 /*
  * Submits the request and waits for its answer, which the caller clears, also
  * after an error. Only the answer FAILED is an error; the caller checks the

@@ -2,12 +2,16 @@
 #include "cmd/lockctl/locks/list.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "cli/user.h"
+#include "client/call.h"
 #include "cmd/lockctl/locks/hold.h"
 #include "cmd/lockctl/locks/other_users.h"
+
+enum { PART_RECORDS = 5000 }; /* about 7 MB */
 
 /* On a narrow terminal, those with the highest `drop` are left out first. */
 static const struct table_column columns[] = {
@@ -124,24 +128,29 @@ static void add_line(struct table *table, const struct list_line *line)
     table_add(table, who->note);
 }
 
+void list_json_items(struct hf_json *json, const struct list *list)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        const struct list_line *line = &list->lines[i];
+
+        hf_json_object(json, NULL);
+        hf_json_text(json, "key", line->info->key);
+        if (line->info->kind == HF_WAITER)
+            hf_json_text(json, "state", hold_state_name(HOLD_FREE));
+        else
+            hold_json(json, line->info, 0);
+        hf_json_u64(json, "waiting", line->waiting);
+        hf_json_object_end(json);
+    }
+}
+
 void list_json(struct lockctl *ctl, const struct list *list)
 {
     struct hf_json json;
 
     lockctl_begin_json(ctl, &json);
     hf_json_array(&json, "holds");
-    for (size_t i = 0; i < list->count; i++) {
-        const struct list_line *line = &list->lines[i];
-
-        hf_json_object(&json, NULL);
-        hf_json_text(&json, "key", line->info->key);
-        if (line->info->kind == HF_WAITER)
-            hf_json_text(&json, "state", hold_state_name(HOLD_FREE));
-        else
-            hold_json(&json, line->info, 0);
-        hf_json_u64(&json, "waiting", line->waiting);
-        hf_json_object_end(&json);
-    }
+    list_json_items(&json, list);
     hf_json_array_end(&json);
     hf_json_bool(&json, "more", list->request.out.records.more);
     hf_json_end_line(&json);
@@ -165,25 +174,37 @@ void list_text(struct lockctl *ctl, const struct list *list, size_t width)
     table_finish(&table, width, &ctl->out);
 }
 
+static void begin_list(const char *prefix, struct list *list)
+{
+    memset(list, 0, sizeof(*list));
+    list->request.kind = HF_REQUEST_LIST;
+    list->request.in.list.limit = HF_STORE_LIST_MAX;
+    memcpy(list->request.key, prefix, strlen(prefix) + 1);
+}
+
+static enum hf_err sort_into_lines(struct list *list, struct hf_error *error)
+{
+    struct hf_records *records = &list->request.out.records;
+
+    if (records->info_count)
+        qsort(records->infos, records->info_count, sizeof(*records->infos),
+              list_compare);
+    return make_lines(list, error);
+}
+
 enum hf_err list_read(struct lockctl *ctl, const char *prefix,
                       struct list *list, struct hf_error *error)
 {
     enum hf_err err;
 
-    memset(list, 0, sizeof(*list));
-    list->request.kind = HF_REQUEST_LIST;
-    list->request.in.list.limit = HF_STORE_LIST_MAX;
-    /* The others only offer names, or must be quick. */
+    begin_list(prefix, list);
+    /* For the store of another user. The other commands only offer names, or
+     * must be quick. */
     list->request.in.list.all =
         ctl->opts.command && ctl->opts.command->id == LOCKCTL_LS;
-    memcpy(list->request.key, prefix, strlen(prefix) + 1);
     err = lockctl_call(ctl, &list->request, error);
-    if (list->request.out.records.info_count)
-        qsort(list->request.out.records.infos,
-              list->request.out.records.info_count,
-              sizeof(*list->request.out.records.infos), list_compare);
     if (!err)
-        err = make_lines(list, error);
+        err = sort_into_lines(list, error);
     if (err)
         list_clear(list);
     return err;
@@ -228,20 +249,117 @@ static enum hf_err merge(struct list *list, const struct history *others,
     return make_lines(list, error);
 }
 
-enum hf_err list_read_all(struct lockctl *ctl, const char *prefix,
-                          struct list *list, struct hf_error *error)
+static enum hf_err add_others(struct lockctl *ctl, struct list *list,
+                              struct hf_error *error)
 {
-    struct history others = {.key = prefix};
-    enum hf_err err = list_read(ctl, prefix, list, error);
+    struct history others = {.key = list->request.key};
+    enum hf_err err = HF_ERR_OK;
 
-    if (err)
-        return err;
     others_read(ctl, read_other, &others);
     if (others.runs.count || others.failed)
         err = merge(list, &others, error);
     history_clear(&others);
-    if (err)
-        list_clear(list);
+    return err;
+}
+
+enum hf_err list_read_all(struct lockctl *ctl, const char *prefix,
+                          struct list *list, struct hf_error *error)
+{
+    if (list_read(ctl, prefix, list, error))
+        return error->code;
+    if (!add_others(ctl, list, error))
+        return HF_ERR_OK;
+    list_clear(list);
+    return error->code;
+}
+
+/* ---- in parts ------------------------------------------------------------ */
+
+/* Add the next page to the records of `list`. */
+static enum hf_err read_page(struct lockctl *ctl, struct list *list,
+                             struct hf_error *error)
+{
+    struct hf_records *all = &list->request.out.records;
+    struct hf_request page = list->request;
+    enum hf_err err;
+
+    memset(&page.out, 0, sizeof(page.out));
+    memcpy(page.in.list.after, all->next, HF_CURSOR_SIZE);
+    if (all->next[0])
+        page.in.list.limit = HF_CALL_FURTHER_PAGE;
+    err = lockctl_call(ctl, &page, error);
+    if (!err && !hf_request_merge(&list->request, &page))
+        err = hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
+    all->more = page.out.records.more;
+    memcpy(all->next, page.out.records.next, HF_CURSOR_SIZE);
+    hf_request_clear(&page);
+    return err;
+}
+
+/* The shares and waiters of a key come after "KEY//" (api/page.h). */
+static bool is_complete(const char *key, const char *cursor)
+{
+    char last[HF_CURSOR_SIZE];
+
+    snprintf(last, sizeof(last), "%s//~", key);
+    return strcmp(last, cursor) < 0;
+}
+
+/* Move the records of the keys that are complete from `list` to `part`. */
+static enum hf_err split_off(struct list *list, struct list *part,
+                             struct hf_error *error)
+{
+    struct hf_records *from = &list->request.out.records;
+    struct hf_records *to = &part->request.out.records;
+    size_t kept = 0;
+
+    begin_list(list->request.key, part);
+    to->infos = calloc(from->info_count, sizeof(*to->infos));
+    if (!to->infos)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory for the list");
+    for (size_t i = 0; i < from->info_count; i++) {
+        if (is_complete(from->infos[i].key, from->next))
+            to->infos[to->info_count++] = from->infos[i];
+        else
+            memmove(&from->infos[kept++], &from->infos[i],
+                    sizeof(*from->infos));
+    }
+    from->info_count = kept;
+    return sort_into_lines(part, error);
+}
+
+enum hf_err list_read_parts(struct lockctl *ctl, const char *prefix,
+                            bool (*take)(void *context,
+                                         const struct list *part),
+                            void *context, struct hf_error *error)
+{
+    struct list list;
+    const struct hf_records *records = &list.request.out.records;
+    size_t part_ends_at = PART_RECORDS;
+    bool goes_on = true;
+    enum hf_err err;
+
+    begin_list(prefix, &list);
+    while (!(err = read_page(ctl, &list, error)) && records->more &&
+           records->next[0]) {
+        struct list part;
+
+        if (records->info_count < part_ends_at)
+            continue;
+        err = split_off(&list, &part, error);
+        goes_on = !err && take(context, &part);
+        list_clear(&part);
+        if (!goes_on)
+            break;
+        part_ends_at = records->info_count + PART_RECORDS;
+    }
+    if (!err && goes_on)
+        err = sort_into_lines(&list, error);
+    if (!err && goes_on)
+        err = add_others(ctl, &list, error);
+    if (!err && goes_on)
+        (void)take(context, &list);
+    list_clear(&list);
     return err;
 }
 

@@ -35,7 +35,16 @@ extern const char *const list_order_names[];
  * unless this failed. */
 enum hf_err list_read(struct lockctl *ctl, const char *prefix,
                       struct list *list, struct hf_error *error);
-/* The same, and for root the locks of all other users (other_users.h). */
+/*
+ * The same for all records, however many, and for root the locks of all other
+ * users (other_users.h). `take` gets the list in parts of some thousand lines,
+ * and returns false to stop. A key is never split between two parts.
+ */
+enum hf_err list_read_parts(struct lockctl *ctl, const char *prefix,
+                            bool (*take)(void *context,
+                                         const struct list *part),
+                            void *context, struct hf_error *error);
+/* Only the first page of each store, as one list. */
 enum hf_err list_read_all(struct lockctl *ctl, const char *prefix,
                           struct list *list, struct hf_error *error);
 void list_clear(struct list *list);
@@ -54,6 +63,8 @@ int list_compare(const void *a, const void *b);
 /* Both append to ctl->out, which records a failure. `width` 0: no limit. */
 void list_text(struct lockctl *ctl, const struct list *list, size_t width);
 void list_json(struct lockctl *ctl, const struct list *list);
+/* The items of the array "holds" in list_json. */
+void list_json_items(struct hf_json *json, const struct list *list);
 
 /* The table of waiters in `lockctl queue` and `lockctl show` (queue.c). */
 extern const struct table_column waiters_columns[];

@@ -26,25 +26,63 @@ static void say_empty(const struct lockctl *ctl, const char *prefix)
         lockctl_note("nothing is held in %s; %s", ctl->transport->name, others);
 }
 
+struct listing {
+    struct lockctl *ctl;
+    struct hf_json json;
+    size_t parts; /* printed so far */
+    size_t lines;
+    bool is_incomplete;
+    bool has_output_failed;
+};
+
+/* Each part of a long list is a table of its own. A part is written when the
+ * next one comes, so a short list is printed whole or not at all. */
+static bool print_part(void *context, const struct list *part)
+{
+    struct listing *listing = context;
+    struct lockctl *ctl = listing->ctl;
+
+    if (listing->parts && !lockctl_flush(ctl)) {
+        listing->has_output_failed = true;
+        return false;
+    }
+    if (ctl->options.is_json && !listing->parts) {
+        lockctl_begin_json(ctl, &listing->json);
+        hf_json_array(&listing->json, "holds");
+    }
+    if (ctl->options.is_json)
+        list_json_items(&listing->json, part);
+    else
+        list_text(ctl, part, terminal_width());
+    listing->parts++;
+    listing->lines += part->count;
+    listing->is_incomplete = part->request.out.records.more;
+    return true;
+}
+
 int lockctl_ls(struct lockctl *ctl)
 {
     const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
+    struct listing listing = {.ctl = ctl};
     char prefix[HF_KEY_SIZE];
     struct hf_error error;
-    struct list list;
 
     if (operand_prefix(ctl, what, prefix, &error) ||
         lockctl_open(ctl, true, &error) ||
-        list_read_all(ctl, prefix, &list, &error))
+        list_read_parts(ctl, prefix, print_part, &listing, &error))
         return lockctl_fail(&error);
-    if (ctl->options.is_json)
-        list_json(ctl, &list);
-    else
-        list_text(ctl, &list, terminal_width());
-    if (list.count == 0)
+    if (listing.has_output_failed) {
+        hf_buf_reset(&ctl->out);
+        return hf_err_status(HF_ERR_UNAVAILABLE);
+    }
+    if (ctl->options.is_json) {
+        hf_json_array_end(&listing.json);
+        hf_json_bool(&listing.json, "more", listing.is_incomplete);
+        (void)hf_json_end_line(&listing.json);
+    }
+    if (listing.lines == 0)
         say_empty(ctl, prefix);
-    if (list.request.out.records.more)
+    if (listing.is_incomplete)
         lockctl_note("the list is incomplete: use a longer PREFIX");
-    list_clear(&list);
     return 0;
 }
