@@ -388,7 +388,8 @@ void acquire_withdraw(struct dispatcher *dispatcher,
     if (waiting) {
         if (waiting->exchange)
             reply_still_waiting(dispatcher, waiting);
-        if (waiting->stage == PENDING_GRANTED)
+        /* A release would look like a run in the history. */
+        if (waiting->stage == PENDING_GRANTED && !waiting->has_own_session)
             release_grant(dispatcher, waiting);
         take_back(dispatcher, waiting, false);
         acquire_give_up(dispatcher, waiting);

@@ -143,6 +143,7 @@ void pending_take_back(struct dispatcher *dispatcher,
         return;
     close = pending->box.request;
     memcpy(close->key, acquire->key, sizeof(close->key));
+    close->in.close.is_take_back = true;
     close->in.close.unless_adopted = unless_adopted;
     close->in.close.ends_min_hold = acquire->in.acquire.holder.min_hold.ms != 0;
     pending_submit(dispatcher, pending);

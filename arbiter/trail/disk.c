@@ -3,10 +3,9 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
-
-#include "audit/trail.h"
 
 static enum hf_err ask(struct hf_follow *follow, struct hf_request *request,
                        struct hf_error *error)
@@ -53,7 +52,46 @@ static enum hf_err open_file(struct trail_writer *writer,
                  writer->file->path);
         (void)sys->mkdir(sys, AT_FDCWD, folder, 0700);
     }
-    return hf_trail_open(writer->file->path, &writer->follow.sink, error);
+    if (hf_history_open(HF_HISTORY_TRAIL, writer->file->path, false,
+                        &writer->history, error))
+        return error->code;
+    writer->follow.sink = hf_history_sink(writer->history);
+    writer->clock.offset_ms = 0;
+    if (!sys->boot_id(sys, writer->clock.boot_id) &&
+        hf_history_load_clock(writer->history, &writer->clock, error))
+        return error->code;
+    if (!writer->follow.offset_ms)
+        writer->follow.offset_ms = writer->clock.offset_ms;
+    return HF_ERR_OK;
+}
+
+/* For the next process, which must notice a step of the clock in between. */
+static enum hf_err save_clock(struct trail_writer *writer,
+                              struct hf_error *error)
+{
+    if (llabs(writer->follow.offset_ms - writer->clock.offset_ms) <
+        HF_AUDIT_SKEW_MS / 10)
+        return HF_ERR_OK;
+    writer->clock.offset_ms = writer->follow.offset_ms;
+    return hf_history_save_clock(writer->history, &writer->clock, error);
+}
+
+static enum hf_err trim_file(struct trail_writer *writer,
+                             struct hf_error *error)
+{
+    const struct hf_follow_look *look = &writer->follow.look;
+    /* A clock that jumps ahead must not make the rows old. */
+    int64_t now_ms = MIN(look->ms, look->at.ns / 1000000 + writer->offset_ms);
+    struct hf_history_trim trim = {.from_ms = now_ms - writer->keep_ms,
+                                   .bytes_max = writer->bytes_max};
+
+    do {
+        if (hf_history_trim(writer->history, &trim, error))
+            return error->code;
+        writer->made.health.bytes = trim.bytes;
+    } while (trim.has_deleted && trim.bytes > trim.bytes_max &&
+             !writer->file->is_closing);
+    return HF_ERR_OK;
 }
 
 /* One batch. Only trouble with the file is an error: the probe tells of that
@@ -63,26 +101,15 @@ static enum hf_err write_batch(struct trail_writer *writer, bool *must_pause,
 {
     struct hf_follow *follow = &writer->follow;
     struct trail_progress *made = &writer->made;
-    int64_t now_ms;
     bool is_done;
 
     *must_pause = true;
-    if (atomic_exchange(&writer->file->is_damaged, false))
-        return hf_error_set(error, HF_ERR_DAMAGED, "trail %.400s is damaged",
-                            writer->file->path);
     if (!follow->sink && open_file(writer, error))
         return error->code;
     if (hf_follow_step(follow, &is_done, error))
         return follow->has_sink_failed ? error->code : HF_ERR_OK;
-    /* A clock that jumps ahead must not make the rows old. */
-    now_ms =
-        MIN(follow->look.ms, follow->look.at.ns / 1000000 + writer->offset_ms);
-    do {
-        if (hf_trail_trim(follow->sink, now_ms - writer->keep_ms,
-                          writer->bytes_max, &made->health.bytes, error))
-            return error->code;
-    } while (made->health.bytes > writer->bytes_max &&
-             !writer->file->is_closing);
+    if (save_clock(writer, error) || trim_file(writer, error))
+        return error->code;
     for (size_t i = 0; i < follow->count; i++)
         made->health.gaps += strcmp(follow->rows[i].change, "missed") == 0;
     if (is_done) {
@@ -128,8 +155,11 @@ void trail_read(struct arbiter_worker *worker, void *argument)
     struct hf_request *page = &reader->page;
 
     while (worker->ops->park(worker)) {
-        if (hf_trail_read(reader->file->path, page, &page->error) ==
-            HF_ERR_DAMAGED)
-            reader->file->is_damaged = true;
+        struct hf_history *history;
+
+        if (!hf_history_open(HF_HISTORY_TRAIL, reader->file->path, true,
+                             &history, &page->error))
+            (void)hf_history_answer(history, page, &page->error);
+        hf_history_close(history);
     }
 }

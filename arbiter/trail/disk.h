@@ -12,12 +12,12 @@
 
 #include "arbiter/trail/trail.h"
 #include "audit/follow.h"
+#include "audit/history.h"
 
 /* What both workers and the loop may use at any time. */
 struct trail_file {
     char path[PATH_MAX + 64];
     atomic_bool is_closing;
-    atomic_bool is_damaged; /* the reader has found that */
 };
 
 /* How far the writer has come. */
@@ -32,6 +32,8 @@ struct trail_writer {
     struct hf_follow follow;       /* first */
     struct arbiter_worker *worker; /* set by trail_write */
     struct trail_file *file;
+    struct hf_history *history;    /* follow.sink, while that is open */
+    struct hf_history_clock clock; /* as the file has it */
     int64_t keep_ms;
     int64_t offset_ms; /* of the wall clock from the steady one, at the start */
     uint64_t bytes_max;

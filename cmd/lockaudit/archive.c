@@ -92,6 +92,18 @@ static enum hf_err copy_some(struct copy *copy, size_t count,
     return copy->to->ops->append(copy->to, copy->rows, alike, error);
 }
 
+/* New segments would make a changed archive look as if it were in good order.
+ */
+static enum hf_err open_intact(const struct hf_sink_options *archive,
+                               struct hf_sink **sink, struct hf_error *error)
+{
+    if (hf_sink_archive_open(archive, sink, error))
+        return error->code;
+    if (hf_archive_check(*sink, error))
+        return hf_error_wrap(error, "nothing was added");
+    return HF_ERR_OK;
+}
+
 static enum hf_err copy_all(struct lockaudit *audit, struct copy *copy,
                             struct hf_error *error)
 {
@@ -101,7 +113,7 @@ static enum hf_err copy_all(struct lockaudit *audit, struct copy *copy,
 
     if (copy->archives
             ? lockaudit_open_sink(audit, true, &copy->from, error) ||
-                  hf_sink_archive_open(&archive, &copy->to, error)
+                  open_intact(&archive, &copy->to, error)
             : hf_sink_archive_open(&archive, &copy->from, error) ||
                   lockaudit_open_sink(audit, false, &copy->to, error))
         return error->code;

@@ -60,7 +60,7 @@ struct question {
 };
 
 /* Set spans.window before, and clear `spans` afterwards, also after an error.
- * Errors: those of lockaudit_read and hf_spans_finish. */
+ * Errors: those of lockaudit_read. */
 enum hf_err question_run(struct lockaudit *audit, struct question *question,
                          struct hf_error *error);
 /* Add key, from, until, holds, waits and gaps to the open object. */

@@ -94,8 +94,9 @@ static const struct hf_command commands[] = {
      .id = EXPORT,
      .options = export_rows,
      .operands = "[PREFIX]",
-     .summary = "Print the rows of a sink as JSON lines, in order.",
-     .details = "With PREFIX, only the keys that begin with it. \"lockaudit "
+     .summary = "Print all changes as JSON lines, in order.",
+     .details = "They are those of the sink, if one is named. With PREFIX, "
+                "only the keys that begin with it. \"lockaudit "
                 "check -\" reads these lines.",
      .operands_most = 1},
     {.name = "archive",
@@ -103,7 +104,7 @@ static const struct hf_command commands[] = {
      .operands = "ARCHIVE",
      .summary = "Add the new rows of a sink to an archive.",
      .details = "ARCHIVE is a folder or s3://BUCKET/PREFIX. Nothing in it is "
-                "ever replaced.",
+                "ever replaced, and nothing is added if it was changed.",
      .operands_least = 1,
      .operands_most = 1,
      .offer = HF_OFFER_FILE},
@@ -132,7 +133,8 @@ static const enum hf_err errors[] = {
     HF_ERR_USAGE,   HF_ERR_UNAVAILABLE, HF_ERR_NOMEM, HF_ERR_DENIED,
     HF_ERR_DAMAGED, HF_ERR_CONFIG,      HF_ERR_OK};
 static const struct hf_exit exits[] = {
-    {1, "a violation, a changed archive, or a key that nobody held"},
+    {1,
+     "check: a violation; verify: a changed archive; who: nobody held the key"},
     {2, "the history cannot tell who held the key"},
     {0, NULL}};
 

@@ -59,14 +59,11 @@ enum hf_err lockaudit_read(struct lockaudit *audit, const char *operand,
 enum hf_err question_run(struct lockaudit *audit, struct question *question,
                          struct hf_error *error)
 {
-    question->source.take = hf_source_take_span;
     question->source.spans = &question->spans;
     question->source.window = &question->spans.window;
     audit->out.limit = (size_t)HF_SPANS_MAX * 4096;
-    if (lockaudit_read(audit, audit->opts.operands[0], &question->source,
-                       error))
-        return error->code;
-    return hf_spans_finish(&question->spans, error);
+    return lockaudit_read(audit, audit->opts.operands[0], &question->source,
+                          error);
 }
 
 static void time_json(struct hf_json *json, const char *name, int64_t ms)
@@ -145,6 +142,8 @@ struct phrase words_of_holder(const struct hf_audit_span *span)
 {
     const struct hf_holder *who = &span->who;
 
+    if (strcmp(span->end, "damaged") == 0)
+        return words_of("somebody whose row in the history is damaged");
     if (span->kind == HF_SPAN_HOLD && !span->token)
         return words_of("somebody whose grant is not in the history");
     return words_of("%s's %s (pid %" PRIu32 " on %s)",
@@ -158,6 +157,7 @@ struct phrase words_of_end(const struct hf_audit_span *span)
         {"", "has not ended"},
         {"handed-on", "handed on"},
         {"expired", "died or lost its lease"},
+        {"taken-back", "taken back, because its client had gone"},
         {"epoch", "ended by a new epoch"},
         {"unknown", "its end is not in the history"},
     };

@@ -26,7 +26,10 @@ enum { PAUSE_MS = 1000, PAUSE_MOST_MS = 30000 };
 struct turn {
     char cluster[HF_CLUSTER_NAME_SIZE];
     struct hf_audit_position
-        last;                /* that was copied; no lineage: ask the sink */
+        last; /* that was copied; no lineage: ask the sink */
+    /* There was no change behind `quiet_after`, up to this revision. */
+    struct hf_audit_position quiet_after;
+    uint64_t quiet_until;
     struct hf_time whole_at; /* the sink has everything up to this time */
     uint64_t rows;           /* written so far */
     uint64_t gaps;
@@ -104,6 +107,44 @@ static enum hf_err ask_store(struct hf_follow *follow,
     return error->code;
 }
 
+/* Is it known that the sink has all changes up to this position? */
+static bool is_covered(const struct turn *turn,
+                       const struct hf_audit_position *at)
+{
+    if (at->epoch != turn->last.epoch)
+        return false;
+    if (at->revision == turn->last.revision &&
+        turn->last.index >= HF_AUDIT_INDEX_BEHIND - 1)
+        return true;
+    return hf_audit_position_compare(&turn->quiet_after, &turn->last) == 0 &&
+           at->revision <= turn->quiet_until;
+}
+
+/* The sink is complete. A process that exits now leaves that knowledge in the
+ * sink, or a trail that begins later would look like a gap. The row comes
+ * before all rows that an arbiter may still add to this revision. */
+static void note_complete(struct tail *tail, struct turn *turn,
+                          const struct hf_epoch_info *store, int64_t whole_ms)
+{
+    struct hf_follow *batch = &tail->follow;
+    struct hf_audit_row row = {.at = turn->last,
+                               .change = "checkpoint",
+                               .time_ms = whole_ms,
+                               .seen_ms = whole_ms};
+
+    if (store->epoch != turn->last.epoch)
+        return;
+    turn->quiet_after = turn->last;
+    turn->quiet_until = store->store_revision;
+    row.at.revision = store->store_revision;
+    row.at.index = HF_AUDIT_INDEX_BEHIND - 1;
+    memcpy(row.cluster, turn->cluster, sizeof(row.cluster));
+    if (tail->audit->tail.is_once && whole_ms &&
+        batch->count < HF_SINK_APPEND_MAX &&
+        hf_audit_position_compare(&row.at, &turn->last) > 0)
+        batch->rows[batch->count++] = row;
+}
+
 /* Take the rows of the store's lineage, as many as there is room for. False:
  * that was not all of the trail. */
 static bool take_page(struct hf_follow *batch, struct turn *turn,
@@ -119,6 +160,8 @@ static bool take_page(struct hf_follow *batch, struct turn *turn,
         *row = page->rows[i];
         /* The trail begins behind the end of the sink. */
         if (turn->last.epoch && strcmp(row->change, "watching") == 0) {
+            if (is_covered(turn, &row->at))
+                continue;
             snprintf(row->change, sizeof(row->change), "missed");
             snprintf(row->cause, sizeof(row->cause), "deleted");
         }
@@ -161,6 +204,8 @@ static enum hf_err read_trail(struct tail *tail, struct turn *turn,
             err = hf_error_set(error, HF_ERR_UNAVAILABLE,
                                "the arbiter's trail is behind; see its log");
     }
+    if (!err && *is_done)
+        note_complete(tail, turn, store, page.out.trail.whole_ms);
     hf_request_clear(&page);
     if (other)
         other->ops->close(other);

@@ -3,26 +3,9 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "audit/who.h"
 #include "base/escape.h"
 #include "cmd/lockaudit/lockaudit.h"
-
-enum verdict { HELD, FREE, UNKNOWN }; /* also the exit status */
-
-/* Gaps do not matter if one exclusive hold lasted for all of the time. */
-static bool settles(const struct question *question,
-                    const struct hf_audit_span *hold)
-{
-    return hold->token && hold->who.mode == HF_EXCLUSIVE &&
-           strcmp(hold->key, question->source.key) == 0 &&
-           hold->since_ms <= question->spans.window.first_ms &&
-           hold->sure_ms >= question->spans.window.last_ms;
-}
-
-static bool may_be_over(const struct question *question,
-                        const struct hf_audit_span *span)
-{
-    return span->sure_ms < question->spans.window.first_ms;
-}
 
 /* Why "nobody" would prove nothing, although there is no gap; or NULL. */
 static const char *doubt_of(const struct lockaudit *audit,
@@ -36,37 +19,14 @@ static const char *doubt_of(const struct lockaudit *audit,
     return NULL;
 }
 
-static enum verdict judge(const struct question *question)
-{
-    enum verdict verdict = FREE;
-    bool has_gap = false;
-    bool has_jumped = false;
-
-    /* Gaps come first. After a jump, only what is held now is certain. */
-    for (size_t i = 0; i < question->spans.found.count; i++) {
-        const struct hf_audit_span *span = &question->spans.found.list[i];
-
-        has_jumped |= strcmp(span->end, "clock") == 0;
-        if (settles(question, span) &&
-            (!has_jumped || (question->source.is_now && !span->end[0])))
-            return HELD;
-        if (span->kind != HF_SPAN_WAIT && !span->token)
-            has_gap = true;
-        else if (span->token && verdict != HELD)
-            verdict = may_be_over(question, span) || question->source.skew_ms
-                          ? UNKNOWN
-                          : HELD;
-    }
-    return has_gap ? UNKNOWN : verdict;
-}
-
 static void add_span(const struct question *question,
                      const struct hf_audit_span *span, struct hf_buf *out)
 {
     const char *verb = span->who.mode == HF_SHARED ? "shared by" : "held by";
 
     (void)hf_buf_printf(out, "%s%s %s\n",
-                        may_be_over(question, span) ? "perhaps " : "",
+                        hf_who_may_be_over(&question->spans, span) ? "perhaps "
+                                                                   : "",
                         span->kind == HF_SPAN_WAIT ? "waiting:" : verb,
                         words_of_holder(span).text);
     if (strcmp(span->key, question->source.key) != 0)
@@ -91,7 +51,7 @@ static void add_span(const struct question *question,
                             words_of("%s", span->who.note).text);
 }
 
-static void add_text(const struct question *question, enum verdict verdict,
+static void add_text(const struct question *question, enum hf_verdict verdict,
                      struct hf_buf *out)
 {
     const struct hf_spans *spans = &question->spans;
@@ -105,7 +65,7 @@ static void add_text(const struct question *question, enum verdict verdict,
         (void)hf_buf_printf(out, " at %s\n", last.text);
     else
         (void)hf_buf_printf(out, " from %s to %s\n", first.text, last.text);
-    if (verdict == FREE)
+    if (verdict == HF_VERDICT_FREE)
         (void)hf_buf_printf(out, "held by nobody%s\n",
                             spans->was_ever_held
                                 ? ""
@@ -115,22 +75,28 @@ static void add_text(const struct question *question, enum verdict verdict,
 
         if (span->kind != HF_SPAN_GAP)
             add_span(question, span, out);
-        else if (verdict == UNKNOWN)
+        else if (verdict == HF_VERDICT_UNKNOWN)
             (void)hf_buf_printf(out, "not known for certain: %s\n",
                                 words_of_gap(span).text);
     }
-    if (verdict == UNKNOWN && question->source.skew_ms)
+    if (verdict == HF_VERDICT_UNKNOWN && question->source.skew_ms)
         (void)hf_buf_printf(out,
                             "not known for certain: the clocks of this machine "
                             "and the arbiter differ by %" PRId64 " s\n",
                             question->source.skew_ms / 1000);
+    if (verdict == HF_VERDICT_UNKNOWN && question->source.clock_error_ms)
+        (void)hf_buf_printf(out,
+                            "not known for certain: the arbiter's clock has "
+                            "stepped by %" PRId64 " s since\n",
+                            question->source.clock_error_ms / 1000);
 }
 
-static void add_json(const struct question *question, enum verdict verdict,
+static void add_json(const struct question *question, enum hf_verdict verdict,
                      struct hf_buf *out)
 {
-    static const char *const names[] = {
-        [HELD] = "held", [FREE] = "free", [UNKNOWN] = "unknown"};
+    static const char *const names[] = {[HF_VERDICT_HELD] = "held",
+                                        [HF_VERDICT_FREE] = "free",
+                                        [HF_VERDICT_UNKNOWN] = "unknown"};
     struct hf_json json;
 
     hf_json_begin_line(&json, out);
@@ -141,8 +107,9 @@ static void add_json(const struct question *question, enum verdict verdict,
 
 enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
 {
-    struct question question = {.source.is_now = !audit->at ||
-                                                 strcmp(audit->at, "now") == 0};
+    struct question question = {
+        .source = {.is_now = !audit->at || strcmp(audit->at, "now") == 0,
+                   .needs_certainty = true}};
     enum hf_err err = hf_time_range_parse(audit->now_ms, "--at",
                                           audit->at ? audit->at : "now",
                                           &question.spans.window, error);
@@ -152,11 +119,12 @@ enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
     if (!err)
         err = question_run(audit, &question, error);
     if (!err) {
-        enum verdict verdict = judge(&question);
-        const char *doubt = verdict == FREE ? doubt_of(audit, &question) : NULL;
+        enum hf_verdict verdict = hf_who_verdict(&question.source);
+        const char *doubt =
+            verdict == HF_VERDICT_FREE ? doubt_of(audit, &question) : NULL;
 
         if (doubt)
-            verdict = UNKNOWN;
+            verdict = HF_VERDICT_UNKNOWN;
         (audit->is_json ? add_json : add_text)(&question, verdict, &audit->out);
         if (doubt && !audit->is_json)
             (void)hf_buf_printf(&audit->out, "not known for certain: %s\n",

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "api/fields.h"
 
-#include "api/row.h"
+#include "api/run.h"
 
 static const char *const kind_names[] = {"hold", "share", "waiter", "floor",
                                          NULL};
@@ -414,6 +414,9 @@ static const struct hf_field TRAIL_in[] = {
     MEMBER("prefix", key, TEXT, OPTIONAL),
     MEMBER("whole", whole, BOOL, OPTIONAL),
     POSITION("after", in.trail.after),
+    MEMBER("after_run", in.trail.after_run.id, U64, OPTIONAL),
+    MEMBER("after_hash", in.trail.after_run.hash, U32, OPTIONAL),
+    MEMBER("runs", in.trail.wants_runs, BOOL, OPTIONAL),
     MEMBER("from_ms", in.trail.from_ms, I64, OPTIONAL),
     MEMBER("until_ms", in.trail.until_ms, I64, OPTIONAL),
     MEMBER("epoch", in.trail.epoch, U32, OPTIONAL),
@@ -431,16 +434,23 @@ static const struct hf_field job_fields[] = {
 static const struct hf_field TRAIL_out[] = {
     HF_FIELD_LIST_AS("rows", struct hf_request, out.trail.rows,
                      out.trail.row_count, ALWAYS, hf_audit_row_fields),
+    HF_FIELD_LIST_AS("runs", struct hf_request, out.trail.runs,
+                     out.trail.run_count, OPTIONAL, hf_run_fields),
     HF_FIELD_LIST_AS("jobs", struct hf_request, out.trail.jobs,
                      out.trail.job_count, OPTIONAL, job_fields),
     MEMBER("more", out.trail.more, BOOL, OPTIONAL),
     POSITION("next", out.trail.next),
+    MEMBER("next_run", out.trail.next_run.id, U64, OPTIONAL),
+    MEMBER("next_hash", out.trail.next_run.hash, U32, OPTIONAL),
     MEMBER("current", out.trail.is_current, BOOL, OPTIONAL),
     MEMBER("hides", out.trail.hides, BOOL, OPTIONAL),
     MEMBER("now_ms", out.trail.now_ms, I64, OPTIONAL),
     MEMBER("whole_ms", out.trail.whole_ms, I64, OPTIONAL),
     MEMBER("missing_ms", out.trail.missing_ms, I64, OPTIONAL),
     MEMBER("gap_ms", out.trail.gap_ms, I64, OPTIONAL),
+    MEMBER("gap_token", out.trail.gap_token, DECIMAL, OPTIONAL),
+    MEMBER("clock_steps", out.trail.clock_steps, U32, OPTIONAL),
+    MEMBER("from_ms", out.trail.from_ms, I64, OPTIONAL),
     MEMBER("began_ms", out.trail.began_ms, I64, OPTIONAL),
     MEMBER("clusters", out.trail.clusters, TEXT, OPTIONAL),
     HF_FIELD_IGNORE_OTHERS,

@@ -55,6 +55,8 @@ const char *const hf_event_names[] = {
     [HF_EVENT_FROZEN] = "frozen",
     [HF_EVENT_THAWED] = "thawed",
     [HF_EVENT_POLICY] = "policy",
+    [HF_EVENT_FORGOTTEN] = "forgotten",
+    [HF_EVENT_EXPECTED] = "expected",
     NULL,
 };
 

@@ -302,7 +302,10 @@ enum hf_event_kind {
      * and `force` has who did it and why. */
     HF_EVENT_FROZEN,
     HF_EVENT_THAWED,
-    HF_EVENT_POLICY /* it was changed, or a host was revoked; no key */
+    HF_EVENT_POLICY, /* it was changed, or a host was revoked; no key */
+    /* These two can end the alarm about a job. The key is that of the job. */
+    HF_EVENT_FORGOTTEN,
+    HF_EVENT_EXPECTED /* a new period, or a success that no run confirms */
 };
 extern const char *const hf_event_names[]; /* "queued", ..., NULL */
 
@@ -313,6 +316,9 @@ struct hf_event {
     struct hf_hold_info info;    /* the last state, if deleted; no lease data */
     struct hf_force_words force; /* FORCE_ASKED, REVOKED, FORCED, FREED */
     struct hf_result result; /* RELEASED, HANDED_OVER: of the job that ended */
+    /* These two are for histories, and not on the wire. */
+    bool is_handed_on;  /* RELEASED: a waiter has got the key in this step */
+    bool is_taken_back; /* ENDED: its client never learned of the grant */
 };
 
 struct hf_epoch_info {
@@ -362,7 +368,8 @@ struct hf_open_out {
 };
 
 struct hf_close_in {
-    /* Neither is on the wire. */
+    /* None of these is on the wire. */
+    bool is_take_back;   /* its client has not learned of any grant */
     bool unless_adopted; /* see core/op_session.c */
     bool ends_min_hold;  /* the arbiter then ends that of `key` */
 };
@@ -468,7 +475,9 @@ struct hf_watch_in {
      * up to `most` (0: any number; at an arbiter, as many as fit). */
     uint32_t skip;
     uint32_t most;
-    bool not_started;  /* also HF_EVENT_NOT_STARTED, and operators' actions */
+    /* For a history: also HF_EVENT_NOT_STARTED and operators' actions, and the
+     * outcome of a holder that hands its key over as a RELEASED of its own. */
+    bool not_started;
     bool is_for_trail; /* it need not wait for its turn; not on the wire */
 };
 struct hf_watch_out {
@@ -499,20 +508,28 @@ struct hf_audit_position {
     uint32_t index; /* within the revision; ends come before beginnings */
 };
 
+/* Where a page of runs ends; only the arbiter that made it understands it. */
+struct hf_trail_cursor {
+    uint64_t id;
+    uint32_t hash;
+};
+
 /* TRAIL, with a prefix in `key`; see docs/internals/trail.md. A `whole` key
  * also finds its slots, and the lines of a command. */
 struct hf_trail_in {
-    struct hf_audit_position after; /* zero: the first page */
-    /* Only the rows that are needed to tell what was held in this time, in ms
-     * since 1970. 0: no limit. */
+    struct hf_audit_position after; /* both zero: the first page */
+    struct hf_trail_cursor after_run;
+    /* Instead of changes: all gaps, and then the runs that are needed to tell
+     * what was held between the two times, in ms since 1970. 0: no limit. */
+    bool wants_runs;
     int64_t from_ms;
     int64_t until_ms;
     /* First wait, for up to 5 s, until the trail has come this far. 0: do not.
      */
     uint32_t epoch;
     uint64_t revision;
-    /* Unless 0: `jobs`, and instead of changes one row for each of the last so
-     * many runs of each key. Up to HF_TRAIL_LAST_MAX. */
+    /* Unless 0: instead of changes, `jobs` and the last so many runs of each
+     * key. Up to HF_TRAIL_LAST_MAX. */
     uint32_t last;
 };
 struct hf_job_sum {
@@ -524,17 +541,25 @@ struct hf_job_sum {
 struct hf_trail_out {
     struct hf_audit_row *rows;
     size_t row_count;
+    struct hf_run *runs; /* api/run.h */
+    size_t run_count;
     struct hf_job_sum *jobs; /* ordered by key */
     size_t job_count;
     bool more;
-    struct hf_audit_position next; /* `after` of the next page */
-    bool is_current;               /* it has come as far as was asked */
+    struct hf_audit_position next;   /* `after` of the next page */
+    struct hf_trail_cursor next_run; /* and its `after_run` */
+    bool is_current;                 /* it has come as far as was asked */
     bool hides;         /* the client may not see all keys with this prefix */
     int64_t now_ms;     /* the arbiter's clock, which is that of the rows */
     int64_t whole_ms;   /* the trail has got to this time; 0: not known */
     int64_t missing_ms; /* how much of the time that was asked for is in gaps */
     int64_t gap_ms;     /* when the last of all gaps ended; 0: there is none */
+    uint64_t gap_token; /* the epoch and revision at which it did, as a token */
     int64_t began_ms;   /* the time of the trail's first row */
+    /* How often the clock has stepped since the `from_ms` that was asked for;
+     * and that time, lowered as far as the clock may have been behind. */
+    uint32_t clock_steps;
+    int64_t from_ms;
     char clusters[HF_MAP_LIST_SIZE]; /* of the arbiter; each has a trail */
 };
 

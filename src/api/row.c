@@ -23,7 +23,7 @@ const struct hf_field hf_audit_row_fields[] = {
     ROW("time_ms", time_ms, I64, ALWAYS),
     ROW("seen_ms", seen_ms, I64, ALWAYS),
     ROW("earliest_ms", earliest_ms, I64, OPTIONAL),
-    ROW("previous_ms", previous_ms, I64, OPTIONAL),
+    ROW("step_ms", step_ms, I64, OPTIONAL),
     HF_FIELD_NAMES_AS("mode", struct hf_audit_row, who.mode, ALWAYS,
                       hf_mode_names),
     ROW("class", who.class_name, TEXT, OPTIONAL),
@@ -62,13 +62,14 @@ int hf_audit_position_compare(const struct hf_audit_position *a,
     return (a->index > b->index) - (a->index < b->index);
 }
 
-static const char *cause_of(enum hf_event_kind kind)
+static const char *cause_of(const struct hf_event *event)
 {
-    switch (kind) {
+    switch (event->kind) {
     case HF_EVENT_RELEASED:
     case HF_EVENT_LEFT:
-        return "released";
+        return event->is_handed_on ? "handed-on" : "released";
     case HF_EVENT_ENDED:
+        return event->is_taken_back ? "taken-back" : "expired";
     case HF_EVENT_WAIT_ENDED:
         return "expired";
     case HF_EVENT_HANDED_OVER:
@@ -87,6 +88,8 @@ static const char *cause_of(enum hf_event_kind kind)
     case HF_EVENT_FROZEN:
     case HF_EVENT_THAWED:
     case HF_EVENT_POLICY:
+    case HF_EVENT_FORGOTTEN:
+    case HF_EVENT_EXPECTED:
         break;
     }
     return "";
@@ -125,7 +128,7 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
     memset(&row->who.min_hold, 0, sizeof(row->who.min_hold));
     snprintf(row->change, sizeof(row->change), "%s",
              hf_event_names[event->kind]);
-    snprintf(row->cause, sizeof(row->cause), "%s", cause_of(event->kind));
+    snprintf(row->cause, sizeof(row->cause), "%s", cause_of(event));
     memcpy(row->key, event->info.key, sizeof(row->key));
 }
 

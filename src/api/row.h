@@ -15,6 +15,10 @@ enum { HF_AUDIT_LINE_MAX = 16384 }; /* bytes of a row as JSON, with newline */
 /* The clocks of two machines may differ by this much without a remark. */
 enum { HF_AUDIT_SKEW_MS = 1000 };
 
+/* The index of a row that is about the trail itself is at least this, so that
+ * it comes behind all changes of its revision. */
+enum { HF_AUDIT_INDEX_BEHIND = 1000000000 };
+
 /* Members that do not apply are zero or empty. */
 struct hf_audit_row {
     struct hf_audit_position at;
@@ -28,8 +32,8 @@ struct hf_audit_row {
      */
     char change[32];
     /* Why a hold or wait ended: "released", "expired", "handed-on", "forced",
-     * "epoch". Of "missed": "compacted", "skipped", "restored", "deleted" or
-     * "crowded-out". */
+     * "epoch", "taken-back". Of "missed": "compacted", "skipped", "restored",
+     * "deleted", "crowded-out" or "damaged". */
     char cause[16];
     char key[HF_KEY_SIZE];
     /* Wall clock, in ms since 1970: when it happened, and when it was read. If
@@ -38,8 +42,8 @@ struct hf_audit_row {
     int64_t seen_ms;
     /* If time_ms may be late: it did not happen before this. 0: not known. */
     int64_t earliest_ms;
-    int64_t previous_ms; /* when the hold that it replaces began; or 0 */
-    uint64_t token;      /* of holds and shares */
+    int64_t step_ms; /* of "clock": how far it was set ahead; negative: back */
+    uint64_t token;  /* of holds and shares */
     /* Without version, epoch, pid_namespace, since_steady_ms and kept_token. */
     struct hf_holder who;
     struct hf_force_words force;

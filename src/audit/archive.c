@@ -375,6 +375,14 @@ static enum hf_err verify(struct archive *archive, const char *head,
     return HF_ERR_OK;
 }
 
+enum hf_err hf_archive_check(struct hf_sink *sink, struct hf_error *error)
+{
+    struct archive *archive = (struct archive *)sink;
+    struct hf_archive_proof proof = {.segments = 0};
+
+    return archive->unread ? verify(archive, NULL, &proof, error) : HF_ERR_OK;
+}
+
 enum hf_err hf_archive_verify(const struct hf_sink_options *options,
                               const char *head, struct hf_archive_proof *proof,
                               struct hf_error *error)

@@ -66,5 +66,7 @@ struct hf_archive_proof {
 enum hf_err hf_archive_verify(const struct hf_sink_options *options,
                               const char *head, struct hf_archive_proof *proof,
                               struct hf_error *error);
+/* The same for an archive that was just opened, and that may be empty. */
+enum hf_err hf_archive_check(struct hf_sink *archive, struct hf_error *error);
 
 #endif

@@ -22,3 +22,9 @@ enum hf_err hf_archive_verify(const struct hf_sink_options *options,
     *proof = (struct hf_archive_proof){.segments = 0};
     return hf_sink_archive_open(options, &sink, error);
 }
+
+enum hf_err hf_archive_check(struct hf_sink *archive, struct hf_error *error)
+{
+    (void)archive;
+    return hf_sink_archive_open(NULL, NULL, error);
+}

@@ -42,6 +42,8 @@ static const struct {
     {"frozen", HF_AUDIT_NOTHING, false},
     {"thawed", HF_AUDIT_NOTHING, false},
     {"policy", HF_AUDIT_NOTHING, false},
+    {"forgotten", HF_AUDIT_NOTHING, false},
+    {"expected", HF_AUDIT_NOTHING, false},
     {"clock", HF_AUDIT_NOTHING, false},
     {"epoch", HF_AUDIT_NOTHING, false},
     {"checkpoint", HF_AUDIT_NOTHING, false},

@@ -9,8 +9,6 @@
 
 enum {
     BATCH = 1000, /* changes in one answer, at most */
-    /* Rows without a key come behind all changes of their revision. */
-    INDEX_BEHIND = 1000000000,
     /* To read more, etcd would stall all locks for seconds. */
     BACKLOG_MAX = 100000 /* revisions */
 };
@@ -38,7 +36,7 @@ static int64_t wall_ms_of(const struct hf_follow *follow)
 /* The revision after which to read, to continue behind this row. */
 static uint64_t resume_after(const struct hf_audit_position *row)
 {
-    return row->revision - (row->epoch && row->index < INDEX_BEHIND);
+    return row->revision - (row->epoch && row->index < HF_AUDIT_INDEX_BEHIND);
 }
 
 /* ---- the store ----------------------------------------------------------- */
@@ -143,12 +141,12 @@ static void add_fact(struct hf_follow *follow, const char *change,
 {
     const struct hf_audit_position *last = &follow->cursor.last;
     struct hf_audit_row row = {.at.revision = revision,
-                               .at.index = INDEX_BEHIND,
+                               .at.index = HF_AUDIT_INDEX_BEHIND,
                                .time_ms = time_ms,
                                .seen_ms = wall_ms_of(follow)};
 
     if (last->epoch == follow->cursor.epoch && last->revision == revision &&
-        last->index >= INDEX_BEHIND)
+        last->index >= HF_AUDIT_INDEX_BEHIND)
         row.at.index = last->index + 1;
     snprintf(row.change, sizeof(row.change), "%s", change);
     snprintf(row.cause, sizeof(row.cause), "%s", cause);
@@ -260,6 +258,7 @@ static void add_times(struct hf_follow *follow,
         add_fact(follow, "clock", "", cursor->after, MAX(ms, due_ms));
         follow->rows[follow->count - 1].earliest_ms =
             MIN(ms, due_ms) - (due_ms - before->ms);
+        follow->rows[follow->count - 1].step_ms = ms - due_ms;
         now->ms += ms - due_ms;
     } else if (!follow->count &&
                cursor->after >= before->store.store_revision &&
@@ -306,7 +305,7 @@ static enum hf_err gather(struct hf_follow *follow, struct hf_error *error)
                                  .skip = cursor->skip,
                                  .most = BATCH,
                                  .is_for_trail = follow->is_live,
-                                 .not_started = follow->is_live};
+                                 .not_started = true};
         err = follow->ask(follow, &watch, error);
         goes_on =
             !err && watch.answer == HF_ANSWER_DONE && !watch.out.watch.missed;

@@ -253,6 +253,21 @@ static void house_close(struct hf_sink *sink)
     free(house);
 }
 
+/* The change that ends a run has all that is known about it. The columns and
+ * states are those of api/run.h. */
+static const char runs_view[] =
+    "CREATE VIEW IF NOT EXISTS holdfast_runs AS SELECT `key`, multiIf("
+    "`change` = 'not-started', 'failed', token = 0, 'gave-up', "
+    "cause = 'taken-back', 'taken-back', "
+    "`change` != 'released' OR approved_by != '' OR status != 0 OR "
+    "outcome NOT IN ('exit', 'unknown'), 'failed', "
+    "outcome = 'exit', 'succeeded', 'unknown') AS state, token, mode, class, "
+    "identity, host, pid, uid, program, note, since_ms, time_ms AS until_ms, "
+    "if(cause = '', `change`, cause) AS ended_by, outcome, status, ran_ms, "
+    "waited_ms, asked_by, approved_by, reason, cluster "
+    "FROM holdfast_audit FINAL WHERE `change` IN ('released', 'ended', "
+    "'outdated', 'forced', 'left', 'wait-ended', 'not-started')";
+
 /* Of two rows at one position, the one that was seen first stays. */
 static enum hf_err create(struct house *house, struct hf_error *error)
 {
@@ -272,6 +287,9 @@ static enum hf_err create(struct house *house, struct hf_error *error)
         "time DateTime MATERIALIZED toDateTime(intDiv(time_ms, 1000)), "
         "precedence UInt64 MATERIALIZED bitNot(toUInt64(seen_ms))) "
         "ENGINE = ReplacingMergeTree(precedence) ORDER BY (" POSITION ")");
+    if (run(house, error))
+        return error->code;
+    (void)hf_buf_add_str(&house->sql, runs_view);
     return run(house, error);
 }
 

@@ -4,10 +4,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/array.h"
+#include "client/arbiters.h"
 #include "client/call.h"
-#include "client/open.h"
 
 enum { PAGE_ROWS = 8192 };
 /* How many rows to search for one with a real time. */
@@ -19,7 +20,6 @@ struct reading {
     int64_t now_ms;
     struct hf_request epoch; /* answered, if there is a transport */
     struct hf_request list;  /* the holds just before, if there is a window */
-    uint64_t listed_after;   /* a revision before the list */
     /* The store takes over from the sink behind this. Epoch 0: it does not. */
     struct hf_audit_position seam;
     uint32_t skipped;    /* changes of that revision, which may have more */
@@ -27,13 +27,11 @@ struct reading {
     bool is_restore_due; /* its gap lies ahead in the store's changes */
 };
 
-enum hf_err hf_source_take_span(struct hf_source *source,
-                                const struct hf_audit_row *row,
-                                struct hf_error *error)
+static enum hf_err take(struct hf_source *source,
+                        const struct hf_audit_row *row, struct hf_error *error)
 {
-    (void)error;
-    hf_spans_add(source->spans, row);
-    return HF_ERR_OK;
+    return source->spans ? hf_spans_add(source->spans, row, error)
+                         : source->take(source, row, error);
 }
 
 static enum hf_err give_fact(struct hf_source *source, const char *change,
@@ -43,14 +41,14 @@ static enum hf_err give_fact(struct hf_source *source, const char *change,
     struct hf_audit_row row = {.at = *at, .time_ms = time_ms};
 
     snprintf(row.change, sizeof(row.change), "%s", change);
-    return source->take(source, &row, error);
+    return take(source, &row, error);
 }
 
 static enum hf_err give(struct hf_source *source,
                         const struct hf_audit_row *row, struct hf_error *error)
 {
     if (!row->key[0] || hf_key_matches(row->key, source->key, source->is_whole))
-        return source->take(source, row, error);
+        return take(source, row, error);
     if (!source->window || !hf_audit_row_reach(row))
         return HF_ERR_OK;
     return give_fact(source, "checkpoint", &row->at, hf_audit_row_reach(row),
@@ -150,39 +148,22 @@ static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
     return err ? err : reach(reading, &last, &end, error);
 }
 
-/* A hold that has ended since it was listed must not begin again. */
-static enum hf_err give_change(struct reading *reading,
-                               const struct hf_audit_row *row,
-                               struct hf_error *error)
-{
-    struct hf_records *listed = &reading->list.out.records;
-    bool may_end =
-        row->token && row->cause[0] && row->at.revision > reading->listed_after;
-
-    for (size_t i = 0; may_end && i < listed->info_count; i++) {
-        struct hf_hold_info *info = &listed->infos[i];
-
-        if (strcmp(info->key, row->key) == 0 &&
-            (hf_audit_row_begins(row)
-                 ? info->kind == HF_HOLD && info->token < row->token
-                 : memcmp(info->who.grant, row->who.grant, HF_GRANT_ID_SIZE) ==
-                           0 &&
-                       info->token == row->token))
-            info->token = 0;
-    }
-    return give(reading->source, row, error);
-}
-
 /* ---- the trail of an arbiter ---- */
 
-/* How much a trail lacks of what was asked. */
-static int64_t lack_of(const struct hf_request *page)
+/* How much a trail lacks of what was asked. A doubtful clock counts too. */
+static int64_t lack_of(struct hf_sys *sys, const struct hf_request *page)
 {
     const struct hf_trail_out *out = &page->out.trail;
+    int64_t skew_ms = llabs(out->now_ms - sys->wall(sys).ns / 1000000);
+    int64_t lack_ms = out->missing_ms;
 
-    return out->is_current
-               ? out->missing_ms
-               : hf_sum_ns(out->missing_ms + 1, out->now_ms - out->whole_ms);
+    if (!out->is_current)
+        lack_ms = hf_sum_ns(lack_ms + 1, MAX(out->now_ms - out->whole_ms, 0));
+    if (page->in.trail.wants_runs || page->in.trail.last)
+        lack_ms =
+            hf_sum_ns(lack_ms, out->clock_steps +
+                                   (skew_ms > HF_AUDIT_SKEW_MS ? skew_ms : 0));
+    return lack_ms;
 }
 
 enum hf_err hf_trail_first_page(struct hf_sys *sys,
@@ -191,29 +172,26 @@ enum hf_err hf_trail_first_page(struct hf_sys *sys,
                                 struct hf_transport **other,
                                 struct hf_error *error)
 {
-    const char *next = transport->name;
+    size_t count = hf_arbiters_count(transport);
     enum hf_err err = hf_call(sys, transport, page, error);
+    int64_t lack_ms = err ? 0 : lack_of(sys, page);
 
     *other = NULL;
-    while (!err && lack_of(page) > 0 && *next && strchr(transport->name, ',')) {
-        size_t size = strcspn(next, ",");
-        char address[512];
-        struct hf_open_options options = {.store = address, .read_only = true};
+    for (size_t i = 0; lack_ms > 0 && count > 1 && i < count; i++) {
         struct hf_request offer = *page;
         struct hf_transport *one;
         struct hf_error ignored;
 
-        snprintf(address, sizeof(address), "%.*s", (int)size, next);
-        next += size + strspn(next + size, ", ");
         memset(&offer.out, 0, sizeof(offer.out));
-        if (hf_open(sys, &options, &one, &ignored))
+        if (hf_arbiters_open(sys, transport, i, &one, &ignored))
             continue;
         if (!hf_call(sys, one, &offer, &ignored) &&
-            lack_of(&offer) < lack_of(page)) {
+            lack_of(sys, &offer) < lack_ms) {
             struct hf_transport *worse = *other;
             struct hf_request was = *page;
 
             *page = offer;
+            lack_ms = lack_of(sys, page);
             offer = was;
             *other = one;
             one = worse;
@@ -226,11 +204,12 @@ enum hf_err hf_trail_first_page(struct hf_sys *sys,
 }
 
 /* Times in the trail are by the arbiter's clock. True: ours differs so much
- * that the window has changed. */
-static bool note_skew(struct reading *reading, int64_t arbiter_ms)
+ * that the question has changed. */
+static bool note_skew(struct reading *reading, const struct hf_request *page)
 {
     struct hf_source *source = reading->source;
     struct hf_time_range *window = source->window;
+    int64_t arbiter_ms = page->out.trail.now_ms;
     int64_t behind_ms =
         arbiter_ms - source->sys->wall(source->sys).ns / 1000000;
     int64_t ahead_ms = reading->now_ms - arbiter_ms;
@@ -244,6 +223,9 @@ static bool note_skew(struct reading *reading, int64_t arbiter_ms)
         source->skew_ms = skew_ms;
         window->first_ms -= skew_ms + HF_AUDIT_SKEW_MS;
         window->last_ms += skew_ms + HF_AUDIT_SKEW_MS;
+    } else if (source->from_ms && ahead_ms > HF_AUDIT_SKEW_MS) {
+        source->from_ms = MAX(source->from_ms - ahead_ms, 1);
+        return true;
     }
     return window && skew_ms > HF_AUDIT_SKEW_MS;
 }
@@ -257,7 +239,8 @@ static void aim(const struct reading *reading, struct hf_request *page)
     memcpy(page->key, source->key, sizeof(page->key));
     page->in.trail.last = source->last;
     page->in.trail.from_ms = source->from_ms;
-    /* What is open in a sink needs its end, whenever that was. */
+    /* What is open in a sink needs the changes that follow, however late. */
+    page->in.trail.wants_runs = source->spans && !reading->sink;
     if (source->window && !reading->sink) {
         page->in.trail.from_ms = source->window->first_ms - HF_AUDIT_SKEW_MS;
         page->in.trail.until_ms = source->is_now ? 0 : source->window->last_ms;
@@ -278,7 +261,11 @@ static enum hf_err give_page(struct reading *reading,
     }
     source->hides |= out->hides;
     for (size_t i = 0; i < out->row_count; i++)
-        if (give_change(reading, &out->rows[i], error))
+        if (give(source, &out->rows[i], error))
+            return error->code;
+    for (size_t i = 0; source->spans && i < out->run_count; i++)
+        if (hf_key_matches(out->runs[i].key, source->key, source->is_whole) &&
+            hf_spans_add_run(source->spans, &out->runs[i], error))
             return error->code;
     return HF_ERR_OK;
 }
@@ -294,6 +281,7 @@ static enum hf_err give_pages(struct reading *reading,
     page->in.trail.revision = 0;
     while (!err && page->out.trail.more) {
         page->in.trail.after = page->out.trail.next;
+        page->in.trail.after_run = page->out.trail.next_run;
         hf_request_clear(page);
         err = hf_call(reading->source->sys, transport, page, error);
         if (!err)
@@ -336,6 +324,7 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
         .in.trail = {.after = reading->seam, .epoch = store->epoch}};
     const struct hf_trail_out *out = &page.out.trail;
     struct hf_transport *other, *asked;
+    int64_t from_ms;
     enum hf_err err;
 
     memcpy(page.cluster, reading->epoch.cluster, sizeof(page.cluster));
@@ -345,7 +334,7 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     err = hf_trail_first_page(source->sys, source->transport, &page, &other,
                               error);
     asked = other ? other : source->transport;
-    if (!err && note_skew(reading, out->now_ms)) {
+    if (!err && note_skew(reading, &page)) {
         hf_request_clear(&page);
         aim(reading, &page);
         err = hf_call(source->sys, asked, &page, error);
@@ -359,12 +348,16 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     source->whole_ms = out->whole_ms;
     source->missing_ms = out->missing_ms;
     source->gap_ms = out->gap_ms;
+    source->gap_token = out->gap_token;
     source->began_ms = out->began_ms;
+    from_ms = out->from_ms;
     if (!err && !reading->sink && !source->last && !source->cluster &&
         !source->away.code)
         err = read_other_trails(reading, asked, out->clusters, error);
     if (!err)
         err = give_pages(reading, asked, &page, error);
+    if (!source->window)
+        source->from_ms = from_ms;
     hf_request_clear(&page);
     if (other)
         other->ops->close(other);
@@ -423,7 +416,7 @@ static enum hf_err give_events(struct reading *reading,
             reading->skipped++ <= reading->seam.index)
             continue;
         if (give_gaps(reading, event->revision, row.time_ms, error) ||
-            give_change(reading, &row, error))
+            give(reading->source, &row, error))
             return error->code;
     }
     return HF_ERR_OK;
@@ -435,7 +428,7 @@ static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
     struct hf_transport *transport = reading->source->transport;
     struct hf_request watch = {.kind = HF_REQUEST_WATCH,
                                .in.watch.after = reading->seam.revision,
-                               .in.watch.not_started = !reading->sink,
+                               .in.watch.not_started = true,
                                .in.watch.until =
                                    reading->epoch.out.epoch.store_revision};
     struct hf_sys *sys = reading->source->sys;
@@ -483,8 +476,13 @@ static enum hf_err give_current(struct reading *reading,
 
     if (!info->token)
         return HF_ERR_OK;
-    if (!is_over)
-        snprintf(row.change, sizeof(row.change), "held");
+    snprintf(row.change, sizeof(row.change), is_over ? "dead" : "held");
+    /* The trail has this grant. If it has not sent the run, that began after
+     * the window, whatever the clock of another arbiter has put in the record.
+     */
+    if (hf_supports(reading->source->transport, HF_FEATURE_TRAIL) &&
+        info->token > reading->source->gap_token)
+        row.who.since_wall_ms = row.time_ms;
     return give(reading->source, &row, error);
 }
 
@@ -534,7 +532,6 @@ static enum hf_err look_around(struct reading *reading, struct hf_error *error)
         return error->code;
     if (!source->window || reading->epoch.out.epoch.sealed)
         return HF_ERR_OK;
-    reading->listed_after = reading->epoch.out.epoch.store_revision;
     list->in.list.limit = HF_STORE_LIST_MAX;
     list->in.list.all = true;
     memcpy(list->key, source->key, HF_KEY_SIZE);
@@ -579,7 +576,7 @@ static enum hf_err read_all(struct reading *reading, struct hf_error *error)
     return reading->seam.epoch ? read_store(reading, error) : HF_ERR_OK;
 }
 
-enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error)
+static enum hf_err read_once(struct hf_source *source, struct hf_error *error)
 {
     struct reading reading = {.source = source,
                               .sink = source->sink,
@@ -590,5 +587,32 @@ enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error)
 
     hf_request_clear(&reading.epoch);
     hf_request_clear(&reading.list);
-    return err;
+    return err || !source->spans ? err : hf_spans_finish(source->spans, error);
+}
+
+enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error)
+{
+    struct hf_spans *spans = source->spans;
+    struct hf_time_range asked;
+
+    if (!source->needs_certainty || source->is_now)
+        return read_once(source, error);
+    asked = spans->window;
+    if (read_once(source, error))
+        return error->code;
+    /* A wider window may touch times at which the clock was further off. */
+    for (;;) {
+        int64_t error_ms =
+            hf_coverage_clock_error(&spans->coverage, &spans->window);
+
+        if (error_ms <= source->clock_error_ms)
+            return HF_ERR_OK;
+        source->clock_error_ms = error_ms;
+        source->skew_ms = 0;
+        hf_spans_clear(spans);
+        spans->window.first_ms = asked.first_ms - error_ms - HF_AUDIT_SKEW_MS;
+        spans->window.last_ms = asked.last_ms + error_ms + HF_AUDIT_SKEW_MS;
+        if (read_once(source, error))
+            return error->code;
+    }
 }

@@ -14,10 +14,11 @@
 
 /* The first member of whatever `take` needs. Zero what is not set. */
 struct hf_source {
-    /* Gets each row in order. An error ends the reading. */
+    /* One of these two is set. `take` gets each change in order, and an error
+     * ends the reading. `spans` is filled and finished. */
     enum hf_err (*take)(struct hf_source *source,
                         const struct hf_audit_row *row, struct hf_error *error);
-    struct hf_spans *spans; /* for hf_source_take_span */
+    struct hf_spans *spans;
     struct hf_sys *sys;
     struct hf_transport *transport; /* NULL: `away` says why */
     struct hf_sink *sink;           /* or NULL */
@@ -31,7 +32,11 @@ struct hf_source {
      * grows by `skew_ms` on both sides. */
     struct hf_time_range *window;
     bool is_now;
-    /* Without a window, and only for a trail: as in struct hf_trail_in. */
+    /* If the arbiter's clock was wrong during the window, as a later step of it
+     * shows, let the window grow by `clock_error_ms` too. */
+    bool needs_certainty;
+    /* Without a window, and only for a trail: as in struct hf_trail_in. The
+     * time is lowered as far as a clock may have made recent runs look old. */
     int64_t from_ms;
     uint32_t last;
 
@@ -39,31 +44,29 @@ struct hf_source {
     struct hf_error away; /* why the store was not read; may be set before */
     bool is_unused;       /* the store has no epoch yet */
     bool is_current;      /* the rows reach to the present */
-    bool hides;           /* these five as in struct hf_trail_out */
+    bool hides;           /* these six as in struct hf_trail_out */
     int64_t missing_ms;
     int64_t gap_ms;
+    uint64_t gap_token;
     int64_t began_ms;
     int64_t whole_ms;
     int64_t
         skew_ms; /* between our clock and the arbiter's; 0: below a second */
+    int64_t clock_error_ms;
     struct hf_job_sum *jobs; /* with `last`; the caller frees them */
     size_t job_count;
     size_t job_room;
 };
 
-/* A `take` that adds the row to source->spans. */
-enum hf_err hf_source_take_span(struct hf_source *source,
-                                const struct hf_audit_row *row,
-                                struct hf_error *error);
-
-/* Errors: those of `take`, of the sink, of a trail and, if neither of these can
- * answer alone, of the store. */
+/* Errors: those of `take` or the spans, of the sink, of a trail and, if neither
+ * of these can answer alone, of the store. */
 enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error);
 
 /*
- * hf_call for the first page of a TRAIL. If that trail has gaps, the other
- * arbiters are asked too, and the best answer counts. If *other is not NULL, it
- * has given the answer: ask it for the next pages, and close it.
+ * hf_call for the first page of a TRAIL. If that trail has gaps or a doubtful
+ * clock, the other arbiters are asked too, and the best answer counts. If
+ * *other is not NULL, it has given the answer: ask it for the next pages, and
+ * close it.
  */
 enum hf_err hf_trail_first_page(struct hf_sys *sys,
                                 struct hf_transport *transport,

@@ -90,7 +90,7 @@ const struct hf_op_kind hf_op_session_open = {
     .answer = open_answer,
 };
 
-enum { CLOSE_REVOKE, CLOSE_ABANDON };
+enum { CLOSE_REVOKE, CLOSE_ABANDON, CLOSE_MARK };
 #define ABANDON_AGAIN hf_span_ms(500)
 #define ABANDON_LIMIT hf_span_ms(120000)
 
@@ -105,16 +105,21 @@ static void revoke_lease(struct hf_op *op)
  * may ask another arbiter, which finds the grant and adopts the session
  * (op_acquire.c). Each of the two puts its record only if that of the other is
  * absent, so either the job runs, or the key is taken back.
+ *
+ * The record also tells the history that no job has died (op_watch.c). That is
+ * its only purpose if nobody can adopt the session.
  */
 static void abandon(struct hf_op *op)
 {
     hf_path_of(op->u.close.adopted, "adopted", op->request->session.id);
     hf_path_of(op->u.close.abandoned, "abandoned", op->request->session.id);
     hf_txn_begin(&op->txn);
-    hf_txn_if_absent(&op->txn, op->u.close.adopted);
+    if (op->request->in.close.unless_adopted)
+        hf_txn_if_absent(&op->txn, op->u.close.adopted);
     hf_txn_put(&op->txn, HF_THEN, op->u.close.abandoned, "{}", 2,
                op->u.close.lease);
-    op->state = CLOSE_ABANDON;
+    op->state =
+        op->request->in.close.unless_adopted ? CLOSE_ABANDON : CLOSE_MARK;
     hf_op_send(op, &op->txn.send);
 }
 
@@ -122,7 +127,8 @@ static void close_start(struct hf_op *op)
 {
     op->u.close.lease = op->request->session.lease;
     op->u.close.give_up_at = hf_time_add(op->core->now, ABANDON_LIMIT);
-    if (op->request->in.close.unless_adopted)
+    if (op->request->in.close.is_take_back ||
+        op->request->in.close.unless_adopted)
         abandon(op);
     else
         revoke_lease(op);
@@ -172,7 +178,7 @@ static void close_answer(struct hf_op *op, struct hf_send *send)
     if (op->request && op->state == CLOSE_ABANDON)
         op->request->out.close.was_adopted =
             !is_decided || !op->txn.branch.held;
-    if (is_decided && op->txn.branch.held)
+    if (op->state == CLOSE_MARK || (is_decided && op->txn.branch.held))
         revoke_lease(op);
     else if (must_try_again(op, &send->store))
         hf_op_wake_at(op, hf_time_add(op->core->now, ABANDON_AGAIN));

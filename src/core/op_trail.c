@@ -5,12 +5,13 @@
  */
 #include <string.h>
 
-#include "api/row.h"
+#include "api/run.h"
 #include "core/op.h"
 
 static void hide(const struct hf_op *op, struct hf_trail_out *out)
 {
     size_t rows = 0;
+    size_t runs = 0;
     size_t jobs = 0;
 
     for (size_t i = 0; i < out->row_count; i++)
@@ -18,10 +19,14 @@ static void hide(const struct hf_op *op, struct hf_trail_out *out)
                 ? hf_policy_shows_rules(op)
                 : hf_policy_shows(op, out->rows[i].key))
             memmove(&out->rows[rows++], &out->rows[i], sizeof(*out->rows));
+    for (size_t i = 0; i < out->run_count; i++)
+        if (hf_policy_shows(op, out->runs[i].key))
+            memmove(&out->runs[runs++], &out->runs[i], sizeof(*out->runs));
     for (size_t i = 0; i < out->job_count; i++)
         if (hf_policy_shows(op, out->jobs[i].key))
             memmove(&out->jobs[jobs++], &out->jobs[i], sizeof(*out->jobs));
     out->row_count = rows;
+    out->run_count = runs;
     out->job_count = jobs;
 }
 

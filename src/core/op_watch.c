@@ -23,9 +23,11 @@ struct seen {
     bool is_result;      /* `info` says how a job ended */
     bool is_not_started; /* a result without a hold, and the client wants those
                           */
+    bool is_last_run;    /* the result of a hold, and the client wants those */
     bool is_record;      /* `info` is a hold, share, waiter or minimum hold */
     struct hf_hold_info info;
-    bool is_force; /* `info` is the hold that a force-release is about */
+    bool is_abandonment; /* of the session info.who.session (op_session.c) */
+    bool is_force;       /* `info` is the hold that a force-release is about */
     enum hf_event_kind force_kind;
     struct hf_force_words force;
 };
@@ -37,8 +39,8 @@ enum { NS_PER_CHANGE = 25000, NS_AT_ONCE = 2000000 };
 struct step {
     const struct seen *seen;
     size_t count;
-    /* It has a result or a force-release. An advance of the epoch has neither,
-     * and too many changes to search for them. */
+    /* It has a result, an abandonment or a force-release. An advance of the
+     * epoch has none of them, and too many changes to search for them. */
     bool has_details;
     bool advances_epoch;
 };
@@ -123,6 +125,33 @@ static bool is_forced(const struct step *step, const struct seen *of)
 static bool is_window(const struct seen *seen)
 {
     return seen->info.kind == HF_MIN_HOLD && seen->info.who.min_hold.is_window;
+}
+
+/* Is this the result of a holder whose record a waiter's has replaced? No
+ * delete reports the end of that hold. */
+static bool is_handed_on(const struct step *step, const struct seen *of)
+{
+    for (size_t i = 0; i < step->count; i++) {
+        const struct seen *other = &step->seen[i];
+
+        if (other->is_record && other->info.kind == HF_HOLD &&
+            !other->change->is_delete &&
+            other->change->record.created < other->change->record.changed &&
+            strcmp(other->info.key, of->info.key) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* The record of an abandonment goes with the lease, as the hold does. */
+static bool is_taken_back(const struct step *step, const struct seen *of)
+{
+    for (size_t i = 0; step->has_details && i < step->count; i++) {
+        if (step->seen[i].is_abandonment &&
+            strcmp(step->seen[i].info.who.session, of->info.who.session) == 0)
+            return true;
+    }
+    return false;
 }
 
 /* Find the meaning of a put. False if there is nothing to report. */
@@ -212,9 +241,42 @@ enum { ENDED, BEGUN, KEPT, RANKS };
 
 static int rank_of(const struct seen *seen)
 {
-    if (seen->change->is_delete)
+    if (seen->change->is_delete || seen->is_last_run)
         return ENDED;
     return seen->is_record && seen->info.kind == HF_MIN_HOLD ? KEPT : BEGUN;
+}
+
+/* False: this change is not reported. */
+static bool judge_change(const struct step *step, const struct seen *seen,
+                         enum hf_event_kind *kind)
+{
+    if (seen->is_last_run) {
+        *kind = HF_EVENT_RELEASED;
+        return is_handed_on(step, seen);
+    }
+    if (!(seen->is_record || seen->is_force || seen->is_not_started))
+        return false;
+    return seen->change->is_delete ? judge_delete(step, seen, kind)
+                                   : judge_put(step, seen, kind);
+}
+
+static void fill_event(const struct hf_request *request,
+                       const struct step *step, const struct seen *seen,
+                       enum hf_event_kind kind, struct hf_event *event)
+{
+    *event = (struct hf_event){.kind = kind,
+                               .revision = seen->change->revision,
+                               .wall_ms = seen->change->wall_ms,
+                               .info = seen->info,
+                               .force = seen->force,
+                               .is_handed_on = seen->is_last_run,
+                               .is_taken_back = kind == HF_EVENT_ENDED &&
+                                                is_taken_back(step, seen)};
+    if (seen->is_last_run)
+        event->info.who.epoch = hf_token_epoch(seen->info.token);
+    /* A history has got that result with the event before. */
+    if (kind != HF_EVENT_HANDED_OVER || !request->in.watch.not_started)
+        add_result(step, event);
 }
 
 static void judge_step(const struct hf_op *op, const struct step *step,
@@ -229,13 +291,10 @@ static void judge_step(const struct hf_op *op, const struct step *step,
     for (int rank = 0; rank < RANKS; rank++) {
         for (size_t i = 0; i < step->count; i++) {
             const struct seen *seen = &step->seen[i];
-            struct hf_event *event =
-                &request->out.watch.events[request->out.watch.event_count];
+            enum hf_event_kind kind;
 
-            if (!(seen->is_record || seen->is_force || seen->is_not_started) ||
-                rank_of(seen) != rank || !is_asked_for(request, &seen->info) ||
-                !(rank == ENDED ? judge_delete(step, seen, &event->kind)
-                                : judge_put(step, seen, &event->kind)))
+            if (rank_of(seen) != rank || !is_asked_for(request, &seen->info) ||
+                !judge_change(step, seen, &kind))
                 continue;
             if (skip) {
                 skip--;
@@ -248,13 +307,9 @@ static void judge_step(const struct hf_op *op, const struct step *step,
                  *bytes > PAGE_BYTES_MAX);
             if (request->out.watch.more)
                 return;
-            event->revision = seen->change->revision;
-            event->wall_ms = seen->change->wall_ms;
-            event->info = seen->info;
-            event->force = seen->force;
-            event->result = (struct hf_result){0};
-            add_result(step, event);
-            request->out.watch.event_count++;
+            fill_event(
+                request, step, seen, kind,
+                &request->out.watch.events[request->out.watch.event_count++]);
         }
     }
 }
@@ -291,6 +346,19 @@ static enum hf_err see_action(struct seen *seen)
     return HF_ERR_OK;
 }
 
+static bool see_abandonment(struct seen *seen)
+{
+    const struct hf_bytes prefix = hf_bytes_of(HF_PATH_ROOT "abandoned/");
+    struct hf_bytes path = seen->change->record.key;
+
+    seen->is_abandonment = hf_bytes_has_prefix(path, prefix) &&
+                           path.size - prefix.size < HF_SESSION_ID_SIZE;
+    if (seen->is_abandonment)
+        memcpy(seen->info.who.session, path.data + prefix.size,
+               path.size - prefix.size);
+    return seen->is_abandonment;
+}
+
 /* Errors: NOMEM. */
 static enum hf_err see(struct hf_core *core, const struct hf_change *change,
                        struct seen *seen)
@@ -302,6 +370,8 @@ static enum hf_err see(struct hf_core *core, const struct hf_change *change,
         return see_force(seen);
     if (hf_action_is_news(change))
         return see_action(seen);
+    if (see_abandonment(seen))
+        return HF_ERR_OK;
     seen->is_epoch = hf_bytes_is_equal(change->record.key,
                                        hf_bytes_of(HF_PATH_ROOT "epoch"));
     /* Leave out records that cannot be parsed: somebody else put them there. */
@@ -341,11 +411,14 @@ static bool judge(struct hf_op *op, const struct hf_store_request *store)
                 ? !hf_policy_shows_rules(op)
                 : !hf_policy_shows(op, one->info.key))
             one->is_record = one->is_force = false;
-        else if (request->in.watch.not_started)
-            one->is_not_started = one->is_result && !one->info.token;
-        else if (one->force_kind >= HF_EVENT_FROZEN)
-            one->is_force = false;
-        step.has_details |= one->is_result || one->is_force;
+        else if (!request->in.watch.not_started)
+            one->is_force &= one->force_kind < HF_EVENT_FROZEN;
+        else if (one->info.token)
+            one->is_last_run = one->is_result;
+        else
+            one->is_not_started = one->is_result;
+        step.has_details |=
+            one->is_result || one->is_force || one->is_abandonment;
         step.advances_epoch |= one->is_epoch;
         if (i + 1 < store->change_count &&
             store->changes[i + 1].revision == store->changes[i].revision)

@@ -79,6 +79,31 @@ open('$file', 'wb').write(b)"
     gives 1 "\"segments\":1,*$file: its header" verify story --json
 }
 
+@test "only verify exits with 1 for a changed archive, and nothing is added to one" {
+    story "${three[@]}"
+    lockaudit archive a
+    chmod u+w a/*1.*
+    echo >>a/*1.*
+    story "${three[@]}" '' '04:00 granted 4 at_epoch=3'
+    gives 69 'nothing was added*1.jsonl.zst' archive a
+    [ ! -e a/0000000004.jsonl.zst ]
+    gives 1 1.jsonl.zst verify a
+    gives 69 1.jsonl.zst check --sink archive:a
+    gives 69 1.jsonl.zst who t/n/k --sink archive:a
+    gives 69 1.jsonl.zst import a --sink copy.db
+}
+
+@test "a sink that gets older rows after newer ones has each run once" {
+    story '01:00 watching' '01:10 granted 1' '01:20 missed' '01:30 released 1' '01:40 granted 2'
+    mv story whole
+    story '01:30 released 1 at_revision=4 since_ms=01:10' '01:40 granted 2 at_revision=5'
+    lockaudit import story --sink copy.db
+    lockaudit import whole --sink copy.db
+    HOLDFAST_AUDIT=archive:whole is_same copy.db
+    [ "$(python3 -c 'import sqlite3
+print(*sqlite3.connect("copy.db").execute("SELECT ended_by FROM runs ORDER BY token"))')" = "('released',) ('',)" ]
+}
+
 @test "verify finds segments that were removed, swapped or forged" {
     story "${three[@]/02:00/02:01}"
     mv story forged

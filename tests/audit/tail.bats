@@ -116,7 +116,7 @@ trail_is() {
         has_gaps 0
         exits 0 "$token" lockaudit timeline t/n/c --json
         lockaudit export >"$D/rows"
-        sed -E 's/"(time|time_ms|seen_ms|earliest_ms|previous_ms)":[^,]*,//g' "$D/rows" >"$D/$sink"
+        sed -E '/"checkpoint"/d; s/"(time|time_ms|seen_ms|earliest_ms)":[^,]*,//g' "$D/rows" >"$D/$sink"
         diff "$D/file" "$D/$sink"
         [ $sink != file ] || continue
         # The insert of a tail that was killed arrives late.
@@ -189,6 +189,50 @@ killed() {
     sql 'ALTER TABLE holdfast_audit DROP PARTITION tuple()'
     cycle t/n/b
     within 60 trail_is watching granted:a released:released:a granted:b released:released:b
+}
+
+@test "the query of the manual finds every failed job, in SQLite and in ClickHouse" {
+    local query=$(sed -n '/^SELECT identity/,/;$/p' "$HF_SRC/man/lockaudit.1.in") job
+    begin
+    run lockrun --key=t/n/a -- false
+    lockrun --key=t/n/a -- "$D/none" || :
+    lockrun --key=t/n/a -- true
+    take t/n/dead
+    answers 204 DELETE "/v1/sessions/$(member session <"$D/body")"
+    # This failure hands its key over.
+    take t/n/a
+    lockrun --key=t/n/a -w 120 -- true 3>&- &
+    job=$!
+    within 60 prints '"waiting":1' ask GET /v1/locks/t/n/a
+    answers 204 DELETE "/v1/locks/t/n/a?token=$token&outcome=exit&status=3"
+    wait "$job"
+    HOLDFAST_AUDIT= within 60 prints expired lockaudit export
+    lockaudit tail --once
+    exits 0 "[('unix:$UID', 4)]" python3 -c 'import sqlite3, sys
+print(sqlite3.connect(sys.argv[1]).execute(sys.argv[2]).fetchall())' "$HOLDFAST_AUDIT" "$query"
+    for version in 18 26; do
+        house_start $version
+        lockaudit tail --once
+        exits 0 "unix:$UID"$'\t'4 sql "${query/runs/holdfast_runs}"
+        house_kill
+        rm -r "$D/house"
+    done
+}
+
+@test "a trail that was wiped leaves no gap in a complete sink, which still tells who" {
+    begin
+    during=$(lockrun --key=t/n/k -- date +@%s.%3N)
+    ctl put other x
+    lockaudit tail --once
+    ctl compact --physical "$(lockaudit export | tail -n 1 | member at_revision)"
+    arbiter_stop
+    rm "$D"/state/*.trail*
+    serve
+    lockrun --key=t/n/k -- true
+    lockaudit tail --once
+    has_gaps 0
+    exits 0 'held by' lockaudit who t/n/k --at "$during"
+    HOLDFAST_AUDIT= exits 2 'reaches back only' lockaudit who t/n/k --at "$during"
 }
 
 @test "a gap in the arbiter's trail is one in the sink" {

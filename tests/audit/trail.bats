@@ -66,7 +66,7 @@ from_afar() { HOLDFAST_CONFIG=$D/host.yaml HOLDFAST_STORE=$addresses "$@"; }
     exits 0 '"runs":2,"failures":1' lockctl jobs --json
     exits 0 'expired or died' lockctl jobs --failed
     exits 0 '"runs":2,"failures":1' answers 200 GET '/v1/trail?last=5'
-    [ "$(grep -o '"change"' "$D/body" | wc -l)" = 2 ]
+    [ "$(grep -o '"state"' "$D/body" | wc -l)" = 2 ]
     [ "$(stat -c %a "$XDG_STATE_HOME"/holdfast-arbiter/*.trail)" = 600 ]
 }
 
@@ -182,8 +182,8 @@ hand_over() {
     during=$(date +%s%3N)
     hand_over t/n/k 3
     settle
-    answers 200 GET "/v1/trail?prefix=t/n/&from_ms=$during&until_ms=$during"
-    [ "$(grep -o '"change":"handed-over"' "$D/body" | wc -l)" = 1 ]
+    answers 200 GET "/v1/trail?prefix=t/n/&runs=true&from_ms=$during&until_ms=$during"
+    [ "$(grep -o '"state"' "$D/body" | wc -l)" = 1 ]
 }
 
 @test "a trail keeps up if another program writes to its etcd" {
@@ -215,12 +215,140 @@ hand_over() {
     begin
     lockrun --key=t/n/k -- true
     settle
-    exits 1 'make answers wrong' sql "DELETE FROM changes WHERE key = 't/n/k'"
+    exits 1 'make answers wrong' sql "DELETE FROM runs WHERE key = 't/n/k'"
     rm "$trail"
     within 60 lockctl history t/n/k
-    sql "DELETE FROM lines WHERE line LIKE '%granted%'"
-    lockctl history t/n/k || :
-    within 60 logged 'now called *.damaged'
+}
+
+@test "a damaged row costs that row, and no question costs the trail" {
+    local first second
+    begin
+    first=$(lockrun --key=t/n/k -- date +@%s.%3N)
+    second=$(lockrun --key=t/n/k --note=victim -- date +@%s.%3N)
+    settle
+    arbiter_stop
+    # The key in the row changes, and that in the indexes does not.
+    python3 -c 'import sqlite3, sys; sqlite3.connect(sys.argv[1]).execute("PRAGMA wal_checkpoint")
+data = bytearray(open(sys.argv[1], "rb").read())
+data[data.rindex(b"t/n/ksucceeded", 0, data.index(b"victim"))] ^= 1
+open(sys.argv[1], "wb").write(data)' "$trail"
+    serve
+    exits 0 'held by' lockaudit who t/n/k --at "$first"
+    exits 2 'row in the history is damaged' lockaudit who t/n/k --at "$second"
+    exits 1 'runs may be missing' lockctl jobs --check
+    lockrun --key=t/n/k -- true
+    lockctl jobs --check
+    lacks "$D/log" damaged
+}
+
+@test "jobs after a hand-over and a trim keeps the trail" {
+    force_setup
+    begin --trail-size=1
+    as nobody lockrun --key=t/n/k -- sh -c 'until lockctl queue t/n/k | grep -q next; do sleep 0.1; done
+        exit 3' 3>&- &
+    within 60 lockctl held t/n/k
+    lockrun --key=t/n/k --wait=10m --note=next -- true
+    cycles 32 3000
+    within 60 prints crowded-out lockaudit export t/n/k
+    exits 0 '"failures":1' lockctl jobs t/n/k --json
+    exits 0 'exit 3' lockctl history t/n/k
+    settle
+    lacks "$D/log" damaged
+}
+
+@test "a job that fails while etcd elects a leader has failed" {
+    local job leader
+    etcd_cluster c 3 --unsafe-no-fsync
+    serve
+    first_epoch
+    lockrun --key=t/n/k -- true
+    mkfifo "$D/end"
+    lockrun --key=t/n/k -- sh -c "cat $D/end; exit 3" 3>&- &
+    job=$!
+    within 60 lockctl held t/n/k
+    for leader in 0 1 2; do
+        [ "$(etcd_metric "$(cut -d, -f$((leader + 1)) <<<"$etcd_urls")" etcd_server_is_leader)" != 1 ] || break
+    done
+    kill -STOP "${etcd_pid[c/$leader]}"
+    : >"$D/end"
+    wait $job || :
+    kill -CONT "${etcd_pid[c/$leader]}"
+    within 60 exits 1 't/n/k: its last run failed' lockctl jobs --check
+}
+
+@test "a good run while the clock was ahead hides no later failure" {
+    cluster c
+    LD_PRELOAD=$shim SHIM_AHEAD=3600 SHIM_WHILE=$D/ahead serve
+    first_epoch
+    settle
+    touch "$D/ahead"
+    within 60 prints '"step_ms":3' lockaudit export
+    lockrun --key=t/n/k -- true
+    settle
+    rm "$D/ahead"
+    within 60 prints '"step_ms":-3' lockaudit export
+    take t/n/k
+    answers 204 DELETE "/v1/sessions/$(member session <"$D/body")"
+    within 60 exits 1 't/n/k: its last run failed' lockctl jobs --check
+}
+
+@test "a failure while the clock was days behind is not taken for an old one" {
+    cluster c
+    LD_PRELOAD=$shim SHIM_AHEAD=-500000 SHIM_WHILE=$D/behind serve
+    first_epoch
+    settle
+    touch "$D/behind"
+    within 60 prints '"step_ms":-' lockaudit export
+    run lockrun --key=t/n/k -- false
+    exits 1 't/n/k: its last run failed' lockctl jobs --check
+    rm "$D/behind"
+    within 60 eval 'lockaudit export | grep "step_ms.:[45]"'
+    exits 1 't/n/k: its last run failed' lockctl jobs --check
+}
+
+@test "a clock that was wrong until the arbiter restarted names no wrong holder" {
+    local during
+    cluster c
+    LD_PRELOAD=$shim SHIM_AHEAD=-20 serve
+    first_epoch
+    cycle t/n/k
+    during=$(lockrun --key=t/n/k -- date +@%s.%3N)
+    settle
+    arbiter_stop
+    serve
+    within 60 prints '"clock"' lockaudit export
+    exits 2 "clock has stepped by" lockaudit who t/n/k --at "$during"
+}
+
+@test "a key that is taken back from a client that has gone is no failure" {
+    loses_waiter() {
+        take t/n/k
+        curl -s --unix-socket "$socket" http://arbiter/v1/locks/t/n/k \
+            -d "$(printf '{"wait_ms":600000,"grant":"%032d"}' $RANDOM)" 3>&- &
+        within 60 prints '"waiter"' ask GET /v1/locks/t/n/k
+        kill $!
+        answers 204 DELETE "/v1/locks/t/n/k?token=$token&outcome=exit"
+        within 10 prints taken-back lockaudit export
+    }
+    begin
+    # The arbiter waits two seconds for its client, which a busy machine may exceed.
+    loses_waiter || loses_waiter || loses_waiter
+    lockctl jobs --check
+    exits 0 't/n/k  ok' lockctl jobs
+}
+
+@test "jobs adds up the refusals of all arbiters, and says if one does not answer" {
+    make_certificate
+    cluster c
+    on_https a
+    first_epoch
+    take t/n/k
+    run lockrun --key=t/n/k -- true
+    socket=$D/second on_https b
+    HOLDFAST_STORE=unix:$D/second run lockrun --key=t/n/k -- true
+    exits 0 '"refused":2' from_afar lockctl jobs --json
+    arbiter_stop
+    exits 0 'that one arbiter has refused are not counted' from_afar lockctl jobs
 }
 
 @test "an older copy of the embedded store does not say nobody" {
@@ -399,12 +527,28 @@ hand_over() {
     during=$(as nobody lockrun --key=t/n/k -- date +@%s.%3N)
     cycle t/n/first
     inside=$(now)
-    cycles 32 1500
+    cycles 32 3000
     settle
     exits 0 'held by' lockaudit who t/n/k --at "$during"
     exits 0 '"cause":"crowded-out"' answers 200 GET /v1/trail?prefix=t/n/k
     exits 2 'not known' lockaudit who t/n/free --at "$inside"
     (($(ask GET /metrics | sed -n 's/^holdfast_trail_bytes //p') <= 1048576))
+}
+
+@test "ls prints a long list in parts, with the waiters of each key" {
+    begin
+    curl -sf -Z --parallel-max 16 --unix-socket "$socket" -d '{"ttl_ms":600000}' \
+        'http://arbiter/v1/locks/t/n/k-[1-6000]' >/dev/null
+    # The record of this waiter comes behind all those keys, and its holder before them.
+    answers 201 POST /v1/locks/t/n/k '{"ttl_ms":600000}'
+    waits_for t/n/k 1
+    pids+=($!)
+    within 60 eval 'lockctl queue t/n/k | grep -q .'
+    lockctl ls >"$D/list"
+    [ "$(grep -c '^t/n/k' "$D/list") $(grep -c ^KEY "$D/list")" = '6001 2' ]
+    lockctl ls --json | python3 -c 'import json, sys
+holds = {hold["key"]: hold["waiting"] for hold in json.load(sys.stdin)["holds"]}
+assert len(holds) == 6001 and holds["t/n/k"] == 1'
 }
 
 @test "many changes: questions from another host do not read etcd's history, and a job lives" {

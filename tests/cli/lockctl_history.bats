@@ -147,7 +147,7 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     lockrun --key t/n/k -- true
     run lockctl history t/n/other
     [ "$status" = 0 ]
-    [[ $output =~ ^lockctl:\ nothing\ found\ since\ $time,\ when\ the\ history\ of\ $PLACE\ starts\;\ runs\ that\ were\ refused\ immediately\ are\ only\ counted:\ see\ lockctl\ jobs$ ]]
+    [[ $output =~ ^lockctl:\ nothing\ found\ since\ $time,\ when\ the\ history\ of\ $PLACE\ starts$ ]]
     run lockctl history t/n/other --json
     [[ ${lines[-1]} == "{\"store\":\"$PLACE\",\"from\":\"20"*'","runs":[]}' ]]
     run lockctl history --store "$D/none" --json
@@ -183,4 +183,13 @@ states_are() { [ "$(states t/n/k)" = "$* " ]; }
     run lockctl history
     [ "${#lines[@]}" = 3 ]
     [[ ${lines[1]} == *' live '*held && ${lines[2]} == *three ]]
+}
+
+@test "runs that were refused are counted below the others" {
+    holds one t/n/busy
+    run lockrun --key t/n/busy -- true
+    run lockctl history t/n/busy
+    [[ ${lines[-1]} == 't/n/busy: 1 refused, the last at 20'* ]]
+    [[ $(lockctl history t/n/busy --json) == *'"refusals":[{"key":"t/n/busy","refused":1,'* ]]
+    [[ $(lockctl history t/n/bus 2>&1) != *refused* ]]
 }

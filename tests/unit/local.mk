@@ -21,6 +21,7 @@ unit_programs = \
 	tests/unit/test_fence_file \
 	tests/unit/test_fence_rule \
 	tests/unit/test_field \
+	tests/unit/test_history \
 	tests/unit/test_json \
 	tests/unit/test_key \
 	tests/unit/test_wait_queues \
@@ -211,6 +212,8 @@ tests_unit_test_timers_LDFLAGS = $(AM_LDFLAGS) $(HF_NTH_MALLOC)
 tests_unit_test_session_LDADD = $(HF_UNIT_LIBS) src/client/libhf_client.a \
 	$(HF_CORE_LIBS)
 tests_unit_test_sim_store_LDADD = $(HF_UNIT_LIBS) $(HF_SIM_LIBS)
+tests_unit_test_history_LDADD = $(HF_UNIT_LIBS) src/audit/libhf_audit.a \
+	$(HF_LOCAL_LIBS) $(HF_EXTERN_LIBS)
 tests_unit_test_refusals_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)
 tests_unit_test_write_rules_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS) $(JANSSON_LIBS)
 tests_unit_test_token_LDADD = $(HF_UNIT_LIBS) $(HF_CORE_LIBS)

@@ -58,7 +58,20 @@ static void print_text(struct lockctl *ctl, const struct history *history)
     table_finish(&table, terminal_width(), &ctl->out);
 }
 
-static void print_json(struct lockctl *ctl, const struct history *history)
+/* Refused runs have no rows, because they change nothing in the store. */
+static void print_refused(struct lockctl *ctl, const struct history *refused)
+{
+    for (size_t i = 0; i < refused->runs.count; i++) {
+        const struct hf_hold_info *info = &refused->runs.list[i].info;
+
+        (void)hf_buf_printf(
+            &ctl->out, "%s: %" PRIu32 " refused, the last at %s\n", info->key,
+            info->refused, time_print(info->who.since_wall_ms).text);
+    }
+}
+
+static void print_json(struct lockctl *ctl, const struct history *history,
+                       const struct history *refused)
 {
     struct hf_json json;
 
@@ -70,7 +83,33 @@ static void print_json(struct lockctl *ctl, const struct history *history)
     for (size_t i = 0; i < history->runs.count; i++)
         history_json(&json, NULL, &history->runs.list[i]);
     hf_json_array_end(&json);
+    if (refused->runs.count) {
+        hf_json_array(&json, "refusals");
+        for (size_t i = 0; i < refused->runs.count; i++) {
+            hf_json_object(&json, NULL);
+            hf_json_text(&json, "key", refused->runs.list[i].info.key);
+            refused_json(&json, &refused->runs.list[i].info);
+            hf_json_object_end(&json);
+        }
+        hf_json_array_end(&json);
+    }
     hf_json_end_line(&json);
+}
+
+/* Those of the keys that were asked for, and not of all that begin like them.
+ */
+static void read_refused(struct lockctl *ctl, bool is_whole,
+                         struct history *refused)
+{
+    struct history_runs *runs = &refused->runs;
+    size_t kept = 0;
+
+    refused_read_all(ctl, refused);
+    for (size_t i = 0; i < runs->count; i++) {
+        if (hf_key_matches(runs->list[i].info.key, refused->key, is_whole))
+            runs->list[kept++] = runs->list[i];
+    }
+    runs->count = kept;
 }
 
 /* Keep the runs that --failed, --since and --count ask for. */
@@ -100,6 +139,7 @@ int lockctl_history(struct lockctl *ctl)
     const char *what = ctl->opts.operand_count ? ctl->opts.operands[0] : "";
     char key[HF_KEY_SIZE];
     struct history history = {.key = key, .with_slots = true};
+    struct history refused = {.key = key};
     struct hf_error error;
 
     if (ctl->options.since)
@@ -111,15 +151,20 @@ int lockctl_history(struct lockctl *ctl)
         return lockctl_fail(&error);
     }
     choose(&ctl->options, history.from_ms, &history.runs);
-    if (ctl->options.is_json)
-        print_json(ctl, &history);
-    else if (history.runs.count)
-        print_text(ctl, &history);
-    if (history.runs.count == 0 && history.first_ms && !ctl->options.is_failed)
-        lockctl_note("nothing found since %s, when the history of %s starts; "
-                     "runs that were refused immediately are only counted: see "
-                     "lockctl jobs",
+    if (!ctl->options.is_failed && !ctl->options.count.is_given)
+        read_refused(ctl, history.is_whole, &refused);
+    if (ctl->options.is_json) {
+        print_json(ctl, &history, &refused);
+    } else {
+        if (history.runs.count)
+            print_text(ctl, &history);
+        print_refused(ctl, &refused);
+    }
+    if (history.runs.count == 0 && refused.runs.count == 0 &&
+        history.first_ms && !ctl->options.is_failed)
+        lockctl_note("nothing found since %s, when the history of %s starts",
                      time_print(history.first_ms).text, ctl->transport->name);
+    history_clear(&refused);
     history_note_gaps(&history);
     history_clear(&history);
     return 0;

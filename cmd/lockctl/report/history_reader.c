@@ -75,9 +75,12 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
                               .force = span->force,
                               .queued_ms = span->queued_ms};
 
+    history->has_gaps |= strcmp(span->end, "damaged") == 0;
     if (span->kind == HF_SPAN_GAP ||
         (span->kind == HF_SPAN_HOLD && !span->token) ||
-        strcmp(span->end, "granted") == 0 || !is_asked_for(history, span->key))
+        strcmp(span->end, "granted") == 0 ||
+        strcmp(span->end, "taken-back") == 0 ||
+        !is_asked_for(history, span->key))
         return;
     if (span->kind != HF_SPAN_WAIT)
         run.info.kind = span->who.mode == HF_SHARED ? HF_SHARE : HF_HOLD;
@@ -92,6 +95,7 @@ static void add_span(struct history *history, const struct hf_audit_span *span,
     run.info.lease_known = !run.has_ended;
     if (run.has_ended)
         run.end = end_of(span);
+    (void)hf_token_make(span->epoch, span->revision, &run.ended_at);
     if (run.has_ended && !run.is_end_unknown)
         run.ended_ms = span->until_ms;
     set_result(&run, span->result);
@@ -105,8 +109,7 @@ static enum hf_err read_past(struct lockctl *ctl, struct history *history,
 {
     struct hf_spans spans = {.window.last_ms = INT64_MAX,
                              .wants_not_started = true};
-    struct hf_source source = {.take = hf_source_take_span,
-                               .spans = &spans,
+    struct hf_source source = {.spans = &spans,
                                .sys = &ctl->sys,
                                .transport = ctl->transport,
                                .now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000,
@@ -125,15 +128,15 @@ static enum hf_err read_past(struct lockctl *ctl, struct history *history,
                      source.whole_ms ? time_print(source.whole_ms).text
                                      : "the last change in the trail",
                      source.away.text);
-    if (!err)
-        err = hf_spans_finish(&spans, error);
     for (size_t i = 0; !err && i < spans.found.count; i++)
         add_span(history, &spans.found.list[i], source.is_current);
     history->sums = source.jobs;
     history->sum_count = source.job_count;
     history->first_ms = source.is_unused ? 0 : source.began_ms;
     history->gap_ms = source.is_current ? source.gap_ms : INT64_MAX;
-    history->has_gaps = source.missing_ms || !source.is_current;
+    history->gap_token = source.is_current ? source.gap_token : UINT64_MAX;
+    history->from_ms = source.from_ms;
+    history->has_gaps |= source.missing_ms || !source.is_current;
     hf_spans_clear(&spans);
     return err;
 }
@@ -159,6 +162,9 @@ static void add_current(struct history *history,
         run.has_ended = true;
         run.end = info->token ? HF_EVENT_RELEASED : HF_EVENT_NOT_STARTED;
         run.queued_ms = HISTORY_FORGOTTEN;
+        (void)hf_token_make(info->token ? hf_token_epoch(info->token)
+                                        : info->who.epoch,
+                            info->created, &run.ended_at);
         set_result(&run, info->result);
     }
     for (size_t i = 0; i < history->runs.count; i++) {

@@ -21,6 +21,7 @@ struct history_run {
     bool is_end_unknown;    /* it has ended in a gap; `end` says nothing */
     enum hf_event_kind end; /* the event that ended it */
     int64_t ended_ms;       /* wall clock; 0: not yet, or unknown */
+    uint64_t ended_at; /* the epoch and revision of that, as a token; or 0 */
     /* When a holder began to wait. 0: it is not known to have waited. */
     int64_t queued_ms;
     bool is_expectation; /* no run: it has only a key, an owner and `due` */
@@ -39,19 +40,22 @@ struct history {
     const char *key;
     bool is_whole;
     bool with_slots; /* a whole key stands for its slots too */
-    int64_t from_ms; /* runs that ended before this may be left out; or 0 */
+    /* Runs that ended before this may be left out; or 0. It is lowered if the
+     * arbiter's clock is or was behind. */
+    int64_t from_ms;
     /* An arbiter may leave out all but the last run of each key. It then counts
      * the runs since from_ms in `sums`, which is ordered by key. */
     bool wants_sums;
     struct hf_job_sum *sums;
     size_t sum_count;
     struct history_runs runs;
-    int64_t first_ms; /* time of the first change, or 0 */
-    int64_t gap_ms;   /* runs before this time may be missing */
-    bool lacks_store; /* that of another user could not be read */
-    bool has_gaps;    /* since from_ms; or it does not reach to the present */
-    bool more;        /* there were too many keys to read all last runs */
-    bool failed;      /* out of memory */
+    int64_t first_ms;   /* time of the first change, or 0 */
+    int64_t gap_ms;     /* runs before this time may be missing */
+    uint64_t gap_token; /* and those before this token, whatever clocks say */
+    bool lacks_store;   /* that of another user could not be read */
+    bool has_gaps;      /* since from_ms; or it does not reach to the present */
+    bool more;          /* there were too many keys to read all last runs */
+    bool failed;        /* out of memory */
 };
 
 /* Read all changes that the store still has, and what exists now, and sort the
@@ -81,13 +85,14 @@ void history_json(struct hf_json *json, const char *name,
                   const struct history_run *run);
 void history_time_json(struct hf_json *json, const char *name, int64_t wall_ms);
 
-/* refused.c: the tries that were refused without a wait. The history has none
- * of them. */
+/* refused.c: the tries that were refused without a wait. They change nothing in
+ * the store, so each arbiter only counts those that it has refused itself. */
 
 /*
  * Add a run for each key that begins with to->key. Only the key, the owner,
- * info.refused and the time of the last refusal are set. An error is printed as
- * a note. Call history_clear afterwards.
+ * info.refused and the time of the last refusal are set. If an arbiter does not
+ * answer, a note says that the counts are incomplete. Call history_clear
+ * afterwards.
  */
 void refused_read(struct lockctl *ctl, struct history *to);
 /* The same, and for root those of all other users (other_users.h). */

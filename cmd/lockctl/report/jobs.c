@@ -163,9 +163,9 @@ static size_t gather(struct history *history, struct job *jobs)
     }
     for (struct job *job = jobs; job < jobs + count; job++) {
         add_sum(job, history);
-        job->is_unknown = job->last->info.result.ending &&
-                          !history_has_failed(job->last) &&
-                          job->last->ended_ms < history->gap_ms;
+        job->is_unknown =
+            job->last->info.result.ending && !history_has_failed(job->last) &&
+            job->last->ended_at <= history->gap_token && history->gap_token;
         if (!is_retired(job))
             jobs[kept++] = *job;
     }

@@ -2,12 +2,34 @@
 #include "cmd/lockctl/report/history_reader.h"
 
 #include <string.h>
+#include <sys/param.h>
 
+#include "client/arbiters.h"
 #include "client/refusals.h"
 #include "cmd/lockctl/locks/other_users.h"
 
-static enum hf_err read_store(struct lockctl *ctl, struct history *to,
-                              struct hf_error *error)
+/* Other arbiters may have refused the same key. */
+static void add_count(struct history *to, size_t first,
+                      const struct hf_hold_info *info)
+{
+    for (size_t i = first; i < to->runs.count; i++) {
+        struct hf_hold_info *sum = &to->runs.list[i].info;
+
+        if (strcmp(sum->key, info->key) != 0)
+            continue;
+        sum->refused += MIN(info->refused, UINT32_MAX - sum->refused);
+        sum->who.since_wall_ms =
+            MAX(sum->who.since_wall_ms, info->who.since_wall_ms);
+        return;
+    }
+    history_add(to, &(struct history_run){.info = *info});
+}
+
+/* The runs of `to` before `first` are of other stores. */
+static enum hf_err read_counts(struct lockctl *ctl,
+                               struct hf_transport *transport,
+                               struct history *to, size_t first,
+                               struct hf_error *error)
 {
     struct hf_request list = {.kind = HF_REQUEST_LIST,
                               .in.list.limit = HF_STORE_LIST_MAX,
@@ -17,22 +39,46 @@ static enum hf_err read_store(struct lockctl *ctl, struct history *to,
 
     memcpy(list.key, to->key, strlen(to->key) + 1);
     lockctl_address(ctl, &list);
-    err = hf_list_refusals(&ctl->sys, ctl->transport, &list, error);
+    err = hf_list_refusals(&ctl->sys, transport, &list, error);
     for (size_t i = 0; i < list.out.records.info_count; i++) {
-        const struct history_run run = {.info = list.out.records.infos[i]};
-
-        if (run.info.refused)
-            history_add(to, &run);
+        if (list.out.records.infos[i].refused)
+            add_count(to, first, &list.out.records.infos[i]);
     }
     hf_request_clear(&list);
     return err;
+}
+
+static enum hf_err read_store(struct lockctl *ctl, struct history *to,
+                              struct hf_error *error)
+{
+    return read_counts(ctl, ctl->transport, to, to->runs.count, error);
+}
+
+static void read_arbiters(struct lockctl *ctl, struct history *to)
+{
+    size_t first = to->runs.count;
+
+    for (size_t i = 0; i < hf_arbiters_count(ctl->transport); i++) {
+        struct hf_transport *one = NULL;
+        struct hf_error error;
+
+        if (hf_arbiters_open(&ctl->sys, ctl->transport, i, &one, &error) ||
+            read_counts(ctl, one, to, first, &error))
+            lockctl_note("the runs that one arbiter has refused are not "
+                         "counted: %s",
+                         error.text);
+        if (one)
+            one->ops->close(one);
+    }
 }
 
 void refused_read(struct lockctl *ctl, struct history *to)
 {
     struct hf_error error;
 
-    if (read_store(ctl, to, &error))
+    if (hf_arbiters_count(ctl->transport) > 1)
+        read_arbiters(ctl, to);
+    else if (read_store(ctl, to, &error))
         lockctl_note("refused runs are not counted: %s", error.text);
     if (to->failed)
         ctl->out.failed = HF_ERR_NOMEM;

@@ -1,0 +1,602 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The one reader of histories. Each question first finds its rows in an index,
+ * and then loads them. So if a row is damaged, the index still tells which key
+ * and which time are not known.
+ */
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "audit/history_db.h"
+#include "base/array.h"
+#include "base/fnv.h"
+
+/* A page is little work for the arbiter's loop, and fits into an answer. */
+enum { PAGE_ROWS = 500, PAGE_BYTES = 400000, ITEM_BYTES = 1200 };
+enum { STEP_OF_EVENTS = HF_RUN_STEPS };
+
+/* ---- the changes, as a view of both tables ------------------------------- */
+
+/* The columns are the position, the step, the id and the times of the row. The
+ * positions of runs are compared with ?1 to ?4, those of events with ?5 to ?8.
+ */
+/* clang-format off */
+#define STEPS(number, step, compare, where)                                    \
+    "SELECT " POSITION(step) ", " #number ", rowid FROM runs "                 \
+    "INDEXED BY by_" step " WHERE " step "_epoch != 0 "                        \
+    "AND (" POSITION(step) ") " compare " (?1, ?2, ?3, ?4) " where
+#define CHANGES(compare, where)                                                \
+    STEPS(0, "queued", compare, where) " UNION ALL "                           \
+    STEPS(1, "granted", compare, where) " UNION ALL "                          \
+    STEPS(2, "ended", compare, where " AND end_reported") " UNION ALL "        \
+    "SELECT " POSITION("at") ", 3, rowid FROM events INDEXED BY by_at "        \
+    "WHERE (" POSITION("at") ") " compare " (?5, ?6, ?7, ?8) " where
+
+static const char changes_after[] =
+    CHANGES(">", "AND (?9 = '' OR key = '' OR instr(key, ?9) = 1) "
+                 "AND (?10 = '' OR lineage = ?10)")
+    " ORDER BY 1, 2, 3, 4";
+static const char change_at[] =
+    CHANGES("<=", "") " ORDER BY 1 DESC, 2 DESC, 3 DESC, 4 DESC LIMIT 1";
+/* clang-format on */
+
+/* Put a gap in the place of a damaged row. `times` finds its first and last. */
+static void set_gap(struct hf_history *history, sqlite3_stmt *times,
+                    const struct hf_audit_position *at,
+                    struct hf_audit_row *row)
+{
+    *row = (struct hf_audit_row){
+        .at = *at, .change = "missed", .cause = "damaged"};
+    if (!hf_history_next(history, times))
+        return;
+    row->earliest_ms = sqlite3_column_int64(times, 0);
+    row->time_ms = sqlite3_column_int64(times, 1);
+    if (row->time_ms == INT64_MAX)
+        row->time_ms = row->earliest_ms;
+    row->seen_ms = row->time_ms;
+}
+
+static void load_event(struct hf_history *history, int64_t id,
+                       const struct hf_audit_position *at,
+                       struct hf_audit_row *row)
+{
+    if (!hf_history_load(history, &history->events, id, row))
+        set_gap(history,
+                hf_history_query(
+                    history,
+                    "SELECT earliest_ms, time_ms FROM events WHERE rowid = ?",
+                    "i", id),
+                at, row);
+}
+
+/* `found` is at a row of CHANGES. */
+static void load_change(struct hf_history *history, sqlite3_stmt *found,
+                        struct hf_audit_row *row)
+{
+    struct hf_audit_position at = hf_history_position(found);
+    int step = sqlite3_column_int(found, 4);
+    int64_t id = sqlite3_column_int64(found, 5);
+    struct hf_run run;
+
+    if (step == STEP_OF_EVENTS)
+        load_event(history, id, &at, row);
+    else if (hf_history_load(history, &history->runs, id, &run))
+        (void)hf_run_change(&run, (enum hf_run_step)step, row);
+    else
+        set_gap(history,
+                hf_history_query(
+                    history,
+                    "SELECT first_ms, until_ms FROM runs WHERE rowid = ?", "i",
+                    id),
+                &at, row);
+}
+
+bool hf_history_change_at(struct hf_history *history,
+                          const struct hf_audit_position *at,
+                          struct hf_audit_row *row)
+{
+    sqlite3_stmt *select = hf_history_query(history, change_at, "pp", at, at);
+    bool is_found = hf_history_next(history, select);
+
+    memset(row, 0, sizeof(*row));
+    if (is_found)
+        load_change(history, select, row);
+    (void)sqlite3_reset(select);
+    return is_found;
+}
+
+/* The indexes are ordered by epoch first, so this goes down the epochs. */
+void hf_history_last_change(struct hf_history *history, const char *lineage,
+                            struct hf_audit_row *row)
+{
+    struct hf_audit_position end = {
+        .epoch = UINT32_MAX, .revision = INT64_MAX, .index = UINT32_MAX};
+
+    snprintf(end.lineage, sizeof(end.lineage), "%s", lineage);
+    while (hf_history_change_at(history, &end, row)) {
+        int order = strcmp(row->at.lineage, lineage);
+
+        if (order == 0)
+            return;
+        if (row->at.epoch == 0)
+            break;
+        end.epoch = MIN(end.epoch - 1, row->at.epoch - (order < 0));
+    }
+    memset(row, 0, sizeof(*row));
+}
+
+/* Each store begins with an event, and those of trimming have the lowest ids.
+ */
+void hf_history_newest(struct hf_history *history, struct hf_audit_row *row)
+{
+    sqlite3_stmt *select = hf_history_query(
+        history, "SELECT " POSITION("at") " FROM events ORDER BY rowid DESC",
+        "");
+    struct hf_audit_position at;
+
+    memset(row, 0, sizeof(*row));
+    if (!hf_history_next(history, select))
+        return;
+    at = hf_history_position(select);
+    (void)sqlite3_reset(select);
+    hf_history_last_change(history, at.lineage, row);
+}
+
+enum hf_err hf_history_last(struct hf_history *history, const char *lineage,
+                            struct hf_audit_position *last,
+                            struct hf_error *error)
+{
+    struct hf_audit_row row;
+
+    hf_history_execute(history, "BEGIN");
+    hf_history_last_change(history, lineage, &row);
+    *last = row.at;
+    return hf_history_finish(history, error);
+}
+
+/* A run that has outlasted the trimmed part of a trail still has its start. But
+ * as a change, that would claim that the trail covers the time since. */
+static sqlite3_stmt *select_changes(struct hf_history *history,
+                                    const struct hf_sink_query *query)
+{
+    sqlite3_stmt *start = hf_history_query(
+        history, "SELECT " POSITION("at") " FROM events WHERE rowid = ?", "i",
+        (int64_t)HF_HISTORY_START_ID);
+    struct hf_audit_position runs_after = query->after;
+
+    if (hf_history_next(history, start)) {
+        struct hf_audit_position at = hf_history_position(start);
+
+        if (hf_audit_position_compare(&at, &runs_after) > 0)
+            runs_after = at;
+    }
+    return hf_history_query(history, changes_after, "pptt", &runs_after,
+                            &query->after, query->prefix ? query->prefix : "",
+                            query->lineage ? query->lineage : "");
+}
+
+enum hf_err hf_history_changes(struct hf_history *history,
+                               const struct hf_sink_query *query,
+                               struct hf_audit_row *rows, size_t room,
+                               size_t *count, struct hf_error *error)
+{
+    sqlite3_stmt *select;
+
+    *count = 0;
+    hf_history_execute(history, "BEGIN");
+    select = select_changes(history, query);
+    while (*count < room && hf_history_next(history, select)) {
+        load_change(history, select, &rows[*count]);
+        *count += !query->from_ms || rows[*count].time_ms >= query->from_ms;
+    }
+    return hf_history_finish(history, error);
+}
+
+/* ---- runs ---------------------------------------------------------------- */
+
+/* The columns by which load_run finds a run. */
+#define RUN_COLUMNS "rowid, key, first_ms, until_ms"
+
+/* In the place of a damaged run comes a hold by somebody unknown. */
+static void load_run(struct hf_history *history, sqlite3_stmt *found,
+                     struct hf_run *run)
+{
+    if (hf_history_load(history, &history->runs, sqlite3_column_int64(found, 0),
+                        run))
+        return;
+    hf_history_text(found, 1, run->key, sizeof(run->key));
+    run->who.since_wall_ms = run->sure_ms = sqlite3_column_int64(found, 2);
+    run->until_ms = sqlite3_column_int64(found, 3);
+    snprintf(run->ended_by, sizeof(run->ended_by), "damaged");
+    run->is_final = true;
+    hf_run_derive(run);
+}
+
+enum hf_err hf_history_each_run(struct hf_history *history,
+                                void (*take)(void *context,
+                                             const struct hf_run *run),
+                                void *context, struct hf_error *error)
+{
+    sqlite3_stmt *select =
+        hf_history_query(history, "SELECT " RUN_COLUMNS " FROM runs", "");
+
+    while (hf_history_next(history, select)) {
+        struct hf_run run;
+
+        load_run(history, select, &run);
+        take(context, &run);
+    }
+    return hf_history_finish(history, error);
+}
+
+/* ---- the answer of a TRAIL ----------------------------------------------- */
+
+struct page {
+    struct hf_history *history;
+    const char *prefix;
+    char end[HF_KEY_SIZE + 1]; /* all keys of the question are below this */
+    bool is_whole;
+    const struct hf_trail_in *in;
+    struct hf_trail_out *out;
+    size_t row_room;
+    size_t run_room;
+    size_t job_room;
+    size_t bytes; /* as JSON, at most */
+};
+
+static bool is_full(const struct page *page)
+{
+    return page->out->row_count + page->out->run_count >= PAGE_ROWS ||
+           page->bytes >= PAGE_BYTES;
+}
+
+/* As JSON, one byte of free text can take six. */
+static size_t bytes_of(const char *key, const struct hf_holder *who,
+                       const struct hf_force_words *force)
+{
+    return ITEM_BYTES + strlen(key) +
+           6 * (strlen(who->identity) + strlen(who->host) +
+                strlen(who->program) + strlen(who->note) +
+                strlen(force->asked_by) + strlen(force->approved_by) +
+                strlen(force->reason));
+}
+
+static void add_row(struct page *page, const struct hf_audit_row *row)
+{
+    struct hf_trail_out *out = page->out;
+
+    if (!HF_ARRAY_RESERVE(out->rows, out->row_count, page->row_room)) {
+        page->history->code = SQLITE_NOMEM;
+        return;
+    }
+    out->rows[out->row_count++] = *row;
+    page->bytes += bytes_of(row->key, &row->who, &row->force);
+    out->more = is_full(page);
+    if (out->more)
+        out->next = row->at;
+}
+
+/* NULL: out of memory. */
+static const struct hf_run *add_run(struct page *page, sqlite3_stmt *found)
+{
+    struct hf_trail_out *out = page->out;
+    struct hf_run *run;
+
+    if (!HF_ARRAY_RESERVE(out->runs, out->run_count, page->run_room)) {
+        page->history->code = SQLITE_NOMEM;
+        return NULL;
+    }
+    run = &out->runs[out->run_count++];
+    load_run(page->history, found, run);
+    page->bytes += bytes_of(run->key, &run->who, &run->force);
+    return run;
+}
+
+/*
+ * A page of runs ends with the id of a row, because its key may be a secret.
+ * Another arbiter has other ids, so a hash tells whether this is the same row.
+ * Returns 0 if there is no such row.
+ */
+static uint32_t hash_of_run(struct page *page, int64_t id,
+                            char key[HF_KEY_SIZE])
+{
+    sqlite3_stmt *select = hf_history_query(
+        page->history, "SELECT key, grant FROM runs WHERE rowid = ?", "i", id);
+    char grant[2 * HF_GRANT_ID_SIZE + 1];
+
+    if (!hf_history_next(page->history, select))
+        return 0;
+    hf_history_text(select, 0, key, HF_KEY_SIZE);
+    hf_history_text(select, 1, grant, sizeof(grant));
+    return (uint32_t)hf_fnv(HF_FNV_START, grant, strlen(grant)) | 1;
+}
+
+static void end_page_if_full(struct page *page, int64_t id)
+{
+    char key[HF_KEY_SIZE];
+
+    page->out->more = is_full(page);
+    if (page->out->more)
+        page->out->next_run = (struct hf_trail_cursor){
+            .id = (uint64_t)id, .hash = hash_of_run(page, id, key)};
+}
+
+static void answer_changes(struct page *page)
+{
+    const struct hf_sink_query query = {.prefix = page->prefix,
+                                        .after = page->in->after};
+    sqlite3_stmt *select = select_changes(page->history, &query);
+
+    while (!page->out->more && hf_history_next(page->history, select)) {
+        struct hf_audit_row row;
+
+        load_change(page->history, select, &row);
+        if (strcmp(row.key, page->end) < 0)
+            add_row(page, &row);
+    }
+}
+
+static void answer_facts(struct page *page)
+{
+    sqlite3_stmt *select = hf_history_query(
+        page->history,
+        "SELECT " POSITION("at") ", rowid FROM events INDEXED BY facts "
+                                 "WHERE " IS_FACT
+                                 " AND (" POSITION("at") ") > (?, ?, ?, ?) "
+                                                         "ORDER BY 1, 2, 3, 4",
+        "p", &page->in->after);
+
+    while (!page->out->more && hf_history_next(page->history, select)) {
+        struct hf_audit_position at = hf_history_position(select);
+        struct hf_audit_row row;
+
+        load_event(page->history, sqlite3_column_int64(select, 4), &at, &row);
+        add_row(page, &row);
+    }
+}
+
+/* The keys from ?1 to before ?2, each with one step in the index. */
+#define WITH_KEYS                                                              \
+    "WITH RECURSIVE keys (name) AS (SELECT min(key) FROM runs INDEXED BY "     \
+    "by_time WHERE key >= ?1 AND key < ?2 UNION ALL SELECT (SELECT min(key) "  \
+    "FROM runs INDEXED BY by_time WHERE key > name AND key < ?2) FROM keys "   \
+    "WHERE name IS NOT NULL) "
+#define IS_HOLD "state NOT IN ('waiting', 'gave-up')"
+
+/* The holds before and after the time show that no older hold has lasted. */
+static void reach_neighbours(struct page *page, int64_t *from_ms,
+                             int64_t *until_ms)
+{
+    int64_t before_ms =
+        SQL(page->history,
+            "SELECT until_ms FROM runs INDEXED BY by_time WHERE key = ? AND "
+            "until_ms < ? AND " IS_HOLD " ORDER BY until_ms DESC LIMIT 1",
+            "ti", page->prefix, *from_ms);
+    int64_t after_ms =
+        SQL(page->history,
+            "SELECT first_ms FROM runs INDEXED BY by_time WHERE key = ? AND "
+            "until_ms > ? AND " IS_HOLD " ORDER BY until_ms LIMIT 1",
+            "ti", page->prefix, *until_ms);
+
+    if (before_ms)
+        *from_ms = before_ms;
+    *until_ms = MAX(*until_ms, after_ms);
+}
+
+/* The index is quick for few runs, but it has to sort them. So the later pages
+ * of a long answer go through the table, once for all of them. */
+static void answer_runs(struct page *page)
+{
+    int64_t from_ms = page->in->from_ms;
+    int64_t until_ms = page->in->until_ms ? page->in->until_ms : INT64_MAX;
+    int64_t after = (int64_t)page->in->after_run.id;
+    sqlite3_stmt *select;
+
+    if (page->is_whole)
+        reach_neighbours(page, &from_ms, &until_ms);
+    select = hf_history_query(
+        page->history,
+        after ? "SELECT " RUN_COLUMNS " FROM runs NOT INDEXED WHERE key >= ?1 "
+                "AND key < ?2 AND until_ms >= ?3 AND first_ms <= ?4 AND "
+                "rowid > ?5 ORDER BY rowid"
+              : WITH_KEYS
+            "SELECT runs." RUN_COLUMNS " FROM keys CROSS JOIN runs INDEXED BY "
+            "by_time WHERE key = name AND until_ms >= ?3 AND first_ms <= ?4 "
+            "ORDER BY 1 LIMIT ?6",
+        "ttiiii", page->prefix, page->end, from_ms, until_ms, after,
+        (int64_t)PAGE_ROWS);
+    while (!page->out->more && hf_history_next(page->history, select) &&
+           add_run(page, select))
+        end_page_if_full(page, sqlite3_column_int64(select, 0));
+}
+
+static void note_gap(struct hf_trail_out *out, uint32_t epoch,
+                     uint64_t revision, int64_t time_ms)
+{
+    uint64_t token = 0;
+
+    (void)hf_token_make(epoch, revision, &token);
+    out->gap_token = MAX(out->gap_token, token);
+    out->gap_ms = MAX(out->gap_ms, time_ms);
+}
+
+/* The last runs are those with the highest positions, whatever the clock did.
+ * A damaged one might have been a failure, so it counts as a gap. */
+static void add_last_runs(struct page *page, sqlite3_stmt *select)
+{
+    while (hf_history_next(page->history, select)) {
+        const struct hf_run *run = add_run(page, select);
+
+        if (!run || strcmp(run->ended_by, "damaged") != 0)
+            continue;
+        page->out->missing_ms++;
+        note_gap(page->out, (uint32_t)sqlite3_column_int64(select, 4),
+                 (uint64_t)sqlite3_column_int64(select, 5),
+                 run->until_ms == INT64_MAX ? 0 : run->until_ms);
+    }
+}
+
+#define LAST_RUNS(where)                                                       \
+    "SELECT " RUN_COLUMNS ", ended_epoch, ended_revision FROM runs INDEXED "   \
+    "BY by_order WHERE key = ? AND " where " ORDER BY ended_epoch DESC, "      \
+    "ended_revision DESC, ended_index DESC LIMIT ?"
+
+/* Most runs are only counted in one index, which takes no look at them. */
+static void count_runs(struct page *page, struct hf_job_sum *job)
+{
+    sqlite3_stmt *unusual = hf_history_query(
+        page->history,
+        "SELECT count(*), sum(state = 'failed'), sum(state = 'gave-up') FROM "
+        "runs INDEXED BY unusual WHERE key = ? AND until_ms >= ? "
+        "AND " IS_UNUSUAL,
+        "ti", job->key, page->out->from_ms);
+
+    if (!hf_history_next(page->history, unusual))
+        return;
+    job->failures = (uint64_t)sqlite3_column_int64(unusual, 1);
+    job->gave_up = (uint64_t)sqlite3_column_int64(unusual, 2);
+    job->runs = job->failures +
+                (uint64_t)(SQL(page->history,
+                               "SELECT count(*) FROM runs INDEXED BY by_time "
+                               "WHERE key = ? AND until_ms >= ?",
+                               "ti", job->key, page->out->from_ms) -
+                           sqlite3_column_int64(unusual, 0));
+}
+
+static void add_job(struct page *page, const char key[HF_KEY_SIZE])
+{
+    struct hf_trail_out *out = page->out;
+    int64_t last = page->in->last;
+    struct hf_job_sum *job;
+
+    if (!HF_ARRAY_RESERVE(out->jobs, out->job_count, page->job_room)) {
+        page->history->code = SQLITE_NOMEM;
+        return;
+    }
+    job = &out->jobs[out->job_count++];
+    memset(job, 0, sizeof(*job));
+    memcpy(job->key, key, sizeof(job->key));
+    page->bytes += strlen(key) + 128;
+    count_runs(page, job);
+    add_last_runs(page, hf_history_query(page->history, LAST_RUNS(HAS_RUN),
+                                         "ti", key, last));
+    add_last_runs(page,
+                  hf_history_query(page->history,
+                                   LAST_RUNS("ended_epoch = 0 AND state = "
+                                             "'running'"),
+                                   "ti", key, last));
+}
+
+/* `key` is that of the last job of the page before, or "". */
+static void answer_jobs(struct page *page, char key[HF_KEY_SIZE])
+{
+    while (!page->out->more) {
+        char from[HF_KEY_SIZE + 1];
+        sqlite3_stmt *select;
+        int64_t id;
+
+        /* "!" comes before all characters of a key. */
+        snprintf(from, sizeof(from), "%s!", key);
+        select = hf_history_query(
+            page->history,
+            "SELECT rowid, key FROM runs INDEXED BY by_time WHERE key >= "
+            "max(?, ?) AND key < ? AND state NOT IN ('waiting', 'taken-back') "
+            "ORDER BY key LIMIT 1",
+            "ttt", from, page->prefix, page->end);
+        if (!hf_history_next(page->history, select))
+            return;
+        id = sqlite3_column_int64(select, 0);
+        hf_history_text(select, 1, key, HF_KEY_SIZE);
+        (void)sqlite3_reset(select);
+        add_job(page, key);
+        end_page_if_full(page, id);
+    }
+}
+
+#define FACTS "FROM events INDEXED BY facts WHERE " IS_FACT
+/* The first row of a store is no gap, unless it replaces another store. */
+#define IS_GAP                                                                 \
+    "(change = 'missed' OR change = 'watching' AND (at_revision OR "           \
+    "earliest_ms))"
+
+/* Say how far the answer can be trusted. */
+static void describe_coverage(struct page *page)
+{
+    struct hf_history *history = page->history;
+    const struct hf_trail_in *in = page->in;
+    struct hf_trail_out *out = page->out;
+    struct hf_audit_position start = {.epoch = 0};
+    sqlite3_stmt *select =
+        hf_history_query(history,
+                         "SELECT count(*), min(earliest_ms) " FACTS
+                         " AND change = 'clock' AND time_ms >= ?",
+                         "i", in->from_ms);
+
+    /* After a step of the clock, recent rows may look old. */
+    out->from_ms = in->from_ms;
+    if (hf_history_next(history, select))
+        out->clock_steps = (uint32_t)sqlite3_column_int64(select, 0);
+    if (out->clock_steps)
+        out->from_ms = MIN(in->from_ms, sqlite3_column_int64(select, 1));
+    out->began_ms = SQL(history,
+                        "SELECT time_ms " FACTS " AND change = 'watching' "
+                        "ORDER BY rowid LIMIT 1",
+                        "");
+    out->missing_ms =
+        SQL(history,
+            "SELECT total(max(min(time_ms, ?6) - max(earliest_ms, ?5), 0) + "
+            "1) " FACTS " AND " IS_GAP
+            " AND (" POSITION("at") ") > (?1, ?2, ?3, ?4) "
+                                    "AND time_ms >= ?5 AND earliest_ms <= ?6",
+            "pii", in->wants_runs || in->last ? &start : &in->after,
+            out->from_ms, in->until_ms ? in->until_ms : INT64_MAX);
+    select = hf_history_query(
+        history, "SELECT at_epoch, at_revision, time_ms " FACTS " AND " IS_GAP,
+        "");
+    while (hf_history_next(history, select))
+        note_gap(out, (uint32_t)sqlite3_column_int64(select, 0),
+                 (uint64_t)sqlite3_column_int64(select, 1),
+                 sqlite3_column_int64(select, 2));
+}
+
+enum hf_err hf_history_answer(struct hf_history *history,
+                              struct hf_request *request,
+                              struct hf_error *error)
+{
+    const struct hf_trail_in *in = &request->in.trail;
+    struct page page = {.history = history,
+                        .prefix = request->key,
+                        .is_whole = request->whole,
+                        .in = in,
+                        .out = &request->out.trail};
+    char key[HF_KEY_SIZE] = "";
+    struct hf_audit_row newest;
+
+    /* "#" and "/" come before "0", and all characters of keys before "~". */
+    snprintf(page.end, sizeof(page.end), "%s%c", request->key,
+             request->whole ? '0' : '~');
+    hf_history_execute(history, "BEGIN");
+    if (in->after_run.id && hash_of_run(&page, (int64_t)in->after_run.id,
+                                        key) != in->after_run.hash) {
+        if (hf_history_finish(history, error))
+            return error->code;
+        return hf_error_set(error, HF_ERR_UNAVAILABLE,
+                            "the page before is from another arbiter, or was "
+                            "trimmed since; ask again");
+    }
+    describe_coverage(&page);
+    hf_history_newest(history, &newest);
+    page.out->next = newest.at;
+    if (in->last) {
+        answer_jobs(&page, key);
+    } else if (!in->wants_runs) {
+        answer_changes(&page);
+    } else {
+        if (!in->after_run.id)
+            answer_facts(&page);
+        if (!page.out->more)
+            answer_runs(&page);
+    }
+    return hf_history_finish(history, error);
+}

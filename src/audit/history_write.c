@@ -1,0 +1,514 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The one writer of histories. A change either continues a run, which SQL finds
+ * by its key, token and grant id, or it is an event.
+ */
+#include <stdio.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "audit/history_db.h"
+
+#define UNFINISHED                                                             \
+    "SELECT rowid FROM runs INDEXED BY unfinished WHERE NOT final "
+
+/* A run, and the id of its row; 0: it has none yet. */
+struct stored_run {
+    int64_t id;
+    struct hf_run run;
+};
+
+static bool is(const struct hf_audit_row *row, const char *change)
+{
+    return strcmp(row->change, change) == 0;
+}
+
+/* ---- rows of runs -------------------------------------------------------- */
+
+static void save(struct hf_history *history, struct stored_run *stored)
+{
+    hf_run_derive(&stored->run);
+    hf_history_store(history, &history->runs, stored->id, &stored->run);
+}
+
+/*
+ * Load a run that this change is about to end or continue. False: its row is
+ * damaged. The row then stays damaged, but gets an end, so that only its own
+ * time is not known, and so that it can be trimmed.
+ */
+static bool load(struct hf_history *history, int64_t id,
+                 const struct hf_audit_row *row, struct stored_run *stored)
+{
+    stored->id = id;
+    if (hf_history_load(history, &history->runs, id, &stored->run))
+        return true;
+    stored->id = 0;
+    (void)SQL(history,
+              "UPDATE runs SET ended_epoch = ?1, ended_revision = ?3, "
+              "ended_index = ?4, end_reported = 0, until_ms = ?5, state = "
+              "'unknown', checksum = 0 WHERE rowid = ?6 AND until_ms = " OPEN,
+              "pii", &row->at, row->time_ms, id);
+    return false;
+}
+
+/* The id of the run with this token that the change may continue, or 0. */
+static int64_t find_unfinished(struct hf_history *history,
+                               const struct hf_audit_row *row, uint64_t token)
+{
+    return SQL(history,
+               UNFINISHED
+               "AND key = ? AND mode = ? AND token = ? AND grant = ? "
+               "AND NOT end_reported",
+               "ttig", row->key, hf_mode_names[row->who.mode], (int64_t)token,
+               row->who.grant);
+}
+
+/* The same for any run. Only a temporary history has an index for this. */
+static int64_t find_any(struct hf_history *history, const char *key,
+                        uint64_t token, const uint8_t *grant)
+{
+    return SQL(
+        history,
+        "SELECT rowid FROM runs WHERE key = ? AND token = ? AND grant = ?",
+        "tig", key, (int64_t)token, grant);
+}
+
+static bool continue_run(struct hf_history *history,
+                         const struct hf_audit_row *row, uint64_t token,
+                         struct stored_run *stored)
+{
+    int64_t id = find_unfinished(history, row, token);
+
+    memset(stored, 0, sizeof(*stored));
+    return id && load(history, id, row, stored);
+}
+
+/* ---- the members of a run ------------------------------------------------ */
+
+static struct hf_run_stamp stamp_of(const struct hf_audit_row *row)
+{
+    return (struct hf_run_stamp){.epoch = row->at.epoch,
+                                 .revision = row->at.revision,
+                                 .index = row->at.index,
+                                 .time_ms = row->time_ms,
+                                 .seen_ms = row->seen_ms,
+                                 .earliest_ms = row->earliest_ms};
+}
+
+static void set_going_on(struct hf_run *run)
+{
+    run->until_ms = run->sure_ms = INT64_MAX;
+    run->ended_by[0] = '\0';
+    memset(&run->steps[HF_RUN_ENDED], 0, sizeof(*run->steps));
+}
+
+/* The run is the hold or the wait that this change describes, and goes on. */
+static void set_holder(struct hf_run *run, const struct hf_audit_row *row)
+{
+    memcpy(run->key, row->key, sizeof(run->key));
+    memcpy(run->cluster, row->cluster, sizeof(run->cluster));
+    memcpy(run->lineage, row->at.lineage, sizeof(run->lineage));
+    run->token = row->token;
+    run->who = row->who;
+    if (run->who.since_wall_ms <= 0)
+        run->who.since_wall_ms = row->time_ms;
+    set_going_on(run);
+}
+
+/* It has ended between `sure_ms` and `until_ms`, as this change shows. */
+static void set_end(struct hf_run *run, const char *cause, int64_t sure_ms,
+                    int64_t until_ms, const struct hf_audit_row *row)
+{
+    run->until_ms = MAX(until_ms, run->who.since_wall_ms);
+    run->sure_ms = MAX(MIN(sure_ms, until_ms), run->who.since_wall_ms);
+    run->steps[HF_RUN_ENDED] = stamp_of(row);
+    snprintf(run->ended_by, sizeof(run->ended_by), "%s", cause);
+}
+
+/* Only a copy gets changes that are older than some of its runs. */
+static bool begins_after(const struct hf_history *history,
+                         const struct hf_run *run,
+                         const struct hf_audit_row *row)
+{
+    struct hf_audit_position at =
+        hf_run_position(run, run->token ? HF_RUN_GRANTED : HF_RUN_QUEUED);
+
+    return history->kind == HF_HISTORY_COPY &&
+           hf_audit_position_compare(&at, &row->at) > 0;
+}
+
+/* ---- changes of one key -------------------------------------------------- */
+
+/*
+ * End the holds in this mode that cannot exist beside the one that `row` begins
+ * at `at_ms`. Returns whether one of them was still going on.
+ */
+static bool displace(struct hf_history *history, const struct hf_audit_row *row,
+                     enum hf_mode mode, int64_t at_ms)
+{
+    sqlite3_stmt *select = hf_history_query(
+        history,
+        UNFINISHED "AND key = ? AND mode = ? AND token > 0 AND token < ? "
+                   "AND lineage = ?",
+        "ttit", row->key, hf_mode_names[mode], (int64_t)row->token,
+        row->at.lineage);
+    bool was_held = false;
+
+    while (hf_history_next(history, select)) {
+        int64_t id = sqlite3_column_int64(select, 0);
+        struct stored_run older;
+        struct hf_run *run = &older.run;
+
+        if (!load(history, id, row, &older)) {
+            (void)SQL(history, "UPDATE runs SET final = 1 WHERE rowid = ?", "i",
+                      id);
+            continue;
+        }
+        was_held |= !run->ended_by[0];
+        if (!run->ended_by[0] && is(row, "handed-over"))
+            set_end(run, "handed-on", at_ms, at_ms, row);
+        else if (!run->ended_by[0])
+            set_end(run, "unknown", 0, at_ms, row);
+        else if (at_ms < run->until_ms && at_ms >= run->sure_ms)
+            run->until_ms = at_ms;
+        run->is_final = true;
+        save(history, &older);
+    }
+    return was_held;
+}
+
+static bool displace_all(struct hf_history *history,
+                         const struct hf_audit_row *row, int64_t at_ms)
+{
+    bool was_held = displace(history, row, HF_EXCLUSIVE, at_ms);
+
+    if (row->who.mode == HF_EXCLUSIVE)
+        was_held |= displace(history, row, HF_SHARED, at_ms);
+    return was_held;
+}
+
+/* A holder that got the key in a gap, and hands it over without an outcome,
+ * leaves no change of its own. Yet the key was not free. */
+static void add_anonymous_holder(struct hf_history *history,
+                                 const struct hf_audit_row *row, int64_t at_ms)
+{
+    struct stored_run holder = {.run.is_final = true};
+    struct hf_audit_row nobody = {.at = row->at};
+
+    if (SQL(history,
+            "SELECT 1 FROM runs INDEXED BY by_order WHERE key = ? AND "
+            "ended_epoch = ? AND ended_revision = ? AND token LIMIT 1",
+            "tii", row->key, (int64_t)row->at.epoch, (int64_t)row->at.revision))
+        return;
+    memcpy(nobody.key, row->key, sizeof(nobody.key));
+    memcpy(nobody.cluster, row->cluster, sizeof(nobody.cluster));
+    nobody.time_ms =
+        SQL(history,
+            "SELECT max(time_ms) FROM events INDEXED BY facts WHERE " IS_FACT
+            " AND change IN ('watching', 'missed') AND lineage = ? "
+            "AND time_ms <= ?",
+            "ti", row->at.lineage, at_ms);
+    set_holder(&holder.run, &nobody);
+    set_end(&holder.run, "handed-on", at_ms, at_ms, row);
+    save(history, &holder);
+}
+
+static void begin_wait(struct hf_history *history,
+                       const struct hf_audit_row *row)
+{
+    struct stored_run stored;
+
+    /* A client may use a grant id again. */
+    if (continue_run(history, row, 0, &stored)) {
+        if (!stored.run.ended_by[0])
+            set_end(&stored.run, "unknown", 0, row->time_ms, row);
+        stored.run.is_final = true;
+        save(history, &stored);
+    }
+    memset(&stored, 0, sizeof(stored));
+    set_holder(&stored.run, row);
+    stored.run.token = 0;
+    stored.run.steps[HF_RUN_QUEUED] = stamp_of(row);
+    save(history, &stored);
+}
+
+/* `is_old`: the history has later changes, and perhaps the end of this hold. */
+static void begin_hold(struct hf_history *history,
+                       const struct hf_audit_row *row, bool is_old)
+{
+    int64_t id =
+        is_old ? find_any(history, row->key, row->token, row->who.grant) : 0;
+    struct stored_run stored;
+    int64_t since_ms;
+
+    if (!id || !load(history, id, row, &stored)) {
+        (void)continue_run(history, row, 0, &stored);
+        set_holder(&stored.run, row);
+    }
+    stored.run.steps[HF_RUN_GRANTED] = stamp_of(row);
+    stored.run.was_handed_over = is(row, "handed-over");
+    since_ms = stored.run.who.since_wall_ms;
+    if (!displace_all(history, row, since_ms) && stored.run.was_handed_over &&
+        row->who.mode == HF_EXCLUSIVE)
+        add_anonymous_holder(history, row, since_ms);
+    save(history, &stored);
+}
+
+static void report_end(struct hf_run *run, const char *cause,
+                       const struct hf_audit_row *row)
+{
+    set_end(run, cause,
+            hf_audit_row_is_late(row) ? row->earliest_ms : row->time_ms,
+            row->time_ms, row);
+    run->result = row->result;
+    if (row->force.approved_by[0])
+        run->force = row->force;
+    run->is_end_reported = true;
+    /* The next grant may show that a hold has ended before that was noticed. */
+    run->is_final = !run->token || run->sure_ms == run->until_ms;
+}
+
+static void end_run(struct hf_history *history, const struct hf_audit_row *row)
+{
+    struct stored_run stored;
+
+    if (!continue_run(history, row, row->token, &stored)) {
+        /* A waiter may have got the key in a gap. */
+        if (!row->token || !continue_run(history, row, 0, &stored) ||
+            !stored.run.ended_by[0])
+            memset(&stored, 0, sizeof(stored));
+        set_holder(&stored.run, row);
+    }
+    report_end(&stored.run, row->cause, row);
+    save(history, &stored);
+}
+
+static void add_not_started(struct hf_history *history,
+                            const struct hf_audit_row *row)
+{
+    struct stored_run stored = {.id = 0};
+
+    set_holder(&stored.run, row);
+    report_end(&stored.run, "not-started", row);
+    save(history, &stored);
+}
+
+static void note_revocation(struct hf_history *history,
+                            const struct hf_audit_row *row)
+{
+    struct stored_run stored;
+
+    if (!continue_run(history, row, row->token, &stored))
+        return;
+    stored.run.force = row->force;
+    save(history, &stored);
+}
+
+/* A listing shows that a hold has outlasted a gap, or is older than all
+ * changes. But the hold may have ended since it was listed. */
+static void confirm_hold(struct hf_history *history,
+                         const struct hf_audit_row *row)
+{
+    int64_t id = find_any(history, row->key, row->token, row->who.grant);
+    struct stored_run stored = {.id = 0};
+    struct hf_run *run = &stored.run;
+
+    if (!id || !load(history, id, row, &stored)) {
+        set_holder(run, row);
+        run->who.since_wall_ms = MIN(run->who.since_wall_ms, row->time_ms);
+        (void)displace_all(history, row, run->who.since_wall_ms);
+    }
+    if (run->is_end_reported || run->is_final)
+        return;
+    if (is(row, "dead"))
+        report_end(run, "expired", row);
+    else
+        set_going_on(run);
+    save(history, &stored);
+}
+
+/* ---- events -------------------------------------------------------------- */
+
+/* What was going on ends at a gap or a new epoch, unless a later change shows
+ * that it has lasted. A trail follows one store, which ends all others. */
+static void interrupt_runs(struct hf_history *history,
+                           const struct hf_audit_row *row)
+{
+    sqlite3_stmt *select = hf_history_query(
+        history, UNFINISHED "AND until_ms = " OPEN " AND (lineage = ? OR ?)",
+        "ti", row->at.lineage, (int64_t)(history->kind == HF_HISTORY_TRAIL));
+    int64_t sure_ms = row->earliest_ms ? row->earliest_ms
+                                       : hf_audit_row_reach(&history->last);
+
+    while (hf_history_next(history, select)) {
+        struct stored_run stored;
+
+        if (!load(history, sqlite3_column_int64(select, 0), row, &stored) ||
+            begins_after(history, &stored.run, row))
+            continue;
+        set_end(&stored.run, is(row, "epoch") ? "epoch" : "unknown", sure_ms,
+                row->time_ms, row);
+        /* The stamp must stay a position in the run's own lineage. */
+        if (strcmp(stored.run.lineage, row->at.lineage) != 0) {
+            struct hf_audit_row last;
+
+            hf_history_last_change(history, stored.run.lineage, &last);
+            stored.run.steps[HF_RUN_ENDED] = stamp_of(&last);
+        }
+        save(history, &stored);
+    }
+}
+
+static void add_event(struct hf_history *history,
+                      const struct hf_audit_row *row)
+{
+    bool is_gap = is(row, "watching") || is(row, "missed");
+
+    if (is_gap || is(row, "epoch"))
+        interrupt_runs(history, row);
+    else if (is(row, "revoked"))
+        note_revocation(history, row);
+    if (strcmp(row->cause, "restored") == 0)
+        history->restored_epoch = row->at.epoch;
+    if (is_gap || history->kind != HF_HISTORY_TEMPORARY)
+        hf_history_store(history, &history->events, 0, row);
+}
+
+/* ---- all changes --------------------------------------------------------- */
+
+static void add_change(struct hf_history *history,
+                       const struct hf_audit_row *row, bool is_old)
+{
+    /* A restore brings back the records of holds that ended long ago. */
+    bool is_revived = row->token &&
+                      hf_token_epoch(row->token) < history->restored_epoch &&
+                      !is_old;
+
+    if (!row->key[0] || is_revived || is(row, "revoked"))
+        add_event(history, row);
+    else if (is(row, "queued"))
+        begin_wait(history, row);
+    else if (hf_audit_row_begins(row))
+        begin_hold(history, row, is_old);
+    else if (is(row, "not-started"))
+        add_not_started(history, row);
+    else if (is(row, "held") || is(row, "dead"))
+        confirm_hold(history, row);
+    else if (row->cause[0])
+        end_run(history, row);
+    else
+        add_event(history, row);
+}
+
+static void meet_lineage(struct hf_history *history, const char *lineage)
+{
+    if (history->knows_lineage &&
+        strcmp(history->last.at.lineage, lineage) == 0)
+        return;
+    history->knows_lineage = true;
+    if (history->kind == HF_HISTORY_TEMPORARY)
+        memset(&history->last, 0, sizeof(history->last));
+    else
+        hf_history_last_change(history, lineage, &history->last);
+    memcpy(history->last.at.lineage, lineage, HF_AUDIT_LINEAGE_SIZE);
+    history->restored_epoch = (uint32_t)SQL(
+        history,
+        "SELECT max(at_epoch) FROM events INDEXED BY facts WHERE " IS_FACT
+        " AND lineage = ? AND change = 'missed' AND cause = 'restored'",
+        "t", lineage);
+}
+
+/* A gap, and a change that was read after a restart, came after the change
+ * before. And what a store did last is lost if another store replaces it. */
+static void set_earliest(struct hf_history *history, struct hf_audit_row *row)
+{
+    const struct hf_audit_row *before = &history->last;
+    bool follows = row->key[0] && hf_audit_row_is_late(row) &&
+                   (before->key[0] || is(before, "checkpoint"));
+
+    if (!row->earliest_ms && (follows || is(row, "missed")))
+        row->earliest_ms = MIN(hf_audit_row_reach(before), row->time_ms);
+    if (is(row, "watching") && !row->at.revision) {
+        struct hf_audit_row other;
+
+        hf_history_newest(history, &other);
+        if (other.at.epoch)
+            row->earliest_ms =
+                MIN(MAX(hf_audit_row_reach(&other), 1), row->time_ms);
+    }
+}
+
+static bool has_change_at(struct hf_history *history,
+                          const struct hf_audit_position *at)
+{
+    struct hf_audit_row found;
+
+    return hf_history_change_at(history, at, &found) &&
+           hf_audit_position_compare(&found.at, at) == 0;
+}
+
+enum hf_err hf_history_append(struct hf_history *history,
+                              const struct hf_audit_row *rows, size_t count,
+                              struct hf_error *error)
+{
+    bool is_file = history->kind != HF_HISTORY_TEMPORARY;
+
+    if (is_file) {
+        hf_history_execute(history, "BEGIN IMMEDIATE");
+        /* Another process may have written to the file. */
+        history->knows_lineage = false;
+    }
+    for (size_t i = 0; i < count; i++) {
+        struct hf_audit_row row = rows[i];
+        bool is_old;
+
+        meet_lineage(history, row.at.lineage);
+        is_old = is_file &&
+                 hf_audit_position_compare(&row.at, &history->last.at) <= 0;
+        if (is_old && (history->kind == HF_HISTORY_TRAIL ||
+                       has_change_at(history, &row.at)))
+            continue;
+        if (history->kind == HF_HISTORY_TRAIL)
+            set_earliest(history, &row);
+        add_change(history, &row, is_old);
+        if (!is_old)
+            history->last = row;
+    }
+    return hf_history_finish(history, error);
+}
+
+enum hf_err hf_history_copy_run(struct hf_history *history,
+                                const struct hf_run *run,
+                                struct hf_error *error)
+{
+    struct stored_run stored = {.run = *run};
+
+    if (run->token)
+        stored.id = find_any(history, run->key, run->token, run->who.grant);
+    save(history, &stored);
+    return hf_history_finish(history, error);
+}
+
+/* ---- the writer's clock -------------------------------------------------- */
+
+_Static_assert(HF_BOOT_ID_SIZE == (int)HF_GRANT_ID_SIZE, "it is bound as one");
+
+enum hf_err hf_history_save_clock(struct hf_history *history,
+                                  const struct hf_history_clock *clock,
+                                  struct hf_error *error)
+{
+    (void)SQL(history,
+              "REPLACE INTO clock (rowid, boot_id, offset_ms) VALUES (1, ?, ?)",
+              "gi", clock->boot_id, clock->offset_ms);
+    return hf_history_finish(history, error);
+}
+
+enum hf_err hf_history_load_clock(struct hf_history *history,
+                                  struct hf_history_clock *clock,
+                                  struct hf_error *error)
+{
+    clock->offset_ms =
+        SQL(history, "SELECT offset_ms FROM clock WHERE boot_id = ?", "g",
+            clock->boot_id);
+    return hf_history_finish(history, error);
+}

@@ -1,0 +1,507 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Random sequences of append, trim, damage and question on a real trail file,
+ * compared with a model that is only a list of holds. No answer may be wrong,
+ * and an answer may be "not known" only for a reason that the model has.
+ * HF_HISTORY_SEEDS=N tries more seeds.
+ */
+#include "audit/history.h"
+
+#include <inttypes.h>
+#include <sqlite3.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "audit/who.h"
+#include "tests/lib/cmocka_all.h"
+#include "tests/lib/folder.h"
+#include "tests/sim/store/random.h"
+
+enum { KEYS = 3, STEPS = 500, SEEDS = 12, EPOCH = 1000, TICK_MS = 10 };
+#define START_MS INT64_C(1800000000000)
+#define LINEAGE "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+
+struct hold {
+    int key;
+    uint64_t token;
+    uint8_t grant;
+    bool is_of_busy_host;
+    int64_t queued_ms; /* or 0 */
+    int64_t since_ms;
+    int64_t until_ms; /* INT64_MAX: it goes on */
+    bool has_failed;
+    bool is_damaged;
+};
+
+static struct model {
+    struct hf_transport transport; /* first */
+    struct hf_request *answered;
+    uint64_t seed;
+    struct hf_sim_random random;
+    char path[4096];
+    struct hf_history *history;
+    int64_t now_ms;
+    uint64_t revision;
+    uint32_t index;
+    bool is_away; /* changes do not reach the trail */
+    struct hold holds[STEPS];
+    size_t hold_count;
+    struct hold *holders[KEYS];
+    /* The times in which the trail may lack something. */
+    struct hf_time_range losses[STEPS + 1];
+    size_t loss_count;
+    size_t certain_answers;
+} model;
+
+#define REQUIRE(condition)                                                     \
+    do {                                                                       \
+        if (!(condition))                                                      \
+            fail_msg("seed %" PRIu64 ", revision %" PRIu64 ": %s", model.seed, \
+                     model.revision, #condition);                              \
+    } while (0)
+
+static int64_t draw(int64_t least, int64_t most)
+{
+    return hf_sim_random_range(&model.random, least, most);
+}
+
+static void name_key(int key, char to[HF_KEY_SIZE])
+{
+    snprintf(to, HF_KEY_SIZE, "t/n/k%d", key);
+}
+
+static void note_loss(int64_t first_ms, int64_t last_ms)
+{
+    model.losses[model.loss_count++] =
+        (struct hf_time_range){first_ms, last_ms};
+}
+
+/* ---- append -------------------------------------------------------------- */
+
+static void begin_revision(void)
+{
+    model.revision++;
+    model.index = 0;
+    model.now_ms += TICK_MS * draw(1, 3);
+}
+
+static void append(struct hf_audit_row *row, const char *change,
+                   const char *cause)
+{
+    struct hf_error error;
+
+    row->at = (struct hf_audit_position){EPOCH, LINEAGE, model.revision,
+                                         model.index++};
+    row->time_ms = model.now_ms;
+    row->seen_ms = model.now_ms + 1;
+    snprintf(row->change, sizeof(row->change), "%s", change);
+    snprintf(row->cause, sizeof(row->cause), "%s", cause);
+    /* A writer that has crashed offers its last rows again. */
+    for (int64_t times = draw(1, 2); !model.is_away && times > 0; times--)
+        REQUIRE(!hf_history_append(model.history, row, 1, &error));
+}
+
+static struct hf_audit_row row_of(const struct hold *hold)
+{
+    struct hf_audit_row row = {.token = hold->token,
+                               .who.since_wall_ms = hold->since_ms};
+
+    name_key(hold->key, row.key);
+    snprintf(row.who.identity, sizeof(row.who.identity), "cert:%s",
+             hold->is_of_busy_host ? "busy" : "quiet");
+    snprintf(row.who.note, sizeof(row.who.note), "%0200d", 0);
+    row.who.grant[0] = hold->grant;
+    return row;
+}
+
+static void end_hold(int key, const char *change, const char *cause,
+                     bool has_outcome)
+{
+    struct hold *hold = model.holders[key];
+    struct hf_audit_row row = row_of(hold);
+
+    hold->until_ms = model.now_ms;
+    if (has_outcome)
+        row.result = (struct hf_result){.ending = HF_ENDING_EXIT,
+                                        .status = (uint32_t)draw(0, 1)};
+    hold->has_failed = row.result.status || strcmp(cause, "expired") == 0;
+    row.earliest_ms = strcmp(cause, "expired") == 0 ? model.now_ms - 1 : 0;
+    if (change)
+        append(&row, change, cause);
+    model.holders[key] = NULL;
+}
+
+static void grant(int key)
+{
+    struct hold *hold = &model.holds[model.hold_count++];
+    bool is_handed_over = model.holders[key] != NULL;
+    struct hf_audit_row row;
+
+    /* Clients may use a grant id again. */
+    *hold = (struct hold){.key = key,
+                          .grant = (uint8_t)draw(1, 3),
+                          .is_of_busy_host = draw(0, 3) > 0,
+                          .until_ms = INT64_MAX};
+    begin_revision();
+    if (is_handed_over) {
+        bool has_outcome = draw(0, 1);
+
+        hold->queued_ms = hold->since_ms = model.now_ms;
+        row = row_of(hold);
+        append(&row, "queued", "");
+        begin_revision();
+        end_hold(key, has_outcome ? "released" : NULL, "handed-on",
+                 has_outcome);
+    }
+    REQUIRE(hf_token_make(EPOCH, model.revision, &hold->token));
+    hold->since_ms = model.now_ms;
+    row = row_of(hold);
+    append(&row, is_handed_over ? "handed-over" : "granted",
+           is_handed_over ? "handed-on" : "");
+    model.holders[key] = hold;
+}
+
+static void change_a_key(void)
+{
+    int key = (int)draw(0, KEYS - 1);
+    int64_t choice = draw(0, 5);
+
+    if (!model.holders[key] || choice < 2) {
+        grant(key);
+        return;
+    }
+    begin_revision();
+    if (choice == 2)
+        end_hold(key, "ended", "expired", false);
+    else
+        end_hold(key, "released", "released", choice > 3);
+}
+
+static void miss_changes(void)
+{
+    struct hf_audit_row row = {.token = 0};
+    int64_t from_ms = model.now_ms;
+
+    model.is_away = true;
+    change_a_key();
+    model.is_away = false;
+    begin_revision();
+    append(&row, "missed", "compacted");
+    note_loss(from_ms - 10 * TICK_MS, model.now_ms);
+}
+
+/* ---- trim and damage ----------------------------------------------------- */
+
+/* A second connection, as somebody who edits the file would have. */
+static int64_t edit(const char *text)
+{
+    sqlite3_stmt *statement;
+    int64_t value = 0;
+    sqlite3 *db;
+
+    REQUIRE(!sqlite3_open(model.path, &db));
+    REQUIRE(!sqlite3_prepare_v2(db, text, -1, &statement, NULL));
+    while (sqlite3_step(statement) == SQLITE_ROW)
+        value = sqlite3_column_int64(statement, 0);
+    REQUIRE(!sqlite3_finalize(statement));
+    sqlite3_close(db);
+    return value;
+}
+
+static void trim(void)
+{
+    struct hf_history_trim trim = {.bytes_max = UINT64_MAX};
+    struct hf_error error;
+
+    if (draw(0, 1))
+        trim.from_ms = draw(START_MS, (START_MS + model.now_ms) / 2);
+    else
+        trim.bytes_max = (uint64_t)draw(20000, 80000);
+    REQUIRE(!hf_history_trim(model.history, &trim, &error));
+    if (trim.from_ms)
+        note_loss(0, trim.from_ms);
+    else
+        note_loss(0, edit("SELECT max(time_ms) FROM events WHERE number < 0"));
+}
+
+/* Damage on the disk leaves the indexes as they were. An UPDATE changes them
+ * too, so it can stand for damage only in the other columns. */
+static void damage(void)
+{
+    static const char *const columns[] = {"since_ms",   "surely_until_ms",
+                                          "ended_by",   "outcome",
+                                          "status",     "note",
+                                          "host",       "ended_ms",
+                                          "granted_ms", "checksum"};
+    static const char *const values[] = {"NULL", "-7", "'x'", "1.5",
+                                         "zeroblob(900)"};
+    struct hold *hold = &model.holds[draw(0, (int64_t)model.hold_count - 1)];
+    char text[256];
+
+    snprintf(
+        text, sizeof(text), "UPDATE runs SET %s = %s WHERE token = %" PRIu64,
+        columns[draw(0, sizeof(columns) / sizeof(*columns) - 1)],
+        values[draw(0, sizeof(values) / sizeof(*values) - 1)], hold->token);
+    (void)edit(text);
+    hold->is_damaged = true;
+}
+
+static void reopen(void)
+{
+    struct hf_error error;
+
+    hf_history_close(model.history);
+    REQUIRE(!hf_history_open(HF_HISTORY_TRAIL, model.path, false,
+                             &model.history, &error));
+}
+
+/* ---- an arbiter, for the real reader ------------------------------------- */
+
+static void list_holders(struct hf_request *request)
+{
+    struct hf_records *out = &request->out.records;
+
+    out->infos = calloc(KEYS, sizeof(*out->infos));
+    for (int key = 0; out->infos && key < KEYS; key++) {
+        struct hf_hold_info *info = &out->infos[out->info_count];
+
+        if (!model.holders[key])
+            continue;
+        name_key(key, info->key);
+        info->token = model.holders[key]->token;
+        info->who = row_of(model.holders[key]).who;
+        out->info_count++;
+    }
+}
+
+static void submit(struct hf_transport *transport, struct hf_request *request,
+                   struct hf_time now, struct hf_wall wall)
+{
+    (void)transport;
+    (void)now;
+    (void)wall;
+    if (request->kind == HF_REQUEST_EPOCH_SHOW) {
+        request->out.epoch =
+            (struct hf_epoch_info){.exists = true,
+                                   .epoch = EPOCH,
+                                   .store_id = LINEAGE,
+                                   .store_revision = model.revision};
+    } else if (request->kind == HF_REQUEST_LIST) {
+        list_holders(request);
+    } else {
+        REQUIRE(!hf_history_answer(model.history, request, &request->error));
+        request->out.trail.is_current = true;
+        request->out.trail.now_ms = request->out.trail.whole_ms = model.now_ms;
+    }
+    model.answered = request;
+}
+
+static struct hf_request *next(struct hf_transport *transport,
+                               struct hf_time now, struct hf_wall wall)
+{
+    (void)transport;
+    (void)now;
+    (void)wall;
+    return model.answered;
+}
+
+static int no_fd(struct hf_transport *transport)
+{
+    (void)transport;
+    return -1;
+}
+
+static struct hf_wall read_wall(struct hf_sys *sys)
+{
+    (void)sys;
+    return (struct hf_wall){model.now_ms * 1000000};
+}
+
+/* ---- questions ----------------------------------------------------------- */
+
+static bool touches_loss(int64_t first_ms, int64_t last_ms)
+{
+    for (size_t i = 0; i < model.loss_count; i++) {
+        if (model.losses[i].first_ms <= last_ms &&
+            model.losses[i].last_ms >= first_ms)
+            return true;
+    }
+    return false;
+}
+
+static bool is_intact(const struct hold *hold)
+{
+    return !hold->is_damaged &&
+           !touches_loss(hold->queued_ms ? hold->queued_ms : hold->since_ms,
+                         hold->until_ms);
+}
+
+/* The holds of a key that begin last before a time, and first after it. */
+struct around {
+    const struct hold *before;
+    const struct hold *after;
+};
+
+static struct around holds_around(int key, int64_t at_ms)
+{
+    struct around around = {NULL, NULL};
+
+    for (const struct hold *hold = model.holds;
+         hold < model.holds + model.hold_count; hold++) {
+        if (hold->key == key && hold->since_ms < at_ms)
+            around.before = hold;
+        else if (hold->key == key && !around.after)
+            around.after = hold;
+    }
+    return around;
+}
+
+static void ask_who(void)
+{
+    int key = (int)draw(0, KEYS - 1);
+    /* Between two changes. */
+    int64_t at_ms =
+        draw(START_MS / TICK_MS, model.now_ms / TICK_MS - 1) * TICK_MS +
+        TICK_MS / 2;
+    struct around around = holds_around(key, at_ms);
+    bool is_held = around.before && around.before->until_ms > at_ms;
+    struct hf_spans spans = {.window = {at_ms, at_ms}};
+    struct hf_sys sys;
+    struct hf_source source = {.spans = &spans,
+                               .sys = &sys,
+                               .transport = &model.transport,
+                               .is_whole = true,
+                               .now_ms = model.now_ms,
+                               .window = &spans.window,
+                               .needs_certainty = true};
+    struct hf_error error;
+    enum hf_verdict answer;
+
+    hf_sys_init_real(&sys);
+    sys.wall = read_wall;
+    name_key(key, source.key);
+    REQUIRE(!hf_source_read(&source, &error));
+    answer = hf_who_verdict(&source);
+    REQUIRE(answer != (is_held ? HF_VERDICT_FREE : HF_VERDICT_HELD));
+    for (size_t i = 0; answer == HF_VERDICT_HELD && i < spans.found.count; i++)
+        REQUIRE(!spans.found.list[i].token ||
+                spans.found.list[i].token == around.before->token);
+    if (around.before && is_intact(around.before) &&
+        (is_held ||
+         (around.after && is_intact(around.after) &&
+          !touches_loss(around.before->until_ms, around.after->since_ms))))
+        REQUIRE(answer != HF_VERDICT_UNKNOWN);
+    model.certain_answers += answer != HF_VERDICT_UNKNOWN;
+    hf_spans_clear(&spans);
+}
+
+static void ask_last_run(void)
+{
+    struct hf_request request = {
+        .kind = HF_REQUEST_TRAIL, .whole = true, .in.trail.last = 1};
+    const struct hf_trail_out *out = &request.out.trail;
+    int key = (int)draw(0, KEYS - 1);
+    const struct hold *last = NULL;
+
+    for (size_t i = 0; i < model.hold_count; i++) {
+        if (model.holds[i].key == key && model.holds[i].until_ms != INT64_MAX)
+            last = &model.holds[i];
+    }
+    name_key(key, request.key);
+    REQUIRE(!hf_history_answer(model.history, &request, &request.error));
+    if (last && out->run_count && out->runs[0].token == last->token &&
+        out->runs[0].state != HF_RUN_UNKNOWN)
+        REQUIRE((out->runs[0].state == HF_RUN_FAILED) == last->has_failed);
+    else if (last && (!out->run_count || out->runs[0].token != last->token))
+        REQUIRE(out->missing_ms > 0 && model.loss_count + last->is_damaged > 0);
+    hf_request_clear(&request);
+}
+
+/* Each change comes once, in order; and the grant of each intact hold does. */
+static void ask_changes(void)
+{
+    struct hf_sink_query query = {.prefix = NULL};
+    size_t count, intact = 0, found = 0;
+    struct hf_audit_row rows[7];
+    struct hf_error error;
+
+    do {
+        REQUIRE(!hf_history_changes(model.history, &query, rows, 7, &count,
+                                    &error));
+        for (const struct hf_audit_row *row = rows; row < rows + count; row++) {
+            REQUIRE(hf_audit_position_compare(&row->at, &query.after) > 0);
+            query.after = row->at;
+            for (size_t i = 0; hf_audit_row_begins(row) && i < model.hold_count;
+                 i++)
+                found += model.holds[i].token == row->token &&
+                         model.holds[i].since_ms == row->time_ms &&
+                         is_intact(&model.holds[i]);
+        }
+    } while (count);
+    for (size_t i = 0; i < model.hold_count; i++)
+        intact += is_intact(&model.holds[i]);
+    REQUIRE(found == intact);
+}
+
+/* ---- the test ------------------------------------------------------------ */
+
+static void take_step(void)
+{
+    int64_t choice = draw(0, 99);
+
+    if (choice < 55 || !model.hold_count)
+        change_a_key();
+    else if (choice < 57)
+        miss_changes();
+    else if (choice < 59)
+        trim();
+    else if (choice < 62)
+        damage();
+    else if (choice < 63)
+        reopen();
+    else if (choice < 88)
+        ask_who();
+    else if (choice < 99)
+        ask_last_run();
+    else
+        ask_changes();
+}
+
+static void no_answer_is_wrong_and_only_damaged_rows_are_lost(void **state)
+{
+    static const struct hf_transport_ops ops = {
+        .submit = submit, .next = next, .fd = no_fd};
+    const char *more = getenv("HF_HISTORY_SEEDS");
+    uint64_t seeds = more ? strtoull(more, NULL, 10) : SEEDS;
+
+    (void)state;
+    for (uint64_t seed = 1; seed <= seeds; seed++) {
+        struct hf_audit_row start = {.token = 0};
+        char *folder = folder_new();
+
+        model = (struct model){.transport = {.ops = &ops, .name = "model"},
+                               .seed = seed,
+                               .random.state = seed,
+                               .now_ms = START_MS};
+        snprintf(model.path, sizeof(model.path), "%s/trail", folder);
+        reopen();
+        append(&start, "watching", "");
+        for (int step = 0; step < STEPS; step++)
+            take_step();
+        ask_changes();
+        REQUIRE(model.certain_answers > 0);
+        hf_history_close(model.history);
+        folder_free(folder);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(no_answer_is_wrong_and_only_damaged_rows_are_lost),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
