@@ -54,6 +54,7 @@ static void op_free(struct hf_op *op)
         hf_value_clear(&op->u.not_started.value);
     } else if (op->kind == &hf_op_expect) {
         hf_value_clear(&op->u.expect.value);
+        hf_value_clear(&op->u.expect.action);
     } else if (op->kind == &hf_op_force || op->kind == &hf_op_approve) {
         hf_value_clear(&op->u.force.value);
     } else if (op->kind == &hf_op_map) {

@@ -433,6 +433,9 @@ struct hf_op {
             char path[HF_PATH_SIZE];
             char own[HF_PATH_SIZE];
             char forgotten[32];
+            struct hf_value action;
+            char ran[2][HF_PATH_SIZE];
+            char hold[HF_PATH_SIZE];
             unsigned retries;
         } expect;
         struct {
@@ -668,8 +671,10 @@ bool hf_policy_allows_freeze(struct hf_op *op);
 /* Is the client root, or an operator of any class? */
 bool hf_policy_is_any_operator(const struct hf_op *op);
 /* May the client retire the job of its key? False: the operation has failed and
- * ended. */
+ * ended. Unless hf_policy_may_retire_any, it must also have run that job. */
 bool hf_policy_allows_forget(struct hf_op *op);
+/* Is the client root, or an operator of a class that may lock its key? */
+bool hf_policy_may_retire_any(const struct hf_op *op);
 /* NULL if there is no such class. */
 const struct hf_class *hf_policy_find_class(const struct hf_core *core,
                                             const char *name);

@@ -6,20 +6,25 @@
  *   expect/KEY       how often, and when it last did
  *   expector/BY/KEY  empty; to count the jobs that one identity has added
  *   forgot/N         a retired job; the next one with the same N replaces it
+ *
+ * Whatever can end the alarm about a job without a run is also written as an
+ * action (action.c), so that the history says who did it.
  */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
 
 #include "api/fields.h"
+#include "core/last_run.h"
 #include "core/op.h"
 
 #define EXPECTED HF_PATH_ROOT "expect/"
 #define FORGOTTEN HF_PATH_ROOT "forgot/"
 
 enum { START, READ, WRITE };
-enum { READ_JOB, COUNT_ALL, COUNT_OWN };
+enum { READ_JOB, COUNT_ALL, COUNT_OWN, READ_HOLD, READ_RAN, READ_RAN_BEFORE };
 enum { JOBS_MAX = 1000, OWN_JOBS_MAX = 250, RETRIES_MAX = 6 };
 enum { SKEW_MS = 60000 }; /* a success may be this far in the future */
 
@@ -91,6 +96,76 @@ static void name_sender(const struct hf_op *op, char by[HF_KEY_HASH_SIZE])
     hf_key_hash(identity, strlen(identity), by);
 }
 
+static void read_runs(struct hf_op *op)
+{
+    const char *key = op->request->key;
+
+    hf_path_of(op->u.expect.hold, "hold", key);
+    hf_last_run_path(op->u.expect.ran[0], op->core->wall, HF_PERIOD_CURRENT,
+                     key);
+    hf_last_run_path(op->u.expect.ran[1], op->core->wall, HF_PERIOD_PREVIOUS,
+                     key);
+    (void)hf_txn_get(&op->txn, HF_THEN, op->u.expect.hold);
+    (void)hf_txn_get(&op->txn, HF_THEN, op->u.expect.ran[0]);
+    (void)hf_txn_get(&op->txn, HF_THEN, op->u.expect.ran[1]);
+}
+
+/* Does the store show that the sender runs the job? It does if the sender holds
+ * the key, had the last run, or was the first to expect the job. */
+static bool runs_job(const struct hf_op *op)
+{
+    const struct hf_request *request = op->request;
+    const struct hf_expectations *known = &request->out.expected;
+    char by[HF_KEY_HASH_SIZE];
+
+    name_sender(op, by);
+    if (!op->core->options.is_shared ||
+        (known->count && strcmp(known->items->by, by) == 0))
+        return true;
+    for (size_t i = READ_HOLD; i <= READ_RAN_BEFORE; i++) {
+        const struct hf_record *record = hf_txn_record(&op->txn, i);
+        struct hf_hold_info info;
+
+        if (record &&
+            !(i == READ_HOLD ? hf_record_info(record, &info, NULL)
+                             : hf_last_run_info(NULL, record, &info)) &&
+            strcmp(info.who.identity, request->caller.identity) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* If the key names an identity, hf_policy_allows_forget has refused all others.
+ */
+static bool may_forget(const struct hf_op *op)
+{
+    return hf_policy_may_retire_any(op) || runs_job(op) ||
+           hf_key_is_of_other(op->request->key, "nobody");
+}
+
+/* Prepare the action that this request is, if it is one. `before` is what the
+ * store has about the job. Errors: NOMEM. */
+static enum hf_err note_action(struct hf_op *op, const struct hf_due *before)
+{
+    const struct hf_acquire_in *in = &op->request->in.acquire;
+    struct hf_value *action = &op->u.expect.action;
+    char why[HF_NOTE_SIZE];
+
+    hf_value_clear(action);
+    if (op->request->kind == HF_REQUEST_FORGET)
+        return hf_action_encode(op, HF_EVENT_FORGOTTEN, "", action);
+    if (before->every_ms && before->every_ms != in->every_ms)
+        snprintf(why, sizeof(why),
+                 "every %" PRId64 " s instead of %" PRId64 " s",
+                 in->every_ms / 1000, before->every_ms / 1000);
+    else if (in->has_succeeded && !runs_job(op))
+        snprintf(why, sizeof(why),
+                 "a success that the last run does not confirm");
+    else
+        return HF_ERR_OK;
+    return hf_action_encode(op, HF_EVENT_EXPECTED, why, action);
+}
+
 static void start(struct hf_op *op)
 {
     const struct hf_request *request = op->request;
@@ -117,6 +192,8 @@ static void start(struct hf_op *op)
         (void)hf_txn_get(&op->txn, HF_THEN, op->u.expect.path);
         hf_txn_count(&op->txn, HF_THEN, EXPECTED);
         hf_txn_count(&op->txn, HF_THEN, own_path(op, by, ""));
+        if (op->core->options.is_shared)
+            read_runs(op);
     }
     op->state = READ;
     hf_op_send(op, &op->txn.send);
@@ -151,6 +228,9 @@ static void write_job(struct hf_op *op, const struct hf_expectation *job,
                    0);
     }
     hf_txn_put(&op->txn, HF_THEN, path, value->text, value->size, 0);
+    if (op->u.expect.action.text)
+        hf_txn_put(&op->txn, HF_THEN, HF_PATH_ACTION, op->u.expect.action.text,
+                   op->u.expect.action.size, 0);
     op->state = WRITE;
     hf_op_send(op, &op->txn.send);
 }
@@ -168,6 +248,17 @@ static bool change(struct hf_op *op)
     if (request->out.expected.count)
         job = *request->out.expected.items;
     memcpy(job.key, request->key, sizeof(job.key));
+    if (request->kind == HF_REQUEST_FORGET && !may_forget(op)) {
+        hf_op_fail(op, HF_ERR_DENIED,
+                   "%s did not have the last run of this job; retire it from "
+                   "the host that had, or ask an operator",
+                   request->caller.identity);
+        return false;
+    }
+    if (note_action(op, &job.due)) {
+        hf_op_fail(op, HF_ERR_NOMEM, "out of memory for the record");
+        return false;
+    }
     if (request->kind == HF_REQUEST_FORGET) {
         if (request->in.forget.dry_run)
             return true;

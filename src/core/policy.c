@@ -590,8 +590,26 @@ static bool allows_owner(struct hf_op *op)
     return false;
 }
 
-/* It takes a class that would let the client lock the key. Root needs none, for
- * the jobs of a host or a class that is gone. */
+/* Root needs no class, for the jobs of a host or a class that is gone. */
+bool hf_policy_may_retire_any(const struct hf_op *op)
+{
+    const struct hf_core_classes *classes = op->core->classes;
+    bool is_reserved = false, is_of_reserver = false, is_of_any = false;
+
+    if (!op->core->options.is_shared || op->request->caller.sees_all)
+        return true;
+    for (size_t i = 0; i < classes->count; i++) {
+        const struct hf_class *class = classes->list[i];
+        bool reserves = hf_class_names(class->reserves, op->request->key);
+
+        is_reserved |= reserves;
+        is_of_reserver |= reserves && is_operator(op, class->name);
+        is_of_any |= is_operator(op, class->name);
+    }
+    return is_reserved ? is_of_reserver : is_of_any;
+}
+
+/* Others need a class that would let them lock the key. */
 bool hf_policy_allows_forget(struct hf_op *op)
 {
     const struct hf_core_classes *classes = op->core->classes;
@@ -601,7 +619,7 @@ bool hf_policy_allows_forget(struct hf_op *op)
 
     if (!hf_policy_has_valid_key(op))
         return false;
-    if (!op->core->options.is_shared || request->caller.sees_all)
+    if (hf_policy_may_retire_any(op))
         return true;
     for (size_t i = 0; i < classes->count; i++) {
         const struct hf_class *class = classes->list[i];
@@ -617,8 +635,8 @@ bool hf_policy_allows_forget(struct hf_op *op)
     if (is_allowed)
         return allows_owner(op);
     hf_op_fail(op, HF_ERR_DENIED,
-               "you may not lock this key, so you cannot retire its job; root "
-               "on the arbiter's socket can");
+               "you may not lock this key, so you cannot retire its job; an "
+               "operator or root on the arbiter's socket can");
     return false;
 }
 

@@ -81,6 +81,29 @@ END
     lockctl forget "$own"
 }
 
+@test "only an operator or who has run a job can silence its alarm, and that is on record" {
+    [ "$(id -u)" = 0 ] || skip 'needs other users'
+    echo 'operators: [unix:bin]' >"$D/classes/ops.yaml"
+    arbiter_start
+    for key in t/n/a t/n/b t/n/c; do run as daemon lockrun --key $key --expect-every 1s -- false; done
+    run as daemon lockrun --key t/n/once -- false
+    for key in t/n/a t/n/once; do
+        run as games lockctl forget $key
+        [[ $status == 77 && $output == *'did not have the last run'* ]]
+    done
+    within 30 reports 't/n/a: overdue'
+    as daemon lockctl forget t/n/once
+    as bin lockctl forget t/n/a
+    for body in 'b {"every_ms":1000,"succeeded":true}' 'c {"every_ms":9000000}'; do
+        as games curl -sf --unix-socket "$socket" -X PUT "http://arbiter/v1/expected/t/n/${body% *}" -d "${body#* }"
+    done
+    lockaudit export >"$D/rows"
+    grep '"forgotten","key":"t/n/once".*"identity":"unix:'"$(id -u daemon)\"" "$D/rows"
+    grep '"forgotten","key":"t/n/a".*"identity":"unix:'"$(id -u bin)\"" "$D/rows"
+    grep '"expected","key":"t/n/b".*"identity":"unix:'"$(id -u games)\".*does not confirm" "$D/rows"
+    grep '"expected","key":"t/n/c".*"identity":"unix:'"$(id -u games)\".*every 9000 s instead of 1 s" "$D/rows"
+}
+
 @test "one identity cannot use up the room for expected jobs, and its job still runs" {
     [ "$(id -u)" = 0 ] || skip 'needs other users'
     arbiter_start
