@@ -17,6 +17,10 @@ CLEANFILES += tests/bench/load-generator latency.svg
 EXTRA_DIST += tests/bench/enroll
 # The lag of the audit trail: `./dev bench audit`.
 EXTRA_DIST += tests/bench/audit
+# Questions to a long trail, and a long list: `./dev bench history`.
+EXTRA_DIST += tests/bench/history
+EXTRA_PROGRAMS += tests/bench/fill_trail
+tests_bench_fill_trail_LDADD = src/audit/libhf_audit.a $(HF_CORE_LIBS) $(SQLITE_LIBS)
 if HAVE_ETCD
 check_PROGRAMS += tests/bench/cycles
 tests_bench_cycles_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)

@@ -1,0 +1,88 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Writes a trail with many runs, through the real writer. They are spread over
+ * the last 20 hours and the keys bench/job/N, and one in a hundred has failed.
+ * An arbiter on a new etcd cluster continues the file, as it would after its
+ * store was replaced. tests/bench/history runs this.
+ *
+ * usage: fill_trail FILE RUNS KEYS
+ */
+#include <err.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "audit/history.h"
+
+enum { EPOCH = 999, SPAN_MS = 20 * 3600000, BATCH = 1000 };
+
+static struct hf_audit_row rows[BATCH];
+static size_t count;
+static struct hf_history *history;
+
+static void flush(void)
+{
+    struct hf_error error;
+
+    if (hf_history_append(history, rows, count, &error))
+        errx(1, "%s", error.text);
+    count = 0;
+}
+
+static void add(struct hf_audit_row *row, const char *change, int64_t time_ms)
+{
+    snprintf(row->change, sizeof(row->change), "%s", change);
+    row->time_ms = time_ms;
+    row->seen_ms = time_ms + 1;
+    rows[count++] = *row;
+    row->at.revision++;
+    if (count == BATCH)
+        flush();
+}
+
+static void add_run(struct hf_audit_position *at, long number, long keys,
+                    int64_t since_ms, int64_t ran_ms)
+{
+    struct hf_audit_row row = {.at = *at,
+                               .who = {.class_name = "batch",
+                                       .identity = "cert:web17.example.org",
+                                       .host = "web17",
+                                       .pid = 4711,
+                                       .program = "/usr/local/bin/backup",
+                                       .since_wall_ms = since_ms}};
+
+    snprintf(row.key, sizeof(row.key), "bench/job/%ld", number % keys);
+    snprintf(row.who.session, sizeof(row.who.session), "%032lx", number);
+    memcpy(row.who.grant, &number, sizeof(number));
+    (void)hf_token_make(EPOCH, row.at.revision, &row.token);
+    add(&row, "granted", since_ms);
+    snprintf(row.cause, sizeof(row.cause), "released");
+    row.result = (struct hf_result){.ending = HF_ENDING_EXIT,
+                                    .status = number % 101 == 0,
+                                    .ran_ms = ran_ms};
+    add(&row, "released", since_ms + ran_ms);
+    *at = row.at;
+}
+
+int main(int argc, char **argv)
+{
+    int64_t start_ms = time(NULL) * INT64_C(1000) - SPAN_MS;
+    struct hf_audit_row row = {
+        .at = {EPOCH, "00000000000000000000000000000001"}};
+    long runs = argc == 4 ? strtol(argv[2], NULL, 10) : 0;
+    long keys = argc == 4 ? strtol(argv[3], NULL, 10) : 0;
+    struct hf_error error;
+
+    if (runs < 1 || keys < 1)
+        errx(64, "usage: fill_trail FILE RUNS KEYS");
+    if (hf_history_open(HF_HISTORY_TRAIL, argv[1], false, &history, &error))
+        errx(1, "%s", error.text);
+    add(&row, "watching", start_ms);
+    for (long i = 0; i < runs; i++)
+        add_run(&row.at, i, keys, start_ms + i * SPAN_MS / runs,
+                SPAN_MS / runs / 2);
+    flush();
+    hf_history_close(history);
+    return 0;
+}
