@@ -162,7 +162,7 @@ static void do_put(struct execution *run, const Hf__PutRequest *put)
     kv.mod_revision = run->before + 1;
     kv.create_revision = old ? old->create_revision : kv.mod_revision;
     kv.version = old ? old->version + 1 : 1;
-    history_add(run->data, false, &kv);
+    history_append(run->data, false, &kv);
     run->has_written = true;
 }
 
@@ -172,7 +172,7 @@ static void delete_key(struct execution *run, ProtobufCBinaryData key)
 
     kv.key = key;
     kv.mod_revision = run->before + 1;
-    history_add(run->data, true, &kv);
+    history_append(run->data, true, &kv);
     run->has_written = true;
 }
 

@@ -68,7 +68,8 @@ static ProtobufCBinaryData copy_bytes(ProtobufCBinaryData from, uint8_t *to)
     return (ProtobufCBinaryData){from.len, to};
 }
 
-void history_add(struct etcd_data *data, bool is_delete, const Hf__KeyValue *kv)
+void history_append(struct etcd_data *data, bool is_delete,
+                    const Hf__KeyValue *kv)
 {
     struct etcd_change *change =
         history_alloc(sizeof(*change) + kv->key.len + kv->value.len);
@@ -120,7 +121,7 @@ struct etcd_data *etcd_data_copy(const struct etcd_data *data, int64_t bump)
     struct etcd_data *copy = etcd_data_new();
 
     for (size_t i = 0; i < data->log_count; i++)
-        history_add(copy, data->log[i]->is_delete, &data->log[i]->kv);
+        history_append(copy, data->log[i]->is_delete, &data->log[i]->kv);
     copy->revision = data->revision + bump;
     copy->compacted = bump ? copy->revision : data->compacted;
     copy->leases = history_alloc(data->lease_count * sizeof(*data->leases));

@@ -46,8 +46,8 @@ bool history_in_range(ProtobufCBinaryData key, ProtobufCBinaryData from,
 Hf__KeyValue *history_at(const struct etcd_data *data, size_t index,
                          int64_t revision);
 /* Append a copy of the change to the log, and to the versions of its key. */
-void history_add(struct etcd_data *data, bool is_delete,
-                 const Hf__KeyValue *kv);
+void history_append(struct etcd_data *data, bool is_delete,
+                    const Hf__KeyValue *kv);
 /* Zeroed memory. Ends the program if there is none. */
 void *history_alloc(size_t size);
 

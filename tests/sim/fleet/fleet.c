@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "tests/sim/fleet/auditor.h"
 #include "tests/sim/fleet/fault.h"
 #include "tests/sim/fleet/judge.h"
 #include "tests/sim/fleet/operator.h"
@@ -106,6 +107,7 @@ void fleet_run(uint64_t parts, const char *folder)
     }
     judge_begin();
     workload_begin();
+    auditor_begin();
     faults_begin();
     world_run_until(world.now + fleet.plan.duration + AFTERMATH);
     verdict->simulated = world.now;

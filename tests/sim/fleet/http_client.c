@@ -239,6 +239,15 @@ struct hf_http_client *http_client_new(const struct host *host)
     return &client->http;
 }
 
+struct hf_http_client *http_client_to(const struct host *host,
+                                      const struct server *server)
+{
+    struct sim_client *client = client_new(host->machine);
+
+    add_address(client, server->machine);
+    return &client->http;
+}
+
 struct hf_http_client *http_client_local(const struct server *server)
 {
     struct sim_client *client = client_new(server->machine);

@@ -11,6 +11,9 @@
 
 /* With the addresses of all arbiters, in the order of this host. */
 struct hf_http_client *http_client_new(const struct host *host);
+/* With the address of only one. */
+struct hf_http_client *http_client_to(const struct host *host,
+                                      const struct server *server);
 /* For root on the Unix socket of a server. */
 struct hf_http_client *http_client_local(const struct server *server);
 /* Add these headers to all requests from now on. They are not copied. */

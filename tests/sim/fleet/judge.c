@@ -7,6 +7,7 @@
 #include <sys/param.h>
 
 #include "api/token.h"
+#include "tests/sim/fleet/auditor.h"
 #include "tests/sim/fleet/paths.h"
 #include "tests/sim/fleet/verdict.h"
 
@@ -359,6 +360,7 @@ void judge_starts(struct run *run)
     if (run->line->grants_under_way)
         run->line->grants_under_way--;
     verdict->jobs++;
+    auditor_job_starts(run);
     check_overlap(run);
     if (hf_token_epoch(run->token) > run->line->epoch) {
         run->line->epoch = hf_token_epoch(run->token);
@@ -418,11 +420,13 @@ void judge_stopped(const struct run *run, const struct hf_error *why)
 
 void judge_job_ends(struct run *run)
 {
+    auditor_job_ends(run);
     run->stage = RUN_FINISHING;
 }
 
 void judge_exits(struct run *run, bool is_clean)
 {
+    auditor_client_exits(run, is_clean);
     TAILQ_REMOVE(&run->line->runs, run, entry);
     run->line->held_at = world.now;
     run->line->has_strays |= !is_clean && run->stage == RUN_ASKING;

@@ -15,6 +15,8 @@
  *   wait      a wait goes on, although nobody can have the key
  *   fence     a fenced counter loses an increment, or refuses the newest holder
  *
+ * auditor.h has the checks of the history.
+ *
  * Clients report what they do, and faults and operators what they have caused.
  */
 #ifndef TESTS_SIM_FLEET_JUDGE_H
@@ -41,6 +43,8 @@ struct run {
     /* The client sets these two while it has the key. */
     uint64_t token;
     int64_t deadline;
+    struct hf_result result; /* that it is going to report */
+    size_t deed;             /* the auditor's own */
 
     /* The judge's own. */
     enum { RUN_ASKING, RUN_WORKING, RUN_FINISHING } stage;

@@ -3,7 +3,10 @@
 EXTRA_DIST += tests/sim/etcd tests/sim/fleet
 if HAVE_ETCD
 FLEET_OBJS = $(call objects,tests/sim/etcd/*.c tests/sim/fleet/*.c)
-FLEET_LIBS = obj/libhf_node.a src/audit/libhf_audit.a src/client/libhf_client.a \
+# The real `lockctl jobs`; tools.c stands in for the rest of that program.
+FLEET_TOOLS = $(addprefix obj/cmd/lockctl/,locks/hold.o report/history_reader.o \
+	report/jobs.o report/refused.o)
+FLEET_LIBS = $(FLEET_TOOLS) obj/libhf_node.a src/audit/libhf_audit.a $(HF_LOCAL_LIBS) \
 	src/service/libhf_service.a src/core/libhf_core.a $(HF_API_LIBS) \
 	src/store/libhf_etcd.a $(HF_SIM_LIBS)
 $(FLEET_OBJS): private AM_CPPFLAGS += $(ETCD_INCLUDES)

@@ -218,6 +218,7 @@ static bool run_locked(struct process *process)
         return true; /* the judge knows */
     if (result.ending == HF_ENDING_EXIT)
         judge_writes(run);
+    run->result = result;
     judge_job_ends(run);
     hf_session_set_result(process->session, &result);
     hf_session_release(process->session, NOW(process));

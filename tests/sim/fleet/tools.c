@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tests/sim/fleet/tools.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "client/arbiters.h"
+#include "client/call.h"
+#include "cmd/lockctl/locks/other_users.h"
+#include "tests/sim/fleet/http_client.h"
+
+/* ---- a transport whose calls block --------------------------------------- */
+
+/* hf_call would wait in poll(2), so this has each answer before it is asked. */
+struct blocking {
+    struct hf_transport transport; /* first */
+    struct tool_place place;
+    struct hf_transport *remote;
+    struct hf_request *answered;
+};
+
+static void submit(struct hf_transport *transport, struct hf_request *request,
+                   struct hf_time now, struct hf_wall wall)
+{
+    struct blocking *blocking = (struct blocking *)transport;
+
+    (void)now;
+    (void)wall;
+    if (!transport_call(blocking->place.host->machine, blocking->remote,
+                        request) &&
+        !request->error.code)
+        (void)hf_error_set(&request->error, HF_ERR_UNAVAILABLE, "killed");
+    blocking->answered = request;
+}
+
+static struct hf_request *next(struct hf_transport *transport,
+                               struct hf_time now, struct hf_wall wall)
+{
+    (void)now;
+    (void)wall;
+    return ((struct blocking *)transport)->answered;
+}
+
+static int no_fd(struct hf_transport *transport)
+{
+    (void)transport;
+    return -1;
+}
+
+static void close_blocking(struct hf_transport *transport)
+{
+    struct blocking *blocking = (struct blocking *)transport;
+
+    blocking->remote->ops->close(blocking->remote);
+    free(blocking);
+}
+
+static struct hf_transport *open_blocking(struct tool_place place)
+{
+    static const struct hf_transport_ops ops = {
+        .submit = submit, .next = next, .fd = no_fd, .close = close_blocking};
+    struct blocking *blocking = world_alloc(sizeof(*blocking));
+    struct hf_http_client *client = place.only
+                                        ? http_client_to(place.host, place.only)
+                                        : http_client_new(place.host);
+
+    blocking->transport =
+        (struct hf_transport){.ops = &ops, .name = "the fleet"};
+    blocking->place = place;
+    blocking->remote = transport_new(place.host->machine, client);
+    return &blocking->transport;
+}
+
+/* ---- in the place of client/arbiters.c ----------------------------------- */
+
+size_t hf_arbiters_count(const struct hf_transport *transport)
+{
+    const struct blocking *blocking = (const struct blocking *)transport;
+
+    return blocking->place.only ? 1 : fleet.plan.server_count;
+}
+
+enum hf_err hf_arbiters_open(struct hf_sys *sys,
+                             const struct hf_transport *transport, size_t index,
+                             struct hf_transport **one, struct hf_error *error)
+{
+    const struct blocking *blocking = (const struct blocking *)transport;
+
+    (void)sys;
+    (void)error;
+    *one = open_blocking(
+        (struct tool_place){blocking->place.host, &fleet.servers[index]});
+    return HF_ERR_OK;
+}
+
+/* ---- in the place of the rest of lockctl --------------------------------- */
+
+/* lockctl has a copy of its struct hf_sys, so its machine is kept here. */
+static struct machine *lockctl_machine;
+static bool has_said_incomplete;
+
+static struct hf_time read_steady(struct hf_sys *sys)
+{
+    (void)sys;
+    return machine_steady(lockctl_machine);
+}
+
+static struct hf_wall read_wall(struct hf_sys *sys)
+{
+    (void)sys;
+    return machine_wall(lockctl_machine);
+}
+
+enum hf_err lockctl_open(struct lockctl *ctl, bool read_only,
+                         struct hf_error *error)
+{
+    (void)ctl;
+    (void)read_only;
+    (void)error;
+    return HF_ERR_OK;
+}
+
+enum hf_err lockctl_call(struct lockctl *ctl, struct hf_request *request,
+                         struct hf_error *error)
+{
+    return hf_call(&ctl->sys, ctl->transport, request, error);
+}
+
+void lockctl_address(const struct lockctl *ctl, struct hf_request *request)
+{
+    (void)ctl;
+    (void)request;
+}
+
+void lockctl_begin_json(struct lockctl *ctl, struct hf_json *json)
+{
+    hf_json_begin_line(json, &ctl->out);
+}
+
+void lockctl_note(const char *format, ...)
+{
+    has_said_incomplete |=
+        strstr(format, "may be missing") || strstr(format, "may be incomplete");
+}
+
+int lockctl_fail(const struct hf_error *error)
+{
+    return hf_err_status(error->code);
+}
+
+int lockctl_failf(enum hf_err code, const char *format, ...)
+{
+    (void)format;
+    return hf_err_status(code);
+}
+
+enum hf_err operand_key(struct lockctl *ctl, const char *operand,
+                        char key[HF_KEY_SIZE], struct hf_error *error)
+{
+    (void)ctl;
+    return hf_key_complete(operand, key, error);
+}
+
+enum hf_err operand_keys(struct lockctl *ctl, const char *operand,
+                         char key[HF_KEY_SIZE], bool *is_whole,
+                         struct hf_error *error)
+{
+    *is_whole = true;
+    return operand_key(ctl, operand, key, error);
+}
+
+void others_read(struct lockctl *ctl, others_read_fn *reader,
+                 struct history *history)
+{
+    (void)ctl;
+    (void)reader;
+    (void)history;
+}
+
+bool freeze_explain(struct lockctl *ctl, const char *key, struct hf_buf *to)
+{
+    (void)ctl;
+    (void)key;
+    (void)to;
+    return false;
+}
+
+/* ---- the commands -------------------------------------------------------- */
+
+struct jobs_result tools_jobs(struct tool_place place, const char *key,
+                              bool is_check)
+{
+    static const struct hf_command command = {.id = LOCKCTL_JOBS};
+    char operand[HF_KEY_SIZE];
+    char *operands[] = {operand, NULL};
+    struct lockctl ctl = {
+        .sys = {.steady = read_steady, .wall = read_wall},
+        .options = {.is_json = true, .is_check = is_check},
+        .opts = {.command = &command, .operands = operands, .operand_count = 1},
+        .transport = open_blocking(place),
+        .out = HF_BUF_INIT(1 << 20),
+        .since_ms = 86400000};
+    struct jobs_result result;
+
+    snprintf(operand, sizeof(operand), "%s", key);
+    lockctl_machine = place.host->machine;
+    has_said_incomplete = false;
+    result.status = lockctl_jobs(&ctl);
+    result.output = json_loadb(ctl.out.data, ctl.out.size, 0, NULL);
+    result.says_incomplete = has_said_incomplete;
+    tell(DETAIL_STORY, place.host->machine->name, "jobs%s %s at %s: %d%s %s",
+         is_check ? " --check" : "", key,
+         place.only ? place.only->machine->name : "all", result.status,
+         result.says_incomplete ? ", incomplete" : "",
+         world.detail == DETAIL_VERBOSE && ctl.out.size ? ctl.out.data : "");
+    hf_buf_clear(&ctl.out);
+    close_blocking(ctl.transport);
+    return result;
+}
+
+enum hf_verdict tools_who(struct tool_place place, const char *key,
+                          struct hf_spans *spans)
+{
+    struct machine *machine = place.host->machine;
+    struct hf_source source = {.spans = spans,
+                               .sys = &machine->sys,
+                               .transport = open_blocking(place),
+                               .is_whole = true,
+                               .now_ms = machine_wall(machine).ns / MS,
+                               .window = &spans->window,
+                               .needs_certainty = true};
+    enum hf_verdict answer = HF_VERDICT_UNKNOWN;
+    struct hf_error error;
+
+    snprintf(source.key, sizeof(source.key), "%s", key);
+    if (!hf_source_read(&source, &error))
+        answer = hf_who_verdict(&source);
+    close_blocking(source.transport);
+    return answer;
+}
