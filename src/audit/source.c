@@ -344,7 +344,9 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
         *error = source->away;
         err = error->code;
     }
-    source->is_current = out->is_current && !source->away.code;
+    /* A trail does not follow a sealed store, in which holds still end. */
+    source->is_current =
+        out->is_current && !source->away.code && !store->sealed;
     source->whole_ms = out->whole_ms;
     source->missing_ms = out->missing_ms;
     source->gap_ms = out->gap_ms;
