@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
@@ -107,7 +108,8 @@ static void start_run(struct slot *slot, uint64_t seed, uint64_t parts,
         die(path);
     if (detail)
         (void)setvbuf(stdout, NULL, _IOLBF, 0);
-    (void)alarm(RUN_LIMIT_S);
+    /* Of processor time, so that a busy machine fails no seed. */
+    (void)setrlimit(RLIMIT_CPU, &(struct rlimit){RUN_LIMIT_S, RUN_LIMIT_S});
     world_begin(seed, detail);
     fleet_run(parts, path);
     exit(0);
