@@ -331,6 +331,7 @@ static void begin_leftovers(struct job *job, struct hf_time now)
         return;
     if (!died_of_it && !job->was_told_to_end)
         return;
+    job->ends_leftovers = true;
     if (job->told_group)
         signal_all(job, number, TREE_OTHER_GROUPS);
     else if (number == SIGTERM)
@@ -490,14 +491,17 @@ static bool is_waiting_for_leftovers(const struct job *job)
 
 int job_hangup_fd(const struct job *job)
 {
-    return is_waiting_for_leftovers(job) ? job->daemons.fd : -1;
+    return is_waiting_for_leftovers(job) && !job->ends_leftovers
+               ? job->daemons.fd
+               : -1;
 }
 
-/* Daemons do not keep the key. */
+/* Daemons do not keep the key. But a job that was told to end has none: a
+ * worker in a session of its own looks like one, and must end first. */
 static void check_for_daemons(struct job *job, struct hf_time now)
 {
     job->daemons_at = HF_TIME_NEVER;
-    if (!is_waiting_for_leftovers(job) ||
+    if (!is_waiting_for_leftovers(job) || job->ends_leftovers ||
         !daemons_marker_is_closed(&job->daemons))
         return;
     if (daemons_only(&job->daemons, &job->tree)) {

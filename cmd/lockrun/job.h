@@ -58,6 +58,7 @@ struct job {
     bool has_leftovers; /* after the command's exit: others are running */
     struct hf_time leftovers_at; /* then: when to record or end them */
     struct hf_time report_at;    /* then: when to tell people about them */
+    bool ends_leftovers; /* then: they get the signal that ended the command */
     struct daemons daemons;
     struct hf_time daemons_at;    /* then: when to check for daemons */
     struct hf_span daemons_pause; /* between those checks; it grows */

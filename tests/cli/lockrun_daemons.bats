@@ -136,3 +136,15 @@ leaves_a_daemon() {
     wait $!
     diff /dev/null "$D/mail"
 }
+
+@test "after SIGTERM to lockrun, a worker in a session of its own ends before the key is free" {
+    local holder
+    echo "trap 'exit 1' TERM; sh -c 'echo \$\$ >worker; exec sleep 60'; :" >worker.sh
+    "${L[@]}" --grace=2s -- python3 -c 'import subprocess
+subprocess.run(["bash", "worker.sh"], start_new_session=True, capture_output=True)' 3>&- &
+    holder=$!
+    within 20 test -s worker
+    kill "$holder"
+    wait "$holder" || :
+    [ ! -e "/proc/$(<worker)" ]
+}
