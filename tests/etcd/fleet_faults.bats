@@ -82,6 +82,13 @@ teardown() { fleet_teardown; }
     done
 }
 
+@test "an arbiter that cannot end a lease loses it to another, although its heartbeats would arrive" {
+    link_fault=no-ends fleet_start stuck healthy
+    touch "drop.${link_of[stuck]}"
+    at stuck answers 201 POST /v1/locks/t/n/k '{"ttl_ms":5000}'
+    at healthy lockrun -w 40s --key=t/n/k -- true
+}
+
 @test "restarts do not prolong a minimum hold" {
     local began
     fleet_start first late

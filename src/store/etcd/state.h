@@ -87,6 +87,8 @@ struct hf_etcd {
     uint64_t versions;          /* the last lease_version; 1 is reserved */
     bool is_turn_of_fixed;      /* which of the two is looked at next */
     bool has_timers_out;
+    struct hf_time timers_sent_at;
+    struct hf_time timers_fail_until; /* the last page has failed just before */
     bool is_leaving;         /* it hands its leases over, and adopts none */
     unsigned int hand_overs; /* pages on their way */
     unsigned int revokes;    /* on the way, and not for a request */

@@ -192,7 +192,9 @@ struct hf_time hf_etcd_beat_tend(struct hf_etcd *etcd)
     if (!hf_time_reached(etcd->beat_at, etcd->now))
         return etcd->beat_at;
     etcd->beat_at = hf_time_add(etcd->now, BEAT_EVERY);
-    if (etcd->beats < BEATS_MAX)
+    /* A keep-alive may succeed where writes do not. The others must then take
+     * over. */
+    if (etcd->beats < BEATS_MAX && !hf_etcd_timers_are_stuck(etcd))
         beat(etcd);
     check_peers(etcd);
     return etcd->beat_at;

@@ -26,6 +26,10 @@ enum { RECORD_VERSION = 2, RECORD_SIZE = 128 };
 enum { HAND_OVER_PAGES_MAX = 50 };
 
 #define RETRY_AFTER hf_span_ms(1000)
+/* A write that has taken this long hangs; one that has failed counts for longer
+ * than until its next try. */
+#define HANGS_AFTER hf_span_ms(5000)
+#define FAILURE_LASTS hf_span_ms(1500)
 /* Every handle times a fixed lease. Those that have not granted it end it this
  * much later, so that etcd usually gets only one request. */
 #define FIXED_STAGGER hf_span_ms(500)
@@ -317,6 +321,7 @@ struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
             .kind = lease->has_lapsed ? HF_USE_EXPIRE : HF_USE_ADOPT};
     }
     etcd->has_timers_out = task->use_count > 0;
+    etcd->timers_sent_at = etcd->now;
     if (etcd->has_timers_out)
         hf_task_send_txn(etcd, task, txn);
     else
@@ -324,11 +329,21 @@ struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd)
     return next_timer(etcd);
 }
 
+bool hf_etcd_timers_are_stuck(const struct hf_etcd *etcd)
+{
+    return !hf_time_reached(etcd->timers_fail_until, etcd->now) ||
+           (etcd->has_timers_out &&
+            hf_time_reached(hf_time_add(etcd->timers_sent_at, HANGS_AFTER),
+                            etcd->now));
+}
+
 void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task)
 {
     const Hf__TxnResponse *answer = hf_task_guarded_answer(etcd, task);
 
     etcd->has_timers_out = false;
+    if (!answer)
+        etcd->timers_fail_until = hf_time_add(etcd->now, FAILURE_LASTS);
     for (size_t i = 0; i < task->use_count; i++) {
         const struct hf_etcd_use *use = &task->uses[i];
         struct hf_etcd_lease *lease = hf_etcd_lease_find(etcd, use->lease);

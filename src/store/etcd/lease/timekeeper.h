@@ -25,6 +25,8 @@ void hf_etcd_lease_absent(struct hf_etcd *etcd, hf_lease_id id,
 /* Of the known leases that are not fixed; 0 if there are none. */
 int64_t hf_etcd_longest_ttl_ms(const struct hf_etcd *etcd);
 struct hf_time hf_etcd_timers_tend(struct hf_etcd *etcd);
+/* Is this handle unable to end its leases, because its writes fail or hang? */
+bool hf_etcd_timers_are_stuck(const struct hf_etcd *etcd);
 void hf_etcd_timers_answer(struct hf_etcd *etcd, struct hf_task *task);
 
 /* See hand_over in struct hf_store_traits; `context` is the handle. */
