@@ -131,8 +131,8 @@ struct hf_min_hold {
     int64_t ms;     /* 0: there is none */
     uint64_t owner; /* a keyed hash of identity and owner id; 0: nobody */
     bool is_window; /* a duplicate window, which binds only other owners */
-    /* An earlier run of the owner relies on this window too, so it stays even
-     * if its own job does not start. */
+    /* It has replaced the window of an earlier run of the owner. That run
+     * relies on it, so it stays even if its own job does not start. */
     bool replaces_window;
 };
 
@@ -426,7 +426,7 @@ struct hf_acquire_out {
     uint8_t grant[HF_GRANT_ID_SIZE];
     int64_t ttl_ms;      /* of the session, if the arbiter has opened it */
     int64_t hold_min_ms; /* of the minimum hold of the grant, or 0 */
-    bool is_duplicate;   /* BUSY: the key is in the window of another owner */
+    bool is_duplicate;   /* BUSY: another owner has just run the same job */
     bool waited;         /* it was granted after a wait in the queue */
     bool is_repeat;      /* it was granted before; only known to the service */
 };

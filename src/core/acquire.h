@@ -34,7 +34,7 @@ struct hf_acquire_seen {
     const struct hf_record *wait;     /* our own */
     const struct hf_action_result *shares;
     const struct hf_action_result *waits;
-    bool is_duplicate; /* `min_hold` is the window of another owner */
+    bool is_duplicate; /* see hf_min_hold_is_duplicate */
 };
 
 /* Change the state. A move that the table in op_acquire.c lacks is a bug. */

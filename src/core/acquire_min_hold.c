@@ -13,11 +13,13 @@ static const struct hf_min_hold *own_min_hold(const struct hf_op *op)
     return &op->request->in.acquire.holder.min_hold;
 }
 
-static bool is_duplicate(const struct hf_op *op, const struct hf_holder *window)
+/* A request that brings a minimum hold would replace the window. */
+static bool is_bound_by(const struct hf_op *op, const struct hf_holder *window)
 {
     const struct hf_acquire_in *asked = &op->request->in.acquire;
 
-    return asked->mode == HF_EXCLUSIVE && asked->wait_ms == 0 &&
+    return asked->mode == HF_EXCLUSIVE &&
+           (asked->wait_ms == 0 || own_min_hold(op)->ms) &&
            !hf_min_hold_is_owner(op, asked->owner_id, window);
 }
 
@@ -26,10 +28,11 @@ void hf_acquire_see_min_hold(struct hf_op *op, struct hf_acquire_seen *seen)
     struct hf_holder window;
 
     op->u.acquire.window_revision = 0;
-    if (!op->request || !hf_min_hold_is_window(seen->min_hold, &window))
+    if (!op->request || !seen->min_hold)
         return;
-    seen->is_duplicate = is_duplicate(op, &window);
-    if (seen->is_duplicate)
+    seen->is_duplicate = hf_min_hold_is_duplicate(op, seen->min_hold);
+    if (!hf_min_hold_is_window(seen->min_hold, &window) ||
+        is_bound_by(op, &window))
         return;
     op->u.acquire.window_revision = seen->min_hold->changed;
     seen->min_hold = NULL;

@@ -44,9 +44,9 @@ struct hf_min_hold hf_min_hold_of(const struct hf_op *op,
     if (asked->mode == HF_SHARED || hf_key_is_slot_queue(op->request->key))
         return min_hold;
     min_hold.ms = MAX(asked->hold_min_ms, class->hold_min_ms);
-    if (!min_hold.ms && class->duplicate_window_ms && gets_window(op)) {
-        min_hold.ms = class->duplicate_window_ms;
-        min_hold.is_window = true;
+    if (class->duplicate_window_ms && gets_window(op)) {
+        min_hold.is_window = !min_hold.ms;
+        min_hold.ms = MAX(min_hold.ms, class->duplicate_window_ms);
     }
     if (min_hold.ms)
         min_hold.owner = name_owner(op, asked->owner_id);
@@ -63,6 +63,40 @@ bool hf_min_hold_is_owner(const struct hf_op *op,
         return uid == who->uid || uid == 0;
     return who->min_hold.owner &&
            who->min_hold.owner == name_owner(op, owner_id);
+}
+
+static const char *base_name(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash ? slash + 1 : path;
+}
+
+/* One user may have different numbers on different hosts, and a program
+ * different paths. The arguments may have a date in them. */
+static bool is_same_job(const struct hf_holder *a, const struct hf_holder *b)
+{
+    return strcmp(base_name(a->program), base_name(b->program)) == 0 &&
+           (a->uid == b->uid ||
+            strcmp(hf_holder_where(a), hf_holder_where(b)) != 0);
+}
+
+bool hf_min_hold_is_duplicate(const struct hf_op *op,
+                              const struct hf_record *record)
+{
+    const struct hf_acquire_in *asked = &op->request->in.acquire;
+    const struct hf_class *class =
+        hf_policy_find_class(op->core, asked->holder.class_name);
+    struct hf_hold_info info;
+
+    if (!class || !class->duplicate_window_ms || asked->mode != HF_EXCLUSIVE ||
+        !gets_window(op) || hf_record_info(record, &info, NULL))
+        return false;
+    hf_since_age(op->core, &info);
+    return (info.who.min_hold.is_window ||
+            info.age_ms < class->duplicate_window_ms) &&
+           is_same_job(&info.who, &asked->holder) &&
+           !hf_min_hold_is_owner(op, asked->owner_id, &info.who);
 }
 
 bool hf_min_hold_is_unused(const struct hf_holder *who, const char *session)

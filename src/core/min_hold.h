@@ -5,8 +5,8 @@
  * puts a copy of the hold's record at floor/KEY, on a fixed lease.
  *
  * A minimum hold normally keeps everybody out. One that is a *duplicate window*
- * keeps out only those who try once for an exclusive hold and are not its
- * owner. Its purpose is that a cron line on many hosts runs once. See
+ * lets its owner pass, and whoever waits or shares without a minimum hold of
+ * their own. Its purpose is that a cron line on many hosts runs once. See
  * docs/internals/core.md. Private to the core.
  */
 #ifndef HF_CORE_MIN_HOLD_H
@@ -24,6 +24,11 @@ struct hf_min_hold hf_min_hold_of(const struct hf_op *op,
 bool hf_min_hold_is_owner(const struct hf_op *op,
                           const uint8_t owner_id[HF_OWNER_ID_SIZE],
                           const struct hf_holder *who);
+
+/* Does this minimum hold show that another owner has just run the job of this
+ * ACQUIRE? Its client then need not tell anybody that it was refused. */
+bool hf_min_hold_is_duplicate(const struct hf_op *op,
+                              const struct hf_record *record);
 
 /* May this minimum hold be ended because the job of `session` has not started?
  */

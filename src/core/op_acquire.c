@@ -176,7 +176,7 @@ bool hf_acquire_encode(struct hf_op *op)
 
     holder->epoch = op->core->seal.epoch;
     holder->min_hold.replaces_window =
-        holder->min_hold.is_window && op->u.acquire.window_revision;
+        holder->min_hold.ms && op->u.acquire.window_revision;
     hf_since_now(op->core, holder);
     if (!hf_record_encode_holder(holder, &op->u.acquire.holder_value) &&
         !encode_session(op))

@@ -61,6 +61,26 @@ has_no_records() { at "$1" answers 200 GET /v1/locks >/dev/null && ! grep -q '"k
     exits 75 'has just been run by' on web2 script -qec 'lockrun --class=batch -- ./job.sh' /dev/null
 }
 
+@test "another program with the same key, and another user of the host, are refused aloud" {
+    fleet_start first
+    enroll web1 first
+    enroll web2 first
+    on web1 lockrun --class=batch --key=t/n/k -- true
+    exits 75 'has just been run by' on web2 lockrun --class=batch --key=t/n/k -- ./job.sh
+    HOLDFAST_STORE='' HOLDFAST_CONFIG=$D/web1.yaml exits 75 'has just been run by' \
+        unshare --map-user=4242 lockrun --class=batch --key=t/n/k -- true
+}
+
+@test "under a long minimum hold, another host is silent only during the window" {
+    echo 'duplicate_window: 5s' >classes/batch.yaml
+    fleet_start first
+    enroll web1 first
+    enroll web2 first
+    on web1 lockrun --class=batch --hold-min=23h -- ./job.sh
+    is_a_duplicate on web2
+    within 30 exits 75 'blocked by --hold-min' line on web2
+}
+
 @test "root on another server, and a clone with the same certificate, are not the owner" {
     fleet_start first second
     enroll web1 first

@@ -106,6 +106,47 @@ c1 release -> done
 c1 ends-min-hold -> not-held
 c2 acquire k batch -> duplicate
 
+chapter a_waiter_does_not_replace_the_window_by_its_own_minimum_hold
+store shared
+c1 open 60s -> done
+c2 open 60s -> done
+c3 open 60s -> done
+c1 acquire k batch -> granted T1
+c1 release -> done
+c2 acquire k batch keep 1s wait 50s -> waiting
+pass 28s
+c2 hears -> silence
+c3 acquire k batch -> duplicate
+pass 4s
+c2 hears -> granted T2
+
+chapter a_minimum_hold_is_never_shorter_than_the_window
+store shared
+c1 open 60s -> done
+c2 open 60s -> done
+c1 acquire k batch keep 1s -> granted T1
+c1 release -> done
+pass 28s
+c2 acquire k batch -> duplicate
+
+chapter a_long_minimum_hold_has_duplicates_too_but_its_owner_is_none
+store shared
+c1 on-machine 1
+c1 open 60s -> done
+c2 open 60s -> done
+c1 acquire k batch keep 500s -> granted T1
+c1 release -> done
+c1 acquire k batch -> busy c1
+c2 acquire k batch -> duplicate
+
+chapter a_class_without_a_window_is_told_that_the_key_is_busy
+store shared
+c1 open 60s -> done
+c2 open 60s -> done
+c1 acquire k batch -> granted T1
+c1 release -> done
+c2 acquire k -> busy c1
+
 chapter one_machine_has_no_duplicates
 c1 open 60s -> done
 c2 open 60s -> done
