@@ -354,10 +354,15 @@ void acquire_begin(struct dispatcher *dispatcher,
     pending->stage = PENDING_DEFERRED;
     if (send_away(dispatcher, pending))
         return;
-    if (request->session.id[0])
-        submit_acquire(dispatcher, pending);
-    else
+    if (!request->session.id[0]) {
         open_session(dispatcher, pending);
+        return;
+    }
+    /* The TTL tells how often the client expects a 202. */
+    if (request->in.acquire.ttl_ms >= HF_TTL_LEAST_MS &&
+        request->in.acquire.ttl_ms <= HF_TTL_MOST_MS)
+        pending->ttl_ms = request->in.acquire.ttl_ms;
+    submit_acquire(dispatcher, pending);
 }
 
 /* The client has given up before it has heard of its grant. */

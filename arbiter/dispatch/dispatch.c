@@ -98,6 +98,8 @@ static int prepare(struct dispatcher *dispatcher,
     if (status)
         return status;
     pending->shard = route_request(dispatcher->shards, request, error);
+    if (request->is_misdirected)
+        return 421;
     if (!pending->shard)
         return error->code == HF_ERR_USAGE ? 400 : 503;
     /* Say whose revision it is, for a WATCH that starts there. */

@@ -45,7 +45,7 @@ struct pending_request {
     bool was_reopened;    /* the first one was of an epoch that had ended */
     bool was_sent_away;   /* and its client has not asked again since */
     struct hf_session_ref opened;
-    int64_t ttl_ms;              /* of that session */
+    int64_t ttl_ms;              /* of its session; 0: not known */
     struct hf_acquire_in *asked; /* while the request is a SESSION_OPEN */
     struct hf_timer timer;       /* to end the long poll, or to give up */
     uint64_t told_on;            /* the connection of its last 202 */

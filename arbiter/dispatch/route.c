@@ -109,8 +109,7 @@ static bool knows_all(const struct shard_list *shards, struct hf_error *error)
 }
 
 struct shard *route_request(struct shard_list *shards,
-                            const struct hf_request *request,
-                            struct hf_error *error)
+                            struct hf_request *request, struct hf_error *error)
 {
     enum hf_request_kind kind = request->kind;
     struct shard *of_session;
@@ -129,6 +128,7 @@ struct shard *route_request(struct shard_list *shards,
     shard = by_key(shards, shards->at, request);
     hf_assert(shard);
     if (kind == HF_REQUEST_ACQUIRE && of_session && of_session != shard) {
+        request->is_misdirected = true;
         (void)hf_error_set(error, HF_ERR_USAGE,
                            "the key is in cluster %s, but the session is in "
                            "cluster %s; use another session for this key",

@@ -9,10 +9,9 @@
 #include "arbiter/shard/shard.h"
 
 /* The shard for a request whose caller is set. NULL: `error` says why (USAGE,
- * UNAVAILABLE). */
+ * UNAVAILABLE), and `is_misdirected` of the request is set if it applies. */
 struct shard *route_request(struct shard_list *shards,
-                            const struct hf_request *request,
-                            struct hf_error *error);
+                            struct hf_request *request, struct hf_error *error);
 /* Until a move has finished, the holder of a key is in the cluster that had the
  * key before. Returns that shard if `asked` has answered that it knows no
  * holder; otherwise NULL. */

@@ -6,6 +6,7 @@
 
 #include "api/fields.h"
 #include "base/json.h"
+#include "base/words.h"
 
 /* 1 to 128 bytes, but neither "." nor "..". */
 #define NO_DOT "[A-Za-z0-9_@:+=%-]"
@@ -37,10 +38,80 @@ static void add_pattern(struct hf_json *json, const char *name, bool is_member)
         }
 }
 
-/* ---- schemas ------------------------------------------------------------- */
+/* ---- names and meanings -------------------------------------------------- */
 
-static void add_object(struct hf_json *json, const char *name,
-                       const struct hf_field *fields);
+enum { NAME_SIZE = 96 };
+
+static const struct meaning {
+    const char *schema; /* the beginning of its name */
+    const char *member;
+    const char *text;
+} meanings[] = {
+#define HF_MEMBER(member, text) {"", member, text},
+#define HF_MEMBER_OF(schema, member, text) {schema, member, text},
+#include "api/members.def"
+#undef HF_MEMBER
+#undef HF_MEMBER_OF
+};
+
+static void add_meaning(struct hf_json *json, const char *schema,
+                        const char *member)
+{
+    for (size_t i = 0; i < sizeof(meanings) / sizeof(meanings[0]); i++) {
+        if (strcmp(meanings[i].member, member) == 0 &&
+            hf_begins_with(schema, meanings[i].schema)) {
+            hf_json_text(json, "description", meanings[i].text);
+            return;
+        }
+    }
+}
+
+/* SESSION_OPEN, "" and "Request" make SessionOpenRequest. */
+static void name_schema(int kind, const char *member, const char *role,
+                        char to[NAME_SIZE])
+{
+    char words[NAME_SIZE];
+    size_t size = 0;
+
+    (void)snprintf(words, sizeof(words), "_%s_%s_%s",
+                   hf_request_name((enum hf_request_kind)kind), member, role);
+    for (size_t i = 1; words[i]; i++) {
+        char lower = (char)(words[i] | 0x20);
+
+        if (words[i] != '_')
+            to[size++] = words[i - 1] == '_' ? (char)(lower & ~0x20) : lower;
+    }
+    to[size] = '\0';
+}
+
+/* Several answers may have lists of the same items. Their one schema is named
+ * after the first such list. */
+static void name_items(const struct hf_field *items, char to[NAME_SIZE])
+{
+    for (int kind = 0;; kind++) {
+        hf_assert(kind < HF_REQUEST_COUNT);
+        for (const struct hf_field *field = hf_wire_rows[kind].out; field->name;
+             field++) {
+            if (field->of == items) {
+                name_schema(kind, field->name, "Item", to);
+                return;
+            }
+        }
+    }
+}
+
+static void add_reference(struct hf_json *json, const char *name,
+                          const char *schema)
+{
+    char path[NAME_SIZE + 32];
+
+    (void)snprintf(path, sizeof(path), "#/components/schemas/%s", schema);
+    hf_json_object(json, name);
+    hf_json_text(json, "$ref", path);
+    hf_json_object_end(json);
+}
+
+/* ---- schemas ------------------------------------------------------------- */
 
 static void add_text(struct hf_json *json, const struct hf_field *field,
                      bool is_input)
@@ -69,12 +140,12 @@ static void add_names(struct hf_json *json, const char *const *names)
     hf_json_array_end(json);
 }
 
-static void add_schema(struct hf_json *json, const char *name,
-                       const struct hf_field *field, bool is_input)
+static void add_type(struct hf_json *json, const struct hf_field *field,
+                     bool is_input)
 {
     char pattern[32];
+    char items[NAME_SIZE];
 
-    hf_json_object(json, name);
     switch (field->kind) {
     case HF_FIELD_TEXT:
         add_text(json, field, is_input);
@@ -106,10 +177,10 @@ static void add_schema(struct hf_json *json, const char *name,
         break;
     case HF_FIELD_LIST:
         hf_json_text(json, "type", "array");
-        add_object(json, "items", field->of);
+        name_items(field->of, items);
+        add_reference(json, "items", items);
         break;
     }
-    hf_json_object_end(json);
 }
 
 /* A table that ignores unknown members is one that clients read, or both
@@ -128,7 +199,10 @@ static void add_object(struct hf_json *json, const char *name,
     hf_json_text(json, "type", "object");
     hf_json_object(json, "properties");
     for (field = fields; field->name; field++) {
-        add_schema(json, field->name, field, is_input);
+        hf_json_object(json, field->name);
+        add_meaning(json, name, field->name);
+        add_type(json, field, is_input);
+        hf_json_object_end(json);
         has_need = has_need || field->need == HF_FIELD_ALWAYS;
     }
     hf_json_object_end(json);
@@ -142,6 +216,82 @@ static void add_object(struct hf_json *json, const char *name,
         hf_json_array_end(json);
     }
     hf_json_object_end(json);
+}
+
+static bool has_body(const struct hf_wire_row *row)
+{
+    return !hf_wire_has_query(row) && row->in->name;
+}
+
+static void add_schemas_of(struct hf_json *json, int kind)
+{
+    const struct hf_wire_row *row = &hf_wire_rows[kind];
+    char name[NAME_SIZE];
+
+    name_schema(kind, "", "Request", name);
+    if (has_body(row))
+        add_object(json, name, row->in);
+    name_schema(kind, "", "Answer", name);
+    if (row->out->name)
+        add_object(json, name, row->out);
+    for (const struct hf_field *field = row->out; field->name; field++) {
+        char own_name[NAME_SIZE];
+
+        if (!field->of)
+            continue;
+        name_schema(kind, field->name, "Item", own_name);
+        name_items(field->of, name);
+        if (strcmp(name, own_name) == 0)
+            add_object(json, name, field->of);
+    }
+}
+
+static void add_components(struct hf_json *json)
+{
+    hf_json_object(json, "components");
+    hf_json_object(json, "schemas");
+    add_object(json, "Problem", hf_wire_problem_fields);
+    for (int kind = 0; kind < HF_REQUEST_COUNT; kind++)
+        if (hf_wire_rows[kind].method[0])
+            add_schemas_of(json, kind);
+    hf_json_object_end(json);
+    hf_json_object(json, "securitySchemes");
+    hf_json_object(json, "certificate");
+    hf_json_text(json, "type", "mutualTLS");
+    hf_json_text(json, "description",
+                 "The certificate of an enrolled host, or one with a SPIFFE "
+                 "name. A proxy that the arbiter trusts may forward it in "
+                 "X-Forwarded-Client-Cert.");
+    hf_json_object_end(json);
+    hf_json_object(json, "token");
+    hf_json_text(json, "type", "http");
+    hf_json_text(json, "scheme", "bearer");
+    hf_json_text(json, "bearerFormat", "JWT");
+    hf_json_text(json, "description",
+                 "A token of an issuer that the arbiter trusts. That of "
+                 "lockctl login names a person for force-releases and "
+                 "freezes.");
+    hf_json_object_end(json);
+    hf_json_object_end(json);
+    hf_json_object_end(json);
+}
+
+/* Any one of these. The empty one is the Unix socket, for which OpenAPI has no
+ * scheme. */
+static void add_security(struct hf_json *json)
+{
+    static const char *const schemes[] = {"certificate", "token"};
+
+    hf_json_array(json, "security");
+    for (size_t i = 0; i < sizeof(schemes) / sizeof(schemes[0]); i++) {
+        hf_json_object(json, NULL);
+        hf_json_array(json, schemes[i]);
+        hf_json_array_end(json);
+        hf_json_object_end(json);
+    }
+    hf_json_object(json, NULL);
+    hf_json_object_end(json);
+    hf_json_array_end(json);
 }
 
 /* ---- requests ------------------------------------------------------------ */
@@ -160,15 +310,19 @@ static bool word_of(const struct hf_wire_row *row, char to[16])
     return true;
 }
 
-static void add_parameters(struct hf_json *json, const struct hf_wire_row *row)
+static void add_parameters(struct hf_json *json, enum hf_request_kind kind)
 {
+    const struct hf_wire_row *row = &hf_wire_rows[kind];
+    char schema[NAME_SIZE];
     char word[16];
 
+    name_schema(kind, "", "Request", schema);
     hf_json_array(json, "parameters");
     if (word_of(row, word)) {
         hf_json_object(json, NULL);
         hf_json_text(json, "name", word);
         hf_json_text(json, "in", "path");
+        add_meaning(json, schema, word);
         hf_json_bool(json, "required", true);
         hf_json_object(json, "schema");
         hf_json_text(json, "type", "string");
@@ -182,54 +336,90 @@ static void add_parameters(struct hf_json *json, const struct hf_wire_row *row)
         hf_json_text(json, "name", field->name);
         hf_json_text(json, "in", "query");
         hf_json_bool(json, "required", field->need == HF_FIELD_ALWAYS);
-        add_schema(json, "schema", field, true);
+        add_meaning(json, schema, field->name);
+        hf_json_object(json, "schema");
+        add_type(json, field, true);
+        hf_json_object_end(json);
         hf_json_object_end(json);
     }
     hf_json_array_end(json);
 }
 
-static void add_response(struct hf_json *json, const char *status,
-                         const char *meaning, const char *type,
-                         const struct hf_field *fields)
+static void add_content(struct hf_json *json, const char *type,
+                        const char *schema)
+{
+    hf_json_object(json, "content");
+    hf_json_object(json, type);
+    add_reference(json, "schema", schema);
+    hf_json_object_end(json);
+    hf_json_object_end(json);
+}
+
+/* A status that is no error. All but 204 have the answer as their body. */
+static void add_answer(struct hf_json *json, enum hf_request_kind kind,
+                       const char *status, const char *meaning)
+{
+    char schema[NAME_SIZE];
+
+    name_schema(kind, "", "Answer", schema);
+    hf_json_object(json, status);
+    hf_json_text(json, "description", meaning);
+    if (hf_wire_rows[kind].out->name && strcmp(status, "204") != 0)
+        add_content(json, "application/json", schema);
+    hf_json_object_end(json);
+}
+
+static void add_problem(struct hf_json *json, const char *status,
+                        const char *meaning)
 {
     hf_json_object(json, status);
     hf_json_text(json, "description", meaning);
-    if (fields && fields->name) {
-        hf_json_object(json, "content");
-        hf_json_object(json, type);
-        add_object(json, "schema", fields);
-        hf_json_object_end(json);
-        hf_json_object_end(json);
-    }
+    add_content(json, "application/problem+json", "Problem");
     hf_json_object_end(json);
+}
+
+static void add_problems(struct hf_json *json, enum hf_request_kind kind)
+{
+    const struct hf_request_row *row = &hf_request_rows[kind];
+
+    add_problem(json, "400", "The request is invalid.");
+    add_problem(json, "401", "The client is not authenticated.");
+    add_problem(json, "403", "The client may not do this.");
+    add_problem(json, "404",
+                "The class, or what is to be changed, is unknown.");
+    if (row->sender == HF_SENDER_OWNER || kind == HF_REQUEST_END_MIN_HOLD)
+        add_problem(json, "410", "The session has ended, or is revoked.");
+    if (kind == HF_REQUEST_ACQUIRE)
+        add_problem(json, "421", "The session is in another cluster.");
+    if (row->effect == HF_EFFECT_WRITES) {
+        add_problem(json, "422", "A class has changed, or is in use.");
+        add_problem(json, "423", "An operator has frozen the key.");
+        add_problem(json, "429", "The namespace has reached its quota.");
+    }
+    add_problem(json, "500", "A bug in the arbiter.");
+    add_problem(json, "503",
+                "Ask another arbiter, or again after Retry-After; unless the "
+                "code is sealed.");
 }
 
 static void add_responses(struct hf_json *json, enum hf_request_kind kind)
 {
-    static const char type[] = "application/json";
-    const struct hf_field *out = hf_wire_rows[kind].out;
-
     hf_json_object(json, "responses");
     if (kind == HF_REQUEST_ACQUIRE) {
-        add_response(json, "201", "granted", type, out);
-        add_response(json, "202",
-                     "still waiting: ask again with the same grant", type, out);
-        add_response(json, "409", "taken", type, out);
-        add_response(json, "423", "frozen", "application/problem+json",
-                     hf_wire_problem_fields);
-        add_response(json, "429", "the namespace has reached its quota",
-                     "application/problem+json", hf_wire_problem_fields);
-    } else if (kind == HF_REQUEST_RELEASE || !out->name) {
-        add_response(json, "204", "done", type, NULL);
+        add_answer(json, kind, "201", "The key is granted.");
+        add_answer(json, kind, "202",
+                   "Still waiting: ask again with the same grant id.");
+        add_answer(json, kind, "409", "Others have the key.");
+    } else if (kind == HF_REQUEST_RELEASE || !hf_wire_rows[kind].out->name) {
+        add_answer(json, kind, "204", "Done.");
     } else {
-        add_response(json, "200", "done", type, out);
+        add_answer(json, kind, "200", "Done.");
     }
-    if (kind == HF_REQUEST_RELEASE)
-        add_response(json, "412", "somebody else holds the key", type, out);
-    if (kind == HF_REQUEST_END_MIN_HOLD)
-        add_response(json, "412", "there is no such minimum hold", type, out);
-    add_response(json, "default", "refused or failed; detail says why",
-                 "application/problem+json", hf_wire_problem_fields);
+    if (kind == HF_REQUEST_RELEASE || kind == HF_REQUEST_END_MIN_HOLD)
+        add_answer(json, kind, "412", "There is no such hold.");
+    if (kind == HF_REQUEST_MAP_MOVE || kind == HF_REQUEST_EPOCH_ADVANCE)
+        add_answer(json, kind, "412", "The record has changed meanwhile.");
+    add_problems(json, kind);
     hf_json_object_end(json);
 }
 
@@ -245,14 +435,13 @@ static void add_operation(struct hf_json *json, enum hf_request_kind kind)
     hf_json_object(json, method);
     hf_json_text(json, "operationId", hf_request_name(kind));
     hf_json_text(json, "summary", hf_request_rows[kind].meaning);
-    add_parameters(json, row);
-    if (!hf_wire_has_query(row) && row->in->name) {
+    add_parameters(json, kind);
+    if (has_body(row)) {
+        char schema[NAME_SIZE];
+
+        name_schema(kind, "", "Request", schema);
         hf_json_object(json, "requestBody");
-        hf_json_object(json, "content");
-        hf_json_object(json, "application/json");
-        add_object(json, "schema", row->in);
-        hf_json_object_end(json);
-        hf_json_object_end(json);
+        add_content(json, "application/json", schema);
         hf_json_object_end(json);
     }
     add_responses(json, kind);
@@ -286,11 +475,18 @@ enum hf_err hf_wire_add_openapi(const char *version, struct hf_buf *to)
 
     hf_json_begin(&json, to);
     hf_json_object(&json, NULL);
-    hf_json_text(&json, "openapi", "3.0.3");
+    hf_json_text(&json, "openapi", "3.1.0");
     hf_json_object(&json, "info");
     hf_json_text(&json, "title", "Holdfast arbiter");
     hf_json_text(&json, "version", version);
+    hf_json_text(&json, "description",
+                 "Locks with leases and fencing tokens. A client that takes "
+                 "locks must keep the numbered rules of docs/protocol.md. On "
+                 "the Unix socket a client is known by its user id, and needs "
+                 "no credentials.");
     hf_json_object_end(&json);
+    add_security(&json);
+    add_components(&json);
     hf_json_object(&json, "paths");
     for (int kind = 0; kind < HF_REQUEST_COUNT; kind++)
         if (hf_wire_rows[kind].method[0])

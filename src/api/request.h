@@ -744,8 +744,9 @@ struct hf_request {
 
     struct hf_error error; /* FAILED */
     enum hf_answer answer;
-    bool unsettled; /* FAILED: perhaps it was granted; close the session */
-    bool revoked;   /* FAILED: stop the job, then release its key */
+    bool unsettled;      /* FAILED: perhaps it was granted; close the session */
+    bool revoked;        /* FAILED: stop the job, then release its key */
+    bool is_misdirected; /* FAILED: key and session are in different clusters */
     /* Not answered yet, with half the time until `needed_by` gone; see `error`.
      */
     bool is_overdue;

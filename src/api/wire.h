@@ -15,8 +15,8 @@
 enum { HF_WIRE_REQUEST_MAX = 64 * 1024, HF_WIRE_ANSWER_MAX = 1024 * 1024 };
 
 /* How long an arbiter holds the request of a waiter before it answers 202, so
- * that each notices in time if the other is gone. `ttl_ms` is that of the
- * session that the arbiter has opened for it, or 0. */
+ * that each notices in time if the other is gone. `ttl_ms` is that of its
+ * session, or 0 if it is not known. */
 static inline struct hf_span hf_wire_poll_span(int64_t ttl_ms)
 {
     return hf_span_ms(ttl_ms > 0 && ttl_ms < 180000 ? ttl_ms / 6 : 30000);

@@ -212,6 +212,7 @@ static void read_answer(struct hf_request *request, int status,
         return;
     default:
         request->answer = HF_ANSWER_FAILED;
+        request->is_misdirected = status == 421;
         request->unsettled =
             hf_wire_read_problem(status, body, size, &request->error);
         return;
@@ -234,6 +235,10 @@ static bool is_possible(const struct hf_request *request, int status)
     if (request->answer == HF_ANSWER_GRANTED)
         return status == 202 ||
                (request->out.acquire.token && request->session.id[0]);
+    if (request->kind == HF_REQUEST_SESSION_OPEN)
+        return status == 200 && request->session.id[0] &&
+               request->out.open.ttl_ms > 0 &&
+               request->out.open.ttl_ms <= HF_TTL_MOST_MS;
     if (request->kind == HF_REQUEST_RENEW && request->answer == HF_ANSWER_DONE)
         return request->out.renew.ttl_ms > 0 &&
                request->out.renew.ttl_ms <= HF_TTL_MOST_MS;

@@ -165,7 +165,8 @@ static void advance(struct remote *remote, struct trip *trip,
 
 /*
  * The arbiter opens the session together with the hold, which saves a request.
- * Until then it has no id, and its time is counted from now.
+ * Until then it has no id, and its time is counted from now. A session for many
+ * holds needs its id at once; its SESSION_OPEN names a key, and is sent.
  */
 static void open_later(struct remote *remote, struct hf_request *request,
                        struct hf_time now)
@@ -218,7 +219,7 @@ static void remote_submit(struct hf_transport *transport,
     struct trip *trip;
 
     (void)wall;
-    if (request->kind == HF_REQUEST_SESSION_OPEN) {
+    if (request->kind == HF_REQUEST_SESSION_OPEN && !request->key[0]) {
         open_later(remote, request, now);
         return;
     }
@@ -338,6 +339,8 @@ static void learn(struct remote *remote, const struct hf_request *request)
         remote->class_has_min_hold =
             class->hold_min_ms || class->duplicate_window_ms;
     }
+    if (request->kind == HF_REQUEST_SESSION_OPEN)
+        remote->ttl_ms = request->out.open.ttl_ms;
     if (request->kind == HF_REQUEST_RELEASE && request->in.hold.last)
         memcpy(remote->ended, request->session.id, sizeof(remote->ended));
 }

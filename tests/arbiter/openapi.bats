@@ -37,3 +37,22 @@ rows = set(re.findall(r'^HF_REQUEST\(\w+, \w+, "(\w+)", "([^"]+)"', open(sys.arg
 assert rows and told == rows, told ^ rows
 END
 }
+
+@test "the description explains every member, and names every schema" {
+    arbiter_start
+    answers 200 GET /v1/openapi.json >/dev/null
+    python3 - "$D/body" <<'END'
+import json, re, sys
+text = open(sys.argv[1]).read()
+api = json.loads(text)
+schemas = api["components"]["schemas"]
+members = [(name, member, about) for name, schema in schemas.items()
+           for member, about in schema["properties"].items()]
+members += [(request["operationId"], about["name"], about) for methods in api["paths"].values()
+            for request in methods.values() for about in request["parameters"]]
+missing = [(name, member) for name, member, about in members if "description" not in about]
+assert not missing, f"add these to src/api/members.def: {missing}"
+assert set(re.findall(r'"#/components/schemas/(\w+)"', text)) == set(schemas)
+assert '"properties"' not in json.dumps(api["paths"]) and '"default"' not in json.dumps(api["paths"])
+END
+}

@@ -89,7 +89,7 @@ ENTITY_B='coord: [a], entity: [b], entity_keys: [e/]'
     fails 77 'must begin with one of e/' lockrun --class=orders --key=t/n/free -- true
 
     answers 200 PUT "/v1/sessions/$session"
-    answers 400 POST /v1/locks/t/n/other "{\"session\":\"$session\"}"
+    answers 421 POST /v1/locks/t/n/other "{\"session\":\"$session\"}"
     answers 400 POST /v1/sessions '{}'
     answers 200 POST /v1/sessions '{"for_key":"e/n/9"}'
     answers 201 POST /v1/locks/e/n/9 "{\"session\":\"$(member session)\"}"
