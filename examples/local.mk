@@ -34,8 +34,7 @@ nobase_dist_doc_DATA = \
 	examples/systemd/report.service \
 	examples/systemd/report.timer \
 	examples/systemd/scheduler.service \
-	examples/worker.c \
-	examples/worker.go
+	examples/worker.c
 dist_example_SCRIPTS = \
 	examples/backup.sh \
 	examples/cluster.sh \
@@ -44,5 +43,4 @@ dist_example_SCRIPTS = \
 	examples/job.sh \
 	examples/loop.sh \
 	examples/s3-publish.sh \
-	examples/tour.sh \
-	examples/worker.py
+	examples/tour.sh

@@ -14,19 +14,21 @@
 
 /* With time left, the loop below ends after its step. If it has not by the
  * deadline, it hangs, and must not wake up beside the next holder. */
-static void fence(void *context, int64_t left_ms)
+static void fence(void *context, const char *key, int64_t left_ms)
 {
+    (void)key;
     (void)context;
     if (left_ms == 0)
         _exit(HOLDFAST_LOST);
 }
 
-static void work(struct holdfast_session *session, long steps)
+static void work(struct holdfast_session *session, const char *key, long steps)
 {
-    for (long i = 1; i <= steps && holdfast_status(session) == HOLDFAST_OK;
+    for (long i = 1; i <= steps && holdfast_status(session, key) == HOLDFAST_OK;
          i++) {
         /* Send the token with each write, so that a late one is refused. */
-        printf("step %ld with token %" PRId64 "\n", i, holdfast_token(session));
+        printf("step %ld with token %" PRId64 "\n", i,
+               holdfast_token(session, key));
         fflush(stdout);
         sleep(1);
     }
@@ -46,8 +48,8 @@ int main(int argc, char **argv)
     if (status == HOLDFAST_OK)
         status = holdfast_wait(session, argv[1], HOLDFAST_EXCLUSIVE, 600000);
     if (status == HOLDFAST_OK) {
-        work(session, strtol(argv[2], NULL, 10));
-        status = holdfast_release(session);
+        work(session, argv[1], strtol(argv[2], NULL, 10));
+        status = holdfast_release(session, argv[1]);
     }
     if (status != HOLDFAST_OK)
         fprintf(stderr, "worker: %s\n", holdfast_error(session));

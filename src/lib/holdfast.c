@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The session of lockrun (client/session.h), run by a thread. The thread lives
- * from the request for a key to its release, and meanwhile it alone uses the
- * transport. A second thread, the watchdog, calls the fence. It waits for
- * nothing but the clock, so it is on time whatever blocks the first one.
+ * The locks of lib/locks.h, run by a thread that alone uses the transport. A
+ * second thread, the watchdog, calls the fence. It waits for nothing but the
+ * clock, so it is on time whatever blocks the first one. The program and the
+ * two threads share one entry for each key, under one mutex.
  */
 #include "lib/holdfast.h"
 
@@ -18,53 +18,58 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#include "api/key.h"
 #include "base/utf8.h"
 #include "client/open.h"
-#include "client/session.h"
+#include "lib/locks.h"
+
+/* How long the watchdog sleeps while no key is held. A grant wakes it. */
+#define IDLE_SPAN hf_span_ms(3600000)
+/* No class allows such a wait, and sums with it do not overflow. */
+#define WAIT_MOST_MS (INT64_C(1) << 40)
+
+struct entry {
+    struct entry *next;
+    char key[HF_KEY_SIZE];
+    char name[HF_KEY_SIZE]; /* the key as the program has written it */
+    enum hf_mode mode;
+    int64_t wait_ms;
+    enum { ASKING, HOLDING, LEAVING, FINISHED } stage;
+    struct hf_lock *lock;       /* the thread's; NULL before it has begun */
+    struct hf_lock_state state; /* a copy, which lags behind the lock's */
+    /* The program reads this without the mutex, so it is written only once. */
+    char grant[HF_SESSION_ID_SIZE];
+    int64_t told_ms; /* `left_ms` of the last fence; -1: none yet */
+    bool is_in_callback;
+    unsigned callers; /* blocking calls that wait for it */
+};
 
 struct holdfast_session {
     struct hf_sys sys;
     struct hf_transport *transport;
-    struct hf_session_options options;
+    struct hf_locks *locks; /* the thread's */
     holdfast_fence *fence;
     void *context;
     pid_t pid;       /* that has opened it */
-    int news_fd;     /* the thread wakes the program */
-    int leave_fd;    /* the program tells the thread to release */
+    int news_fd;     /* the threads wake the program */
+    int command_fd;  /* the program wakes the thread */
     int watchdog_fd; /* its timer, which counts a suspension */
-
-    /* The program's. */
     pthread_t thread;
-    bool has_thread; /* that is not joined yet */
-    struct hf_error shown;
-
-    /* The thread's, while it runs. */
-    struct hf_session *dialogue;
-    struct hf_session_want want;
     pthread_t watchdog;
+    bool has_thread;
     bool has_watchdog;
-    int64_t token; /* 0: not granted */
-    char grant[HF_SESSION_ID_SIZE];
+    struct hf_error shown; /* the program's */
 
     pthread_mutex_t mutex; /* for the rest */
     pthread_cond_t changed;
-    enum { IDLE, ASKING, HOLDING, LEAVING } stage;
-    bool is_lost;
-    struct hf_error loss;    /* if `is_lost`: the reason that was known first */
-    struct hf_time warn_at;  /* while HOLDING: when the grace begins, */
-    struct hf_time deadline; /* and when it ends */
-    enum hf_err result;      /* while IDLE */
+    struct entry *entries;
+    bool is_closing;
     struct hf_error error;
 };
 
 static struct hf_time now_of(struct holdfast_session *session)
 {
     return session->sys.steady(&session->sys);
-}
-
-static struct hf_wall wall_of(struct holdfast_session *session)
-{
-    return session->sys.wall(&session->sys);
 }
 
 /* A child of fork(2) has no threads, but shares the descriptors with which the
@@ -95,31 +100,73 @@ static enum holdfast_status status_of(enum hf_err err)
 
 /* ---- with the mutex ------------------------------------------------------ */
 
-/* `reason` NULL: the time is over, and nobody has said why. */
-static void set_lost(struct holdfast_session *session,
-                     const struct hf_error *reason)
+static struct entry *find(struct holdfast_session *session, const char *name)
 {
-    if (!session->is_lost && reason)
-        session->loss = *reason;
-    else if (!session->is_lost)
-        (void)hf_error_set(&session->loss, HF_ERR_LOST,
-                           "the lock on %s is lost: its lease could not be "
-                           "renewed in time, or somebody released it",
-                           session->want.key);
-    session->is_lost = true;
-    session->error = session->loss;
+    struct entry *entry = session->entries;
+    char key[HF_KEY_SIZE];
+
+    if (hf_key_complete(name, key, &session->error))
+        return NULL;
+    while (entry && strcmp(entry->key, key) != 0)
+        entry = entry->next;
+    return entry;
 }
 
-static enum holdfast_status current_status(struct holdfast_session *session)
+static void remove_entry(struct holdfast_session *session, struct entry *entry)
 {
-    if (session->stage == IDLE)
-        return status_of(session->result);
-    if (session->stage != HOLDING)
+    struct entry **at = &session->entries;
+
+    while (*at != entry)
+        at = &(*at)->next;
+    *at = entry->next;
+    free(entry);
+}
+
+/* After a pause the program may run before the threads do, so whoever looks at
+ * a held key reads the clock. */
+static void check_time(struct holdfast_session *session, struct entry *entry)
+{
+    struct hf_lock_state *state = &entry->state;
+
+    if (entry->stage != HOLDING || state->is_lost ||
+        !hf_time_reached(state->fence_at, now_of(session)))
+        return;
+    state->is_lost = true;
+    (void)hf_error_set(&state->error, HF_ERR_LOST,
+                       "the lock on %s is lost: its lease could not be renewed "
+                       "in time",
+                       entry->key);
+}
+
+static bool is_pending(const struct entry *entry)
+{
+    return entry->stage != HOLDING &&
+           (entry->stage != FINISHED || entry->is_in_callback);
+}
+
+/* The program learns the status. A finished entry is then freed. */
+static enum holdfast_status report(struct holdfast_session *session,
+                                   struct entry *entry)
+{
+    enum hf_err err;
+
+    check_time(session, entry);
+    if (is_pending(entry))
         return HOLDFAST_PENDING;
-    /* After a pause the program may run before the thread does. */
-    if (hf_time_reached(session->deadline, now_of(session)))
-        set_lost(session, NULL);
-    return session->is_lost ? HOLDFAST_LOST : HOLDFAST_OK;
+    err = entry->state.error.code;
+    if (err)
+        session->error = entry->state.error;
+    if (entry->stage == FINISHED && !entry->callers)
+        remove_entry(session, entry);
+    return status_of(err);
+}
+
+static int64_t left_ms_of(struct holdfast_session *session,
+                          const struct entry *entry)
+{
+    struct hf_span left = hf_time_since(entry->state.deadline, now_of(session));
+
+    return entry->stage == HOLDING && left.ns > 0 ? left.ns / 1000000 : 0;
 }
 
 static void announce(struct holdfast_session *session)
@@ -140,33 +187,58 @@ static void wake_watchdog(struct holdfast_session *session, struct hf_span in)
     (void)timerfd_settime(session->watchdog_fd, 0, &timer, NULL);
 }
 
-/* Runs while HOLDING, until the callback has heard that the time is over. */
+/* The entry whose fence callback is due first, and when; or NULL. */
+static struct entry *next_fence(const struct holdfast_session *session,
+                                struct hf_time *due)
+{
+    struct entry *first = NULL;
+
+    *due = HF_TIME_NEVER;
+    for (struct entry *entry = session->entries; entry; entry = entry->next) {
+        struct hf_time at =
+            entry->told_ms < 0 ? entry->state.fence_at : entry->state.deadline;
+
+        if (entry->stage == HOLDING && entry->told_ms != 0 && at.ns < due->ns) {
+            first = entry;
+            *due = at;
+        }
+    }
+    return first;
+}
+
+/* Unlocks the mutex during the callback. */
+static void call_fence(struct holdfast_session *session, struct entry *entry)
+{
+    int64_t left_ms = left_ms_of(session, entry);
+
+    check_time(session, entry);
+    entry->told_ms = left_ms;
+    entry->is_in_callback = true;
+    announce(session);
+    pthread_mutex_unlock(&session->mutex);
+    session->fence(session->context, entry->name, left_ms);
+    pthread_mutex_lock(&session->mutex);
+    entry->is_in_callback = false;
+    announce(session);
+}
+
 static void *watchdog(void *argument)
 {
     struct holdfast_session *session = argument;
     struct pollfd timer = {.fd = session->watchdog_fd, .events = POLLIN};
-    int64_t left_ms = -1; /* as the callback was told last */
 
     pthread_mutex_lock(&session->mutex);
-    while (session->stage == HOLDING && left_ms != 0) {
-        struct hf_time due = left_ms < 0 ? session->warn_at : session->deadline;
-        struct hf_time now = now_of(session);
-        bool is_due = hf_time_reached(due, now);
+    while (!session->is_closing) {
+        struct hf_time due, now = now_of(session);
+        struct entry *entry = next_fence(session, &due);
 
-        if (is_due) {
-            left_ms =
-                hf_time_since(hf_time_max(session->deadline, now), now).ns /
-                1000000;
-            set_lost(session, NULL);
-            announce(session);
-        } else {
-            wake_watchdog(session, hf_time_since(due, now));
+        if (entry && hf_time_reached(due, now)) {
+            call_fence(session, entry);
+            continue;
         }
+        wake_watchdog(session, entry ? hf_time_since(due, now) : IDLE_SPAN);
         pthread_mutex_unlock(&session->mutex);
-        if (is_due)
-            session->fence(session->context, left_ms);
-        else
-            (void)poll(&timer, 1, -1);
+        (void)poll(&timer, 1, -1);
         pthread_mutex_lock(&session->mutex);
     }
     pthread_mutex_unlock(&session->mutex);
@@ -175,123 +247,89 @@ static void *watchdog(void *argument)
 
 /* ---- the thread ---------------------------------------------------------- */
 
-/* Show the program how long it holds the key. A deadline that has passed stays,
- * since the program may have seen that. */
-static void publish(struct holdfast_session *session, enum hf_news news)
+/* With the mutex, which is unlocked while the transport may block. An entry
+ * that is not FINISHED stays in the list meanwhile. */
+static void pass_commands(struct holdfast_session *session)
 {
-    const struct hf_deadline *deadline = hf_session_deadline(session->dialogue);
-
-    pthread_mutex_lock(&session->mutex);
-    if (current_status(session) != HOLDFAST_LOST) {
-        session->warn_at = hf_deadline_term_at(deadline);
-        session->deadline = hf_deadline_kill_at(deadline);
+    for (struct entry *entry = session->entries; entry; entry = entry->next) {
+        if (entry->stage != FINISHED && !entry->lock)
+            entry->lock = hf_locks_acquire(session->locks, entry->key,
+                                           entry->mode, entry->wait_ms);
+        if (entry->stage != FINISHED && !entry->lock) {
+            (void)hf_error_set(&entry->state.error, HF_ERR_NOMEM,
+                               "out of memory");
+            entry->stage = FINISHED;
+            announce(session);
+        } else if (entry->stage == LEAVING) {
+            pthread_mutex_unlock(&session->mutex);
+            hf_lock_release(entry->lock);
+            pthread_mutex_lock(&session->mutex);
+        }
     }
-    if (session->stage == ASKING) {
-        session->stage = HOLDING;
-        session->has_watchdog =
-            pthread_create(&session->watchdog, NULL, watchdog, session) == 0;
-        /* Without one, the program must not begin its work. */
-        if (!session->has_watchdog)
-            news = HF_NEWS_KILL;
-        announce(session);
-    }
-    if (session->stage == HOLDING &&
-        (news == HF_NEWS_TERM || news == HF_NEWS_KILL)) {
-        const struct hf_error *error = hf_session_error(session->dialogue);
-
-        /* If the lock was forced, the error says by whom, and why. */
-        set_lost(session, error->code == HF_ERR_LOST ? error : NULL);
-        session->warn_at = now_of(session);
-        if (news == HF_NEWS_KILL)
-            session->deadline = session->warn_at;
-        wake_watchdog(session, hf_span_ms(0));
-    }
-    pthread_mutex_unlock(&session->mutex);
 }
 
-static void finish(struct holdfast_session *session, enum hf_news news)
+/* With the mutex: show the program the state of a lock. A loss stays, since the
+ * program may have seen it. True: there is news. */
+static bool publish(struct holdfast_session *session, struct entry *entry)
 {
-    const struct hf_request *busy = hf_session_busy(session->dialogue);
-    struct hf_error error = *hf_session_error(session->dialogue);
+    const struct hf_lock_state *state = hf_lock_state(entry->lock);
+    bool is_news = state->is_lost != entry->state.is_lost ||
+                   state->in_doubt != entry->state.in_doubt;
 
-    if (news == HF_NEWS_BUSY && busy->out.acquire.blockers.info_count > 0)
-        (void)hf_error_set(
-            &error, HF_ERR_BUSY, "%s is taken by %s (pid %u) on %s",
-            session->want.key, busy->out.acquire.blockers.infos->who.program,
-            busy->out.acquire.blockers.infos->who.pid,
-            hf_holder_where(&busy->out.acquire.blockers.infos->who));
-    else if (news == HF_NEWS_BUSY)
-        (void)hf_error_set(&error, HF_ERR_BUSY, "%s is taken",
-                           session->want.key);
-    hf_session_free(session->dialogue, now_of(session), wall_of(session));
-    if (session->has_watchdog)
-        pthread_join(session->watchdog, NULL);
-    session->has_watchdog = false;
-
-    pthread_mutex_lock(&session->mutex);
-    if (session->stage == LEAVING && news != HF_NEWS_RELEASED)
-        error.code = HF_ERR_OK;
-    if (error.code && !session->is_lost)
-        session->error = error;
-    session->result = session->is_lost ? HF_ERR_LOST : error.code;
-    session->stage = IDLE;
-    announce(session);
-    pthread_mutex_unlock(&session->mutex);
+    check_time(session, entry);
+    if (entry->state.is_lost) {
+        is_news = state->deadline.ns < entry->state.deadline.ns;
+        if (is_news)
+            entry->state.deadline = state->deadline;
+    } else {
+        entry->state = *state;
+    }
+    if (state->is_finished) {
+        hf_lock_forget(entry->lock);
+        entry->lock = NULL;
+        entry->stage = FINISHED;
+        return true;
+    }
+    if (entry->stage != ASKING || !state->is_granted)
+        return is_news;
+    memcpy(entry->grant, state->session, sizeof(entry->grant));
+    entry->stage = HOLDING;
+    return true;
 }
 
-/* Sleep until the dialogue has something to do, or the program leaves. */
-static void rest(struct holdfast_session *session)
-{
-    struct pollfd fds[] = {
-        {.fd = hf_session_fd(session->dialogue), .events = POLLIN},
-        {.fd = session->leave_fd, .events = POLLIN},
-    };
-    eventfd_t count;
-
-    hf_sys_poll(&session->sys, fds, sizeof(fds) / sizeof(fds[0]),
-                hf_session_wake_at(session->dialogue));
-    if (eventfd_read(session->leave_fd, &count) != 0)
-        return;
-    if (session->token)
-        hf_session_release(session->dialogue, now_of(session),
-                           wall_of(session));
-    else
-        hf_session_abandon(session->dialogue, now_of(session),
-                           wall_of(session));
-}
-
-static void *run_session(void *argument)
+static void *run_locks(void *argument)
 {
     struct holdfast_session *session = argument;
-    struct hf_session *dialogue = session->dialogue;
+    struct pollfd fds[] = {
+        {.fd = session->transport->ops->fd(session->transport),
+         .events = POLLIN},
+        {.fd = session->command_fd, .events = POLLIN},
+    };
 
     for (;;) {
-        struct hf_time now = now_of(session);
-        enum hf_news news = hf_session_next(dialogue, now, wall_of(session));
+        bool is_closing, is_news = false;
+        eventfd_t count;
 
-        if (news == HF_NEWS_GRANTED) {
-            session->token = (int64_t)hf_session_token(dialogue);
-            memcpy(session->grant, hf_session_id(dialogue),
-                   sizeof(session->grant));
-        }
-        if (session->token)
-            publish(session, news);
-        switch (news) {
-        case HF_NEWS_NONE:
-            rest(session);
-            break;
-        case HF_NEWS_READY:
-            hf_session_acquire(dialogue, &session->want, now, wall_of(session));
-            break;
-        case HF_NEWS_BUSY:
-        case HF_NEWS_RELEASED:
-        case HF_NEWS_ENDED:
-        case HF_NEWS_FAILED:
-            finish(session, news);
+        (void)eventfd_read(session->command_fd, &count);
+        pthread_mutex_lock(&session->mutex);
+        is_closing = session->is_closing;
+        pass_commands(session);
+        pthread_mutex_unlock(&session->mutex);
+
+        hf_locks_run(session->locks);
+
+        pthread_mutex_lock(&session->mutex);
+        for (struct entry *entry = session->entries; entry; entry = entry->next)
+            is_news |= entry->lock && publish(session, entry);
+        if (is_news)
+            announce(session);
+        wake_watchdog(session, hf_span_ms(0));
+        pthread_mutex_unlock(&session->mutex);
+
+        if (is_closing && hf_locks_is_idle(session->locks))
             return NULL;
-        default:
-            break;
-        }
+        hf_sys_poll(&session->sys, fds, sizeof(fds) / sizeof(fds[0]),
+                    hf_locks_wake_at(session->locks));
     }
 }
 
@@ -310,19 +348,42 @@ static void describe_holder(const char *note, struct hf_holder *holder)
     hf_utf8_mend(holder->note);
 }
 
+/* The signals of the program are not for these threads. */
+static enum hf_err start_threads(struct holdfast_session *session)
+{
+    sigset_t all, before;
+    int failed;
+
+    /* The first reading changes `sys`, so it must come before any thread. */
+    (void)now_of(session);
+    sigfillset(&all);
+    pthread_sigmask(SIG_SETMASK, &all, &before);
+    failed = pthread_create(&session->watchdog, NULL, watchdog, session);
+    session->has_watchdog = !failed;
+    if (!failed)
+        failed = pthread_create(&session->thread, NULL, run_locks, session);
+    session->has_thread = !failed;
+    pthread_sigmask(SIG_SETMASK, &before, NULL);
+    if (failed)
+        return hf_error_set_errno(&session->error, HF_ERR_UNAVAILABLE, failed,
+                                  "cannot start a thread");
+    return HF_ERR_OK;
+}
+
 static enum hf_err set_up(struct holdfast_session *session,
                           const struct holdfast_options *options)
 {
     const char *class_name =
         options->class_name ? options->class_name : hf_class_default.name;
     const struct hf_open_options open = {.store = options->store};
+    struct hf_locks_options for_locks = {.ttl_ms = options->ttl_ms};
     struct hf_error *error = &session->error;
 
     session->news_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    session->leave_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    session->command_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     session->watchdog_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
     if (session->news_fd < 0 || session->watchdog_fd < 0 ||
-        session->leave_fd < 0)
+        session->command_fd < 0)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot open a session");
     if (!options->fence)
@@ -334,12 +395,15 @@ static enum hf_err set_up(struct holdfast_session *session,
                             "the name of the class is too long");
     session->fence = options->fence;
     session->context = options->context;
-    session->options.ttl_ms = options->ttl_ms;
-    session->options.grace.ns = -1;
-    session->options.uid = geteuid();
-    memcpy(session->options.class_name, class_name, strlen(class_name));
-    describe_holder(options->note, &session->options.holder);
-    return hf_open(&session->sys, &open, &session->transport, error);
+    memcpy(for_locks.class_name, class_name, strlen(class_name));
+    describe_holder(options->note, &for_locks.holder);
+    if (hf_open(&session->sys, &open, &session->transport, error))
+        return error->code;
+    session->locks =
+        hf_locks_new(&session->sys, session->transport, &for_locks);
+    if (!session->locks)
+        return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+    return start_threads(session);
 }
 
 enum holdfast_status holdfast_open(const struct holdfast_options *options,
@@ -353,88 +417,92 @@ enum holdfast_status holdfast_open(const struct holdfast_options *options,
                                          .mutex = PTHREAD_MUTEX_INITIALIZER,
                                          .changed = PTHREAD_COND_INITIALIZER};
     hf_sys_init_real(&session->sys);
-    session->result = set_up(session, options);
-    /* The first reading changes `sys`, so it must come before any thread. */
-    (void)now_of(session);
-    return status_of(session->result);
+    return status_of(set_up(session, options));
 }
 
-static void join(struct holdfast_session *session)
+/* With the mutex. */
+static void begin_release(struct holdfast_session *session, struct entry *entry)
 {
-    if (session->has_thread)
-        pthread_join(session->thread, NULL);
-    session->has_thread = false;
+    check_time(session, entry); /* has the lease lasted? */
+    if (entry->stage == ASKING || entry->stage == HOLDING)
+        entry->stage = LEAVING;
+    (void)eventfd_write(session->command_fd, 1);
 }
 
 void holdfast_close(struct holdfast_session *session)
 {
     if (!session || is_inherited(session))
         return;
-    (void)holdfast_release(session);
-    join(session);
+    pthread_mutex_lock(&session->mutex);
+    for (struct entry *entry = session->entries; entry; entry = entry->next)
+        begin_release(session, entry);
+    session->is_closing = true;
+    (void)eventfd_write(session->command_fd, 1);
+    wake_watchdog(session, hf_span_ms(0));
+    pthread_mutex_unlock(&session->mutex);
+    if (session->has_thread)
+        pthread_join(session->thread, NULL);
+    if (session->has_watchdog)
+        pthread_join(session->watchdog, NULL);
+    while (session->entries)
+        remove_entry(session, session->entries);
+    hf_locks_free(session->locks);
     if (session->transport)
         session->transport->ops->close(session->transport);
     close(session->news_fd);
-    close(session->leave_fd);
+    close(session->command_fd);
     close(session->watchdog_fd);
     free(session);
 }
 
 /* ---- acquiring and releasing --------------------------------------------- */
 
-/* With the mutex, while IDLE. Signals of the program are not for the thread. */
-static enum hf_err start_thread(struct holdfast_session *session)
-{
-    struct hf_session_options *options = &session->options;
-    sigset_t all, before;
-    eventfd_t stale;
-    int failed = -session->sys.random(&session->sys, options->random,
-                                      sizeof(options->random));
-
-    if (failed)
-        return hf_error_set_errno(&session->error, HF_ERR_UNAVAILABLE, failed,
-                                  "cannot get random bytes");
-    session->dialogue = hf_session_new(session->transport, options);
-    if (!session->dialogue)
-        return hf_error_set(&session->error, HF_ERR_NOMEM, "out of memory");
-    (void)eventfd_read(session->leave_fd, &stale);
-    session->token = 0;
-    session->is_lost = false;
-    sigfillset(&all);
-    pthread_sigmask(SIG_SETMASK, &all, &before);
-    failed = pthread_create(&session->thread, NULL, run_session, session);
-    pthread_sigmask(SIG_SETMASK, &before, NULL);
-    if (failed) {
-        hf_session_free(session->dialogue, now_of(session), wall_of(session));
-        return hf_error_set_errno(&session->error, HF_ERR_UNAVAILABLE, failed,
-                                  "cannot start a thread");
-    }
-    session->has_thread = true;
-    session->stage = ASKING;
-    return HF_ERR_OK;
-}
-
-static enum hf_err begin_wait(struct holdfast_session *session, const char *key,
-                              enum holdfast_mode mode, int64_t wait_ms)
+/* With the mutex. NULL: see the error of the session. */
+static struct entry *begin_wait(struct holdfast_session *session,
+                                const char *name, enum holdfast_mode mode,
+                                int64_t wait_ms)
 {
     struct hf_error *error = &session->error;
-    enum hf_err err;
+    char key[HF_KEY_SIZE];
+    struct entry *entry;
 
-    if (!session->transport)
-        return error->code;
-    if (session->stage != IDLE)
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "this session is in use for %s; release that "
-                            "first, or open another session",
-                            session->want.key);
-    if (wait_ms < 0)
-        return hf_error_set(error, HF_ERR_USAGE,
-                            "the wait must not be negative");
-    join(session);
-    session->want.mode = mode == HOLDFAST_SHARED ? HF_SHARED : HF_EXCLUSIVE;
-    session->want.wait_ms = wait_ms;
-    err = hf_key_complete(key, session->want.key, error);
-    return err ? err : start_thread(session);
+    if (!session->has_thread || hf_key_complete(name, key, error))
+        return NULL;
+    if (wait_ms < 0 || wait_ms > WAIT_MOST_MS) {
+        (void)hf_error_set(error, HF_ERR_USAGE, "the wait is out of range");
+        return NULL;
+    }
+    if (find(session, key)) {
+        (void)hf_error_set(error, HF_ERR_USAGE,
+                           "this session has asked for %s already; release it "
+                           "first",
+                           key);
+        return NULL;
+    }
+    entry = calloc(1, sizeof(*entry));
+    if (!entry) {
+        (void)hf_error_set(error, HF_ERR_NOMEM, "out of memory");
+        return NULL;
+    }
+    memcpy(entry->key, key, sizeof(key));
+    snprintf(entry->name, sizeof(entry->name), "%s", name);
+    entry->mode = mode == HOLDFAST_SHARED ? HF_SHARED : HF_EXCLUSIVE;
+    entry->wait_ms = wait_ms;
+    entry->told_ms = -1;
+    entry->next = session->entries;
+    session->entries = entry;
+    (void)eventfd_write(session->command_fd, 1);
+    return entry;
+}
+
+/* With the mutex: wait until the status is not PENDING. */
+static void await(struct holdfast_session *session, struct entry *entry)
+{
+    entry->callers++;
+    while (is_pending(entry))
+        pthread_cond_wait(&session->changed, &session->mutex);
+    entry->callers--;
+    check_time(session, entry);
 }
 
 enum holdfast_status holdfast_begin_wait(struct holdfast_session *session,
@@ -442,66 +510,89 @@ enum holdfast_status holdfast_begin_wait(struct holdfast_session *session,
                                          enum holdfast_mode mode,
                                          int64_t wait_ms)
 {
-    enum hf_err err;
+    enum holdfast_status status = HOLDFAST_PENDING;
 
     if (is_inherited(session))
         return HOLDFAST_INVALID;
     pthread_mutex_lock(&session->mutex);
-    err = session->result = begin_wait(session, key, mode, wait_ms);
+    if (!begin_wait(session, key, mode, wait_ms))
+        status = status_of(session->error.code);
     pthread_mutex_unlock(&session->mutex);
-    return err ? status_of(err) : HOLDFAST_PENDING;
+    return status;
 }
 
-enum holdfast_status holdfast_begin_release(struct holdfast_session *session)
+/* With the mutex. Only a key that is held is reported as OK. */
+static enum holdfast_status await_grant(struct holdfast_session *session,
+                                        struct entry *entry)
 {
-    enum holdfast_status status;
-
-    if (is_inherited(session))
-        return HOLDFAST_INVALID;
-    pthread_mutex_lock(&session->mutex);
-    (void)current_status(session); /* has the lease lasted? */
-    if (session->stage == ASKING || session->stage == HOLDING) {
-        session->stage = LEAVING;
-        (void)eventfd_write(session->leave_fd, 1);
-        wake_watchdog(session, hf_span_ms(0));
+    await(session, entry);
+    if (entry->stage == HOLDING && entry->state.is_lost) {
+        begin_release(session, entry);
+        await(session, entry);
     }
-    session->result = HF_ERR_OK;
-    status = current_status(session);
-    pthread_mutex_unlock(&session->mutex);
-    return status;
-}
-
-static enum holdfast_status await(struct holdfast_session *session,
-                                  enum holdfast_status status)
-{
-    if (status != HOLDFAST_PENDING)
-        return status;
-    pthread_mutex_lock(&session->mutex);
-    while ((status = current_status(session)) == HOLDFAST_PENDING)
-        pthread_cond_wait(&session->changed, &session->mutex);
-    pthread_mutex_unlock(&session->mutex);
-    return status;
-}
-
-enum holdfast_status holdfast_release(struct holdfast_session *session)
-{
-    return await(session, holdfast_begin_release(session));
+    if (entry->stage == HOLDING)
+        return HOLDFAST_OK;
+    if (entry->state.error.code)
+        return report(session, entry);
+    (void)hf_error_set(&session->error, HF_ERR_BUSY,
+                       "another thread has ended the wait for %s", entry->key);
+    (void)report(session, entry);
+    return HOLDFAST_BUSY;
 }
 
 enum holdfast_status holdfast_wait(struct holdfast_session *session,
                                    const char *key, enum holdfast_mode mode,
                                    int64_t wait_ms)
 {
-    enum holdfast_status status =
-        await(session, holdfast_begin_wait(session, key, mode, wait_ms));
+    enum holdfast_status status;
+    struct entry *entry;
 
-    return status == HOLDFAST_LOST ? holdfast_release(session) : status;
+    if (is_inherited(session))
+        return HOLDFAST_INVALID;
+    pthread_mutex_lock(&session->mutex);
+    entry = begin_wait(session, key, mode, wait_ms);
+    status =
+        entry ? await_grant(session, entry) : status_of(session->error.code);
+    pthread_mutex_unlock(&session->mutex);
+    return status;
 }
 
 enum holdfast_status holdfast_try(struct holdfast_session *session,
                                   const char *key, enum holdfast_mode mode)
 {
     return holdfast_wait(session, key, mode, 0);
+}
+
+static enum holdfast_status release(struct holdfast_session *session,
+                                    const char *key, bool blocks)
+{
+    enum holdfast_status status = HOLDFAST_OK;
+    struct entry *entry;
+
+    if (is_inherited(session))
+        return HOLDFAST_INVALID;
+    pthread_mutex_lock(&session->mutex);
+    entry = find(session, key);
+    if (entry) {
+        begin_release(session, entry);
+        if (blocks)
+            await(session, entry);
+        status = report(session, entry);
+    }
+    pthread_mutex_unlock(&session->mutex);
+    return status;
+}
+
+enum holdfast_status holdfast_begin_release(struct holdfast_session *session,
+                                            const char *key)
+{
+    return release(session, key, false);
+}
+
+enum holdfast_status holdfast_release(struct holdfast_session *session,
+                                      const char *key)
+{
+    return release(session, key, true);
 }
 
 /* ---- questions ----------------------------------------------------------- */
@@ -511,41 +602,73 @@ int holdfast_fd(const struct holdfast_session *session)
     return session->news_fd;
 }
 
-enum holdfast_status holdfast_status(struct holdfast_session *session)
+enum holdfast_status holdfast_status(struct holdfast_session *session,
+                                     const char *key)
 {
-    enum holdfast_status status;
-    eventfd_t count;
+    enum holdfast_status status = HOLDFAST_INVALID;
+    struct entry *entry;
 
     if (is_inherited(session))
         return HOLDFAST_INVALID;
     pthread_mutex_lock(&session->mutex);
-    (void)eventfd_read(session->news_fd, &count);
-    status = current_status(session);
+    entry = find(session, key);
+    if (entry)
+        status = report(session, entry);
+    else
+        (void)hf_error_set(&session->error, HF_ERR_USAGE,
+                           "this session has not asked for %.512s", key);
     pthread_mutex_unlock(&session->mutex);
     return status;
 }
 
-int64_t holdfast_left_ms(struct holdfast_session *session)
+/* What the program may ask about a key; all zero unless it is held. */
+struct facts {
+    int64_t left_ms;
+    bool in_doubt;
+    int64_t token;
+    const char *grant;
+};
+
+static struct facts facts_of(struct holdfast_session *session, const char *key)
 {
-    int64_t ms = 0;
+    struct facts facts = {.grant = ""};
+    struct entry *entry;
 
     if (is_inherited(session))
-        return 0;
+        return facts;
     pthread_mutex_lock(&session->mutex);
-    if (session->stage == HOLDING)
-        ms = hf_time_since(session->deadline, now_of(session)).ns / 1000000;
+    entry = find(session, key);
+    if (entry && entry->stage == HOLDING) {
+        check_time(session, entry);
+        facts = (struct facts){
+            .left_ms = left_ms_of(session, entry),
+            .in_doubt = entry->state.in_doubt || entry->state.is_lost,
+            .token = (int64_t)entry->state.token,
+            .grant = entry->grant,
+        };
+    }
     pthread_mutex_unlock(&session->mutex);
-    return ms > 0 ? ms : 0;
+    return facts;
 }
 
-int64_t holdfast_token(const struct holdfast_session *session)
+int64_t holdfast_left_ms(struct holdfast_session *session, const char *key)
 {
-    return session->token;
+    return facts_of(session, key).left_ms;
 }
 
-const char *holdfast_grant(const struct holdfast_session *session)
+int holdfast_in_doubt(struct holdfast_session *session, const char *key)
 {
-    return session->grant;
+    return facts_of(session, key).in_doubt;
+}
+
+int64_t holdfast_token(struct holdfast_session *session, const char *key)
+{
+    return facts_of(session, key).token;
+}
+
+const char *holdfast_grant(struct holdfast_session *session, const char *key)
+{
+    return facts_of(session, key).grant;
 }
 
 const char *holdfast_error(struct holdfast_session *session)

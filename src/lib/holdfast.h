@@ -2,11 +2,12 @@
 /*
  * libholdfast: take the locks of an arbiter from a program. See holdfast(3).
  *
- * A session holds one key at a time; open one for each key. While it waits or
- * holds, a thread of the library renews its lease, so the program may block.
+ * A session holds any number of keys. A thread of the library renews them all
+ * with one request, so the program may block. The library cannot stop the
+ * program: send the token with each write, so that a late one is refused.
  *
- * Threads. holdfast_status and holdfast_left_ms may be called from any thread.
- * The other calls on one session must not overlap. Sessions are independent.
+ * Threads. All calls may be made from any thread, but none may overlap with
+ * holdfast_close, and holdfast_error not with itself.
  * A child of fork(2) holds nothing: with a session of its parent, calls fail
  * with HOLDFAST_INVALID, no time is left, and holdfast_close does nothing.
  */
@@ -40,15 +41,16 @@ enum holdfast_status {
 enum holdfast_mode { HOLDFAST_EXCLUSIVE, HOLDFAST_SHARED };
 
 /*
- * The fence callback: stop using what the key guards within `left_ms`
+ * The fence callback: stop using what `key` guards within `left_ms`
  * milliseconds, then release. It is called with time left when the lease could
  * not be renewed, and with 0 when that time is over or the key is gone. With 0
  * somebody else may hold the key: if in doubt, call _exit(2).
  *
  * It runs in a thread of the library, with all signals blocked. It must not
- * block, and must not acquire, release or close.
+ * block, and must not acquire, release or close. `key` is written as it was for
+ * the acquisition, and valid during the call.
  */
-typedef void holdfast_fence(void *context, int64_t left_ms);
+typedef void holdfast_fence(void *context, const char *key, int64_t left_ms);
 
 /* Members that are zero have their default. The texts are copied. */
 struct holdfast_options {
@@ -69,11 +71,12 @@ struct holdfast_options {
  */
 enum holdfast_status holdfast_open(const struct holdfast_options *options,
                                    struct holdfast_session **session);
-/* Release, and free the session. Takes NULL. */
+/* Release all keys, and free the session. Takes NULL. */
 void holdfast_close(struct holdfast_session *session);
 
 /* Acquire `key`, and wait for at most `wait_ms` (0 to the limit of the class)
- * while others hold it. OK: it is held. Otherwise it is not. */
+ * while others hold it. OK: it is held. Otherwise it is not. A session can
+ * ask for a key only once until it is released. */
 enum holdfast_status holdfast_wait(struct holdfast_session *session,
                                    const char *key, enum holdfast_mode mode,
                                    int64_t wait_ms);
@@ -81,33 +84,44 @@ enum holdfast_status holdfast_wait(struct holdfast_session *session,
 enum holdfast_status holdfast_try(struct holdfast_session *session,
                                   const char *key, enum holdfast_mode mode);
 /*
- * Release the key, or stop waiting for it. Returns OK (also if there was
- * neither), LOST (the lease did not last until now) or UNAVAILABLE (the key
- * stays taken until its lease runs out). The fence callback is not called after
- * it has returned, and the session can acquire again.
+ * Release the key, or stop waiting for it; a holdfast_wait in another thread
+ * then returns BUSY. Returns OK (also if there was neither), LOST (the lease
+ * did not last until now) or UNAVAILABLE (the key may stay taken for a while).
+ * The fence callback is not called for the key after this has returned.
  */
-enum holdfast_status holdfast_release(struct holdfast_session *session);
+enum holdfast_status holdfast_release(struct holdfast_session *session,
+                                      const char *key);
 
 /*
  * For a poll loop: the same, without blocking. They return PENDING, or the
- * result if it is known at once. The descriptor is readable when the status may
- * have changed, until holdfast_status is called. It belongs to the session.
+ * result if it is known at once. The descriptor, which belongs to the session,
+ * is readable when the status or the doubt of a key may have changed. Read 8
+ * bytes from it, and then ask about your keys.
  */
 enum holdfast_status holdfast_begin_wait(struct holdfast_session *session,
                                          const char *key,
                                          enum holdfast_mode mode,
                                          int64_t wait_ms);
-enum holdfast_status holdfast_begin_release(struct holdfast_session *session);
+enum holdfast_status holdfast_begin_release(struct holdfast_session *session,
+                                            const char *key);
 int holdfast_fd(const struct holdfast_session *session);
-enum holdfast_status holdfast_status(struct holdfast_session *session);
+/* OK while the key is held, and LOST from its fence until its release. The
+ * result of a refusal or a release is returned once; after that the session
+ * does not know the key, and the status is INVALID. */
+enum holdfast_status holdfast_status(struct holdfast_session *session,
+                                     const char *key);
 
+/* Not 0 while renewals fail, and after the fence: start no new work. Unlike the
+ * fence, doubt ends if a renewal succeeds in time. */
+int holdfast_in_doubt(struct holdfast_session *session, const char *key);
 /* Milliseconds until the local deadline: for so long the lease cannot expire.
  * 0: the key is not held. Reads the clock, so it is right after a pause too. */
-int64_t holdfast_left_ms(struct holdfast_session *session);
-/* What a fence wants to see (LOCK_TOKEN and LOCK_SESSION of lockrun). Valid
- * from the grant until the session acquires again or is closed. */
-int64_t holdfast_token(const struct holdfast_session *session);
-const char *holdfast_grant(const struct holdfast_session *session);
+int64_t holdfast_left_ms(struct holdfast_session *session, const char *key);
+/* What a fence wants to see (LOCK_TOKEN and LOCK_SESSION of lockrun), from the
+ * grant until the release; otherwise 0 and "". The text is valid for as long.
+ */
+int64_t holdfast_token(struct holdfast_session *session, const char *key);
+const char *holdfast_grant(struct holdfast_session *session, const char *key);
 /* A sentence about the last status that was not OK or PENDING. Takes NULL.
  * Valid until the next call of this function, or holdfast_close. */
 const char *holdfast_error(struct holdfast_session *session);

@@ -4,7 +4,7 @@ if HAVE_CURL
 include_HEADERS = src/lib/holdfast.h
 sharedexecdir = $(libdir)
 sharedexec_PROGRAMS = libholdfast.so.0
-libholdfast_so_0_SOURCES = src/lib/holdfast.c src/lib/no_local.c
+libholdfast_so_0_SOURCES = src/lib/holdfast.c src/lib/locks.c src/lib/no_local.c
 # nodelete: jansson keeps a pointer to a function of ours.
 libholdfast_so_0_LDFLAGS = $(filter-out -pie,$(AM_LDFLAGS)) -shared -pthread \
 	-Wl,-soname,libholdfast.so.0 -Wl,-z,defs -Wl,-z,nodelete

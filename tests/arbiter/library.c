@@ -11,12 +11,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define KEY "t/n/k", HOLDFAST_EXCLUSIVE
+#define NAME "t/n/k"
+#define KEY NAME, HOLDFAST_EXCLUSIVE
 
 static _Atomic int warnings, deadlines;
 
-static void fence(void *context, int64_t left_ms)
+static void fence(void *context, const char *key, int64_t left_ms)
 {
+    assert(strcmp(key, NAME) == 0);
     (void)context;
     ++*(left_ms ? &warnings : &deadlines);
 }
@@ -37,9 +39,12 @@ static enum holdfast_status after(struct holdfast_session *session,
     struct pollfd news = {.fd = holdfast_fd(session), .events = POLLIN};
     enum holdfast_status status;
 
-    do
+    do {
+        uint64_t count;
+
         assert(poll(&news, 1, 60000) == 1);
-    while ((status = holdfast_status(session)) == before);
+        assert(read(news.fd, &count, sizeof(count)) == sizeof(count));
+    } while ((status = holdfast_status(session, NAME)) == before);
     return status;
 }
 
@@ -62,21 +67,26 @@ static void mistakes(void)
 static void turns(void)
 {
     struct holdfast_session *a = opened(0), *b = opened(0);
+    int64_t first;
 
+    assert(holdfast_status(a, NAME) == HOLDFAST_INVALID);
     assert(holdfast_try(a, KEY) == HOLDFAST_OK);
-    assert(strlen(holdfast_grant(a)) >= 32);
+    first = holdfast_token(a, NAME);
+    assert(strlen(holdfast_grant(a, NAME)) >= 32);
     assert(holdfast_try(a, KEY) == HOLDFAST_INVALID);
-    assert(holdfast_status(a) == HOLDFAST_OK && holdfast_left_ms(a) > 0);
+    assert(holdfast_status(a, NAME) == HOLDFAST_OK &&
+           holdfast_left_ms(a, NAME) > 0);
     assert(holdfast_wait(b, KEY, 100) == HOLDFAST_BUSY);
-    assert(strstr(holdfast_error(b), "library") && holdfast_left_ms(b) == 0);
+    assert(strstr(holdfast_error(b), "library") &&
+           holdfast_left_ms(b, NAME) == 0);
     assert(holdfast_begin_wait(b, KEY, 60000) == HOLDFAST_PENDING);
     usleep(100000);
-    assert(holdfast_release(b) == HOLDFAST_OK);
+    assert(holdfast_release(b, NAME) == HOLDFAST_OK);
     assert(holdfast_begin_wait(b, KEY, 60000) == HOLDFAST_PENDING);
-    assert(holdfast_begin_release(a) == HOLDFAST_PENDING);
+    assert(holdfast_begin_release(a, NAME) == HOLDFAST_PENDING);
     assert(after(a, HOLDFAST_PENDING) == HOLDFAST_OK);
     assert(after(b, HOLDFAST_PENDING) == HOLDFAST_OK);
-    assert(holdfast_token(b) > holdfast_token(a) && holdfast_left_ms(a) == 0);
+    assert(holdfast_token(b, NAME) > first && holdfast_left_ms(a, NAME) == 0);
     holdfast_close(b);
     assert(holdfast_try(a, KEY) == HOLDFAST_OK);
     holdfast_close(a);
@@ -92,10 +102,10 @@ static void *contend(void *unused)
         assert(holdfast_wait(session, KEY, 60000) == HOLDFAST_OK);
         inside++;
         usleep(500);
-        assert(inside == 1 && holdfast_token(session) > last);
-        last = holdfast_token(session);
+        assert(inside == 1 && holdfast_token(session, NAME) > last);
+        last = holdfast_token(session, NAME);
         inside--;
-        assert(holdfast_release(session) == HOLDFAST_OK);
+        assert(holdfast_release(session, NAME) == HOLDFAST_OK);
     }
     holdfast_close(session);
     return unused;
@@ -111,20 +121,46 @@ static void threads(void)
         pthread_join(all[i], NULL);
 }
 
+static void *wait_in_vain(void *session)
+{
+    assert(holdfast_wait(session, KEY, 60000) == HOLDFAST_BUSY);
+    return NULL;
+}
+
+/* A wait that another thread ends must not look like a grant. */
+static void interrupted(void)
+{
+    struct holdfast_session *holder = opened(0), *waiter = opened(0);
+    pthread_t thread;
+
+    assert(holdfast_try(holder, KEY) == HOLDFAST_OK);
+    assert(holdfast_try(waiter, "t/n/other", HOLDFAST_SHARED) == HOLDFAST_OK);
+    assert(pthread_create(&thread, NULL, wait_in_vain, waiter) == 0);
+    while (holdfast_status(waiter, NAME) != HOLDFAST_PENDING)
+        usleep(1000);
+    assert(holdfast_release(waiter, NAME) == HOLDFAST_OK);
+    pthread_join(thread, NULL);
+    assert(holdfast_status(waiter, "t/n/other") == HOLDFAST_OK);
+    holdfast_close(waiter);
+    assert(holdfast_try(holder, "t/n/other", HOLDFAST_EXCLUSIVE) ==
+           HOLDFAST_OK);
+    holdfast_close(holder);
+}
+
 static void silence(pid_t arbiter)
 {
     struct holdfast_session *session = opened(5000);
 
     assert(holdfast_try(session, KEY) == HOLDFAST_OK);
     sleep(6);
-    assert(holdfast_status(session) == HOLDFAST_OK);
+    assert(holdfast_status(session, NAME) == HOLDFAST_OK);
     kill(arbiter, SIGSTOP);
     assert(after(session, HOLDFAST_OK) == HOLDFAST_LOST);
     while (!deadlines)
         usleep(10000);
-    assert(warnings == 1 && holdfast_left_ms(session) == 0);
+    assert(warnings == 1 && holdfast_left_ms(session, NAME) == 0);
     kill(arbiter, SIGCONT);
-    assert(holdfast_release(session) == HOLDFAST_LOST && deadlines == 1);
+    assert(holdfast_release(session, NAME) == HOLDFAST_LOST && deadlines == 1);
     assert(holdfast_wait(session, KEY, 60000) == HOLDFAST_OK);
     holdfast_close(session);
 }
@@ -135,11 +171,11 @@ static void stopped(void)
 
     assert(holdfast_try(session, KEY) == HOLDFAST_OK);
     raise(SIGSTOP);
-    assert(holdfast_left_ms(session) == 0);
-    assert(holdfast_status(session) == HOLDFAST_LOST);
+    assert(holdfast_left_ms(session, NAME) == 0);
+    assert(holdfast_status(session, NAME) == HOLDFAST_LOST);
     while (!deadlines)
         usleep(10000);
-    assert(holdfast_release(session) == HOLDFAST_LOST);
+    assert(holdfast_release(session, NAME) == HOLDFAST_LOST);
     holdfast_close(session);
 }
 
@@ -153,13 +189,13 @@ static void forced(void)
 
     assert(holdfast_open(&options, &session) == HOLDFAST_OK);
     assert(holdfast_try(session, KEY) == HOLDFAST_OK);
-    printf("%lld\n", (long long)holdfast_token(session));
+    printf("%lld\n", (long long)holdfast_token(session, NAME));
     fflush(stdout);
     assert(after(session, HOLDFAST_OK) == HOLDFAST_LOST);
     puts(holdfast_error(session));
     while (!deadlines)
         usleep(10000);
-    assert(holdfast_release(session) == HOLDFAST_LOST);
+    assert(holdfast_release(session, NAME) == HOLDFAST_LOST);
     puts(holdfast_error(session));
     holdfast_close(session);
 }
@@ -173,9 +209,9 @@ static void forked(void)
     assert(holdfast_try(session, KEY) == HOLDFAST_OK);
     if (fork() == 0) {
         alarm(30);
-        assert(holdfast_left_ms(session) == 0);
-        assert(holdfast_status(session) == HOLDFAST_INVALID);
-        assert(holdfast_release(session) == HOLDFAST_INVALID);
+        assert(holdfast_left_ms(session, NAME) == 0);
+        assert(holdfast_status(session, NAME) == HOLDFAST_INVALID);
+        assert(holdfast_release(session, NAME) == HOLDFAST_INVALID);
         assert(holdfast_try(other, KEY) == HOLDFAST_INVALID);
         assert(strstr(holdfast_error(session), "fork"));
         holdfast_close(session);
@@ -184,7 +220,7 @@ static void forked(void)
     }
     assert(wait(&status) > 0 && status == 0);
     assert(holdfast_wait(other, KEY, 200) == HOLDFAST_BUSY);
-    assert(holdfast_release(session) == HOLDFAST_OK);
+    assert(holdfast_release(session, NAME) == HOLDFAST_OK);
     holdfast_close(session);
     holdfast_close(other);
 }
@@ -204,6 +240,7 @@ int main(int argc, char **argv)
         mistakes();
         turns();
         threads();
+        interrupted();
     }
     return 0;
 }

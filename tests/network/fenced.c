@@ -4,8 +4,9 @@
 #include <stdio.h>
 #include <unistd.h>
 
-static void fence(void *context, int64_t left_ms)
+static void fence(void *context, const char *key, int64_t left_ms)
 {
+    (void)key;
     (void)context;
     if (left_ms == 0)
         _exit(HOLDFAST_LOST);

@@ -182,25 +182,3 @@ END
     ends "$started" 69
     grep "$RELAYED: the connection through the proxy failed" proxy.out
 }
-
-@test "the examples in Python and Go hold a key, release it, and stop when it is lost" {
-    command -v go || skip 'needs Go'
-    # A copy, since the cache of Go would keep the library path of an earlier run.
-    cp "$HF_SRC/examples/worker.go" .
-    go build worker.go
-    short_class
-    serve
-    workers=()
-    for program in "$HF_SRC/examples/worker.py" ./worker; do
-        name=${program##*/}
-        exits 0 'step 1 with token ' "${IN[@]}" "$program" "t/n/$name" 1
-        "${IN[@]}" lockrun -n --key="t/n/$name" -- true
-        exits 64 '' "${IN[@]}" "$program" 'no key' 1
-        starts "$name" "$program" "t/n/$name" 600
-        workers+=("$started")
-        within 60 grep -q '^step 1 with token [1-9]' "$name.out"
-        exits 75 '' "${IN[@]}" lockrun -n --key="t/n/$name" -- true
-    done
-    lockctl --store="unix:$socket" epoch advance --yes --now --why test
-    for pid in "${workers[@]}"; do ends "$pid" 79; done
-}

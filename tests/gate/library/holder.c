@@ -34,7 +34,7 @@ static void record(const struct holder *holder, const char *what,
                    const char *answer, int64_t from)
 {
     int64_t at = now_us();
-    int64_t left_ms = holdfast_left_ms(holder->session);
+    int64_t left_ms = holdfast_left_ms(holder->session, holder->key);
 
     dprintf(holder->history,
             "{\"at\":%" PRId64 ",\"from\":%" PRId64 ",\"until\":%" PRId64 ","
@@ -42,14 +42,16 @@ static void record(const struct holder *holder, const char *what,
             "\"key\":\"%s\",\"mode\":\"exclusive\",\"token\":\"%" PRId64 "\","
             "\"session\":\"%s\"}\n",
             at, from, left_ms ? at + left_ms * 1000 : 0, holder->name, what,
-            answer, getpid(), holder->key, holdfast_token(holder->session),
-            holdfast_grant(holder->session));
+            answer, getpid(), holder->key,
+            holdfast_token(holder->session, holder->key),
+            holdfast_grant(holder->session, holder->key));
 }
 
-static void fence(void *context, int64_t left_ms)
+static void fence(void *context, const char *key, int64_t left_ms)
 {
     const struct holder *holder = context;
 
+    (void)key;
     (void)left_ms;
     dprintf(holder->history,
             "{\"at\":%" PRId64 ",\"who\":\"%s\",\"what\":\"lost\","

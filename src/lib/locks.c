@@ -1,0 +1,781 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* The numbers in the comments are those of the rules in docs/protocol.md. */
+#include "lib/locks.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "api/wire.h"
+#include "client/lease.h"
+
+enum {
+    HOLD_BYTES = 100, /* of a hold in a renewal, besides its key */
+    RENEWAL_BYTES_MAX = HF_WIRE_REQUEST_MAX - 100,
+    /* How often an old answer or a lost session may delay a grant. */
+    DELAYS_MAX = 5,
+    /* Each release in progress needs a connection. */
+    RELEASES_MAX = 8
+};
+#define RETRY_PAUSE hf_span_ms(1000)
+
+/* A request, and whether the transport has it. */
+struct call {
+    struct hf_request request;
+    bool is_out;
+};
+
+struct session {
+    struct session *next;
+    uint64_t number; /* rises along the list */
+    enum {
+        DESCRIBING, /* the transport learns if the class needs an owner id */
+        OPENING,
+        OPEN,
+        ENDED, /* it is not renewed, and takes no more locks */
+        CLOSING
+    } stage;
+    char first_key[HF_KEY_SIZE];
+    struct hf_session_ref ref;
+    struct hf_lease lease;
+    struct hf_error error;      /* why it could not be opened */
+    struct hf_hold_ref *listed; /* the holds of the last renewal */
+    size_t lock_count;
+    size_t bytes; /* that its locks need in a renewal */
+    struct call call;
+};
+
+struct hf_lock {
+    struct hf_lock *next;
+    struct hf_locks *locks;
+    enum {
+        PLACING,   /* it has no session */
+        JOINING,   /* its session is being opened */
+        ACQUIRING, /* perhaps waiting */
+        VERIFYING, /* granted, but the lease is old (S5) */
+        HELD,
+        RELEASING,
+        WITHDRAWING, /* unless it is finished, it then begins again */
+        OVER
+    } stage;
+    struct hf_lock_state state;
+    bool is_leaving; /* the owner has called hf_lock_release */
+    bool is_forgotten;
+    struct hf_hold_ref hold;
+    uint8_t grant_id[HF_GRANT_ID_SIZE];
+    struct hf_time wait_until;
+    struct hf_time retry_at; /* while PLACING, RELEASING or WITHDRAWING */
+    unsigned delays;
+    struct session *session;
+    uint64_t misdirected; /* the last session that is in another cluster */
+    const struct hf_hold_ref *listed; /* in the last renewal, or NULL */
+    struct call call;
+};
+
+struct hf_locks {
+    struct hf_sys *sys;
+    struct hf_transport *transport;
+    struct hf_locks_options options;
+    bool is_described;
+    struct session *sessions;
+    uint64_t session_count; /* ever made */
+    struct hf_lock *all;
+    size_t releases; /* that the transport has */
+};
+
+static struct hf_time now_of(const struct hf_locks *locks)
+{
+    return locks->sys->steady(locks->sys);
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
+static struct hf_request *begin(const struct hf_locks *locks, struct call *call,
+                                enum hf_request_kind kind)
+{
+    struct hf_request *request = &call->request;
+
+    hf_assert(!call->is_out);
+    hf_request_clear(request);
+    memset(request, 0, sizeof(*request));
+    request->kind = kind;
+    memcpy(request->class_name, locks->options.class_name,
+           sizeof(request->class_name));
+    return request;
+}
+
+static void submit(const struct hf_locks *locks, struct call *call)
+{
+    call->is_out = true;
+    locks->transport->ops->submit(locks->transport, &call->request,
+                                  now_of(locks), locks->sys->wall(locks->sys));
+}
+
+static void cancel(const struct hf_locks *locks, struct call *call)
+{
+    if (call->is_out)
+        locks->transport->ops->cancel(locks->transport, &call->request,
+                                      now_of(locks),
+                                      locks->sys->wall(locks->sys));
+    call->is_out = false;
+}
+
+/* ---- a lock and its session ---------------------------------------------- */
+
+static size_t bytes_of(const struct hf_lock *lock)
+{
+    return HOLD_BYTES + strlen(lock->hold.key);
+}
+
+/* `error` NULL: success. The first result counts. */
+static void finish(struct hf_lock *lock, const struct hf_error *error)
+{
+    if (lock->state.is_finished)
+        return;
+    lock->state.is_finished = true;
+    if (!lock->state.is_lost)
+        lock->state.error = error ? *error : (struct hf_error){0};
+}
+
+static void leave_session(struct hf_lock *lock)
+{
+    if (lock->session) {
+        lock->session->lock_count--;
+        lock->session->bytes -= bytes_of(lock);
+    }
+    lock->session = NULL;
+    lock->listed = NULL;
+    lock->stage = lock->state.is_finished ? OVER : PLACING;
+}
+
+static struct session *new_session(struct hf_locks *locks, const char *key)
+{
+    struct session *session = calloc(1, sizeof(*session));
+    struct session **end = &locks->sessions;
+
+    if (!session)
+        return NULL;
+    session->number = ++locks->session_count;
+    session->stage = locks->is_described ? OPENING : DESCRIBING;
+    snprintf(session->first_key, sizeof(session->first_key), "%s", key);
+    while (*end)
+        end = &(*end)->next;
+    *end = session;
+    return session;
+}
+
+/* L8 */
+static bool takes(const struct session *session, const struct hf_lock *lock)
+{
+    return session->stage <= OPEN && session->number > lock->misdirected &&
+           session->lock_count < HF_SESSION_HOLDS_MAX &&
+           session->bytes + bytes_of(lock) <= RENEWAL_BYTES_MAX;
+}
+
+static void place(struct hf_lock *lock)
+{
+    struct session *session = lock->locks->sessions;
+    struct hf_error error;
+
+    while (session && !takes(session, lock))
+        session = session->next;
+    if (!session)
+        session = new_session(lock->locks, lock->hold.key);
+    if (!session) {
+        (void)hf_error_set(&error, HF_ERR_NOMEM, "out of memory");
+        finish(lock, &error);
+        leave_session(lock);
+        return;
+    }
+    session->lock_count++;
+    session->bytes += bytes_of(lock);
+    lock->session = session;
+    lock->retry_at = (struct hf_time){0};
+    lock->stage = JOINING;
+}
+
+static void acquire(struct hf_lock *lock)
+{
+    struct hf_locks *locks = lock->locks;
+    struct hf_request *request = begin(locks, &lock->call, HF_REQUEST_ACQUIRE);
+    struct hf_span left = hf_time_since(lock->wait_until, now_of(locks));
+
+    /* S2 */
+    if (locks->sys->random(locks->sys, lock->grant_id, HF_GRANT_ID_SIZE)) {
+        (void)hf_error_set(&request->error, HF_ERR_UNAVAILABLE,
+                           "cannot get random bytes");
+        finish(lock, &request->error);
+        leave_session(lock);
+        return;
+    }
+    memcpy(request->key, lock->hold.key, sizeof(request->key));
+    memcpy(request->in.acquire.grant, lock->grant_id, HF_GRANT_ID_SIZE);
+    request->session = lock->session->ref;
+    request->in.acquire.mode = lock->hold.mode;
+    request->in.acquire.wait_ms = left.ns > 0 ? hf_span_to_ms_up(left) : 0;
+    request->in.acquire.holder = locks->options.holder;
+    lock->stage = ACQUIRING;
+    submit(locks, &lock->call);
+}
+
+/* L5: give up this grant id, whatever it has got. */
+static void begin_withdrawal(struct hf_lock *lock)
+{
+    cancel(lock->locks, &lock->call);
+    lock->stage = WITHDRAWING;
+}
+
+/* L4. The wait bounds how often this happens, except for a try. */
+static void begin_again(struct hf_lock *lock)
+{
+    struct hf_error error;
+
+    if (hf_time_reached(lock->wait_until, now_of(lock->locks)) &&
+        ++lock->delays >= DELAYS_MAX) {
+        (void)hf_error_set(&error, HF_ERR_UNAVAILABLE,
+                           "sessions keep ending before %s is granted; use a "
+                           "longer TTL",
+                           lock->hold.key);
+        finish(lock, &error);
+    }
+    begin_withdrawal(lock);
+}
+
+/* S10: nothing changes `fence_at` after this, and the deadline only shrinks. */
+static void lose(struct hf_lock *lock, struct hf_time deadline,
+                 const struct hf_error *reason)
+{
+    struct hf_lock_state *state = &lock->state;
+
+    state->deadline = hf_time_min(state->deadline, deadline);
+    if (state->is_lost)
+        return;
+    state->is_lost = true;
+    state->fence_at = now_of(lock->locks);
+    if (reason)
+        state->error = *reason;
+    else
+        (void)hf_error_set(&state->error, HF_ERR_LOST,
+                           "the lock on %s is lost: its lease could not be "
+                           "renewed in time, or somebody released it",
+                           lock->hold.key);
+}
+
+static void copy_lease(struct hf_lock *lock)
+{
+    const struct hf_lease *lease = &lock->session->lease;
+
+    if (lock->state.is_lost)
+        return;
+    lock->state.fence_at = hf_deadline_term_at(&lease->deadline);
+    lock->state.deadline = hf_deadline_kill_at(&lease->deadline);
+    lock->state.in_doubt = lease->in_doubt;
+}
+
+static void hold(struct hf_lock *lock)
+{
+    lock->stage = HELD;
+    lock->state.is_granted = true;
+    lock->state.token = lock->hold.token;
+    memcpy(lock->state.session, lock->session->ref.id, HF_SESSION_ID_SIZE);
+    copy_lease(lock);
+}
+
+/* S9, S11: its holders must stop by `deadline`, and release by themselves. */
+static void end_session(struct hf_locks *locks, struct session *session,
+                        struct hf_time deadline, const struct hf_error *reason)
+{
+    session->stage = ENDED;
+    for (struct hf_lock *lock = locks->all; lock; lock = lock->next) {
+        if (lock->session == session && lock->stage == HELD)
+            lose(lock, deadline, reason);
+    }
+    cancel(locks, &session->call);
+}
+
+/* ---- answers for a lock -------------------------------------------------- */
+
+static void granted(struct hf_lock *lock)
+{
+    const struct hf_request *request = &lock->call.request;
+    struct session *session = lock->session;
+
+    session->ref.was_unsure |= request->session.was_unsure;
+    lock->hold.token = request->out.acquire.token;
+    memcpy(lock->hold.grant, request->out.acquire.grant, HF_GRANT_ID_SIZE);
+    if (session->stage != OPEN ||
+        hf_lease_is_old(&session->lease, now_of(lock->locks)))
+        lock->stage = VERIFYING;
+    else
+        hold(lock);
+}
+
+static void busy(struct hf_lock *lock)
+{
+    const struct hf_records *blockers =
+        &lock->call.request.out.acquire.blockers;
+    struct hf_error error;
+
+    if (blockers->info_count)
+        (void)hf_error_set(
+            &error, HF_ERR_BUSY, "%s is taken by %s (pid %u) on %s",
+            lock->hold.key, blockers->infos->who.program,
+            blockers->infos->who.pid, hf_holder_where(&blockers->infos->who));
+    else
+        (void)hf_error_set(&error, HF_ERR_BUSY, "%s is taken", lock->hold.key);
+    finish(lock, &error);
+    leave_session(lock);
+}
+
+/* Is this error no answer, but the lack of one? */
+static bool is_failure(const struct hf_error *error)
+{
+    return hf_err_status(error->code) == hf_err_status(HF_ERR_UNAVAILABLE);
+}
+
+/* L1: does the lock go on waiting after this error? */
+static bool outlasts(const struct hf_lock *lock, const struct hf_error *error)
+{
+    return is_failure(error) && error->code != HF_ERR_SEALED &&
+           !hf_time_reached(lock->wait_until, now_of(lock->locks));
+}
+
+static void acquire_answered(struct hf_lock *lock)
+{
+    const struct hf_request *request = &lock->call.request;
+    struct session *session = lock->session;
+
+    if (request->answer == HF_ANSWER_GRANTED) {
+        granted(lock);
+    } else if (request->answer == HF_ANSWER_BUSY) {
+        busy(lock);
+    } else if (request->answer == HF_ANSWER_LOST) {
+        end_session(lock->locks, session, now_of(lock->locks), NULL);
+        begin_again(lock);
+    } else if (request->is_misdirected &&
+               strcmp(session->first_key, lock->hold.key) != 0) {
+        lock->misdirected = session->number;
+        leave_session(lock);
+    } else {
+        if (!outlasts(lock, &request->error))
+            finish(lock, &request->error);
+        if (request->unsettled || is_failure(&request->error))
+            begin_withdrawal(lock);
+        else
+            leave_session(lock);
+    }
+}
+
+/* Will other locks keep the session of this one alive? */
+static bool session_lives_on(const struct hf_lock *lock)
+{
+    for (const struct hf_lock *other = lock->locks->all; other;
+         other = other->next) {
+        if (other->session == lock->session && other->stage <= HELD)
+            return lock->session->stage == OPEN;
+    }
+    return false;
+}
+
+/* The answer to a release or a withdrawal. */
+static void leaving_answered(struct hf_lock *lock)
+{
+    const struct hf_request *request = &lock->call.request;
+    bool has_failed = request->answer == HF_ANSWER_FAILED;
+
+    lock->locks->releases--;
+    if (lock->is_leaving)
+        finish(lock,
+               has_failed && lock->stage == RELEASING ? &request->error : NULL);
+    /* For another attempt at this request (L7), or at the key. */
+    lock->retry_at = hf_time_add(now_of(lock->locks), RETRY_PAUSE);
+    if (!has_failed || !session_lives_on(lock))
+        leave_session(lock);
+}
+
+/* ---- answers for a session ----------------------------------------------- */
+
+static void opening_answered(struct hf_locks *locks, struct session *session)
+{
+    const struct hf_request *request = &session->call.request;
+
+    if (request->answer != HF_ANSWER_DONE) {
+        session->stage = ENDED;
+        session->error = request->error;
+    } else if (session->stage == DESCRIBING) {
+        locks->is_described = true;
+        session->stage = OPENING;
+    } else {
+        session->stage = OPEN;
+        session->ref = request->session;
+        /* S3 */
+        hf_lease_begin(&session->lease, request->sent_at,
+                       hf_span_ms(request->out.open.ttl_ms), hf_span_ms(-1));
+    }
+}
+
+/* S5, S8: the renewal that has just succeeded has listed this lock. */
+static void check_hold(struct hf_lock *lock)
+{
+    struct hf_time now = now_of(lock->locks);
+    struct hf_error error;
+
+    if (lock->stage == HELD) {
+        if (!lock->listed->is_held)
+            lose(lock, now, NULL);
+    } else if (!lock->listed->is_held) {
+        begin_again(lock);
+    } else if (!hf_lease_is_old(&lock->session->lease, now)) {
+        hold(lock);
+    } else if (++lock->delays >= DELAYS_MAX) {
+        (void)hf_error_set(&error, HF_ERR_OVERLOADED,
+                           "answers of the arbiter take more than a third of "
+                           "the TTL; use a longer TTL");
+        finish(lock, &error);
+        begin_withdrawal(lock);
+    }
+}
+
+static bool has_hold(const struct hf_lock *lock, const struct session *session)
+{
+    return lock->session == session &&
+           (lock->stage == HELD || lock->stage == VERIFYING);
+}
+
+static void renewal_answered(struct hf_locks *locks, struct session *session)
+{
+    const struct hf_request *request = &session->call.request;
+    struct hf_time now = now_of(locks);
+
+    if (request->answer == HF_ANSWER_LOST) {
+        end_session(locks, session, now, NULL);
+    } else if (request->revoked) {
+        (void)hf_lease_revoke(&session->lease, now);
+        end_session(locks, session, hf_lease_judge_at(&session->lease),
+                    &request->error);
+    } else if (request->answer != HF_ANSWER_DONE) {
+        (void)hf_lease_failed(&session->lease, now);
+    } else {
+        (void)hf_lease_renewed(&session->lease, request->sent_at,
+                               hf_span_ms(request->out.renew.ttl_ms), now);
+        for (struct hf_lock *lock = locks->all; lock; lock = lock->next) {
+            if (has_hold(lock, session) && lock->listed)
+                check_hold(lock);
+        }
+    }
+}
+
+/* S10: an answer that comes after the time for the fence renews nothing. */
+static void check_time(struct hf_locks *locks, struct session *session)
+{
+    if (session->stage == OPEN &&
+        hf_lease_judge(&session->lease, now_of(locks)))
+        end_session(locks, session, HF_TIME_NEVER, NULL);
+}
+
+static void take_answer(struct hf_locks *locks,
+                        const struct hf_request *request)
+{
+    for (struct session *session = locks->sessions; session;
+         session = session->next) {
+        if (request != &session->call.request)
+            continue;
+        session->call.is_out = false;
+        check_time(locks, session);
+        if (session->stage == OPEN)
+            renewal_answered(locks, session);
+        else if (session->stage < OPEN)
+            opening_answered(locks, session);
+        return;
+    }
+    for (struct hf_lock *lock = locks->all; lock; lock = lock->next) {
+        if (request != &lock->call.request)
+            continue;
+        lock->call.is_out = false;
+        if (lock->stage == ACQUIRING)
+            acquire_answered(lock);
+        else
+            leaving_answered(lock);
+        return;
+    }
+}
+
+/* ---- what is due --------------------------------------------------------- */
+
+static void renew(struct hf_locks *locks, struct session *session)
+{
+    struct hf_hold_ref *listed = calloc(session->lock_count, sizeof(*listed));
+    struct hf_request *request = begin(locks, &session->call, HF_REQUEST_RENEW);
+
+    if (!listed) {
+        (void)hf_lease_failed(&session->lease, now_of(locks));
+        return;
+    }
+    free(session->listed);
+    session->listed = request->in.renew.holds = listed;
+    for (struct hf_lock *lock = locks->all; lock; lock = lock->next) {
+        if (has_hold(lock, session)) {
+            lock->listed = listed;
+            *listed++ = lock->hold;
+            request->in.renew.hold_count++;
+        }
+    }
+    request->session = session->ref;
+    request->needed_by = hf_lease_judge_at(&session->lease);
+    hf_lease_sent(&session->lease);
+    submit(locks, &session->call);
+}
+
+static void open_session(struct hf_locks *locks, struct session *session)
+{
+    struct hf_request *request =
+        begin(locks, &session->call,
+              session->stage == DESCRIBING ? HF_REQUEST_DESCRIBE
+                                           : HF_REQUEST_SESSION_OPEN);
+
+    if (session->stage == OPENING) {
+        memcpy(request->key, session->first_key, sizeof(request->key));
+        request->in.open.ttl_ms = locks->options.ttl_ms;
+    }
+    submit(locks, &session->call);
+}
+
+static void close_session(struct hf_locks *locks, struct session *session)
+{
+    cancel(locks, &session->call);
+    session->stage = CLOSING;
+    begin(locks, &session->call, HF_REQUEST_SESSION_CLOSE)->session =
+        session->ref;
+    submit(locks, &session->call);
+}
+
+static void run_session(struct hf_locks *locks, struct session *session)
+{
+    check_time(locks, session);
+    if (session->stage == CLOSING)
+        return;
+    if (!session->lock_count) {
+        close_session(locks, session);
+    } else if (session->call.is_out) {
+        if (session->stage == OPEN && session->call.request.is_overdue)
+            (void)hf_lease_overdue(&session->lease);
+    } else if (session->stage < OPEN) {
+        open_session(locks, session);
+    } else if (session->stage == OPEN &&
+               hf_time_reached(session->lease.renew_at, now_of(locks))) {
+        renew(locks, session);
+    }
+}
+
+static void send_release(struct hf_lock *lock)
+{
+    struct hf_locks *locks = lock->locks;
+    struct session *session = lock->session;
+    bool withdraws = lock->stage == WITHDRAWING;
+    struct hf_request *request =
+        begin(locks, &lock->call,
+              withdraws ? HF_REQUEST_WITHDRAW : HF_REQUEST_RELEASE);
+
+    hf_request_set_hold(request, &lock->hold);
+    request->needed_by = hf_deadline_kill_at(&session->lease.deadline);
+    if (withdraws) {
+        memcpy(request->in.hold.grant, lock->grant_id, HF_GRANT_ID_SIZE);
+        request->in.hold.token = 0;
+    } else {
+        request->session = session->ref;
+        /* S12: from now on no other lock may join the session. */
+        request->in.hold.last = session->lock_count == 1;
+        if (request->in.hold.last)
+            end_session(locks, session, HF_TIME_NEVER, NULL);
+    }
+    locks->releases++;
+    submit(locks, &lock->call);
+}
+
+static bool waits_to_send(const struct hf_lock *lock)
+{
+    return lock->stage == PLACING ||
+           ((lock->stage == RELEASING || lock->stage == WITHDRAWING) &&
+            !lock->call.is_out && lock->locks->releases < RELEASES_MAX);
+}
+
+/* Its session has ended before the lock has asked for its key. */
+static void not_joined(struct hf_lock *lock)
+{
+    const struct hf_error *error = &lock->session->error;
+    struct hf_time now = now_of(lock->locks);
+    bool is_waiting = !hf_time_reached(lock->wait_until, now);
+    struct hf_error slow;
+
+    if (error->code && !outlasts(lock, error)) {
+        finish(lock, error);
+    } else if (!is_waiting && ++lock->delays >= DELAYS_MAX) {
+        (void)hf_error_set(&slow, HF_ERR_OVERLOADED,
+                           "sessions end before the arbiter has answered; use "
+                           "a longer TTL");
+        finish(lock, &slow);
+    }
+    lock->retry_at = hf_time_add(now, RETRY_PAUSE);
+    leave_session(lock);
+}
+
+static void run_lock(struct hf_lock *lock)
+{
+    if (waits_to_send(lock) &&
+        hf_time_reached(lock->retry_at, now_of(lock->locks))) {
+        if (lock->stage == PLACING)
+            place(lock);
+        else
+            send_release(lock);
+    }
+    if (lock->stage == JOINING && lock->session->stage == OPEN)
+        acquire(lock);
+    else if (lock->stage == JOINING && lock->session->stage == ENDED)
+        not_joined(lock);
+    else if ((lock->stage == ACQUIRING || lock->stage == VERIFYING) &&
+             lock->session->stage == ENDED)
+        begin_again(lock);
+    else if (lock->stage == HELD)
+        copy_lease(lock);
+    /* The renewal that has made the lease young did not list this lock. */
+    else if (lock->stage == VERIFYING && !lock->session->call.is_out &&
+             !lock->session->lease.in_doubt)
+        renew(lock->locks, lock->session);
+}
+
+static void free_what_is_over(struct hf_locks *locks)
+{
+    for (struct hf_lock **at = &locks->all; *at;) {
+        struct hf_lock *lock = *at;
+
+        if (lock->stage != OVER || !lock->is_forgotten) {
+            at = &lock->next;
+            continue;
+        }
+        *at = lock->next;
+        hf_request_clear(&lock->call.request);
+        free(lock);
+    }
+    for (struct session **at = &locks->sessions; *at;) {
+        struct session *session = *at;
+
+        if (session->stage != CLOSING || session->call.is_out) {
+            at = &session->next;
+            continue;
+        }
+        *at = session->next;
+        hf_request_clear(&session->call.request);
+        free(session->listed);
+        free(session);
+    }
+}
+
+static void run_sessions(struct hf_locks *locks)
+{
+    for (struct session *session = locks->sessions; session;
+         session = session->next)
+        run_session(locks, session);
+}
+
+void hf_locks_run(struct hf_locks *locks)
+{
+    struct hf_transport *transport = locks->transport;
+    struct hf_request *request;
+
+    while ((request = transport->ops->next(transport, now_of(locks),
+                                           locks->sys->wall(locks->sys))))
+        take_answer(locks, request);
+    /* Locks act on what time has done to their sessions. Then sessions are
+     * opened and closed for the locks that have come and gone. */
+    run_sessions(locks);
+    for (struct hf_lock *lock = locks->all; lock; lock = lock->next)
+        run_lock(lock);
+    run_sessions(locks);
+    free_what_is_over(locks);
+}
+
+struct hf_time hf_locks_wake_at(const struct hf_locks *locks)
+{
+    struct hf_time at = locks->transport->ops->wake_at(locks->transport);
+
+    for (const struct session *session = locks->sessions; session;
+         session = session->next) {
+        if (session->stage == OPEN)
+            at = hf_time_min(hf_time_min(at, session->lease.renew_at),
+                             hf_lease_judge_at(&session->lease));
+    }
+    for (const struct hf_lock *lock = locks->all; lock; lock = lock->next) {
+        if (waits_to_send(lock))
+            at = hf_time_min(at, lock->retry_at);
+        if ((lock->stage == OVER && lock->is_forgotten) ||
+            (lock->session && lock->session->stage == ENDED &&
+             lock->stage < HELD))
+            return now_of(locks);
+    }
+    return at;
+}
+
+/* ---- the owner ----------------------------------------------------------- */
+
+struct hf_locks *hf_locks_new(struct hf_sys *sys,
+                              struct hf_transport *transport,
+                              const struct hf_locks_options *options)
+{
+    struct hf_locks *locks = malloc(sizeof(*locks));
+
+    if (locks)
+        *locks = (struct hf_locks){
+            .sys = sys, .transport = transport, .options = *options};
+    return locks;
+}
+
+bool hf_locks_is_idle(const struct hf_locks *locks)
+{
+    return !locks->all && !locks->sessions;
+}
+
+void hf_locks_free(struct hf_locks *locks)
+{
+    hf_assert(!locks || hf_locks_is_idle(locks));
+    free(locks);
+}
+
+struct hf_lock *hf_locks_acquire(struct hf_locks *locks, const char *key,
+                                 enum hf_mode mode, int64_t wait_ms)
+{
+    struct hf_lock *lock = calloc(1, sizeof(*lock));
+
+    if (!lock)
+        return NULL;
+    lock->locks = locks;
+    snprintf(lock->hold.key, sizeof(lock->hold.key), "%s", key);
+    lock->hold.mode = mode;
+    lock->wait_until = hf_time_add(now_of(locks), hf_span_ms(wait_ms));
+    lock->next = locks->all;
+    locks->all = lock;
+    return lock;
+}
+
+void hf_lock_release(struct hf_lock *lock)
+{
+    lock->is_leaving = true;
+    if (lock->stage == HELD) {
+        lock->stage = RELEASING;
+    } else if (lock->stage == ACQUIRING || lock->stage == VERIFYING) {
+        begin_withdrawal(lock);
+    } else if (lock->stage == PLACING || lock->stage == JOINING) {
+        finish(lock, NULL);
+        leave_session(lock);
+    }
+}
+
+const struct hf_lock_state *hf_lock_state(const struct hf_lock *lock)
+{
+    return &lock->state;
+}
+
+void hf_lock_forget(struct hf_lock *lock)
+{
+    hf_assert(lock->state.is_finished);
+    lock->is_forgotten = true;
+}
