@@ -1,0 +1,239 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package holdfast
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+)
+
+const (
+	lostSessionsMax = 5 // after the end of the wait
+	longestPoll     = 30 * time.Second
+)
+
+// An acquisition is one call of Lock or TryLock.
+type acquisition struct {
+	settings
+	client    *Client
+	session   *Session // nil: the arbiter opens one with the grant
+	key       string
+	askedAt   instant
+	waitUntil instant
+
+	// These change when it begins again.
+	grantID string
+	lease   *lease
+}
+
+func (c *Client) newAcquisition(key string, session *Session, options []Option) *acquisition {
+	if !strings.Contains(key, "/") {
+		key = "local/default/" + key
+	}
+	return &acquisition{settings: apply(options), client: c, session: session, key: key, askedAt: now()}
+}
+
+func (a *acquisition) run(ctx context.Context, waits bool) (*Lock, error) {
+	if err := ctx.Err(); err != nil {
+		return nil, err
+	}
+	if waits {
+		rules, err := a.client.describe(ctx, a.class)
+		if err != nil {
+			return nil, err
+		}
+		a.ttl = cmp.Or(a.ttl, milliseconds(rules.TTLDefaultMs))
+		a.waitUntil = a.askedAt.add(milliseconds(rules.WaitMaxMs))
+	}
+	otherClusters := map[*lease]bool{}
+	for lostSessions := 0; lostSessions < lostSessionsMax; {
+		lock, isNewLease, err := a.attempt(ctx, otherClusters)
+		switch {
+		case err == nil:
+			return lock, nil
+		case ctx.Err() != nil:
+			return nil, ctx.Err()
+		case statusOf(err) == http.StatusMisdirectedRequest && !isNewLease: // L8
+			otherClusters[a.lease] = true
+		case errors.Is(err, ErrLost): // L4
+			if !a.isWaiting() {
+				lostSessions++
+			}
+		case !a.isWaiting() || !isFailure(err):
+			return nil, err
+		}
+	}
+	return nil, newError(ErrUnavailable, "sessions keep ending before %s is granted; use a longer TTL", a.key)
+}
+
+func (a *acquisition) isWaiting() bool { return now() < a.waitUntil }
+
+// isFailure says whether no arbiter has decided on the request.
+func isFailure(err error) bool { return errors.Is(err, ErrUnavailable) && statusOf(err) == 0 }
+
+// attempt asks for the key with one grant id. After an error nothing of it is left.
+func (a *acquisition) attempt(ctx context.Context, avoid map[*lease]bool) (lock *Lock, isNewLease bool, err error) {
+	a.grantID = randomID() // S2
+	a.lease = nil
+	if a.session != nil {
+		if a.lease, isNewLease, err = a.session.join(ctx, a.key, avoid); err != nil {
+			return nil, false, err
+		}
+		a.ttl = a.lease.ttl
+	}
+	firstSentAt := now() // S4
+	got, strays, err := a.ask(ctx)
+	if err == nil {
+		if strays {
+			a.withdraw(got.Token) // L6
+		}
+		if lock, err = a.verify(ctx, got, firstSentAt); err == nil {
+			return lock, isNewLease, nil
+		}
+	}
+	// Unless an arbiter has plainly refused the only copy, it may have got the key (L5).
+	if strays || got == nil || got.Unsettled || got.Token != 0 {
+		a.withdraw(0)
+	}
+	if a.lease != nil {
+		a.lease.leave(a.key)
+	}
+	return nil, isNewLease, err
+}
+
+func (a *acquisition) body() any {
+	var session string
+	if a.lease != nil {
+		session = a.lease.id
+	}
+	return struct {
+		Secret    string `json:"secret"`
+		Grant     string `json:"grant"`
+		Class     string `json:"class"`
+		Session   string `json:"session,omitempty"`
+		Mode      string `json:"mode,omitempty"`
+		TTLMs     int64  `json:"ttl_ms,omitempty"`
+		WaitMs    int64  `json:"wait_ms,omitempty"`
+		HoldMinMs int64  `json:"hold_min_ms,omitempty"`
+		OwnerID   string `json:"owner_id"`
+		Host      string `json:"host"`
+		PID       int    `json:"pid"`
+		UID       int    `json:"uid"`
+		Program   string `json:"program"`
+		Note      string `json:"note,omitempty"`
+	}{a.client.secret, a.grantID, a.class, session, a.mode, a.ttl.Milliseconds(),
+		max(a.waitUntil.sub(now()), 0).Milliseconds(), a.minHold.Milliseconds(),
+		a.client.ownerID, a.client.host, os.Getpid(), os.Geteuid(), a.client.program, a.note}
+}
+
+func (a *acquisition) fits(got *answer) bool {
+	if got.status == http.StatusCreated {
+		return got.Token > 0 && got.Grant != "" && got.Session != "" && (a.lease != nil || got.TTLMs > 0)
+	}
+	return got.status == http.StatusAccepted || got.status == http.StatusConflict
+}
+
+// ask repeats the request until the key is granted or refused.
+func (a *acquisition) ask(ctx context.Context) (got *answer, strays bool, err error) {
+	if a.lease != nil {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithCancel(ctx)
+		defer cancel()
+		defer context.AfterFunc(a.lease.ctx, cancel)()
+	}
+	// Attempts may outlive this call, so they get a copy of what the next one changes.
+	asked := *a
+	r := request{method: http.MethodPost, path: "locks/" + a.key, body: asked.body, fits: asked.fits,
+		strays: &strays}
+	for {
+		got, err = a.client.transport.call(ctx, r)
+		switch {
+		case err == nil && got.status == http.StatusCreated:
+			return got, strays, nil
+		case err == nil && got.status == http.StatusConflict:
+			return got, strays, busyError(a.key, got.Holders)
+		case err == nil:
+			r.poll = min(cmp.Or(a.ttl/6, longestPoll), longestPoll)
+		case a.lease != nil && a.lease.ctx.Err() != nil:
+			return got, strays, errSessionOver
+		case a.lease != nil && statusOf(err) == http.StatusGone:
+			a.lease.mu.Lock()
+			a.lease.end(newError(ErrLost, "the session has ended"), now())
+			a.lease.mu.Unlock()
+			return got, strays, errSessionOver
+		case !isFailure(err) || !a.isWaiting():
+			return got, strays, err
+		}
+	}
+}
+
+func busyError(key string, holders []Holder) error {
+	err := newError(ErrBusy, "%s is taken", key)
+	if len(holders) > 0 {
+		first := holders[0]
+		err = newError(ErrBusy, "%s is taken by %s (pid %d) on %s", key, first.Program, first.PID, first.Host)
+	}
+	err.Holders = holders
+	return err
+}
+
+// verify makes a lock of the grant, and waits until its work may start (S5).
+func (a *acquisition) verify(ctx context.Context, got *answer, firstSentAt instant) (*Lock, error) {
+	isOwnLease := a.lease == nil
+	if isOwnLease {
+		a.lease = a.client.newLease(got.Session, milliseconds(got.TTLMs), firstSentAt, a.key)
+	}
+	l := a.lease
+	lock := &Lock{lease: l, session: a.session, verified: make(chan struct{}), askedAt: a.askedAt,
+		grantedAt: now(), hold: holdRef{Key: a.key, Token: got.Token, Grant: got.Grant, Mode: a.mode}}
+	lock.ctx, lock.cancel = context.WithCancelCause(context.WithoutCancel(ctx))
+
+	l.mu.Lock()
+	l.unsure = l.unsure || got.Unsure
+	l.locks[lock] = struct{}{}
+	isOld := l.isOld()
+	if isOwnLease && isOld {
+		l.verifyBy = now().add(timeLimit)
+	}
+	if !l.isAlive() {
+		lock.fence(context.Cause(l.ctx), now())
+	} else if isOld {
+		l.notify()
+	} else {
+		close(lock.verified)
+	}
+	l.mu.Unlock()
+	if isOwnLease {
+		go l.keep()
+	}
+
+	select {
+	case <-lock.verified:
+	case <-lock.ctx.Done():
+	case <-ctx.Done():
+	}
+	err := cmp.Or(lock.Err(), ctx.Err())
+	if err != nil {
+		l.mu.Lock()
+		lock.drop()
+		l.mu.Unlock()
+	}
+	return lock, err
+}
+
+// withdraw bars all copies of the request, and gives up its hold unless that has this token.
+func (a *acquisition) withdraw(token int64) {
+	body := struct {
+		Secret string `json:"secret"`
+		Grant  string `json:"grant"`
+		Mode   string `json:"mode,omitempty"`
+		Token  int64  `json:"token,string,omitempty"`
+	}{a.client.secret, a.grantID, a.mode, token}
+	a.client.cleanUp(a.lease, cleanUpLimit, request{method: http.MethodPut, path: "withdrawn/" + a.key,
+		body: func() any { return body }, fits: isDone})
+}

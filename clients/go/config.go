@@ -1,0 +1,152 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package holdfast
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+)
+
+// Config says where the arbiters are. Empty members have their defaults.
+type Config struct {
+	// File has the addresses and the credentials. The default is $HOLDFAST_CONFIG, or else
+	// /etc/holdfast/holdfast.yaml.
+	File string
+	// Store is "unix:PATH" or "https://HOST:PORT,...". The default is $HOLDFAST_STORE, or
+	// else what the file says.
+	Store string
+}
+
+// configFile has the settings that concern this client.
+type configFile struct {
+	path        string
+	Store       addressList `yaml:"store"`
+	Credentials string      `yaml:"credentials"`
+	CA          string      `yaml:"ca"`
+	Certificate string      `yaml:"certificate"`
+	Key         string      `yaml:"key"`
+	Proxy       string      `yaml:"proxy"`
+}
+
+// An addressList is written as a list or with commas, and kept with commas.
+type addressList string
+
+func (l *addressList) UnmarshalYAML(node *yaml.Node) error {
+	if node.Kind != yaml.SequenceNode {
+		return node.Decode((*string)(l))
+	}
+	var items []string
+	err := node.Decode(&items)
+	*l = addressList(strings.Join(items, ","))
+	return err
+}
+
+func (c Config) path() string {
+	return cmp.Or(c.File, os.Getenv("HOLDFAST_CONFIG"), "/etc/holdfast/holdfast.yaml")
+}
+
+// readConfigFile takes a missing file for an empty one.
+func readConfigFile(path string) (configFile, error) {
+	file := configFile{path: path}
+	text, err := os.ReadFile(path)
+	if err == nil {
+		err = yaml.Unmarshal(text, &file)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return file, newError(ErrConfig, "cannot read %s: %v", path, err)
+	}
+	return file, nil
+}
+
+// addresses returns one "unix:PATH", or URLs.
+func (c Config) addresses() ([]string, error) {
+	store := cmp.Or(c.Store, os.Getenv("HOLDFAST_STORE"))
+	if store == "" {
+		file, err := readConfigFile(c.path())
+		if err != nil {
+			return nil, err
+		}
+		store = string(file.Store)
+	}
+	if strings.HasPrefix(store, "unix:") {
+		return []string{store}, nil
+	}
+	var urls []string
+	for address := range strings.SplitSeq(store, ",") {
+		address = strings.TrimSuffix(strings.TrimSpace(address), "/")
+		if !strings.HasPrefix(address, "https://") {
+			return nil, newError(ErrConfig, "this client needs an arbiter: name one as unix:PATH "+
+				"or https://HOST:PORT, in HOLDFAST_STORE or %s", c.path())
+		}
+		urls = append(urls, address)
+	}
+	return urls, nil
+}
+
+// resolve makes a path relative to the folder of the file.
+func (f configFile) resolve(path string) string {
+	if filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(filepath.Dir(f.path), path)
+}
+
+// readPEM takes PEM text, or the path of a file with it.
+func readPEM(setting string) ([]byte, error) {
+	if setting == "" || strings.Contains(setting, "-----BEGIN") {
+		return []byte(setting), nil
+	}
+	return os.ReadFile(setting)
+}
+
+func (f configFile) readCredentials() (ca, certificate, key []byte, err error) {
+	if f.Credentials == "" {
+		ca, caErr := readPEM(f.CA)
+		certificate, certificateErr := readPEM(f.Certificate)
+		key, keyErr := readPEM(f.Key)
+		return ca, certificate, key, errors.Join(caErr, certificateErr, keyErr)
+	}
+	text, err := os.ReadFile(f.resolve(f.Credentials))
+	if err != nil {
+		return nil, nil, nil, err
+	}
+	own, rest := pem.Decode(text)
+	if own == nil || !bytes.Contains(rest, []byte("-----BEGIN CERTIFICATE-----")) {
+		return nil, nil, nil, fmt.Errorf("%s must have a certificate, its CA and its key", f.Credentials)
+	}
+	// The readers of certificates and of keys each skip the blocks of the other kind.
+	return rest, pem.EncodeToMemory(own), rest, nil
+}
+
+func (f configFile) tlsConfig() (*tls.Config, error) {
+	config := &tls.Config{}
+	ca, certificate, key, err := f.readCredentials()
+	if err == nil && len(certificate) > 0 {
+		var pair tls.Certificate
+		pair, err = tls.X509KeyPair(certificate, key)
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return &pair, nil
+		}
+	}
+	if err == nil && len(ca) > 0 {
+		config.RootCAs = x509.NewCertPool()
+		if !config.RootCAs.AppendCertsFromPEM(ca) {
+			err = errors.New("there is no certificate of a CA")
+		}
+	}
+	if err != nil {
+		return nil, newError(ErrConfig, "cannot use the credentials of %s: %v", f.path, err)
+	}
+	return config, nil
+}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package holdfast
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+const answerBytesMax = 1 << 20
+
+// An endpoint makes single attempts at one address.
+type endpoint struct {
+	address    string
+	configPath string
+
+	mu   sync.Mutex
+	pool *http.Transport // nil until the next attempt
+}
+
+// connections returns the pool. A new one gets the credentials that the files have now (L9).
+func (e *endpoint) connections() (*http.Transport, error) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.pool != nil {
+		return e.pool, nil
+	}
+	pool := &http.Transport{
+		MaxIdleConnsPerHost: 256,
+		IdleConnTimeout:     time.Minute,
+		TLSHandshakeTimeout: timeLimit,
+		DisableCompression:  true,
+	}
+	if path, isSocket := strings.CutPrefix(e.address, "unix:"); isSocket {
+		pool.DialContext = func(ctx context.Context, _, _ string) (net.Conn, error) {
+			return new(net.Dialer).DialContext(ctx, "unix", path)
+		}
+	} else if err := e.configureTLS(pool); err != nil {
+		return nil, err
+	}
+	e.pool = pool
+	return pool, nil
+}
+
+func (e *endpoint) configureTLS(pool *http.Transport) error {
+	file, err := readConfigFile(e.configPath)
+	if err != nil {
+		return err
+	}
+	if file.Proxy != "" {
+		proxy, err := url.Parse(file.Proxy)
+		if err != nil {
+			return newError(ErrConfig, "the proxy in %s: %v", e.configPath, err)
+		}
+		pool.Proxy = http.ProxyURL(proxy)
+	}
+	pool.TLSClientConfig, err = file.tlsConfig()
+	return err
+}
+
+// reconnect makes later attempts use new connections. Open attempts go on.
+func (e *endpoint) reconnect() {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.pool != nil {
+		e.pool.CloseIdleConnections()
+		e.pool = nil
+	}
+}
+
+func (e *endpoint) url(r request) string {
+	target := url.URL{Path: "/v1/" + r.path, RawQuery: r.query.Encode()}
+	if strings.HasPrefix(e.address, "unix:") {
+		return "http://arbiter" + target.RequestURI()
+	}
+	return e.address + target.RequestURI()
+}
+
+// send returns whatever has come back. An answer whose body is not JSON has only a status.
+func (e *endpoint) send(ctx context.Context, r request) (*answer, error) {
+	pool, err := e.connections()
+	if err != nil {
+		return nil, err
+	}
+	var body []byte
+	if r.body != nil {
+		if body, err = json.Marshal(r.body()); err != nil {
+			return nil, err
+		}
+	}
+	message, err := http.NewRequestWithContext(ctx, r.method, e.url(r), bytes.NewReader(body))
+	if err != nil {
+		return nil, err
+	}
+	if body != nil {
+		message.Header.Set("Content-Type", "application/json")
+	}
+	sentAt := now() // S3
+	response, err := pool.RoundTrip(message)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	if body, err = io.ReadAll(io.LimitReader(response.Body, answerBytesMax)); err != nil {
+		return nil, err
+	}
+	got := &answer{}
+	if len(body) > 0 && json.Unmarshal(body, got) != nil {
+		got = &answer{}
+	}
+	seconds, _ := strconv.Atoi(response.Header.Get("Retry-After"))
+	got.status, got.sentAt, got.retryAfter = response.StatusCode, sentAt, time.Duration(seconds)*time.Second
+	return got, nil
+}

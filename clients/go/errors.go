@@ -1,0 +1,73 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package holdfast
+
+import (
+	"errors"
+	"fmt"
+)
+
+// The kinds of errors, for [errors.Is].
+var (
+	ErrBusy        = errors.New("somebody else holds the key")
+	ErrLost        = errors.New("the lock is lost")
+	ErrReleased    = errors.New("the lock is released")
+	ErrUnavailable = errors.New("no arbiter can serve the request")
+	ErrDenied      = errors.New("permission denied")
+	ErrInvalid     = errors.New("the request is invalid")
+	ErrConfig      = errors.New("the configuration is invalid, or the class is unknown")
+	ErrFrozen      = errors.New("an operator has frozen the key")
+	ErrQuota       = errors.New("the namespace has reached its quota")
+	ErrStale       = errors.New("the resource has refused the token")
+)
+
+// An Error has one of the kinds above, and details.
+type Error struct {
+	Kind    error
+	Code    string   // the arbiter's, such as "sealed"; empty if no arbiter has answered
+	Detail  string   // for people
+	Holders []Holder // with ErrBusy: who is in the way
+	status  int
+	revoked bool
+}
+
+func (e *Error) Error() string { return "holdfast: " + e.Detail }
+func (e *Error) Unwrap() error { return e.Kind }
+
+// A Holder holds a key, or waits for it. Only Identity is verified by the arbiter.
+type Holder struct {
+	Identity string `json:"identity"`
+	Host     string `json:"host"`
+	Program  string `json:"program"`
+	PID      int    `json:"pid"`
+	Note     string `json:"note"`
+}
+
+func newError(kind error, format string, arguments ...any) *Error {
+	return &Error{Kind: kind, Detail: fmt.Sprintf(format, arguments...)}
+}
+
+var kindsByCode = map[string]error{
+	"usage":  ErrInvalid,
+	"denied": ErrDenied,
+	"config": ErrConfig,
+	"lost":   ErrLost,
+	"frozen": ErrFrozen,
+	"quota":  ErrQuota,
+}
+
+func problemOf(a *answer) *Error {
+	kind, isKnown := kindsByCode[a.Code]
+	if !isKnown {
+		kind = ErrUnavailable
+	}
+	return &Error{Kind: kind, Code: a.Code, Detail: a.Detail, status: a.status, revoked: a.Revoked}
+}
+
+// statusOf returns the HTTP status of an arbiter's refusal, or 0.
+func statusOf(err error) int {
+	if refusal, ok := errors.AsType[*Error](err); ok {
+		return refusal.status
+	}
+	return 0
+}

@@ -1,0 +1,218 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package holdfast
+
+import (
+	"context"
+	"net/http"
+	"net/url"
+	"strconv"
+	"sync"
+	"time"
+)
+
+// A Lock is a key that was granted. It is renewed in the background until it is unlocked or
+// lost. It must be unlocked in either case. Its methods are safe for concurrent use.
+type Lock struct {
+	lease     *lease
+	session   *Session // nil if it has a session of its own
+	hold      holdRef
+	ctx       context.Context // ends with the fence or the release
+	cancel    context.CancelCauseFunc
+	verified  chan struct{} // closed when the work may start
+	askedAt   instant
+	grantedAt instant
+
+	// Under the mutex of the lease.
+	stopBy      instant // once ctx has ended
+	slowAnswers int
+
+	release    sync.Once
+	releaseErr error
+}
+
+// Key returns the whole key.
+func (k *Lock) Key() string { return k.hold.Key }
+
+// Token returns the fencing token, which rises with each grant of the key.
+func (k *Lock) Token() int64 { return k.hold.Token }
+
+// SessionID returns what a fence wants to see beside the token (LOCK_SESSION of lockrun).
+func (k *Lock) SessionID() string { return k.lease.id }
+
+// Context returns the fence signal: a context that ends when the work must stop. If the lease
+// cannot be renewed, that is a quarter of the TTL before its deadline, but at most 10 s
+// before. [context.Cause] is then [ErrLost]; after Unlock it is [ErrReleased]. The context has
+// the values of the one that the key was acquired with.
+func (k *Lock) Context() context.Context { return clockedContext{k.ctx, k} }
+
+// A clockedContext reads the clock whenever it is asked, because after a pause the program
+// may run before the goroutine of the lease does (S7).
+type clockedContext struct {
+	context.Context
+	lock *Lock
+}
+
+func (c clockedContext) Done() <-chan struct{} {
+	c.lock.Err()
+	return c.Context.Done()
+}
+
+func (c clockedContext) Err() error {
+	c.lock.Err()
+	return c.Context.Err()
+}
+
+// Err returns nil while the key is held, and otherwise the cause of the end of its context.
+// It reads the clock, so it is right after a pause too.
+func (k *Lock) Err() error {
+	k.lease.mu.Lock()
+	defer k.lease.mu.Unlock()
+	k.lease.isAlive()
+	return context.Cause(k.ctx)
+}
+
+// Remaining returns for how long nobody else can get the key, unless operators force it.
+// After the fence, that is the time that is left to stop.
+func (k *Lock) Remaining() time.Duration {
+	k.lease.mu.Lock()
+	defer k.lease.mu.Unlock()
+	if k.lease.isAlive() && k.ctx.Err() == nil {
+		return k.lease.deadline().sub(now())
+	}
+	return max(k.stopBy.sub(now()), 0)
+}
+
+// Doubt returns the doubt signal: a channel that is closed when a renewal has failed or is
+// overdue. Start no new work then. If a renewal succeeds in time, the doubt ends, and Doubt
+// returns a new channel.
+func (k *Lock) Doubt() <-chan struct{} {
+	k.lease.mu.Lock()
+	defer k.lease.mu.Unlock()
+	k.lease.isAlive()
+	return k.lease.doubt
+}
+
+// Ready waits while there is doubt. It returns nil if new work may start, and otherwise the
+// error of Err or of ctx.
+func (k *Lock) Ready(ctx context.Context) error {
+	k.lease.mu.Lock()
+	sure := k.lease.sure
+	k.lease.mu.Unlock()
+	select {
+	case <-sure:
+	case <-k.ctx.Done():
+	case <-ctx.Done():
+	}
+	if err := k.Err(); err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// Unlock releases the key; the work must have stopped. It returns [ErrLost] if the lock did
+// not last until now, and [ErrUnavailable] if no arbiter has answered within 10 s, so that the
+// key may stay taken for a while. Later calls return the same.
+func (k *Lock) Unlock() error { return k.unlock(url.Values{}) }
+
+// Finish is like Unlock, and records the outcome for lockctl jobs: a success if workErr is
+// nil, and otherwise a failure.
+func (k *Lock) Finish(workErr error) error {
+	outcome := url.Values{
+		"outcome":   {"exit"},
+		"ran_ms":    {strconv.FormatInt(now().sub(k.grantedAt).Milliseconds(), 10)},
+		"waited_ms": {strconv.FormatInt(k.grantedAt.sub(k.askedAt).Milliseconds(), 10)},
+	}
+	if k.Err() != nil {
+		outcome.Set("outcome", "lost")
+	} else if workErr != nil {
+		outcome.Set("status", "1")
+	}
+	return k.unlock(outcome)
+}
+
+func (k *Lock) unlock(query url.Values) error {
+	k.release.Do(func() {
+		lost := k.Err()
+		k.releaseErr = k.sendRelease(query)
+		if lost != nil {
+			k.releaseErr = lost
+		}
+		k.session.forget(k)
+	})
+	return k.releaseErr
+}
+
+func (k *Lock) sendRelease(query url.Values) error {
+	l := k.lease
+	query.Set("secret", l.client.secret)
+	query.Set("session", l.id)
+	query.Set("token", strconv.FormatInt(k.hold.Token, 10))
+	query.Set("grant", k.hold.Grant)
+	if k.hold.Mode != "" {
+		query.Set("mode", k.hold.Mode)
+	}
+
+	l.mu.Lock()
+	k.drop()
+	isLast := l.users == 1
+	if isLast { // S12: nobody may join the lease any more
+		l.end(errSessionOver, now())
+		query.Set("last", "true")
+	}
+	if l.unsure {
+		query.Set("unsure", "true")
+	}
+	l.mu.Unlock()
+
+	got, err := l.client.cleanUp(l, retryFor, request{
+		method: http.MethodDelete,
+		path:   "locks/" + k.hold.Key,
+		query:  query,
+		fits:   func(a *answer) bool { return isDone(a) || a.status == http.StatusPreconditionFailed },
+	})
+	if isLast && err == nil && isDone(got) {
+		l.mu.Lock()
+		l.isReleased = true
+		l.mu.Unlock()
+	}
+	l.leave(k.hold.Key)
+	return err
+}
+
+// ---- with the mutex of the lease
+
+func (k *Lock) isVerifying() bool { return !isClosed(k.verified) && k.ctx.Err() == nil }
+
+// fence ends the context. The time to stop can only get shorter.
+func (k *Lock) fence(cause error, stopBy instant) {
+	if k.ctx.Err() == nil {
+		k.stopBy = k.lease.deadline()
+	}
+	k.stopBy = min(k.stopBy, stopBy)
+	k.cancel(cause)
+}
+
+// drop tells the program that it does not hold the key, and leaves it out of the renewals.
+func (k *Lock) drop() {
+	k.fence(ErrReleased, now())
+	delete(k.lease.locks, k)
+}
+
+// checked takes what a renewal has said about the hold (S5, S8).
+func (k *Lock) checked(stands bool) {
+	switch {
+	case !stands:
+		k.fence(newError(ErrLost, "the lock on %s is gone: it was forced, or released by somebody else",
+			k.hold.Key), now())
+	case !k.isVerifying():
+	case !k.lease.isOld():
+		k.lease.verifyBy = 0
+		close(k.verified)
+	default:
+		if k.slowAnswers++; k.slowAnswers == slowAnswersMax {
+			k.fence(newError(ErrUnavailable, "answers of the arbiter take more than a third of "+
+				"the TTL (%v); use a longer TTL", k.lease.ttl), now())
+		}
+	}
+}
