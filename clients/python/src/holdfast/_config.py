@@ -1,0 +1,83 @@
+# SPDX-License-Identifier: Apache-2.0
+"""holdfast.yaml: where the arbiters are, and how this host proves who it is."""
+
+import os
+import re
+import ssl
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from ._errors import ConfigError
+
+_PEM_BLOCK = re.compile(r"-----BEGIN ([A-Z ]+)-----.*?-----END \1-----", re.DOTALL)
+
+
+def config_path(given: str | os.PathLike[str] | None) -> Path:
+    return Path(given or os.environ.get("HOLDFAST_CONFIG") or "/etc/holdfast/holdfast.yaml")
+
+
+def read_settings(path: Path) -> dict[str, Any]:
+    """A missing file is like an empty one."""
+    try:
+        settings = yaml.safe_load(path.read_text()) or {}
+    except FileNotFoundError:
+        return {}
+    except (OSError, ValueError, yaml.YAMLError) as error:
+        raise ConfigError(f"cannot read {path}: {error}") from error
+    if not isinstance(settings, dict):
+        raise ConfigError(f'{path} must have lines such as "store: https://HOST:PORT"')
+    return settings
+
+
+def addresses(given: str | None, path: Path) -> list[str]:
+    """One "unix:PATH", or URLs."""
+    store = given or os.environ.get("HOLDFAST_STORE") or read_settings(path).get("store", "")
+    store = ",".join(map(str, store)) if isinstance(store, list) else str(store)
+    if store.startswith("unix:"):
+        return [store]
+    urls = [address.strip().removesuffix("/") for address in store.split(",")]
+    if not all(url.startswith("https://") for url in urls):
+        raise ConfigError(
+            "this client needs an arbiter: name one as unix:PATH or https://HOST:PORT, "
+            f"in HOLDFAST_STORE or {path}"
+        )
+    return urls
+
+
+def _read_pem(setting: str) -> str:
+    """The setting is PEM text, or the path of a file with it."""
+    return setting if not setting or "-----BEGIN" in setting else Path(setting).read_text()
+
+
+def _read_credentials(settings: dict[str, Any], path: Path) -> tuple[str, str]:
+    """The certificates of the CAs; and that of the host with its key."""
+    if "credentials" not in settings:
+        ca, certificate, key = (
+            _read_pem(str(settings.get(name, ""))) for name in ("ca", "certificate", "key")
+        )
+        return ca, certificate and f"{certificate}\n{key}"
+    file = path.parent / str(settings["credentials"])
+    blocks = [match[0] for match in _PEM_BLOCK.finditer(file.read_text())]
+    if len(blocks) < 3:
+        raise ValueError(f"{file} must have a certificate, its CA and its key")
+    return "\n".join(blocks[1:-1]), f"{blocks[0]}\n{blocks[-1]}"
+
+
+def tls_context(settings: dict[str, Any], path: Path) -> ssl.SSLContext:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
+    try:
+        ca, own = _read_credentials(settings, path)
+        if ca:
+            context.load_verify_locations(cadata=ca)
+        else:
+            context.load_default_certs()
+        if own:
+            # The module ssl takes a key only from a file. This one is never on a disk.
+            with open(os.memfd_create("holdfast"), "w") as file:
+                print(own, file=file, flush=True)
+                context.load_cert_chain(f"/proc/self/fd/{file.fileno()}")
+    except (OSError, ValueError) as error:
+        raise ConfigError(f"cannot use the credentials of {path}: {error}") from error
+    return context

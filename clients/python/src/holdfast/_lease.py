@@ -1,0 +1,272 @@
+# SPDX-License-Identifier: Apache-2.0
+"""One session at the arbiters, with its holds. Only `Hold.state` is for other threads."""
+
+import asyncio
+import logging
+import math
+import threading
+from collections.abc import Callable
+from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
+
+from ._clock import now
+from ._core import CLEAN_UP_LIMIT, Core
+from ._endpoint import Answer, Members, Request
+from ._errors import HoldfastError, LockLost, Revoked, Unavailable
+from ._transport import RETRY_FOR, TIME_LIMIT, has_ttl, is_done
+
+_HOLDS_MAX = 500  # L8
+_HOLD_BYTES = 100
+_RENEWAL_BYTES_MAX = 64 * 1024 - 100
+_SLOW_ANSWERS_MAX = 5  # S5
+# Timers stand still during a suspension, so the clock is read at least this often (S6).
+_LONGEST_SLEEP = 0.5
+_TOO_LATE = "the lease could not be renewed in time"
+
+
+@dataclass(frozen=True)
+class State:
+    error: HoldfastError | None
+    """Why the work must stop; None while the key is held."""
+    in_doubt: bool
+    remaining: float
+
+
+@dataclass(frozen=True)
+class Signals:
+    on_doubt: Callable[[bool], object]
+    on_fence: Callable[[], object]
+
+
+def _signal(callback: Callable[[], object]) -> None:
+    try:
+        callback()
+    except Exception:
+        logging.getLogger("holdfast").exception("a callback has failed")
+
+
+class Hold:
+    def __init__(self, lease: "Lease", key: str, mode: str, granted: Members) -> None:
+        self.lease = lease
+        self.key = key
+        self.token = int(granted["token"])
+        self.ref = {"key": key, "token": granted["token"], "grant": granted["grant"]}
+        if mode:
+            self.ref["mode"] = mode
+        self.settled = asyncio.Event()  # the work may start, or never will
+        self.signals: Signals | None = None  # set when the program gets the hold
+        self._error: HoldfastError | None = None
+        self._stop_by = math.inf
+        self._slow_answers = 0
+
+    def state(self) -> State:
+        """Reads the clock, since after a pause the program may run before our thread (S7)."""
+        if self.lease.core.is_inherited:
+            return State(LockLost("the lock belongs to the parent process"), True, 0)
+        with self.lease.mutex:
+            error = self._error
+            if error is None and now() >= self.lease.fence_at:
+                error = LockLost(_TOO_LATE)
+            remaining = max(min(self._stop_by, self.lease.deadline) - now(), 0)
+            return State(error, self.lease.in_doubt or error is not None, remaining)
+
+    def fence(self, error: HoldfastError, stop_by: float) -> None:
+        """The first error stays, and the time to stop can only get shorter."""
+        with self.lease.mutex:
+            is_first = self._error is None
+            self._error = self._error or error
+            self._stop_by = min(self._stop_by, self.lease.deadline, stop_by)
+        self.settled.set()
+        if is_first and self.signals:
+            _signal(self.signals.on_fence)
+
+    def drop(self) -> None:
+        """Tells the program that it does not hold the key, and leaves it out of the renewals."""
+        self.signals = None
+        self.fence(LockLost(f"the lock on {self.key} is released"), now())
+        self.lease.holds.discard(self)
+
+    def checked(self, listed: Members) -> None:
+        """Takes what a renewal has said about this hold (S5, S8)."""
+        if not listed.get("stands") or listed.get("token") != self.ref["token"]:
+            why = "it was forced, or released by somebody else"
+            self.fence(LockLost(f"the lock on {self.key} is gone: {why}"), now())
+        elif self.settled.is_set():
+            pass
+        elif not self.lease.is_old:
+            self.lease.verify_by = 0
+            self.settled.set()
+        else:
+            self._slow_answers += 1
+            if self._slow_answers == _SLOW_ANSWERS_MAX:
+                why = "answers of the arbiter take more than a third of the TTL; use a longer TTL"
+                self.fence(Unavailable(why), now())
+
+    async def release(self, outcome: Members) -> None:
+        lease = self.lease
+        self.drop()
+        is_last = lease.users == 1
+        if is_last:  # S12: nobody may join the lease any more
+            lease.end(LockLost("the session is closed"), now())
+        members = {**self.ref, **outcome, "key": "", "secret": lease.core.secret}
+        members |= {"session": lease.id, "last": is_last, "unsure": lease.unsure}
+        request = Request(
+            "DELETE", f"locks/{self.key}", lambda: members, lambda got: got.status in (204, 412)
+        )
+        try:
+            answer = await lease.core.clean_up(request, RETRY_FOR, lease.ended)
+            lease.is_closed |= is_last and is_done(answer)
+        finally:
+            await lease.leave(self.key)
+
+
+class Lease:
+    """It is renewed while it has users, which are holds and acquisitions, and then closed."""
+
+    def __init__(self, core: Core, opened: Members, sent_at: float, key: str) -> None:
+        self.core = core
+        self.id = str(opened["session"])
+        self.ttl: float = opened["ttl_ms"] / 1000
+        self.mutex = threading.Lock()  # for the times, which other threads read
+        self.ended = asyncio.Event()
+        self.holds: set[Hold] = set()
+        self.users = 1
+        self.in_doubt = False
+        self.unsure = False  # the protocol's member of that name
+        self.is_closed = False
+        self._sent_at = sent_at  # the deadline counts from here
+        # An old grant may be verified until then, whatever the deadline.
+        self.verify_by = now() + TIME_LIMIT if self.is_old else 0
+        self._grace = min(self.ttl / 4, 10)
+        self._bytes = _HOLD_BYTES + len(key)
+        self._retry_at = 0.0
+        self._doubt_at = 0.0
+        self._renewal: asyncio.Task[None] | None = None
+        self._wake = asyncio.Event()
+        core.spawn(self._keep()).add_done_callback(
+            lambda _: self.end(LockLost("the client is closed"), math.inf)
+        )
+
+    @property
+    def deadline(self) -> float:
+        return self._sent_at + self.ttl - self.ttl / 128
+
+    @property
+    def fence_at(self) -> float:
+        return max(self.deadline - self._grace, self.verify_by)
+
+    @property
+    def is_old(self) -> bool:
+        return now() >= self._sent_at + self.ttl / 3
+
+    def add(self, hold: Hold) -> None:
+        self.holds.add(hold)
+        if not self._is_alive():
+            hold.fence(LockLost(_TOO_LATE), now())
+        elif self.is_old:  # S5
+            self._wake.set()
+        else:
+            self.verify_by = 0
+            hold.settled.set()
+
+    def end(self, error: HoldfastError, stop_by: float) -> None:
+        """Stops the renewals for good (S10), and fences all holds. Releases nothing (S11)."""
+        self.ended.set()
+        self._wake.set()
+        if self._renewal:
+            self._renewal.cancel()
+        for hold in list(self.holds):
+            hold.fence(error, stop_by)
+
+    def join(self, key: str) -> bool:
+        """Adds a user, unless the lease is full or has ended."""
+        size = self._bytes + _HOLD_BYTES + len(key)
+        if not self._is_alive() or self.users == _HOLDS_MAX or size > _RENEWAL_BYTES_MAX:
+            return False
+        self.users += 1
+        self._bytes = size
+        return True
+
+    async def leave(self, key: str) -> None:
+        """The last user closes the session, if an arbiter answers soon. Otherwise it expires."""
+        self.users -= 1
+        self._bytes -= _HOLD_BYTES + len(key)
+        if self.users:
+            return
+        self.end(LockLost("the session is closed"), now())
+        if not self.is_closed:
+            members = {"secret": self.core.secret}
+            request = Request("DELETE", f"sessions/{self.id}", lambda: members, is_done)
+            with suppress(HoldfastError):
+                await self.core.clean_up(request, CLEAN_UP_LIMIT, None)
+
+    def _is_alive(self) -> bool:
+        if not self.ended.is_set() and now() >= self.fence_at:
+            self.end(LockLost(_TOO_LATE), math.inf)
+        return not self.ended.is_set()
+
+    def _set_doubt(self, in_doubt: bool) -> None:
+        if in_doubt == self.in_doubt:
+            return
+        self.in_doubt = in_doubt
+        for hold in list(self.holds):
+            if hold.signals and hold.state().error is None:
+                _signal(partial(hold.signals.on_doubt, in_doubt))
+
+    async def _keep(self) -> None:
+        """Starts the renewals and signals the fence. Never waits for the network (S7)."""
+        while self._is_alive():
+            self._wake.clear()
+            pause = min(self._tick(), self.fence_at) - now()
+            with suppress(TimeoutError):
+                async with asyncio.timeout(min(pause, _LONGEST_SLEEP)):
+                    await self._wake.wait()
+
+    def _tick(self) -> float:
+        """Does what is due, and returns when more is."""
+        if self._renewal is None:
+            is_awaited = any(not hold.settled.is_set() for hold in self.holds)
+            due = max(0 if is_awaited else self._sent_at + self.ttl / 3, self._retry_at)
+            if now() < due:
+                return due
+            left = self.fence_at - now()
+            self._doubt_at = now() + left / 2
+            self._renewal = self.core.spawn(self._renew(left))
+        if now() < self._doubt_at:
+            return self._doubt_at
+        self._set_doubt(True)
+        return math.inf
+
+    async def _renew(self, left: float) -> None:
+        """`left` is the time until the fence."""
+        holds = list(self.holds)
+        members = {"secret": self.core.secret, "holds": [hold.ref for hold in holds]}
+
+        def fits(answer: Answer) -> bool:
+            listed = answer.members.get("holds", [])
+            return answer.status == 200 and has_ttl(answer) and len(listed) == len(holds)
+
+        request = Request("PUT", f"sessions/{self.id}", lambda: members, fits, is_one_round=True)
+        request.hedge_after = min(max(left / 8, 0.1), request.hedge_after)
+        try:
+            self._renewed(holds, await self.core.transport.call(request))
+        except Revoked as error:  # S9
+            self.end(error, now() + self._grace)
+        except LockLost:
+            self.end(LockLost("the session has ended"), now())
+        except HoldfastError:
+            self._retry_at = now() + min(self.ttl / 12, 1)
+            self._set_doubt(True)
+        finally:
+            self._renewal = None
+            self._wake.set()
+
+    def _renewed(self, holds: list[Hold], answer: Answer) -> None:
+        with self.mutex:
+            if now() >= self.fence_at:  # S10: the program may have seen that
+                return
+            self._sent_at = answer.sent_at
+        for hold, listed in zip(holds, answer.members.get("holds", []), strict=False):
+            hold.checked(listed)
+        self._set_doubt(False)

@@ -1,0 +1,148 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Finds an arbiter that answers (L1, L2)."""
+
+import asyncio
+import math
+from pathlib import Path
+
+import httpx
+
+from ._clock import now
+from ._endpoint import Answer, Endpoint, Request
+from ._errors import BY_CODE, ConfigError, HoldfastError, Revoked, Unavailable
+
+RETRY_FOR = 10.0  # outlasts the restart of an arbiter
+TIME_LIMIT = 25.0  # for a request that no arbiter answers
+_RETRY_PAUSE = 0.5
+_RETRY_AFTER_MAX = 4.0
+
+
+def is_done(answer: Answer) -> bool:
+    return answer.status == 204
+
+
+def has_ttl(answer: Answer) -> bool:
+    ttl_ms = answer.members.get("ttl_ms")
+    return isinstance(ttl_ms, int) and ttl_ms > 0
+
+
+def is_failure(error: BaseException) -> bool:
+    """Has no arbiter decided on the request?"""
+    return isinstance(error, Unavailable) and not error.status
+
+
+class Transport:
+    def __init__(self, addresses: list[str], config: Path) -> None:
+        self.endpoints = [Endpoint(address, config) for address in addresses]
+        self.current = 0  # the index of the endpoint that has answered last
+        self.endpoints[0].pool()  # reports bad credentials now, and not as an outage
+
+    async def call(self, request: Request) -> Answer:
+        """Returns an answer that fits. Raises an arbiter's refusal, or Unavailable."""
+        return await _Call(self, request).run()
+
+    async def close(self) -> None:
+        for endpoint in self.endpoints:
+            endpoint.reconnect()
+            await endpoint.close_unused()
+
+
+class _Call:
+    """One request with all its attempts."""
+
+    def __init__(self, transport: Transport, request: Request) -> None:
+        self._transport = transport
+        self._request = request
+        self._began = self._next_at = now()
+        self._next = transport.current
+        self._open: dict[asyncio.Task[Answer], int] = {}  # with the index of its endpoint
+        self._failures = 0
+        self._has_401 = False
+        self._causes: dict[str, str] = {}  # for each address, its last failure
+        self._code = ""
+
+    async def run(self) -> Answer:
+        limit = self._began + self._request.poll + TIME_LIMIT
+        try:
+            while now() < limit and (self._open or self._next_at < math.inf):
+                if now() >= self._next_at:
+                    self._start()
+                for attempt in await self._wait(min(self._next_at, limit) - now()):
+                    if answer := self._judge(attempt):
+                        return answer
+        finally:
+            for attempt in self._open:
+                self._request.has_strays = True
+                attempt.cancel()
+                attempt.add_done_callback(lambda task: task.cancelled() or task.exception())
+        error = Unavailable("; ".join(f"{at}: {cause}" for at, cause in self._causes.items()))
+        error.code = self._code
+        raise error
+
+    def _start(self) -> None:
+        endpoint = self._transport.endpoints[self._next]
+        self._causes.setdefault(endpoint.address, "no answer")
+        self._open[asyncio.create_task(endpoint.send(self._request))] = self._next
+        self._next = (self._next + 1) % len(self._transport.endpoints)
+        self._next_at = now() + self._request.poll + self._request.hedge_after
+
+    async def _wait(self, seconds: float) -> set[asyncio.Task[Answer]]:
+        if not self._open:
+            await asyncio.sleep(seconds)
+            return set()
+        done, _ = await asyncio.wait(
+            self._open, timeout=seconds, return_when=asyncio.FIRST_COMPLETED
+        )
+        return done
+
+    def _judge(self, attempt: asyncio.Task[Answer]) -> Answer | None:
+        """Returns the answer, raises a refusal, or notes a failure."""
+        index = self._open.pop(attempt)
+        endpoint = self._transport.endpoints[index]
+        try:
+            answer = attempt.result()
+        except (httpx.HTTPError, OSError, ConfigError) as error:
+            self._request.has_strays |= not isinstance(error, httpx.ConnectError)
+            endpoint.reconnect()
+            self._fail(endpoint, str(error) or type(error).__name__)
+            return None
+        code, detail = str(answer.members.get("code", "")), str(answer.members.get("detail"))
+        if not code and self._request.fits(answer):
+            self._transport.current = index
+            return answer
+        self._request.has_strays |= answer.status >= 500 or bool(answer.members.get("unsettled"))
+        if not code or answer.status < 400:
+            self._request.has_strays = True
+            detail = f"an answer with status {answer.status} is not from an arbiter"
+        elif answer.status == 401 and not self._has_401:
+            self._has_401 = True
+            for each in self._transport.endpoints:
+                each.reconnect()
+            self._next_at = now()
+            return None
+        elif answer.status != 503 or code == "sealed":
+            self._transport.current = index
+            raise _refusal(answer, code, detail)
+        self._code = code or self._code
+        # A new connection may reach another arbiter. One that is overloaded is spared that.
+        if code != "overloaded":
+            endpoint.reconnect()
+        self._fail(endpoint, detail, answer.retry_after)
+        return None
+
+    def _fail(self, endpoint: Endpoint, cause: str, retry_after: float = 0) -> None:
+        self._causes[endpoint.address] = cause
+        self._failures += 1
+        if self._failures % len(self._transport.endpoints):
+            self._next_at = now()
+        elif not self._request.is_one_round and now() - self._began < RETRY_FOR:
+            self._next_at = now() + min(max(_RETRY_PAUSE, retry_after), _RETRY_AFTER_MAX)
+        elif not self._open:
+            self._next_at = math.inf
+
+
+def _refusal(answer: Answer, code: str, detail: str) -> HoldfastError:
+    kind = Revoked if answer.members.get("revoked") else BY_CODE.get(code, Unavailable)
+    error = kind(detail)
+    error.code, error.status = code, answer.status
+    return error

@@ -1,0 +1,146 @@
+# SPDX-License-Identifier: Apache-2.0
+"""What is particular to this package, against a real arbiter from the PATH.
+
+The rules of the protocol are in the conformance suite, tests/clients.
+"""
+
+import asyncio
+import os
+import signal
+import subprocess
+import tempfile
+import threading
+import time
+import unittest
+from pathlib import Path
+
+import holdfast
+
+KEY = "t/n/k"
+
+
+class WithArbiter(unittest.TestCase):
+    def setUp(self) -> None:
+        self.folder = self.enterContext(tempfile.TemporaryDirectory())
+        self.store = f"unix:{self.folder}/socket"
+        options = [f"--store=sqlite:{self.folder}/lock.db", f"--listen={self.store}"]
+        arbiter = subprocess.Popen(
+            ["arbiter", *options, f"--classes={self.folder}"], stderr=subprocess.DEVNULL
+        )
+        self.addCleanup(arbiter.wait)
+        self.addCleanup(arbiter.kill)
+        self.client = self.enterContext(holdfast.Client(self.store))
+
+    def lockctl(self, *arguments: str) -> str:
+        return subprocess.check_output(["lockctl", f"--store={self.store}", *arguments], text=True)
+
+    def end_all_sessions(self) -> None:
+        self.lockctl("epoch", "advance", "--yes", "--now", "--why", "test")
+
+
+class Blocking(WithArbiter):
+    def test_with_records_the_outcome(self) -> None:
+        with self.assertRaises(KeyError), self.client.lock(KEY):
+            raise KeyError
+        self.assertIn("exit 1", self.lockctl("history", KEY))
+
+    def test_busy_names_the_holder_and_a_minimum_hold_outlasts_the_release(self) -> None:
+        with self.client.lock(KEY, note="mine", min_hold=3600):
+            with self.assertRaises(holdfast.Busy) as busy:
+                self.client.lock(KEY, timeout=0).acquire()
+            self.assertEqual(busy.exception.holders[0].note, "mine")
+        self.assertRaises(holdfast.Busy, self.client.lock(KEY, timeout=0).acquire)
+
+    def test_with_ends_with_the_loss(self) -> None:
+        with self.assertRaises(holdfast.LockLost), self.client.lock(KEY, ttl=6) as lock:
+            self.assertFalse(lock.wait_lost(0))
+            self.end_all_sessions()
+            self.assertTrue(lock.wait_lost(60))
+            self.assertRaises(holdfast.LockLost, lock.check)
+
+    def test_leader_stands_again_after_a_loss(self) -> None:
+        tokens: list[int] = []
+
+        def leader(lock: holdfast.Lock) -> str:
+            tokens.append(lock.token)
+            if len(tokens) == 1:
+                self.end_all_sessions()
+                lock.wait_lost()
+            return "done"
+
+        self.assertEqual(self.client.lead(KEY, leader, ttl=6), "done")
+        self.assertLess(*tokens)
+        self.assertRaises(holdfast.ConfigError, self.client.lead, KEY, leader, lock_class="none")
+
+    def test_interrupt_leaves_the_queue(self) -> None:
+        def interrupt() -> None:
+            while '"waiting":1' not in self.lockctl("ls", "--json"):
+                time.sleep(0.05)
+            signal.pthread_kill(threading.main_thread().ident or 0, signal.SIGINT)
+
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        with self.client.lock(KEY):
+            threading.Thread(target=interrupt).start()
+            self.assertRaises(KeyboardInterrupt, self.client.lock(KEY).acquire)
+        self.client.lock(KEY, timeout=0).acquire()
+
+    def test_child_of_fork_holds_nothing_and_releases_nothing(self) -> None:
+        with self.client.lock(KEY) as lock:
+            if (child := os.fork()) == 0:
+                lock.__exit__(None, None, None)
+                os._exit(lock.held)
+            self.assertEqual(os.waitpid(child, 0)[1], 0)
+            self.assertIn(KEY, self.lockctl("ls"))
+
+    def test_close_fences(self) -> None:
+        fenced = threading.Event()
+        lock = self.client.lock(KEY, on_fence=fenced.set)
+        lock.acquire()
+        self.client.close()
+        self.assertTrue(fenced.is_set() and not lock.held)
+
+    def test_mistakes_are_reported_at_once(self) -> None:
+        self.assertRaises(holdfast.Invalid, self.client.lock, "t/n/../k")
+        self.assertRaises(TypeError, self.client.lock, KEY, timeuot=1)
+        config = Path(self.folder, "holdfast.yml")
+        os.environ.pop("HOLDFAST_STORE", None)
+        for text in "", "store: sqlite:x", "store: [", "store: https://a\ncredentials: none.pem":
+            config.write_text(text)
+            self.assertRaises(holdfast.ConfigError, holdfast.Client, config=config)
+
+
+class Asyncio(WithArbiter, unittest.IsolatedAsyncioTestCase):
+    async def asyncSetUp(self) -> None:
+        self.locks = await self.enterAsyncContext(holdfast.AsyncClient(self.store))
+
+    async def test_fence_cancels_the_block(self) -> None:
+        with self.assertRaises(holdfast.LockLost):
+            async with self.locks.lock(KEY, ttl=6):
+                self.end_all_sessions()
+                await asyncio.sleep(60)
+                self.fail("the block goes on")
+        await asyncio.sleep(0)  # no cancellation is left over
+
+    async def test_cancellation_by_others_stays_one_and_releases(self) -> None:
+        with self.assertRaises(TimeoutError):
+            async with asyncio.timeout(None) as limit, self.locks.lock(KEY):
+                limit.reschedule(0)
+                await asyncio.sleep(60)
+        await self.locks.lock(KEY, timeout=0).acquire()
+
+    async def test_blocked_event_loop_loses_no_lock(self) -> None:
+        async with self.locks.lock(KEY, ttl=6) as lock:
+            time.sleep(6)  # noqa: ASYNC251
+            self.assertTrue(lock.held)
+
+    async def test_leader_stands_again_after_a_loss(self) -> None:
+        tokens: list[int] = []
+
+        async def leader(lock: holdfast.AsyncLock) -> None:
+            tokens.append(lock.token)
+            if len(tokens) == 1:
+                self.end_all_sessions()
+                await asyncio.sleep(60)
+
+        await self.locks.lead(KEY, leader, ttl=6)
+        self.assertLess(*tokens)
