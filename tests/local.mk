@@ -68,6 +68,7 @@ include tests/oidc/local.mk
 include tests/guardian/local.mk
 include tests/attack/local.mk
 include tests/gate/local.mk
+include tests/clients/local.mk
 include tests/package/local.mk
 include tests/hosts/local.mk
 include tests/pods/local.mk

@@ -1,0 +1,16 @@
+// SPDX-License-Identifier: Apache-2.0
+module holdfast/tests/clients/adapter
+
+go 1.26.0
+
+require (
+	github.com/lib/pq v1.10.9
+	holdfast v0.0.0
+)
+
+require (
+	go.yaml.in/yaml/v3 v3.0.6 // indirect
+	golang.org/x/sys v0.49.0 // indirect
+)
+
+replace holdfast => ../../../../clients/go

@@ -1,0 +1,540 @@
+# SPDX-License-Identifier: Apache-2.0
+"""The cases of the conformance suite. Each names its rules in docs/protocol.md."""
+
+import random
+import signal
+import subprocess
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass
+
+from proxy import DROP, UNAVAILABLE, ask
+from scene import ARBITERS, PATIENCE, TLS_PORT, until
+
+ALONE, TOGETHER = ["alone"], ["together"]
+BOTH = ALONE + TOGETHER
+TTL = 8  # of a client, unless the case chooses another
+
+
+@dataclass
+class Case:
+    function: object
+    rules: list
+    sessions: list
+
+
+CASES = []  # begun in this order, so the long ones come first
+
+
+def case(rules="", sessions=ALONE):
+    return lambda function: CASES.append(Case(function, rules.split(), sessions))
+
+
+def check_deadline(client, key, latest):
+    """The client's deadline is not after latest(). A busy machine cannot make this fail."""
+    asked_at = time.monotonic()
+    _, left = client.state(key)
+    excess = asked_at + left - latest()
+    assert not left or excess <= 0, f"the deadline is {excess:.2f} s too late"
+
+
+def throughout(seconds, check):
+    end = time.monotonic() + seconds
+    while time.monotonic() < end:
+        check()
+        time.sleep(0.1)
+
+
+def run(*command):
+    result = subprocess.run(command, capture_output=True, text=True)
+    assert result.returncode == 0, result.stderr
+    return result.stdout.strip()
+
+
+# ---- what the rules are for
+
+
+@case("S7")
+def a_holder_that_is_stopped_for_30_s_is_fenced_and_its_late_write_refused(scene):
+    key, table = scene.key, scene.name
+    run("psql", "-Xc", f"CREATE TABLE {table} (token bigint)")
+    run("lockfence", "pg", "init", "--key", key, table)
+    old, new = scene.client(ttl=15), scene.client(ttl=60)
+    tokens = [old.hold(key)]
+    assert old.sql("claim", key) == old.sql("write", key) == "ok"
+    old.signal(signal.SIGSTOP)
+    wakes_at = time.monotonic() + 30
+    tokens.append(new.hold(key, wait=60))
+    assert new.sql("claim", key) == new.sql("write", key) == "ok"
+    time.sleep(max(wakes_at - time.monotonic(), 0))
+    scene.proxy.on("renew", scene.proxy.silence)  # it must know without being told
+    old.send("ask", key)
+    old.signal(signal.SIGCONT)
+    assert old.expect("state", key)[1:] == ["not-held", "0"]
+    old.expect("fence", key)
+    assert old.sql("write", key) == old.sql("claim", key) == "stale"
+    assert run("psql", "-XAtc", f"SELECT token FROM {table} ORDER BY 1").split() == [
+        str(token) for token in tokens
+    ]
+    assert old.release(key) == "lost"
+    assert scene.holder_token(key) == tokens[1]
+
+
+@case("S8 L1", TOGETHER)
+def one_request_renews_500_keys_through_a_force_release_and_a_killed_arbiter(scene):
+    arbiter, path = scene.start_arbiter()
+    scene.use_arbiters([path, ARBITERS[1]])
+    client = scene.client(ttl=15)
+    keys = [f"t/{scene.name}/partition-{number}" for number in range(500)]
+    tokens = []
+    for first in range(0, len(keys), 10):
+        for key in keys[first : first + 10]:
+            client.begin(key)
+        tokens += [client.token(key) for key in keys[first : first + 10]]
+    held_at = time.monotonic()
+    scene.force(keys[7], tokens[7])
+    client.expect("fence", keys[7])
+    arbiter.kill()
+    time.sleep(15)
+    scene.await_renewals(1)
+    renewals = [each for each in scene.proxy.answered("renew", 200) if each.received_at > held_at]
+    assert len({each.name for each in scene.proxy.seen("renew")}) == 1, "several sessions"
+    assert all(len(each.members["holds"]) >= 499 for each in renewals)
+    assert sum("stands" in hold for hold in renewals[-1].answer[1]["holds"]) == 499
+    # One for each third of the TTL; a slow one may be sent twice.
+    assert len(renewals) <= 2 * ((time.monotonic() - held_at) / 5 + 1)
+    assert [key for key in keys if not client.holds(key)] == [keys[7]]
+    client.hold(scene.key)  # L8: the session is full
+
+
+@case("S2 L1 L6", BOTH)
+def rivals_take_turns_while_requests_are_delayed_dropped_repeated_and_reordered(scene):
+    dice = random.Random(scene.name)
+
+    def meddle(exchange):
+        time.sleep(dice.choice([0, 0, 0.05, 0.3]))
+        fate = dice.choice(["lose request", "lose answer", "repeat", *["pass"] * 7])
+        if fate == "repeat":
+            exchange.forward()
+        answer = DROP if fate == "lose request" else exchange.forward()
+        return DROP if fate == "lose answer" else answer
+
+    def take_turns(client):
+        for _ in range(3):
+            token = client.hold(scene.key, wait=60)
+            assert working.acquire(blocking=False), "two clients hold the key"
+            tokens.append(token)
+            time.sleep(0.1)
+            assert scene.holder_token(scene.key) == token
+            working.release()
+            assert client.release(scene.key) == "ok"
+
+    clients = [scene.client(ttl=15) for _ in range(2)]
+    working, tokens = threading.Lock(), []
+    scene.proxy.rule = meddle
+    with ThreadPoolExecutor() as pool:
+        list(pool.map(take_turns, clients))
+    assert tokens == sorted(set(tokens))
+
+
+@case("L7", TOGETHER)
+def a_release_that_has_failed_is_repeated_while_the_session_lives(scene):
+    client = scene.client(ttl=15)
+    client.hold(scene.key)
+    client.hold(scene.other_key)
+    scene.proxy.on("release", lambda _: UNAVAILABLE)
+    assert client.release(scene.key) == "unavailable"
+    scene.proxy.heal()
+    scene.take_over(scene.key)
+    assert client.holds(scene.other_key)
+
+
+@case("L1")
+def a_try_without_any_arbiter_ends_as_unavailable(scene):
+    scene.proxy.rule = lambda _: DROP
+    assert scene.client().acquire(scene.key) == "unavailable"
+
+
+# ---- safety
+
+
+@case("S1")
+def what_a_proxy_answers_grants_nothing(scene):
+    scene.take_over(scene.key)
+    grant = {"token": "1", "grant": "1" * 32, "session": "1" * 32, "ttl_ms": 8000}
+    answers = [(200, {}), (201, {}), (202, grant)]
+    scene.proxy.on("acquire", lambda each: answers.pop() if answers else each.forward())
+    assert scene.client().acquire(scene.key, wait=8) == "busy"
+
+
+@case("S1")
+def what_a_proxy_answers_renews_nothing(scene):
+    client = scene.client()
+    client.hold(scene.key)
+    scene.proxy.on("renew", lambda _: (200, {"status": "ok"}))
+    scene.take_over(scene.key)
+    assert not client.holds(scene.key)
+
+
+@case("S2")
+def each_acquisition_has_a_new_grant_id(scene):
+    for client in scene.client(), scene.client():
+        for _ in range(2):
+            client.hold(scene.key)
+            assert client.release(scene.key) == "ok"
+    assert len({each.members["grant"] for each in scene.proxy.seen("acquire")}) == 4
+
+
+@case("S3")
+def a_late_answer_does_not_lengthen_the_lease(scene):
+    def answer_late(exchange):
+        if exchange.number > 1:
+            return scene.proxy.silence()
+        answer = exchange.forward()
+        time.sleep(1)
+        return answer
+
+    def is_fenced():
+        check_deadline(client, scene.key, lambda: first.received_at + TTL * 127 / 128)
+        return client.has_said("fence", scene.key)
+
+    client = scene.client()
+    client.hold(scene.key)
+    scene.proxy.on("renew", answer_late)
+    first = until("the client renews", lambda: scene.proxy.seen("renew"))[0]
+    until("the fence comes", is_fenced)
+
+
+@case("S3 S4 L1", BOTH)
+def a_grant_whose_answer_was_lost_is_found_again_and_counts_from_the_first_attempt(scene):
+    def lose_first_answer(exchange):
+        answer = exchange.forward()
+        if exchange.number > 1:
+            return answer
+        lost.append(answer)
+        time.sleep(1)
+        return DROP
+
+    def latest():
+        began = scene.proxy.seen("open") or scene.proxy.seen("acquire")[:1]
+        return max(each.received_at for each in began + scene.proxy.seen("renew")) + 15
+
+    lost = []
+    scene.proxy.on("acquire", lose_first_answer)
+    client = scene.client(ttl=15)
+    token = client.hold(scene.key)
+    check_deadline(client, scene.key, latest)
+    assert token == int(lost[0][1]["token"])
+
+
+@case("S5 L4", BOTH)
+def a_grant_that_has_expired_on_its_way_starts_no_work(scene):
+    def hold_back(exchange):
+        is_first = exchange.kind == "acquire" and exchange.number == 1
+        if is_first or not scene.proxy.seen("acquire"):
+            answer = exchange.forward()
+            if is_first:
+                may_pass.wait(PATIENCE)
+            return answer
+        may_pass.wait(PATIENCE)
+        return exchange.forward()
+
+    may_pass = threading.Event()
+    scene.proxy.rule = hold_back
+    client = scene.client(ttl=6)
+    client.begin(scene.key, wait=120)
+    until("the key is granted", lambda: scene.holder_token(scene.key))
+    rival = scene.take_over(scene.key)
+    may_pass.set()
+    until(
+        "the client waits again",
+        lambda: scene.records(scene.key, "waiter") or client.has_said("granted", scene.key),
+    )
+    assert not client.has_said("granted", scene.key), "it works beside the rival"
+    scene.give_back(scene.key, rival)
+    assert client.token(scene.key) > int(rival["token"])
+
+
+@case("S6 S7")
+def a_suspension_counts_and_the_client_knows_it_at_once(scene):
+    client = scene.client(ttl=15, can_suspend=True)
+    client.hold(scene.key)
+    assert client.holds(scene.key)
+    scene.suspend()
+    assert client.state(scene.key) == (False, 0)
+    client.expect("fence", scene.key)
+
+
+@case("S7 L3", BOTH)
+def doubt_and_fence_come_before_the_deadline_while_all_arbiters_are_silent(scene):
+    client = scene.client(ttl=12)
+    client.hold(scene.key)
+    scene.proxy.rule = scene.proxy.silence
+    opened_at = scene.proxy.seen("open", "acquire")[0].received_at
+    assert client.expect("doubt|fence", scene.key) == ["doubt"]
+    client.expect("fence", scene.key)
+    assert time.monotonic() < opened_at + 12, "the fence comes after the deadline"
+    assert not client.state(scene.key)[0]
+
+
+@case("S8", BOTH)
+def a_forced_key_of_a_fenced_class_is_fenced_alone(scene):
+    client = scene.client()
+    token = client.hold(scene.key)
+    client.hold(scene.other_key)
+    scene.force(scene.key, token)
+    client.expect("fence", scene.key)
+    assert client.state(scene.key) == (False, 0)
+    assert client.release(scene.key) == "lost"
+    scene.await_renewals(1)
+    assert client.holds(scene.other_key)
+
+
+@case("S9", TOGETHER)
+def the_end_of_a_session_leaves_no_time(scene):
+    client = scene.client(ttl=12)
+    client.hold(scene.key)
+    client.hold(scene.other_key)
+    asked = scene.proxy.seen("acquire")[0].members
+    ask(ARBITERS[0], "DELETE", f"/v1/sessions/{asked['session']}?secret={asked['secret']}")
+    for key in scene.key, scene.other_key:
+        client.expect("fence", key)
+        assert client.state(key) == (False, 0)
+    client.hold(f"{scene.key}/next")  # the program's session stays usable
+
+
+@case("S9 S11", TOGETHER)
+def a_forced_key_of_an_advisory_class_fences_its_whole_session(scene):
+    client = scene.client(ttl=12, lock_class="advisory")
+    token = client.hold(scene.key)
+    client.hold(scene.other_key)
+    scene.force(scene.key, token)
+    refusal = until("a renewal is refused", lambda: scene.proxy.answered("renew", 410))[0]
+    for key in scene.key, scene.other_key:
+        client.expect("fence", key)
+    assert time.monotonic() < refusal.received_at + 4, "it has waited for its deadline"
+    assert not scene.take(scene.key)
+    assert client.release(scene.key) == "lost"
+    assert scene.take(scene.key)
+
+
+@case("S10")
+def a_renewal_that_succeeds_after_the_fence_brings_nothing_back(scene):
+    def answer_after_the_fence(exchange):
+        answer = exchange.forward()
+        is_fenced.wait(PATIENCE)
+        return answer
+
+    def is_not_held():
+        assert not client.state(scene.key)[0], "the hold is back"
+
+    is_fenced = threading.Event()
+    client = scene.client()
+    client.hold(scene.key)
+    scene.proxy.on("renew", answer_after_the_fence)
+    client.expect("fence", scene.key)
+    is_fenced.set()
+    throughout(2, is_not_held)
+    assert client.release(scene.key) == "lost"
+
+
+@case("S11", BOTH)
+def a_fence_releases_nothing(scene):
+    client = scene.client()
+    client.hold(scene.key)
+    scene.proxy.on("renew", lambda _: UNAVAILABLE)
+    client.expect("fence", scene.key)
+    scene.take_over(scene.key)
+    assert not scene.proxy.seen("release", "close", "withdraw")
+    assert client.state(scene.key) == (False, 0)
+
+
+@case("S12", TOGETHER)
+def the_release_of_one_key_keeps_the_others(scene):
+    client = scene.client()
+    client.hold(scene.key)
+    token = client.hold(scene.other_key)
+    assert client.release(scene.key) == "ok"
+    assert not client.state(scene.key)[0]
+    assert scene.take(scene.key)
+    assert not scene.proxy.seen("release")[0].members.get("last")
+    scene.await_renewals(1)
+    assert client.holds(scene.other_key) and scene.holder_token(scene.other_key) == token
+
+
+# ---- liveness
+
+
+@case("L1", BOTH)
+def errors_of_one_address_lead_to_the_next(scene):
+    errors = [UNAVAILABLE, (502, {}), (404, {}), DROP]
+    client = scene.client(ttl=60)
+    for number, error in enumerate(errors):
+        scene.proxy.rule = lambda each, n=number, error=error: (
+            error if each.index == n % 2 else each.forward()
+        )
+        client.hold(scene.key)
+        assert client.release(scene.key) == "ok"
+
+
+@case("L2")
+def a_silent_arbiter_costs_no_lock(scene):
+    client = scene.client()
+    token = client.hold(scene.key)
+    silent = scene.proxy.seen("acquire")[-1].index
+    scene.proxy.rule = lambda each: scene.proxy.silence() if each.index == silent else each.forward()
+    scene.await_renewals(3)
+    assert client.holds(scene.key) and scene.holder_token(scene.key) == token
+
+
+@case("L2 L4", BOTH)
+def a_waiter_keeps_its_place_for_longer_than_its_ttl(scene):
+    rival = scene.take_over(scene.key)
+    client = scene.client(ttl=6)
+    client.begin(scene.key, wait=120)
+    [before] = until("the client waits", lambda: scene.records(scene.key, "waiter"))
+    time.sleep(8)
+    assert [each["created"] for each in scene.records(scene.key, "waiter")] == [before["created"]]
+    assert {each.index for each in scene.proxy.seen("acquire")} == {0}
+    scene.give_back(scene.key, rival)
+    assert client.token(scene.key) == scene.holder_token(scene.key)
+    assert client.holds(scene.key)
+
+
+@case("L3")
+def doubt_is_withdrawn_when_a_renewal_succeeds_in_time(scene):
+    client = scene.client(ttl=12)
+    client.hold(scene.key)
+    scene.proxy.on("renew", lambda _: UNAVAILABLE)
+    client.expect("doubt", scene.key)
+    scene.proxy.heal()
+    assert client.expect("sure|fence", scene.key) == ["sure"]
+    assert client.release(scene.key) == "ok"
+
+
+@case("L4", BOTH)
+def a_waiter_that_was_stopped_beyond_its_ttl_waits_again(scene):
+    rival = scene.take_over(scene.key)
+    client = scene.client(ttl=6)
+    client.begin(scene.key, wait=120)
+    until("the client waits", lambda: scene.records(scene.key, "waiter"))
+    client.signal(signal.SIGSTOP)
+    until("it has lost its place", lambda: not scene.records(scene.key, "waiter"))
+    client.signal(signal.SIGCONT)
+    until("it waits again", lambda: scene.records(scene.key, "waiter"))
+    scene.give_back(scene.key, rival)
+    assert client.token(scene.key) == scene.holder_token(scene.key)
+
+
+@case("L5", BOTH)
+def a_cancelled_wait_leaves_the_queue(scene):
+    rival = scene.take_over(scene.key)
+    client = scene.client(ttl=120)
+    client.begin(scene.key, wait=120)
+    until("the client waits", lambda: scene.records(scene.key, "waiter"))
+    client.send("cancel", scene.key)
+    assert client.result(scene.key) == "cancelled"
+    until("it has left", lambda: not scene.records(scene.key, "waiter"))
+    scene.give_back(scene.key, rival)
+    scene.take_over(scene.key)
+
+
+@case("L5", BOTH)
+def a_wait_that_is_cancelled_while_its_grant_is_on_its_way_frees_the_key(scene):
+    client = scene.client(ttl=120)
+    client.hold(scene.other_key)
+    scene.proxy.on("acquire", lambda each: each.forward() and scene.proxy.silence())
+    client.begin(scene.key, wait=120)
+    until("the key is granted", lambda: scene.holder_token(scene.key))
+    client.send("cancel", scene.key)
+    assert client.result(scene.key) == "cancelled"
+    scene.take_over(scene.key)
+    assert client.holds(scene.other_key)
+
+
+@case("L2 L6", BOTH)
+def a_copy_of_a_request_that_arrives_after_the_release_takes_no_key(scene):
+    client = scene.client(ttl=120)
+    client.hold(scene.other_key)
+    scene.proxy.on("acquire", lambda e: scene.proxy.silence() if e.number == 2 else e.forward())
+    client.hold(scene.key)
+    assert client.release(scene.key) == "ok"
+    assert scene.proxy.seen("acquire")[1].forward()[0] != 201
+    assert scene.take(scene.key)
+
+
+@case("L8", TOGETHER)
+def keys_of_two_clusters_get_one_session_each(scene):
+    client = scene.client()
+    keys = [f"{tenant}/{scene.name}/{number}" for number in range(2) for tenant in "te"]
+    for key in keys:
+        client.hold(key)
+    scene.await_renewals(2)
+    assert len({scene.records(key, "hold")[0]["session"] for key in keys}) == 2
+    assert all(client.holds(key) for key in keys)
+
+
+@case("L9")
+def credentials_are_read_again_for_a_new_connection(scene):
+    client = scene.client(ttl=12)
+    client.hold(scene.key)
+    scene.give_certificate("spiffe")
+    scene.proxy.rule = lambda each: DROP if each.sender == "host" else each.forward()
+    scene.await_renewals(2)
+    assert client.holds(scene.key)
+
+
+# ---- without faults
+
+
+@case()
+def clients_on_the_socket_and_on_tls_exclude_each_other(scene):
+    key = f"t/{scene.name}/50%25:a+b@c"
+    local = scene.client(ttl=60, store=f"unix:{ARBITERS[1]}")
+    remote = scene.client(ttl=60, store=f"https://127.0.0.1:1,https://127.0.0.1:{TLS_PORT}")
+    first = local.hold(key)
+    [record] = scene.records(key.replace("%", "%25"), "hold")
+    assert (record["key"], int(record["token"]), record["pid"]) == (key, first, local.process.pid)
+    assert remote.acquire(key) == remote.acquire(key, wait=1) == "busy"
+    remote.begin(key, wait=60)
+    assert local.release(key) == "ok"
+    assert remote.token(key) > first
+    assert remote.release(key) == "ok"
+    assert local.hold(scene.name) == scene.holder_token(f"local/default/{scene.name}")
+
+
+@case("", BOTH)
+def shared_holders_keep_out_only_exclusive_ones(scene):
+    clients = scene.client(), scene.client()
+    for client in clients:
+        client.hold(scene.key, mode="shared")
+    scene.await_renewals(2)
+    for client in clients:
+        assert not scene.take(scene.key)
+        assert client.release(scene.key) == "ok"
+    assert scene.take(scene.key)
+
+
+@case("", BOTH)
+def the_last_release_closes_the_session(scene):
+    client = scene.client(ttl=120)
+    client.hold(scene.key)
+    session = scene.records(scene.key, "hold")[0]["session"]
+    members = {"secret": scene.proxy.seen("acquire")[0].members["secret"]}
+    assert ask(ARBITERS[0], "PUT", f"/v1/sessions/{session}")[0] == 410, "it has no secret"
+    assert client.release(scene.key) == "ok"
+    until("it is gone", lambda: ask(ARBITERS[0], "PUT", f"/v1/sessions/{session}", members)[0] == 410)
+
+
+@case()
+def refusals_have_their_kinds(scene):
+    assert scene.client(lock_class="missing").acquire(scene.key) == "config"
+    assert scene.client(lock_class="closed").acquire(scene.key) == "denied"
+    client = scene.client(ttl=60, lock_class="small")
+    assert client.acquire(f"t/{scene.name}/a*b") == "invalid"
+    client.hold(scene.key)
+    assert client.acquire(scene.other_key) == "quota"
+    freeze = {"prefix": f"f/{scene.name}", "until_ms": int(time.time() + 600) * 1000, "why": "test"}
+    assert ask(ARBITERS[0], "PUT", "/v1/freezes", freeze)[0] == 200
+    assert client.acquire(f"f/{scene.name}/key") == "frozen"

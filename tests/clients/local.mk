@@ -1,0 +1,21 @@
+# SPDX-License-Identifier: Apache-2.0
+# The conformance suite of docs/protocol.md, and the clients for Go and Python.
+EXTRA_DIST += tests/clients clients
+if HAVE_ETCD
+if HAVE_CURL
+if HAVE_PQ
+SUITES += clients
+suite_clients = tests/clients/run tests/clients/packages.bats
+RELEASE_SUITES += clients_mutants
+suite_clients_mutants = tests/clients/release/mutants
+
+check_PROGRAMS += tests/clients/adapter tests/clients/shifted_clock tests/clients/no_vdso.so
+tests_clients_adapter_SOURCES = tests/clients/adapters/adapter.c
+tests_clients_adapter_CPPFLAGS = $(AM_CPPFLAGS) $(PQ_CPPFLAGS)
+tests_clients_adapter_LDFLAGS = $(AM_LDFLAGS) -Wl,-rpath,$(abs_builddir)
+tests_clients_adapter_LDADD = libholdfast.so.0 $(PQ_LIBS)
+tests_clients_no_vdso_so_SOURCES = tests/clients/no_vdso.c
+tests_clients_no_vdso_so_LDFLAGS = $(filter-out -pie,$(AM_LDFLAGS)) -shared
+endif
+endif
+endif
