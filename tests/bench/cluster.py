@@ -18,6 +18,7 @@ parser = argparse.ArgumentParser(description=__doc__)
 parser.add_argument("--rounds", type=int, default=5)
 parser.add_argument("--size", type=int, default=1000,
                     help="wrappers at once; the other scenes scale with it")
+parser.add_argument("--go-client", action="store_true", help="measure only the Go client")
 for name in "folder", "etcdctl", "urls":
     parser.add_argument(name)
 parser.add_argument("pids", type=int, nargs=4, help="of the members and the arbiter")
@@ -194,18 +195,25 @@ def beyond_ttl(key):
     return ms(insist, key) / 1000 - 5
 
 
+def beside_mutex(what, program):
+    row(f"{what}, beside a lease and a mutex of etcd's Go client", *interleaved(
+        lambda words: float(subprocess.check_output([*words, "64", str(4 * args.size)]).split()[0]),
+        [(f"{programs}/{program}", arbiter), (f"{programs}/load-generator", "mutex", urls[0])]
+    ).values(), least=3)
+
+
 head(f"Median [lowest, highest] of {args.rounds} rounds. A job is a grant and its release.",
      "what", "Holdfast", "the other", "ratio", "target", "verdict")
+beside_mutex("jobs/s of 64 goroutines with the Go client", "go-client")
+if args.go_client:
+    raise SystemExit
 one, many = cycles(1, args.size), cycles(64, 4 * args.size)
 row("commits for a job, one client", [round(n, 1) for n in one["commits"][0]], most=2)
 row("commits for a job, 64 clients", many["commits"][0], most=0.1)
 row("ms for a grant, p50, beside a raw transaction", *one["p50"], most=1.4)
 row("jobs/s of 64 clients, beside pairs of raw transactions", *many["rate"], least=1.1)
 row("µs of etcd's CPU for a job, beside a pair of raw transactions", *many["cpu"], most=0.8)
-row("jobs/s of 64 clients, beside a lease and a mutex of etcd's Go client", *interleaved(
-    lambda words: float(subprocess.check_output([*words, "64", str(4 * args.size)]).split()[0]),
-    [(f"{programs}/cycles", arbiter), (f"{programs}/load-generator", "mutex", urls[0])]).values(),
-    least=3)
+beside_mutex("jobs/s of 64 clients", "cycles")
 
 wall = interleaved(lambda tool: statistics.median(ms(run_jobs, tool, 1) for _ in range(few)),
                    ["flock", "sqlite, Unix socket", "sqlite, mTLS",

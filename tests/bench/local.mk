@@ -26,3 +26,4 @@ check_PROGRAMS += tests/bench/cycles
 tests_bench_cycles_CPPFLAGS = $(AM_CPPFLAGS) $(ETCD_INCLUDES)
 tests_bench_cycles_LDADD = $(HF_ETCD_LIBS)
 endif
+EXTRA_DIST += tests/bench/go_client

@@ -3,7 +3,8 @@
 package main
 
 // Two kinds of clients: lockrun with a job, and users of the HTTP API. Those are cheap,
-// and rely on a hold for the whole TTL, whatever they are told later.
+// and rely on a hold for the whole TTL, whatever they are told later. They do what
+// clients/go refuses to do: they use old tokens, renew late, and choose their arbiter.
 
 import (
 	"bytes"

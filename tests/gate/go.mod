@@ -7,3 +7,9 @@ require (
 	github.com/lib/pq v1.10.9
 	golang.org/x/sys v0.49.0
 )
+
+require holdfast v0.0.0
+
+require go.yaml.in/yaml/v3 v3.0.6 // indirect
+
+replace holdfast => ../../clients/go

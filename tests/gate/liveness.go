@@ -6,6 +6,7 @@ package main
 // becomes free.
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"os"
@@ -13,6 +14,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"holdfast"
 )
 
 // One row of the table in lockrun-details(7), "A slow or broken network".
@@ -22,7 +25,7 @@ const (
 	survivedDelay  = 4 * time.Second
 )
 
-var longJobs = []string{"long-direct", "long-proxied", "long-library"}
+var longJobs = []string{"long-direct", "long-proxied", "long-library", "long-go"}
 
 // A mutant that is to break safety must get to do so.
 func (p plan) judgesLiveness() bool {
@@ -43,6 +46,8 @@ func (c *cluster) startLongJobs() {
 					"--ttl=" + longTTL.String(), "--", must(os.Executable()), "long-job", name, fmt.Sprint(now())}
 				if name == "long-library" {
 					args = libraryHolder(name, store, key, longTTL)
+				} else if name == "long-go" {
+					args = []string{must(os.Executable()), "go-holder", name, store, key}
 				}
 				p := c.longHost.start(args...)
 				for !p.ended.Load() {
@@ -60,6 +65,26 @@ func longJob(name, asked string) {
 		e.What, e.Until = "runs", deadline()
 		record(e)
 	}
+}
+
+// goHolder holds a key with the Go client until its fence comes.
+func goHolder(name, store, key string) {
+	from := now()
+	client := must(holdfast.New(holdfast.Config{Store: store}))
+	lock := must(client.TryLock(context.Background(), key, holdfast.WithClass("gate"), holdfast.WithTTL(longTTL)))
+	e := event{Who: name, What: "acquire", Answer: "granted", From: from, Pid: os.Getpid(),
+		hold: hold{key, "exclusive", lock.Token(), lock.SessionID()}}
+	for ; lock.Err() == nil; e.What, e.Answer, e.From = "runs", "", 0 {
+		e.Until = now()
+		e.Until += lock.Remaining().Microseconds()
+		record(e)
+		select {
+		case <-lock.Context().Done():
+		case <-time.After(250 * time.Millisecond):
+		}
+	}
+	record(event{Who: name, What: "lost", hold: hold{Key: key}})
+	os.Exit(79)
 }
 
 func libraryHolder(name, store, key string, ttl time.Duration) []string {

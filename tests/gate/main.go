@@ -273,6 +273,9 @@ func command() bool {
 	case len(args) == 6 && args[0] == "counter-job":
 		counterJob(args[1], args[2], args[3], args[4], args[5])
 		return true
+	case len(args) == 4 && args[0] == "go-holder":
+		goHolder(args[1], args[2], args[3])
+		return true
 	case len(args) == 3 && args[0] == "long-job":
 		longJob(args[1], args[2])
 	case len(args) == 2 && args[0] == "history" && os.Getpid() == 1:
