@@ -13,6 +13,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
@@ -36,6 +37,8 @@ type configFile struct {
 	CA          string      `yaml:"ca"`
 	Certificate string      `yaml:"certificate"`
 	Key         string      `yaml:"key"`
+	TokenFile   string      `yaml:"token_file"`
+	ArbiterID   string      `yaml:"arbiter_id"`
 	Proxy       string      `yaml:"proxy"`
 }
 
@@ -145,8 +148,35 @@ func (f configFile) tlsConfig() (*tls.Config, error) {
 			err = errors.New("there is no certificate of a CA")
 		}
 	}
+	if err == nil && f.ArbiterID != "" {
+		err = requireSPIFFEID(config, strings.Split(f.ArbiterID, ","))
+	}
 	if err != nil {
 		return nil, newError(ErrConfig, "cannot use the credentials of %s: %v", f.path, err)
 	}
 	return config, nil
+}
+
+// requireSPIFFEID replaces the check of the host name. Package tls can only leave that out
+// together with the check of the chain, so the chain is checked here.
+func requireSPIFFEID(config *tls.Config, ids []string) error {
+	if config.RootCAs == nil {
+		return errors.New("arbiter_id needs the setting ca")
+	}
+	config.InsecureSkipVerify = true
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		leaf := state.PeerCertificates[0]
+		options := x509.VerifyOptions{Roots: config.RootCAs, Intermediates: x509.NewCertPool()}
+		for _, issuer := range state.PeerCertificates[1:] {
+			options.Intermediates.AddCert(issuer)
+		}
+		if _, err := leaf.Verify(options); err != nil {
+			return err
+		}
+		if len(leaf.URIs) != 1 || !slices.Contains(ids, leaf.URIs[0].String()) {
+			return errors.New("the server does not have the SPIFFE ID in the setting arbiter_id")
+		}
+		return nil
+	}
+	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,8 +24,9 @@ type endpoint struct {
 	address    string
 	configPath string
 
-	mu   sync.Mutex
-	pool *http.Transport // nil until the next attempt
+	mu        sync.Mutex
+	pool      *http.Transport // nil until the next attempt
+	tokenFile string          // as of the last new pool
 }
 
 // connections returns the pool. A new one gets the credentials that the files have now (L9).
@@ -63,6 +65,7 @@ func (e *endpoint) configureTLS(pool *http.Transport) error {
 		}
 		pool.Proxy = http.ProxyURL(proxy)
 	}
+	e.tokenFile = file.TokenFile
 	pool.TLSClientConfig, err = file.tlsConfig()
 	return err
 }
@@ -85,6 +88,19 @@ func (e *endpoint) url(r request) string {
 	return e.address + target.RequestURI()
 }
 
+// authorize reads the token for each attempt, since Kubernetes keeps replacing it.
+func (e *endpoint) authorize(message *http.Request) error {
+	e.mu.Lock()
+	path := e.tokenFile
+	e.mu.Unlock()
+	if path == "" {
+		return nil
+	}
+	token, err := os.ReadFile(path)
+	message.Header.Set("Authorization", "Bearer "+string(bytes.TrimSpace(token)))
+	return err
+}
+
 // send returns whatever has come back. An answer whose body is not JSON has only a status.
 func (e *endpoint) send(ctx context.Context, r request) (*answer, error) {
 	pool, err := e.connections()
@@ -103,6 +119,9 @@ func (e *endpoint) send(ctx context.Context, r request) (*answer, error) {
 	}
 	if body != nil {
 		message.Header.Set("Content-Type", "application/json")
+	}
+	if err := e.authorize(message); err != nil {
+		return nil, err
 	}
 	sentAt := now() // S3
 	response, err := pool.RoundTrip(message)

@@ -10,7 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 from proxy import DROP, UNAVAILABLE, ask
-from scene import ARBITERS, PATIENCE, TLS_PORT, until
+from scene import ARBITERS, FOLDER, PATIENCE, TLS_PORT, until
 
 ALONE, TOGETHER = ["alone"], ["together"]
 BOTH = ALONE + TOGETHER
@@ -154,6 +154,23 @@ def a_release_that_has_failed_is_repeated_while_the_session_lives(scene):
 def a_try_without_any_arbiter_ends_as_unavailable(scene):
     scene.proxy.rule = lambda _: DROP
     assert scene.client().acquire(scene.key) == "unavailable"
+
+
+@case()
+def a_server_without_the_right_name_or_ca_is_told_nothing(scene):
+    ours, clients = "spiffe://example.org/host/a", []
+    scene.use_arbiters(ARBITERS, certificate="spiffe")
+    for settings in (
+        {"ca": FOLDER / "ca.pem"},
+        {"ca": FOLDER / "ca.pem", "arbiter_id": f"{ours}/other"},
+        {"ca": FOLDER / "other-ca.pem", "arbiter_id": ours},
+    ):
+        clients.append(scene.client(settings=settings))
+        clients[-1].begin(scene.key)
+    assert all(isinstance(client.result(scene.key), str) for client in clients)
+    assert not scene.proxy.seen()
+    settings = {"credentials": "host.pem", "arbiter_id": f"spiffe://example.org/b,{ours}"}
+    scene.client(settings=settings).hold(scene.key)
 
 
 # ---- safety
@@ -483,6 +500,32 @@ def credentials_are_read_again_for_a_new_connection(scene):
     scene.proxy.rule = lambda each: DROP if each.sender == "host" else each.forward()
     scene.await_renewals(2)
     assert client.holds(scene.key)
+
+
+@case("L9")
+def credentials_are_read_again_after_a_401(scene):
+    refusal = 401, {"title": "denied", "status": 401, "code": "denied", "detail": "expired"}
+    client = scene.client()
+    client.hold(scene.key)
+    scene.give_certificate("spiffe")
+    scene.proxy.rule = lambda each: refusal if each.sender == "host" else each.forward()
+    client.hold(scene.other_key)
+    scene.await_renewals(2)
+    assert client.holds(scene.key)
+    scene.proxy.rule = lambda _: refusal
+    assert client.acquire(f"{scene.key}/next") == "denied"
+
+
+@case("L9")
+def the_token_of_a_pod_is_read_again(scene):
+    file = scene.folder / "token"
+    file.write_text("first\n")
+    client = scene.client(ttl=60, settings={"ca": (FOLDER / "ca.pem").read_text(), "token_file": file})
+    client.hold(scene.key)
+    file.write_text("second")
+    assert client.release(scene.key) == "ok"
+    sent = [each.authorization for each in scene.proxy.seen("acquire", "release")]
+    assert sent == ["Bearer first", "Bearer second"]
 
 
 # ---- without faults

@@ -55,7 +55,9 @@ class Exchange:
         _, _, resource, self.name = (*unquote(url.path).split("/", 3), "", "")[:4]
         self.kind = KINDS.get((self.method, resource), "other")
         self.members = self.body or dict(parse_qsl(url.query))
-        self.sender = handler.connection.getpeercert()["subject"][0][0][1]
+        certificate = handler.certificate
+        self.sender = certificate["subject"][0][0][1] if certificate else None
+        self.authorization = handler.headers.get("Authorization")
         self.number = 0  # among those of its kind, from 1
         self.answer = None  # as the client is getting it
         self._arbiter = handler.server.arbiter
@@ -73,6 +75,8 @@ class Handler(http.server.BaseHTTPRequestHandler):
 
     def handle(self):
         with suppress(OSError):
+            self.connection.do_handshake()
+            self.certificate = self.connection.getpeercert()
             super().handle()
 
     def serve(self):
@@ -92,15 +96,15 @@ class Server(http.server.ThreadingHTTPServer):
 
 
 class Proxy:
-    def __init__(self, folder, arbiters):
+    def __init__(self, folder, arbiters, certificate):
         self.rule = Exchange.forward  # takes an Exchange, and returns its answer
         self._log = []
         self._mutex = threading.Lock()
         self._is_closed = threading.Event()
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
-        context.load_cert_chain(f"{folder}/server.pem", f"{folder}/key.pem")
+        context.load_cert_chain(f"{folder}/{certificate}.pem", f"{folder}/key.pem")
         context.load_verify_locations(f"{folder}/ca.pem")
-        context.verify_mode = ssl.CERT_REQUIRED
+        context.verify_mode = ssl.CERT_OPTIONAL
         self._servers = []
         for index, arbiter in enumerate(arbiters):
             server = Server(("127.0.0.1", 0), Handler)

@@ -130,8 +130,8 @@ class Scene(ExitStack):
         self.use_arbiters(ARBITERS)
         self.give_certificate("host")
 
-    def use_arbiters(self, sockets):
-        self.proxy = Proxy(FOLDER, sockets)
+    def use_arbiters(self, sockets, certificate="server"):
+        self.proxy = Proxy(FOLDER, sockets, certificate)
         self.callback(self.proxy.close)
 
     def start_arbiter(self):
@@ -157,10 +157,11 @@ class Scene(ExitStack):
         (self.folder / "new.pem").write_text("".join(part.read_text() for part in parts))
         (self.folder / "new.pem").rename(self.folder / "host.pem")
 
-    def client(self, ttl=8, lock_class="fenced", store=None, can_suspend=False):
+    def client(self, ttl=8, lock_class="fenced", store=None, can_suspend=False, settings=None):
         """Starts a client on a host that is enrolled with the proxy, or with `store`."""
         config = self.folder / f"holdfast{len(self.clients)}.yaml"
-        config.write_text(f"store: {json.dumps(store or self.proxy.urls)}\ncredentials: host.pem\n")
+        settings = {"store": store or self.proxy.urls} | (settings or {"credentials": "host.pem"})
+        config.write_text(json.dumps(settings, default=str))
         command = [*self._adapter, lock_class, str(ttl * 1000), self._sessions]
         # The variable for a proxy must have no effect.
         environment = os.environ | {"HOLDFAST_CONFIG": config, "https_proxy": "http://127.0.0.1:1"}

@@ -65,6 +65,21 @@ def _read_credentials(settings: dict[str, Any], path: Path) -> tuple[str, str]:
     return "\n".join(blocks[1:-1]), f"{blocks[0]}\n{blocks[-1]}"
 
 
+def _require_spiffe_id(context: ssl.SSLContext, ids: list[str]) -> None:
+    """Checks the ID instead of the host name, before anything is sent."""
+
+    class Connection(ssl.SSLObject):
+        def do_handshake(self) -> None:
+            super().do_handshake()
+            certificate: Any = self.getpeercert()
+            uris = [name for kind, name in certificate.get("subjectAltName", ()) if kind == "URI"]
+            if len(uris) != 1 or uris[0] not in ids:
+                raise ssl.SSLError("the server does not have the SPIFFE ID in arbiter_id")
+
+    context.check_hostname = False
+    context.sslobject_class = Connection
+
+
 def tls_context(settings: dict[str, Any], path: Path) -> ssl.SSLContext:
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     try:
@@ -73,6 +88,10 @@ def tls_context(settings: dict[str, Any], path: Path) -> ssl.SSLContext:
             context.load_verify_locations(cadata=ca)
         else:
             context.load_default_certs()
+        if "arbiter_id" in settings:
+            if not ca:
+                raise ValueError("arbiter_id needs the setting ca")
+            _require_spiffe_id(context, str(settings["arbiter_id"]).split(","))
         if own:
             # The module ssl takes a key only from a file. This one is never on a disk.
             with open(os.memfd_create("holdfast"), "w") as file:

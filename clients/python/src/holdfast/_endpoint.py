@@ -50,6 +50,7 @@ class Endpoint:
         self.address = address
         self._config = config
         self._is_socket = address.startswith("unix:")
+        self._token_file: str | None = None
         self._attempts: Counter[httpx.AsyncHTTPTransport] = Counter()
         self._pool: httpx.AsyncHTTPTransport | None = None
 
@@ -67,9 +68,16 @@ class Endpoint:
             path = self.address.removeprefix("unix:")
             return httpx.AsyncHTTPTransport(uds=path, verify=False, limits=limits)
         settings = read_settings(self._config)
+        self._token_file = settings.get("token_file")
         return httpx.AsyncHTTPTransport(
             verify=tls_context(settings, self._config), proxy=settings.get("proxy"), limits=limits
         )
+
+    def _authorize(self, message: httpx.Request) -> None:
+        """Reads the token for each attempt, since Kubernetes keeps replacing it."""
+        if self._token_file:
+            token = Path(self._token_file).read_text().strip()
+            message.headers["Authorization"] = f"Bearer {token}"
 
     def reconnect(self) -> None:
         """Later attempts use new connections. Open attempts go on."""
@@ -94,6 +102,7 @@ class Endpoint:
             json=members if has_body else None,
         )
         pool = self.pool()
+        self._authorize(message)
         self._attempts[pool] += 1
         sent_at = now()  # S3
         try:
