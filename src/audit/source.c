@@ -295,12 +295,35 @@ static enum hf_err give_pages(struct reading *reading,
     return err;
 }
 
-/* The keys may have been in another cluster at the time. */
+/* Have this TRAIL wait for the present of its cluster. False: that is not
+ * known. */
+static bool aim_at_present(const struct hf_source *source,
+                           struct hf_request *page)
+{
+    struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW,
+                              .in.epoch_show.skip_leases = true};
+    struct hf_error ignored;
+    bool is_known;
+
+    memcpy(show.cluster, page->cluster, sizeof(show.cluster));
+    is_known = !hf_call(source->sys, source->transport, &show, &ignored) &&
+               !show.out.epoch.sealed;
+    if (is_known) {
+        page->in.trail.epoch = show.out.epoch.epoch;
+        page->in.trail.revision = show.out.epoch.store_revision;
+    }
+    hf_request_clear(&show);
+    return is_known;
+}
+
+/* The keys may have been in another cluster at the time. A window gets the gaps
+ * of each trail as rows; for sums they are added up here. */
 static enum hf_err read_other_trails(struct reading *reading,
                                      struct hf_transport *transport,
                                      const char *clusters,
                                      struct hf_error *error)
 {
+    struct hf_source *source = reading->source;
     struct hf_request page = {.kind = HF_REQUEST_TRAIL};
 
     while (hf_map_next(&clusters, page.cluster, sizeof(page.cluster))) {
@@ -308,11 +331,44 @@ static enum hf_err read_other_trails(struct reading *reading,
             continue;
         memset(&page.in, 0, sizeof(page.in));
         aim(reading, &page);
-        if (hf_call(reading->source->sys, transport, &page, error) ||
-            give_pages(reading, transport, &page, error))
+        if (source->last && !aim_at_present(source, &page))
+            source->missing_ms++;
+        if (hf_call(source->sys, transport, &page, error))
+            return error->code;
+        if (source->last)
+            source->missing_ms +=
+                page.out.trail.missing_ms + !page.out.trail.is_current;
+        if (give_pages(reading, transport, &page, error))
             return error->code;
     }
     return HF_ERR_OK;
+}
+
+static int by_key(const void *a, const void *b)
+{
+    return strcmp(((const struct hf_job_sum *)a)->key,
+                  ((const struct hf_job_sum *)b)->key);
+}
+
+/* A key that has moved has a sum in the trail of each of its clusters. */
+static void join_sums(struct hf_source *source)
+{
+    size_t count = 0;
+
+    if (source->job_count)
+        qsort(source->jobs, source->job_count, sizeof(*source->jobs), by_key);
+    for (size_t i = 0; i < source->job_count; i++) {
+        const struct hf_job_sum *job = &source->jobs[i];
+
+        if (count && by_key(&source->jobs[count - 1], job) == 0) {
+            source->jobs[count - 1].runs += job->runs;
+            source->jobs[count - 1].failures += job->failures;
+            source->jobs[count - 1].gave_up += job->gave_up;
+        } else {
+            memmove(&source->jobs[count++], job, sizeof(*job));
+        }
+    }
+    source->job_count = count;
 }
 
 static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
@@ -353,11 +409,11 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     source->gap_token = out->gap_token;
     source->began_ms = out->began_ms;
     from_ms = out->from_ms;
-    if (!err && !reading->sink && !source->last && !source->cluster &&
-        !source->away.code)
+    if (!err && !reading->sink && !source->cluster && !source->away.code)
         err = read_other_trails(reading, asked, out->clusters, error);
     if (!err)
         err = give_pages(reading, asked, &page, error);
+    join_sums(source);
     if (!source->window)
         source->from_ms = from_ms;
     hf_request_clear(&page);

@@ -171,10 +171,6 @@ static struct truth truth_of(const char *key)
          deed < auditor.deeds + auditor.count; deed++) {
         if (strcmp(deed->key, key) != 0)
             continue;
-        /* `jobs` reads only the cluster that has the key now. */
-        if (fleet.plan.cluster_count > 1 &&
-            hf_token_epoch(deed->token) != deed->line->epoch)
-            continue;
         truth.runs++;
         truth.failures += deed->has_failed && deed->released_at != NEVER;
         if (deed->ended_at != NEVER && deed->token > truth.last.token &&
