@@ -253,11 +253,24 @@ static void seal(struct hf_op *op)
     hf_op_send(op, &op->txn.send);
 }
 
+/* The store has an outdated epoch record; or none, although an arbiter has seen
+ * it in use. */
+static bool has_lost_data(const struct hf_op *op)
+{
+    const struct hf_store_checks *checks = op->core->options.traits.checks;
+    uint32_t epoch = op->u.epoch.record.epoch;
+
+    if (epoch)
+        return epoch < op->u.epoch.identity.epoch_min;
+    return checks && checks->failed[0] &&
+           (checks->witness_here || checks->witness_sealer);
+}
+
 static void advance(struct hf_op *op)
 {
     struct hf_epoch_record *record = &op->u.epoch.record;
 
-    if (record->epoch && record->epoch < op->u.epoch.identity.epoch_min) {
+    if (has_lost_data(op)) {
         record->restored_epoch = next_epoch(op);
         record->restored_after = op->u.epoch.revision;
     }
