@@ -260,6 +260,8 @@ static void add_times(struct hf_follow *follow,
             MIN(ms, due_ms) - (due_ms - before->ms);
         follow->rows[follow->count - 1].step_ms = ms - due_ms;
         now->ms += ms - due_ms;
+        if (cursor->earliest_ms)
+            cursor->earliest_ms += ms - due_ms;
     } else if (!follow->count &&
                cursor->after >= before->store.store_revision &&
                hf_time_reached(cursor->checkpoint_at, now->at)) {
