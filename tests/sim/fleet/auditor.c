@@ -37,6 +37,7 @@ static struct {
     struct deed *deeds;
     size_t count;
     size_t room;
+    size_t lost; /* so many deeds at the start have left no trace */
 } auditor;
 
 /* ---- what the jobs do ---------------------------------------------------- */
@@ -167,7 +168,7 @@ static struct truth truth_of(const char *key)
 {
     struct truth truth = {.runs = 0};
 
-    for (const struct deed *deed = auditor.deeds;
+    for (const struct deed *deed = auditor.deeds + auditor.lost;
          deed < auditor.deeds + auditor.count; deed++) {
         if (strcmp(deed->key, key) != 0)
             continue;
@@ -293,6 +294,11 @@ static void audit(void *argument)
             ask_who(place, auditor.deeds[between(&auditor.random, 0,
                                                  (int64_t)auditor.count - 1)]);
     }
+}
+
+void auditor_all_is_lost(void)
+{
+    auditor.lost = auditor.count;
 }
 
 void auditor_begin(void)

@@ -15,6 +15,9 @@
 #include "tests/sim/fleet/judge.h"
 
 void auditor_begin(void);
+/* No disk remembers that the store was ever used, so nobody can miss the runs
+ * up to now. */
+void auditor_all_is_lost(void);
 
 /* A job starts with a token, ends, and its client exits. Only the first call of
  * each counts. `is_clean` is as for judge_exits. */

@@ -69,7 +69,7 @@ static void take_answer(struct sim_client *client,
 {
     struct hf_http_call *call = connection->call;
 
-    tell(DETAIL_VERBOSE, client->machine->name, "from %s: %d %.300s",
+    tell(DETAIL_VERBOSE, client->machine->name, "from %s: %d %.4000s",
          connection->socket->remote->name, packet->status, packet->data);
     call->status = packet->status;
     call->retry_after = hf_span_ms(1000 * packet->retry_after_s);

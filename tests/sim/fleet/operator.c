@@ -6,6 +6,7 @@
 #include <string.h>
 #include <sys/param.h>
 
+#include "tests/sim/fleet/auditor.h"
 #include "tests/sim/fleet/http_client.h"
 #include "tests/sim/fleet/judge.h"
 #include "tests/sim/fleet/paths.h"
@@ -119,16 +120,17 @@ static void insist_on_advance(struct hf_sim_random *random,
         struct hf_epoch_info epoch;
 
         if (show_epoch(server, cluster, &epoch)) {
-
             const struct hf_advance_in advance = {.revision = epoch.revision,
                                                   .above = highest_epoch,
                                                   .now = is_now};
 
             /* No arbiter can tell this from a new cluster. So lockctl waits by
              * itself, for longest_ttl of lockctl-cluster(8). */
-            if (is_set_up && !epoch.epoch && !epoch.checks.failed[0])
+            if (is_set_up && !epoch.epoch && !epoch.checks.failed[0]) {
+                auditor_all_is_lost();
                 task_sleep(fleet.classes[CLASS_DEFAULT].ttl_max_ms * MS * 101 /
                            100);
+            }
             if (advance_epoch(server, cluster, advance))
                 return;
         }
