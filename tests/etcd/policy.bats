@@ -43,7 +43,7 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     first_epoch
     answers 201 POST /v1/locks/t/n/first '{"class":"pay","ttl_ms":600000}'
     use two
-    exits 75 t/n/first lockrun -n --class=pay -- true
+    exits 75 t/n/first lockrun -n --json --class=pay -- true
     kill -HUP "$arbiter_pid"
     exits 0 t/n/first lockctl class show pay
 
@@ -69,12 +69,12 @@ stored() { ctl get --prefix --print-value-only "/holdfast/kv/holdfast/policy/$1"
     arbiter_stop
     echo 'ttl: soon' >one.classes/pay.yaml
     serve one
-    exits 75 t/n/first lockrun -n --class=pay -- true
+    exits 75 t/n/first lockrun -n --json --class=pay -- true
 
     ctl put /holdfast/kv/holdfast/policy/part-00 '{"newer":1}'
     ctl put /holdfast/kv/holdfast/policy/head '{}'
     [[ $(lockctl policy apply 2>&1) == *'damaged or too new'* ]]
-    exits 75 t/n/first lockrun -n --class=pay -- true
+    exits 75 t/n/first lockrun -n --json --class=pay -- true
     ctl del --prefix /holdfast/kv/holdfast/policy/
     within 30 eval 'stored part | grep -q t/n/first'
 }
