@@ -337,6 +337,9 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
 
     *is_done = false;
     follow->count = 0;
+    /* Or a step of the clock during the first turn would go unnoticed. */
+    if (follow->is_live && !follow->offset_ms)
+        follow->offset_ms = wall_ms_of(follow) - now_of(follow).ns / 1000000;
     if (!follow->is_live || !store->exists)
         err = look(follow, error);
     if (err || orient(follow, store, error)) {

@@ -520,6 +520,17 @@ static void answer_jobs(struct page *page, char key[HF_KEY_SIZE])
     "(change = 'missed' OR change = 'watching' AND (at_revision OR "           \
     "earliest_ms))"
 
+/* How far the clock has stepped in all, since the first step at or after this
+ * time. Later steps count even if they have put the clock before that time. */
+static int64_t steps_since(struct hf_history *history, int64_t from_ms)
+{
+    return SQL(history,
+               "SELECT total(abs(step_ms)) " FACTS " AND change = 'clock' AND "
+               "rowid >= (SELECT min(rowid) " FACTS
+               " AND change = 'clock' AND time_ms >= ?)",
+               "i", from_ms);
+}
+
 /* Say how far the answer can be trusted. */
 static void describe_coverage(struct page *page)
 {
@@ -539,6 +550,8 @@ static void describe_coverage(struct page *page)
         out->clock_steps = (uint32_t)sqlite3_column_int64(select, 0);
     if (out->clock_steps)
         out->from_ms = MIN(in->from_ms, sqlite3_column_int64(select, 1));
+    if (out->clock_steps && in->last)
+        out->from_ms = MAX(out->from_ms - steps_since(history, in->from_ms), 1);
     out->began_ms = SQL(history,
                         "SELECT time_ms " FACTS " AND change = 'watching' "
                         "ORDER BY rowid LIMIT 1",
