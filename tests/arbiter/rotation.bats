@@ -147,7 +147,7 @@ authority() {
 
 @test "the example for SPIRE is a valid configuration of Envoy" {
     peers=$("$HF_SRC/tests/peers/build" --where) || skip 'there is no Envoy; ./dev deps --peers gets it'
-    patch --fuzz=0 -o envoy-spire.yaml "$HF_SRC"/examples/envoy{.yaml,-spire.patch}
+    patch --fuzz=0 -o envoy-spire.yaml "$HF_SRC/examples/envoy.yaml" "$HF_SRC/examples/envoy-spire.patch"
     "$peers/bin/envoy" --mode validate -c envoy-spire.yaml -l error
 }
 

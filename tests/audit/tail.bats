@@ -8,6 +8,7 @@ load ../arbiter/force
 load ../etcd/etcd
 load clickhouse
 load cluster
+load ../lib/recipe
 
 setup() {
     arbiter_setup
@@ -192,7 +193,7 @@ killed() {
 }
 
 @test "the query of the manual finds every failed job, in SQLite and in ClickHouse" {
-    local query=$(sed -n '/^SELECT identity/,/;$/p' "$HF_SRC/man/lockaudit.1.in") job
+    local query=$(recipe lockaudit.1 'SELECT identity') job
     begin
     run lockrun --key=t/n/a -- false
     lockrun --key=t/n/a -- "$D/none" || :

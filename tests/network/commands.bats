@@ -113,6 +113,8 @@ all_work() {
     while IFS='|' read -r command arguments wanted text; do
         status=0
         wait "${running[$command]}" || status=$?
+        # Each arbiter counts its own refusals, so some commands must name one that is away.
+        sed -i '/^lockctl: the runs that one arbiter has refused are not counted/d' "$command.out"
         [[ $status == "$wanted" && $(<"$command.out") == *"$text"* ]] &&
             lacks "$command.out" 'cannot reach|does not answer' && continue
         echo "$command: status $status: $(<"$command.out")"
