@@ -102,12 +102,32 @@ func (e *endpoint) authorize(message *http.Request) error {
 }
 
 // send returns whatever has come back. An answer whose body is not JSON has only a status.
-func (e *endpoint) send(ctx context.Context, r request) (*answer, error) {
+//
+// A hedge is an attempt beside an open one at the same address. It gets a pool of its own.
+// Otherwise it would take the first attempt's connection as soon as that has its answer, and
+// close that connection when it is cancelled. On a slow link a new one comes too late.
+func (e *endpoint) send(ctx context.Context, r request, isHedge bool) (*answer, error) {
 	pool, err := e.connections()
 	if err != nil {
 		return nil, err
 	}
+	if !isHedge {
+		return e.roundTrip(ctx, pool, r)
+	}
+	own := pool.Clone()
+	got, err := e.roundTrip(ctx, own, r)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if err == nil && ctx.Err() == nil && e.pool == pool {
+		e.pool, own = own, pool // it has won, so the older connections may be dead
+	}
+	own.CloseIdleConnections()
+	return got, err
+}
+
+func (e *endpoint) roundTrip(ctx context.Context, pool *http.Transport, r request) (*answer, error) {
 	var body []byte
+	var err error
 	if r.body != nil {
 		if body, err = json.Marshal(r.body()); err != nil {
 			return nil, err

@@ -92,8 +92,9 @@ type call struct {
 	request
 	transport *transport
 	began     time.Time
-	next      int // the index of the next endpoint
-	open      int // attempts
+	next      int   // the index of the next endpoint
+	open      int   // attempts
+	openAt    []int // the same for each endpoint
 	failures  int
 	has401    bool
 	causes    []string // for each endpoint, its last failure
@@ -103,7 +104,7 @@ type call struct {
 // call returns an answer that fits, an arbiter's refusal, ErrUnavailable, or the error of ctx.
 func (t *transport) call(ctx context.Context, r request) (*answer, error) {
 	c := call{request: r, transport: t, began: time.Now(), next: int(t.current.Load()),
-		causes: make([]string, len(t.endpoints))}
+		causes: make([]string, len(t.endpoints)), openAt: make([]int, len(t.endpoints))}
 	attemptCtx, cancel := context.WithTimeout(ctx, r.poll+timeLimit)
 	defer cancel()
 	defer func() { c.noteStray(c.open > 0) }()
@@ -117,6 +118,7 @@ func (t *transport) call(ctx context.Context, r request) (*answer, error) {
 			start = time.After(hedge)
 		case result := <-results:
 			c.open--
+			c.openAt[result.index]--
 			if attemptCtx.Err() != nil && result.err != nil {
 				c.noteStray(true)
 				continue
@@ -149,10 +151,12 @@ func (c *call) noteStray(isStray bool) {
 func (c *call) start(ctx context.Context, results chan<- attempt) {
 	index := c.next
 	c.next = (index + 1) % len(c.transport.endpoints)
+	isHedge := c.openAt[index] > 0
 	c.open++
+	c.openAt[index]++
 	c.causes[index] = cmp.Or(c.causes[index], c.transport.endpoints[index].address+": no answer")
 	go func() {
-		got, err := c.transport.endpoints[index].send(ctx, c.request)
+		got, err := c.transport.endpoints[index].send(ctx, c.request, isHedge)
 		select {
 		case results <- attempt{index, got, err}:
 		case <-ctx.Done():
