@@ -449,6 +449,7 @@ struct hf_renew_in {
     struct hf_hold_ref *holds;
     size_t hold_count;
     struct hf_time stand_until; /* see struct hf_store_request */
+    bool tries_next; /* begin with the next arbiter; not on the wire */
 };
 struct hf_renew_out {
     int64_t ttl_ms;

@@ -242,6 +242,10 @@ static void remote_submit(struct hf_transport *transport,
         request->in.acquire.ttl_ms = remote->ttl_ms;
     memcpy(request->secret, remote->secret, sizeof(request->secret));
     add_owner_id(remote, request);
+    if (request->kind == HF_REQUEST_RENEW && request->in.renew.tries_next)
+        remote->http->endpoints.current =
+            (remote->http->endpoints.current + 1) %
+            remote->http->endpoints.count;
     begin(trip, hf_span_ms(0), now);
     advance(remote, trip, now);
 }

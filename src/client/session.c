@@ -191,6 +191,10 @@ static void renew(struct hf_session *session, struct hf_time now,
     if (session->state != VERIFYING)
         session->renew.in.renew.stand_until =
             hf_lease_block_until(&session->lease, session->state == HELD, now);
+    /* If the answers are too slow to start the job, another arbiter may be
+     * faster. One slow answer is no reason to give up a connection. */
+    session->renew.in.renew.tries_next =
+        session->state == VERIFYING && session->lease.slow_renewals > 1;
     if (session->state == HELD && session->lease.verdict != HF_VERDICT_KILL)
         session->renew.needed_by = hf_lease_judge_at(&session->lease);
     if (session->state != ACQUIRING) {

@@ -32,7 +32,8 @@ static struct world {
     struct hf_session *session;
     int64_t now;
     int64_t ttl;
-    int64_t delay; /* of each answer */
+    int64_t delay;       /* of each answer */
+    int64_t first_delay; /* more for those of the first address */
     /* What is on its way in this time is lost for good. */
     int64_t dark_from, dark_until;
     int64_t free_at; /* until then somebody else has the key */
@@ -73,6 +74,8 @@ static void net_submit(struct hf_http_client *http, struct hf_http_call *call,
     while (flight->call)
         assert_true(++flight < world.flights + CALLS_MAX);
     *flight = (struct flight){call, world.now, world.now + world.delay};
+    if (call->address == 0)
+        flight->due += world.first_delay;
     if (is(call, "POST", "/locks/") && world.now < world.free_at &&
         world.requests[call->address] > 1)
         flight->due += hf_span_to_ms_up(hf_wire_poll_span(world.ttl));
@@ -464,6 +467,18 @@ static void a_job_that_can_never_start_gives_up_its_key(void **state)
     assert_int_equal(run(60000), HF_NEWS_FAILED);
 }
 
+static void a_job_leaves_an_arbiter_that_is_too_slow_to_start_it(void **state)
+{
+    (void)state;
+    begin(2, 6000);
+    world.delay = 2100;
+    assert_int_equal(run(2200), HF_NEWS_NONE);
+    world.first_delay = world.delay;
+    world.delay = 1;
+    world.http.endpoints.current = 0;
+    assert_int_equal(run(60000), HF_NEWS_GRANTED);
+}
+
 static void the_backoff_doubles_and_has_jitter(void **state)
 {
     uint64_t random = 0;
@@ -524,6 +539,7 @@ int main(void)
         cmocka_unit_test(J17_a_proxy_that_refuses_is_no_outage),
         cmocka_unit_test(a_401_is_tried_again_on_a_new_connection),
         cmocka_unit_test(a_job_that_can_never_start_gives_up_its_key),
+        cmocka_unit_test(a_job_leaves_an_arbiter_that_is_too_slow_to_start_it),
         cmocka_unit_test(the_backoff_doubles_and_has_jitter),
         cmocka_unit_test(J20_a_refusal_by_another_version_names_both),
         cmocka_unit_test(J20_an_unknown_error_is_still_a_refusal),
