@@ -56,6 +56,9 @@ static enum hf_err open_file(struct trail_writer *writer,
                         &writer->history, error))
         return error->code;
     writer->follow.sink = hf_history_sink(writer->history);
+    if (hf_history_newest_ms(writer->history, &writer->follow.resumed_ms,
+                             error))
+        return error->code;
     writer->clock.offset_ms = 0;
     if (!sys->boot_id(sys, writer->clock.boot_id) &&
         hf_history_load_clock(writer->history, &writer->clock, error))

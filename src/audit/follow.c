@@ -78,6 +78,7 @@ static enum hf_err resume(struct hf_follow *follow, const char *lineage,
     }
     memcpy(cursor->last.lineage, lineage, sizeof(cursor->last.lineage));
     cursor->epoch = cursor->last.epoch;
+    cursor->earliest_ms = cursor->last.epoch ? follow->resumed_ms : 0;
     cursor->after = resume_after(&cursor->last);
     if (cursor->after < cursor->last.revision)
         cursor->skip = cursor->last.index + 1;

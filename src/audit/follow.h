@@ -36,9 +36,10 @@ struct hf_follow {
     struct hf_sys *sys;
     struct hf_sink *sink;
     char cluster[HF_CLUSTER_NAME_SIZE];
-    bool
-        is_live; /* in an arbiter: it waits for changes, and notes their time */
+    /* In an arbiter: it waits for changes, and notes their time. */
+    bool is_live;
     bool is_on_etcd;
+    int64_t resumed_ms; /* no change that the sink lacks is older; or 0 */
     struct hf_audit_row *rows; /* room for HF_SINK_APPEND_MAX */
 
     size_t count;         /* of the rows that the last step has written */

@@ -83,6 +83,9 @@ enum hf_err hf_history_trim(struct hf_history *history,
 
 /* ---- history_read.c ------------------------------------------------------ */
 
+/* Set *time_ms to the time of the newest row, or to 0 if there is none. */
+enum hf_err hf_history_newest_ms(struct hf_history *history, int64_t *time_ms,
+                                 struct hf_error *error);
 /* As `last` and `read` of a sink. */
 enum hf_err hf_history_last(struct hf_history *history, const char *lineage,
                             struct hf_audit_position *last,

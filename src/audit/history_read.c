@@ -143,6 +143,17 @@ void hf_history_newest(struct hf_history *history, struct hf_audit_row *row)
     hf_history_last_change(history, at.lineage, row);
 }
 
+enum hf_err hf_history_newest_ms(struct hf_history *history, int64_t *time_ms,
+                                 struct hf_error *error)
+{
+    struct hf_audit_row row;
+
+    hf_history_execute(history, "BEGIN");
+    hf_history_newest(history, &row);
+    *time_ms = hf_audit_row_reach(&row);
+    return hf_history_finish(history, error);
+}
+
 enum hf_err hf_history_last(struct hf_history *history, const char *lineage,
                             struct hf_audit_position *last,
                             struct hf_error *error)

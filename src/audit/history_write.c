@@ -257,9 +257,13 @@ static void begin_hold(struct hf_history *history,
 static void report_end(struct hf_run *run, const char *cause,
                        const struct hf_audit_row *row)
 {
-    set_end(run, cause,
-            hf_audit_row_is_late(row) ? row->earliest_ms : row->time_ms,
-            row->time_ms, row);
+    int64_t sure_ms =
+        hf_audit_row_is_late(row) ? row->earliest_ms : row->time_ms;
+
+    /* A restore may have brought back the record of a hold that had ended. */
+    if (is(row, "outdated") && row->token && !run->steps[HF_RUN_GRANTED].epoch)
+        sure_ms = 0;
+    set_end(run, cause, sure_ms, row->time_ms, row);
     run->result = row->result;
     if (row->force.approved_by[0])
         run->force = row->force;
