@@ -411,8 +411,8 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     from_ms = out->from_ms;
     /* An empty trail has no row that tells of its gap. The others would then
      * seem to know it all. */
-    if (!err && !reading->sink && !source->cluster && !source->away.code &&
-        out->began_ms)
+    if (!err && !reading->sink && !source->cluster &&
+        !source->skips_former_clusters && !source->away.code && out->began_ms)
         err = read_other_trails(reading, asked, out->clusters, error);
     if (!err)
         err = give_pages(reading, asked, &page, error);

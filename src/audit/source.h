@@ -25,6 +25,7 @@ struct hf_source {
     const char *cluster;            /* of a prefix; or NULL */
     char key[HF_KEY_SIZE];          /* a prefix, unless is_whole */
     bool is_whole;
+    bool skips_former_clusters; /* from which the keys may have moved */
     int64_t now_ms;
     /* The time of interest, or NULL. With one, there are also the rows that
      * audit/spans.h wants, and "checkpoint" for those of other keys. Before the

@@ -115,6 +115,8 @@ static enum hf_err read_past(struct lockctl *ctl, struct history *history,
                                .now_ms = ctl->sys.wall(&ctl->sys).ns / 1000000,
                                .cluster = ctl->options.cluster,
                                .is_whole = history->is_whole,
+                               .skips_former_clusters =
+                                   history->skips_former_clusters,
                                .from_ms = history->from_ms,
                                .last = history->wants_sums};
     enum hf_err err;

@@ -39,7 +39,8 @@ struct history {
     /* The caller sets these two: a key, or the start of keys. */
     const char *key;
     bool is_whole;
-    bool with_slots; /* a whole key stands for its slots too */
+    bool skips_former_clusters; /* see struct hf_source */
+    bool with_slots;            /* a whole key stands for its slots too */
     /* Runs that ended before this may be left out; or 0. It is lowered if the
      * arbiter's clock is or was behind. */
     int64_t from_ms;

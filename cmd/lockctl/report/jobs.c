@@ -451,6 +451,8 @@ int lockctl_jobs(struct lockctl *ctl)
     struct history history = {.key = key,
                               .is_whole = true,
                               .with_slots = true,
+                              /* A job is retired where it is recorded. */
+                              .skips_former_clusters = forgets,
                               .wants_sums = true,
                               .from_ms = ctl->sys.wall(&ctl->sys).ns / 1000000 -
                                          ctl->since_ms};
