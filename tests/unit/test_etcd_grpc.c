@@ -50,8 +50,9 @@ struct peer {
     size_t got_size;
     unsigned int calls;
     unsigned int probes;
-    bool is_probe; /* the last call */
-    uint8_t term;  /* in the answer to a probe; 0: it gets none */
+    int32_t probe_stream; /* of the last probe */
+    bool is_probe;        /* the last call */
+    uint8_t term;         /* in the answer to a probe; 0: it gets none */
     unsigned int pings;
     bool has_token;
     bool has_te;
@@ -127,6 +128,7 @@ static void answer(struct peer *peer, int32_t stream)
         const uint8_t message[] = {0x0a, 2, 0x20, peer->term};
 
         peer->probes++;
+        peer->probe_stream = stream;
         set_body(peer, 0, sizeof(message), message, sizeof(message));
         if (peer->term)
             (void)nghttp2_submit_response(peer->session, stream, headers, 2,
@@ -575,6 +577,51 @@ static void a_stalled_member_is_kept_if_no_other_does_better(void **state)
     answer_the_first(bench, &call);
 }
 
+/* The first peer answers a probe after 1.2 s. */
+static void answer_a_probe_late(struct bench *bench)
+{
+    struct peer *peer = &bench->peers[0];
+
+    pass(bench, 1200);
+    if (!peer->session)
+        return;
+    peer->is_probe = true;
+    peer->term = 1;
+    answer(peer, peer->probe_stream);
+    peer->term = 0;
+}
+
+static void a_lagging_member_is_left_without_losing_a_call(void **state)
+{
+    struct bench *bench = *state;
+    struct hf_rpc call;
+
+    bench->peers[1].term = 1;
+    start_slow(bench, &call, 500);
+    for (int i = 0; i < 10 && hf_grpc_connection(bench->grpc); i++)
+        answer_a_probe_late(bench);
+    assert_int_equal(hf_grpc_connection(bench->grpc), 0);
+    answer_the_first(bench, &call);
+    answer_a_probe_late(bench);
+    connect_to(bench, 1);
+    start(bench, &call, false);
+    wait_for(bench, &call);
+    assert_int_equal(bench->peers[1].calls, 1);
+    hf_rpc_clear(&call);
+}
+
+static void a_lagging_member_is_kept_if_no_other_does_better(void **state)
+{
+    struct bench *bench = *state;
+    struct hf_rpc call;
+
+    start_slow(bench, &call, 500);
+    for (int i = 0; i < 10; i++)
+        answer_a_probe_late(bench);
+    assert_int_equal(hf_grpc_connection(bench->grpc), 1);
+    answer_the_first(bench, &call);
+}
+
 static void a_new_leader_ends_old_calls_but_not_the_connection(void **state)
 {
     struct bench *bench = *state;
@@ -750,6 +797,8 @@ int main(void)
         TEST(big_messages_are_read),
         TEST(silence_ends_a_call_and_another_member_is_asked),
         TEST(a_slow_member_that_makes_progress_is_kept),
+        TEST(a_lagging_member_is_left_without_losing_a_call),
+        TEST(a_lagging_member_is_kept_if_no_other_does_better),
         TEST(a_stalled_member_is_kept_if_no_other_does_better),
         TEST(a_new_leader_ends_old_calls_but_not_the_connection),
         TEST(a_call_that_is_never_answered_ends_alone),

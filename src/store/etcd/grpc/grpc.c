@@ -153,11 +153,17 @@ static void run_channel(struct hf_grpc *grpc, struct hf_time now)
         move(grpc, UP);
         grpc->generation++;
         grpc->term = 0;
+        grpc->is_lagging = false;
         grpc->heard = now;
         grpc->has_pinged = false;
     }
     if (grpc->state == UP && state == HF_CHANNEL_ENDING)
         move(grpc, ENDING);
+}
+
+void hf_grpc_drain(struct hf_grpc *grpc)
+{
+    move(grpc, ENDING);
 }
 
 /* ---- time ---------------------------------------------------------------- */

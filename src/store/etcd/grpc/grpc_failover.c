@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Is the member slow or dead? No time limit can tell, so it is compared with
- * the others. See "Calls" in docs/internals/etcd-store.md.
+ * Chooses the etcd member to talk to. No time limit can tell a slow member from
+ * a dead one, so a member that is late is compared with the other members: each
+ * gets a probe, which is a linearizable read, on a side connection. See "Calls"
+ * in docs/internals/etcd-store.md.
  */
 #include <etcd.pb-c.h>
 #include <string.h>
@@ -10,14 +12,22 @@
 
 #define CHECK_EVERY hf_span_ms(50)
 #define PROBE_EVERY hf_span_ms(200)
-/* An election takes up to this long. No member is left sooner for another. */
+/* An election takes up to this long, so we stay with a silent member for at
+ * least this long, even if another member answers. */
 #define PATIENCE hf_span_ms(2000)
-/* The slowest call of this period adds to PATIENCE, up to SLOWEST_MAX. */
+/* The duration of the slowest call in the last SLOWEST_FOR is added to
+ * PATIENCE, but no more than SLOWEST_MAX is added. */
 #define SLOWEST_FOR hf_span_ms(10000)
 #define SLOWEST_MAX hf_span_ms(6000)
+/* A member lags while its probes take at least LAGGING_PROBE. After it has
+ * lagged for LAGGING_LIMIT, we switch to a member whose probe takes less than
+ * QUICK_PROBE. The gap between the two keeps us from switching to and fro. */
+#define LAGGING_PROBE hf_span_ms(1000)
+#define QUICK_PROBE hf_span_ms(500)
+#define LAGGING_LIMIT hf_span_ms(1000)
 
-/* Every answer of etcd begins with a short header, as field 1. 0: it has none.
- */
+/* Returns the Raft term in the answer to `call`, or 0 if the answer has none.
+ * Every answer of etcd begins with a short header, as protobuf field 1. */
 static uint64_t term_of(const struct hf_rpc *call)
 {
     struct hf_rpc copy = *call; /* the caller takes the message later */
@@ -35,8 +45,9 @@ static uint64_t term_of(const struct hf_rpc *call)
     return term;
 }
 
-/* A member that is cut off still tells its status, but serves no keys. One that
- * wants a login first gets the benefit of the doubt. */
+/* Does this answer show that the member has a quorum? Only calls for keys
+ * count, because a member that is cut off still reports its status. A member
+ * that asks for a login first is assumed to have a quorum. */
 static bool shows_progress(const struct hf_rpc *call)
 {
     return call->end == HF_RPC_ANSWERED && strstr(call->path, ".KV/") &&
@@ -57,8 +68,20 @@ static void note_delay(struct hf_grpc *grpc, struct hf_time since,
     grpc->slowest_until = hf_time_add(now, SLOWEST_FOR);
 }
 
-static void learn(struct hf_grpc *grpc, const struct hf_rpc *call,
-                  struct hf_time now)
+/* Notes whether the member lags, when its probe has been answered. */
+static void note_lag(struct hf_grpc *grpc, struct hf_time now)
+{
+    bool is_lagging =
+        hf_time_reached(hf_time_add(grpc->probe.started, LAGGING_PROBE), now);
+
+    if (is_lagging && !grpc->is_lagging)
+        grpc->lagging_since = now;
+    grpc->is_lagging = is_lagging;
+}
+
+/* Notes what a finished call shows about the member's health. */
+static void note_answer(struct hf_grpc *grpc, const struct hf_rpc *call,
+                        struct hf_time now)
 {
     uint64_t term;
 
@@ -70,6 +93,8 @@ static void learn(struct hf_grpc *grpc, const struct hf_rpc *call,
         grpc->term = term;
     if (!hf_grpc_has_new_leader(grpc, call))
         note_delay(grpc, call->started, now);
+    if (call == &grpc->probe)
+        note_lag(grpc, now);
 }
 
 static void send_probe(struct hf_grpc *grpc, struct hf_time now)
@@ -97,7 +122,9 @@ void hf_grpc_stop_search(struct search *search)
     search->winner = NULL;
 }
 
-/* The member's own address takes part: perhaps only the connection is dead. */
+/* Probes every address on a side connection, until one of them answers. The
+ * address of the member in use is probed too, because the member may be healthy
+ * and only our connection to it dead. */
 static void run_search(struct hf_grpc *grpc, struct hf_time now)
 {
     struct search *search = &grpc->search;
@@ -114,17 +141,25 @@ static void run_search(struct hf_grpc *grpc, struct hf_time now)
         struct hf_grpc *side = search->sides[i];
 
         hf_grpc_step(side, now);
-        if (hf_grpc_take_ready(side) && shows_progress(&side->probe) &&
-            !search->winner) {
-            search->winner = side;
-            search->won_at = now;
+        if (hf_grpc_take_ready(side)) {
+            bool has_progress = shows_progress(&side->probe);
+
+            side->has_quick_probe =
+                has_progress &&
+                !hf_time_reached(hf_time_add(side->probe.started, QUICK_PROBE),
+                                 now);
+            if (has_progress && !search->winner) {
+                search->winner = side;
+                search->won_at = now;
+            }
         }
         if (!search->winner)
             send_probe(side, now);
     }
 }
 
-/* Since when the oldest call, or the attempt to connect, waits; or NEVER. */
+/* Returns when the oldest open call, or the attempt to connect, began. Returns
+ * HF_TIME_NEVER if we wait for nothing. */
 static struct hf_time waiting_since(const struct hf_grpc *grpc)
 {
     const struct hf_rpc *call = hf_grpc_oldest(grpc);
@@ -134,7 +169,49 @@ static struct hf_time waiting_since(const struct hf_grpc *grpc)
     return call ? call->started : HF_TIME_NEVER;
 }
 
-/* Leave a member that makes no progress, once another one does. */
+/* Returns the side connection of another member that answers quickly, or NULL.
+ * If the member in use answers quickly on its side connection, then our own
+ * calls are what makes it slow, and they would do the same to any member. */
+static const struct hf_grpc *find_quicker_member(const struct hf_grpc *grpc)
+{
+    const struct hf_endpoint_list *endpoints = &grpc->dialer->endpoints;
+    size_t in_use = hf_endpoints_find(endpoints, &grpc->member);
+    const struct hf_grpc *quicker = NULL;
+
+    for (size_t i = 0; i < grpc->search.count; i++) {
+        const struct hf_grpc *side = grpc->search.sides[i];
+
+        if (!side->has_quick_probe)
+            continue;
+        if (i == in_use)
+            return NULL;
+        if (!quicker)
+            quicker = side;
+    }
+    return quicker;
+}
+
+/* Leaves a member that answers, but much more slowly than another member. Its
+ * open calls may finish first, so that the switch loses no write. */
+static void check_lagging_member(struct hf_grpc *grpc, struct hf_time now)
+{
+    const struct hf_grpc *quicker;
+
+    send_probe(grpc, now);
+    grpc->search.winner = NULL; /* so that all members are probed again */
+    run_search(grpc, now);
+    grpc->search.winner = NULL;
+    quicker = find_quicker_member(grpc);
+    if (!quicker ||
+        !hf_time_reached(hf_time_add(grpc->lagging_since, LAGGING_LIMIT), now))
+        return;
+    grpc->next_endpoint =
+        hf_endpoints_find(&grpc->dialer->endpoints, &quicker->member);
+    hf_grpc_drain(grpc);
+    hf_grpc_stop_search(&grpc->search);
+}
+
+/* Leaves a member that makes no progress, once another member does. */
 static void check_member(struct hf_grpc *grpc, struct hf_time now)
 {
     struct search *search = &grpc->search;
@@ -147,7 +224,10 @@ static void check_member(struct hf_grpc *grpc, struct hf_time now)
         since = grpc->progress;
     slow_at = hf_grpc_is_open(grpc) ? hf_time_add(since, grpc->slowest) : since;
     if (!hf_time_reached(hf_time_add(slow_at, OVERDUE), now)) {
-        hf_grpc_stop_search(search);
+        if (grpc->state == UP && grpc->is_lagging)
+            check_lagging_member(grpc, now);
+        else
+            hf_grpc_stop_search(search);
         return;
     }
     hf_endpoint_describe(&grpc->member,
@@ -158,11 +238,12 @@ static void check_member(struct hf_grpc *grpc, struct hf_time now)
     if (!search->winner)
         return;
     if (hf_grpc_is_open(grpc)) {
-        /* After a stall of the whole cluster, all answer at about one time. */
+        /* After a stall of the whole cluster all members answer at about the
+         * same time, so the member in use gets a moment to answer too. */
         if (!hf_time_reached(hf_time_add(search->won_at, PROBE_EVERY), now) ||
             !hf_time_reached(hf_time_add(slow_at, PATIENCE), now))
             return;
-        note_delay(grpc, since, now); /* the next one may be as slow */
+        note_delay(grpc, since, now); /* the next member may be as slow */
     }
     hf_grpc_fail(grpc, "no answer in time", now);
     grpc->next_endpoint =
@@ -186,7 +267,7 @@ struct hf_time hf_grpc_wake_at(const struct hf_grpc *grpc)
                        grpc->dialer->ops->resolve_at(grpc->dialer));
 }
 
-/* The next call of the caller's that is ready. */
+/* Returns the next call that is ready, or NULL. Probes are not returned. */
 static struct hf_rpc *take_call(struct hf_grpc *grpc, struct hf_time now)
 {
     struct hf_rpc *call;
@@ -194,7 +275,7 @@ static struct hf_rpc *take_call(struct hf_grpc *grpc, struct hf_time now)
     do {
         call = hf_grpc_take_ready(grpc);
         if (call)
-            learn(grpc, call, now);
+            note_answer(grpc, call, now);
     } while (call == &grpc->probe);
     return call;
 }

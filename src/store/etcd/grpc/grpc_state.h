@@ -46,6 +46,9 @@ struct hf_grpc {
     struct hf_time slowest_until;
     struct hf_rpc probe; /* a linearizable read */
     struct hf_time probe_at;
+    bool has_quick_probe; /* of a side: its last probe was answered quickly */
+    bool is_lagging;      /* every probe since lagging_since was very slow */
+    struct hf_time lagging_since;
     const char *probe_key;
     struct hf_time check_at;
     struct search search;
@@ -66,6 +69,9 @@ void hf_grpc_step(struct hf_grpc *grpc, struct hf_time now);
 struct hf_time hf_grpc_step_at(const struct hf_grpc *grpc);
 /* End the connection and its calls. */
 void hf_grpc_fail(struct hf_grpc *grpc, const char *why, struct hf_time now);
+/* Start no more calls on the connection, which must be UP, and end it when its
+ * open calls have finished. */
+void hf_grpc_drain(struct hf_grpc *grpc);
 /* A call that has a new message or is over, or NULL. It may be the probe. */
 struct hf_rpc *hf_grpc_take_ready(struct hf_grpc *grpc);
 /* The oldest open call that has a time limit, or NULL. */
