@@ -399,6 +399,9 @@ static Hf__Op *hand_over(struct hf_build *build, struct hf_etcd_lease *lease)
 
     /* Without the hundredth of end_of, which each reader adds again. */
     left.ns -= left.ns / 101;
+    /* The timer of a fixed lease may include FIXED_STAGGER. */
+    if (left.ns > hf_span_ms(lease->ttl_ms).ns)
+        left = hf_span_ms(lease->ttl_ms);
     lease->kept = 0;
     hf_build_if(build, txn, hf_build_lease_key(build, "lease/", lease->id),
                 HF__COMPARE_TARGET__COMPARE_MOD,
