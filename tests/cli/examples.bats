@@ -50,7 +50,10 @@ ends_first() {
 @test "every example is named in README.md and by a test" {
     while read -r file; do
         case $file in README.md | local.mk) continue ;; esac
-        grep -qrF -- "${file#systemd/}" "$HF_SRC/tests" "$HF_SRC/dev" || { echo "no test names $file"; false; }
+        name=${file#systemd/}
+        # The files in each of these folders are one example.
+        case $file in ansible/* | kubernetes/*) name=examples/${file%%/*} file=${file%%/*}/ ;; esac
+        grep -qrF -- "$name" "$HF_SRC/tests" "$HF_SRC/dev" || { echo "no test names $file"; false; }
         grep -qF -- "\`$file\`" "$examples/README.md" || { echo "README.md does not name $file"; false; }
     done < <(cd "$examples" && find . -type f -printf '%P\n')
 }

@@ -48,7 +48,7 @@ job_lives() {
     guide 'Enroll a host'
     guide 'Enroll a host' 2
     on web1 'lockctl doctor; systemctl is-enabled holdfast-renew.timer
-        before=$(cat /etc/holdfast/web1.pem); systemctl start holdfast-renew
+        before=$(cat /etc/holdfast/web1.pem); systemctl start holdfast-renew.service
         test "$before" != "$(cat /etc/holdfast/web1.pem)"'
     exits 78 'usermod -aG holdfast USER' web1 'runuser -u bob -- lockrun --key=jobs/bob -- true'
     on web1 'usermod -aG holdfast bob; runuser -u bob -- env -C / HOME=/ lockrun --key=jobs/bob -- true'
