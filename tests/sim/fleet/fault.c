@@ -312,6 +312,19 @@ static void damage(struct fault *fault)
     start_later(fault, server);
 }
 
+static void trim(struct fault *fault)
+{
+    struct server *server = fleet_any_server(&fault->random);
+    int64_t until = hf_sum_ns(world.now, fault->duration);
+    int64_t pause_max = between(&fault->random, 200 * MS, 5 * SECOND);
+
+    SAY("the trail of %s is full", server->machine->name);
+    while (world.now < until && !task_is_killed()) {
+        server_trim_trails(server);
+        task_sleep(between(&fault->random, 0, pause_max));
+    }
+}
+
 static void stop_cleanly(struct server *server)
 {
     SAY("%s gets SIGTERM", server->machine->name);

@@ -8,6 +8,7 @@
 #include <sys/param.h>
 #include <unistd.h>
 
+#include "audit/history.h"
 #include "store/batch/batch.h"
 #include "store/etcd/etcd.h"
 #include "tests/sim/fleet/dialer.h"
@@ -384,6 +385,25 @@ void server_start(struct server *server)
 {
     if (!--server->outages && !server->task)
         server->task = task_start(server->machine, run_unit, server);
+}
+
+void server_trim_trails(const struct server *server)
+{
+    char path[PATH_MAX];
+
+    for (size_t cluster = 0; cluster < CLUSTERS_MAX; cluster++) {
+        struct hf_history_trim trim = {.bytes_max = 0};
+        struct hf_history *history;
+        struct hf_error error;
+
+        trail_path(server, cluster, "", path);
+        if (access(path, F_OK) != 0 ||
+            hf_history_open(HF_HISTORY_TRAIL, path, false, &history, &error))
+            continue;
+        /* This fails only for a trail that another fault has damaged. */
+        (void)hf_history_trim(history, &trim, &error);
+        hf_history_close(history);
+    }
 }
 
 void server_wipe_disk(struct server *server)

@@ -36,6 +36,10 @@ void server_kill(struct server *server);
 void server_stop(struct server *server);
 void server_start(struct server *server);
 
+/* Delete some old rows from each trail, as the arbiter does when a trail has
+ * outgrown --trail-size. No run is long enough to fill the smallest size. */
+void server_trim_trails(const struct server *server);
+
 /* For a server that is not running. */
 void server_wipe_disk(struct server *server);
 void server_damage_trails(const struct server *server);
