@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The parts of a blob store that folders and S3 have in common. */
 #include "blob/blob.h"
 
 #include <errno.h>
@@ -48,9 +49,13 @@ enum hf_err hf_blob_read(struct hf_blob_store *store, const char *name,
     if (!err)
         errnum = lseek(fd, 0, SEEK_SET) ? errno : hf_read_all(fd, to);
     (void)close(fd);
-    /* A store that ignores Range sends too much. */
-    return errnum && errnum != EFBIG ? hf_blob_fail(error, errnum, "read")
-                                     : err;
+    /*
+     * EFBIG is no error: an S3 store that ignores the Range header sends more
+     * than the buffer's limit.
+     */
+    if (errnum && errnum != EFBIG)
+        return hf_blob_fail(error, errnum, "read");
+    return err;
 }
 
 enum hf_err hf_blob_write(struct hf_blob_store *store, const char *name,

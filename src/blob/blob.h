@@ -1,9 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A blob store: files in a folder that exists, or under s3://BUCKET/PREFIX. A
- * file is whole or absent, and durable once written. Names may have slashes.
+ * A blob store keeps whole files, either in an existing folder or under
+ * s3://BUCKET/PREFIX. A file appears atomically, and is durable once it has
+ * been written. File names may contain slashes.
+ *
  * All calls block. Errors: UNAVAILABLE, DENIED, NOSPACE, NOMEM, and from S3
- * USAGE, CONFIG and REJECTED. The caller adds the name of the file to them.
+ * also USAGE, CONFIG and REJECTED. The messages do not name the file; the
+ * caller adds its name.
  */
 #ifndef HF_BLOB_BLOB_H
 #define HF_BLOB_BLOB_H
@@ -14,22 +17,33 @@
 enum hf_blob_put { HF_BLOB_REPLACE, HF_BLOB_CREATE };
 
 struct hf_blob_store;
-/* `name` has `size` bytes, and need not end with a NUL. */
+/*
+ * Receives one file name, which has `size` bytes and need not end with a NUL.
+ */
 typedef void hf_blob_visit_fn(void *context, const char *name, size_t size);
 
 struct hf_blob_ops {
-    /* Copy the first `limit` bytes (SIZE_MAX: all) to the empty file `fd`.
-     * NOT_HELD: there is no such file. */
+    /*
+     * Copy the first `limit` bytes of a file (SIZE_MAX for all) to the empty
+     * file `fd`. Returns NOT_HELD if there is no file of that name.
+     */
     enum hf_err (*get)(struct hf_blob_store *store, const char *name,
                        size_t limit, int fd, struct hf_error *error);
-    /* Store all of the file `fd`. BUSY: HF_BLOB_CREATE, and the name exists. */
+    /*
+     * Store the whole of the file `fd` under `name`. With HF_BLOB_CREATE,
+     * returns BUSY if the name already exists.
+     */
     enum hf_err (*put)(struct hf_blob_store *store, const char *name, int fd,
                        enum hf_blob_put how, struct hf_error *error);
-    /* Visit the first 1,000 or more names without a slash that sort behind
-     * `after`, in any order. */
+    /*
+     * Call `visit`, in any order, for the names without a slash that sort after
+     * `after`. The listing may stop after the first 1,000 of them; to get the
+     * rest, call again with the highest name seen.
+     */
     enum hf_err (*list)(struct hf_blob_store *store, const char *after,
                         hf_blob_visit_fn *visit, void *context,
                         struct hf_error *error);
+    /* Free the store. */
     void (*close)(struct hf_blob_store *store);
 };
 
@@ -37,12 +51,20 @@ struct hf_blob_store {
     const struct hf_blob_ops *ops;
 };
 
+/* Does the URL start with s3://? */
 bool hf_blob_is_s3(const char *url);
-/* `mode` is for new files in a folder. `sys` is borrowed. NULL: see `error`. */
+/*
+ * Open the store at `url`, which is the path of a folder or an s3:// URL.
+ * `mode` is the mode of new files in a folder. `sys` must outlive the store. On
+ * failure, returns NULL and sets `error`.
+ */
 struct hf_blob_store *hf_blob_open(struct hf_sys *sys, const char *url,
                                    mode_t mode, struct hf_error *error);
 
-/* `get` and `put` for bytes in memory. Reading stops at the limit of `to`. */
+/*
+ * Like `get` and `put`, but for bytes in memory. hf_blob_read stops, without an
+ * error, at the size limit of the buffer `to`.
+ */
 enum hf_err hf_blob_read(struct hf_blob_store *store, const char *name,
                          struct hf_buf *to, struct hf_error *error);
 enum hf_err hf_blob_write(struct hf_blob_store *store, const char *name,
@@ -52,7 +74,7 @@ enum hf_err hf_blob_write(struct hf_blob_store *store, const char *name,
 /* Set the error "cannot VERB it: ...", with the code that suits `errnum`. */
 enum hf_err hf_blob_fail(struct hf_error *error, int errnum, const char *verb);
 
-/* The two kinds, for hf_blob_open. */
+/* The two implementations, between which hf_blob_open chooses. */
 struct hf_blob_store *hf_blob_folder_open(const char *path, mode_t mode,
                                           struct hf_error *error);
 struct hf_blob_store *hf_blob_bucket_open(struct hf_sys *sys, const char *url,

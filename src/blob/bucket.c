@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The blob store in S3. It needs the rights to list, get and put. */
+/* The blob store in S3. It needs the permissions to list, get and put. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +19,11 @@ struct bucket {
     struct hf_s3_config config;
     struct hf_s3_name prefix; /* its key is empty or ends with a slash */
     struct hf_s3 *s3;
-    bool is_proved; /* the store has refused to replace an object */
+    /*
+     * We have seen this store refuse a PUT with If-None-Match on an existing
+     * object.
+     */
+    bool enforces_if_none_match;
 };
 
 static enum hf_err send_once(struct bucket *bucket,
@@ -27,29 +31,32 @@ static enum hf_err send_once(struct bucket *bucket,
                              struct hf_error *error)
 {
     struct hf_s3_answer answer;
-    enum hf_s3_fate fate;
-    enum hf_err err = hf_s3_do(bucket->s3, call, &answer, error);
+    enum hf_s3_outcome outcome;
+    enum hf_err err = hf_s3_send(bucket->s3, call, &answer, error);
 
     if (err)
         return err;
-    fate = hf_s3_judge(&answer);
+    outcome = hf_s3_classify(&answer);
     if (answer.write_errno)
         err = hf_blob_fail(error, answer.write_errno, "save");
-    else if (fate == HF_S3_ABSENT && !call->body && !call->query)
+    else if (outcome == HF_S3_ABSENT && !call->body && !call->query)
         err = hf_error_set(error, HF_ERR_NOT_HELD, "it is missing");
-    else if (fate == HF_S3_CONFLICT)
+    else if (outcome == HF_S3_CONFLICT)
         err = hf_error_set(error, HF_ERR_BUSY, "it exists");
     else if (answer.status == 416)
         err = hf_error_set(error, HF_ERR_DAMAGED, "it is empty");
-    else if (fate != HF_S3_DONE)
+    else if (outcome != HF_S3_DONE)
         err = hf_s3_explain(bucket->s3, call->name, &answer, error);
-    if (fate == HF_S3_LATER || fate == HF_S3_OPEN)
+    if (outcome == HF_S3_RETRYABLE || outcome == HF_S3_MAYBE_DONE)
         err = error->code = HF_ERR_UNAVAILABLE;
     hf_s3_answer_clear(&answer);
     return err;
 }
 
-/* Send `call` with retries. `name` NULL: it is about the bucket itself. */
+/*
+ * Send `call` for the file `name`, and retry while the store is unavailable. If
+ * `name` is NULL, the request is about the bucket itself.
+ */
 static enum hf_err send_call(struct bucket *bucket, const char *name,
                              struct hf_s3_call call, struct hf_error *error)
 {
@@ -68,7 +75,7 @@ static enum hf_err send_call(struct bucket *bucket, const char *name,
             *error = failure;
             return failure.code;
         }
-        hf_s3_wait(bucket->s3, try);
+        hf_s3_back_off(bucket->s3, try);
     }
     return HF_ERR_OK;
 }
@@ -86,9 +93,13 @@ static enum hf_err bucket_get(struct hf_blob_store *store, const char *name,
     return send_call((struct bucket *)store, name, call, error);
 }
 
-/* Some stores ignore If-None-Match. Sending a new file twice finds that out. */
-static enum hf_err prove(struct bucket *bucket, const char *name,
-                         struct hf_s3_call call, struct hf_error *error)
+/*
+ * Check that the store enforces If-None-Match, which some stores ignore. `call`
+ * has just created a file, so sending it again must be refused.
+ */
+static enum hf_err check_if_none_match(struct bucket *bucket, const char *name,
+                                       struct hf_s3_call call,
+                                       struct hf_error *error)
 {
     struct hf_error refusal;
     enum hf_err err = send_call(bucket, name, call, &refusal);
@@ -98,9 +109,10 @@ static enum hf_err prove(struct bucket *bucket, const char *name,
             error, HF_ERR_CONFIG,
             "this store ignores If-None-Match, so it cannot be "
             "a witness or an archive; use a folder or another store");
-    bucket->is_proved = err == HF_ERR_BUSY;
-    return bucket->is_proved ? HF_ERR_OK
-                             : hf_error_set(error, err, "%s", refusal.text);
+    bucket->enforces_if_none_match = err == HF_ERR_BUSY;
+    return bucket->enforces_if_none_match
+               ? HF_ERR_OK
+               : hf_error_set(error, err, "%s", refusal.text);
 }
 
 static enum hf_err bucket_put(struct hf_blob_store *store, const char *name,
@@ -120,11 +132,11 @@ static enum hf_err bucket_put(struct hf_blob_store *store, const char *name,
     char path[32];
 
     snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
-    if (hf_s3_bytes_take(sys, path, NULL, &bytes, error))
+    if (hf_s3_bytes_open(sys, path, NULL, &bytes, error))
         return error->code;
     err = send_call(bucket, name, call, error);
-    if (!err && how == HF_BLOB_CREATE && !bucket->is_proved)
-        err = prove(bucket, name, call, error);
+    if (!err && how == HF_BLOB_CREATE && !bucket->enforces_if_none_match)
+        err = check_if_none_match(bucket, name, call, error);
     hf_s3_bytes_clear(sys, &bytes);
     return err;
 }

@@ -22,7 +22,9 @@ static DIR *dir_of(struct hf_blob_store *store)
     return ((struct folder *)store)->dir;
 }
 
-/* Returns 0 or an errno. */
+/*
+ * Copy at most `limit` bytes from the start of `from`. Returns 0 or an errno.
+ */
 static int copy(int from, int to, size_t limit)
 {
     off_t at = 0;
@@ -52,7 +54,7 @@ static enum hf_err folder_get(struct hf_blob_store *store, const char *name,
     return errnum ? hf_blob_fail(error, errnum, "read") : HF_ERR_OK;
 }
 
-/* Returns 0 or an errno. */
+/* Create the directories that `name` contains. Returns 0 or an errno. */
 static int make_parents(int dir, const char *name)
 {
     int errnum = 0;
@@ -114,7 +116,10 @@ static void folder_close(struct hf_blob_store *store)
     free(store);
 }
 
-/* It is not created: it may be on a disk that is not mounted. */
+/*
+ * A missing folder is not created, because it may be on a disk that is not
+ * mounted at the moment.
+ */
 struct hf_blob_store *hf_blob_folder_open(const char *path, mode_t mode,
                                           struct hf_error *error)
 {

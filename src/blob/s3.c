@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Sends signed S3 requests with libcurl, and explains answers; see s3.h. */
 #include "blob/s3.h"
 
 #include "base/file.h"
@@ -12,11 +13,13 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-/* The longest header line of an answer; the longest value we need is a key of
- * 512 bytes. */
+/*
+ * Longer header lines of an answer are ignored. The longest value that we need
+ * is a lock key, of up to 512 bytes.
+ */
 enum { HEADER_LINE_MAX = 4096 };
 
-/* Give up after IDLE_LIMIT_S without a byte in either direction. */
+/* A request fails after IDLE_LIMIT_S without a byte in either direction. */
 enum { CONNECT_LIMIT_MS = 10000, IDLE_LIMIT_S = 60 };
 
 struct hf_s3 {
@@ -57,7 +60,7 @@ static void pause_at_half(struct transfer *transfer)
         (void)TEMP_FAILURE_RETRY(read(fd, &byte, 1));
 }
 
-static size_t give_body(char *to, size_t size, size_t count, void *context)
+static size_t read_callback(char *to, size_t size, size_t count, void *context)
 {
     struct transfer *transfer = context;
     const struct hf_s3_body *body = transfer->call->body;
@@ -103,7 +106,7 @@ static int rewind_body(void *context, curl_off_t offset, int origin)
     return CURL_SEEKFUNC_OK;
 }
 
-static bool is_wanted(const char *name, size_t size)
+static bool is_needed_header(const char *name, size_t size)
 {
     static const char *const wanted[] = {"etag",
                                          "content-length",
@@ -123,7 +126,8 @@ static bool is_wanted(const char *name, size_t size)
     return false;
 }
 
-static size_t take_header(char *from, size_t size, size_t count, void *context)
+static size_t header_callback(char *from, size_t size, size_t count,
+                              void *context)
 {
     struct transfer *transfer = context;
     size_t length = size * count;
@@ -136,7 +140,7 @@ static size_t take_header(char *from, size_t size, size_t count, void *context)
         hf_s3_headers_clear(&transfer->answer->headers);
     colon = memchr(from, ':', length);
     if (!colon || length >= sizeof(line) ||
-        !is_wanted(from, (size_t)(colon - from)))
+        !is_needed_header(from, (size_t)(colon - from)))
         return length;
     memcpy(line, from, length);
     line[length] = '\0';
@@ -151,7 +155,8 @@ static size_t take_header(char *from, size_t size, size_t count, void *context)
     return length;
 }
 
-static size_t take_body(char *from, size_t size, size_t count, void *context)
+static size_t write_callback(char *from, size_t size, size_t count,
+                             void *context)
 {
     struct transfer *transfer = context;
     size_t length = size * count;
@@ -201,24 +206,27 @@ void hf_s3_free(struct hf_s3 *s3)
     curl_global_cleanup();
 }
 
-/* Build the header list for curl, without the headers that curl would add by
- * itself. */
-static struct curl_slist *make_list(const struct hf_s3_headers *headers)
+/*
+ * Build the list of request headers for libcurl; NULL on failure. The entries
+ * "Accept:" and "Content-Type:" suppress libcurl's default values.
+ */
+static struct curl_slist *make_header_list(const struct hf_s3_headers *headers)
 {
     struct curl_slist *list = curl_slist_append(NULL, "Accept:");
-    bool is_whole = list && (hf_s3_headers_find(headers, "content-type") ||
-                             curl_slist_append(list, "Content-Type:"));
+    bool is_complete = list && (hf_s3_headers_find(headers, "content-type") ||
+                                curl_slist_append(list, "Content-Type:"));
 
-    for (size_t i = 0; i < headers->count && is_whole; i++) {
+    for (size_t i = 0; i < headers->count && is_complete; i++) {
         const char *value = headers->values[i];
         char line[2 * HEADER_LINE_MAX + 1];
 
         /* curl sends a header without a value if it is given as "name;". */
-        is_whole = snprintf(line, sizeof(line), "%s%s%s", headers->names[i],
-                            *value ? ": " : ";", value) < (int)sizeof(line) &&
-                   curl_slist_append(list, line);
+        is_complete =
+            snprintf(line, sizeof(line), "%s%s%s", headers->names[i],
+                     *value ? ": " : ";", value) < (int)sizeof(line) &&
+            curl_slist_append(list, line);
     }
-    if (is_whole)
+    if (is_complete)
         return list;
     curl_slist_free_all(list);
     return NULL;
@@ -245,15 +253,15 @@ static bool set_request(struct hf_s3 *s3, struct transfer *transfer,
     /* A key may contain "a/../b"; for S3 that is an ordinary name. */
     bad |= curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L);
     bad |= curl_easy_setopt(easy, CURLOPT_HTTPHEADER, list);
-    bad |= curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, take_header);
+    bad |= curl_easy_setopt(easy, CURLOPT_HEADERFUNCTION, header_callback);
     bad |= curl_easy_setopt(easy, CURLOPT_HEADERDATA, transfer);
-    bad |= curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, take_body);
+    bad |= curl_easy_setopt(easy, CURLOPT_WRITEFUNCTION, write_callback);
     bad |= curl_easy_setopt(easy, CURLOPT_WRITEDATA, transfer);
     if (!strcmp(call->method, "HEAD")) {
         bad |= curl_easy_setopt(easy, CURLOPT_NOBODY, 1L);
     } else if (call->body) {
         bad |= curl_easy_setopt(easy, CURLOPT_UPLOAD, 1L);
-        bad |= curl_easy_setopt(easy, CURLOPT_READFUNCTION, give_body);
+        bad |= curl_easy_setopt(easy, CURLOPT_READFUNCTION, read_callback);
         bad |= curl_easy_setopt(easy, CURLOPT_READDATA, transfer);
         bad |= curl_easy_setopt(easy, CURLOPT_SEEKFUNCTION, rewind_body);
         bad |= curl_easy_setopt(easy, CURLOPT_SEEKDATA, transfer);
@@ -265,13 +273,16 @@ static bool set_request(struct hf_s3 *s3, struct transfer *transfer,
     return bad == CURLE_OK;
 }
 
-static void tell_failure(struct hf_s3 *s3, struct transfer *transfer,
-                         CURLcode result)
+static void record_failure(struct hf_s3 *s3, struct transfer *transfer,
+                           CURLcode result)
 {
     struct hf_s3_answer *answer = transfer->answer;
     curl_off_t sent_after = 0;
 
-    /* The time when the request started; 0 if there was no connection. */
+    /*
+     * libcurl reports when it began to send the request, or 0 if it never had a
+     * connection.
+     */
     curl_easy_getinfo(s3->easy, CURLINFO_PRETRANSFER_TIME_T, &sent_after);
     answer->sent = sent_after > 0 ? HF_S3_UNKNOWN : HF_S3_NOT_SENT;
     if (transfer->read_errno)
@@ -286,13 +297,16 @@ static void tell_failure(struct hf_s3 *s3, struct transfer *transfer,
                  hf_curl_why(result, s3->error_text));
 }
 
-/* Returns only local errors. Clear the answer in any case. */
+/*
+ * Run one transfer. Network failures are recorded in *answer; only NOMEM is
+ * returned. The caller clears the answer in any case.
+ */
 static enum hf_err perform(struct hf_s3 *s3, const struct hf_s3_call *call,
                            const char *url, const struct hf_s3_headers *headers,
                            struct hf_s3_answer *answer, struct hf_error *error)
 {
     struct transfer transfer = {.s3 = s3, .call = call, .answer = answer};
-    struct curl_slist *list = make_list(headers);
+    struct curl_slist *list = make_header_list(headers);
     CURLcode result;
     long status = 0;
 
@@ -310,7 +324,7 @@ static enum hf_err perform(struct hf_s3 *s3, const struct hf_s3_call *call,
         answer->sent = HF_S3_ANSWERED;
         answer->status = (int)status;
     } else {
-        tell_failure(s3, &transfer, result);
+        record_failure(s3, &transfer, result);
     }
     curl_slist_free_all(list);
     if (transfer.has_no_memory)
@@ -329,15 +343,15 @@ struct hf_sys *hf_s3_sys(const struct hf_s3 *s3)
     return s3->sys;
 }
 
-void hf_s3_wait(struct hf_s3 *s3, unsigned int retry)
+void hf_s3_back_off(struct hf_s3 *s3, unsigned int retry)
 {
     unsigned int ms = retry > 5 ? 3000 : 100u << (retry - 1);
-    uint16_t chance = 0;
+    uint16_t random_part = 0;
 
     /* Without a random number, wait for the full time. */
-    if (s3->sys->random(s3->sys, &chance, sizeof(chance)) < 0)
-        chance = 0;
-    poll(NULL, 0, (int)(ms - ms / 2 * chance / UINT16_MAX));
+    if (s3->sys->random(s3->sys, &random_part, sizeof(random_part)) < 0)
+        random_part = 0;
+    poll(NULL, 0, (int)(ms - ms / 2 * random_part / UINT16_MAX));
 }
 
 /* ---- signing ------------------------------------------------------------ */
@@ -372,8 +386,8 @@ static enum hf_err sign(struct hf_s3 *s3, const struct hf_s3_call *call,
         s3->sys->wall(s3->sys), headers, error);
 }
 
-enum hf_err hf_s3_do(struct hf_s3 *s3, const struct hf_s3_call *call,
-                     struct hf_s3_answer *answer, struct hf_error *error)
+enum hf_err hf_s3_send(struct hf_s3 *s3, const struct hf_s3_call *call,
+                       struct hf_s3_answer *answer, struct hf_error *error)
 {
     struct hf_s3_headers headers = {.count = 0};
     struct hf_s3_url address;
@@ -416,15 +430,15 @@ static void read_element(const struct hf_s3_answer *answer, const char *name,
     snprintf(to, room, "%.*s", (int)strcspn(at, "<"), at);
 }
 
-enum hf_s3_fate hf_s3_judge(const struct hf_s3_answer *answer)
+enum hf_s3_outcome hf_s3_classify(const struct hf_s3_answer *answer)
 {
     char code[64];
 
     switch (answer->sent) {
     case HF_S3_NOT_SENT:
-        return HF_S3_LATER;
+        return HF_S3_RETRYABLE;
     case HF_S3_UNKNOWN:
-        return HF_S3_OPEN;
+        return HF_S3_MAYBE_DONE;
     case HF_S3_ANSWERED:
         break;
     }
@@ -439,14 +453,14 @@ enum hf_s3_fate hf_s3_judge(const struct hf_s3_answer *answer)
         return HF_S3_REFUSED;
     case 408:
     case 429:
-        return HF_S3_OPEN;
+        return HF_S3_MAYBE_DONE;
     default: /* all others are classified below */
         break;
     }
     if (answer->status / 100 == 2)
         return HF_S3_DONE;
     /* 500, 502, 503, 504 ...: the request may have been executed. */
-    return answer->status / 100 == 5 ? HF_S3_OPEN : HF_S3_REFUSED;
+    return answer->status / 100 == 5 ? HF_S3_MAYBE_DONE : HF_S3_REFUSED;
 }
 
 /* A hint for the user, chosen by the error code of the store or the HTTP
@@ -498,12 +512,12 @@ static const char *hint_of(int status, const char *code)
 
 static enum hf_err error_of(const struct hf_s3_answer *answer)
 {
-    switch (hf_s3_judge(answer)) {
+    switch (hf_s3_classify(answer)) {
     case HF_S3_DONE:
         return HF_ERR_INTERNAL;
-    case HF_S3_LATER:
+    case HF_S3_RETRYABLE:
         return HF_ERR_UNAVAILABLE;
-    case HF_S3_OPEN:
+    case HF_S3_MAYBE_DONE:
         return HF_ERR_UNSETTLED;
     case HF_S3_ABSENT:
     case HF_S3_CONFLICT:
@@ -543,9 +557,13 @@ enum hf_err hf_s3_explain(const struct hf_s3 *s3, const struct hf_s3_name *name,
                             "s3://%s: the bucket is in region %.64s, but the "
                             "request was for %s (AWS_REGION, --region)",
                             name->bucket, region, s3->config->region);
-    return hf_error_set(
-        error, err, "s3://%s/%.200s at %.200s: %s%sHTTP %d%s%s%s%s",
-        name->bucket, name->key, address.host, hint ? hint : "",
-        hint ? ": " : "", answer->status, code[0] ? " " : "", code,
-        message[0] && !hint ? ": " : "", hint ? "" : message);
+    if (hint)
+        return hf_error_set(error, err,
+                            "s3://%s/%.200s at %.200s: %s: HTTP %d%s%s",
+                            name->bucket, name->key, address.host, hint,
+                            answer->status, code[0] ? " " : "", code);
+    return hf_error_set(error, err, "s3://%s/%.200s at %.200s: HTTP %d%s%s%s%s",
+                        name->bucket, name->key, address.host, answer->status,
+                        code[0] ? " " : "", code, message[0] ? ": " : "",
+                        message);
 }

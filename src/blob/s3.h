@@ -14,64 +14,38 @@
 #include "base/sys.h"
 #include "blob/s3_config.h"
 #include "blob/s3_sign.h"
+#include "blob/s3_url.h"
 
 struct hf_s3;
 
 /*
- * s3_url.c: turns "s3://BUCKET/KEY" and the endpoint of the store into host,
- * path and URL, in path or virtual-host style. Pure. Used by the S3 fence.
- */
-
-/* The limit of AWS for keys, and the usual limit for bucket names. */
-enum { HF_S3_KEY_MAX = 1024, HF_S3_BUCKET_MAX = 63 };
-
-struct hf_s3_name {
-    char bucket[HF_S3_BUCKET_MAX + 1];
-    char key[HF_S3_KEY_MAX + 1];
-};
-
-/*
- * Parse "s3://BUCKET/KEY". The key may be empty only if `key_may_be_empty`.
- * Error: USAGE.
- */
-enum hf_err hf_s3_name_parse(const char *text, bool key_may_be_empty,
-                             struct hf_s3_name *name, struct hf_error *error);
-
-struct hf_s3_url {
-    char host[512];                     /* for the Host header: name[:port] */
-    char path[3 * HF_S3_KEY_MAX + 512]; /* percent-encoded, starts with '/' */
-    char url[3 * HF_S3_KEY_MAX + 1088];
-};
-
-/* Error: CONFIG: the endpoint is not an http or https URL, or has parts that
- * are not supported. */
-enum hf_err hf_s3_url_make(const struct hf_s3_config *config,
-                           const struct hf_s3_name *name,
-                           struct hf_s3_url *address, struct hf_error *error);
-
-/*
- * `config` and `user_agent` are borrowed and must outlive the result. Errors:
- * NOMEM, UNAVAILABLE.
+ * Create a client. `sys`, `config` and `user_agent` are borrowed and must
+ * outlive it. Errors: NOMEM, UNAVAILABLE.
  */
 enum hf_err hf_s3_new(struct hf_sys *sys, const struct hf_s3_config *config,
                       const char *user_agent, struct hf_s3 **s3,
                       struct hf_error *error);
+/* Close the connection and free the client, which may be NULL. */
 void hf_s3_free(struct hf_s3 *s3);
+/* Return the `sys` that was given to hf_s3_new. */
 struct hf_sys *hf_s3_sys(const struct hf_s3 *s3);
 
-/* Answers are short: an error or a guard object. Other objects are written to a
- * file. */
+/*
+ * HF_S3_ANSWER_MAX limits the bytes of an answer that is kept in memory, such
+ * as an error message. The data of larger objects is written to a file.
+ */
 enum { HF_S3_ANSWER_MAX = 65536, HF_S3_WHY_SIZE = 256 };
 
-/* The body of a request: `size` bytes of the file, then the tail. */
+/* The body of a request: `size` bytes of a file, followed by `tail`. */
 struct hf_s3_body {
-    int fd;        /* read with pread(2); -1: no file, only the tail */
+    int fd;        /* read with pread(2); -1 if there is only a tail */
     uint64_t size; /* bytes to read from the file */
     const char *tail;
     size_t tail_size;
     /*
-     * -1, or a socket for the probe: after half of the body is sent, one byte
-     * is written to it, and one is read from it before the rest is sent.
+     * Normally -1. The probe (fence/s3_probe.h) sets a socket here to pause the
+     * upload: after half of the body, one byte is written to the socket, and
+     * the rest of the body is sent only when a byte has been read from it.
      */
     int pause_fd;
 };
@@ -85,9 +59,12 @@ enum hf_s3_sent {
 struct hf_s3_answer {
     enum hf_s3_sent sent;
     int status;
-    struct hf_s3_headers headers; /* those that the fence needs */
+    struct hf_s3_headers headers; /* only those that callers need */
     struct hf_buf body;
-    /* errno if writing to `to_fd` failed; then the data there is incomplete */
+    /*
+     * The errno if writing to `to_fd` failed. The data there is then
+     * incomplete.
+     */
     int write_errno;
     char why[HF_S3_WHY_SIZE]; /* the network error, if there was no answer */
 };
@@ -98,42 +75,57 @@ enum { HF_S3_OWN_HEADERS = 5 };
 struct hf_s3_call {
     const char *method;
     const struct hf_s3_name *name;
-    const struct hf_s3_headers *headers; /* additional headers; NULL: none */
-    /* Name and value of more headers, borrowed. Value NULL: it is left out. */
+    const struct hf_s3_headers *headers; /* additional headers, or NULL */
+    /*
+     * Further headers, as borrowed pairs of name and value. A pair whose value
+     * is NULL is not sent.
+     */
     const char *own_headers[HF_S3_OWN_HEADERS][2];
-    const struct hf_s3_body *body; /* NULL: none */
-    const char *payload_hash; /* SHA-256 of the body in hex; NULL: no body */
-    int to_fd; /* for the body of a 2xx answer; -1: keep it in the answer */
-    const char *query; /* as for hf_s3_sign; NULL: none */
+    const struct hf_s3_body *body; /* NULL if there is no body */
+    const char *payload_hash;      /* the body's SHA-256 in hex, or NULL */
+    /*
+     * The body of a 2xx answer is written to this descriptor. With -1 it is
+     * kept in the answer.
+     */
+    int to_fd;
+    const char *query; /* as for hf_s3_sign, or NULL */
 };
 
 /*
- * Sign and send one request. Errors: NOMEM, USAGE, CONFIG. All other failures
- * are reported in the answer. Clear the answer after success.
+ * Sign and send one request. Errors: NOMEM, USAGE, CONFIG. Failures of the
+ * network or of the store are no errors here; they are described in *answer. If
+ * this returns OK, call hf_s3_answer_clear.
  */
-enum hf_err hf_s3_do(struct hf_s3 *s3, const struct hf_s3_call *call,
-                     struct hf_s3_answer *answer, struct hf_error *error);
+enum hf_err hf_s3_send(struct hf_s3 *s3, const struct hf_s3_call *call,
+                       struct hf_s3_answer *answer, struct hf_error *error);
 
+/* Free the headers and the body of an answer. */
 void hf_s3_answer_clear(struct hf_s3_answer *answer);
 
-/* The result of a request. */
-enum hf_s3_fate {
+/* What an answer means for the caller. */
+enum hf_s3_outcome {
     HF_S3_DONE,
-    HF_S3_ABSENT,   /* 404 on the object */
-    HF_S3_CONFLICT, /* a condition failed, or the object changed meanwhile */
-    HF_S3_LATER,    /* nothing was done; a retry may help */
-    HF_S3_OPEN,     /* it is unknown whether it was done */
-    HF_S3_REFUSED   /* nothing was done; a retry does not help */
+    HF_S3_ABSENT,     /* 404 on the object */
+    HF_S3_CONFLICT,   /* a condition failed, or the object changed meanwhile */
+    HF_S3_RETRYABLE,  /* nothing was done; a retry may help */
+    HF_S3_MAYBE_DONE, /* the request may or may not have been executed */
+    HF_S3_REFUSED     /* nothing was done; a retry does not help */
 };
-enum hf_s3_fate hf_s3_judge(const struct hf_s3_answer *answer);
+/* Derive the outcome from the HTTP status, or from the lack of an answer. */
+enum hf_s3_outcome hf_s3_classify(const struct hf_s3_answer *answer);
 
-/* Turn a failed answer into an error: "s3://B/K: message". */
+/*
+ * Turn an answer whose outcome is not DONE into an error with the message
+ * "s3://BUCKET/KEY at HOST: reason". Returns the error's code: UNAVAILABLE if a
+ * retry may help, UNSETTLED if the outcome is unknown, and otherwise REJECTED,
+ * DENIED, CONFIG or UNFENCED.
+ */
 enum hf_err hf_s3_explain(const struct hf_s3 *s3, const struct hf_s3_name *name,
                           const struct hf_s3_answer *answer,
                           struct hf_error *error);
 
 /* Wait before retry number `retry` (from 1): 0.1 s, doubled each time up to 3
  * s, and randomly shortened by up to half. */
-void hf_s3_wait(struct hf_s3 *s3, unsigned int retry);
+void hf_s3_back_off(struct hf_s3 *s3, unsigned int retry);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Spools, hashes and stamps the data of an S3 object; see s3_body.h. */
 #include "blob/s3_body.h"
 
 #include <errno.h>
@@ -11,7 +12,10 @@
 
 #include "base/hex.h"
 
-/* A stamp contains a grant id of up to 128 characters. */
+/*
+ * TAIL_MAX is ample for a stamp, whose longest part is a grant id of up to 128
+ * characters.
+ */
 enum { CHUNK = 1 << 16, TAIL_MAX = 4096 };
 
 static enum hf_err too_large(struct hf_error *error)
@@ -83,11 +87,11 @@ static enum hf_err open_temporary(struct hf_sys *sys, const char *folder,
     if (made == -EOPNOTSUPP || made == -EISDIR || made == -EINVAL) {
         /* This file system has no unnamed files: create a named one and unlink
          * it immediately. */
-        uint64_t chance = 0;
+        uint64_t random_part = 0;
 
-        sys->random(sys, &chance, sizeof(chance));
+        sys->random(sys, &random_part, sizeof(random_part));
         snprintf(path, sizeof(path), "%s/lockfence-%016" PRIx64, folder,
-                 chance);
+                 random_part);
         made = sys->open(sys, AT_FDCWD, path, O_CREAT | O_EXCL | O_RDWR, 0600);
         if (made >= 0)
             sys->unlink(sys, AT_FDCWD, path);
@@ -101,7 +105,7 @@ static enum hf_err open_temporary(struct hf_sys *sys, const char *folder,
 }
 
 /* Copy `from` to `to` until its end, and count the bytes in *size. */
-static enum hf_err keep_stream(struct hf_sys *sys, int from, int to,
+static enum hf_err copy_stream(struct hf_sys *sys, int from, int to,
                                const char *folder, uint64_t *size,
                                struct hf_error *error)
 {
@@ -131,16 +135,16 @@ static enum hf_err keep_stream(struct hf_sys *sys, int from, int to,
                : HF_ERR_OK;
 }
 
-static enum hf_err take_stream(struct hf_sys *sys, int from,
-                               const char *temporary, struct hf_s3_body *body,
-                               struct hf_error *error)
+static enum hf_err spool_stream(struct hf_sys *sys, int from,
+                                const char *temporary, struct hf_s3_body *body,
+                                struct hf_error *error)
 {
     const char *folder = temporary ? temporary : "/tmp";
     enum hf_err failed = open_temporary(sys, folder, &body->fd, error);
 
     if (failed)
         return failed;
-    failed = keep_stream(sys, from, body->fd, folder, &body->size, error);
+    failed = copy_stream(sys, from, body->fd, folder, &body->size, error);
     if (failed)
         sys->close(sys, body->fd);
     return failed;
@@ -148,7 +152,7 @@ static enum hf_err take_stream(struct hf_sys *sys, int from,
 
 /* ---- a file ------------------------------------------------------------- */
 
-static enum hf_err take_file(struct hf_sys *sys, const char *path,
+static enum hf_err open_file(struct hf_sys *sys, const char *path,
                              const char *temporary, struct hf_s3_body *body,
                              struct hf_error *error)
 {
@@ -168,7 +172,7 @@ static enum hf_err take_file(struct hf_sys *sys, const char *path,
         failed =
             hf_error_set(error, HF_ERR_USAGE, "%.300s is a directory", path);
     else if (!S_ISREG(found.st_mode))
-        failed = take_stream(sys, fd, temporary, body, error);
+        failed = spool_stream(sys, fd, temporary, body, error);
     else if ((uint64_t)found.st_size > HF_S3_BODY_MAX)
         failed = too_large(error);
     if (failed || !S_ISREG(found.st_mode)) {
@@ -180,7 +184,7 @@ static enum hf_err take_file(struct hf_sys *sys, const char *path,
     return HF_ERR_OK;
 }
 
-enum hf_err hf_s3_bytes_take(struct hf_sys *sys, const char *path,
+enum hf_err hf_s3_bytes_open(struct hf_sys *sys, const char *path,
                              const char *temporary, struct hf_s3_bytes *bytes,
                              struct hf_error *error)
 {
@@ -189,9 +193,9 @@ enum hf_err hf_s3_bytes_take(struct hf_sys *sys, const char *path,
 
     hf_buf_init(&taken.tail, TAIL_MAX);
     if (!strcmp(path, "-"))
-        failed = take_stream(sys, STDIN_FILENO, temporary, &taken.body, error);
+        failed = spool_stream(sys, STDIN_FILENO, temporary, &taken.body, error);
     else
-        failed = take_file(sys, path, temporary, &taken.body, error);
+        failed = open_file(sys, path, temporary, &taken.body, error);
     if (failed)
         return failed;
     failed = hash_all(sys, &taken, error);
@@ -225,7 +229,10 @@ void hf_s3_bytes_clear(struct hf_sys *sys, struct hf_s3_bytes *bytes)
 
 /* ---- stamps ------------------------------------------------------------- */
 
-/* RFC 1952: a member with a comment (FCOMMENT) and one empty, final block. */
+/*
+ * Append an empty gzip member (RFC 1952) that has `text` as its comment
+ * (FCOMMENT).
+ */
 static void add_gzip(struct hf_buf *to, const char *text)
 {
     static const char head[10] = {0x1f, (char)0x8b, 8, 1 << 4, 0,
@@ -237,8 +244,10 @@ static void add_gzip(struct hf_buf *to, const char *text)
     hf_buf_add(to, end, sizeof(end));
 }
 
-/* RFC 8878, 3.1.2: a skippable frame has a magic number, a size, and data that
- * decoders ignore. */
+/*
+ * Append `text` in a skippable zstd frame (RFC 8878, 3.1.2): a magic number, a
+ * size, and data that decoders ignore.
+ */
 static void add_zstd(struct hf_buf *to, const char *text)
 {
     char head[8] = {0x50, 0x2a, 0x4d, 0x18, 0, 0, 0, 0};
@@ -261,7 +270,7 @@ static bool begins_with(struct hf_sys *sys, const struct hf_s3_body *body,
            !memcmp(found, bytes, size);
 }
 
-static bool ends_a_line(struct hf_sys *sys, const struct hf_s3_body *body)
+static bool ends_with_newline(struct hf_sys *sys, const struct hf_s3_body *body)
 {
     char last;
 
@@ -292,7 +301,7 @@ enum hf_err hf_s3_bytes_stamp(struct hf_sys *sys, struct hf_s3_bytes *bytes,
         add_zstd(tail, text);
         break;
     case HF_S3_STAMP_LINE:
-        if (!ends_a_line(sys, &bytes->body))
+        if (!ends_with_newline(sys, &bytes->body))
             hf_buf_add_str(tail, "\n");
         hf_buf_printf(tail, "%s%s\n", prefix, text);
         break;

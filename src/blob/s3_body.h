@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The data of an object before it is sent: a file, or a stream that is first
- * saved to a temporary file. It is hashed, and stamped if requested. So the
- * length is known, nothing is sent before the data is complete, a retry sends
- * the same data, and the store can verify it against the signed hash.
+ * Prepares the data of an S3 object for sending. The data is a file, or a
+ * stream that is first saved to a temporary file. It is hashed, and optionally
+ * stamped (see below). So the length is known, nothing is sent before the data
+ * is complete, a retry sends the same data, and the store can verify the data
+ * against the signed hash.
  */
 #ifndef HF_BLOB_S3_BODY_H
 #define HF_BLOB_S3_BODY_H
@@ -18,13 +19,14 @@
 #define HF_S3_BODY_MAX (UINT64_C(5) << 30)
 
 /*
- * A stamp is appended to the data, in a form that readers ignore. It makes the
- * data of each put unique, and so its ETag.
+ * A stamp is a unique text that is appended to the data, in a form that readers
+ * ignore. It gives each put a different ETag, even if the data is otherwise the
+ * same, so that If-Match detects every write.
  */
 enum hf_s3_stamp {
     HF_S3_STAMP_NONE,
-    HF_S3_STAMP_GZIP, /* an empty member whose comment is the stamp */
-    HF_S3_STAMP_ZSTD, /* a skippable frame */
+    HF_S3_STAMP_GZIP, /* an empty gzip member with the text as its comment */
+    HF_S3_STAMP_ZSTD, /* a skippable zstd frame */
     HF_S3_STAMP_LINE  /* a line of text that starts with `prefix` */
 };
 
@@ -35,29 +37,34 @@ struct hf_s3_bytes {
 };
 
 /*
- * Open the file `path`, or read standard input for "-". `temporary` is the
- * directory to store a stream in (NULL: /tmp). Errors: UNAVAILABLE: cannot be
- * read; NOSPACE: the directory is full; USAGE: more than HF_S3_BODY_MAX, or a
- * directory; NOMEM. Call hf_s3_bytes_clear after success.
+ * Open the file `path`, or read standard input for "-", and hash the data. A
+ * stream is saved in the directory `temporary`, or in /tmp if that is NULL.
+ * Call hf_s3_bytes_clear after success.
+ *
+ * Errors: UNAVAILABLE (the data cannot be read), NOSPACE (the directory is
+ * full), USAGE (more than HF_S3_BODY_MAX bytes, or `path` is a directory),
+ * NOMEM.
  */
-enum hf_err hf_s3_bytes_take(struct hf_sys *sys, const char *path,
+enum hf_err hf_s3_bytes_open(struct hf_sys *sys, const char *path,
                              const char *temporary, struct hf_s3_bytes *bytes,
                              struct hf_error *error);
 
 /*
- * Append a stamp and update the hash. `text` is unique to this put. A line of
- * text is preceded by a newline if the data does not end with one. Errors:
- * USAGE: the data does not have the format of the stamp; UNAVAILABLE, NOMEM.
+ * Append `text`, which must be unique to this put, as a stamp, and update the
+ * hash. A line of text is preceded by a newline if the data does not end with
+ * one. Errors: USAGE (the data is not in the gzip or zstd format that the stamp
+ * needs), UNAVAILABLE, NOMEM.
  */
 enum hf_err hf_s3_bytes_stamp(struct hf_sys *sys, struct hf_s3_bytes *bytes,
                               enum hf_s3_stamp stamp, const char *prefix,
                               const char *text, struct hf_error *error);
 
-/* Use a copy of `data` instead of a file. Errors: NOMEM, USAGE. */
+/* Like hf_s3_bytes_open, for a copy of `data`. Errors: NOMEM, USAGE. */
 enum hf_err hf_s3_bytes_make(struct hf_sys *sys, struct hf_s3_bytes *bytes,
                              const char *data, size_t size,
                              struct hf_error *error);
 
+/* Close the file and free the buffer. */
 void hf_s3_bytes_clear(struct hf_sys *sys, struct hf_s3_bytes *bytes);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the settings of the AWS tools; see s3_config.h. */
 #include "blob/s3_config.h"
 
 #include <errno.h>
@@ -11,8 +12,8 @@
 /* A credentials file with a thousand profiles has about 200 KB. */
 enum { FILE_BYTES_MAX = 1 << 20, PATH_BYTES_MAX = 4096 };
 
-/* An empty variable counts as unset. */
-static const char *look_up(char *const *environment, const char *name)
+/* Return the value of a variable, or NULL if it is unset or empty. */
+static const char *get_variable(char *const *environment, const char *name)
 {
     size_t size = strlen(name);
 
@@ -55,14 +56,16 @@ static enum hf_err read_file(struct hf_sys *sys, const char *path, char **text,
     return HF_ERR_OK;
 }
 
-/* Read the file that `variable` names, or else ~/.aws/`name`. Errors: as for
- * read_file. */
+/*
+ * Read the file that the environment variable `variable` names, or else
+ * ~/.aws/`name`. *text is NULL if the file is missing or may not be read.
+ */
 static enum hf_err find_file(struct hf_sys *sys, char *const *environment,
                              const char *variable, const char *name,
                              char **text, struct hf_error *error)
 {
-    const char *path = look_up(environment, variable);
-    const char *home = look_up(environment, "HOME");
+    const char *path = get_variable(environment, variable);
+    const char *home = get_variable(environment, "HOME");
     struct hf_buf buf = HF_BUF_INIT(PATH_BYTES_MAX);
     enum hf_err failed;
 
@@ -129,13 +132,20 @@ static bool is_section(struct span line, const char *kind, const char *name)
 
 /* What to look for in a file. */
 struct want {
-    const char *kind;   /* "profile", "services", or NULL */
-    const char *name;   /* the name of the section */
-    const char *parent; /* the setting that contains an indented one, or NULL */
-    const char *setting; /* NULL: only check that the section exists */
+    const char *kind; /* "profile", "services", or NULL */
+    const char *name; /* the name of the section */
+    /*
+     * For a nested (indented) setting, the setting that contains it; otherwise
+     * NULL.
+     */
+    const char *parent;
+    const char *setting; /* or NULL, to find only the section's header */
 };
 
-/* Find the value; {NULL, 0} if there is none. The last one wins. */
+/*
+ * Find the value of a setting in the text of a file; {NULL, 0} if it is not
+ * there. If the setting occurs several times, the last value counts.
+ */
 static struct span find_setting(const char *text, const struct want *want)
 {
     struct span found = {NULL, 0};
@@ -183,10 +193,12 @@ struct sources {
     char *config;
 };
 
-/* A setting of the profile in the config file. The section is "[profile X]";
- * for the default profile "[default]" is accepted too, as by the AWS tools. */
-static struct span of_profile(const struct sources *from, const char *parent,
-                              const char *setting)
+/*
+ * Find a setting of the profile in the config file. Its section is "[profile
+ * X]". Like the AWS tools, accept "[default]" too for the default profile.
+ */
+static struct span profile_setting(const struct sources *from,
+                                   const char *parent, const char *setting)
 {
     struct want want = {"profile", from->profile, parent, setting};
     struct span found = find_setting(from->config, &want);
@@ -198,18 +210,20 @@ static struct span of_profile(const struct sources *from, const char *parent,
     return found;
 }
 
-static struct span of_credentials(const struct sources *from,
-                                  const char *setting)
+static struct span credentials_setting(const struct sources *from,
+                                       const char *setting)
 {
     struct want want = {NULL, from->profile, NULL, setting};
 
     return find_setting(from->credentials, &want);
 }
 
-/* The endpoint from the section that the profile's "services = X" names. */
-static struct span of_services(const struct sources *from)
+/*
+ * Find the S3 endpoint in the section that the profile's "services = X" names.
+ */
+static struct span services_endpoint(const struct sources *from)
 {
-    struct span name = of_profile(from, NULL, "services");
+    struct span name = profile_setting(from, NULL, "services");
     struct want want = {"services", NULL, "s3", "endpoint_url"};
     struct span found = {NULL, 0};
     char *copy;
@@ -224,9 +238,11 @@ static struct span of_services(const struct sources *from)
     return found;
 }
 
-/* Set *to to a copy of `word`, or of `found`, unless it is already set. False:
- * out of memory. */
-static bool keep(char **to, const char *word, struct span found)
+/*
+ * Unless *to is already set, set it to a copy of `word`, or else of `found`.
+ * Returns false if memory runs out.
+ */
+static bool set_if_unset(char **to, const char *word, struct span found)
 {
     if (*to || (!word && !found.size))
         return true;
@@ -234,75 +250,84 @@ static bool keep(char **to, const char *word, struct span found)
     return *to != NULL;
 }
 
-static bool keep_keys(const struct sources *from, struct hf_s3_config *config)
+static bool set_keys_from_files(const struct sources *from,
+                                struct hf_s3_config *config)
 {
     static const char *const words[] = {
         "aws_access_key_id", "aws_secret_access_key", "aws_session_token"};
     char **to[] = {&config->access_key, &config->secret_key,
                    &config->session_token};
-    bool in_credentials = of_credentials(from, words[0]).size ||
-                          of_credentials(from, words[1]).size;
+    bool in_credentials = credentials_setting(from, words[0]).size ||
+                          credentials_setting(from, words[1]).size;
 
     for (size_t i = 0; i < 3; i++) {
-        struct span found = in_credentials ? of_credentials(from, words[i])
-                                           : of_profile(from, NULL, words[i]);
+        struct span found = in_credentials
+                                ? credentials_setting(from, words[i])
+                                : profile_setting(from, NULL, words[i]);
 
-        if (!keep(to[i], NULL, found))
+        if (!set_if_unset(to[i], NULL, found))
             return false;
     }
     return true;
 }
 
-static bool keep_environment_keys(const struct sources *from,
-                                  struct hf_s3_config *config)
+static bool set_keys_from_environment(const struct sources *from,
+                                      struct hf_s3_config *config)
 {
     struct span none = {NULL, 0};
     char *const *environment = from->environment;
 
-    return keep(&config->access_key, look_up(environment, "AWS_ACCESS_KEY_ID"),
-                none) &&
-           keep(&config->secret_key,
-                look_up(environment, "AWS_SECRET_ACCESS_KEY"), none) &&
-           keep(&config->session_token,
-                look_up(environment, "AWS_SESSION_TOKEN"), none);
+    return set_if_unset(&config->access_key,
+                        get_variable(environment, "AWS_ACCESS_KEY_ID"), none) &&
+           set_if_unset(&config->secret_key,
+                        get_variable(environment, "AWS_SECRET_ACCESS_KEY"),
+                        none) &&
+           set_if_unset(&config->session_token,
+                        get_variable(environment, "AWS_SESSION_TOKEN"), none);
 }
 
-static bool keep_others(const struct sources *from,
-                        const struct hf_s3_choices *choices,
-                        struct hf_s3_config *config)
+static bool set_other_settings(const struct sources *from,
+                               const struct hf_s3_choices *choices,
+                               struct hf_s3_config *config)
 {
     char *const *environment = from->environment;
     struct span none = {NULL, 0};
     const char *ignored =
-        look_up(environment, "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS");
-    struct span style = of_profile(from, "s3", "addressing_style");
-    bool kept =
-        keep(&config->region, choices->region, none) &&
-        keep(&config->region, look_up(environment, "AWS_REGION"), none) &&
-        keep(&config->region, look_up(environment, "AWS_DEFAULT_REGION"),
-             of_profile(from, NULL, "region")) &&
-        keep(&config->region, "us-east-1", none) &&
-        keep(&config->ca_bundle, look_up(environment, "AWS_CA_BUNDLE"),
-             of_profile(from, NULL, "ca_bundle")) &&
-        keep(&config->endpoint, choices->endpoint, none);
+        get_variable(environment, "AWS_IGNORE_CONFIGURED_ENDPOINT_URLS");
+    struct span style = profile_setting(from, "s3", "addressing_style");
+    bool is_ok = set_if_unset(&config->region, choices->region, none) &&
+                 set_if_unset(&config->region,
+                              get_variable(environment, "AWS_REGION"), none) &&
+                 set_if_unset(&config->region,
+                              get_variable(environment, "AWS_DEFAULT_REGION"),
+                              profile_setting(from, NULL, "region")) &&
+                 set_if_unset(&config->region, "us-east-1", none) &&
+                 set_if_unset(&config->ca_bundle,
+                              get_variable(environment, "AWS_CA_BUNDLE"),
+                              profile_setting(from, NULL, "ca_bundle")) &&
+                 set_if_unset(&config->endpoint, choices->endpoint, none);
 
-    if (kept && !(ignored && !strcasecmp(ignored, "true")))
-        kept = keep(&config->endpoint,
-                    look_up(environment, "AWS_ENDPOINT_URL_S3"), none) &&
-               keep(&config->endpoint, look_up(environment, "AWS_ENDPOINT_URL"),
-                    of_services(from)) &&
-               keep(&config->endpoint, NULL,
-                    of_profile(from, NULL, "endpoint_url"));
+    if (is_ok && !(ignored && !strcasecmp(ignored, "true")))
+        is_ok = set_if_unset(&config->endpoint,
+                             get_variable(environment, "AWS_ENDPOINT_URL_S3"),
+                             none) &&
+                set_if_unset(&config->endpoint,
+                             get_variable(environment, "AWS_ENDPOINT_URL"),
+                             services_endpoint(from)) &&
+                set_if_unset(&config->endpoint, NULL,
+                             profile_setting(from, NULL, "endpoint_url"));
     if (is_word(style, "path"))
         config->style = HF_S3_STYLE_PATH;
     else if (is_word(style, "virtual"))
         config->style = HF_S3_STYLE_VIRTUAL;
-    return kept;
+    return is_ok;
 }
 
-/* The setting by which the profile gets its credentials if it has no keys;
- * NULL: none. */
-static const char *other_way(const struct sources *from)
+/*
+ * Return the name of the profile's setting that asks for an unsupported source
+ * of credentials, such as SSO, or NULL if there is none.
+ */
+static const char *find_unsupported_source(const struct sources *from)
 {
     static const char *const ways[] = {
         "credential_process", "role_arn",          "sso_session",
@@ -310,7 +335,7 @@ static const char *other_way(const struct sources *from)
         "login_session"};
 
     for (size_t i = 0; i < sizeof(ways) / sizeof(ways[0]); i++)
-        if (of_profile(from, NULL, ways[i]).size)
+        if (profile_setting(from, NULL, ways[i]).size)
             return ways[i];
     return NULL;
 }
@@ -318,14 +343,14 @@ static const char *other_way(const struct sources *from)
 #define EXPORT_HINT                                                            \
     "run eval \"$(aws configure export-credentials --format env)\" first"
 
-static enum hf_err judge(const struct sources *from,
-                         const struct hf_s3_choices *choices,
-                         const struct hf_s3_config *config,
-                         struct hf_error *error)
+static enum hf_err check_credentials(const struct sources *from,
+                                     const struct hf_s3_choices *choices,
+                                     const struct hf_s3_config *config,
+                                     struct hf_error *error)
 {
-    const char *way = other_way(from);
+    const char *unsupported = find_unsupported_source(from);
     bool is_named =
-        choices->profile || look_up(from->environment, "AWS_PROFILE");
+        choices->profile || get_variable(from->environment, "AWS_PROFILE");
 
     if (config->access_key && config->secret_key)
         return HF_ERR_OK;
@@ -334,17 +359,17 @@ static enum hf_err judge(const struct sources *from,
                             "incomplete S3 credentials: the %s is missing",
                             config->access_key ? "secret key"
                                                : "access key id");
-    if (is_named && !of_profile(from, NULL, NULL).at &&
-        !of_credentials(from, NULL).at)
+    if (is_named && !profile_setting(from, NULL, NULL).at &&
+        !credentials_setting(from, NULL).at)
         return hf_error_set(error, HF_ERR_CONFIG,
                             "the credentials and config files of the AWS tools "
                             "have no profile \"%s\" (AWS_PROFILE, --profile)",
                             from->profile);
-    if (way)
+    if (unsupported)
         return hf_error_set(error, HF_ERR_CONFIG,
                             "profile \"%s\" gets its S3 keys from %s, which "
                             "lockfence does not support: " EXPORT_HINT,
-                            from->profile, way);
+                            from->profile, unsupported);
     return hf_error_set(
         error, HF_ERR_CONFIG,
         "no S3 keys: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or write "
@@ -364,9 +389,9 @@ enum hf_err hf_s3_config_find(struct hf_sys *sys,
     enum hf_err failed;
 
     if (!from.profile)
-        from.profile = look_up(environment, "AWS_PROFILE");
+        from.profile = get_variable(environment, "AWS_PROFILE");
     if (!from.profile)
-        from.profile = look_up(environment, "AWS_DEFAULT_PROFILE");
+        from.profile = get_variable(environment, "AWS_DEFAULT_PROFILE");
     if (!from.profile)
         from.profile = "default";
     failed = find_file(sys, environment, "AWS_SHARED_CREDENTIALS_FILE",
@@ -377,18 +402,19 @@ enum hf_err hf_s3_config_find(struct hf_sys *sys,
     if (!failed) {
         /* --profile takes precedence over keys in the environment; AWS_PROFILE
          * does not. */
-        bool kept = choices->profile || keep_environment_keys(&from, &found);
+        bool is_ok =
+            choices->profile || set_keys_from_environment(&from, &found);
 
-        if (kept && !found.access_key && !found.secret_key) {
+        if (is_ok && !found.access_key && !found.secret_key) {
             free(found.session_token);
             found.session_token = NULL;
-            kept = keep_keys(&from, &found);
+            is_ok = set_keys_from_files(&from, &found);
         }
-        if (!kept || !keep_others(&from, choices, &found))
+        if (!is_ok || !set_other_settings(&from, choices, &found))
             failed = hf_error_set(error, HF_ERR_NOMEM,
                                   "no memory for the S3 settings");
         else
-            failed = judge(&from, choices, &found, error);
+            failed = check_credentials(&from, choices, &found, error);
     }
     if (from.credentials)
         explicit_bzero(from.credentials, strlen(from.credentials));

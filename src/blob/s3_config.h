@@ -15,34 +15,35 @@
 
 enum hf_s3_style { HF_S3_STYLE_AUTO, HF_S3_STYLE_PATH, HF_S3_STYLE_VIRTUAL };
 
-/* Values from the command line; NULL: not given. Borrowed. */
+/* Values from the command line, borrowed; NULL if not given. */
 struct hf_s3_choices {
     const char *profile;
     const char *region;
     const char *endpoint;
 };
 
-/* All strings are owned by the struct; NULL: none. */
+/* The struct owns all of its strings. A setting that is not set is NULL. */
 struct hf_s3_config {
     char *access_key;
     char *secret_key;
     char *session_token;
     char *region;   /* never NULL after success; the default is us-east-1 */
-    char *endpoint; /* NULL: AWS */
+    char *endpoint; /* NULL means AWS */
     char *ca_bundle;
     enum hf_s3_style style;
 };
 
 /*
- * `environment` is a list as in environ(7). Errors: CONFIG: an unknown profile,
- * incomplete or missing keys, or an unreadable file; NOMEM. Call
- * hf_s3_config_clear after success.
+ * Fill in *config. `environment` is a list as in environ(7). Errors: CONFIG (an
+ * unknown profile, incomplete or missing keys, or an unreadable file), NOMEM.
+ * Call hf_s3_config_clear after success.
  */
 enum hf_err hf_s3_config_find(struct hf_sys *sys,
                               const struct hf_s3_choices *choices,
                               char *const *environment,
                               struct hf_s3_config *config,
                               struct hf_error *error);
+/* Erase the secret key, and free all strings. */
 void hf_s3_config_clear(struct hf_s3_config *config);
 
 #endif

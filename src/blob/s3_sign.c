@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* AWS Signature Version 4, and lists of headers; see s3_sign.h. */
 #include "blob/s3_sign.h"
 
 #include <openssl/evp.h>
@@ -10,8 +11,11 @@
 
 #include "base/hex.h"
 
-/* Limits for the signed text: a few KB of headers, and a key of 1,024 bytes,
- * each of which may be encoded as three. */
+/*
+ * CANONICAL_MAX limits the text that is signed. That text has a few KB of
+ * headers, and an object key of up to 1,024 bytes, which percent-encoding can
+ * make three times as long.
+ */
 enum { CANONICAL_MAX = 32768, AUTHORIZATION_MAX = 4096, DIGEST_SIZE = 32 };
 
 /* ---- headers ------------------------------------------------------------ */
@@ -23,8 +27,8 @@ static bool is_name(const char *name)
                               "abcdefghijklmnopqrstuvwxyz0123456789-_.")];
 }
 
-/* Copy a name in lower case. NULL: out of memory. */
-static char *name_of(const char *name)
+/* Return a copy of a name in lower case, or NULL if memory runs out. */
+static char *copy_name(const char *name)
 {
     char *copy = strdup(name);
 
@@ -37,7 +41,7 @@ static char *name_of(const char *name)
 
 /* Copy a value without blanks at its ends and with runs of blanks reduced to
  * one. The signature covers this form, so it must also be sent like this. */
-static char *value_of(const char *value)
+static char *copy_value(const char *value)
 {
     size_t size = 0;
     char *copy = malloc(strlen(value) + 1);
@@ -80,8 +84,8 @@ enum hf_err hf_s3_headers_add(struct hf_s3_headers *headers, const char *name,
                 "the value of header \"%s\" contains a control character",
                 name);
     }
-    own_name = name_of(name);
-    own_value = own_name ? value_of(value) : NULL;
+    own_name = copy_name(name);
+    own_value = own_name ? copy_value(value) : NULL;
     if (!own_value) {
         free(own_name);
         return hf_error_set(error, HF_ERR_NOMEM, "no memory for a header");

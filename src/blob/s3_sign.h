@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * AWS Signature Version 4 for S3, in the header form. Pure: no clock, no
- * network. Used by the S3 fence.
+ * Signs S3 requests with AWS Signature Version 4, in the header form. It reads
+ * no clock and uses no network. The algorithm is the "Signature Version 4
+ * signing process" in the S3 reference of AWS.
  *
- * libcurl (7.88) has a signer, but it misorders two headers if the name of one
- * is a prefix of the other (docs/decisions.md). Algorithm: "Signature
- * Version 4 signing process" in the S3 reference of AWS.
+ * We do not use the signer of libcurl (7.88), because it misorders two headers
+ * if the name of one is a prefix of the other (docs/decisions.md).
  */
 #ifndef HF_BLOB_S3_SIGN_H
 #define HF_BLOB_S3_SIGN_H
@@ -16,7 +16,7 @@
 #include "base/err.h"
 #include "base/time.h"
 
-/* HASH_SIZE: a SHA-256 in hex, with a NUL. */
+/* HF_S3_HASH_SIZE is the size of a SHA-256 in hex, with its NUL. */
 enum { HF_S3_HEADERS_MAX = 48, HF_S3_HASH_SIZE = 65 };
 #define HF_S3_HASH_OF_NOTHING                                                  \
     "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
@@ -37,13 +37,14 @@ enum hf_err hf_s3_headers_add(struct hf_s3_headers *headers, const char *name,
 /* Find the value of a header, or NULL. `name` must be in lower case. */
 const char *hf_s3_headers_find(const struct hf_s3_headers *headers,
                                const char *name);
+/* Free all headers, and leave the list empty. */
 void hf_s3_headers_clear(struct hf_s3_headers *headers);
 
-/* The credentials. All borrowed. */
+/* The credentials and the region. All strings are borrowed. */
 struct hf_s3_signer {
     const char *access_key;
     const char *secret_key;
-    const char *session_token; /* NULL: long-term keys */
+    const char *session_token; /* NULL for long-term keys */
     const char *region;
 };
 

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "blob/s3.h"
+/* Parses S3 names and builds their URLs; see s3_url.h. */
+#include "blob/s3_url.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -66,15 +67,19 @@ static bool is_host(const char *text, size_t size)
            strspn(text, allowed) >= size;
 }
 
-/* libcurl omits the default port from the Host header, which we must sign as it
- * is sent. */
-static void drop_own_port(struct endpoint *endpoint)
+/*
+ * Remove ":80" or ":443" from the host. libcurl omits the default port from the
+ * Host header, and we must sign that header as it is sent.
+ */
+static void drop_default_port(struct endpoint *endpoint)
 {
-    const char *own = strcmp(endpoint->scheme, "https") ? ":80" : ":443";
+    const char *default_port =
+        strcmp(endpoint->scheme, "https") ? ":80" : ":443";
     size_t size = strlen(endpoint->host);
 
-    if (size > strlen(own) && !strcmp(endpoint->host + size - strlen(own), own))
-        endpoint->host[size - strlen(own)] = '\0';
+    if (size > strlen(default_port) &&
+        !strcmp(endpoint->host + size - strlen(default_port), default_port))
+        endpoint->host[size - strlen(default_port)] = '\0';
 }
 
 static enum hf_err parse_endpoint(const char *text, struct endpoint *endpoint,
@@ -105,7 +110,7 @@ static enum hf_err parse_endpoint(const char *text, struct endpoint *endpoint,
                             text);
     memcpy(found.host, host, host_size);
     memcpy(found.path, host + host_size, path_size);
-    drop_own_port(&found);
+    drop_default_port(&found);
     *endpoint = found;
     return HF_ERR_OK;
 }
