@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Replaces, appends to and claims a fenced file; see file.h. */
 #include "fence/file.h"
 
 #include <errno.h>
@@ -6,6 +7,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+
+#include "fence/file_attr.h"
 
 enum { CHUNK_BYTES = 256 * 1024 };
 
@@ -24,10 +27,10 @@ enum hf_err hf_fence_file_open(struct hf_fence_file *file, struct hf_sys *sys,
     if (!err)
         err = hf_fence_mark_name(&file->location, "", name, error);
     if (!err && !force)
-        err = hf_fence_path_is_local(&file->location, sys,
-                                     "--force writes anyway", error);
+        err = hf_fence_path_check_local(&file->location, sys,
+                                        "--force writes anyway", error);
     if (!err)
-        err = hf_fence_path_may_write(&file->location, error);
+        err = hf_fence_path_check_writable(&file->location, error);
     return err;
 }
 
@@ -37,20 +40,22 @@ void hf_fence_file_clear(struct hf_fence_file *file)
     hf_fence_path_clear(&file->location, file->sys);
 }
 
-/* As hf_fence_check, but claiming the file has not used up the one write of a
- * strict grant. */
-static enum hf_err check(const struct hf_fence_file_mark *mark,
-                         const struct hf_fence_claim *claim, const char *path,
-                         struct hf_error *error)
+/*
+ * Like hf_fence_check, except that a strict grant that has only claimed the
+ * file may still make its one write.
+ */
+static enum hf_err check_token(const struct hf_fence_file_mark *mark,
+                               const struct hf_fence_claim *holder,
+                               const char *path, struct hf_error *error)
 {
-    struct hf_fence_claim judged = *claim;
+    struct hf_fence_claim effective = *holder;
 
-    judged.strict = claim->strict && !mark->is_unwritten;
-    return hf_fence_check(&mark->mark, &judged, path, error);
+    effective.strict = holder->strict && !mark->is_unwritten;
+    return hf_fence_check(&mark->mark, &effective, path, error);
 }
 
 enum hf_err hf_fence_file_precheck(struct hf_fence_file *file,
-                                   const struct hf_fence_claim *claim,
+                                   const struct hf_fence_claim *holder,
                                    struct hf_error *error)
 {
     struct hf_fence_file_mark mark;
@@ -58,7 +63,7 @@ enum hf_err hf_fence_file_precheck(struct hf_fence_file *file,
         hf_fence_mark_peek(&file->location, file->sys, &mark, error);
 
     if (!err)
-        err = check(&mark, claim, file->location.path, error);
+        err = check_token(&mark, holder, file->location.path, error);
     return err;
 }
 
@@ -82,18 +87,22 @@ enum hf_err hf_fence_file_stage(struct hf_fence_file *file, int input,
 
 /* ---- replacing ---------------------------------------------------------- */
 
-/* A write that holds the lock on the mark. */
+/* The state of a write or claim while it has the mark locked. */
 struct writing {
     struct hf_fence_file *file;
     int fd; /* the mark, open and locked */
     struct hf_fence_file_mark mark;
 };
 
-/* Lock the mark, check the token for good, and look at the file again: it may
- * have changed since it was opened. */
-static enum hf_err begin(struct writing *writing, struct hf_fence_file *file,
-                         const struct hf_fence_claim *claim,
-                         struct hf_error *error)
+/*
+ * Lock the mark and check the token; this check is the one that counts. Then
+ * check the file again, because it may have changed since it was opened. Call
+ * end_writing in any case.
+ */
+static enum hf_err begin_writing(struct writing *writing,
+                                 struct hf_fence_file *file,
+                                 const struct hf_fence_claim *holder,
+                                 struct hf_error *error)
 {
     struct hf_fence_path *location = &file->location;
     enum hf_err err;
@@ -103,19 +112,21 @@ static enum hf_err begin(struct writing *writing, struct hf_fence_file *file,
     err = hf_fence_mark_lock(location, file->sys, &writing->fd, &writing->mark,
                              error);
     if (!err)
-        err = check(&writing->mark, claim, location->path, error);
+        err = check_token(&writing->mark, holder, location->path, error);
     if (!err)
-        err = hf_fence_path_look(location, file->sys, error);
+        err = hf_fence_path_refresh(location, file->sys, error);
     if (!err)
-        err = hf_fence_path_may_write(location, error);
+        err = hf_fence_path_check_writable(location, error);
     if (!err)
         hf_fence_stage_sweep(&file->stage, location, file->sys);
     return err;
 }
 
-/* Unlock the mark. If it was created for this write but never written, remove
- * it. */
-static void end(struct writing *writing)
+/*
+ * Unlock the mark. If the mark file was created for this write and is still
+ * empty, remove it.
+ */
+static void end_writing(struct writing *writing)
 {
     struct hf_sys *sys = writing->file->sys;
     const struct hf_fence_path *location = &writing->file->location;
@@ -135,10 +146,12 @@ static enum hf_err write_mark(struct writing *writing, struct hf_error *error)
                                writing->fd, &writing->mark, error);
 }
 
-/* Give the new contents the attributes of the old file, and make them durable.
- * Nobody can see them yet. */
-static enum hf_err prepare(struct hf_fence_file *file, uint64_t *inode,
-                           struct hf_error *error)
+/*
+ * Give the staged contents the attributes of the old file, and fsync them. They
+ * are not visible under the file's name yet.
+ */
+static enum hf_err sync_staged_contents(struct hf_fence_file *file,
+                                        uint64_t *inode, struct hf_error *error)
 {
     struct hf_sys *sys = file->sys;
     struct stat stat;
@@ -166,11 +179,12 @@ static enum hf_err prepare(struct hf_fence_file *file, uint64_t *inode,
     return HF_ERR_OK;
 }
 
-static enum hf_err show(struct writing *writing, struct hf_error *error)
+static enum hf_err rename_into_place(struct writing *writing,
+                                     struct hf_error *error)
 {
     struct hf_fence_file *file = writing->file;
     struct hf_sys *sys = file->sys;
-    int result = hf_fence_stage_show(&file->stage, &file->location, sys);
+    int result = hf_fence_stage_publish(&file->stage, &file->location, sys);
 
     if (result < 0)
         return hf_fence_io_error(error, -result, "cannot replace %s",
@@ -185,33 +199,35 @@ static enum hf_err show(struct writing *writing, struct hf_error *error)
 }
 
 static enum hf_err replace(struct writing *writing,
-                           const struct hf_fence_claim *claim,
+                           const struct hf_fence_claim *holder,
                            struct hf_error *error)
 {
     uint64_t inode = 0;
-    enum hf_err err = prepare(writing->file, &inode, error);
+    enum hf_err err = sync_staged_contents(writing->file, &inode, error);
 
     if (err)
         return err;
-    hf_fence_raise(&writing->mark.mark, claim);
+    hf_fence_raise(&writing->mark.mark, holder);
     writing->mark.is_unwritten = false;
     writing->mark.inode = inode;
     writing->mark.is_appending = false;
     writing->mark.append_from = writing->mark.append_to = 0;
     err = write_mark(writing, error);
     if (!err)
-        err = show(writing, error);
+        err = rename_into_place(writing, error);
     return err;
 }
 
 /* ---- appending ---------------------------------------------------------- */
 
 /*
- * Undo an append that was interrupted. If the file has grown beyond it,
- * somebody has written without the fence since; leave that alone.
+ * Undo an interrupted append, by truncating the file to its earlier size. If
+ * the file is larger than that append would have made it, somebody has since
+ * bypassed the fence, and the file is left alone.
  */
-static enum hf_err repair(struct writing *writing, int fd, struct stat *stat,
-                          struct hf_error *error)
+static enum hf_err undo_interrupted_append(struct writing *writing, int fd,
+                                           struct stat *stat,
+                                           struct hf_error *error)
 {
     struct hf_sys *sys = writing->file->sys;
     struct hf_fence_file_mark *mark = &writing->mark;
@@ -230,7 +246,9 @@ static enum hf_err repair(struct writing *writing, int fd, struct stat *stat,
     return HF_ERR_OK;
 }
 
-static int copy_behind(struct hf_fence_file *file, int fd, off_t from)
+/* Copy the staged contents to `fd` at offset `from`. Returns 0 or -errno. */
+static int append_staged_contents(struct hf_fence_file *file, int fd,
+                                  off_t from)
 {
     char *chunk = malloc(CHUNK_BYTES);
     struct hf_sys *sys = file->sys;
@@ -252,10 +270,13 @@ static int copy_behind(struct hf_fence_file *file, int fd, off_t from)
     return result < 0 ? result : sys->fsync(sys, fd);
 }
 
-/* Before anything is appended, the mark records what to undo. */
-static enum hf_err append_to(struct writing *writing, int fd,
-                             const struct hf_fence_claim *claim,
-                             struct hf_error *error)
+/*
+ * Append the staged contents to `fd`. The mark first records the old size of
+ * the file, so that an interrupted append can be undone.
+ */
+static enum hf_err append_to_fd(struct writing *writing, int fd,
+                                const struct hf_fence_claim *holder,
+                                struct hf_error *error)
 {
     struct hf_fence_file *file = writing->file;
     struct hf_fence_file_mark *mark = &writing->mark;
@@ -266,10 +287,10 @@ static enum hf_err append_to(struct writing *writing, int fd,
 
     if (result < 0)
         return hf_fence_io_error(error, -result, "%s", file->location.path);
-    err = repair(writing, fd, &stat, error);
+    err = undo_interrupted_append(writing, fd, &stat, error);
     if (err)
         return err;
-    hf_fence_raise(&mark->mark, claim);
+    hf_fence_raise(&mark->mark, holder);
     mark->is_unwritten = false;
     mark->inode = stat.st_ino;
     mark->is_appending = true;
@@ -278,13 +299,16 @@ static enum hf_err append_to(struct writing *writing, int fd,
     err = write_mark(writing, error);
     if (err)
         return err;
-    result = copy_behind(file, fd, stat.st_size);
+    result = append_staged_contents(file, fd, stat.st_size);
     if (result < 0)
         err = hf_fence_io_error(error, -result, "cannot append to %s",
                                 file->location.path);
     mark->is_appending = false;
     mark->append_from = mark->append_to = 0;
-    /* Until this is written, the next writer undoes the append. */
+    /*
+     * If we die before this second write of the mark, the next writer undoes
+     * the append.
+     */
     if (!err)
         err = write_mark(writing, error);
     if (!err)
@@ -301,7 +325,7 @@ static enum hf_err append_to(struct writing *writing, int fd,
 }
 
 static enum hf_err append(struct writing *writing,
-                          const struct hf_fence_claim *claim,
+                          const struct hf_fence_claim *holder,
                           struct hf_error *error)
 {
     struct hf_fence_file *file = writing->file;
@@ -314,32 +338,34 @@ static enum hf_err append(struct writing *writing,
     if (fd < 0)
         return hf_fence_io_error(error, -fd, "cannot write %s",
                                  file->location.path);
-    err = append_to(writing, fd, claim, error);
+    err = append_to_fd(writing, fd, holder, error);
     sys->close(sys, fd);
     return err;
 }
 
 enum hf_err hf_fence_file_commit(struct hf_fence_file *file,
-                                 const struct hf_fence_claim *claim,
+                                 const struct hf_fence_claim *holder,
                                  bool appends, struct hf_error *error)
 {
     struct writing writing;
-    enum hf_err err = begin(&writing, file, claim, error);
+    enum hf_err err = begin_writing(&writing, file, holder, error);
 
     if (!err && appends && file->location.exists)
-        err = append(&writing, claim, error);
+        err = append(&writing, holder, error);
     else if (!err)
-        err = replace(&writing, claim, error);
-    end(&writing);
+        err = replace(&writing, holder, error);
+    end_writing(&writing);
     return err;
 }
 
 /* ---- claiming and reading ----------------------------------------------- */
 
-/* Undo an interrupted append now. If that were left to the next append, the
- * holder would read bytes that then disappear. */
-static enum hf_err repair_before_reading(struct writing *writing,
-                                         struct hf_error *error)
+/*
+ * Undo an interrupted append before the holder reads. If this were left to the
+ * next append, the holder would read bytes that are removed later.
+ */
+static enum hf_err undo_append_before_reading(struct writing *writing,
+                                              struct hf_error *error)
 {
     struct hf_fence_path *location = &writing->file->location;
     struct hf_sys *sys = writing->file->sys;
@@ -350,7 +376,7 @@ static enum hf_err repair_before_reading(struct writing *writing,
 
     if (fd < 0)
         return hf_fence_io_error(error, -fd, "cannot write %s", location->path);
-    err = repair(writing, fd, &location->stat, error);
+    err = undo_interrupted_append(writing, fd, &location->stat, error);
     result = err ? 0 : sys->fsync(sys, fd);
     sys->close(sys, fd);
     if (result < 0)
@@ -361,17 +387,17 @@ static enum hf_err repair_before_reading(struct writing *writing,
 }
 
 static enum hf_err raise_mark(struct writing *writing,
-                              const struct hf_fence_claim *claim,
+                              const struct hf_fence_claim *holder,
                               struct hf_error *error)
 {
     const struct hf_fence_path *location = &writing->file->location;
     struct hf_fence_file_mark *mark = &writing->mark;
-    bool is_raised = claim->token > mark->mark.token;
+    bool is_raised = holder->token > mark->mark.token;
 
     if (!is_raised && !mark->is_appending)
         return HF_ERR_OK;
     if (mark->is_appending && location->exists) {
-        enum hf_err err = repair_before_reading(writing, error);
+        enum hf_err err = undo_append_before_reading(writing, error);
 
         if (err)
             return err;
@@ -380,49 +406,54 @@ static enum hf_err raise_mark(struct writing *writing,
         mark->inode = location->stat.st_ino;
     if (is_raised)
         mark->is_unwritten = true;
-    hf_fence_raise(&mark->mark, claim);
+    hf_fence_raise(&mark->mark, holder);
     mark->is_appending = false;
     mark->append_from = mark->append_to = 0;
     return write_mark(writing, error);
 }
 
 static enum hf_err claim_file(struct hf_fence_file *file,
-                              const struct hf_fence_claim *claim,
+                              const struct hf_fence_claim *holder,
                               struct hf_error *error)
 {
     struct writing writing;
-    enum hf_err err = begin(&writing, file, claim, error);
+    enum hf_err err = begin_writing(&writing, file, holder, error);
 
     if (!err)
-        err = raise_mark(&writing, claim, error);
-    end(&writing);
+        err = raise_mark(&writing, holder, error);
+    end_writing(&writing);
     return err;
 }
 
-/* Check the token of a reader, if it has one, and claim the file unless the
- * reader is shared. */
+/*
+ * Check the token of a reader, if it has one, and claim the file unless the
+ * reader holds the lock in shared mode.
+ */
 static enum hf_err admit_reader(struct hf_fence_file *file,
-                                const struct hf_fence_claim *claim,
+                                const struct hf_fence_claim *holder,
                                 struct hf_error *error)
 {
     struct hf_fence_file_mark mark;
     enum hf_err err;
 
-    if (!claim->token)
+    if (!holder->token)
         return HF_ERR_OK;
     err = hf_fence_mark_peek(&file->location, file->sys, &mark, error);
-    /* A token of another key says nothing about this file. */
-    if (err || hf_fence_judge(&mark.mark, claim) == HF_FENCE_OTHER_KEY)
+    /*
+     * A job that holds another key may read the file: its token cannot be
+     * compared with this mark.
+     */
+    if (err || hf_fence_judge(&mark.mark, holder) == HF_FENCE_OTHER_KEY)
         return err;
-    err = check(&mark, claim, file->location.path, error);
-    if (err || claim->shared)
+    err = check_token(&mark, holder, file->location.path, error);
+    if (err || holder->shared)
         return err;
-    err = hf_fence_path_is_local(&file->location, file->sys,
-                                 "read it without LOCK_TOKEN", error);
+    err = hf_fence_path_check_local(&file->location, file->sys,
+                                    "read it without LOCK_TOKEN", error);
     if (!err)
-        err = hf_fence_path_may_write(&file->location, error);
+        err = hf_fence_path_check_writable(&file->location, error);
     if (!err)
-        err = claim_file(file, claim, error);
+        err = claim_file(file, holder, error);
     if (err == HF_ERR_DENIED)
         hf_error_wrap(error, "a reader with a token claims the file, which "
                              "needs the right to write it (unset LOCK_TOKEN "
@@ -431,7 +462,7 @@ static enum hf_err admit_reader(struct hf_fence_file *file,
 }
 
 enum hf_err hf_fence_file_read(struct hf_sys *sys, const char *path,
-                               const struct hf_fence_claim *claim, int *fd,
+                               const struct hf_fence_claim *holder, int *fd,
                                struct hf_error *error)
 {
     struct hf_fence_file file = {.sys = sys, .stage = {.fd = -1}};
@@ -439,7 +470,7 @@ enum hf_err hf_fence_file_read(struct hf_sys *sys, const char *path,
     enum hf_err err = hf_fence_path_find(&file.location, sys, path, error);
 
     if (!err)
-        err = admit_reader(&file, claim, error);
+        err = admit_reader(&file, holder, error);
     if (!err) {
         *fd = sys->open(sys, location->folder, location->name,
                         O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);

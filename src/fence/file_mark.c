@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads, locks and writes the file .NAME.fence; see file_mark.h. */
 #include "fence/file_mark.h"
 
 #include <errno.h>
@@ -12,12 +13,14 @@
 #include "base/field.h"
 
 /*
- * A slot has room for the longest key and id with all other members. Its size
- * divides the page size, so a slot never spans two pages.
+ * A slot has room for the longest key and grant id together with all other
+ * members. Its size divides the page size, so a slot never spans two pages.
  */
 enum { SLOT_SIZE = 1024, SLOTS = 2, SUM_SIZE = 16 };
-/* A slot is "# SUM JSON": programs that read all files of the directory take it
- * for a comment. */
+/*
+ * A slot is the line "# SUM JSON". The "#" makes programs that read all files
+ * of a directory, such as logrotate, skip it as a comment.
+ */
 enum { SUM_AT = 2, JSON_AT = SUM_AT + SUM_SIZE + 1 };
 enum { LOCK_LIMIT_MS = 60000 };
 /* How often to retry if the mark was removed between open and lock. */
@@ -61,8 +64,8 @@ enum hf_err hf_fence_mark_name(const struct hf_fence_path *location,
     return HF_ERR_OK;
 }
 
-static enum hf_err damaged(const struct hf_fence_path *location,
-                           struct hf_error *error)
+static enum hf_err report_damaged(const struct hf_fence_path *location,
+                                  struct hf_error *error)
 {
     return hf_error_set(
         error, HF_ERR_DAMAGED,
@@ -73,7 +76,11 @@ static enum hf_err damaged(const struct hf_fence_path *location,
 
 /* ---- one slot ----------------------------------------------------------- */
 
-/* An empty comment, zeros, or a part of either. strchr also finds the NUL. */
+/*
+ * Is the slot unused? After an optional "#" it then has only blanks, newlines
+ * and NUL bytes (strchr also matches NUL). A mixture of these is what an
+ * interrupted first write leaves.
+ */
 static bool is_empty(const char bytes[SLOT_SIZE])
 {
     size_t i = bytes[0] == '#';
@@ -92,7 +99,7 @@ static void make_empty(char bytes[SLOT_SIZE])
 
 /* Are the values plausible? The checksum does not prove that the fence wrote
  * them: anyone who may write the file may write the mark. */
-static bool is_sound(const struct hf_fence_file_mark *mark)
+static bool is_plausible(const struct hf_fence_file_mark *mark)
 {
     return mark->version == 1 && mark->turn > 0 &&
            mark->mark.token <= INT64_MAX &&
@@ -115,7 +122,7 @@ static bool decode(const char bytes[SLOT_SIZE], struct hf_fence_file_mark *mark)
         return false;
     return !hf_field_decode(fields, bytes + JSON_AT, size - JSON_AT, mark,
                             NULL) &&
-           is_sound(mark);
+           is_plausible(mark);
 }
 
 static enum hf_err encode(const struct hf_fence_file_mark *mark,
@@ -145,7 +152,7 @@ static enum hf_err read_slots(const struct hf_fence_path *location,
 {
     char bytes[SLOTS * SLOT_SIZE] = {0};
     ssize_t size = sys->pread(sys, fd, bytes, sizeof(bytes), 0);
-    bool is_spoilt = false;
+    bool has_corrupt_slot = false;
 
     *mark = (struct hf_fence_file_mark){.version = 1};
     if (size < 0)
@@ -157,22 +164,28 @@ static enum hf_err read_slots(const struct hf_fence_path *location,
 
         if (is_empty(at))
             continue;
-        /* A mark in the wrong slot would be overwritten by its successor. */
+        /*
+         * A mark in the wrong slot counts as corrupt: the next write would
+         * overwrite it, and leave no intact copy.
+         */
         if (!decode(at, &found) || found.turn % SLOTS != (uint64_t)i)
-            is_spoilt = true;
+            has_corrupt_slot = true;
         else if (found.turn > mark->turn)
             *mark = found;
     }
-    return is_spoilt && mark->turn == 0 ? damaged(location, error) : HF_ERR_OK;
+    return has_corrupt_slot && mark->turn == 0 ? report_damaged(location, error)
+                                               : HF_ERR_OK;
 }
 
-/* Returns a descriptor or -errno; -EBADF if it is not a regular file, or has
- * hard links. */
+/*
+ * Open the mark file. Returns a descriptor or -errno; -EBADF means that it is
+ * not a regular file, or has hard links.
+ */
 static int open_mark(const struct hf_fence_path *location, struct hf_sys *sys,
                      const char *name, int flags)
 {
     struct stat stat;
-    /* O_NONBLOCK: a FIFO of that name must not block us. */
+    /* With O_NONBLOCK, a FIFO of that name cannot block the open. */
     int fd = sys->open(sys, location->folder, name,
                        flags | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
     int result;
@@ -227,10 +240,11 @@ enum hf_err hf_fence_mark_peek(const struct hf_fence_path *location,
 /*
  * Everyone who may write the file must be able to lock its mark, so give a new
  * mark the group and mode of the file. (If the file is new too, both get the
- * defaults.) Ignore errors: other users then get a permission error.
+ * defaults.) Errors are ignored: at worst, other users later get a permission
+ * error.
  */
-static void share_mark(const struct hf_fence_path *location, struct hf_sys *sys,
-                       int fd)
+static void copy_permissions_to_mark(const struct hf_fence_path *location,
+                                     struct hf_sys *sys, int fd)
 {
     mode_t others = S_IRGRP | S_IWGRP | S_IROTH | S_IWOTH;
 
@@ -243,8 +257,8 @@ static void share_mark(const struct hf_fence_path *location, struct hf_sys *sys,
     sys->fchmod(sys, fd, S_IRUSR | S_IWUSR | (location->stat.st_mode & others));
 }
 
-static int open_or_make(const struct hf_fence_path *location,
-                        struct hf_sys *sys, const char *name)
+static int open_or_create(const struct hf_fence_path *location,
+                          struct hf_sys *sys, const char *name)
 {
     int fd = open_mark(location, sys, name, O_RDWR);
 
@@ -255,13 +269,13 @@ static int open_or_make(const struct hf_fence_path *location,
     if (fd == -EEXIST)
         return open_mark(location, sys, name, O_RDWR);
     if (fd >= 0)
-        share_mark(location, sys, fd);
+        copy_permissions_to_mark(location, sys, fd);
     return fd;
 }
 
-/* Does `name` still refer to the locked file? 1, 0 or -errno. */
-static int is_named(const struct hf_fence_path *location, struct hf_sys *sys,
-                    const char *name, int fd)
+/* Does `name` still refer to the open file `fd`? Returns 1, 0 or -errno. */
+static int still_has_name(const struct hf_fence_path *location,
+                          struct hf_sys *sys, const char *name, int fd)
 {
     struct stat here;
     struct stat there;
@@ -274,8 +288,10 @@ static int is_named(const struct hf_fence_path *location, struct hf_sys *sys,
     return here.st_ino == there.st_ino && here.st_dev == there.st_dev;
 }
 
-/* The process that has locked the file, according to proc_locks(5). 0: not
- * known. */
+/*
+ * Return the pid of the process that has locked the file, according to
+ * proc_locks(5), or 0 if it cannot be found.
+ */
 static long find_lock_owner(const struct stat *stat)
 {
     FILE *locks = fopen("/proc/locks", "re");
@@ -292,7 +308,10 @@ static long find_lock_owner(const struct stat *stat)
 
         if (!mode)
             mode = strstr(line, " READ ");
-        /* The pid follows the mode. The lines of waiters have "->". */
+        /*
+         * The pid is the first number after READ or WRITE. Processes that only
+         * wait for the lock do not match: their lines have ": -> FLOCK".
+         */
         if (mode && strstr(line, ": FLOCK ") && strstr(line, wanted))
             owner = strtol(mode + strcspn(mode, "0123456789"), NULL, 10);
     }
@@ -300,9 +319,9 @@ static long find_lock_owner(const struct stat *stat)
     return owner;
 }
 
-static enum hf_err blocked(const struct hf_fence_path *location,
-                           struct hf_sys *sys, const char *name,
-                           struct hf_error *error)
+static enum hf_err report_lock_timeout(const struct hf_fence_path *location,
+                                       struct hf_sys *sys, const char *name,
+                                       struct hf_error *error)
 {
     char who[32] = "another process";
     struct stat stat;
@@ -328,7 +347,7 @@ enum hf_err hf_fence_mark_lock(const struct hf_fence_path *location,
     int result = -ENOENT;
 
     for (int i = 0; !err && i < TRIES; i++) {
-        int fd = open_or_make(location, sys, name);
+        int fd = open_or_create(location, sys, name);
 
         if (fd == -ENOENT)
             continue;
@@ -337,7 +356,7 @@ enum hf_err hf_fence_mark_lock(const struct hf_fence_path *location,
         result =
             sys->lock(sys, fd, HF_LOCK_EXCLUSIVE, hf_span_ms(LOCK_LIMIT_MS));
         if (result == 0)
-            result = is_named(location, sys, name, fd);
+            result = still_has_name(location, sys, name, fd);
         if (result == 1) {
             err = read_slots(location, sys, fd, mark, error);
             if (err)
@@ -353,7 +372,7 @@ enum hf_err hf_fence_mark_lock(const struct hf_fence_path *location,
     if (err)
         return err;
     if (result == -ETIMEDOUT)
-        return blocked(location, sys, name, error);
+        return report_lock_timeout(location, sys, name, error);
     return hf_fence_io_error(error, result < 0 ? -result : EBUSY,
                              "cannot lock the mark of %s", location->path);
 }
@@ -369,6 +388,7 @@ enum hf_err hf_fence_mark_write(const struct hf_fence_path *location,
     char *slot = is_first ? bytes + SLOT_SIZE : bytes;
     enum hf_err err;
     ssize_t result;
+    off_t offset;
 
     next.turn++;
     next.wall_ms = sys->wall(sys).ns / 1000000;
@@ -376,11 +396,15 @@ enum hf_err hf_fence_mark_write(const struct hf_fence_path *location,
     if (err)
         return hf_error_set(error, err, "cannot encode the mark of %s",
                             location->path);
-    /* The first mark is in the second slot. Fill the first one too. */
+    /*
+     * The first write (turn 1) goes to the second slot. Write an empty first
+     * slot along with it.
+     */
     if (is_first)
         make_empty(bytes);
-    result = sys->pwrite(sys, fd, bytes, (size_t)(slot - bytes) + SLOT_SIZE,
-                         is_first ? 0 : (off_t)(next.turn % SLOTS) * SLOT_SIZE);
+    offset = is_first ? 0 : (off_t)(next.turn % SLOTS) * SLOT_SIZE;
+    result =
+        sys->pwrite(sys, fd, bytes, (size_t)(slot - bytes) + SLOT_SIZE, offset);
     if (result >= 0)
         result = sys->fsync(sys, fd);
     /* The directory entry of a new mark must be durable too. */

@@ -1,11 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The mark of a file: .NAME.fence in the same directory, which writers also
- * lock. It has two slots of 1024 bytes that are written in turn. Each slot is
- * one line with a checksum and a JSON object; the slot with the higher `turn`
- * is valid. So if a power failure interrupts a write, the previous mark is
- * still intact. Internal to the file fence; docs/internals/file-fence.md has
- * the format.
+ * The mark of a file (the highest accepted token) is stored in .NAME.fence in
+ * the same directory. Writers also lock that file. It has two slots of 1024
+ * bytes, which are written alternately. Each slot is one line with a checksum
+ * and a JSON object, and the slot with the higher `turn` is the current mark.
+ * So if a power failure interrupts a write, the previous mark is still intact.
+ *
+ * Internal to the file fence; docs/internals/file-fence.md has the format.
  */
 #ifndef HF_FENCE_FILE_MARK_H
 #define HF_FENCE_FILE_MARK_H
@@ -22,20 +23,27 @@ enum { HF_FENCE_MARK_NAME_MAX = 255 };
 
 /* The contents of the mark. */
 struct hf_fence_file_mark {
-    uint32_t version; /* 1 */
-    uint64_t turn;    /* 0: never written */
+    uint32_t version; /* of the format; always 1 */
+    uint64_t turn;    /* how often the mark has been written */
     struct hf_fence_mark mark;
-    bool is_unwritten; /* the token has claimed the file, but not written */
-    uint64_t inode;    /* of the file that the fence wrote, or first claimed */
-    /* An append is in progress: the size of the file before and after. */
+    /* The holder has claimed the file, but has not written it yet. */
+    bool is_unwritten;
+    /* The inode of the file that the fence wrote, or first claimed. */
+    uint64_t inode;
+    /*
+     * While an append is in progress, `is_appending` is set, and the two
+     * numbers are the size of the file before and after the append.
+     */
     bool is_appending;
     uint64_t append_from;
     uint64_t append_to;
-    int64_t wall_ms; /* time of the last write, for people */
+    int64_t wall_ms; /* Unix time of the last write; only displayed */
 };
 
-/* Build ".NAME.fence" plus `suffix` ("" for the mark itself). USAGE: the name
- * is too long, or `location` is itself a mark. */
+/*
+ * Build the name ".NAME.fence" plus `suffix`, which is "" for the mark itself.
+ * Error: USAGE, if the name is too long or `location` is itself a mark.
+ */
 enum hf_err hf_fence_mark_name(const struct hf_fence_path *location,
                                const char *suffix,
                                char name[HF_FENCE_MARK_NAME_MAX + 1],
@@ -43,7 +51,8 @@ enum hf_err hf_fence_mark_name(const struct hf_fence_path *location,
 
 /*
  * Read the mark without locking it. `turn` is 0 if there is no mark. Errors:
- * DAMAGED, UNFENCED (something else has its name), DENIED, UNAVAILABLE.
+ * DAMAGED, UNFENCED (a link or special file has the mark's name), DENIED,
+ * UNAVAILABLE.
  */
 enum hf_err hf_fence_mark_peek(const struct hf_fence_path *location,
                                struct hf_sys *sys,
@@ -53,8 +62,8 @@ enum hf_err hf_fence_mark_peek(const struct hf_fence_path *location,
 /*
  * Lock the mark for writing and read it; create it if it does not exist. The
  * caller closes *fd, which releases the lock. Waits up to a minute, and then
- * fails with UNAVAILABLE and the pid that has the lock. Other errors: those of
- * hf_fence_mark_peek, and NOSPACE.
+ * fails with UNAVAILABLE and a message that names the process with the lock.
+ * Other errors: those of hf_fence_mark_peek, and NOSPACE.
  */
 enum hf_err hf_fence_mark_lock(const struct hf_fence_path *location,
                                struct hf_sys *sys, int *fd,
@@ -62,8 +71,8 @@ enum hf_err hf_fence_mark_lock(const struct hf_fence_path *location,
                                struct hf_error *error);
 
 /*
- * Write the mark with the next `turn`, and make it durable. Errors: NOSPACE,
- * UNAVAILABLE.
+ * Increment mark->turn, write the mark to `fd` (from hf_fence_mark_lock), and
+ * fsync it. After an error *mark is unchanged. Errors: NOSPACE, UNAVAILABLE.
  */
 enum hf_err hf_fence_mark_write(const struct hf_fence_path *location,
                                 struct hf_sys *sys, int fd,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Finds a file and checks that it can be fenced; see file_path.h. */
 #include "fence/file_path.h"
 
 #include <errno.h>
@@ -106,7 +107,7 @@ enum hf_err hf_fence_path_find(struct hf_fence_path *location,
         return hf_fence_io_error(error, -location->folder,
                                  "cannot open the directory of %s",
                                  location->path);
-    return hf_fence_path_look(location, sys, error);
+    return hf_fence_path_refresh(location, sys, error);
 }
 
 void hf_fence_path_clear(struct hf_fence_path *location, struct hf_sys *sys)
@@ -118,7 +119,7 @@ void hf_fence_path_clear(struct hf_fence_path *location, struct hf_sys *sys)
 
 /* ---- checking the file -------------------------------------------------- */
 
-static const char *kind(mode_t mode)
+static const char *describe_type(mode_t mode)
 {
     if (S_ISDIR(mode))
         return "a directory";
@@ -132,8 +133,9 @@ static const char *kind(mode_t mode)
 }
 
 /*
- * Is the file itself a mount point? It would have another mark at its other
- * path. Kernels before 5.8 cannot tell; there the rename fails.
+ * Is the file itself a mount point, as after a bind mount? Then it also has
+ * another path, with another mark. Kernels before 5.8 do not report mount ids;
+ * there the rename fails instead.
  */
 static bool is_mount_point(const struct hf_fence_path *location)
 {
@@ -148,8 +150,8 @@ static bool is_mount_point(const struct hf_fence_path *location)
            folder.stx_mnt_id != file.stx_mnt_id;
 }
 
-enum hf_err hf_fence_path_look(struct hf_fence_path *location,
-                               struct hf_sys *sys, struct hf_error *error)
+enum hf_err hf_fence_path_refresh(struct hf_fence_path *location,
+                                  struct hf_sys *sys, struct hf_error *error)
 {
     int result =
         sys->lstat(sys, location->folder, location->name, &location->stat);
@@ -162,7 +164,8 @@ enum hf_err hf_fence_path_look(struct hf_fence_path *location,
     if (!S_ISREG(location->stat.st_mode))
         return hf_error_set(error, HF_ERR_UNFENCED,
                             "%s is %s: only a regular file can be fenced",
-                            location->path, kind(location->stat.st_mode));
+                            location->path,
+                            describe_type(location->stat.st_mode));
     if (location->stat.st_nlink > 1)
         return hf_error_set(
             error, HF_ERR_UNFENCED,
@@ -176,12 +179,12 @@ enum hf_err hf_fence_path_look(struct hf_fence_path *location,
     return HF_ERR_OK;
 }
 
-enum hf_err hf_fence_path_may_write(const struct hf_fence_path *location,
-                                    struct hf_error *error)
+enum hf_err hf_fence_path_check_writable(const struct hf_fence_path *location,
+                                         struct hf_error *error)
 {
     if (!location->exists)
         return HF_ERR_OK;
-    /* Root could write it anyway, but somebody has write-protected it. */
+    /* Refuse a write-protected file even to root: the mode is deliberate. */
     if (!(location->stat.st_mode & (S_IWUSR | S_IWGRP | S_IWOTH)))
         return hf_error_set(
             error, HF_ERR_DENIED,
@@ -193,9 +196,9 @@ enum hf_err hf_fence_path_may_write(const struct hf_fence_path *location,
     return HF_ERR_OK;
 }
 
-enum hf_err hf_fence_path_is_local(const struct hf_fence_path *location,
-                                   struct hf_sys *sys, const char *advice,
-                                   struct hf_error *error)
+enum hf_err hf_fence_path_check_local(const struct hf_fence_path *location,
+                                      struct hf_sys *sys, const char *advice,
+                                      struct hf_error *error)
 {
     uint64_t type;
     int result = sys->fs_type(sys, location->folder, &type);

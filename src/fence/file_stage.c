@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "fence/file.h"
+/*
+ * Keeps the new contents of a fenced file until they replace it; see
+ * file_stage.h.
+ */
+#include "fence/file_stage.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -13,11 +17,14 @@
 
 #include "fence/file_mark.h"
 
-/* Large enough to be fast, and small enough for any process. */
+/* The size of the buffer through which the input is copied. */
 enum { CHUNK_BYTES = 256 * 1024 };
-/* Suffixes to the name of the mark. Random digits follow STAGED. */
-#define SHOWN ".new"
-#define STAGED ".new-"
+/*
+ * Temporary files are named like the mark, plus one of these suffixes. Random
+ * digits follow RANDOM_SUFFIX.
+ */
+#define LINK_SUFFIX ".new"
+#define RANDOM_SUFFIX ".new-"
 
 /* ---- opening ------------------------------------------------------------ */
 
@@ -30,7 +37,7 @@ static int random_name(const struct hf_fence_path *location, struct hf_sys *sys,
 
     if (result < 0)
         return result;
-    snprintf(suffix, sizeof(suffix), STAGED "%016" PRIx64, random);
+    snprintf(suffix, sizeof(suffix), RANDOM_SUFFIX "%016" PRIx64, random);
     return hf_fence_mark_name(location, suffix, name, NULL) ? -ENAMETOOLONG : 0;
 }
 
@@ -52,7 +59,10 @@ static int open_named(struct hf_fence_stage *stage,
     result = sys->try_lock(sys, fd, HF_LOCK_EXCLUSIVE);
     if (result == 0)
         result = sys->fstat(sys, fd, &stat);
-    /* Another writer may have removed it before it was locked. */
+    /*
+     * Another writer may have taken the file for a leftover, and removed it
+     * before we locked it.
+     */
     if (result == 0 && stat.st_nlink == 0)
         result = -EAGAIN;
     if (result == 0)
@@ -69,7 +79,10 @@ enum hf_err hf_fence_stage_open(struct hf_fence_stage *stage,
     stage->size = 0;
     stage->name[0] = '\0';
     stage->is_named = false;
-    /* Nobody can see the file, so it can have the default mode right away. */
+    /*
+     * An unnamed file cannot be opened by others, so it can have the default
+     * mode from the start.
+     */
     stage->fd = sys->open(sys, location->folder, ".", O_TMPFILE | O_RDWR, 0666);
     /* Kernels and file systems report a missing O_TMPFILE differently. */
     if (stage->fd == -EOPNOTSUPP || stage->fd == -EISDIR ||
@@ -99,8 +112,8 @@ int hf_fence_stage_set_mode(const struct hf_fence_stage *stage,
 
 /* ---- reading the input -------------------------------------------------- */
 
-/* Wait for input that is non-blocking. */
-static bool wait_for(int input)
+/* Wait until a non-blocking input is readable. Returns false if poll fails. */
+static bool wait_until_readable(int input)
 {
     struct pollfd poll_fd = {.fd = input, .events = POLLIN};
 
@@ -122,7 +135,8 @@ enum hf_err hf_fence_stage_fill(struct hf_fence_stage *stage,
         int code = errno;
         ssize_t put;
 
-        if (got < 0 && (code == EINTR || (code == EAGAIN && wait_for(input))))
+        if (got < 0 &&
+            (code == EINTR || (code == EAGAIN && wait_until_readable(input))))
             continue;
         if (got < 0)
             err = hf_error_set_errno(error, HF_ERR_REJECTED, code,
@@ -146,20 +160,25 @@ enum hf_err hf_fence_stage_fill(struct hf_fence_stage *stage,
 
 /* ---- replacing the file ------------------------------------------------- */
 
-/* Give the unnamed file a name. linkat(2) cannot replace a file, so rename
- * follows. */
-static int name_it(struct hf_fence_stage *stage,
-                   const struct hf_fence_path *location)
+/*
+ * Link the unnamed file as .NAME.fence.new. It needs this temporary name
+ * because linkat(2) cannot replace an existing file, and rename(2) can.
+ */
+static int link_unnamed_file(struct hf_fence_stage *stage,
+                             const struct hf_fence_path *location)
 {
     char self[64];
 
-    if (hf_fence_mark_name(location, SHOWN, stage->name, NULL))
+    if (hf_fence_mark_name(location, LINK_SUFFIX, stage->name, NULL))
         return -ENAMETOOLONG;
     snprintf(self, sizeof(self), "/proc/self/fd/%d", stage->fd);
     if (!linkat(AT_FDCWD, self, location->folder, stage->name,
                 AT_SYMLINK_FOLLOW))
         return 0;
-    /* Works without /proc, but needs a privilege; so it comes second. */
+    /*
+     * AT_EMPTY_PATH works without /proc, but needs a privilege, so it is only
+     * the fallback.
+     */
     if (errno == ENOENT &&
         !linkat(stage->fd, "", location->folder, stage->name, AT_EMPTY_PATH))
         return 0;
@@ -167,11 +186,11 @@ static int name_it(struct hf_fence_stage *stage,
     return -errno;
 }
 
-int hf_fence_stage_show(struct hf_fence_stage *stage,
-                        const struct hf_fence_path *location,
-                        struct hf_sys *sys)
+int hf_fence_stage_publish(struct hf_fence_stage *stage,
+                           const struct hf_fence_path *location,
+                           struct hf_sys *sys)
 {
-    int result = stage->name[0] ? 0 : name_it(stage, location);
+    int result = stage->name[0] ? 0 : link_unnamed_file(stage, location);
 
     if (result == 0)
         result = sys->rename(sys, location->folder, stage->name,
@@ -196,28 +215,28 @@ void hf_fence_stage_clear(struct hf_fence_stage *stage,
 
 /* ---- leftovers of other writers ----------------------------------------- */
 
-static void sweep_one(const struct hf_fence_path *location, struct hf_sys *sys,
-                      const char *name)
+static void remove_if_abandoned(const struct hf_fence_path *location,
+                                struct hf_sys *sys, const char *name)
 {
     int fd = sys->open(sys, location->folder, name,
                        O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY, 0);
 
-    /* Not locked: the process that created it is gone. */
+    /* If we can lock the file, the writer that created it has died. */
     if (fd >= 0 && sys->try_lock(sys, fd, HF_LOCK_EXCLUSIVE) == 0)
         sys->unlink(sys, location->folder, name);
     if (fd >= 0)
         sys->close(sys, fd);
 }
 
-static void sweep_named(const struct hf_fence_path *location,
-                        struct hf_sys *sys)
+static void remove_abandoned_files(const struct hf_fence_path *location,
+                                   struct hf_sys *sys)
 {
     char prefix[HF_FENCE_MARK_NAME_MAX + 1];
     struct dirent *entry;
     DIR *folder;
     int fd;
 
-    if (hf_fence_mark_name(location, STAGED, prefix, NULL))
+    if (hf_fence_mark_name(location, RANDOM_SUFFIX, prefix, NULL))
         return;
     fd = sys->open(sys, location->folder, ".", O_RDONLY | O_DIRECTORY, 0);
     if (fd < 0)
@@ -229,7 +248,7 @@ static void sweep_named(const struct hf_fence_path *location,
     }
     for (entry = readdir(folder); entry; entry = readdir(folder)) {
         if (strncmp(entry->d_name, prefix, strlen(prefix)) == 0)
-            sweep_one(location, sys, entry->d_name);
+            remove_if_abandoned(location, sys, entry->d_name);
     }
     closedir(folder);
 }
@@ -240,9 +259,12 @@ void hf_fence_stage_sweep(const struct hf_fence_stage *stage,
 {
     char name[HF_FENCE_MARK_NAME_MAX + 1];
 
-    /* A directory may be large, so read it only if necessary. */
+    /*
+     * Listing a large directory is slow, so do it only on file systems where
+     * temporary files have random names.
+     */
     if (stage->is_named)
-        sweep_named(location, sys);
-    else if (!hf_fence_mark_name(location, SHOWN, name, NULL))
+        remove_abandoned_files(location, sys);
+    else if (!hf_fence_mark_name(location, LINK_SUFFIX, name, NULL))
         sys->unlink(sys, location->folder, name);
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* A blocking PostgreSQL connection over libpq; see pg.h. */
 #include "fence/pg.h"
 
 #include <ctype.h>
@@ -15,9 +16,12 @@ enum { CONNECT_LIMIT_MS = 10000, COPY_CHUNK = 64 * 1024, STATE_SIZE = 5 };
 
 struct hf_pg {
     PGconn *conn;
-    hf_pg_notice_fn on_notice; /* NULL: notices are ignored */
-    /* Why the server does not vouch for the last commit; "" if it does. */
-    char doubt[256];
+    hf_pg_notice_fn on_notice; /* NULL if notices are ignored */
+    /*
+     * The server's warning that it committed without waiting for its
+     * synchronous standby, or "" if there was no such warning.
+     */
+    char standby_warning[256];
 };
 
 /* ---- errors ------------------------------------------------------------- */
@@ -42,7 +46,7 @@ static const struct {
     {"53100", HF_ERR_NOSPACE},
     {"53", HF_ERR_UNAVAILABLE},
     {"08", HF_ERR_UNAVAILABLE},
-    {"57P", HF_ERR_UNAVAILABLE}, /* shutdown, terminated by the administrator */
+    {"57P", HF_ERR_UNAVAILABLE}, /* shut down, or ended by an administrator */
     {"58", HF_ERR_UNAVAILABLE},
     {"XX", HF_ERR_UNAVAILABLE},
     {"28", HF_ERR_DENIED},
@@ -50,7 +54,7 @@ static const struct {
     {"25006", HF_ERR_DENIED}, /* read-only, such as a standby */
 };
 
-static enum hf_err of_state(const char *state)
+static enum hf_err error_for_sqlstate(const char *state)
 {
     for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++) {
         if (strncmp(state, states[i].state, strlen(states[i].state)) == 0)
@@ -59,8 +63,8 @@ static enum hf_err of_state(const char *state)
     return HF_ERR_REJECTED;
 }
 
-/* The length of the first line of a message, without trailing blanks. */
-static int first_line(const char *text)
+/* Return the length of a message's first line, without trailing blanks. */
+static int first_line_length(const char *text)
 {
     int size = (int)strcspn(text, "\n");
 
@@ -69,13 +73,13 @@ static int first_line(const char *text)
     return size;
 }
 
-static enum hf_err broken(struct hf_pg *pg, struct hf_error *error)
+static enum hf_err report_broken(struct hf_pg *pg, struct hf_error *error)
 {
     const char *text = PQerrorMessage(pg->conn);
 
     return hf_error_set(error, HF_ERR_UNAVAILABLE,
                         "the connection to PostgreSQL broke: %.*s",
-                        first_line(text), text);
+                        first_line_length(text), text);
 }
 
 static const char *field(const PGresult *result, int code)
@@ -85,7 +89,9 @@ static const char *field(const PGresult *result, int code)
     return text ? text : "";
 }
 
-/* Is a schema, function or table missing, and is it one of ours? */
+/*
+ * Does this error say that a schema, function or table of the guard is missing?
+ */
 static bool is_not_installed(const char *state, const char *text)
 {
     return (strcmp(state, "3F000") == 0 || strcmp(state, "42883") == 0 ||
@@ -94,25 +100,25 @@ static bool is_not_installed(const char *state, const char *text)
 }
 
 /* The server has committed, but a failover may lose the transaction. */
-static enum hf_err is_in_doubt(struct hf_pg *pg, struct hf_error *error)
+static enum hf_err report_unreplicated(struct hf_pg *pg, struct hf_error *error)
 {
     return hf_error_set(error, HF_ERR_UNSETTLED,
                         "committed, but it may be lost: the server says: %s",
-                        pg->doubt);
+                        pg->standby_warning);
 }
 
-static enum hf_err fail(struct hf_pg *pg, const PGresult *result,
-                        struct hf_error *error)
+static enum hf_err report_failure(struct hf_pg *pg, const PGresult *result,
+                                  struct hf_error *error)
 {
     const char *state = field(result, PG_DIAG_SQLSTATE);
     const char *text = field(result, PG_DIAG_MESSAGE_PRIMARY);
     const char *hint = field(result, PG_DIAG_MESSAGE_HINT);
     const char *ours = "holdfast: ";
 
-    if (pg->doubt[0])
-        return is_in_doubt(pg, error);
+    if (pg->standby_warning[0])
+        return report_unreplicated(pg, error);
     if (!state[0])
-        return broken(pg, error);
+        return report_broken(pg, error);
     if (is_not_installed(state, text))
         return hf_error_set(error, HF_ERR_UNFENCED,
                             "database %s has no guard (lockfence pg init "
@@ -125,11 +131,11 @@ static enum hf_err fail(struct hf_pg *pg, const PGresult *result,
                             text);
     if (strncmp(text, ours, strlen(ours)) == 0) {
         text += strlen(ours);
-        return hf_error_set(error, of_state(state), "%s%s%s%s", text,
+        return hf_error_set(error, error_for_sqlstate(state), "%s%s%s%s", text,
                             hint[0] ? " (" : "", hint, hint[0] ? ")" : "");
     }
-    return hf_error_set(error, of_state(state), "%s (SQLSTATE %s)", text,
-                        state);
+    return hf_error_set(error, error_for_sqlstate(state), "%s (SQLSTATE %s)",
+                        text, state);
 }
 
 /* ---- connecting --------------------------------------------------------- */
@@ -144,11 +150,11 @@ static long ms_since(const struct timespec *start)
 }
 
 /*
- * In verbose form a server message has "28P01: " in front of its text. Find
- * where that starts, or return NULL. ("FATAL: " has the same length, but no
- * digit.)
+ * Return where the SQLSTATE starts in a verbose server message, as in "FATAL:
+ * 28P01: text", or NULL. A SQLSTATE must contain a digit, because the word
+ * "FATAL" has five characters too.
  */
-static const char *find_state(const char *text)
+static const char *find_sqlstate(const char *text)
 {
     for (const char *at = text; *at; at++) {
         bool has_digit = false;
@@ -170,19 +176,19 @@ static const char *find_state(const char *text)
 static enum hf_err cannot_connect(struct hf_pg *pg, struct hf_error *error)
 {
     const char *text = PQerrorMessage(pg->conn);
-    const char *state = find_state(text);
+    const char *state = find_sqlstate(text);
     enum hf_err err = HF_ERR_UNAVAILABLE;
 
     if (!state)
         return hf_error_set(error, err, "cannot reach PostgreSQL: %.*s",
-                            first_line(text), text);
+                            first_line_length(text), text);
     /* The server answered but refused: a wrong password, role or database, or
      * no permission. */
     if (strncmp(state, "28", 2) == 0 || strncmp(state, "3D000", 5) == 0 ||
         strncmp(state, "42501", 5) == 0)
         err = HF_ERR_DENIED;
     return hf_error_set(error, err, "PostgreSQL refused the connection: %.*s",
-                        first_line(state + STATE_SIZE + 2),
+                        first_line_length(state + STATE_SIZE + 2),
                         state + STATE_SIZE + 2);
 }
 
@@ -214,24 +220,26 @@ static enum hf_err finish_connecting(struct hf_pg *pg, struct hf_error *error)
 }
 
 /*
- * Somebody ended the server's wait for a synchronous standby, so COMMIT
- * succeeds without one. Only this warning says so. It has no SQLSTATE of its
- * own, and its text is translated; the name of the server's function is not.
+ * Receive a notice from the server, and watch for one warning. If somebody
+ * cancels the server's wait for a synchronous standby, COMMIT succeeds without
+ * the standby, and only this warning says so. It has no SQLSTATE of its own and
+ * its text is translated, so it is recognized by the name of the server
+ * function that raised it.
  */
-static void take_notice(void *to, const PGresult *result)
+static void receive_notice(void *to, const PGresult *result)
 {
     struct hf_pg *pg = to;
     const char *text = field(result, PG_DIAG_MESSAGE_PRIMARY);
     const char *detail = field(result, PG_DIAG_MESSAGE_DETAIL);
 
     if (!strcmp(field(result, PG_DIAG_SOURCE_FUNCTION), "SyncRepWaitForLSN"))
-        snprintf(pg->doubt, sizeof(pg->doubt), "%s%s%s%s", text,
-                 detail[0] ? " (" : "", detail, detail[0] ? ")" : "");
+        snprintf(pg->standby_warning, sizeof(pg->standby_warning), "%s%s%s%s",
+                 text, detail[0] ? " (" : "", detail, detail[0] ? ")" : "");
     else if (pg->on_notice)
         pg->on_notice(PQresultErrorMessage(result));
 }
 
-void hf_pg_hear(struct hf_pg *pg, hf_pg_notice_fn on_notice)
+void hf_pg_forward_notices(struct hf_pg *pg, hf_pg_notice_fn on_notice)
 {
     pg->on_notice = on_notice;
 }
@@ -250,10 +258,12 @@ enum hf_err hf_pg_open(struct hf_pg **pg_out, const char *dsn,
         free(pg);
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
     }
-    /* Makes the server send the SQLSTATE when it refuses a connection, so that
-     * we can recognize the reason in any language. */
+    /*
+     * In verbose mode, libpq's message includes the SQLSTATE when the server
+     * refuses a connection, so we can recognize the reason in any language.
+     */
     PQsetErrorVerbosity(pg->conn, PQERRORS_VERBOSE);
-    PQsetNoticeReceiver(pg->conn, take_notice, pg);
+    PQsetNoticeReceiver(pg->conn, receive_notice, pg);
     err = finish_connecting(pg, error);
     if (err) {
         hf_pg_close(pg);
@@ -298,8 +308,8 @@ enum hf_err hf_pg_run(struct hf_pg *pg, const char *sql, struct hf_error *error)
     PGresult *result = PQexec(pg->conn, sql);
     enum hf_err err = HF_ERR_OK;
 
-    if (!is_done(PQresultStatus(result)) || pg->doubt[0])
-        err = fail(pg, result, error);
+    if (!is_done(PQresultStatus(result)) || pg->standby_warning[0])
+        err = report_failure(pg, result, error);
     PQclear(result);
     return err;
 }
@@ -313,9 +323,9 @@ enum hf_err hf_pg_query(struct hf_pg *pg, const char *sql, int count,
 
     rows->result = result;
     rows->count = PQntuples(result);
-    if (PQresultStatus(result) == PGRES_TUPLES_OK && !pg->doubt[0])
+    if (PQresultStatus(result) == PGRES_TUPLES_OK && !pg->standby_warning[0])
         return HF_ERR_OK;
-    return fail(pg, result, error);
+    return report_failure(pg, result, error);
 }
 
 const char *hf_pg_value(const struct hf_pg_rows *rows, int row, int column)
@@ -340,22 +350,25 @@ char *hf_pg_literal(struct hf_pg *pg, const char *text, size_t size)
 
 /* ---- COPY --------------------------------------------------------------- */
 
-/* Send `input` to the server. Sets *why if reading it fails. */
-static enum hf_err send_input(struct hf_pg *pg, int input, int *why,
+/*
+ * Send `input` to the server. If reading it fails, set *read_errno, but still
+ * return OK, so that the caller can abort the COPY.
+ */
+static enum hf_err send_input(struct hf_pg *pg, int input, int *read_errno,
                               struct hf_error *error)
 {
     char chunk[COPY_CHUNK];
 
-    *why = 0;
+    *read_errno = 0;
     for (;;) {
         ssize_t got = TEMP_FAILURE_RETRY(read(input, chunk, sizeof(chunk)));
 
         if (got < 0)
-            *why = errno;
+            *read_errno = errno;
         if (got <= 0)
             return HF_ERR_OK;
         if (PQputCopyData(pg->conn, chunk, (int)got) != 1)
-            return broken(pg, error);
+            return report_broken(pg, error);
     }
 }
 
@@ -364,27 +377,30 @@ enum hf_err hf_pg_copy(struct hf_pg *pg, const char *sql, int input,
 {
     PGresult *result = PQexec(pg->conn, sql);
     enum hf_err err = HF_ERR_OK;
-    int why = 0;
+    int read_errno = 0;
 
     if (PQresultStatus(result) != PGRES_COPY_IN)
-        err = fail(pg, result, error);
+        err = report_failure(pg, result, error);
     PQclear(result);
     if (err)
         return err;
-    err = send_input(pg, input, &why, error);
+    err = send_input(pg, input, &read_errno, error);
     if (err)
         return err;
-    /* With a message here the server fails the COPY, and with it the
-     * transaction. */
-    if (PQputCopyEnd(pg->conn, why ? "cannot read the input" : NULL) != 1)
-        return broken(pg, error);
+    /*
+     * If PQputCopyEnd is given an error message, the server fails the COPY, and
+     * with it the transaction.
+     */
+    if (PQputCopyEnd(pg->conn, read_errno ? "cannot read the input" : NULL) !=
+        1)
+        return report_broken(pg, error);
     while ((result = PQgetResult(pg->conn))) {
         if (PQresultStatus(result) != PGRES_COMMAND_OK && !err)
-            err = fail(pg, result, error);
+            err = report_failure(pg, result, error);
         PQclear(result);
     }
-    if (why)
-        err = hf_error_set_errno(error, HF_ERR_REJECTED, why,
+    if (read_errno)
+        err = hf_error_set_errno(error, HF_ERR_REJECTED, read_errno,
                                  "cannot read the input");
     return err;
 }

@@ -14,10 +14,10 @@
 
 struct hf_pg;
 
-/* The rows of a result. Their texts are valid until hf_pg_rows_clear. */
+/* The rows of a result. Their values are valid until hf_pg_rows_clear. */
 struct hf_pg_rows {
     int count;
-    void *result; /* libpq's */
+    void *result; /* a PGresult */
 };
 
 /*
@@ -27,28 +27,37 @@ struct hf_pg_rows {
  */
 enum hf_err hf_pg_open(struct hf_pg **pg, const char *dsn,
                        struct hf_error *error);
+/* Close the connection and free `pg`, which may be NULL. */
 void hf_pg_close(struct hf_pg *pg);
 
-/* Pass on the server's notices and warnings from now on, in the form in which
- * psql prints them: lines of text, not escaped. */
+/*
+ * From now on, call `on_notice` with each notice and warning of the server. The
+ * text is as psql prints it: one or more lines, not escaped.
+ */
 typedef void (*hf_pg_notice_fn)(const char *text);
-void hf_pg_hear(struct hf_pg *pg, hf_pg_notice_fn on_notice);
+void hf_pg_forward_notices(struct hf_pg *pg, hf_pg_notice_fn on_notice);
 
-/* Did the connection string or a service file set options of its own? They
- * replace PGOPTIONS. */
+/*
+ * Was PGOPTIONS ignored? That happens if the connection string or a service
+ * file sets options of its own, because those replace PGOPTIONS.
+ */
 bool hf_pg_lost_options(const struct hf_pg *pg);
 
 /* Is the connection broken, so that no more statements can be run? */
 bool hf_pg_is_broken(const struct hf_pg *pg);
 
 /*
- * Run statements and ignore their results. Errors, here and below: STALE,
- * OTHER_GRANT, REPEATED, NO_TOKEN, OTHER_KEY, UNFENCED and DENIED as reported
- * by the guard; UNFENCED if there is no guard; BUSY for 40001 and 40P01 (run
- * the transaction again); DENIED (permissions); NOSPACE; UNAVAILABLE (lost the
- * connection or the server); UNSETTLED (committed, but not on the standbys that
- * the server should have waited for); REJECTED for all other server errors;
- * NOMEM.
+ * Run statements and ignore their results. This function and those below return
+ * these errors:
+ * - STALE, OTHER_GRANT, REPEATED, NO_TOKEN, OTHER_KEY, UNFENCED, DENIED: as
+ *   reported by the guard (pg_guard.sql). UNFENCED also means that the guard is
+ *   not installed, and DENIED that a permission is missing.
+ * - BUSY: SQLSTATE 40001 or 40P01; run the transaction again.
+ * - UNAVAILABLE: the connection or the server was lost.
+ * - UNSETTLED: committed, but without the synchronous standbys that the server
+ *   should have waited for.
+ * - NOSPACE, NOMEM.
+ * - REJECTED: any other error of the server.
  */
 enum hf_err hf_pg_run(struct hf_pg *pg, const char *sql,
                       struct hf_error *error);
@@ -60,17 +69,21 @@ enum hf_err hf_pg_run(struct hf_pg *pg, const char *sql,
 enum hf_err hf_pg_query(struct hf_pg *pg, const char *sql, int count,
                         const char *const *parameters, struct hf_pg_rows *rows,
                         struct hf_error *error);
-/* A value; "" for NULL. */
+/* Return a value as text; an SQL NULL is "". Rows and columns count from 0. */
 const char *hf_pg_value(const struct hf_pg_rows *rows, int row, int column);
+/* Free the result. */
 void hf_pg_rows_clear(struct hf_pg_rows *rows);
 
-/* Quote `text` as an SQL literal ('it''s'). Free the result. NULL: out of
- * memory, or invalid text. */
+/*
+ * Quote `text` as an SQL literal ('it''s'). The caller frees the result.
+ * Returns NULL if memory runs out or the text is not valid in the client's
+ * encoding.
+ */
 char *hf_pg_literal(struct hf_pg *pg, const char *text, size_t size);
 
 /*
  * Run the COPY statement `sql` with `input`, read to its end, as its data.
- * Errors: those above, and REJECTED if `input` cannot be read; then the
+ * Errors: those of hf_pg_run, and REJECTED if `input` cannot be read; then the
  * transaction has failed.
  */
 enum hf_err hf_pg_copy(struct hf_pg *pg, const char *sql, int input,

@@ -42,7 +42,8 @@ DECLARE
     publications CONSTANT text := (SELECT string_agg(quote_ident(pubname), ', ')
         FROM pg_catalog.pg_publication WHERE puballtables);
 BEGIN
-    -- Installations take turns: at the same time they would fail each other.
+    -- Run one installation at a time, because concurrent ones would make each
+    -- other fail.
     PERFORM pg_advisory_xact_lock(1212565325, 0);
     -- A subscriber stops at the first change of a table that it does not have.
     IF publications IS NOT NULL AND to_regclass('holdfast.expected') IS NULL
@@ -68,11 +69,13 @@ CREATE TABLE IF NOT EXISTS holdfast.mark (
     grant_id    text        NOT NULL DEFAULT '',
     accepted_at timestamptz NOT NULL DEFAULT now(),
     accepted_by text        NOT NULL DEFAULT session_user,
-    -- The token came with a claim, and its one strict transaction is to come.
+    -- True if the token came with a claim, and its grant has not yet used the
+    -- one transaction that strict mode allows.
     is_unused   boolean     NOT NULL DEFAULT false
 );
 
--- ALTER TABLE locks the table even if there is nothing to do, so look first.
+-- Add the column that older versions lack. Check for it first, because ALTER
+-- TABLE locks the table even if there is nothing to do.
 DO $upgrade$
 BEGIN
     IF NOT EXISTS (SELECT FROM pg_catalog.pg_attribute
@@ -83,16 +86,18 @@ BEGIN
 END
 $upgrade$;
 
--- The tables that were given to holdfast.attach. DROP TABLE takes the triggers
--- with it; this shows that they are missing. Names, unlike OIDs, outlast both
--- that and a restore.
+-- The tables that were given to holdfast.attach. DROP TABLE also drops the
+-- triggers of the guard, and this list lets us notice that they are missing. It
+-- has names instead of OIDs, because names stay the same when a table is
+-- created again or restored.
 CREATE TABLE IF NOT EXISTS holdfast.expected (
     name text PRIMARY KEY, -- with its schema, quoted
     key  text NOT NULL
 );
 
--- Lowering a mark would let stale writers in. Even the owner of the marks has
--- to disable this trigger first.
+-- This trigger function refuses to lower or remove a mark, because that would
+-- let stale writers in. Even the owner of the marks has to disable the triggers
+-- first.
 CREATE OR REPLACE FUNCTION holdfast.keep_mark()
 RETURNS trigger LANGUAGE plpgsql
 SET search_path = pg_catalog, pg_temp
@@ -125,13 +130,14 @@ $keep$;
 -- ---- the record of refusals ------------------------------------------------
 
 -- A command may ignore a refusal and exit with 0, so lockfence pg run asks
--- afterwards whether one of its transactions was stale. A refusal rolls back
--- all rows, but not sequences. So the last eight tokens that were refused are
--- kept in a ring of sequences, and holdfast.refusals counts the entries.
+-- afterwards whether one of the command's transactions was refused as stale. A
+-- refusal rolls back all changes to tables, but not those to sequences. So
+-- digests of the last eight refused tokens (with their keys) are kept in a ring
+-- of eight sequences, and holdfast.refusals counts the entries.
 --
--- A negative token stands for a transaction that failed with 40001 because the
--- mark had changed since its snapshot. That was a refusal if the token has
--- turned out to be stale.
+-- A negated token stands for a transaction that failed with 40001 because the
+-- mark had changed since its snapshot. Such a failure counts as a refusal if
+-- the mark is now above the token.
 CREATE SEQUENCE IF NOT EXISTS holdfast.refusals MINVALUE 0;
 DO $ring$
 BEGIN
@@ -158,9 +164,10 @@ AS $count$
     SELECT last_value + is_called::int FROM holdfast.refusals
 $count$;
 
--- Was a transaction with this token refused, or ended by a claim? `since` is
--- what refusal_count returned before the token was used. NULL: not known,
--- because the ring has been overwritten since.
+-- Was a transaction with token t of key k refused, or terminated by a newer
+-- holder's claim? `since` is what refusal_count returned before the token was
+-- first used. Returns NULL if the answer is unknown, because the ring has been
+-- overwritten since.
 CREATE OR REPLACE FUNCTION holdfast.was_refused(
     k text, t bigint, since bigint)
 RETURNS boolean LANGUAGE sql VOLATILE SECURITY DEFINER
@@ -177,6 +184,7 @@ AS $was$
     END
 $was$;
 
+-- Adds token t of key k to the ring of refusals, unless it is there already.
 CREATE OR REPLACE FUNCTION holdfast.note_refusal(k text, t bigint)
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
@@ -193,7 +201,8 @@ $note$;
 
 -- ---- the rule --------------------------------------------------------------
 
--- The syntax of Holdfast keys, except that the number of parts is not checked.
+-- Checks that a key has the syntax of Holdfast keys. The number of its parts is
+-- not checked.
 CREATE OR REPLACE FUNCTION holdfast.check_key(key text)
 RETURNS void LANGUAGE plpgsql IMMUTABLE
 SET search_path = pg_catalog, pg_temp
@@ -206,8 +215,9 @@ BEGIN
 END
 $check$;
 
--- A token in text form must be strict decimal, as everywhere in Holdfast. A cast
--- to bigint would also accept blanks, signs and, since PostgreSQL 16, 0x10.
+-- A token in text form must be strict decimal, as everywhere in Holdfast. A
+-- cast to bigint would also accept blanks, signs and, since PostgreSQL 16,
+-- 0x10.
 CREATE OR REPLACE FUNCTION holdfast.parse_token(token text)
 RETURNS bigint LANGUAGE plpgsql IMMUTABLE
 SET search_path = pg_catalog, pg_temp
@@ -222,8 +232,9 @@ BEGIN
 END
 $parse$;
 
--- What a transaction must do before it raises the mark of key k to token t of
--- grant g: check all three, and take the lock of the key exclusively.
+-- Prepares a transaction to raise the mark of key k to token t of grant g:
+-- checks the syntax of all three, and takes the advisory lock of the key
+-- exclusively.
 CREATE OR REPLACE FUNCTION holdfast.lock_to_raise(k text, t bigint, g text)
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
@@ -234,14 +245,16 @@ BEGIN
         RAISE 'holdfast: "%" is not a valid grant id', left(g, 80)
             USING ERRCODE = 'LK005';
     END IF;
-    -- Show key and token to other sessions. Only locks are visible before the
-    -- commit, so take two advisory locks that nobody waits for: the number of
-    -- the first contains the token, and that of the second confirms key and
-    -- token. See holdfast.blockers.
+    -- Announce key and token to other sessions, for holdfast.blockers. Before
+    -- the commit, others can see only our locks. So take two advisory locks
+    -- that nobody waits for. The number of the first is the token XOR a digest
+    -- of the key. The number of the second is a digest of key and token, which
+    -- confirms that the first was decoded correctly.
     PERFORM pg_try_advisory_xact_lock_shared(t # holdfast.digest(k)),
         pg_try_advisory_xact_lock_shared(holdfast.digest(concat(k, ' ', t)));
     PERFORM pg_advisory_xact_lock(1212565324, hashtext(k));
-    -- A crash must not lose the raised mark but keep later transactions.
+    -- Commit synchronously, so that a crash cannot lose the raised mark after
+    -- the holder has relied on it.
     IF current_setting('synchronous_commit') IN ('off', 'local') THEN
         PERFORM set_config('synchronous_commit', 'on', true);
     END IF;
@@ -280,30 +293,34 @@ BEGIN
 END
 $refuse$;
 
--- The common part of holdfast.guard and the trigger. Both run it as the owner
--- of the marks (SECURITY DEFINER) and with a safe search path.
+-- Accepts token t of grant g for key k, and raises the mark if necessary, or
+-- else raises an error. This is the common part of holdfast.guard and the
+-- trigger. Both run it as the owner of the marks (SECURITY DEFINER) and with a
+-- safe search path.
 --
--- Each transaction holds an advisory lock (class 1212565324) until it ends.
--- Transactions with the same token share the lock. One with a higher token
--- takes it exclusively, so it waits for them, and later transactions queue
--- behind it. Row locks would not do: new sharers of a row lock can overtake a
--- waiting exclusive one, so a crowd of stale writers could keep a new holder
--- out.
+-- Each transaction holds an advisory lock of the key (class 1212565324) until
+-- it ends. Transactions with the same token share that lock. A transaction with
+-- a higher token takes it exclusively, so it waits for those transactions, and
+-- later ones queue behind it. Row locks would not do: new sharers of a row lock
+-- can overtake a transaction that waits for it exclusively, so many stale
+-- writers together could keep a new holder out.
 --
 -- At READ COMMITTED the mark is read after the lock is acquired, and then
 -- nobody can raise it. At the other levels the snapshot may be older than the
 -- lock, so the row is locked too. That fails with 40001 if the mark was raised
 -- since the snapshot. 40001 is not a refusal: run the transaction again.
 --
--- The first use of an expression in a transaction costs about a microsecond,
--- and each query several. So this function uses few of them.
+-- This function is kept short for speed: the first use of an expression in a
+-- transaction costs about a microsecond, and each query costs several.
 CREATE OR REPLACE FUNCTION holdfast.pass(
     k text, t bigint, g text, strict boolean)
 RETURNS boolean LANGUAGE plpgsql VOLATILE
 AS $pass$
 DECLARE
-    -- Until the transaction ends, the setting holdfast.passed records that it
-    -- was accepted: transaction id, key, first or again, token, grant id.
+    -- Until the transaction ends, the setting holdfast.passed records that its
+    -- token was accepted. It holds the transaction id, the key, "first" or
+    -- "again" (whether this is the grant's first transaction), the token and
+    -- the grant id.
     xact CONSTANT text := concat(pg_current_xact_id(), ' ', k, ' ');
     raised boolean := false;
     shared boolean;
@@ -315,7 +332,9 @@ BEGIN
         RETURN true;
     END IF;
 
-    -- Find out which lock to take. This read is used for nothing else.
+    -- If the token is not above the mark, take the lock in shared mode.
+    -- Otherwise `shared` stays NULL, and the lock is taken exclusively below.
+    -- The mark is read again under the lock.
     SELECT CASE WHEN mark.token >= t THEN
             pg_advisory_xact_lock_shared(1212565324, hashtext(k)) IS NOT NULL
         END INTO shared FROM holdfast.mark WHERE mark.key = k;
@@ -337,7 +356,8 @@ BEGIN
     END IF;
 
     IF NOT raised THEN
-        -- This must be the same grant as the last writer.
+        -- The mark was not raised, so token and grant id must equal those of
+        -- the mark.
         IF current_setting('transaction_isolation') = 'read committed' THEN
             SELECT mark.token = t AND mark.grant_id = g AND NOT strict
                 INTO shared FROM holdfast.mark WHERE mark.key = k;
@@ -346,14 +366,17 @@ BEGIN
                 SELECT mark.token = t AND mark.grant_id = g AND NOT strict
                     INTO shared FROM holdfast.mark WHERE mark.key = k FOR SHARE;
             EXCEPTION WHEN serialization_failure THEN
-                -- Probably a newer holder, but this snapshot cannot see it.
+                -- A newer holder has probably raised the mark, but this
+                -- snapshot cannot show that. Record a possible refusal.
                 PERFORM holdfast.note_refusal(k, -t);
                 RAISE;
             END;
         END IF;
         IF shared IS NOT TRUE THEN
-            -- After a claim, one strict transaction is still to come. A second
-            -- one does not wait for the first, which may be of the same job.
+            -- If the grant has only claimed the key, it may still have its one
+            -- strict transaction. With SKIP LOCKED a concurrent second
+            -- transaction is refused at once. If it waited for the first, a job
+            -- that runs both could deadlock.
             UPDATE holdfast.mark SET is_unused = false WHERE mark.key = (
                 SELECT m.key FROM holdfast.mark m
                 WHERE m.key = k AND m.token = t AND m.grant_id = g
@@ -376,8 +399,9 @@ BEGIN
 END
 $pass$;
 
--- Warns if the guard is the only statement of its transaction. The server shows
--- that only for the simple query protocol, which psql and psycopg2 use.
+-- Warns if holdfast.guard is the only statement of its transaction, where it
+-- protects nothing. This can be detected only with the simple query protocol,
+-- which psql and psycopg2 use.
 CREATE OR REPLACE FUNCTION holdfast.warn_if_alone()
 RETURNS boolean LANGUAGE plpgsql VOLATILE
 AS $warn$
@@ -392,7 +416,8 @@ BEGIN
 END
 $warn$;
 
--- Must be the first call of a writing transaction.
+-- Accepts the token for this transaction, or raises an error. It must be the
+-- first call of a writing transaction.
 CREATE OR REPLACE FUNCTION holdfast.guard(
     key text, token bigint, grant_id text DEFAULT '',
     strict boolean DEFAULT false)
@@ -402,7 +427,7 @@ AS $guard$
 DECLARE
     done boolean;
 BEGIN
-    -- An assignment, because PERFORM would cost a query.
+    -- This is an assignment because PERFORM would cost an extra query.
     done := holdfast.pass(key, token, coalesce(grant_id, ''), strict)
         AND (statement_timestamp() <> now() OR holdfast.warn_if_alone());
 END
@@ -410,7 +435,7 @@ $guard$;
 COMMENT ON FUNCTION holdfast.guard(text, bigint, text, boolean) IS
     'Call first in a transaction: refuses a token that is not current for key.';
 
--- The same for a token in text form.
+-- holdfast.guard for a token in text form.
 CREATE OR REPLACE FUNCTION holdfast.guard(
     key text, token text, grant_id text DEFAULT '',
     strict boolean DEFAULT false)
@@ -441,14 +466,16 @@ $look$;
 
 -- ---- the claim -------------------------------------------------------------
 
--- Only a role that may write what a key guards may claim the key. Otherwise any
+-- Raises an error unless the caller may claim key k. That requires the right to
+-- call holdfast.guard, or to write a table that the key guards. Otherwise any
 -- login could raise the mark, and lock all jobs out.
 CREATE OR REPLACE FUNCTION holdfast.check_right(k text)
 RETURNS void LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
 AS $right$
 DECLARE
-    -- Not current_user, which is the owner of the marks here.
+    -- current_user would be wrong: under SECURITY DEFINER it is the owner of
+    -- the marks.
     caller CONSTANT name :=
         coalesce(nullif(current_setting('role'), 'none'), session_user);
 BEGIN
@@ -466,13 +493,16 @@ BEGIN
 END
 $right$;
 
--- The other transactions that hold or wait for the advisory lock of a key.
--- `token` is the highest token that the transaction can have for this key, or
--- NULL if it is not proved that it has this key: the lock shows only a hash.
+-- Lists the other transactions that hold or wait for the advisory lock of key
+-- k. `token` is an upper bound for the transaction's token. It is NULL if we
+-- cannot prove that the transaction uses this key, since the lock shows only a
+-- hash of the key.
 --
--- A transaction that raises a mark has announced key and token. Any other one
--- shares the lock, which it does only if its key has a mark and its token is
--- not above that mark. If no other mark has the same hash, it has this key.
+-- There are two proofs. A transaction that raises a mark has announced its key
+-- and token (see lock_to_raise). Any other transaction holds the lock in shared
+-- mode, which it does only if its key has a mark and its token is not above
+-- that mark. So if k is the only key with this hash that has a mark, that
+-- transaction uses k.
 CREATE OR REPLACE FUNCTION holdfast.blockers(k text)
 RETURNS TABLE (pid int, xact text, token bigint, login name, address text,
     began timestamptz)
@@ -510,8 +540,10 @@ AS $blockers$
     FROM blocker b LEFT JOIN pg_stat_activity s ON s.pid = b.pid
 $blockers$;
 
--- How the application_name of a holder's sessions begins; lockfence pg run sets
--- it. Unlike holdfast.token, every role can see it. At most 45 characters.
+-- Returns the prefix of the application_name that shows key and token of a
+-- holder's sessions; lockfence pg run sets it. Every role can see
+-- application_name, unlike the setting holdfast.token. The prefix has at most
+-- 45 characters.
 CREATE OR REPLACE FUNCTION holdfast.session_name(k text, t bigint)
 RETURNS text LANGUAGE sql STABLE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
@@ -519,9 +551,9 @@ AS $name$
     SELECT concat('holdfast:', to_hex(holdfast.digest(k)), ':', t)
 $name$;
 
--- The sessions whose name shows this key and a token below t, and that hold a
--- lock: they are in a transaction, or have an advisory lock of the session. No
--- rows if t has been claimed already.
+-- Lists the sessions whose application_name shows key k and a token below t,
+-- and that hold a lock: they are in a transaction, or have a session-level
+-- advisory lock. Returns no rows if the mark has already reached t.
 CREATE OR REPLACE FUNCTION holdfast.older_sessions(k text, t bigint)
 RETURNS TABLE (pid int, xact text, token bigint, login name)
 LANGUAGE plpgsql VOLATILE SECURITY DEFINER
@@ -546,7 +578,9 @@ BEGIN
 END
 $older$;
 
--- The steps of holdfast.claim that need the rights of the owner of the marks.
+-- note_ended and try_claim are the steps of holdfast.claim that need the rights
+-- of the owner of the marks. note_ended records that a session with token t was
+-- terminated.
 CREATE OR REPLACE FUNCTION holdfast.note_ended(k text, t bigint)
 RETURNS void LANGUAGE sql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
@@ -555,7 +589,8 @@ AS $ended$
     SELECT holdfast.note_refusal(k, t);
 $ended$;
 
--- Waits for the lock of the key for as long as lock_timeout allows.
+-- Raises the mark for a claim, or raises an error if the token is refused.
+-- Waits for the advisory lock of the key for as long as lock_timeout allows.
 CREATE OR REPLACE FUNCTION holdfast.try_claim(k text, t bigint, g text)
 RETURNS void LANGUAGE plpgsql VOLATILE SECURITY DEFINER
 SET search_path = pg_catalog, pg_temp
@@ -582,8 +617,8 @@ BEGIN
 END
 $try$;
 
--- Ends a session that has the stale token t of key k, with the rights of the
--- caller. False if they do not suffice.
+-- Terminates a session that has the stale token t of key k, with the rights of
+-- the caller. Returns false if the caller lacks the right to do so.
 CREATE OR REPLACE FUNCTION holdfast.end_session(pid int, k text, t bigint)
 RETURNS boolean LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
@@ -600,10 +635,11 @@ EXCEPTION WHEN insufficient_privilege THEN
 END
 $end$;
 
--- A transaction that has not passed the guard cannot keep a claim out, but its
--- locks can block the new holder's job for ever. So give the sessions of older
--- holders three seconds to finish what is open now, and then end them. One that
--- cannot be ended may be a harmless reader, so it only gets a warning.
+-- An older holder's transaction that has not passed the guard cannot block a
+-- claim, but its locks can block the new holder's job for ever. So give the
+-- sessions of older holders three seconds to finish their open transactions,
+-- and then terminate them. If the caller may not terminate a session, only
+-- warn, because that session may be a harmless reader.
 CREATE OR REPLACE FUNCTION holdfast.end_older_sessions(k text, t bigint)
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
@@ -637,12 +673,14 @@ END
 $end$;
 
 -- Raises the mark to the token. When the claim has been committed, no write
--- with a lower token can take effect any more, so what the holder reads stays
--- true. A claim does not use up the one transaction of a strict guard.
+-- with a lower token can take effect any more, so older holders cannot change
+-- what the new holder reads. A claim does not use up the one transaction that
+-- strict mode allows.
 --
--- It waits three seconds for open transactions. Then it ends the sessions of
--- those that are proved to have this key and a lower token, with the rights of
--- the caller. If it is still blocked it fails with LK009, within ten seconds.
+-- The claim waits three seconds for open transactions. Then it terminates, with
+-- the rights of the caller, the sessions that provably have this key and a
+-- lower token. If it is still blocked, it fails with LK009, within ten seconds
+-- in all.
 CREATE OR REPLACE FUNCTION holdfast.claim(
     key text, token bigint, grant_id text DEFAULT '')
 RETURNS void LANGUAGE plpgsql VOLATILE
@@ -658,11 +696,13 @@ BEGIN
     PERFORM set_config('lock_timeout', '1s', true);
     PERFORM holdfast.end_older_sessions(key, token);
 
-    -- The first try is short, so that a claim that nothing blocks never reads
-    -- pg_locks, which holds up the whole server for a moment.
+    -- The first try is short and does not read pg_locks, so that a claim that
+    -- nothing blocks never reads that view. Reading it holds up the whole
+    -- server for a moment.
     FOREACH wait IN ARRAY ARRAY['10ms', '3s', '2s', '1s'] LOOP
-        -- Only end what has outlasted a whole wait. The session of a short
-        -- transaction may already serve another client of a pooler.
+        -- Terminate only transactions that have lasted through a whole wait.
+        -- After a short transaction, a pooler may already have given its
+        -- session to another client.
         IF wait <> '10ms' THEN
             FOR blocker IN SELECT * FROM holdfast.blockers(key) b
                 WHERE b.xact = ANY (earlier) AND b.token < claim.token
@@ -707,7 +747,7 @@ $claim$;
 COMMENT ON FUNCTION holdfast.claim(text, bigint, text) IS
     'Commit before the first read: shuts out all older holders of key.';
 
--- The same for a token in text form.
+-- holdfast.claim for a token in text form.
 CREATE OR REPLACE FUNCTION holdfast.claim(
     key text, token text, grant_id text DEFAULT '')
 RETURNS void LANGUAGE sql VOLATILE
@@ -792,7 +832,7 @@ BEGIN
 END
 $table$;
 
--- A table, followed by all of its partitions and child tables.
+-- Lists a table, followed by all of its partitions and child tables.
 CREATE OR REPLACE FUNCTION holdfast.family(tab regclass)
 RETURNS TABLE (member regclass, kind "char") LANGUAGE sql STABLE
 SET search_path = pg_catalog, pg_temp
@@ -808,6 +848,8 @@ AS $family$
     ORDER BY b.depth, c.oid
 $family$;
 
+-- Does this trigger have the WHEN condition that this version of
+-- holdfast.attach creates?
 CREATE OR REPLACE FUNCTION holdfast.is_of_this_version(
     tab regclass, trigger_name name, is_strict boolean)
 RETURNS boolean LANGUAGE sql STABLE
@@ -819,8 +861,8 @@ AS $version$
     FROM pg_trigger t WHERE t.tgrelid = tab AND t.tgname = trigger_name
 $version$;
 
--- No longer expects a guard on the table of this name, which is written as
--- lockfence pg check shows it.
+-- Removes a table from holdfast.expected, so that its missing guard is no
+-- longer reported. Write the name as lockfence pg check shows it.
 CREATE OR REPLACE FUNCTION holdfast.forget(name text)
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
@@ -834,9 +876,10 @@ BEGIN
 END
 $forget$;
 
--- The rows of holdfast.expected that stand for a table or one of its parts,
--- under the present name or under that before a rename. (With this search path
--- the text of a regclass has its schema.)
+-- Returns the names under which a table and its partitions and children may be
+-- listed in holdfast.expected: their present names, and the names that they had
+-- when they were attached, unless another table now has that name. (With this
+-- search path, the text of a regclass includes its schema.)
 CREATE OR REPLACE FUNCTION holdfast.names_of(tab regclass)
 RETURNS text[] LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
@@ -853,8 +896,9 @@ BEGIN
 END
 $names$;
 
--- Here and in attach: while a statement waits for the lock of a table, others
--- queue behind it. So none waits for more than two seconds.
+-- Removes the triggers of the guard from a table. While a statement waits for
+-- the lock of a table, other statements queue behind it. So detach and attach
+-- wait for at most two seconds.
 CREATE OR REPLACE FUNCTION holdfast.detach(tab regclass)
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
@@ -873,8 +917,9 @@ BEGIN
 END
 $detach$;
 
--- A new partition gets a copy of its parent's row trigger, and PostgreSQL lets
--- only roles that may call the trigger function create it.
+-- Lets the owners of guarded partitioned tables call the trigger function. They
+-- need that right to create a partition, because a new partition gets a copy of
+-- its parent's row trigger.
 CREATE OR REPLACE FUNCTION holdfast.allow_partitions()
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
@@ -893,8 +938,9 @@ BEGIN
 END
 $allow$;
 
--- A statement fires only the statement triggers of the table that it names. So
--- writes through a parent without the guard of the key are not checked.
+-- Lists the parents of a table that are not guarded under this key. Writes
+-- through such a parent are not checked, because a statement fires only the
+-- statement triggers of the table that it names.
 CREATE OR REPLACE FUNCTION holdfast.unguarded_parents(tab regclass, key text)
 RETURNS SETOF text LANGUAGE plpgsql STABLE
 SET search_path = pg_catalog, pg_temp
@@ -908,8 +954,8 @@ END
 $parents$;
 
 -- Guards a table, with all of its current partitions and child tables, under a
--- key. With strict, each grant has one transaction. Only the owner of the table
--- can call this.
+-- key. With strict, each grant may write in only one transaction. Only the
+-- owner of the table can call this.
 --
 -- Rows of later partitions are guarded too, but TRUNCATE of such a partition is
 -- not until attach is called again; holdfast.problem reports that. The triggers
@@ -923,8 +969,9 @@ SET lock_timeout = '2s'
 AS $attach$
 DECLARE
     first CONSTANT text := CASE WHEN strict THEN 'first' ELSE '' END;
-    -- After the transaction has passed, the trigger costs one comparison. Keep
-    -- it short, because PostgreSQL parses it for each statement.
+    -- With this WHEN condition, the trigger costs one comparison once the
+    -- transaction's token has been accepted. Keep the condition short, because
+    -- PostgreSQL parses it for each statement.
     condition CONSTANT text := format(
         'pg_catalog.current_setting(%L, true) IS DISTINCT FROM %L',
         CASE WHEN strict THEN 'holdfast.passed_first'
@@ -945,7 +992,8 @@ BEGIN
     INSERT INTO holdfast.expected VALUES (tab::text, key) ON CONFLICT DO NOTHING;
 
     FOR wanted IN
-        -- The trigger of the table itself keeps the name in holdfast.expected.
+        -- The statement trigger of `tab` itself records, in attached_as, the
+        -- name under which the table is listed in holdfast.expected.
         SELECT f.member, '_holdfast_guard' AS trigger, 'STATEMENT' AS level,
             CASE f.kind WHEN 'f' THEN 'BEFORE' ELSE 'BEFORE TRUNCATE OR' END
                 AS timing,
@@ -958,7 +1006,8 @@ BEGIN
         SELECT tab, '_holdfast_guard_row', 'ROW', 'AFTER', 29, ''
         FROM pg_class c WHERE c.oid = tab AND c.relkind = 'p'
     LOOP
-        -- Leave a trigger alone if it is right, so that nothing is locked.
+        -- Do not replace a trigger that is already right, because that would
+        -- lock the table.
         CONTINUE WHEN (
             SELECT bool_or(g.tab = wanted.member) AND bool_and(
                 g.key = attach.key AND g.strict = attach.strict
@@ -986,8 +1035,9 @@ $attach$;
 
 -- ---- inspection and repair -------------------------------------------------
 
--- CREATE OR REPLACE VIEW locks out the readers of a view even if it changes
--- nothing. So the comment of each view has a digest of its query.
+-- Creates or replaces a view, but only if its query has changed, because CREATE
+-- OR REPLACE VIEW locks out the view's readers even if it changes nothing. The
+-- COMMENT of each view holds a digest of its query for this comparison.
 CREATE OR REPLACE FUNCTION holdfast.define_view(name text, query text)
 RETURNS void LANGUAGE plpgsql VOLATILE
 SET search_path = pg_catalog, pg_temp
@@ -1053,7 +1103,9 @@ SELECT FROM holdfast.define_view('holdfast.vanished', $view$
       AND g.tab IN (SELECT inhrelid FROM pg_catalog.pg_inherits)
 $view$);
 
--- The trigger runs for the statement of a cascade even if that changes no row.
+-- Lists unguarded tables whose foreign keys cascade to a guarded table. A
+-- DELETE or UPDATE there needs a token, because the trigger runs for the
+-- cascading statement even if that changes no row.
 SELECT FROM holdfast.define_view('holdfast.advice', $view$
     SELECT DISTINCT f.confrelid::regclass AS tab,
         format('%s cascades to %s, so it now needs a token of %s: run it under '

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Claims a key and runs a fenced transaction in PostgreSQL; see pg_write.h. */
 #include "fence/pg_write.h"
 
 #include <inttypes.h>
@@ -10,26 +11,32 @@
 #include "base/buf.h"
 
 enum { SETTLE_LIMIT_MS = 10000, SETTLE_STEP_MS = 200 };
-enum { XID_SIZE = 24, LIFE_SIZE = 48 };
-/* A script is quoted twice. The server accepts up to a gigabyte. */
+enum { XID_SIZE = 24, STATS_RESET_SIZE = 48 };
+/*
+ * The limit for a script after it has been quoted twice (see run_script). The
+ * server accepts statements of up to a gigabyte.
+ */
 enum { TEXT_BYTES_MAX = 512 << 20 };
 
 /* ---- the claim ---------------------------------------------------------- */
 
-enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_claim *claim,
+enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_claim *holder,
                         struct hf_error *error)
 {
     char sql[HF_KEY_SIZE + HF_FENCE_GRANT_SIZE + 256];
 
-    if (claim->shared)
+    if (holder->shared)
         return HF_ERR_OK;
-    /* One message, so that the server commits without waiting for us: we may be
-     * suspended as well. Keys and grant ids contain no quote or backslash. */
+    /*
+     * Send all statements in one message, so that the server commits without
+     * waiting for this process, which might be suspended while it holds locks.
+     * Keys and grant ids need no escaping: they contain no quote or backslash.
+     */
     snprintf(sql, sizeof(sql),
              "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; "
              "SET LOCAL statement_timeout = 0; "
              "SELECT holdfast.claim('%s', %" PRIu64 ", '%s')",
-             claim->key, claim->token, claim->grant);
+             holder->key, holder->token, holder->grant);
     return hf_pg_run(pg, sql, error);
 }
 
@@ -42,27 +49,32 @@ static const char *const begins[] = {
 };
 
 /*
- * What we need to find out the result of a COMMIT whose answer was lost: the
- * transaction id, and a value that changes when the server crashes. A crash can
- * lose the last transaction ids, which are then issued again. It also resets
- * the statistics, so `life` is the time of their last reset.
+ * What we need to find out the result of a COMMIT whose answer was lost. The
+ * transaction id alone is not enough, because a server that crashes can lose
+ * its last ids and issue them again. A crash also resets the server's
+ * statistics, so a change of `stats_reset` reveals the crash.
  */
-struct trace {
+struct xact_identity {
     char xid[XID_SIZE];
-    char life[LIFE_SIZE];
+    char stats_reset[STATS_RESET_SIZE];
 };
 
-/* Call the guard, first in the transaction. */
-static enum hf_err guard(struct hf_pg *pg, const struct hf_fence_claim *claim,
-                         struct trace *trace, struct hf_error *error)
+/*
+ * Call holdfast.guard as the first statement of the transaction, and fill in
+ * *identity.
+ */
+static enum hf_err call_guard(struct hf_pg *pg,
+                              const struct hf_fence_claim *holder,
+                              struct xact_identity *identity,
+                              struct hf_error *error)
 {
     char token[HF_TOKEN_TEXT_SIZE];
-    const char *const parameters[] = {claim->key, token, claim->grant,
-                                      claim->strict ? "true" : "false"};
+    const char *const parameters[] = {holder->key, token, holder->grant,
+                                      holder->strict ? "true" : "false"};
     struct hf_pg_rows rows;
     enum hf_err err;
 
-    snprintf(token, sizeof(token), "%" PRIu64, claim->token);
+    snprintf(token, sizeof(token), "%" PRIu64, holder->token);
     err = hf_pg_query(pg,
                       "SELECT pg_current_xact_id(), "
                       "(SELECT stats_reset FROM pg_stat_bgwriter), "
@@ -70,8 +82,9 @@ static enum hf_err guard(struct hf_pg *pg, const struct hf_fence_claim *claim,
                       "$4::boolean)",
                       4, parameters, &rows, error);
     if (!err) {
-        snprintf(trace->xid, XID_SIZE, "%s", hf_pg_value(&rows, 0, 0));
-        snprintf(trace->life, LIFE_SIZE, "%s", hf_pg_value(&rows, 0, 1));
+        snprintf(identity->xid, XID_SIZE, "%s", hf_pg_value(&rows, 0, 0));
+        snprintf(identity->stats_reset, STATS_RESET_SIZE, "%s",
+                 hf_pg_value(&rows, 0, 1));
     }
     hf_pg_rows_clear(&rows);
     return err;
@@ -125,36 +138,41 @@ static enum hf_err run_copy(struct hf_pg *pg, const struct hf_pg_write *write,
 
 /* ---- lost COMMIT answers ------------------------------------------------ */
 
-enum outcome { COMMITTED, ROLLED_BACK, UNDER_WAY, UNKNOWN };
+enum outcome { COMMITTED, ROLLED_BACK, NOT_YET_KNOWN, UNKNOWN };
 
 /* Query the status of the transaction from a new connection. */
-static enum outcome look_up(const char *dsn, const struct trace *trace)
+static enum outcome query_outcome(const char *dsn,
+                                  const struct xact_identity *identity)
 {
-    const char *const parameters[] = {trace->xid};
+    const char *const parameters[] = {identity->xid};
     struct hf_pg *pg = NULL;
     struct hf_pg_rows rows = {0};
     struct hf_error error = {HF_ERR_OK, ""};
-    enum outcome outcome = UNDER_WAY;
+    enum outcome outcome = NOT_YET_KNOWN;
     enum hf_err err;
 
     if (hf_pg_open(&pg, dsn, NULL))
-        return UNDER_WAY;
+        return NOT_YET_KNOWN;
     err = hf_pg_query(pg,
                       "SELECT pg_xact_status($1::text::xid8), stats_reset "
                       "FROM pg_stat_bgwriter",
                       1, parameters, &rows, &error);
     if (!err) {
         const char *status = hf_pg_value(&rows, 0, 0);
-        bool is_same_life = strcmp(hf_pg_value(&rows, 0, 1), trace->life) == 0;
+        bool has_not_crashed =
+            strcmp(hf_pg_value(&rows, 0, 1), identity->stats_reset) == 0;
 
         if (strcmp(status, "committed") == 0)
-            outcome = is_same_life ? COMMITTED : UNKNOWN;
+            outcome = has_not_crashed ? COMMITTED : UNKNOWN;
         else if (strcmp(status, "aborted") == 0)
             outcome = ROLLED_BACK;
-        else if (!is_same_life)
+        else if (!has_not_crashed)
             outcome = UNKNOWN;
     } else if (strstr(error.text, "22023")) {
-        /* The id is in the future: it was lost in a crash. */
+        /*
+         * SQLSTATE 22023 says that the server has not issued this id yet, so
+         * the transaction was lost in a crash.
+         */
         outcome = ROLLED_BACK;
     }
     hf_pg_rows_clear(&rows);
@@ -162,16 +180,18 @@ static enum outcome look_up(const char *dsn, const struct trace *trace)
     return outcome;
 }
 
-static enum hf_err settle(struct hf_sys *sys, const char *dsn,
-                          const struct trace *trace, struct hf_error *error)
+static enum hf_err resolve_lost_commit(struct hf_sys *sys, const char *dsn,
+                                       const struct xact_identity *identity,
+                                       struct hf_error *error)
 {
     struct hf_time until =
         hf_time_add(sys->steady(sys), hf_span_ms(SETTLE_LIMIT_MS));
-    enum outcome outcome = look_up(dsn, trace);
+    enum outcome outcome = query_outcome(dsn, identity);
 
-    while (outcome == UNDER_WAY && !hf_time_reached(until, sys->steady(sys))) {
+    while (outcome == NOT_YET_KNOWN &&
+           !hf_time_reached(until, sys->steady(sys))) {
         poll(NULL, 0, SETTLE_STEP_MS);
-        outcome = look_up(dsn, trace);
+        outcome = query_outcome(dsn, identity);
     }
     if (outcome == COMMITTED)
         return HF_ERR_OK;
@@ -182,7 +202,7 @@ static enum hf_err settle(struct hf_sys *sys, const char *dsn,
     return hf_error_set(error, HF_ERR_UNSETTLED,
                         "the connection broke during COMMIT (transaction %s), "
                         "and the server %s: check whether the writes are there",
-                        trace->xid,
+                        identity->xid,
                         outcome == UNKNOWN ? "has crashed since"
                                            : "did not report the result");
 }
@@ -191,17 +211,17 @@ static enum hf_err settle(struct hf_sys *sys, const char *dsn,
 
 static enum hf_err try_once(struct hf_sys *sys, struct hf_pg *pg,
                             const struct hf_pg_write *write,
-                            const struct hf_fence_claim *claim,
+                            const struct hf_fence_claim *holder,
                             struct hf_error *error)
 {
-    struct trace trace = {"", ""};
-    enum hf_err err = hf_pg_claim(pg, claim, error);
+    struct xact_identity identity = {"", ""};
+    enum hf_err err = hf_pg_claim(pg, holder, error);
 
     if (err)
         return err;
     err = hf_pg_run(pg, begins[write->isolation], error);
     if (!err)
-        err = guard(pg, claim, &trace, error);
+        err = call_guard(pg, holder, &identity, error);
     if (!err)
         err = write->copy ? run_copy(pg, write, error)
                           : run_script(pg, write->sql, write->sql_size, error);
@@ -212,12 +232,14 @@ static enum hf_err try_once(struct hf_sys *sys, struct hf_pg *pg,
     }
     err = hf_pg_run(pg, "COMMIT", error);
     if (err && err != HF_ERR_UNSETTLED && hf_pg_is_broken(pg))
-        return settle(sys, write->dsn, &trace, error);
+        return resolve_lost_commit(sys, write->dsn, &identity, error);
     return err;
 }
 
-/* Wait before retry number `retry` (from 1): longer each time, with a random
- * part. */
+/*
+ * Sleep before retry number `retry`, which counts from 1. The pause doubles
+ * with each retry, up to about half a second, and has a random part.
+ */
 static void back_off(struct hf_sys *sys, int64_t retry)
 {
     uint8_t random = 0;
@@ -228,7 +250,7 @@ static void back_off(struct hf_sys *sys, int64_t retry)
 }
 
 enum hf_err hf_pg_write(struct hf_sys *sys, const struct hf_pg_write *write,
-                        const struct hf_fence_claim *claim,
+                        const struct hf_fence_claim *holder,
                         struct hf_error *error)
 {
     int64_t tries = write->copy ? 1 : write->tries;
@@ -237,9 +259,9 @@ enum hf_err hf_pg_write(struct hf_sys *sys, const struct hf_pg_write *write,
 
     if (err)
         return err;
-    hf_pg_hear(pg, write->on_notice);
+    hf_pg_forward_notices(pg, write->on_notice);
     for (int64_t count = 1;; count++) {
-        err = try_once(sys, pg, write, claim, error);
+        err = try_once(sys, pg, write, holder, error);
         if (err != HF_ERR_BUSY || count >= tries)
             break;
         back_off(sys, count);

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Runs one guarded transaction in PostgreSQL: the guard first, then SQL or the
- * data of a COPY. Used by lockfence pg write. Also makes the claim that comes
- * before a holder's first read.
+ * Runs one fenced transaction in PostgreSQL, for `lockfence pg write`: first a
+ * call of holdfast.guard (pg_guard.sql), which refuses stale tokens, and then
+ * the user's SQL or COPY. This module also claims a key, that is, raises its
+ * mark (the highest accepted token) before the holder reads anything.
  */
 #ifndef HF_FENCE_PG_WRITE_H
 #define HF_FENCE_PG_WRITE_H
@@ -24,37 +25,42 @@ struct hf_pg_write {
     /* The SQL statements. They must not end the transaction themselves. */
     const char *sql;
     size_t sql_size;
-    /* Or a COPY: the table, optionally with "(COLUMNS)"; its options ("" or
-     * "(...)"); and the descriptor to read the data from. */
+    /*
+     * Or, instead of `sql`, a COPY: the table, optionally with "(COLUMNS)"; the
+     * options of COPY ("" or "(...)"); and the descriptor to read the data
+     * from.
+     */
     const char *copy;
     const char *copy_options;
     int input;
     /* The maximum number of tries if the server reports 40001 or 40P01. A COPY
      * is tried only once, because its input is consumed. */
     int64_t tries;
-    hf_pg_notice_fn on_notice; /* of the statements; NULL: none */
+    hf_pg_notice_fn on_notice; /* gets the server's notices; may be NULL */
 };
 
 /*
- * Raise the mark of claim->key, which must not be empty, to the token, in one
- * commit. After that no write with a lower token can take effect. Ends the
- * sessions of older holders whose transactions stay open for three seconds.
- * Does nothing for a shared holder. Errors: those of hf_pg_run; UNAVAILABLE
- * also if other transactions still block the claim after six to nine seconds.
+ * Raise the mark of holder->key, which must not be empty, to the holder's
+ * token, in one commit. After that no write with a lower token can take effect.
+ * Sessions of older holders are terminated if their transactions stay open for
+ * three seconds. Does nothing if the lock is held in shared mode. Errors: those
+ * of hf_pg_run; UNAVAILABLE also if other transactions still block the claim
+ * after six to nine seconds.
  */
-enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_claim *claim,
+enum hf_err hf_pg_claim(struct hf_pg *pg, const struct hf_fence_claim *holder,
                         struct hf_error *error);
 
 /*
- * Claim, and then run the transaction.
+ * Connect, claim the key, and run the transaction.
  *
- * Errors: those of hf_pg_claim, with two differences. Instead of BUSY it
- * returns REJECTED when all tries are used up. UNSETTLED can also mean that the
- * connection broke during COMMIT, and the result could not be found out within
- * ten seconds. After all other errors nothing but the mark was changed.
+ * The errors are those of hf_pg_claim, with two differences. When all tries are
+ * used up, the error is REJECTED instead of BUSY. And UNSETTLED can also mean
+ * that the connection broke during COMMIT, and that the result could not be
+ * found out within ten seconds. After any other error, at most the mark has
+ * changed.
  */
 enum hf_err hf_pg_write(struct hf_sys *sys, const struct hf_pg_write *write,
-                        const struct hf_fence_claim *claim,
+                        const struct hf_fence_claim *holder,
                         struct hf_error *error);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Decides whether a fence accepts a token; rule.h describes the rule. */
 #include "fence/rule.h"
 
 #include <inttypes.h>
@@ -29,42 +30,42 @@ enum hf_err hf_fence_verdict_error(enum hf_fence_verdict verdict)
 }
 
 enum hf_fence_verdict hf_fence_judge(const struct hf_fence_mark *mark,
-                                     const struct hf_fence_claim *claim)
+                                     const struct hf_fence_claim *holder)
 {
     if (mark->token == 0)
         return HF_FENCE_FIRST;
-    if (!claim->rekey && mark->key[0] && claim->key[0] &&
-        strcmp(mark->key, claim->key) != 0)
+    if (!holder->rekey && mark->key[0] && holder->key[0] &&
+        strcmp(mark->key, holder->key) != 0)
         return HF_FENCE_OTHER_KEY;
-    if (claim->token < mark->token)
+    if (holder->token < mark->token)
         return HF_FENCE_STALE;
-    if (claim->token > mark->token)
+    if (holder->token > mark->token)
         return HF_FENCE_RAISED;
-    if (strcmp(mark->grant, claim->grant) != 0)
+    if (strcmp(mark->grant, holder->grant) != 0)
         return HF_FENCE_OTHER_GRANT;
-    return claim->strict ? HF_FENCE_REPEATED : HF_FENCE_SAME;
+    return holder->strict ? HF_FENCE_REPEATED : HF_FENCE_SAME;
 }
 
 void hf_fence_raise(struct hf_fence_mark *mark,
-                    const struct hf_fence_claim *claim)
+                    const struct hf_fence_claim *holder)
 {
-    mark->token = claim->token;
-    memcpy(mark->grant, claim->grant, sizeof(mark->grant));
-    if (claim->key[0])
-        memcpy(mark->key, claim->key, sizeof(mark->key));
+    mark->token = holder->token;
+    memcpy(mark->grant, holder->grant, sizeof(mark->grant));
+    if (holder->key[0])
+        memcpy(mark->key, holder->key, sizeof(mark->key));
 }
 
-/* A grant id for messages. */
-static const char *shown(const char *grant)
+/* Return a grant id as messages show it. */
+static const char *grant_for_message(const char *grant)
 {
     return grant[0] ? grant : "none";
 }
 
 enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
-                           const struct hf_fence_claim *claim, const char *what,
-                           struct hf_error *error)
+                           const struct hf_fence_claim *holder,
+                           const char *what, struct hf_error *error)
 {
-    enum hf_fence_verdict verdict = hf_fence_judge(mark, claim);
+    enum hf_fence_verdict verdict = hf_fence_judge(mark, holder);
     enum hf_err err = hf_fence_verdict_error(verdict);
 
     switch (verdict) {
@@ -77,27 +78,27 @@ enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
                             "%s: token %" PRIu64
                             " is stale: a newer holder has used token %" PRIu64
                             "; nothing was changed, and this job should stop",
-                            what, claim->token, mark->token);
+                            what, holder->token, mark->token);
     case HF_FENCE_OTHER_GRANT:
         return hf_error_set(error, err,
                             "%s: token %" PRIu64
                             " was accepted from grant %s, but now comes from "
                             "grant %s; nothing was changed (pass LOCK_SESSION "
                             "to the writer together with LOCK_TOKEN)",
-                            what, claim->token, shown(mark->grant),
-                            shown(claim->grant));
+                            what, holder->token, grant_for_message(mark->grant),
+                            grant_for_message(holder->grant));
     case HF_FENCE_REPEATED:
         return hf_error_set(error, err,
                             "%s: token %" PRIu64
                             " has already been used for its one write "
                             "(--strict); nothing was changed",
-                            what, claim->token);
+                            what, holder->token);
     case HF_FENCE_OTHER_KEY:
         return hf_error_set(
             error, err,
             "%s is guarded under key %s, but this writer holds %s; nothing was "
             "changed (use --rekey to move it to the new key)",
-            what, mark->key, claim->key);
+            what, mark->key, holder->key);
     case HF_FENCE_COUNT:
         break;
     }
@@ -115,18 +116,27 @@ bool hf_fence_grant_is_valid(const char *grant)
                                  "0123456789._@:+=%-");
 }
 
-/* An empty variable counts as unset. */
-static const char *given(const char *word)
+/* Return NULL for an empty environment variable, which counts as unset. */
+static const char *nonempty_or_null(const char *word)
 {
     return word && word[0] ? word : NULL;
 }
 
+/* Return the name of the option or variable that the token came from. */
+static const char *token_origin(const struct hf_fence_words *words)
+{
+    if (!words->token)
+        return "LOCK_TOKEN";
+    return words->token_name ? words->token_name : "--token";
+}
+
 static enum hf_err make_token(const struct hf_fence_words *words,
-                              struct hf_fence_claim *claim,
+                              struct hf_fence_claim *holder,
                               struct hf_error *error)
 {
     bool is_option = words->token != NULL;
-    const char *text = is_option ? words->token : given(words->env_token);
+    const char *text =
+        is_option ? words->token : nonempty_or_null(words->env_token);
 
     if (!text)
         return hf_error_set(
@@ -137,30 +147,30 @@ static enum hf_err make_token(const struct hf_fence_words *words,
             "--preserve-env=LOCK_TOKEN,LOCK_KEY,LOCK_SESSION,LOCK_STATE; ssh: "
             "SendEnv and AcceptEnv LOCK_*; docker exec: -e LOCK_TOKEN "
             "-e LOCK_KEY -e LOCK_SESSION)");
-    if (!hf_token_parse(text, strlen(text), &claim->token))
+    if (!hf_token_parse(text, strlen(text), &holder->token))
         return hf_error_set(error, HF_ERR_USAGE,
                             "%s: \"%.40s\" is not a token: it must be a whole "
                             "number from 1 to 9223372036854775807, in decimal "
                             "digits only, without leading zeros",
-                            !is_option          ? "LOCK_TOKEN"
-                            : words->token_name ? words->token_name
-                                                : "--token",
-                            text);
+                            token_origin(words), text);
     return HF_ERR_OK;
 }
 
-/* Is the token that of LOCK_TOKEN, which the other LOCK_* describe? */
+/*
+ * Is the token in use the one in LOCK_TOKEN? Only then do LOCK_SESSION and
+ * LOCK_SHARED apply to it.
+ */
 static bool is_env_token(const struct hf_fence_words *words)
 {
-    return !words->token || (given(words->env_token) &&
+    return !words->token || (nonempty_or_null(words->env_token) &&
                              strcmp(words->token, words->env_token) == 0);
 }
 
 static enum hf_err make_grant(const struct hf_fence_words *words,
-                              struct hf_fence_claim *claim,
+                              struct hf_fence_claim *holder,
                               struct hf_error *error)
 {
-    const char *session = given(words->env_session);
+    const char *session = nonempty_or_null(words->env_session);
     bool is_option = words->grant != NULL;
     const char *grant = "";
 
@@ -173,42 +183,42 @@ static enum hf_err make_grant(const struct hf_fence_words *words,
                             "%s: \"%.40s\" is not a grant id: it can have up "
                             "to 128 characters of A-Z a-z 0-9 . _ @ : + = %% -",
                             is_option ? "--grant" : "LOCK_SESSION", grant);
-    memcpy(claim->grant, grant, strlen(grant) + 1);
+    memcpy(holder->grant, grant, strlen(grant) + 1);
     return HF_ERR_OK;
 }
 
 static enum hf_err make_key(const struct hf_fence_words *words,
-                            struct hf_fence_claim *claim,
+                            struct hf_fence_claim *holder,
                             struct hf_error *error)
 {
-    const char *env = given(words->env_key);
+    const char *env = nonempty_or_null(words->env_key);
 
-    claim->key[0] = '\0';
+    holder->key[0] = '\0';
     if (words->key) {
-        if (hf_key_complete(words->key, claim->key, error))
+        if (hf_key_complete(words->key, holder->key, error))
             return hf_error_wrap(error, "--key");
     } else if (env) {
         if (hf_key_check(env, error))
             return hf_error_wrap(error, "LOCK_KEY");
-        memcpy(claim->key, env, strlen(env) + 1);
+        memcpy(holder->key, env, strlen(env) + 1);
     }
     return HF_ERR_OK;
 }
 
 enum hf_err hf_fence_claim_make(const struct hf_fence_words *words,
-                                struct hf_fence_claim *claim,
+                                struct hf_fence_claim *holder,
                                 struct hf_error *error)
 {
-    struct hf_error unasked;
+    struct hf_error ignored;
     enum hf_err err;
 
     if (!error)
-        error = &unasked;
-    err = make_token(words, claim, error);
+        error = &ignored;
+    err = make_token(words, holder, error);
     if (!err)
-        err = make_grant(words, claim, error);
+        err = make_grant(words, holder, error);
     if (!err)
-        err = make_key(words, claim, error);
-    claim->shared = given(words->env_shared) && is_env_token(words);
+        err = make_key(words, holder, error);
+    holder->shared = nonempty_or_null(words->env_shared) && is_env_token(words);
     return err;
 }

@@ -1,20 +1,22 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The rule that all fences share: what a guarded resource remembers (a mark),
- * what a writer presents (a claim), and whether the write is accepted. Pure: no
- * files, servers or environment. The file and S3 fences and the filter call
- * this code. PostgreSQL repeats the rule in SQL (pg_guard.sql); the same table
- * of cases in tests/fence tests both.
+ * The rule that all fences share. A fence protects a resource from writers that
+ * have lost their lock. The resource remembers the highest fencing token that
+ * it has accepted, which is called its mark, and refuses lower tokens.
+ *
+ * This module does no I/O. The file fence, the S3 fence and `lockfence filter`
+ * call it. pg_guard.sql repeats the rule in SQL for PostgreSQL; one table of
+ * cases in tests/fence tests both implementations.
  *
  * A token is an integer from 1 to 2^63-1 in strict decimal: no sign, blank or
- * leading zero. Tokens below 2^48 (epoch 0) are accepted although Holdfast
- * never issues them: a fence only compares, and may serve other issuers.
+ * leading zero. Holdfast never issues tokens below 2^48, but they are accepted,
+ * so that the fences also work with the tokens of other lock services.
  *
- * A claim also has the id of the grant. An equal token with another id is
- * refused, in case a store ever issues a token twice. An empty id is an id like
- * any other. LOCK_SESSION serves as the id: a session that takes a key twice
- * gets two tokens, and two incarnations of a store share no session, so token
- * and session together identify one grant.
+ * A token comes with the id of its grant (one acquisition of a lock). An equal
+ * token with another id is refused, in case a store ever issues a token twice.
+ * The empty id is compared like any other id. LOCK_SESSION serves as the id: a
+ * session that takes a key twice gets two tokens, and a store that was
+ * recreated has new sessions, so token and session together identify one grant.
  */
 #ifndef HF_FENCE_RULE_H
 #define HF_FENCE_RULE_H
@@ -27,25 +29,30 @@
 #include "api/token.h"
 #include "base/err.h"
 
-/* An id has 1 to 128 characters of [A-Za-z0-9._@:+=%-]. The size includes the
- * NUL. */
+/*
+ * A grant id has 1 to 128 characters of [A-Za-z0-9._@:+=%-].
+ * HF_FENCE_GRANT_SIZE includes the terminating NUL.
+ */
 enum { HF_FENCE_GRANT_MAX = 128, HF_FENCE_GRANT_SIZE = HF_FENCE_GRANT_MAX + 1 };
 
 /* What a resource remembers: the highest token that it has accepted. */
 struct hf_fence_mark {
-    uint64_t token;                  /* 0: no token was accepted yet */
-    char grant[HF_FENCE_GRANT_SIZE]; /* "": no id was given */
-    char key[HF_KEY_SIZE];           /* "": unknown */
+    uint64_t token;                  /* 0 if no token was accepted yet */
+    char grant[HF_FENCE_GRANT_SIZE]; /* the grant id of that token, or "" */
+    char key[HF_KEY_SIZE];           /* the lock key, or "" if unknown */
 };
 
-/* What a writer presents. */
+/* What the holder of a lock presents to a fence when it reads or writes. */
 struct hf_fence_claim {
     uint64_t token;
     char grant[HF_FENCE_GRANT_SIZE];
     char key[HF_KEY_SIZE];
-    bool strict; /* one write per grant: refuse an equal token too */
-    bool shared; /* the key is held shared: raise the mark only by writing */
-    bool rekey;  /* move the resource to this key: ignore its old key */
+    /* Allow only one write per grant, and so refuse an equal token too. */
+    bool strict;
+    /* The lock is held in shared mode, so reading must not raise the mark. */
+    bool shared;
+    /* Bind the resource to `key`, even if its mark names another key. */
+    bool rekey;
 };
 
 enum hf_fence_verdict {
@@ -55,54 +62,58 @@ enum hf_fence_verdict {
     HF_FENCE_COUNT
 };
 
-/* The word from rule.def. Static storage. */
+/* Return the verdict's word from rule.def, in static storage. */
 const char *hf_fence_verdict_name(enum hf_fence_verdict verdict);
-/* OK if the write is accepted, or else the error to return. */
+/* Return OK if the verdict accepts the write, or else the error for it. */
 enum hf_err hf_fence_verdict_error(enum hf_fence_verdict verdict);
 
 /*
- * Check a claim. If both keys are known, they are compared first, because
- * tokens of different keys have no common order.
+ * Decide whether the holder may write to a resource with this mark. If both
+ * keys are known, they are compared before the tokens, because tokens of
+ * different keys have no common order.
  */
 enum hf_fence_verdict hf_fence_judge(const struct hf_fence_mark *mark,
-                                     const struct hf_fence_claim *claim);
-
-/* Update the mark after an accepted claim. If the claim has no key, the old one
- * is kept. */
-void hf_fence_raise(struct hf_fence_mark *mark,
-                    const struct hf_fence_claim *claim);
+                                     const struct hf_fence_claim *holder);
 
 /*
- * Check a claim, and set an error message about `what` (the name of the
- * resource for the user) if it is refused. Errors: STALE, OTHER_GRANT,
+ * Set the mark to the token, grant id and key of a holder that was accepted. If
+ * the holder names no key, the mark keeps its key.
+ */
+void hf_fence_raise(struct hf_fence_mark *mark,
+                    const struct hf_fence_claim *holder);
+
+/*
+ * Like hf_fence_judge, but a refusal becomes an error with a message. `what` is
+ * the name of the resource in that message. Errors: STALE, OTHER_GRANT,
  * REPEATED, OTHER_KEY.
  */
 enum hf_err hf_fence_check(const struct hf_fence_mark *mark,
-                           const struct hf_fence_claim *claim, const char *what,
-                           struct hf_error *error);
+                           const struct hf_fence_claim *holder,
+                           const char *what, struct hf_error *error);
 
-/* ---- reading a claim ------------------------------------------- */
+/* ---- options and environment -------------------------------------------- */
 
-/* Values from the command line and the environment; NULL: not given. */
+/* Values from the command line and the environment; NULL if not given. */
 struct hf_fence_words {
-    const char *token;      /* --token, or the option that token_name says */
-    const char *token_name; /* NULL: --token */
-    const char *grant;      /* --grant */
-    const char *key;        /* --key: a full key, or a name without a slash */
-    const char *env_token;
-    const char *env_session;
-    const char *env_key;
-    const char *env_shared;
+    const char *token;       /* the value of the option `token_name` */
+    const char *token_name;  /* that option, for messages; NULL means --token */
+    const char *grant;       /* --grant */
+    const char *key;         /* --key: a full key, or a name without a slash */
+    const char *env_token;   /* LOCK_TOKEN */
+    const char *env_session; /* LOCK_SESSION */
+    const char *env_key;     /* LOCK_KEY */
+    const char *env_shared;  /* LOCK_SHARED */
 };
 
 /*
- * Build a claim from `words`. Options take precedence over the environment.
- * LOCK_SESSION belongs to LOCK_TOKEN: with a different --token the id is empty
- * unless --grant is given, and LOCK_SHARED does not apply. `strict` and `rekey`
- * are left alone. Errors: NO_TOKEN (none was given), USAGE (malformed).
+ * Fill in a holder from `words`. Options take precedence over the environment.
+ * LOCK_SESSION and LOCK_SHARED describe the grant of LOCK_TOKEN, so they are
+ * ignored if --token gives a different token. The members `strict` and `rekey`
+ * are not changed. Errors: NO_TOKEN (no token was given), USAGE (a value is
+ * malformed).
  */
 enum hf_err hf_fence_claim_make(const struct hf_fence_words *words,
-                                struct hf_fence_claim *claim,
+                                struct hf_fence_claim *holder,
                                 struct hf_error *error);
 
 /* Is it a valid grant id? "" means no id, and is valid too. */

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Writes and checks the claim object of an S3 object; see s3_claim.h. */
 #include "fence/s3_claim.h"
 
 #include <stdio.h>
@@ -6,7 +7,7 @@
 
 #include "fence/s3_put.h"
 
-/* False: the name of the claim object would be too long. */
+/* Build the name FOLDER/.NAME.fence. Returns false if it is too long. */
 static bool name_claim_object(const struct hf_s3_name *name,
                               struct hf_s3_name *claim_name)
 {
@@ -18,8 +19,8 @@ static bool name_claim_object(const struct hf_s3_name *name,
                     (int)(base - name->key), name->key, base) <= HF_S3_KEY_MAX;
 }
 
-static void name_version(const struct hf_s3_object *object,
-                         char version[HF_S3_VERSION_SIZE])
+static void format_version(const struct hf_s3_object *object,
+                           char version[HF_S3_VERSION_SIZE])
 {
     if (object->exists)
         snprintf(version, HF_S3_VERSION_SIZE, "%s:%s", object->put,
@@ -28,45 +29,51 @@ static void name_version(const struct hf_s3_object *object,
         snprintf(version, HF_S3_VERSION_SIZE, "absent");
 }
 
-/* Has nobody but this holder changed the object since it was claimed? */
-static bool is_as_claimed(const struct hf_s3_object *object,
-                          const struct hf_s3_object *claimed)
+/*
+ * Is the object still the version that the claiming holder read, or a version
+ * that the same holder has written since?
+ */
+static bool is_unchanged_since_claim(const struct hf_s3_object *object,
+                                     const struct hf_s3_object *claimed)
 {
     char version[HF_S3_VERSION_SIZE];
 
-    name_version(object, version);
+    format_version(object, version);
     return object->mark.token == claimed->mark.token ||
            strcmp(version, claimed->read) == 0;
 }
 
-/* What a holder presents to the claim object. */
+/* Adapt the holder's flags for a check against the claim object's mark. */
 static struct hf_fence_claim
-for_claim_object(const struct hf_fence_claim *claim,
+for_claim_object(const struct hf_fence_claim *holder,
                  const struct hf_s3_object *object)
 {
-    struct hf_fence_claim presented = *claim;
+    struct hf_fence_claim presented = *holder;
 
-    /* The object's own mark decides the key: --rekey changes only that. */
-    presented.rekey = claim->rekey || object->is_marked;
+    /*
+     * If the object has a mark, the key in that mark counts, and the key in the
+     * claim object is ignored: put --rekey updates only the object.
+     */
+    presented.rekey = holder->rekey || object->is_marked;
     presented.strict = false;
     return presented;
 }
 
-static enum hf_err judge(const struct hf_s3_name *name,
-                         const struct hf_s3_object *object,
-                         const struct hf_s3_object *claimed,
-                         const struct hf_fence_claim *claim,
-                         struct hf_error *error)
+static enum hf_err check_against_claim(const struct hf_s3_name *name,
+                                       const struct hf_s3_object *object,
+                                       const struct hf_s3_object *claimed,
+                                       const struct hf_fence_claim *holder,
+                                       struct hf_error *error)
 {
-    const struct hf_fence_claim presented = for_claim_object(claim, object);
+    const struct hf_fence_claim presented = for_claim_object(holder, object);
     char what[HF_S3_BUCKET_MAX + HF_S3_KEY_MAX + 16];
-    enum hf_err failed;
+    enum hf_err err;
 
     snprintf(what, sizeof(what), "s3://%s/%s", name->bucket, name->key);
-    failed = hf_fence_check(&claimed->mark, &presented, what, error);
-    if (failed || claim->token != claimed->mark.token ||
-        is_as_claimed(object, claimed))
-        return failed;
+    err = hf_fence_check(&claimed->mark, &presented, what, error);
+    if (err || holder->token != claimed->mark.token ||
+        is_unchanged_since_claim(object, claimed))
+        return err;
     return hf_error_set(error, HF_ERR_REJECTED,
                         "%.300s was changed after this job had read it, by a "
                         "late write of an older holder or without the fence; "
@@ -76,72 +83,82 @@ static enum hf_err judge(const struct hf_s3_name *name,
 
 enum hf_err hf_s3_claim_check(struct hf_s3 *s3, const struct hf_s3_name *name,
                               const struct hf_s3_object *object,
-                              const struct hf_fence_claim *claim,
+                              const struct hf_fence_claim *holder,
                               struct hf_error *error)
 {
     struct hf_s3_name claim_name;
     struct hf_s3_object claimed;
-    enum hf_err failed;
+    enum hf_err err;
 
     if (!name_claim_object(name, &claim_name))
         return HF_ERR_OK;
-    failed = hf_s3_look(s3, &claim_name, &claimed, error);
-    /* A writer may have rights to the object alone. Then it cannot have made a
-     * claim, and a holder that has made one notices this write. */
-    if (failed == HF_ERR_DENIED)
+    err = hf_s3_read_mark(s3, &claim_name, &claimed, error);
+    /*
+     * A writer may be allowed to access only the object, and not its claim
+     * object. Skipping the check is safe: this writer cannot have made a claim,
+     * and a holder that has made a claim will notice this write.
+     */
+    if (err == HF_ERR_DENIED)
         return HF_ERR_OK;
-    return failed ? failed : judge(name, object, &claimed, claim, error);
+    return err ? err
+               : check_against_claim(name, object, &claimed, holder, error);
 }
 
-/* REPEATED: this grant has claimed the object before. */
+/* Write the claim object. Returns REPEATED if this grant has done so before. */
 static enum hf_err put_claim_object(struct hf_s3 *s3,
                                     const struct hf_s3_name *claim_name,
                                     const struct hf_s3_object *object,
-                                    const struct hf_fence_claim *claim,
+                                    const struct hf_fence_claim *holder,
                                     struct hf_error *error)
 {
-    struct hf_fence_claim presented = for_claim_object(claim, object);
+    struct hf_fence_claim presented = for_claim_object(holder, object);
     struct hf_s3_headers headers = {.count = 0};
     char version[HF_S3_VERSION_SIZE];
     struct hf_s3_put_result result;
     struct hf_s3_put put = {
-        .name = claim_name, .claim = &presented, .headers = &headers};
-    enum hf_err failed;
+        .name = claim_name, .holder = &presented, .headers = &headers};
+    enum hf_err err;
 
-    /* The job may still use what it read first, so that version must stay. */
+    /*
+     * Strict mode keeps a grant from claiming twice. The job may still use what
+     * it read first, so the recorded version must not change.
+     */
     presented.strict = true;
-    name_version(object, version);
-    failed = hf_s3_headers_add(&headers, HF_S3_META_READ, version, error);
-    if (!failed)
-        failed = hf_s3_put_guard(s3, &put, &result, error);
+    format_version(object, version);
+    err = hf_s3_headers_add(&headers, HF_S3_META_READ, version, error);
+    if (!err)
+        err = hf_s3_put_guard(s3, &put, &result, error);
     hf_s3_headers_clear(&headers);
-    return failed;
+    return err;
 }
 
 enum hf_err hf_s3_claim(struct hf_s3 *s3, const struct hf_s3_name *name,
                         const struct hf_s3_object *object,
-                        const struct hf_fence_claim *claim,
+                        const struct hf_fence_claim *holder,
                         struct hf_error *error)
 {
     struct hf_s3_name claim_name;
-    enum hf_err failed;
+    enum hf_err err;
 
     if (!name_claim_object(name, &claim_name))
         return hf_error_set(error, HF_ERR_USAGE,
                             "s3://%s/%.200s: the name is too long to add a "
                             "claim object next to it",
                             name->bucket, name->key);
-    failed = put_claim_object(s3, &claim_name, object, claim, error);
-    if (failed == HF_ERR_REPEATED)
-        return hf_s3_claim_check(s3, name, object, claim, error);
-    if (failed == HF_ERR_DENIED)
+    err = put_claim_object(s3, &claim_name, object, holder, error);
+    if (err == HF_ERR_REPEATED)
+        return hf_s3_claim_check(s3, name, object, holder, error);
+    if (err == HF_ERR_DENIED)
         hf_error_wrap(error, "a reader with a token writes a claim object "
                              "(unset LOCK_TOKEN to read only)");
-    /* A job may take REJECTED for an object that does not exist, and go on. */
-    if (failed == HF_ERR_REJECTED) {
-        failed = HF_ERR_UNAVAILABLE;
+    /*
+     * To a reader, REJECTED means that the object does not exist, and its job
+     * may carry on. A failed claim must not look like that.
+     */
+    if (err == HF_ERR_REJECTED) {
+        err = HF_ERR_UNAVAILABLE;
         if (error)
-            error->code = failed;
+            error->code = err;
     }
-    return failed;
+    return err;
 }

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The claim of an S3 object FOLDER/NAME, which is kept in the claim object
- * FOLDER/.NAME.fence: the token of the newest holder that has read the object,
- * and the version that this holder has read.
+ * Claims on S3 objects. The holder of a lock claims an object before it reads
+ * it, so that older holders cannot overwrite the object afterwards. The claim
+ * on FOLDER/NAME is kept in the claim object FOLDER/.NAME.fence. It consists of
+ * the token of the newest holder that has read the object, and of the version
+ * that this holder has read.
  *
- * The claim is not firm, because a store cannot make a write to one object
- * conditional on another: a put that has looked at the claim object before can
- * still arrive. The version lets the new holder notice that, so it is refused
- * instead of losing the update. See docs/internals/s3-fence.md.
+ * A store cannot make a write to one object conditional on another object. So
+ * an older holder that checked the claim object just before the claim can still
+ * write. The recorded version lets the new holder notice such a write: its own
+ * put is then refused, and no update is lost. See docs/internals/s3-fence.md.
  */
 #ifndef HF_FENCE_S3_CLAIM_H
 #define HF_FENCE_S3_CLAIM_H
@@ -15,26 +17,28 @@
 #include "fence/s3_object.h"
 
 /*
- * Claim the object `name` before reading the version `object`, which the caller
- * has just looked at, and which may be absent. A grant that has claimed the
- * object before is only checked. Errors: those of hf_s3_claim_check, USAGE (the
- * name is too long), DENIED, UNSETTLED.
+ * Claim the object `name` before reading it. `object` is what hf_s3_read_mark
+ * has just returned for it; the object need not exist. If this grant has
+ * claimed the object before, that claim is only checked. Errors: those of
+ * hf_s3_claim_check, USAGE (the name is too long), DENIED, UNSETTLED.
  */
 enum hf_err hf_s3_claim(struct hf_s3 *s3, const struct hf_s3_name *name,
                         const struct hf_s3_object *object,
-                        const struct hf_fence_claim *claim,
+                        const struct hf_fence_claim *holder,
                         struct hf_error *error);
 
 /*
- * May this holder replace the version `object`? Look at the object first and
- * call this afterwards, so that no claim in between is missed. Errors: STALE,
- * OTHER_GRANT, OTHER_KEY (somebody else has claimed it); REJECTED (this holder
- * has claimed another version, and has not written this one); those of
- * hf_s3_look except DENIED.
+ * Check that the claim object lets this holder replace the version `object`.
+ * Call this after the hf_s3_read_mark that returned `object`, so that a claim
+ * between the two calls is not missed.
+ *
+ * Errors: STALE, OTHER_GRANT or OTHER_KEY if somebody else has claimed the
+ * object; REJECTED if somebody else has changed it since this holder claimed
+ * it; those of hf_s3_read_mark except DENIED.
  */
 enum hf_err hf_s3_claim_check(struct hf_s3 *s3, const struct hf_s3_name *name,
                               const struct hf_s3_object *object,
-                              const struct hf_fence_claim *claim,
+                              const struct hf_fence_claim *holder,
                               struct hf_error *error);
 
 #endif

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the mark and the ETag of an S3 object; see s3_object.h. */
 #include "fence/s3_object.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-enum { LOOK_TRIES = 5 };
+enum { HEAD_TRIES = 5 };
 
-/* Copy the value of a header. False: it does not fit. */
+/* Copy the value of a header, or "". Returns false if it does not fit. */
 static bool copy_header(const struct hf_s3_answer *answer, const char *name,
                         char *to, size_t room)
 {
@@ -40,7 +41,7 @@ static bool read_mark(const struct hf_s3_answer *answer,
                        sizeof(object->put));
 }
 
-/* From the headers of a HEAD. */
+/* Fill in *object from the headers of a successful HEAD request. */
 static enum hf_err read_object(const struct hf_s3_name *name,
                                const struct hf_s3_answer *answer,
                                struct hf_s3_object *object,
@@ -69,61 +70,63 @@ static enum hf_err read_object(const struct hf_s3_name *name,
 }
 
 /*
- * Explain a refused HEAD. Its answer has no body, and so no reason: ask for one
- * byte of the object, which the store refuses for the same reason.
+ * Find out why a HEAD request was refused. Its answer has no body, and so gives
+ * no reason. Therefore GET one byte of the object, which the store refuses for
+ * the same reason, with a body.
  */
-static enum hf_err explain_look(struct hf_s3 *s3, const struct hf_s3_name *name,
-                                const struct hf_s3_answer *refusal,
-                                struct hf_error *error)
+static enum hf_err explain_refused_head(struct hf_s3 *s3,
+                                        const struct hf_s3_name *name,
+                                        const struct hf_s3_answer *refusal,
+                                        struct hf_error *error)
 {
     const struct hf_s3_call call = {.method = "GET",
                                     .name = name,
                                     .own_headers = {{"range", "bytes=0-0"}},
                                     .to_fd = -1};
     struct hf_s3_answer answer;
-    enum hf_err failed = hf_s3_do(s3, &call, &answer, error);
+    enum hf_err err = hf_s3_send(s3, &call, &answer, error);
 
-    if (failed)
-        return failed;
-    failed = hf_s3_explain(
-        s3, name, hf_s3_judge(&answer) == HF_S3_REFUSED ? &answer : refusal,
-        error);
+    if (err)
+        return err;
+    if (hf_s3_classify(&answer) == HF_S3_REFUSED)
+        refusal = &answer;
+    err = hf_s3_explain(s3, name, refusal, error);
     hf_s3_answer_clear(&answer);
-    return failed;
+    return err;
 }
 
-enum hf_err hf_s3_look(struct hf_s3 *s3, const struct hf_s3_name *name,
-                       struct hf_s3_object *object, struct hf_error *error)
+enum hf_err hf_s3_read_mark(struct hf_s3 *s3, const struct hf_s3_name *name,
+                            struct hf_s3_object *object, struct hf_error *error)
 {
     const struct hf_s3_call call = {
         .method = "HEAD", .name = name, .to_fd = -1};
 
     for (unsigned int count = 1;; count++) {
         struct hf_s3_answer answer;
-        enum hf_s3_fate fate;
-        enum hf_err failed = hf_s3_do(s3, &call, &answer, error);
+        enum hf_s3_outcome outcome;
+        enum hf_err err = hf_s3_send(s3, &call, &answer, error);
 
-        if (failed)
-            return failed;
-        fate = hf_s3_judge(&answer);
-        if (fate == HF_S3_DONE) {
-            failed = read_object(name, &answer, object, error);
-        } else if (fate == HF_S3_ABSENT) {
+        if (err)
+            return err;
+        outcome = hf_s3_classify(&answer);
+        if (outcome == HF_S3_DONE) {
+            err = read_object(name, &answer, object, error);
+        } else if (outcome == HF_S3_ABSENT) {
             *object = (struct hf_s3_object){.exists = false};
-        } else if (fate == HF_S3_REFUSED) {
-            failed = explain_look(s3, name, &answer, error);
+        } else if (outcome == HF_S3_REFUSED) {
+            err = explain_refused_head(s3, name, &answer, error);
         } else {
-            failed = hf_s3_explain(s3, name, &answer, error);
-            /* A failed HEAD has changed nothing. */
-            if (failed == HF_ERR_UNSETTLED) {
-                failed = HF_ERR_UNAVAILABLE;
+            err = hf_s3_explain(s3, name, &answer, error);
+            /* HEAD changes nothing, so its outcome is never in doubt. */
+            if (err == HF_ERR_UNSETTLED) {
+                err = HF_ERR_UNAVAILABLE;
                 if (error)
-                    error->code = failed;
+                    error->code = err;
             }
         }
         hf_s3_answer_clear(&answer);
-        if (failed != HF_ERR_UNAVAILABLE || count == LOOK_TRIES)
-            return failed;
-        hf_s3_wait(s3, count);
+        if (err != HF_ERR_UNAVAILABLE || count == HEAD_TRIES)
+            return err;
+        hf_s3_back_off(s3, count);
     }
 }

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads the mark of an S3 object. s3_put.h applies the rule to writes. */
+/*
+ * Reads the mark of an S3 object (the highest fencing token that has written
+ * it) from its metadata. s3_put.h checks and raises the mark.
+ */
 #ifndef HF_FENCE_S3_OBJECT_H
 #define HF_FENCE_S3_OBJECT_H
 
@@ -11,14 +14,14 @@ enum { HF_S3_ETAG_SIZE = 128, HF_S3_PUT_ID_SIZE = 33 };
 enum { HF_S3_VERSION_SIZE = HF_S3_ETAG_SIZE + HF_S3_PUT_ID_SIZE };
 
 /*
- * The mark of an object is in its metadata. `put` is random for each put, so
- * that a writer can recognize its own object after a lost answer.
+ * The metadata that holds the mark. HF_S3_META_PUT is a random id for each put,
+ * so that a writer can recognize its own write after a lost answer.
  */
 #define HF_S3_META_TOKEN "x-amz-meta-lock-token"
 #define HF_S3_META_GRANT "x-amz-meta-lock-grant"
 #define HF_S3_META_KEY "x-amz-meta-lock-key"
 #define HF_S3_META_PUT "x-amz-meta-lock-put"
-/* Only in claim objects: see s3_claim.h. */
+/* Only on claim objects: the version that the holder read; see s3_claim.h. */
 #define HF_S3_META_READ "x-amz-meta-lock-read"
 
 struct hf_s3_object {
@@ -26,18 +29,19 @@ struct hf_s3_object {
     bool is_marked;
     struct hf_fence_mark mark;
     char put[HF_S3_PUT_ID_SIZE];
-    char read[HF_S3_VERSION_SIZE]; /* HF_S3_META_READ; "": none */
+    char read[HF_S3_VERSION_SIZE]; /* HF_S3_META_READ, or "" */
     char etag[HF_S3_ETAG_SIZE];    /* as sent by the store, including quotes */
     char modified[64];
     uint64_t size;
 };
 
 /*
- * Send a HEAD request; retry a few times if the store cannot be reached. A
- * missing object is not an error. Errors: those of hf_s3_do and hf_s3_explain;
- * UNFENCED (no ETag), REJECTED (an invalid mark).
+ * Read the metadata of an object with a HEAD request; retry a few times if the
+ * store cannot be reached. A missing object is not an error. Errors: those of
+ * hf_s3_send and hf_s3_explain; UNFENCED (no ETag), REJECTED (an invalid mark).
  */
-enum hf_err hf_s3_look(struct hf_s3 *s3, const struct hf_s3_name *name,
-                       struct hf_s3_object *object, struct hf_error *error);
+enum hf_err hf_s3_read_mark(struct hf_s3 *s3, const struct hf_s3_name *name,
+                            struct hf_s3_object *object,
+                            struct hf_error *error);
 
 #endif

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Tests whether a store can be fenced: runs the cases of s3_probe.def on
- * objects of its own. Used by `lockfence s3 probe`. Forks processes for
- * concurrent writers and waits for them; they use only the network.
+ * Tests whether an S3 store enforces conditional writes, which the fence relies
+ * on. It runs the cases of s3_probe.def on temporary objects. Used by
+ * `lockfence s3 probe`. It forks processes as concurrent writers, and waits for
+ * them; they use only the network.
  */
 #ifndef HF_FENCE_S3_PROBE_H
 #define HF_FENCE_S3_PROBE_H
@@ -24,8 +25,10 @@ enum hf_s3_probe_result {
 
 struct hf_s3_probe {
     enum hf_s3_probe_result results[HF_S3_PROBE_COUNT];
-    /* The same data with another mark has the same ETag, as in most stores. See
-     * --stamp. */
+    /*
+     * Writing the same data with other metadata gives the same ETag, as in most
+     * stores. Then the fence needs --stamp to be fully safe.
+     */
     bool etag_is_of_bytes_alone;
 };
 
@@ -37,10 +40,10 @@ extern const struct hf_s3_probe_texts {
 } hf_s3_probe_texts[HF_S3_PROBE_COUNT];
 
 /*
- * Create test objects FOLDER.lockfence-probe-... and delete them again. Errors:
- * UNFENCED: a case failed (the message names the first one, *probe has the
- * results of all that were tried); DENIED, UNAVAILABLE, CONFIG, REJECTED,
- * NOMEM: the probe could not be run.
+ * Run the cases on test objects FOLDER.lockfence-probe-..., and delete those
+ * again. Returns UNFENCED if a case failed; the message names it, and *probe
+ * has the results of all cases that were tried. DENIED, UNAVAILABLE, CONFIG,
+ * REJECTED and NOMEM mean that the probe could not be run.
  */
 enum hf_err hf_s3_probe_run(struct hf_s3 *s3, const struct hf_s3_config *config,
                             const char *user_agent,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Writes an S3 object under the rule of the fence; see s3_put.h. */
 #include "fence/s3_put.h"
 
 #include <inttypes.h>
@@ -9,8 +10,9 @@
 #include "fence/s3_claim.h"
 
 /*
- * Each round is one look and one write. Writers of the same grant may collide
- * several times; after this many rounds, somebody is ignoring the rule.
+ * Each round is one HEAD and one conditional PUT. Writers of the same grant may
+ * collide several times, so a conflict is retried up to ROUNDS_MAX times.
+ * GUARD_MAX is the largest size of a guard object, in bytes.
  */
 enum { ROUNDS_MAX = 10, GUARD_MAX = 2048 };
 
@@ -20,36 +22,40 @@ struct attempt {
     const struct hf_s3_put *put;
     struct hf_s3_object object;
     char what[HF_S3_BUCKET_MAX + HF_S3_KEY_MAX + 16];
-    bool is_open; /* the outcome of an earlier write of ours is unknown */
+    /* An earlier PUT of ours may have been done, or may still be done. */
+    bool may_have_written;
     struct hf_error last; /* why the last write failed */
 };
 
 enum hf_err hf_s3_put_id(struct hf_sys *sys, char id[HF_S3_PUT_ID_SIZE],
                          struct hf_error *error)
 {
-    uint64_t chance[2];
-    int got = sys->random(sys, chance, sizeof(chance));
+    uint64_t random[2];
+    int got = sys->random(sys, random, sizeof(random));
 
     if (got < 0)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, -got,
                                   "cannot get random bytes from the kernel");
-    snprintf(id, HF_S3_PUT_ID_SIZE, "%016" PRIx64 "%016" PRIx64, chance[0],
-             chance[1]);
+    snprintf(id, HF_S3_PUT_ID_SIZE, "%016" PRIx64 "%016" PRIx64, random[0],
+             random[1]);
     return HF_ERR_OK;
 }
 
 /* ---- one round ---------------------------------------------------------- */
 
-/* Write on the condition that the object has not changed since we looked. If
- * this returns OK, *fate is the result. */
-static enum hf_err write_once(struct attempt *attempt, enum hf_s3_fate *fate,
+/*
+ * Write on the condition that the object has not changed since the last HEAD.
+ * If this returns OK, *outcome says how the store answered.
+ */
+static enum hf_err write_once(struct attempt *attempt,
+                              enum hf_s3_outcome *outcome,
                               struct hf_s3_put_result *result,
                               struct hf_error *error)
 {
     const struct hf_s3_put *put = attempt->put;
-    const struct hf_fence_claim *claim = put->claim;
+    const struct hf_fence_claim *holder = put->holder;
     const struct hf_s3_object *object = &attempt->object;
-    const char *key = claim->key[0] ? claim->key : object->mark.key;
+    const char *key = holder->key[0] ? holder->key : object->mark.key;
     char token[HF_TOKEN_TEXT_SIZE + 1];
     const struct hf_s3_call call = {
         .method = "PUT",
@@ -57,7 +63,7 @@ static enum hf_err write_once(struct attempt *attempt, enum hf_s3_fate *fate,
         .headers = put->headers,
         .own_headers = {{HF_S3_META_TOKEN, token},
                         {HF_S3_META_GRANT,
-                         claim->grant[0] ? claim->grant : NULL},
+                         holder->grant[0] ? holder->grant : NULL},
                         {HF_S3_META_KEY, key[0] ? key : NULL},
                         {HF_S3_META_PUT, put->id},
                         {object->exists ? "if-match" : "if-none-match",
@@ -68,19 +74,21 @@ static enum hf_err write_once(struct attempt *attempt, enum hf_s3_fate *fate,
     };
     struct hf_s3_answer answer;
     const char *etag;
-    enum hf_err failed;
+    enum hf_err err;
 
-    snprintf(token, sizeof(token), "%" PRIu64, claim->token);
-    failed = hf_s3_do(attempt->s3, &call, &answer, error);
-    if (failed)
-        return failed;
-    *fate = hf_s3_judge(&answer);
-    /* 404 for a write: the object was deleted since we looked, or the store
-     * (AWS) reports If-Match on a missing object this way. */
-    if (*fate == HF_S3_ABSENT)
-        *fate = HF_S3_CONFLICT;
+    snprintf(token, sizeof(token), "%" PRIu64, holder->token);
+    err = hf_s3_send(attempt->s3, &call, &answer, error);
+    if (err)
+        return err;
+    *outcome = hf_s3_classify(&answer);
+    /*
+     * A 404 for a PUT means that the object was deleted since the HEAD: AWS
+     * answers If-Match on a missing object in this way.
+     */
+    if (*outcome == HF_S3_ABSENT)
+        *outcome = HF_S3_CONFLICT;
     etag = hf_s3_headers_find(&answer.headers, "etag");
-    if (*fate == HF_S3_DONE)
+    if (*outcome == HF_S3_DONE)
         snprintf(result->etag, sizeof(result->etag), "%s", etag ? etag : "");
     else
         hf_s3_explain(attempt->s3, put->name, &answer, &attempt->last);
@@ -88,14 +96,17 @@ static enum hf_err write_once(struct attempt *attempt, enum hf_s3_fate *fate,
     return HF_ERR_OK;
 }
 
-/* May this claim write, given the object we saw? */
-static enum hf_err judge(const struct attempt *attempt,
-                         struct hf_s3_put_result *result,
-                         struct hf_error *error)
+/*
+ * Check the holder's token against the mark that the last HEAD returned, and
+ * against the claim object.
+ */
+static enum hf_err check_token(const struct attempt *attempt,
+                               struct hf_s3_put_result *result,
+                               struct hf_error *error)
 {
     const struct hf_s3_put *put = attempt->put;
     const struct hf_s3_object *object = &attempt->object;
-    enum hf_err failed;
+    enum hf_err err;
 
     if (object->exists && !object->is_marked && !put->adopt)
         return hf_error_set(
@@ -103,30 +114,30 @@ static enum hf_err judge(const struct attempt *attempt,
             "%s has no mark: it was last written by a program that does not "
             "use the fence; nothing was changed (use --adopt once to fence it)",
             attempt->what);
-    result->verdict = hf_fence_judge(&object->mark, put->claim);
-    failed = hf_fence_check(&object->mark, put->claim, attempt->what, error);
-    if (!failed && !put->is_guard)
-        failed = hf_s3_claim_check(attempt->s3, put->name, object, put->claim,
-                                   error);
-    if (failed && attempt->is_open)
+    result->verdict = hf_fence_judge(&object->mark, put->holder);
+    err = hf_fence_check(&object->mark, put->holder, attempt->what, error);
+    if (!err && !put->is_guard)
+        err = hf_s3_claim_check(attempt->s3, put->name, object, put->holder,
+                                error);
+    if (err && attempt->may_have_written)
         hf_error_wrap(error, "after a write whose outcome is unknown");
-    return failed;
+    return err;
 }
 
-static bool is_ours(const struct attempt *attempt)
+static bool is_our_write(const struct attempt *attempt)
 {
     return attempt->object.exists &&
            !strcmp(attempt->object.put, attempt->put->id);
 }
 
-static enum hf_err give_up(const struct attempt *attempt, enum hf_s3_fate fate,
-                           struct hf_error *error)
+static enum hf_err give_up(const struct attempt *attempt,
+                           enum hf_s3_outcome outcome, struct hf_error *error)
 {
-    if (attempt->is_open)
+    if (attempt->may_have_written)
         return hf_error_set(error, HF_ERR_UNSETTLED,
                             "%s; it is unknown whether the write was done",
                             attempt->last.text);
-    if (fate == HF_S3_CONFLICT)
+    if (outcome == HF_S3_CONFLICT)
         return hf_error_set(error, HF_ERR_REJECTED,
                             "%s was changed by others between looking and "
                             "writing, %d times in a row; nothing was changed",
@@ -138,78 +149,82 @@ enum hf_err hf_s3_put(struct hf_s3 *s3, const struct hf_s3_put *put,
                       struct hf_s3_put_result *result, struct hf_error *error)
 {
     struct attempt attempt = {.s3 = s3, .put = put};
-    enum hf_s3_fate fate = HF_S3_REFUSED;
-    char before[HF_S3_ETAG_SIZE] = ""; /* of the object that we replace */
+    enum hf_s3_outcome outcome = HF_S3_REFUSED;
+    char before[HF_S3_ETAG_SIZE] = ""; /* the ETag that our last PUT named */
 
     *result = (struct hf_s3_put_result){.tries = 0};
     snprintf(attempt.what, sizeof(attempt.what), "s3://%s/%s",
              put->name->bucket, put->name->key);
     for (;;) {
-        struct hf_error unread;
-        enum hf_err failed =
-            hf_s3_look(s3, put->name, &attempt.object, &unread);
+        struct hf_error head_error;
+        enum hf_err err =
+            hf_s3_read_mark(s3, put->name, &attempt.object, &head_error);
 
-        if (failed && (attempt.is_open || result->tries == ROUNDS_MAX))
-            return give_up(&attempt, fate, error);
-        if (failed)
-            return hf_error_set(error, failed, "%s", unread.text);
+        if (err && (attempt.may_have_written || result->tries == ROUNDS_MAX))
+            return give_up(&attempt, outcome, error);
+        if (err)
+            return hf_error_set(error, err, "%s", head_error.text);
         /* Did an earlier write of ours succeed? This includes one that was
          * answered with 412 because libcurl or a proxy had sent it twice. */
-        if (result->tries && is_ours(&attempt)) {
+        if (result->tries && is_our_write(&attempt)) {
             result->was_settled = true;
             memcpy(result->etag, attempt.object.etag, sizeof(result->etag));
             break;
         }
         if (result->tries == ROUNDS_MAX)
-            return give_up(&attempt, fate, error);
-        failed = judge(&attempt, result, error);
-        /* A claim leaves the ETag as it is, so the earlier write can still
-         * arrive although this one is refused. */
-        if (failed && attempt.is_open && !strcmp(attempt.object.etag, before))
-            return give_up(&attempt, fate, error);
-        if (failed)
-            return failed;
+            return give_up(&attempt, outcome, error);
+        err = check_token(&attempt, result, error);
+        /*
+         * If the ETag is unchanged (a newer holder has only claimed the
+         * object), our earlier PUT can still succeed. So report an unknown
+         * outcome instead of the refusal.
+         */
+        if (err && attempt.may_have_written &&
+            !strcmp(attempt.object.etag, before))
+            return give_up(&attempt, outcome, error);
+        if (err)
+            return err;
         result->tries++;
         memcpy(before, attempt.object.etag, sizeof(before));
-        failed = write_once(&attempt, &fate, result, error);
-        if (failed)
-            return failed;
-        if (fate == HF_S3_DONE)
+        err = write_once(&attempt, &outcome, result, error);
+        if (err)
+            return err;
+        if (outcome == HF_S3_DONE)
             break;
-        if (fate == HF_S3_REFUSED)
-            return give_up(&attempt, fate, error);
-        if (fate == HF_S3_OPEN)
-            attempt.is_open = true;
-        hf_s3_wait(s3, result->tries);
+        if (outcome == HF_S3_REFUSED)
+            return give_up(&attempt, outcome, error);
+        if (outcome == HF_S3_MAYBE_DONE)
+            attempt.may_have_written = true;
+        hf_s3_back_off(s3, result->tries);
     }
     result->is_etag_kept = before[0] && !strcmp(result->etag, before);
     return HF_ERR_OK;
 }
 
 static enum hf_err make_guard_bytes(struct hf_sys *sys,
-                                    const struct hf_fence_claim *claim,
+                                    const struct hf_fence_claim *holder,
                                     const char *id, struct hf_s3_bytes *bytes,
                                     struct hf_error *error)
 {
     struct hf_json json;
     struct hf_buf text = HF_BUF_INIT(GUARD_MAX);
-    enum hf_err failed;
+    enum hf_err err;
 
     hf_json_begin(&json, &text);
     hf_json_object(&json, NULL);
     hf_json_i64(&json, "version", 1);
-    hf_json_decimal(&json, "token", claim->token);
-    hf_json_text(&json, "grant", claim->grant);
-    hf_json_text(&json, "key", claim->key);
+    hf_json_decimal(&json, "token", holder->token);
+    hf_json_text(&json, "grant", holder->grant);
+    hf_json_text(&json, "key", holder->key);
     hf_json_text(&json, "put", id);
     hf_json_object_end(&json);
-    failed = hf_json_end(&json);
-    if (failed)
-        hf_error_set(error, failed, "no memory for the guard object");
+    err = hf_json_end(&json);
+    if (err)
+        hf_error_set(error, err, "no memory for the guard object");
     else
-        failed = hf_s3_bytes_make(sys, bytes, text.data, text.size, error);
+        err = hf_s3_bytes_make(sys, bytes, text.data, text.size, error);
     hf_buf_clear(&text);
-    return failed;
+    return err;
 }
 
 enum hf_err hf_s3_put_guard(struct hf_s3 *s3, const struct hf_s3_put *put,
@@ -220,16 +235,16 @@ enum hf_err hf_s3_put_guard(struct hf_s3 *s3, const struct hf_s3_put *put,
     struct hf_s3_put filled = *put;
     struct hf_s3_bytes bytes;
     char id[HF_S3_PUT_ID_SIZE];
-    enum hf_err failed = hf_s3_put_id(sys, id, error);
+    enum hf_err err = hf_s3_put_id(sys, id, error);
 
-    if (!failed)
-        failed = make_guard_bytes(sys, put->claim, id, &bytes, error);
-    if (failed)
-        return failed;
+    if (!err)
+        err = make_guard_bytes(sys, put->holder, id, &bytes, error);
+    if (err)
+        return err;
     filled.bytes = &bytes;
     filled.id = id;
     filled.is_guard = true;
-    failed = hf_s3_put(s3, &filled, result, error);
+    err = hf_s3_put(s3, &filled, result, error);
     hf_s3_bytes_clear(sys, &bytes);
-    return failed;
+    return err;
 }
