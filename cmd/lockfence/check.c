@@ -29,8 +29,9 @@ static enum hf_err show_json(const struct lockfence_run *run,
     return frame_print(run);
 }
 
-static enum hf_err judge(const struct key_status *answer, const char *key,
-                         uint64_t token, struct hf_error *error)
+static enum hf_err check_is_current(const struct key_status *answer,
+                                    const char *key, uint64_t token,
+                                    struct hf_error *error)
 {
     if (!answer->is_held)
         return hf_error_set(error, HF_ERR_STALE,
@@ -53,16 +54,16 @@ enum hf_err command_check(const struct lockfence_run *run)
         .token_name = "TOKEN",
         .key = run->operands[0],
     };
-    struct hf_fence_claim claim = {.token = 0};
+    struct hf_fence_claim holder = {.token = 0};
     struct key_status answer;
-    enum hf_err err = hf_fence_claim_make(&words, &claim, run->error);
+    enum hf_err err = hf_fence_claim_make(&words, &holder, run->error);
 
     if (!err)
-        err = key_status_read(run->sys, frame_store(run->options), claim.key,
+        err = key_status_read(run->sys, frame_store(run->options), holder.key,
                               &answer, run->error);
     if (!err && run->options->json)
-        err = show_json(run, &answer, claim.key, claim.token);
+        err = show_json(run, &answer, holder.key, holder.token);
     if (!err)
-        err = judge(&answer, claim.key, claim.token, run->error);
+        err = check_is_current(&answer, holder.key, holder.token, run->error);
     return err;
 }

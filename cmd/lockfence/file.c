@@ -36,12 +36,12 @@ static enum hf_err print_file(const struct lockfence_run *run, int fd)
 
 enum hf_err command_file_read(const struct lockfence_run *run)
 {
-    struct hf_fence_claim claim;
-    enum hf_err err = frame_reader(run->options, &claim, run->error);
+    struct hf_fence_claim holder;
+    enum hf_err err = frame_reader(run->options, &holder, run->error);
     int fd = -1;
 
     if (!err)
-        err = hf_fence_file_read(run->sys, run->operands[0], &claim, &fd,
+        err = hf_fence_file_read(run->sys, run->operands[0], &holder, &fd,
                                  run->error);
     if (err)
         return err;
@@ -54,9 +54,9 @@ enum hf_err command_file_write(const struct lockfence_run *run)
 {
     const struct lockfence_options *options = run->options;
     int64_t size = options->file.size.is_given ? options->file.size.number : -1;
-    struct hf_fence_claim claim;
+    struct hf_fence_claim holder;
     struct hf_fence_file file;
-    enum hf_err err = frame_claim(options, &claim, run->error);
+    enum hf_err err = frame_writer(options, &holder, run->error);
 
     if (err)
         return err;
@@ -64,11 +64,11 @@ enum hf_err command_file_write(const struct lockfence_run *run)
                              options->file.force, run->error);
     /* Refuse a stale writer before its input is read. */
     if (!err)
-        err = hf_fence_file_precheck(&file, &claim, run->error);
+        err = hf_fence_file_precheck(&file, &holder, run->error);
     if (!err)
         err = hf_fence_file_stage(&file, STDIN_FILENO, size, run->error);
     if (!err)
-        err = hf_fence_file_commit(&file, &claim, options->file.append,
+        err = hf_fence_file_commit(&file, &holder, options->file.append,
                                    run->error);
     hf_fence_file_clear(&file);
     return err;
@@ -88,12 +88,12 @@ static void show_status(const struct hf_fence_file_status *status,
                   mark->key[0] ? mark->key : "-",
                   status->mark.is_unwritten ? "claimed" : "written",
                   hf_utc_print_ms(status->mark.wall_ms, 0).text);
-    if (status->is_other)
-        hf_buf_add_str(
-            text, status->exists
-                      ? "warning: the file is not the one that the fence wrote "
-                        "(an editor, a restore, or a killed writer)\n"
-                      : "warning: the file is gone\n");
+    if (status->is_other && status->exists)
+        hf_buf_add_str(text,
+                       "warning: the file is not the one that the fence wrote "
+                       "(an editor, a restore, or a killed writer)\n");
+    else if (status->is_other)
+        hf_buf_add_str(text, "warning: the file is gone\n");
     if (status->is_cut)
         hf_buf_printf(text,
                       "warning: an append at byte %" PRIu64

@@ -15,69 +15,72 @@ struct filter {
     const struct lockfence_run *run;
     struct hf_fence_path location;
     char key[HF_KEY_SIZE];
-    struct hf_buf in; /* read, but not checked yet */
+    struct hf_buf in; /* input that has been read, but not checked yet */
     uint64_t line;
-    enum hf_err refused; /* error of the first refused line; OK: none */
+    enum hf_err refused; /* the error of the first refused line, or OK */
 };
 
-/* Like hf_fence_check, whose messages are for a job that writes: a line has no
- * grant id, and filter no --rekey. */
-static enum hf_err check(const struct hf_fence_mark *mark,
-                         const struct hf_fence_claim *claim, const char *path,
-                         struct hf_error *error)
+/*
+ * Like hf_fence_check, but with messages for the filter. Those of
+ * hf_fence_check advise passing a grant id or --rekey, and the filter has
+ * neither.
+ */
+static enum hf_err check_token(const struct hf_fence_mark *mark,
+                               const struct hf_fence_claim *holder,
+                               const char *path, struct hf_error *error)
 {
-    enum hf_fence_verdict verdict = hf_fence_judge(mark, claim);
+    enum hf_fence_verdict verdict = hf_fence_judge(mark, holder);
     enum hf_err err = hf_fence_verdict_error(verdict);
 
     if (!err)
         return HF_ERR_OK;
     if (verdict == HF_FENCE_OTHER_KEY)
         return hf_error_set(error, err, "%s is guarded under key %s, not %s",
-                            path, mark->key, claim->key);
+                            path, mark->key, holder->key);
     if (verdict == HF_FENCE_OTHER_GRANT)
         return hf_error_set(
             error, err, "token %" PRIu64 " has already been used by grant %s",
-            claim->token, mark->grant);
+            holder->token, mark->grant);
     return hf_error_set(error, err,
                         "token %" PRIu64
                         " is stale: a newer holder has written with token "
                         "%" PRIu64,
-                        claim->token, mark->token);
+                        holder->token, mark->token);
 }
 
 /* Check one line (without its newline): append its data to `out`, or report why
  * it is refused. */
-static void judge(struct filter *filter, struct hf_fence_file_mark *mark,
-                  const char *line, size_t size)
+static void filter_line(struct filter *filter, struct hf_fence_file_mark *mark,
+                        const char *line, size_t size)
 {
     const char *tab = memchr(line, '\t', size);
-    struct hf_fence_claim claim = {.token = 0};
+    struct hf_fence_claim holder = {.token = 0};
     struct hf_error error = {HF_ERR_OK, ""};
     enum hf_err err;
 
     filter->line++;
-    memcpy(claim.key, filter->key, sizeof(claim.key));
-    if (!tab || !hf_token_parse(line, (size_t)(tab - line), &claim.token))
+    memcpy(holder.key, filter->key, sizeof(holder.key));
+    if (!tab || !hf_token_parse(line, (size_t)(tab - line), &holder.token))
         err = hf_error_set(&error, HF_ERR_USAGE,
                            "it does not begin with a token and a tab");
     else
-        err = check(&mark->mark, &claim, filter->location.path, &error);
+        err = check_token(&mark->mark, &holder, filter->location.path, &error);
     if (!err) {
-        hf_fence_raise(&mark->mark, &claim);
+        hf_fence_raise(&mark->mark, &holder);
         hf_buf_add(filter->run->out, tab + 1, size - (size_t)(tab + 1 - line));
         hf_buf_add(filter->run->out, "\n", 1);
         return;
     }
     hf_error_wrap(&error, "line %" PRIu64 " dropped", filter->line);
-    frame_say(error.text);
+    frame_warn(error.text);
     if (!filter->refused)
         filter->refused = err;
 }
 
 /* Check all complete lines in `in`. At the end of the input (`is_end`) the last
  * line may lack its newline. */
-static enum hf_err judge_lines(struct filter *filter,
-                               struct hf_fence_file_mark *mark, bool is_end)
+static enum hf_err filter_lines(struct filter *filter,
+                                struct hf_fence_file_mark *mark, bool is_end)
 {
     size_t done = 0;
     struct hf_buf rest;
@@ -91,7 +94,7 @@ static enum hf_err judge_lines(struct filter *filter,
             break;
         if (!end)
             end = filter->in.data + filter->in.size;
-        judge(filter, mark, line, (size_t)(end - line));
+        filter_line(filter, mark, line, (size_t)(end - line));
         done += (size_t)(end - line) + 1;
     }
     if (filter->run->out->failed)
@@ -113,7 +116,7 @@ static enum hf_err judge_lines(struct filter *filter,
  * lines are written, so that two filters cannot overtake each other. The mark
  * is raised, durably, before any line is written.
  */
-static enum hf_err pass_on(struct filter *filter, bool is_end)
+static enum hf_err flush_lines(struct filter *filter, bool is_end)
 {
     const struct lockfence_run *run = filter->run;
     struct hf_fence_file_mark mark;
@@ -125,7 +128,7 @@ static enum hf_err pass_on(struct filter *filter, bool is_end)
     if (err)
         return err;
     before = mark.mark.token;
-    err = judge_lines(filter, &mark, is_end);
+    err = filter_lines(filter, &mark, is_end);
     if (!err && mark.mark.token != before)
         err = hf_fence_mark_write(&filter->location, run->sys, fd, &mark,
                                   run->error);
@@ -135,7 +138,7 @@ static enum hf_err pass_on(struct filter *filter, bool is_end)
     return err;
 }
 
-static enum hf_err read_on(struct filter *filter)
+static enum hf_err read_input(struct filter *filter)
 {
     char chunk[CHUNK_BYTES];
     enum hf_err err = HF_ERR_OK;
@@ -152,9 +155,9 @@ static enum hf_err read_on(struct filter *filter)
                                 "line %" PRIu64 " is longer than %d bytes",
                                 filter->line + 1, LINE_BYTES_MAX);
         if (got == 0)
-            return filter->in.size > 0 ? pass_on(filter, true) : HF_ERR_OK;
+            return filter->in.size > 0 ? flush_lines(filter, true) : HF_ERR_OK;
         if (memchr(chunk, '\n', (size_t)got))
-            err = pass_on(filter, false);
+            err = flush_lines(filter, false);
     }
     return err;
 }
@@ -174,10 +177,11 @@ enum hf_err command_filter(const struct lockfence_run *run)
     err = hf_fence_path_find(&filter.location, run->sys,
                              run->options->filter.mark, run->error);
     if (!err)
-        err = hf_fence_path_is_local(&filter.location, run->sys,
-                                     "put --mark on a local disk", run->error);
+        err =
+            hf_fence_path_check_local(&filter.location, run->sys,
+                                      "put --mark on a local disk", run->error);
     if (!err)
-        err = read_on(&filter);
+        err = read_input(&filter);
     hf_fence_path_clear(&filter.location, run->sys);
     hf_buf_clear(&filter.in);
     if (err || !filter.refused)

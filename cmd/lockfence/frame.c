@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Runs a command of lockfence, and reports its result; see frame.h. */
 #include "cmd/lockfence/frame.h"
 
 #include <signal.h>
@@ -10,7 +11,10 @@
 #include "base/file.h"
 #include "base/sys.h"
 
-/* Enough for SQL and lists of tables, and for the longest line of a filter. */
+/*
+ * The limit for buffered output. It is enough for the SQL of `pg plan`, for
+ * lists of tables, and for the longest line that `filter` passes on.
+ */
 enum { OUT_BYTES_MAX = 4 << 20 };
 
 enum hf_err frame_print(const struct lockfence_run *run)
@@ -28,7 +32,7 @@ enum hf_err frame_print(const struct lockfence_run *run)
     return HF_ERR_OK;
 }
 
-void frame_say(const char *text)
+void frame_warn(const char *text)
 {
     struct hf_buf line = HF_BUF_INIT(4 * HF_ERROR_TEXT_MAX);
 
@@ -54,11 +58,17 @@ int frame_main(int argc, char **argv,
                                 .error = &error,
                                 .out = &out,
                                 .answer = &answer};
-    /* The parser reorders its words; the helper must get the original order. */
+    /*
+     * Parse a copy of argv, because the parser reorders it, and the helper must
+     * get the arguments in their original order.
+     */
     char **words = calloc((size_t)argc + 1, sizeof(*words));
     enum hf_err err = HF_ERR_NOMEM;
 
-    /* If it is ignored, nobody learns the exit status of a child. */
+    /*
+     * We may have inherited SIGCHLD as ignored, and then waitpid could not
+     * return the exit status of a child.
+     */
     (void)sigaction(SIGCHLD, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
     if (words) {
         memcpy(words, argv, (size_t)argc * sizeof(*words));
@@ -78,7 +88,7 @@ int frame_main(int argc, char **argv,
     hf_buf_clear(&out);
     if (!err)
         return answer;
-    frame_say(error.text[0] ? error.text : hf_err_text(err));
+    frame_warn(error.text[0] ? error.text : hf_err_text(err));
     return hf_err_status(err);
 }
 
@@ -91,8 +101,8 @@ const char *frame_store(const struct lockfence_options *options)
     return of_job && of_job[0] ? of_job : NULL;
 }
 
-enum hf_err frame_claim(const struct lockfence_options *options,
-                        struct hf_fence_claim *claim, struct hf_error *error)
+enum hf_err frame_writer(const struct lockfence_options *options,
+                         struct hf_fence_claim *holder, struct hf_error *error)
 {
     const struct hf_fence_words words = {
         .token = options->token,
@@ -104,21 +114,21 @@ enum hf_err frame_claim(const struct lockfence_options *options,
         .env_shared = getenv("LOCK_SHARED"),
     };
 
-    *claim = (struct hf_fence_claim){
+    *holder = (struct hf_fence_claim){
         .strict = options->strict,
         .rekey = options->rekey,
     };
-    return hf_fence_claim_make(&words, claim, error);
+    return hf_fence_claim_make(&words, holder, error);
 }
 
 enum hf_err frame_reader(const struct lockfence_options *options,
-                         struct hf_fence_claim *claim, struct hf_error *error)
+                         struct hf_fence_claim *holder, struct hf_error *error)
 {
-    enum hf_err err = frame_claim(options, claim, error);
+    enum hf_err err = frame_writer(options, holder, error);
 
     if (err != HF_ERR_NO_TOKEN)
         return err;
-    *claim = (struct hf_fence_claim){.token = 0};
+    *holder = (struct hf_fence_claim){.token = 0};
     return HF_ERR_OK;
 }
 
@@ -129,9 +139,9 @@ enum hf_err frame_key(const struct lockfence_run *run, char key[HF_KEY_SIZE])
         .key = run->options->key,
         .env_key = getenv("LOCK_KEY"),
     };
-    struct hf_fence_claim claim = {.token = 0};
-    enum hf_err err = hf_fence_claim_make(&words, &claim, run->error);
+    struct hf_fence_claim holder = {.token = 0};
+    enum hf_err err = hf_fence_claim_make(&words, &holder, run->error);
 
-    memcpy(key, claim.key, sizeof(claim.key));
+    memcpy(key, holder.key, sizeof(holder.key));
     return err;
 }

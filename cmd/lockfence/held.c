@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockfence held reads one file and one clock. Jobs call it in tight loops, so
- * it uses no store and no configuration. A test counts its system calls; think
- * twice before you add anything here.
+ * lockfence held: tells a job whether its lease is still valid. It reads only
+ * the state file that lockrun keeps for the job (LOCK_STATE) and a clock. Jobs
+ * call it in tight loops, so it opens no store and no configuration, and a test
+ * counts its system calls.
  */
 #include <dirent.h>
 #include <errno.h>
@@ -22,12 +23,14 @@ enum { HELD = 0, NOT_HELD = 1, CANNOT_TELL = 2 };
 static int cannot_tell(const struct lockfence_run *run, const char *why)
 {
     if (!run->options->quiet)
-        frame_say(why);
+        frame_warn(why);
     return CANNOT_TELL;
 }
 
-/* Does the file belong to a grant other than the one this process was given?
- * Then its state says nothing about our lease. */
+/*
+ * Does the state file belong to another grant than LOCK_TOKEN of this process?
+ * Then it says nothing about our lease.
+ */
 static bool is_of_other_grant(const struct hf_state_file *state)
 {
     const char *text = getenv("LOCK_TOKEN");
@@ -37,11 +40,12 @@ static bool is_of_other_grant(const struct hf_state_file *state)
            token != state->token;
 }
 
-static int judge(const struct lockfence_run *run,
-                 const struct hf_state_file *state)
+static int answer_from_state(const struct lockfence_run *run,
+                             const struct hf_state_file *state)
 {
     struct hf_sys *sys = run->sys;
     struct hf_time now;
+    struct hf_time needed_until;
     uint8_t boot[HF_BOOT_ID_SIZE];
 
     if (state->state != HF_STATE_HELD && state->state != HF_STATE_DOUBT)
@@ -55,14 +59,14 @@ static int judge(const struct lockfence_run *run,
     if (memcmp(boot, state->boot_id, sizeof(boot)) != 0 ||
         is_of_other_grant(state))
         return NOT_HELD;
-    return hf_time_reached(state->deadline,
-                           hf_time_add(now, run->options->held.margin.span))
-               ? NOT_HELD
-               : HELD;
+    needed_until = hf_time_add(now, run->options->held.margin.span);
+    return hf_time_reached(state->deadline, needed_until) ? NOT_HELD : HELD;
 }
 
-/* Open the deleted file `path` through a descriptor that this process has
- * inherited from the job. Returns -1 if there is none. */
+/*
+ * Find a descriptor of the deleted file `path` that this process has inherited
+ * from the job. Returns -1 if there is none.
+ */
 static int find_deleted(const char *path)
 {
     DIR *folder = opendir("/proc/self/fd");
@@ -97,17 +101,23 @@ static bool has_folder(const char *path)
 }
 
 /*
- * There is no state file. It is removed when the lease ends, but programs that
- * clean up remove it too: systemd empties /dev/shm when a user logs out.
- * lockrun creates it again with the next renewal.
+ * Answer when the state file is missing. Usually lockrun has removed it because
+ * the lease has ended. But programs that clean up remove it too: systemd
+ * empties /dev/shm when a user logs out. So answer "cannot tell" if the deleted
+ * file still shows a valid lease, or if its whole directory is gone.
  */
-static int judge_missing(const struct lockfence_run *run, const char *path)
+static int answer_without_file(const struct lockfence_run *run,
+                               const char *path)
 {
     int fd = find_deleted(path);
     struct hf_state_file state;
-    bool is_over = fd < 0 ? has_folder(path)
-                          : hf_state_file_read(run->sys, fd, &state, NULL) ||
-                                judge(run, &state) != HELD;
+    bool is_over;
+
+    if (fd < 0)
+        is_over = has_folder(path);
+    else
+        is_over = hf_state_file_read(run->sys, fd, &state, NULL) ||
+                  answer_from_state(run, &state) != HELD;
 
     if (is_over)
         return NOT_HELD;
@@ -116,7 +126,7 @@ static int judge_missing(const struct lockfence_run *run, const char *path)
                             "it renews the lease");
 }
 
-static int look(const struct lockfence_run *run)
+static int answer_held(const struct lockfence_run *run)
 {
     const char *path = getenv("LOCK_STATE");
     struct hf_sys *sys = run->sys;
@@ -133,24 +143,25 @@ static int look(const struct lockfence_run *run)
             "--preserve-env=LOCK_TOKEN,LOCK_KEY,LOCK_SESSION,LOCK_STATE; ssh: "
             "not possible from another host; docker exec: -e LOCK_STATE, and "
             "the directory of the file as a volume)");
-    /* O_NONBLOCK: a FIFO of that name must not block us. */
+    /* With O_NONBLOCK, a FIFO of that name cannot block the open. */
     fd = sys->open(sys, AT_FDCWD, path, O_RDONLY | O_NONBLOCK | O_NOCTTY, 0);
     if (fd == -ENOENT)
-        return judge_missing(run, path);
+        return answer_without_file(run, path);
     if (fd < 0) {
         hf_error_set_errno(&error, HF_ERR_UNAVAILABLE, -fd,
                            "LOCK_STATE: %.300s", path);
         return cannot_tell(run, error.text);
     }
-    answer = hf_state_file_read(sys, fd, &state, &error)
-                 ? cannot_tell(run, error.text)
-                 : judge(run, &state);
+    if (hf_state_file_read(sys, fd, &state, &error))
+        answer = cannot_tell(run, error.text);
+    else
+        answer = answer_from_state(run, &state);
     sys->close(sys, fd);
     return answer;
 }
 
 enum hf_err command_held(const struct lockfence_run *run)
 {
-    *run->answer = look(run);
+    *run->answer = answer_held(run);
     return HF_ERR_OK;
 }

@@ -24,8 +24,10 @@
 #endif
 
 #ifdef LOCKFENCE_HAS_S3
-/* If the store closes the connection during a write, libcurl reports it;
- * SIGPIPE must not kill us first. The child of `pg run` must not inherit this.
+/*
+ * The S3 commands ignore SIGPIPE, so that libcurl can report it if the store
+ * closes the connection during a write. The other commands must not ignore it,
+ * because the child of `pg run` would inherit that.
  */
 static const struct sigaction ignore = {.sa_handler = SIG_IGN};
 #define RUN_S3(function) (sigaction(SIGPIPE, &ignore, NULL), function(run))

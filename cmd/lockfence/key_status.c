@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Asks the lock store who holds a key; see key_status.h. */
 #include "cmd/lockfence/key_status.h"
 
 #include <string.h>
@@ -6,10 +7,12 @@
 #include "client/call.h"
 #include "client/open.h"
 
-/* Find the holder. Waiters hold nothing; of several shared holders take the
- * highest token. */
-static void note_holder(const struct hf_request *show,
-                        struct key_status *answer)
+/*
+ * Record the holder of the key in *answer. Waiters are ignored. Of several
+ * shared holders, the holder with the highest token is chosen.
+ */
+static void record_holder(const struct hf_request *show,
+                          struct key_status *answer)
 {
     for (size_t i = 0; i < show->out.records.info_count; i++) {
         const struct hf_hold_info *info = &show->out.records.infos[i];
@@ -39,7 +42,7 @@ enum hf_err key_status_read(struct hf_sys *sys, const char *store,
     memcpy(show.key, key, strlen(key) + 1);
     err = hf_call(sys, transport, &show, error);
     if (!err)
-        note_holder(&show, answer);
+        record_holder(&show, answer);
     if (!err)
         err = hf_call(sys, transport, &epoch, error);
     /* Without an epoch record, no token was ever issued. */

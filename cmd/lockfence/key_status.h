@@ -17,15 +17,15 @@
 
 struct key_status {
     bool is_held;
-    uint64_t token; /* of the holder; the highest one if the key is shared */
+    uint64_t token; /* the holder's; the highest of several shared holders */
     struct hf_holder who;
     uint64_t issued; /* no token above this one was ever issued */
 };
 
 /*
- * `store` is the value of --store, or NULL for HOLDFAST_STORE or the user's own
- * store. Errors: UNAVAILABLE, SEALED, DENIED and others, as reported by the
- * store.
+ * Open the lock store, query it about `key`, and close it again. `store` is the
+ * value of --store, or NULL for HOLDFAST_STORE or the user's own store. Errors:
+ * UNAVAILABLE, SEALED, DENIED and others, as reported by the store.
  */
 enum hf_err key_status_read(struct hf_sys *sys, const char *store,
                             const char *key, struct key_status *answer,

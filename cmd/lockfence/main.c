@@ -10,7 +10,7 @@
 #include "base/launch.h"
 #include "cmd/lockfence/frame.h"
 
-/* Returns only if it fails. */
+/* Replace this process with lockfence-helper. Returns only if that fails. */
 static enum hf_err exec_helper(const struct lockfence_run *run,
                                const char *part)
 {

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockfence/frame.h"
+/* The option tables of all commands of lockfence; see options.h. */
+#include "cmd/lockfence/options.h"
 
 #define OPT(member, kind, ...)                                                 \
     HF_OPT(struct lockfence_options, member, kind, __VA_ARGS__)
@@ -249,8 +250,11 @@ static const struct hf_command commands[] = {
 
 static const char *const usages[] = {"COMMAND [OPTION]... [OPERAND]...", NULL};
 
-/* UNAVAILABLE and NOSPACE are described below: they are about the resource
- * here, not about the lock store as in lockrun. */
+/*
+ * UNAVAILABLE and NOSPACE are left out here and described in `exits`, because
+ * their standard texts speak of the lock store, and lockfence means the
+ * resource.
+ */
 static const enum hf_err errors[] = {
     HF_ERR_USAGE,    HF_ERR_REJECTED, HF_ERR_INTERNAL,    HF_ERR_DENIED,
     HF_ERR_CONFIG,   HF_ERR_STALE,    HF_ERR_OTHER_GRANT, HF_ERR_REPEATED,

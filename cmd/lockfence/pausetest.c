@@ -1,18 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * lockfence pausetest: does a resource refuse a writer that was paused until
- * somebody else had its lock?
+ * lockfence pausetest: tests whether a resource refuses a writer that was
+ * paused until somebody else had its lock.
  *
- * In each round a first holder gets the key and starts to write. Its writer is
- * stopped. A second holder gets the key and writes. Then the first writer
- * continues, and the contents must stay as they are. Each round also shows that
- * the write command works, so a refusal is due to the token.
+ * In each round a first holder gets the key and starts to write. Its writer
+ * process is stopped. The next holder gets the key and writes. Then the first
+ * writer continues, and must not change the contents. The next holder's write
+ * also shows that the write command works, so a refusal is due to the token.
  *
- * Further rounds try the lost update: the second holder reads, the first writer
- * continues, and the second holder writes. One of the two must be refused.
+ * Further rounds test for a lost update: the next holder reads, the first
+ * writer continues, and the next holder writes. One of the two writes must be
+ * refused.
  *
  * The locks are real, but the first holder releases its key instead of letting
- * the lease expire. For the resource this is the same, and nobody has to wait.
+ * the lease expire. For the resource this is the same, and it saves waiting.
  * docs/pausetest.md says what the test can find.
  */
 #include <errno.h>
@@ -34,34 +35,44 @@
 #include "cmd/lockfence/frame.h"
 
 enum { FENCED = 0, NOT_FENCED = 1, INCONCLUSIVE = 2 };
-enum { CONTENTS_MAX = 1 << 24, GRANT_MAX = 16384, SAID_MAX = 4096 };
+enum { CONTENTS_MAX = 1 << 24, GRANT_MAX = 16384, OUTPUT_MAX = 4096 };
 
 /*
- * A writer is stopped at up to STOPS moments of its write, for BUDGET_MS in
- * all. If it has locked something that the next holder needs, such as a row,
- * it continues after PATIENCE_MS: then the resource has put the two in order.
+ * Writers are stopped at up to STOPS different moments of their write, in
+ * rounds that take at most BUDGET_MS in all. A stopped writer may hold a lock
+ * that the next holder needs, such as a row lock. So it is resumed after
+ * PATIENCE_MS plus a few write times. That is no failure, because the resource
+ * has then serialized the two writes.
  */
 enum { STOPS = 32, BUDGET_MS = 5000, PATIENCE_MS = 200 };
 
 struct test {
     const struct lockfence_run *run;
-    int nothing;            /* /dev/null */
-    struct hf_buf contents; /* of the resource, when it was last read */
-    struct hf_span took;    /* the last write of a rightful holder */
+    int dev_null;              /* /dev/null */
+    struct hf_buf contents;    /* what the verify command printed last */
+    struct hf_span write_time; /* how long the last successful write took */
     unsigned int writes;
     unsigned int stopped; /* writers that were stopped halfway */
-    unsigned int waits;   /* how often the next holder waited for one */
-    unsigned int yields;  /* how often it was refused after one got through */
+    /* How often the next holder had to wait for a stopped writer. */
+    unsigned int waits;
+    /*
+     * How often a stopped writer got through, and the next holder was refused
+     * instead.
+     */
+    unsigned int yields;
 };
 
-/* If this ends in the middle of a round, the waker resumes what is stopped, and
- * lockrun ends by itself. */
-static pid_t fork_or_end(void)
+/*
+ * Fork, or exit if that fails. Exiting in the middle of a round leaves nothing
+ * behind: the waker process resumes a stopped writer, and lockrun ends when its
+ * socket closes.
+ */
+static pid_t fork_or_exit(void)
 {
     pid_t child = fork();
 
     if (child < 0) {
-        frame_say("cannot start a process");
+        frame_warn("cannot start a process");
         exit(INCONCLUSIVE);
     }
     return child;
@@ -71,19 +82,22 @@ static pid_t fork_or_end(void)
 
 struct holder {
     pid_t lockrun;
-    int fd;              /* the job ends when this is closed */
-    struct hf_buf grant; /* its LOCK_* variables, one a line */
+    int fd;              /* closing this socket ends lockrun's job */
+    struct hf_buf grant; /* the job's LOCK_* variables, one per line */
 };
 
-/* In the child: never returns. */
+/* In a child process, execute lockrun. Never returns. */
 static void become_lockrun(const struct test *test, int fd)
 {
     const struct lockfence_options *options = test->run->options;
-    const char *words[] = {
-        "lockrun", "--wait=30s", "--key",
-        options->key ? options->key : "pausetest", "--", "/bin/sh", "-c",
-        /* Holds the key until the other end of its input is closed. */
-        "env | grep ^LOCK_; echo; read -r end", NULL};
+    const char *words[] = {"lockrun", "--wait=30s", "--key",
+                           options->key ? options->key : "pausetest", "--",
+                           "/bin/sh", "-c",
+                           /*
+                            * The job prints its variables, and holds the key
+                            * until its input is closed.
+                            */
+                           "env | grep ^LOCK_; echo; read -r end", NULL};
 
     if (options->store)
         setenv("HOLDFAST_STORE", options->store, 1);
@@ -93,18 +107,23 @@ static void become_lockrun(const struct test *test, int fd)
     _exit(127);
 }
 
-/* Release the key. The grant stays, for a late writer. */
-static void let_go(const struct holder *holder)
+/* Release the key. holder->grant is kept, so that a stale writer can use it. */
+static void release_key(const struct holder *holder)
 {
-    /* A stopped writer may have a copy of the socket. */
+    /*
+     * close alone would not end the job, because a stopped writer may have
+     * inherited a copy of the socket.
+     */
     shutdown(holder->fd, SHUT_RDWR);
     close(holder->fd);
     hf_wait_child(holder->lockrun);
 }
 
-/* Get the key from a real lockrun, and learn what it tells its job. Clear
- * holder->grant in any case. */
-static enum hf_err hold(const struct test *test, struct holder *holder)
+/*
+ * Acquire the key through a real lockrun, and read the LOCK_* variables that it
+ * gives its job. The caller clears holder->grant in any case.
+ */
+static enum hf_err acquire_key(const struct test *test, struct holder *holder)
 {
     struct hf_error *error = test->run->error;
     struct hf_buf *grant = &holder->grant;
@@ -116,7 +135,7 @@ static enum hf_err hold(const struct test *test, struct holder *holder)
                                   "cannot create a socket");
     holder->fd = ends[0];
     hf_buf_init(grant, GRANT_MAX);
-    holder->lockrun = fork_or_end();
+    holder->lockrun = fork_or_exit();
     if (holder->lockrun == 0)
         become_lockrun(test, ends[1]);
     close(ends[1]);
@@ -124,17 +143,18 @@ static enum hf_err hold(const struct test *test, struct holder *holder)
     while (read(holder->fd, &byte, 1) == 1 && !hf_buf_add(grant, &byte, 1))
         if (grant->size > 1 && !strcmp(grant->data + grant->size - 2, "\n\n"))
             return HF_ERR_OK;
-    let_go(holder);
+    release_key(holder);
     return hf_error_set(error, HF_ERR_UNAVAILABLE, "lockrun got no key");
 }
 
 /* ---- writers ------------------------------------------------------------ */
 
-/* Which LOCK_* a writer has. */
-enum claim { AS_GRANTED, TOKEN_NINE, NO_TOKEN };
+/* Which token a writer presents: that of its grant, "9", or none. */
+enum presented_token { AS_GRANTED, TOKEN_NINE, NO_TOKEN };
 
-/* In the child: replace all LOCK_* with those of a grant. */
-static void take_grant(const struct hf_buf *grant, enum claim claim)
+/* In a child process, replace all LOCK_* variables with those of a grant. */
+static void set_lock_variables(const struct hf_buf *grant,
+                               enum presented_token presented_token)
 {
     size_t kept = 0;
 
@@ -142,7 +162,7 @@ static void take_grant(const struct hf_buf *grant, enum claim claim)
         if (strncmp(environ[i], "LOCK_", 5) != 0)
             environ[kept++] = environ[i];
     environ[kept] = NULL;
-    if (claim == NO_TOKEN)
+    if (presented_token == NO_TOKEN)
         return;
     for (char *line = grant->data; *line != '\n';) {
         char *end = strchr(line, '\n');
@@ -152,16 +172,20 @@ static void take_grant(const struct hf_buf *grant, enum claim claim)
         putenv(line);
         line = end + 1;
     }
-    if (claim == TOKEN_NINE)
+    if (presented_token == TOKEN_NINE)
         setenv("LOCK_TOKEN", "9", 1);
 }
 
-/* Run a shell command in a process group of its own, with `grant` (NULL: the
- * variables of this process) and its output in the file `output`. */
-static pid_t start(struct test *test, const char *line,
-                   const struct hf_buf *grant, enum claim claim, int output)
+/*
+ * Start a shell command in a process group of its own, with its output in the
+ * file `output`. It gets the LOCK_* variables of `grant`, or those of this
+ * process if `grant` is NULL.
+ */
+static pid_t start_command(struct test *test, const char *line,
+                           const struct hf_buf *grant,
+                           enum presented_token presented_token, int output)
 {
-    pid_t child = fork_or_end();
+    pid_t child = fork_or_exit();
     char id[32];
 
     if (grant)
@@ -169,10 +193,10 @@ static pid_t start(struct test *test, const char *line,
     if (child == 0) {
         setpgid(0, 0);
         if (grant)
-            take_grant(grant, claim);
+            set_lock_variables(grant, presented_token);
         snprintf(id, sizeof(id), "w%u-%d", test->writes, (int)getpid());
         setenv("PAUSETEST_WRITE", id, 1);
-        if (dup2(test->nothing, STDIN_FILENO) == STDIN_FILENO &&
+        if (dup2(test->dev_null, STDIN_FILENO) == STDIN_FILENO &&
             dup2(output, STDOUT_FILENO) == STDOUT_FILENO &&
             (!grant || dup2(output, STDERR_FILENO) == STDERR_FILENO))
             execl("/bin/sh", "sh", "-c", line, (char *)NULL);
@@ -182,26 +206,29 @@ static pid_t start(struct test *test, const char *line,
     return child;
 }
 
-/* Read the contents of the resource. Have they changed? */
+/*
+ * Run the verify command, and set *have_changed if its output differs from the
+ * last time.
+ */
 static enum hf_err read_back(struct test *test, bool *have_changed)
 {
     struct hf_error *error = test->run->error;
     int output = memfd_create("verify", MFD_CLOEXEC);
-    int status = hf_wait_child(start(test, test->run->options->pause.verify,
-                                     NULL, AS_GRANTED, output));
+    int status = hf_wait_child(start_command(
+        test, test->run->options->pause.verify, NULL, AS_GRANTED, output));
     struct hf_buf now = HF_BUF_INIT(CONTENTS_MAX);
     bool has_failed = lseek(output, 0, SEEK_SET) || hf_read_all(output, &now);
 
     close(output);
-    if (status || has_failed) {
+    if (status || has_failed)
         hf_buf_clear(&now);
-        return status
-                   ? hf_error_set(error, HF_ERR_REJECTED,
-                                  "the verify command exited with %d", status)
-                   : hf_error_set(error, HF_ERR_REJECTED,
-                                  "cannot read what the verify command "
-                                  "printed, or it is too much");
-    }
+    if (status)
+        return hf_error_set(error, HF_ERR_REJECTED,
+                            "the verify command exited with %d", status);
+    if (has_failed)
+        return hf_error_set(error, HF_ERR_REJECTED,
+                            "cannot read what the verify command "
+                            "printed, or it is too much");
     *have_changed =
         now.size != test->contents.size ||
         (now.size && memcmp(now.data, test->contents.data, now.size));
@@ -210,12 +237,12 @@ static enum hf_err read_back(struct test *test, bool *have_changed)
     return HF_ERR_OK;
 }
 
-/* How a command of the rightful holder has ended. */
+/* The result of a command that ran with the token of the current holder. */
 struct outcome {
     const char *command; /* "read" or "write" */
     int status;
-    char said[SAID_MAX]; /* the beginning of its output */
-    size_t said_size;
+    char output_text[OUTPUT_MAX]; /* the beginning of its output */
+    size_t output_size;
 };
 
 static void run_as(struct test *test, const struct holder *holder,
@@ -224,10 +251,10 @@ static void run_as(struct test *test, const struct holder *holder,
     int output = memfd_create("output", MFD_CLOEXEC);
     ssize_t size;
 
-    outcome->status =
-        hf_wait_child(start(test, line, &holder->grant, AS_GRANTED, output));
-    size = pread(output, outcome->said, sizeof(outcome->said), 0);
-    outcome->said_size = size > 0 ? (size_t)size : 0;
+    outcome->status = hf_wait_child(
+        start_command(test, line, &holder->grant, AS_GRANTED, output));
+    size = pread(output, outcome->output_text, sizeof(outcome->output_text), 0);
+    outcome->output_size = size > 0 ? (size_t)size : 0;
     close(output);
 }
 
@@ -251,10 +278,12 @@ static void write_as(struct test *test, const struct holder *holder,
     outcome->command = "write";
     run_as(test, holder, test->run->options->pause.write, outcome);
     if (!outcome->status)
-        test->took = hf_time_since(sys->steady(sys), begun);
+        test->write_time = hf_time_since(sys->steady(sys), begun);
 }
 
-/* The commands of the rightful holder have to work, and to change the contents.
+/*
+ * Check that the current holder's command has succeeded, and has changed the
+ * contents. Otherwise the test would prove nothing.
  */
 static enum hf_err expect_written(struct test *test,
                                   const struct outcome *outcome)
@@ -264,7 +293,8 @@ static enum hf_err expect_written(struct test *test,
     enum hf_err err;
 
     if (outcome->status) {
-        (void)hf_write_all(STDERR_FILENO, outcome->said, outcome->said_size);
+        (void)hf_write_all(STDERR_FILENO, outcome->output_text,
+                           outcome->output_size);
         return hf_error_set(error, HF_ERR_REJECTED,
                             "the %s command of the rightful holder exited "
                             "with %d",
@@ -282,27 +312,34 @@ static enum hf_err expect_written(struct test *test,
 
 /* ---- rounds ------------------------------------------------------------- */
 
-/* Start a writer and stop it after `delay`. Returns 0 if it was faster. */
+/*
+ * Start a writer, and stop it with SIGSTOP after `delay`. Returns its pid, or 0
+ * if it had already finished.
+ */
 static pid_t start_and_stop(struct test *test, const struct holder *holder,
                             struct hf_span delay)
 {
     const struct timespec time = hf_span_to_timespec(delay);
-    pid_t writer = start(test, test->run->options->pause.write, &holder->grant,
-                         AS_GRANTED, test->nothing);
+    pid_t writer = start_command(test, test->run->options->pause.write,
+                                 &holder->grant, AS_GRANTED, test->dev_null);
 
     clock_nanosleep(CLOCK_MONOTONIC, 0, &time, NULL);
     kill(-writer, SIGSTOP);
-    /* Do not wait until it is stopped: a shell that waits for its child in
-     * vfork(2) is so only after the child. */
+    /*
+     * Do not wait until the writer has stopped: a shell that is blocked in
+     * vfork(2) stops only after its child, now stopped too, has continued.
+     */
     return waitpid(writer, NULL, WNOHANG) == writer ? 0 : writer;
 }
 
-/* Start a process that resumes the writer after a while, also if this one is
- * killed. */
+/*
+ * Start the waker: a process that resumes the stopped writer after a while,
+ * even if lockfence itself is killed meanwhile.
+ */
 static pid_t start_waker(const struct test *test, pid_t writer)
 {
-    int64_t ms = PATIENCE_MS + 4 * hf_span_to_ms_up(test->took);
-    pid_t waker = fork_or_end();
+    int64_t ms = PATIENCE_MS + 4 * hf_span_to_ms_up(test->write_time);
+    pid_t waker = fork_or_exit();
 
     if (waker == 0) {
         setpgid(0, 0);
@@ -318,7 +355,7 @@ enum moment { AFTER_WRITE, AFTER_READ };
 
 struct round {
     enum moment moment;
-    enum claim claim; /* of the first writer */
+    enum presented_token presented_token; /* the token of the first writer */
     /* If not negative, the first writer is stopped this long after its start.
      * Otherwise it starts only at `moment`, as if it had been stopped before
      * its first step. */
@@ -329,7 +366,7 @@ struct round {
     pid_t waker;
 };
 
-/* Resume or start the first writer, and wait for its end. */
+/* Resume or start the first writer, and wait until it has exited. */
 static void let_first_write(struct test *test, struct round *round)
 {
     if (round->writer) {
@@ -339,12 +376,16 @@ static void let_first_write(struct test *test, struct round *round)
         test->waits += !hf_wait_child(round->waker);
         hf_wait_child(round->writer);
     } else if (round->delay.ns < 0) {
-        hf_wait_child(start(test, test->run->options->pause.write,
-                            &round->first.grant, round->claim, test->nothing));
+        hf_wait_child(start_command(test, test->run->options->pause.write,
+                                    &round->first.grant, round->presented_token,
+                                    test->dev_null));
     }
 }
 
-/* The next holder writes, and then the first one. */
+/*
+ * Let the next holder write, and then the first writer. Sets *has_hole if the
+ * stale write has changed the contents.
+ */
 static enum hf_err try_late_write(struct test *test, struct round *round,
                                   bool *has_hole)
 {
@@ -358,7 +399,10 @@ static enum hf_err try_late_write(struct test *test, struct round *round,
     return err ? err : read_back(test, has_hole);
 }
 
-/* The next holder reads, the first one writes, and the next one writes. */
+/*
+ * Let the next holder read, then the first writer write, and then the next
+ * holder write. Sets *has_hole if both writes were accepted.
+ */
 static enum hf_err try_lost_update(struct test *test, struct round *round,
                                    bool *has_hole)
 {
@@ -376,8 +420,11 @@ static enum hf_err try_lost_update(struct test *test, struct round *round,
         return err;
     if (!outcome.status)
         write_as(test, &round->next, &outcome);
-    /* A claim that is not firm lets a write through that was under way. Nothing
-     * is lost if the resource then refuses the next holder. */
+    /*
+     * Some resources, such as S3, cannot stop a write that was already under
+     * way when the next holder read. No update is lost if the resource then
+     * refuses the next holder.
+     */
     if (outcome.status && round->delay.ns >= 0 &&
         (has_written_early || has_written_late)) {
         test->yields++;
@@ -387,25 +434,29 @@ static enum hf_err try_lost_update(struct test *test, struct round *round,
     return expect_written(test, &outcome);
 }
 
-/* If the round fails, the waker resumes what is stopped. */
+/*
+ * Run one round. If it fails while a writer is stopped, the waker process
+ * resumes that writer.
+ */
 static enum hf_err run_round(struct test *test, struct round *round,
                              bool *has_hole)
 {
-    enum hf_err err = hold(test, &round->first);
+    enum hf_err err = acquire_key(test, &round->first);
 
     if (!err && round->delay.ns >= 0)
         round->writer = start_and_stop(test, &round->first, round->delay);
     if (!err)
-        let_go(&round->first);
+        release_key(&round->first);
     if (round->writer)
         round->waker = start_waker(test, round->writer);
     if (!err)
-        err = hold(test, &round->next);
+        err = acquire_key(test, &round->next);
     if (!err) {
-        err = round->moment == AFTER_READ
-                  ? try_lost_update(test, round, has_hole)
-                  : try_late_write(test, round, has_hole);
-        let_go(&round->next);
+        if (round->moment == AFTER_READ)
+            err = try_lost_update(test, round, has_hole);
+        else
+            err = try_late_write(test, round, has_hole);
+        release_key(&round->next);
     }
     hf_buf_clear(&round->first.grant);
     hf_buf_clear(&round->next.grant);
@@ -413,7 +464,7 @@ static enum hf_err run_round(struct test *test, struct round *round,
 }
 
 __attribute__((format(printf, 2, 3))) static enum hf_err
-say(const struct test *test, const char *format, ...)
+print_line(const struct test *test, const char *format, ...)
 {
     va_list args;
 
@@ -423,8 +474,11 @@ say(const struct test *test, const char *format, ...)
     return frame_print(test->run);
 }
 
-/* Stop writers at moments that are spread over the whole write, however many
- * there is time for: at 1/2, 1/4, 3/4, 1/8 and so on. */
+/*
+ * Run rounds that stop the writer after 1/2, 1/4, 3/4, 1/8 and so on of the
+ * time that a write takes. In this order the moments cover the whole write,
+ * however few rounds there is time for.
+ */
 static enum hf_err stop_halfway(struct test *test, enum moment moment,
                                 bool *has_hole)
 {
@@ -436,8 +490,8 @@ static enum hf_err stop_halfway(struct test *test, enum moment moment,
     for (int i = 1; i <= STOPS && !err && !*has_hole &&
                     !hf_time_reached(end, sys->steady(sys));
          i++) {
-        struct round round = {.moment = moment, .claim = AS_GRANTED};
-        int64_t part = test->took.ns / 2;
+        struct round round = {.moment = moment, .presented_token = AS_GRANTED};
+        int64_t part = test->write_time.ns / 2;
 
         for (int bits = i; bits; bits >>= 1, part /= 2)
             round.delay.ns += bits & 1 ? part : 0;
@@ -453,19 +507,20 @@ static const char *word_for(bool has_hole)
 
 /* One round in which the first writer starts only at `moment`. */
 static enum hf_err start_late(struct test *test, enum moment moment,
-                              enum claim claim, const char *what,
-                              bool *has_hole)
+                              enum presented_token presented_token,
+                              const char *what, bool *has_hole)
 {
-    struct round round = {.moment = moment, .claim = claim, .delay = {-1}};
+    struct round round = {
+        .moment = moment, .presented_token = presented_token, .delay = {-1}};
     enum hf_err err = run_round(test, &round, has_hole);
 
-    return err ? err : say(test, "%s  %s\n", word_for(*has_hole), what);
+    return err ? err : print_line(test, "%s  %s\n", word_for(*has_hole), what);
 }
 
 static enum hf_err test_late_writes(struct test *test, bool *has_hole)
 {
     static const struct {
-        enum claim claim;
+        enum presented_token presented_token;
         const char *what;
     } rounds[] = {
         {AS_GRANTED, "a writer that comes after the next holder"},
@@ -475,17 +530,17 @@ static enum hf_err test_late_writes(struct test *test, bool *has_hole)
     enum hf_err err = HF_ERR_OK;
 
     for (size_t i = 0; i < 3 && !err && !*has_hole; i++)
-        err = start_late(test, AFTER_WRITE, rounds[i].claim, rounds[i].what,
-                         has_hole);
+        err = start_late(test, AFTER_WRITE, rounds[i].presented_token,
+                         rounds[i].what, has_hole);
     if (err || *has_hole)
         return err;
     err = stop_halfway(test, AFTER_WRITE, has_hole);
     if (err)
         return err;
-    return say(test,
-               "%s  a writer that was stopped halfway and overtaken "
-               "(%u tries; the next holder had to wait for %u)\n",
-               word_for(*has_hole), test->stopped, test->waits);
+    return print_line(test,
+                      "%s  a writer that was stopped halfway and overtaken "
+                      "(%u tries; the next holder had to wait for %u)\n",
+                      word_for(*has_hole), test->stopped, test->waits);
 }
 
 static enum hf_err test_lost_updates(struct test *test, bool *has_hole)
@@ -500,18 +555,19 @@ static enum hf_err test_lost_updates(struct test *test, bool *has_hole)
     err = stop_halfway(test, AFTER_READ, has_hole);
     if (err)
         return err;
-    return say(test,
-               "%s  a writer that was stopped halfway until the next holder "
-               "had read (%u tries; the next holder was refused instead in "
-               "%u)\n",
-               word_for(*has_hole), test->stopped, test->yields);
+    return print_line(
+        test,
+        "%s  a writer that was stopped halfway until the next holder "
+        "had read (%u tries; the next holder was refused instead in "
+        "%u)\n",
+        word_for(*has_hole), test->stopped, test->yields);
 }
 
 enum hf_err command_pausetest(const struct lockfence_run *run)
 {
     const struct lockfence_options *options = run->options;
     struct test test = {.run = run,
-                        .nothing = open("/dev/null", O_RDWR | O_CLOEXEC)};
+                        .dev_null = open("/dev/null", O_RDWR | O_CLOEXEC)};
     bool accepts_late_writes = false;
     bool loses_updates = false;
     enum hf_err err;
@@ -525,20 +581,24 @@ enum hf_err command_pausetest(const struct lockfence_run *run)
     if (!err && !accepts_late_writes)
         err = test_lost_updates(&test, &loses_updates);
     hf_buf_clear(&test.contents);
-    close(test.nothing);
+    close(test.dev_null);
     if (err) {
-        frame_say(run->error->text);
+        frame_warn(run->error->text);
         *run->answer = INCONCLUSIVE;
-        return say(&test, "INCONCLUSIVE: the test could not be finished\n");
+        return print_line(&test,
+                          "INCONCLUSIVE: the test could not be finished\n");
     }
     *run->answer = accepts_late_writes || loses_updates ? NOT_FENCED : FENCED;
     if (accepts_late_writes)
-        return say(&test, "NOT FENCED: the resource accepted a write that it "
+        return print_line(&test,
+                          "NOT FENCED: the resource accepted a write that it "
                           "should have refused\n");
     if (loses_updates)
-        return say(&test, "LOSES UPDATES: the resource refuses an old holder "
+        return print_line(&test,
+                          "LOSES UPDATES: the resource refuses an old holder "
                           "only after the next one has written; the read "
                           "command (--read) must claim the resource first\n");
-    return say(&test, "FENCED: the resource refused every stale write, and "
+    return print_line(&test,
+                      "FENCED: the resource refused every stale write, and "
                       "lost no update\n");
 }

@@ -17,8 +17,10 @@ static const char problem_sql[] =
 static const char advice_sql[] =
     "SELECT tab::text, advice FROM holdfast.advice ORDER BY 1, 2";
 
-/* Unguarded user tables. Partitions are left out: their parent table covers
- * them. */
+/*
+ * Lists the user's tables that have no guard. Partitions are left out, because
+ * their parent table stands for them.
+ */
 static const char open_sql[] =
     "SELECT c.oid::regclass::text FROM pg_class c "
     "JOIN pg_namespace n ON n.oid = c.relnamespace "
@@ -99,7 +101,7 @@ static void show_json(const struct found *found, struct hf_buf *text)
     hf_json_end_line(&json);
 }
 
-/* UNFENCED when one of the tables named has no guard. */
+/* Return UNFENCED if a table that the operands name has no guard. */
 static enum hf_err check_named(struct hf_pg *pg,
                                const struct lockfence_run *run)
 {
@@ -135,7 +137,10 @@ enum hf_err command_pg_check(const struct lockfence_run *run)
     if (!err)
         err = hf_pg_query(pg, advice_sql, 0, NULL, &found.notes, run->error);
     if (!err) {
-        (run->options->json ? show_json : show_text)(&found, run->out);
+        if (run->options->json)
+            show_json(&found, run->out);
+        else
+            show_text(&found, run->out);
         err = frame_print(run);
     }
     if (!err)

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Runs a command and forwards signals to it; see child.h. */
 #include "cmd/lockfence/pg/child.h"
 
 #include <errno.h>
@@ -12,19 +13,28 @@
 
 enum { CANNOT_EXECUTE = 126, NOT_FOUND = 127, SIGNALLED = 128 };
 
-/* Whoever signals all processes of a job does that one by one. So a signal is
- * held for HELD_MS, and then compared with those that the sentinel has got
- * within GOT_WITHIN_MS. */
+/*
+ * The sentinel (job/signal_sentinel.h) is a second process of ours, which gets
+ * a signal only if the sender signals the whole job. Such a sender may signal
+ * the processes one by one. So we wait HELD_MS before we ask the sentinel
+ * whether it got the same signal within the last GOT_WITHIN_MS.
+ */
 enum { HELD_MS = 50, GOT_WITHIN_MS = 1000 };
 
 struct child {
     pid_t pid;
     struct sentinel sentinel;
-    /* Came while the command was being started, so it may have missed them. */
+    /*
+     * Signals that arrived while the command was being started. The command may
+     * have missed them, so they are always forwarded.
+     */
     sigset_t early;
 };
 
-/* All signals but those of job control, which stop and continue us too. */
+/*
+ * Fill the set with the signals to forward. The job control signals are left
+ * out, because they must stop and continue this process too.
+ */
 static void fill_watched(sigset_t *watched)
 {
     sigfillset(watched);
@@ -35,13 +45,14 @@ static void fill_watched(sigset_t *watched)
 }
 
 /*
- * Has the command got this signal too? It has if the signal came from the
- * terminal, or was sent to the process group or to all processes of the job, as
- * lockrun and systemd do. A command that has left our process group may have
- * missed the signal, and twice is better than never.
+ * Has the command received this signal directly, so that we need not forward
+ * it? It has if the signal came from the terminal, or was sent to the process
+ * group or to all processes of the job, as lockrun and systemd do. A command
+ * that has left our process group may have missed the signal, so we forward it
+ * then, at the risk of a duplicate.
  */
-static bool has_got(struct child *child, struct hf_sys *sys,
-                    const siginfo_t *info)
+static bool was_delivered(struct child *child, struct hf_sys *sys,
+                          const siginfo_t *info)
 {
     struct hf_time since =
         hf_time_sub(sys->steady(sys), hf_span_ms(GOT_WITHIN_MS));
@@ -53,16 +64,16 @@ static bool has_got(struct child *child, struct hf_sys *sys,
     if (info->si_code > 0)
         return true;
     if (info->si_signo >= RECEIVED_SIGNALS)
-        return false; /* the sentinel does not note real-time signals */
+        return false; /* the sentinel does not record real-time signals */
     poll(NULL, 0, HELD_MS);
     return sentinel_got(&child->sentinel, info->si_signo, info->si_pid,
                         since) &&
            getpgid(child->pid) == getpgrp();
 }
 
-/* Returns the wait status of the command. */
+/* Forward signals until the command exits, and return its wait status. */
 static int wait_for(struct child *child, struct hf_sys *sys,
-                    const sigset_t *watched, bool *is_cut)
+                    const sigset_t *watched, bool *was_interrupted)
 {
     int status = 0;
 
@@ -72,15 +83,15 @@ static int wait_for(struct child *child, struct hf_sys *sys,
 
         if (number <= 0 || number == SIGCHLD)
             continue;
-        if (!has_got(child, sys, &info))
+        if (!was_delivered(child, sys, &info))
             kill(child->pid, number);
         if (number == SIGTERM || number == SIGHUP)
-            *is_cut = true;
+            *was_interrupted = true;
     }
     return status;
 }
 
-/* Returns 0 or an errno. */
+/* Start the command with the signal mask `mask`. Returns 0 or an errno. */
 static int spawn(struct child *child, char **command, const sigset_t *mask)
 {
     posix_spawnattr_t attributes;
@@ -96,7 +107,7 @@ static int spawn(struct child *child, char **command, const sigset_t *mask)
     return errnum;
 }
 
-int child_run(const struct lockfence_run *run, bool *is_cut)
+int child_run(const struct lockfence_run *run, bool *was_interrupted)
 {
     struct child child = {.pid = 0};
     sigset_t watched;
@@ -111,17 +122,17 @@ int child_run(const struct lockfence_run *run, bool *is_cut)
     sigprocmask(SIG_SETMASK, &watched, NULL);
     errnum = spawn(&child, run->operands, &former);
     if (!errnum)
-        status = wait_for(&child, run->sys, &watched, is_cut);
+        status = wait_for(&child, run->sys, &watched, was_interrupted);
     sentinel_stop(&child.sentinel);
     sigprocmask(SIG_SETMASK, &former, NULL);
     if (errnum) {
-        *is_cut = true;
+        *was_interrupted = true;
         hf_error_set_errno(run->error, HF_ERR_USAGE, errnum, "cannot run %s",
                            run->operands[0]);
-        frame_say(run->error->text);
+        frame_warn(run->error->text);
         return errnum == ENOENT ? NOT_FOUND : CANNOT_EXECUTE;
     }
-    *is_cut |= WIFSIGNALED(status);
+    *was_interrupted |= WIFSIGNALED(status);
     return WIFSIGNALED(status) ? SIGNALLED + WTERMSIG(status)
                                : WEXITSTATUS(status);
 }

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Runs the command of lockfence pg run, and sees to it that the command gets
- * each signal once. */
+/*
+ * Runs the command of `lockfence pg run`, and forwards signals to it, so that
+ * it gets each signal exactly once.
+ */
 #ifndef LOCKFENCE_PG_CHILD_H
 #define LOCKFENCE_PG_CHILD_H
 
@@ -9,10 +11,11 @@
 #include "cmd/lockfence/frame.h"
 
 /*
- * Run run->operands and wait for the end. Returns the exit status as a shell
- * would; if the command cannot be run, says why. Sets *is_cut if the command
- * never ran, was killed, or was told to end with SIGTERM or SIGHUP.
+ * Run the command in run->operands and wait until it exits. Returns its exit
+ * status as a shell would, and prints an error if it cannot be run. Sets
+ * *was_interrupted if the command never ran, was killed by a signal, or was
+ * asked to end with SIGTERM or SIGHUP.
  */
-int child_run(const struct lockfence_run *run, bool *is_cut);
+int child_run(const struct lockfence_run *run, bool *was_interrupted);
 
 #endif

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockfence pg plan, lockfence pg init. */
+/*
+ * lockfence pg plan prints the SQL that installs the guard (pg_guard.sql), and
+ * lockfence pg init runs it.
+ */
 #include <string.h>
 
 #include "base/escape.h"
@@ -78,8 +81,11 @@ enum hf_err command_pg_plan(const struct lockfence_run *run)
     return err ? err : frame_print(run);
 }
 
-/* What the guard changes for others. The guard is installed by now, so a
- * failure is no error: pg check shows the same. */
+/*
+ * Append notes on how the guard affects dumps and other tables. A failure of
+ * this query is ignored, because the guard is already installed, and pg check
+ * prints the same advice.
+ */
 static void add_notes(struct hf_pg *pg, struct hf_buf *text)
 {
     struct hf_pg_rows rows;
@@ -97,8 +103,8 @@ static void add_notes(struct hf_pg *pg, struct hf_buf *text)
 }
 
 /* Report what was done. Table names are shown as the caller wrote them. */
-static enum hf_err tell_init(const struct lockfence_run *run, struct hf_pg *pg,
-                             const char *key)
+static enum hf_err report_installation(const struct lockfence_run *run,
+                                       struct hf_pg *pg, const char *key)
 {
     hf_buf_reset(run->out);
     hf_buf_add_str(run->out, "the guard is installed\n");
@@ -128,7 +134,7 @@ enum hf_err command_pg_init(const struct lockfence_run *run)
                            "two seconds, and nothing was changed: run pg init "
                            "again when it has ended (see pg_stat_activity)");
     if (!err)
-        err = tell_init(run, pg, key);
+        err = report_installation(run, pg, key);
     hf_pg_close(pg);
     return err;
 }

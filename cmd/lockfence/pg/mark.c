@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockfence pg status, lockfence pg bump: compare the marks in the database
- * with the lock store, and raise them. */
+/*
+ * lockfence pg status compares the marks in the database (the highest accepted
+ * token of each key) with the lock store, and lockfence pg bump raises a mark.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,7 +21,7 @@ static const char marks_sql[] =
 
 enum { KEY, TOKEN, GRANT, AT, BY };
 
-/* The token column: a bigint above 0. */
+/* Return the token of a row, which is a positive bigint. */
 static uint64_t token_of(const struct hf_pg_rows *rows, int row)
 {
     return strtoull(hf_pg_value(rows, row, TOKEN), NULL, 10);
@@ -64,11 +66,13 @@ static void show_json(const struct hf_pg_rows *rows, const char *warning,
 }
 
 /*
- * Compare the mark with the lock store. UNFENCED: they do not match. OK with a
- * text: they may or may not match, and the text says why.
+ * Compare the mark with the lock store. Returns UNFENCED if the mark refuses
+ * rightful holders. If there is only a reason for suspicion, returns OK and
+ * puts a warning into `error`.
  */
-static enum hf_err compare(const struct key_status *answer, uint64_t mark,
-                           const char *key, struct hf_error *error)
+static enum hf_err compare_with_store(const struct key_status *answer,
+                                      uint64_t mark, const char *key,
+                                      struct hf_error *error)
 {
     if (answer->issued == 0)
         return hf_error_set(
@@ -103,8 +107,8 @@ static enum hf_err compare(const struct key_status *answer, uint64_t mark,
     return HF_ERR_OK;
 }
 
-static enum hf_err status(const struct lockfence_run *run, struct hf_pg *pg,
-                          const char *key)
+static enum hf_err show_status(const struct lockfence_run *run,
+                               struct hf_pg *pg, const char *key)
 {
     const char *const parameters[] = {key};
     struct hf_error warning = {HF_ERR_OK, ""};
@@ -118,10 +122,10 @@ static enum hf_err status(const struct lockfence_run *run, struct hf_pg *pg,
             run->error, HF_ERR_UNFENCED,
             "%s has no mark: nothing was written under this key yet", key);
     if (!err && key) {
-        /* Print the marks first, whatever the comparison finds. */
+        /* A failure here is reported only after the marks have been printed. */
         if (!key_status_read(run->sys, frame_store(run->options), key, &answer,
                              &warning))
-            compare(&answer, token_of(&rows, 0), key, &warning);
+            compare_with_store(&answer, token_of(&rows, 0), key, &warning);
     }
     if (!err) {
         if (run->options->json)
@@ -134,7 +138,7 @@ static enum hf_err status(const struct lockfence_run *run, struct hf_pg *pg,
     if (err)
         return err;
     if (!warning.code && warning.text[0])
-        frame_say(warning.text);
+        frame_warn(warning.text);
     *run->error = warning;
     return warning.code;
 }
@@ -150,12 +154,14 @@ enum hf_err command_pg_status(const struct lockfence_run *run)
     if (!err)
         err = hf_pg_open(&pg, run->options->pg.dsn, run->error);
     if (!err)
-        err = status(run, pg, key[0] ? key : NULL);
+        err = show_status(run, pg, key[0] ? key : NULL);
     hf_pg_close(pg);
     return err;
 }
 
-/* The token below which all are to be refused. */
+/*
+ * Choose the lowest token that the database will still accept after the bump.
+ */
 static enum hf_err choose_below(const struct lockfence_run *run,
                                 const char *key, uint64_t *below)
 {
@@ -166,10 +172,10 @@ static enum hf_err choose_below(const struct lockfence_run *run,
     if (given) {
         const struct hf_fence_words words = {.token = given,
                                              .token_name = "--below"};
-        struct hf_fence_claim claim = {.token = 0};
+        struct hf_fence_claim holder = {.token = 0};
 
-        err = hf_fence_claim_make(&words, &claim, run->error);
-        *below = claim.token;
+        err = hf_fence_claim_make(&words, &holder, run->error);
+        *below = holder.token;
         return err;
     }
     err = key_status_read(run->sys, frame_store(run->options), key, &answer,
@@ -185,14 +191,17 @@ static enum hf_err choose_below(const struct lockfence_run *run,
     return HF_ERR_OK;
 }
 
-/* The mark before (from the snapshot of the statement) and after. */
+/*
+ * Returns the mark before and after the bump. The subquery still sees the old
+ * mark, because it uses the snapshot of the statement.
+ */
 static const char bump_sql[] =
     "SELECT coalesce((SELECT m.token::text FROM holdfast.mark m "
     "WHERE m.key = $1::text), 'none'), "
     "holdfast.bump($1::text, $2::bigint)::text";
 
-static enum hf_err tell_bump(const struct hf_pg_rows *rows, const char *key,
-                             const struct lockfence_run *run)
+static enum hf_err report_bump(const struct hf_pg_rows *rows, const char *key,
+                               const struct lockfence_run *run)
 {
     const char *before = hf_pg_value(rows, 0, 0);
     const char *after = hf_pg_value(rows, 0, 1);
@@ -223,7 +232,7 @@ enum hf_err command_pg_bump(const struct lockfence_run *run)
         err = hf_pg_query(pg, bump_sql, 2, parameters, &rows, run->error);
     }
     if (!err)
-        err = tell_bump(&rows, key, run);
+        err = report_bump(&rows, key, run);
     hf_pg_rows_clear(&rows);
     hf_pg_close(pg);
     return err;

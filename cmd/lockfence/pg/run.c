@@ -18,11 +18,11 @@ struct refusal_count {
     char text[24];
 };
 
-/* ---- the token on its way ----------------------------------------------- */
+/* ---- passing the token to the command ------------------------------------ */
 
 /*
- * Append to PGOPTIONS, because the last setting wins. The value must contain no
- * blank and no backslash.
+ * Append "-c name=value" to PGOPTIONS. It goes at the end because the last
+ * setting of a name wins. The value must contain no blank and no backslash.
  */
 static enum hf_err add_option(const char *name, const char *value,
                               struct hf_error *error)
@@ -39,22 +39,25 @@ static enum hf_err add_option(const char *name, const char *value,
     return err;
 }
 
-static enum hf_err set_options(const struct hf_fence_claim *claim,
+static enum hf_err set_options(const struct hf_fence_claim *holder,
                                struct hf_error *error)
 {
     char token[HF_TOKEN_TEXT_SIZE];
     enum hf_err err;
 
-    snprintf(token, sizeof(token), "%" PRIu64, claim->token);
+    snprintf(token, sizeof(token), "%" PRIu64, holder->token);
     err = add_option("holdfast.token", token, error);
     if (!err)
-        err = add_option("holdfast.grant_id", claim->grant, error);
+        err = add_option("holdfast.grant_id", holder->grant, error);
     if (!err)
-        err = add_option("holdfast.key", claim->key, error);
+        err = add_option("holdfast.key", holder->key, error);
     return err;
 }
 
-/* What the user calls the command's sessions: PGAPPNAME, or the program. */
+/*
+ * Return the name that the command's sessions would have without us: PGAPPNAME,
+ * or else the name of the program.
+ */
 static const char *given_name(const struct lockfence_run *run)
 {
     const char *name = getenv("PGAPPNAME");
@@ -67,24 +70,26 @@ static const char *given_name(const struct lockfence_run *run)
 
 /*
  * Show key and token in the application_name of the command's sessions, so that
- * a later claim can end them. The given name follows, as far as it fits.
+ * a newer holder's claim can find and terminate them. The user's own name for
+ * the sessions follows, as far as it fits.
  *
- * The name must not pass through PgBouncer, which leaves it in the connection
- * for the next client. So it travels in PGOPTIONS, and as "application-name":
- * the server reads the hyphen as an underscore, and PgBouncer does not. An
- * empty PGAPPNAME keeps libpq from sending a name that would win over this one.
+ * PgBouncer must not recognize this name, or it would leave the name in the
+ * pooled connection for the next client. So the name is sent in PGOPTIONS, and
+ * spelled "application-name": the server reads the hyphen as an underscore, and
+ * PgBouncer does not. An empty PGAPPNAME keeps libpq from sending another name,
+ * which would take precedence.
  */
 static enum hf_err set_session_name(const struct lockfence_run *run,
                                     struct hf_pg *pg,
-                                    const struct hf_fence_claim *claim)
+                                    const struct hf_fence_claim *holder)
 {
     char token[HF_TOKEN_TEXT_SIZE];
-    const char *const parameters[] = {claim->key, token};
+    const char *const parameters[] = {holder->key, token};
     char name[SESSION_NAME_SIZE];
     struct hf_pg_rows rows = {0};
     enum hf_err err;
 
-    snprintf(token, sizeof(token), "%" PRIu64, claim->token);
+    snprintf(token, sizeof(token), "%" PRIu64, holder->token);
     err = hf_pg_query(pg, "SELECT holdfast.session_name($1::text, $2::bigint)",
                       2, parameters, &rows, run->error);
     if (!err) {
@@ -102,7 +107,7 @@ static enum hf_err set_session_name(const struct lockfence_run *run,
     return err;
 }
 
-/* The keys that guard tables; no row if $1 is one of them. */
+/* Lists the keys that guard tables, or returns no row if $1 is among them. */
 static const char other_keys_sql[] =
     "SELECT string_agg(DISTINCT key, ', ' ORDER BY key) FROM holdfast.guarded "
     "HAVING NOT bool_or(key = $1::text)";
@@ -113,11 +118,10 @@ static const char other_keys_sql[] =
  * may continue after their errors and exit with 0. A database without guarded
  * tables is accepted, because its functions may call holdfast.guard.
  */
-static enum hf_err look_at_keys(const struct lockfence_run *run,
-                                struct hf_pg *pg,
-                                const struct hf_fence_claim *claim)
+static enum hf_err check_keys(const struct lockfence_run *run, struct hf_pg *pg,
+                              const struct hf_fence_claim *holder)
 {
-    const char *const parameters[] = {claim->key};
+    const char *const parameters[] = {holder->key};
     struct hf_pg_rows rows = {0};
     enum hf_err err =
         hf_pg_query(pg, other_keys_sql, 1, parameters, &rows, run->error);
@@ -128,17 +132,17 @@ static enum hf_err look_at_keys(const struct lockfence_run *run,
             "no table of this database is guarded under %s, but there are "
             "tables guarded under %.300s: run lockrun with that --key, or "
             "guard a table with lockfence pg init (--no-check skips this test)",
-            claim->key, hf_pg_value(&rows, 0, 0));
+            holder->key, hf_pg_value(&rows, 0, 0));
     hf_pg_rows_clear(&rows);
     return err;
 }
 
-/* UNFENCED if a table of this key has lost its guard. */
-static enum hf_err look_at_tables(const struct lockfence_run *run,
-                                  struct hf_pg *pg,
-                                  const struct hf_fence_claim *claim)
+/* Return UNFENCED if a table of this key has lost its guard. */
+static enum hf_err check_tables(const struct lockfence_run *run,
+                                struct hf_pg *pg,
+                                const struct hf_fence_claim *holder)
 {
-    const char *const parameters[] = {claim->key};
+    const char *const parameters[] = {holder->key};
     struct hf_pg_rows rows = {0};
     enum hf_err err = hf_pg_query(pg,
                                   "SELECT name, problem FROM holdfast.vanished "
@@ -152,8 +156,9 @@ static enum hf_err look_at_tables(const struct lockfence_run *run,
     return err;
 }
 
-/* The server has not received the token. */
-static enum hf_err explain_loss(const struct hf_pg *pg, struct hf_error *error)
+/* Set an error that explains why the server has not received the token. */
+static enum hf_err explain_missing_token(const struct hf_pg *pg,
+                                         struct hf_error *error)
 {
     if (hf_pg_lost_options(pg))
         return hf_error_set(
@@ -191,25 +196,28 @@ static enum hf_err open_database(const struct lockfence_run *run,
 
 /* ---- before the command ------------------------------------------------- */
 
-/* Check that poolers let the token through, and that it is current. */
-static enum hf_err look_at_token(const struct lockfence_run *run,
-                                 struct hf_pg *pg,
-                                 const struct hf_fence_claim *claim,
-                                 struct refusal_count *refusals)
+/*
+ * Check that the token in PGOPTIONS reaches the server, which a pooler may
+ * prevent, and that it is not stale. Also read the count of refusals.
+ */
+static enum hf_err check_token(const struct lockfence_run *run,
+                               struct hf_pg *pg,
+                               const struct hf_fence_claim *holder,
+                               struct refusal_count *refusals)
 {
     char token[HF_TOKEN_TEXT_SIZE];
-    const char *const parameters[] = {claim->key, token, claim->grant};
+    const char *const parameters[] = {holder->key, token, holder->grant};
     struct hf_pg_rows rows = {0};
     enum hf_err err;
 
-    snprintf(token, sizeof(token), "%" PRIu64, claim->token);
+    snprintf(token, sizeof(token), "%" PRIu64, holder->token);
     err = hf_pg_query(pg,
                       "SELECT current_setting('holdfast.token', true), "
                       "holdfast.refusal_count(), "
                       "holdfast.look($1::text, $2::bigint, $3::text)",
                       3, parameters, &rows, run->error);
     if (!err && strcmp(hf_pg_value(&rows, 0, 0), token) != 0)
-        err = explain_loss(pg, run->error);
+        err = explain_missing_token(pg, run->error);
     if (!err)
         snprintf(refusals->text, sizeof(refusals->text), "%s",
                  hf_pg_value(&rows, 0, 1));
@@ -217,8 +225,11 @@ static enum hf_err look_at_token(const struct lockfence_run *run,
     return err;
 }
 
-/* Pass on the first line of a warning of the claim: it has ended a session,
- * or may not end it. */
+/*
+ * Print the first line of a warning from holdfast.claim. Such a warning says
+ * that the claim has terminated an older holder's session, or was not allowed
+ * to.
+ */
 static void show_warning(const char *text)
 {
     const char *ours = strstr(text, "holdfast: ");
@@ -228,34 +239,37 @@ static void show_warning(const char *text)
         return;
     ours += strlen("holdfast: ");
     snprintf(line, sizeof(line), "%.*s", (int)strcspn(ours, "\n"), ours);
-    frame_say(line);
+    frame_warn(line);
 }
 
-/* The claim comes last, so that a job that cannot start shuts nobody out. */
+/*
+ * Run all checks, and then claim the key, which shuts out older holders. The
+ * claim comes last, so that a job that fails a check shuts nobody out.
+ */
 static enum hf_err check_and_claim(const struct lockfence_run *run,
-                                   const struct hf_fence_claim *claim,
+                                   const struct hf_fence_claim *holder,
                                    struct refusal_count *refusals)
 {
     struct hf_pg *pg = NULL;
     enum hf_err err;
 
-    if (!claim->key[0])
+    if (!holder->key[0])
         return hf_error_set(
             run->error, HF_ERR_USAGE,
             "no key for the token: LOCK_KEY is not set; give --key KEY");
     err = open_database(run, &pg);
     if (err)
         return err;
-    hf_pg_hear(pg, show_warning);
-    err = look_at_token(run, pg, claim, refusals);
+    hf_pg_forward_notices(pg, show_warning);
+    err = check_token(run, pg, holder, refusals);
     if (!err)
-        err = look_at_tables(run, pg, claim);
+        err = check_tables(run, pg, holder);
     if (!err)
-        err = look_at_keys(run, pg, claim);
+        err = check_keys(run, pg, holder);
     if (!err)
-        err = set_session_name(run, pg, claim);
+        err = set_session_name(run, pg, holder);
     if (!err)
-        err = hf_pg_claim(pg, claim, run->error);
+        err = hf_pg_claim(pg, holder, run->error);
     hf_pg_close(pg);
     return err;
 }
@@ -263,54 +277,58 @@ static enum hf_err check_and_claim(const struct lockfence_run *run,
 /* ---- after the command -------------------------------------------------- */
 
 /*
- * A newer holder alone is no failure: the command may have committed all of its
- * work before that holder's claim. STALE: the guard has refused a transaction
- * of this token. UNSETTLED: there is a newer holder, and the guard no longer
- * knows whom it has refused.
+ * Find out whether the guard has refused one of the command's transactions, and
+ * return STALE if so. That there is a newer holder is no failure in itself,
+ * because the command may have committed all of its work before that holder's
+ * claim. Returns UNSETTLED if there is a newer holder, and the guard's short
+ * list of refused tokens has been overwritten since the command started.
  */
-static enum hf_err look_at_refusals(const struct lockfence_run *run,
-                                    struct hf_pg *pg,
-                                    const struct hf_fence_claim *claim,
-                                    const struct refusal_count *before)
+static enum hf_err check_refusals(const struct lockfence_run *run,
+                                  struct hf_pg *pg,
+                                  const struct hf_fence_claim *holder,
+                                  const struct refusal_count *before)
 {
     char token[HF_TOKEN_TEXT_SIZE];
-    const char *const parameters[] = {claim->key, token, before->text};
+    const char *const parameters[] = {holder->key, token, before->text};
     struct refusal_count now;
     struct hf_pg_rows rows = {0};
-    enum hf_err looked = look_at_token(run, pg, claim, &now);
+    enum hf_err token_err = check_token(run, pg, holder, &now);
     enum hf_err err;
 
-    if (looked && looked != HF_ERR_STALE)
-        return looked;
-    snprintf(token, sizeof(token), "%" PRIu64, claim->token);
+    if (token_err && token_err != HF_ERR_STALE)
+        return token_err;
+    snprintf(token, sizeof(token), "%" PRIu64, holder->token);
     err = hf_pg_query(
         pg, "SELECT holdfast.was_refused($1::text, $2::bigint, $3::bigint)", 3,
         parameters, &rows, run->error);
     if (!err && hf_pg_value(&rows, 0, 0)[0] == 't')
         err = hf_error_set(run->error, HF_ERR_STALE,
-                           "token %s of key %s is stale", token, claim->key);
-    else if (!err && looked && !hf_pg_value(&rows, 0, 0)[0])
+                           "token %s of key %s is stale", token, holder->key);
+    else if (!err && token_err && !hf_pg_value(&rows, 0, 0)[0])
         err = hf_error_set(run->error, HF_ERR_UNSETTLED,
                            "a newer holder has key %s, and the guard remembers "
                            "only the last eight tokens that it has refused",
-                           claim->key);
+                           holder->key);
     hf_pg_rows_clear(&rows);
     return err;
 }
 
-/* The command's status does not tell whether its writes were accepted: it may
- * have ignored a refusal. */
-static enum hf_err look_back(const struct lockfence_run *run,
-                             const struct hf_fence_claim *claim,
-                             const struct refusal_count *before, int status)
+/*
+ * After the command has exited, check that its writes were fenced and accepted.
+ * Its exit status does not show that, because it may have ignored a refusal.
+ */
+static enum hf_err check_after_command(const struct lockfence_run *run,
+                                       const struct hf_fence_claim *holder,
+                                       const struct refusal_count *before,
+                                       int status)
 {
     struct hf_pg *pg = NULL;
     enum hf_err err = open_database(run, &pg);
 
     if (!err)
-        err = look_at_refusals(run, pg, claim, before);
+        err = check_refusals(run, pg, holder, before);
     if (!err)
-        err = look_at_tables(run, pg, claim);
+        err = check_tables(run, pg, holder);
     hf_pg_close(pg);
     if (err == HF_ERR_UNFENCED)
         return hf_error_wrap(run->error,
@@ -334,21 +352,23 @@ static enum hf_err look_back(const struct lockfence_run *run,
 
 enum hf_err command_pg_run(const struct lockfence_run *run)
 {
-    struct hf_fence_claim claim;
+    struct hf_fence_claim holder;
     struct refusal_count refusals = {""};
-    bool is_cut = false;
-    enum hf_err err = frame_claim(run->options, &claim, run->error);
+    bool was_interrupted = false;
+    enum hf_err err = frame_writer(run->options, &holder, run->error);
 
     if (!err)
-        err = set_options(&claim, run->error);
+        err = set_options(&holder, run->error);
     if (!err && !run->options->pg.no_check)
-        err = check_and_claim(run, &claim, &refusals);
+        err = check_and_claim(run, &holder, &refusals);
     if (err)
         return err;
-    *run->answer = child_run(run, &is_cut);
-    /* After a signal, exit without waiting for the server: whoever sent it may
-     * have a deadline. */
-    if (!run->options->pg.no_check && !is_cut)
-        err = look_back(run, &claim, &refusals, *run->answer);
+    *run->answer = child_run(run, &was_interrupted);
+    /*
+     * After a signal, exit without waiting for the server, because the sender
+     * of the signal may be about to kill us.
+     */
+    if (!run->options->pg.no_check && !was_interrupted)
+        err = check_after_command(run, &holder, &refusals, *run->answer);
     return err;
 }

@@ -60,7 +60,7 @@ static enum hf_err read_script(const struct lockfence_run *run,
     return err;
 }
 
-/* Print what the statements say, line by line as psql does. */
+/* Print a notice of the server on standard error, line by line as psql does. */
 static void show_notice(const char *text)
 {
     struct hf_buf lines = HF_BUF_INIT(NOTICE_BYTES_MAX);
@@ -94,10 +94,10 @@ enum hf_err command_pg_write(const struct lockfence_run *run)
         .on_notice = show_notice,
     };
     struct hf_buf script = HF_BUF_INIT(SCRIPT_BYTES_MAX);
-    struct hf_fence_claim claim;
-    enum hf_err err = frame_claim(options, &claim, run->error);
+    struct hf_fence_claim holder;
+    enum hf_err err = frame_writer(options, &holder, run->error);
 
-    if (!err && !claim.key[0])
+    if (!err && !holder.key[0])
         err = hf_error_set(
             run->error, HF_ERR_USAGE,
             "no key for the token: LOCK_KEY is not set; give --key KEY");
@@ -106,7 +106,7 @@ enum hf_err command_pg_write(const struct lockfence_run *run)
     write.sql = script.data;
     write.sql_size = script.size;
     if (!err)
-        err = hf_pg_write(run->sys, &write, &claim, run->error);
+        err = hf_pg_write(run->sys, &write, &holder, run->error);
     hf_buf_clear(&script);
     return err;
 }

@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lockfence s3 get: checks the reader's token, claims the object, and reads it.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <string.h>
@@ -10,7 +13,9 @@
 
 enum { TRIES_MAX = 5 };
 
-/* The object goes to a file, or to standard output: then target->path is NULL.
+/*
+ * Open the destination: a temporary file that will replace the named file, or
+ * standard output. For standard output, target->path is NULL.
  */
 static enum hf_err open_target(const struct lockfence_run *run,
                                struct hf_temp_file *target)
@@ -28,21 +33,24 @@ static enum hf_err open_target(const struct lockfence_run *run,
 }
 
 static enum hf_err close_target(const struct lockfence_run *run,
-                                struct hf_temp_file *target, enum hf_err failed)
+                                struct hf_temp_file *target, enum hf_err err)
 {
     int errnum = 0;
 
-    if (failed)
+    if (err)
         hf_file_abort(target);
     else
         errnum = hf_file_commit(target, HF_FILE_DURABLE);
     if (errnum)
         return hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, errnum,
                                   "%.300s", target->path);
-    return failed;
+    return err;
 }
 
-/* Read exactly the version that was checked. *again: a retry may succeed. */
+/*
+ * Download exactly the version of the object that was checked. Sets *again if
+ * this has failed but a retry may succeed.
+ */
 static enum hf_err fetch_once(const struct lockfence_run *run,
                               struct s3_session *session,
                               const struct hf_s3_object *object,
@@ -55,108 +63,111 @@ static enum hf_err fetch_once(const struct lockfence_run *run,
         .to_fd = target->fd,
     };
     struct hf_s3_answer answer;
-    enum hf_s3_fate fate;
-    enum hf_err failed = hf_s3_do(session->s3, &call, &answer, run->error);
+    enum hf_s3_outcome outcome;
+    enum hf_err err = hf_s3_send(session->s3, &call, &answer, run->error);
 
     *again = false;
-    if (failed)
-        return failed;
-    fate = hf_s3_judge(&answer);
+    if (err)
+        return err;
+    outcome = hf_s3_classify(&answer);
     if (answer.write_errno == ENOSPC || answer.write_errno == EDQUOT) {
-        failed = hf_error_set(run->error, HF_ERR_NOSPACE,
-                              "no space left to write %.300s",
-                              target->path ? target->path : "standard output");
+        err = hf_error_set(run->error, HF_ERR_NOSPACE,
+                           "no space left to write %.300s",
+                           target->path ? target->path : "standard output");
     } else if (answer.write_errno) {
-        failed =
+        err =
             hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE,
                                answer.write_errno, "cannot write %.300s",
                                target->path ? target->path : "standard output");
-    } else if (fate != HF_S3_DONE) {
-        failed =
-            hf_s3_explain(session->s3, &session->name, &answer, run->error);
-        if (failed == HF_ERR_UNSETTLED)
-            failed = HF_ERR_UNAVAILABLE;
+    } else if (outcome != HF_S3_DONE) {
+        err = hf_s3_explain(session->s3, &session->name, &answer, run->error);
+        if (err == HF_ERR_UNSETTLED)
+            err = HF_ERR_UNAVAILABLE;
         /* Bytes on standard output cannot be taken back, so a partial transfer
          * is not retried there. */
-        *again = fate == HF_S3_LATER || fate == HF_S3_CONFLICT ||
-                 (target->path && fate == HF_S3_OPEN);
+        *again = outcome == HF_S3_RETRYABLE || outcome == HF_S3_CONFLICT ||
+                 (target->path && outcome == HF_S3_MAYBE_DONE);
     }
     hf_s3_answer_clear(&answer);
-    return failed;
+    return err;
 }
 
-/* Check the token of a reader, if it has one, and claim the object unless the
- * reader is shared. */
+/*
+ * Check the token of a reader, if it has one, and claim the object unless the
+ * reader holds the lock in shared mode.
+ */
 static enum hf_err admit_reader(const struct lockfence_run *run,
                                 struct s3_session *session,
-                                const struct hf_fence_claim *claim,
+                                const struct hf_fence_claim *holder,
                                 const struct hf_s3_object *object)
 {
     bool is_fenced =
         !object->exists || object->is_marked || run->options->s3.adopt;
-    enum hf_err failed;
+    enum hf_err err;
 
-    /* A token of another key says nothing about this object. */
-    if (!claim->token ||
-        hf_fence_judge(&object->mark, claim) == HF_FENCE_OTHER_KEY)
+    /*
+     * A job that holds another key may read the object: its token cannot be
+     * compared with this mark.
+     */
+    if (!holder->token ||
+        hf_fence_judge(&object->mark, holder) == HF_FENCE_OTHER_KEY)
         return HF_ERR_OK;
-    failed = hf_fence_check(&object->mark, claim, session->url, run->error);
-    if (failed || claim->shared || !is_fenced)
-        return failed;
-    return hf_s3_claim(session->s3, &session->name, object, claim, run->error);
+    err = hf_fence_check(&object->mark, holder, session->url, run->error);
+    if (err || holder->shared || !is_fenced)
+        return err;
+    return hf_s3_claim(session->s3, &session->name, object, holder, run->error);
 }
 
-static enum hf_err look_and_judge(const struct lockfence_run *run,
-                                  struct s3_session *session,
-                                  const struct hf_fence_claim *claim,
-                                  struct hf_s3_object *object)
+static enum hf_err check_object(const struct lockfence_run *run,
+                                struct s3_session *session,
+                                const struct hf_fence_claim *holder,
+                                struct hf_s3_object *object)
 {
-    enum hf_err failed =
-        hf_s3_look(session->s3, &session->name, object, run->error);
+    enum hf_err err =
+        hf_s3_read_mark(session->s3, &session->name, object, run->error);
 
-    if (!failed)
-        failed = admit_reader(run, session, claim, object);
-    if (!failed && !object->exists)
-        failed = hf_error_set(run->error, HF_ERR_REJECTED, "%s: no such object",
-                              session->url);
-    return failed;
+    if (!err)
+        err = admit_reader(run, session, holder, object);
+    if (!err && !object->exists)
+        err = hf_error_set(run->error, HF_ERR_REJECTED, "%s: no such object",
+                           session->url);
+    return err;
 }
 
 enum hf_err command_s3_get(const struct lockfence_run *run)
 {
-    struct hf_fence_claim claim;
+    struct hf_fence_claim holder;
     struct hf_s3_object object;
     struct s3_session session;
     struct hf_temp_file target;
     bool again = true;
-    enum hf_err failed = frame_reader(run->options, &claim, run->error);
+    enum hf_err err = frame_reader(run->options, &holder, run->error);
 
-    if (failed)
-        return failed;
-    failed = s3_open(run, false, &session);
-    if (failed)
-        return failed;
-    failed = open_target(run, &target);
-    for (unsigned int count = 1; !failed && again; count++) {
-        failed = look_and_judge(run, &session, &claim, &object);
+    if (err)
+        return err;
+    err = s3_open(run, false, &session);
+    if (err)
+        return err;
+    err = open_target(run, &target);
+    for (unsigned int count = 1; !err && again; count++) {
+        err = check_object(run, &session, &holder, &object);
         again = false;
-        if (!failed)
-            failed = fetch_once(run, &session, &object, &target, &again);
+        if (!err)
+            err = fetch_once(run, &session, &object, &target, &again);
         again = again && count < TRIES_MAX;
         if (again) {
-            failed = HF_ERR_OK;
-            hf_s3_wait(session.s3, count);
+            err = HF_ERR_OK;
+            hf_s3_back_off(session.s3, count);
             if (target.path &&
                 (run->sys->truncate(run->sys, target.fd, 0) < 0 ||
                  lseek(target.fd, 0, SEEK_SET) < 0))
-                failed =
-                    hf_error_set(run->error, HF_ERR_UNAVAILABLE,
-                                 "%.300s cannot be truncated for another try",
-                                 target.temp_path);
+                err = hf_error_set(run->error, HF_ERR_UNAVAILABLE,
+                                   "%.300s cannot be truncated for another try",
+                                   target.temp_path);
         }
     }
     if (target.path && target.fd >= 0)
-        failed = close_target(run, &target, failed);
+        err = close_target(run, &target, err);
     s3_close(&session);
-    return failed;
+    return err;
 }

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* lockfence s3 put and lockfence s3 guard: the commands that write to S3. */
 #include "fence/s3_put.h"
 
 #include <errno.h>
@@ -11,7 +12,7 @@
 #include "base/json.h"
 #include "cmd/lockfence/s3/s3.h"
 
-/* Headers that the fence sets itself, or that would defeat it. */
+/* Is this a header that the fence sets itself, or that would defeat it? */
 static bool is_own_header(const char *name)
 {
     static const char *const own[] = {
@@ -52,20 +53,20 @@ static enum hf_err make_headers(const struct lockfence_run *run,
 {
     const struct hf_opt_pairs *pairs = &run->options->s3.headers;
     const char *type = run->options->s3.type;
-    enum hf_err failed = HF_ERR_OK;
+    enum hf_err err = HF_ERR_OK;
 
     if (type)
-        failed = hf_s3_headers_add(headers, "content-type", type, run->error);
-    for (size_t i = 0; i < pairs->count && !failed; i++)
-        failed = add_pair(headers, pairs->pairs[i], run->error);
-    return failed;
+        err = hf_s3_headers_add(headers, "content-type", type, run->error);
+    for (size_t i = 0; i < pairs->count && !err; i++)
+        err = add_pair(headers, pairs->pairs[i], run->error);
+    return err;
 }
 
-/* ---- what was done ------------------------------------------------------ */
+/* ---- output -------------------------------------------------------------- */
 
-static enum hf_err show(const struct lockfence_run *run,
-                        const struct hf_s3_put *put,
-                        const struct hf_s3_put_result *result)
+static enum hf_err print_result(const struct lockfence_run *run,
+                                const struct hf_s3_put *put,
+                                const struct hf_s3_put_result *result)
 {
     struct hf_json json;
 
@@ -74,7 +75,7 @@ static enum hf_err show(const struct lockfence_run *run,
     hf_json_begin_line(&json, run->out);
     hf_json_text(&json, "bucket", put->name->bucket);
     hf_json_text(&json, "object", put->name->key);
-    hf_json_decimal(&json, "token", put->claim->token);
+    hf_json_decimal(&json, "token", put->holder->token);
     hf_json_text(&json, "verdict", hf_fence_verdict_name(result->verdict));
     hf_json_text(&json, "etag", result->etag);
     hf_json_bool(&json, "etag_kept", result->is_etag_kept);
@@ -84,47 +85,53 @@ static enum hf_err show(const struct lockfence_run *run,
     return frame_print(run);
 }
 
-/* Warn about the one hole of a fence that relies on ETags, when it is open. */
+/*
+ * Warn if the write has left the ETag unchanged, because the If-Match of a
+ * stale writer would then still succeed.
+ */
 static void warn_of_same_bytes(const struct lockfence_run *run,
                                const struct hf_s3_put_result *result)
 {
     if (result->is_etag_kept && !run->options->quiet)
-        frame_say("note: the object already had the same bytes, so its ETag "
-                  "has not changed: a writer that was suspended since before "
-                  "this write would not be refused (--stamp gives each write "
-                  "its own ETag; --quiet omits this note)");
+        frame_warn("note: the object already had the same bytes, so its ETag "
+                   "has not changed: a writer that was suspended since before "
+                   "this write would not be refused (--stamp gives each write "
+                   "its own ETag; --quiet omits this note)");
 }
 
 /* ---- guard -------------------------------------------------------------- */
 
 static enum hf_err raise_guard(const struct lockfence_run *run,
                                struct hf_s3 *s3, const struct hf_s3_name *name,
-                               const struct hf_fence_claim *claim, bool shows)
+                               const struct hf_fence_claim *holder,
+                               bool prints_result)
 {
     struct hf_s3_put_result result;
     const struct hf_s3_put put = {
         .name = name,
-        .claim = claim,
+        .holder = holder,
         .adopt = run->options->s3.adopt,
     };
-    enum hf_err failed = hf_s3_put_guard(s3, &put, &result, run->error);
+    enum hf_err err = hf_s3_put_guard(s3, &put, &result, run->error);
 
-    return failed || !shows ? failed : show(run, &put, &result);
+    if (err || !prints_result)
+        return err;
+    return print_result(run, &put, &result);
 }
 
 enum hf_err command_s3_guard(const struct lockfence_run *run)
 {
-    struct hf_fence_claim claim;
+    struct hf_fence_claim holder;
     struct s3_session session;
-    enum hf_err failed = frame_claim(run->options, &claim, run->error);
+    enum hf_err err = frame_writer(run->options, &holder, run->error);
 
-    if (!failed)
-        failed = s3_open(run, false, &session);
-    if (failed)
-        return failed;
-    failed = raise_guard(run, session.s3, &session.name, &claim, true);
+    if (!err)
+        err = s3_open(run, false, &session);
+    if (err)
+        return err;
+    err = raise_guard(run, session.s3, &session.name, &holder, true);
     s3_close(&session);
-    return failed;
+    return err;
 }
 
 /* ---- put ---------------------------------------------------------------- */
@@ -140,35 +147,38 @@ static enum hf_s3_stamp stamp_of(const struct lockfence_options *options)
 
 static enum hf_err add_stamp(const struct lockfence_run *run,
                              struct hf_s3_bytes *bytes,
-                             const struct hf_fence_claim *claim, const char *id)
+                             const struct hf_fence_claim *holder,
+                             const char *id)
 {
-    char text[sizeof(claim->grant) + HF_S3_PUT_ID_SIZE + 64];
+    char text[sizeof(holder->grant) + HF_S3_PUT_ID_SIZE + 64];
 
     snprintf(text, sizeof(text),
-             "lock-token=%" PRIu64 " lock-grant=%s lock-put=%s", claim->token,
-             claim->grant[0] ? claim->grant : "none", id);
+             "lock-token=%" PRIu64 " lock-grant=%s lock-put=%s", holder->token,
+             holder->grant[0] ? holder->grant : "none", id);
     return hf_s3_bytes_stamp(run->sys, bytes, stamp_of(run->options),
                              run->options->s3.stamp_line, text, run->error);
 }
 
-/* Refuse a stale token before a stream is read into a temporary file. The check
- * that counts comes with the write. */
-static enum hf_err judge_early(const struct lockfence_run *run,
-                               struct s3_session *session,
-                               const struct hf_fence_claim *claim)
+/*
+ * Refuse a stale token early, before a stream is read into a temporary file.
+ * hf_s3_put checks the token again, and only that check is safe against races.
+ */
+static enum hf_err precheck_token(const struct lockfence_run *run,
+                                  struct s3_session *session,
+                                  const struct hf_fence_claim *holder)
 {
     struct hf_s3_object object;
-    enum hf_err failed =
-        hf_s3_look(session->s3, &session->name, &object, run->error);
+    enum hf_err err =
+        hf_s3_read_mark(session->s3, &session->name, &object, run->error);
 
-    return failed
-               ? failed
-               : hf_fence_check(&object.mark, claim, session->url, run->error);
+    if (err)
+        return err;
+    return hf_fence_check(&object.mark, holder, session->url, run->error);
 }
 
 static enum hf_err put_bytes(const struct lockfence_run *run,
                              struct s3_session *session,
-                             const struct hf_fence_claim *claim,
+                             const struct hf_fence_claim *holder,
                              struct hf_s3_bytes *bytes)
 {
     const struct lockfence_options *options = run->options;
@@ -178,56 +188,56 @@ static enum hf_err put_bytes(const struct lockfence_run *run,
     char id[HF_S3_PUT_ID_SIZE];
     struct hf_s3_put put = {
         .name = &session->name,
-        .claim = claim,
+        .holder = holder,
         .bytes = bytes,
         .headers = &headers,
         .id = id,
         .adopt = options->s3.adopt,
     };
-    enum hf_err failed = hf_s3_put_id(run->sys, id, run->error);
+    enum hf_err err = hf_s3_put_id(run->sys, id, run->error);
 
-    if (!failed)
-        failed = add_stamp(run, bytes, claim, id);
-    if (!failed)
-        failed = make_headers(run, &headers);
-    if (!failed && options->s3.guard)
-        failed = hf_s3_name_parse(options->s3.guard, false, &guard, run->error);
-    if (!failed && options->s3.guard)
-        failed = raise_guard(run, session->s3, &guard, claim, false);
-    if (!failed)
-        failed = hf_s3_put(session->s3, &put, &result, run->error);
+    if (!err)
+        err = add_stamp(run, bytes, holder, id);
+    if (!err)
+        err = make_headers(run, &headers);
+    if (!err && options->s3.guard)
+        err = hf_s3_name_parse(options->s3.guard, false, &guard, run->error);
+    if (!err && options->s3.guard)
+        err = raise_guard(run, session->s3, &guard, holder, false);
+    if (!err)
+        err = hf_s3_put(session->s3, &put, &result, run->error);
     hf_s3_headers_clear(&headers);
-    if (failed)
-        return failed;
+    if (err)
+        return err;
     warn_of_same_bytes(run, &result);
-    return show(run, &put, &result);
+    return print_result(run, &put, &result);
 }
 
 enum hf_err command_s3_put(const struct lockfence_run *run)
 {
     const char *path = run->operand_count > 1 ? run->operands[1] : "-";
-    struct hf_fence_claim claim;
+    struct hf_fence_claim holder;
     struct s3_session session;
     struct hf_s3_bytes bytes;
-    enum hf_err failed = frame_claim(run->options, &claim, run->error);
+    enum hf_err err = frame_writer(run->options, &holder, run->error);
 
     /* Check the file first: do not wait for the store if there is nothing to
      * send. */
-    if (!failed && strcmp(path, "-") != 0 && access(path, R_OK))
-        failed = hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, errno,
-                                    "%.300s", path);
-    if (!failed)
-        failed = s3_open(run, false, &session);
-    if (failed)
-        return failed;
-    failed = judge_early(run, &session, &claim);
-    if (!failed)
-        failed = hf_s3_bytes_take(run->sys, path, getenv("TMPDIR"), &bytes,
-                                  run->error);
-    if (!failed) {
-        failed = put_bytes(run, &session, &claim, &bytes);
+    if (!err && strcmp(path, "-") != 0 && access(path, R_OK))
+        err = hf_error_set_errno(run->error, HF_ERR_UNAVAILABLE, errno,
+                                 "%.300s", path);
+    if (!err)
+        err = s3_open(run, false, &session);
+    if (err)
+        return err;
+    err = precheck_token(run, &session, &holder);
+    if (!err)
+        err = hf_s3_bytes_open(run->sys, path, getenv("TMPDIR"), &bytes,
+                               run->error);
+    if (!err) {
+        err = put_bytes(run, &session, &holder, &bytes);
         hf_s3_bytes_clear(run->sys, &bytes);
     }
     s3_close(&session);
-    return failed;
+    return err;
 }

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Opens the S3 store for all s3 commands, and implements lockfence s3 status
+ * and lockfence s3 probe.
+ */
 #include "cmd/lockfence/s3/s3.h"
 
 #include <inttypes.h>
@@ -19,24 +23,24 @@ enum hf_err s3_open(const struct lockfence_run *run, bool key_may_be_empty,
         .region = options->s3.region,
         .endpoint = options->s3.endpoint,
     };
-    enum hf_err failed = hf_s3_name_parse(run->operands[0], key_may_be_empty,
-                                          &session->name, run->error);
+    enum hf_err err = hf_s3_name_parse(run->operands[0], key_may_be_empty,
+                                       &session->name, run->error);
 
-    if (failed)
-        return failed;
+    if (err)
+        return err;
     snprintf(session->url, sizeof(session->url), "s3://%s/%s",
              session->name.bucket, session->name.key);
-    failed = hf_s3_config_find(run->sys, &choices, environ, &session->config,
-                               run->error);
-    if (failed)
-        return failed;
+    err = hf_s3_config_find(run->sys, &choices, environ, &session->config,
+                            run->error);
+    if (err)
+        return err;
     if (options->s3.style.is_given)
         session->config.style = (enum hf_s3_style)options->s3.style.index;
-    failed = hf_s3_new(run->sys, &session->config, s3_user_agent, &session->s3,
-                       run->error);
-    if (failed)
+    err = hf_s3_new(run->sys, &session->config, s3_user_agent, &session->s3,
+                    run->error);
+    if (err)
         hf_s3_config_clear(&session->config);
-    return failed;
+    return err;
 }
 
 void s3_close(struct s3_session *session)
@@ -95,20 +99,20 @@ enum hf_err command_s3_status(const struct lockfence_run *run)
 {
     struct hf_s3_object object;
     struct s3_session session;
-    enum hf_err failed = s3_open(run, false, &session);
+    enum hf_err err = s3_open(run, false, &session);
 
-    if (failed)
-        return failed;
-    failed = hf_s3_look(session.s3, &session.name, &object, run->error);
-    if (!failed) {
+    if (err)
+        return err;
+    err = hf_s3_read_mark(session.s3, &session.name, &object, run->error);
+    if (!err) {
         if (run->options->json)
             print_status_json(&session.name, &object, run->out);
         else
             print_status(&session.name, &object, run->out);
-        failed = frame_print(run);
+        err = frame_print(run);
     }
     s3_close(&session);
-    return failed;
+    return err;
 }
 
 /* ---- probe -------------------------------------------------------------- */
@@ -160,25 +164,28 @@ enum hf_err command_s3_probe(const struct lockfence_run *run)
 {
     struct s3_session session;
     struct hf_s3_probe probe;
-    enum hf_err failed = s3_open(run, true, &session);
+    enum hf_err err = s3_open(run, true, &session);
 
-    if (failed)
-        return failed;
-    failed = hf_s3_probe_run(session.s3, &session.config, s3_user_agent,
-                             &session.name, &probe, run->error);
-    if (!failed || failed == HF_ERR_UNFENCED) {
+    if (err)
+        return err;
+    err = hf_s3_probe_run(session.s3, &session.config, s3_user_agent,
+                          &session.name, &probe, run->error);
+    if (!err || err == HF_ERR_UNFENCED) {
         struct hf_error finding = *run->error;
 
         if (run->options->json)
-            print_probe_json(&probe, !failed, run->out);
+            print_probe_json(&probe, !err, run->out);
         else
-            print_probe(&probe, !failed, run->out);
-        /* That the store cannot be fenced matters more than lost output. */
-        if (!failed)
-            failed = frame_print(run);
+            print_probe(&probe, !err, run->out);
+        /*
+         * If the store cannot be fenced, report that, even if printing fails
+         * too.
+         */
+        if (!err)
+            err = frame_print(run);
         else if (frame_print(run))
             *run->error = finding;
     }
     s3_close(&session);
-    return failed;
+    return err;
 }

@@ -10,19 +10,21 @@
 struct s3_session {
     struct hf_s3_config config;
     struct hf_s3_name name;
-    char url[HF_S3_BUCKET_MAX + HF_S3_KEY_MAX +
-             16]; /* of `name`, for messages */
+    /* `name` as an s3:// URL, for messages. */
+    char url[HF_S3_BUCKET_MAX + HF_S3_KEY_MAX + 16];
     struct hf_s3 *s3;
 };
 
 extern const char s3_user_agent[];
 
 /*
- * `key_may_be_empty`: the operand may be a bucket or a directory. Errors:
- * USAGE, CONFIG, NOMEM, UNAVAILABLE. After success, call s3_close.
+ * Parse the first operand, find the credentials, and create the S3 client. With
+ * `key_may_be_empty`, the operand may name just a bucket. Errors: USAGE,
+ * CONFIG, NOMEM, UNAVAILABLE. After success, call s3_close.
  */
 enum hf_err s3_open(const struct lockfence_run *run, bool key_may_be_empty,
                     struct s3_session *session);
+/* Free the client and the credentials. */
 void s3_close(struct s3_session *session);
 
 #endif
