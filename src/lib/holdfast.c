@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The locks of lib/locks.h, run by a thread that alone uses the transport. A
- * second thread, the watchdog, calls the fence. It waits for nothing but the
- * clock, so it is on time whatever blocks the first one. The program and the
- * two threads share one entry for each key, under one mutex.
+ * The public functions of libholdfast. Each session has two threads. The worker
+ * runs the locks of lib/locks.h, and is the only thread that uses the network.
+ * The watchdog calls the program's fence callback. It waits for nothing but a
+ * timer, so it is on time even if the worker is blocked. The program and both
+ * threads share one entry for each key, under one mutex.
  */
 #include "lib/holdfast.h"
 
@@ -25,8 +26,11 @@
 
 /* How long the watchdog sleeps while no key is held. A grant wakes it. */
 #define IDLE_SPAN hf_span_ms(3600000)
-/* No class allows such a wait, and sums with it do not overflow. */
-#define WAIT_MOST_MS (INT64_C(1) << 40)
+/*
+ * The largest accepted `wait_ms`. It is above the limit of any class, and small
+ * enough that adding it to a time cannot overflow.
+ */
+#define WAIT_MAX_MS (INT64_C(1) << 40)
 
 struct entry {
     struct entry *next;
@@ -35,32 +39,49 @@ struct entry {
     enum hf_mode mode;
     int64_t wait_ms;
     enum { ASKING, HOLDING, LEAVING, FINISHED } stage;
-    struct hf_lock *lock;       /* the thread's; NULL before it has begun */
-    struct hf_lock_state state; /* a copy, which lags behind the lock's */
+    /*
+     * Only the worker uses `lock`. It is NULL until the worker has started the
+     * acquisition, and again when the lock has finished.
+     */
+    struct hf_lock *lock;
+    /* A copy of the lock's state, which the worker updates after each run. */
+    struct hf_lock_state state;
     /* The program reads this without the mutex, so it is written only once. */
     char grant[HF_SESSION_ID_SIZE];
-    int64_t told_ms; /* `left_ms` of the last fence; -1: none yet */
+    /*
+     * The `left_ms` of the last fence callback, or -1 if there has been none.
+     */
+    int64_t notified_left_ms;
     bool is_in_callback;
-    unsigned callers; /* blocking calls that wait for it */
+    /* The number of threads that are blocked waiting for this entry. */
+    unsigned callers;
 };
 
 struct holdfast_session {
     struct hf_sys sys;
     struct hf_transport *transport;
-    struct hf_locks *locks; /* the thread's */
+    struct hf_locks *locks; /* used only by the worker */
     holdfast_fence *fence;
     void *context;
-    pid_t pid;       /* that has opened it */
-    int news_fd;     /* the threads wake the program */
-    int command_fd;  /* the program wakes the thread */
-    int watchdog_fd; /* its timer, which counts a suspension */
-    pthread_t thread;
+    pid_t pid;      /* the process that opened the session */
+    int notify_fd;  /* an eventfd with which the threads wake the program */
+    int command_fd; /* an eventfd with which the program wakes the worker */
+    /*
+     * The watchdog's timerfd. Its clock, CLOCK_BOOTTIME, keeps running while
+     * the machine is suspended.
+     */
+    int watchdog_fd;
+    pthread_t worker;
     pthread_t watchdog;
-    bool has_thread;
+    bool has_worker;
     bool has_watchdog;
-    struct hf_error shown; /* the program's */
+    /*
+     * The copy of `error` whose text holdfast_error has returned to the
+     * program.
+     */
+    struct hf_error returned_error;
 
-    pthread_mutex_t mutex; /* for the rest */
+    pthread_mutex_t mutex; /* protects the members below */
     pthread_cond_t changed;
     struct entry *entries;
     bool is_closing;
@@ -72,8 +93,11 @@ static struct hf_time now_of(struct holdfast_session *session)
     return session->sys.steady(&session->sys);
 }
 
-/* A child of fork(2) has no threads, but shares the descriptors with which the
- * parent's are told to release. And the mutex may be locked for ever. */
+/*
+ * Is this process a child of fork(2) that inherited the session? Then it must
+ * not touch the session: it has no worker or watchdog, its descriptors would
+ * wake the parent's threads, and the mutex may stay locked for ever.
+ */
 static bool is_inherited(const struct holdfast_session *session)
 {
     return session->pid != getpid();
@@ -98,9 +122,10 @@ static enum holdfast_status status_of(enum hf_err err)
     }
 }
 
-/* ---- with the mutex ------------------------------------------------------ */
+/* ---- entries; the caller holds the mutex --------------------------------- */
 
-static struct entry *find(struct holdfast_session *session, const char *name)
+static struct entry *find_entry(struct holdfast_session *session,
+                                const char *name)
 {
     struct entry *entry = session->entries;
     char key[HF_KEY_SIZE];
@@ -122,9 +147,13 @@ static void remove_entry(struct holdfast_session *session, struct entry *entry)
     free(entry);
 }
 
-/* After a pause the program may run before the threads do, so whoever looks at
- * a held key reads the clock. */
-static void check_time(struct holdfast_session *session, struct entry *entry)
+/*
+ * Mark a held key as lost if the time for its fence callback has come. After
+ * the process was paused, the program may run before the watchdog does, so
+ * every reader of a held key's state calls this first.
+ */
+static void check_deadline(struct holdfast_session *session,
+                           struct entry *entry)
 {
     struct hf_lock_state *state = &entry->state;
 
@@ -144,13 +173,16 @@ static bool is_pending(const struct entry *entry)
            (entry->stage != FINISHED || entry->is_in_callback);
 }
 
-/* The program learns the status. A finished entry is then freed. */
-static enum holdfast_status report(struct holdfast_session *session,
-                                   struct entry *entry)
+/*
+ * Return the status of an entry to the program. A finished entry is then freed,
+ * unless other threads still wait for it.
+ */
+static enum holdfast_status report_status(struct holdfast_session *session,
+                                          struct entry *entry)
 {
     enum hf_err err;
 
-    check_time(session, entry);
+    check_deadline(session, entry);
     if (is_pending(entry))
         return HOLDFAST_PENDING;
     err = entry->state.error.code;
@@ -169,25 +201,32 @@ static int64_t left_ms_of(struct holdfast_session *session,
     return entry->stage == HOLDING && left.ns > 0 ? left.ns / 1000000 : 0;
 }
 
-static void announce(struct holdfast_session *session)
+static void notify_program(struct holdfast_session *session)
 {
-    (void)eventfd_write(session->news_fd, 1);
+    (void)eventfd_write(session->notify_fd, 1);
     pthread_cond_broadcast(&session->changed);
 }
 
 /* ---- the watchdog -------------------------------------------------------- */
 
-/* With the mutex, or a call could undo a later one. */
-static void wake_watchdog(struct holdfast_session *session, struct hf_span in)
+/*
+ * Set the watchdog's timer. The caller holds the mutex; otherwise it could
+ * overwrite a newer setting by another thread.
+ */
+static void set_watchdog_timer(struct holdfast_session *session,
+                               struct hf_span in)
 {
-    /* Zero would stop the timer. */
+    /* Use at least one nanosecond, because zero would disarm the timer. */
     const struct itimerspec timer = {
         .it_value = hf_span_to_timespec(hf_span_max(in, (struct hf_span){1}))};
 
     (void)timerfd_settime(session->watchdog_fd, 0, &timer, NULL);
 }
 
-/* The entry whose fence callback is due first, and when; or NULL. */
+/*
+ * Return the entry whose fence callback is due first, and set *due to that
+ * time. Returns NULL if no callback is outstanding.
+ */
 static struct entry *next_fence(const struct holdfast_session *session,
                                 struct hf_time *due)
 {
@@ -195,10 +234,11 @@ static struct entry *next_fence(const struct holdfast_session *session,
 
     *due = HF_TIME_NEVER;
     for (struct entry *entry = session->entries; entry; entry = entry->next) {
-        struct hf_time at =
-            entry->told_ms < 0 ? entry->state.fence_at : entry->state.deadline;
+        struct hf_time at = entry->notified_left_ms < 0 ? entry->state.fence_at
+                                                        : entry->state.deadline;
 
-        if (entry->stage == HOLDING && entry->told_ms != 0 && at.ns < due->ns) {
+        if (entry->stage == HOLDING && entry->notified_left_ms != 0 &&
+            at.ns < due->ns) {
             first = entry;
             *due = at;
         }
@@ -206,20 +246,20 @@ static struct entry *next_fence(const struct holdfast_session *session,
     return first;
 }
 
-/* Unlocks the mutex during the callback. */
+/* Call the fence callback. The mutex is unlocked during the call. */
 static void call_fence(struct holdfast_session *session, struct entry *entry)
 {
     int64_t left_ms = left_ms_of(session, entry);
 
-    check_time(session, entry);
-    entry->told_ms = left_ms;
+    check_deadline(session, entry);
+    entry->notified_left_ms = left_ms;
     entry->is_in_callback = true;
-    announce(session);
+    notify_program(session);
     pthread_mutex_unlock(&session->mutex);
     session->fence(session->context, entry->name, left_ms);
     pthread_mutex_lock(&session->mutex);
     entry->is_in_callback = false;
-    announce(session);
+    notify_program(session);
 }
 
 static void *watchdog(void *argument)
@@ -236,7 +276,8 @@ static void *watchdog(void *argument)
             call_fence(session, entry);
             continue;
         }
-        wake_watchdog(session, entry ? hf_time_since(due, now) : IDLE_SPAN);
+        set_watchdog_timer(session,
+                           entry ? hf_time_since(due, now) : IDLE_SPAN);
         pthread_mutex_unlock(&session->mutex);
         (void)poll(&timer, 1, -1);
         pthread_mutex_lock(&session->mutex);
@@ -245,10 +286,14 @@ static void *watchdog(void *argument)
     return NULL;
 }
 
-/* ---- the thread ---------------------------------------------------------- */
+/* ---- the worker ---------------------------------------------------------- */
 
-/* With the mutex, which is unlocked while the transport may block. An entry
- * that is not FINISHED stays in the list meanwhile. */
+/*
+ * Start the acquisitions and releases that the program has asked for. The
+ * caller holds the mutex. It is unlocked around a release, which may block; the
+ * current entry stays in the list meanwhile, because only FINISHED entries are
+ * removed.
+ */
 static void pass_commands(struct holdfast_session *session)
 {
     for (struct entry *entry = session->entries; entry; entry = entry->next) {
@@ -259,7 +304,7 @@ static void pass_commands(struct holdfast_session *session)
             (void)hf_error_set(&entry->state.error, HF_ERR_NOMEM,
                                "out of memory");
             entry->stage = FINISHED;
-            announce(session);
+            notify_program(session);
         } else if (entry->stage == LEAVING) {
             pthread_mutex_unlock(&session->mutex);
             hf_lock_release(entry->lock);
@@ -268,18 +313,21 @@ static void pass_commands(struct holdfast_session *session)
     }
 }
 
-/* With the mutex: show the program the state of a lock. A loss stays, since the
- * program may have seen it. True: there is news. */
-static bool publish(struct holdfast_session *session, struct entry *entry)
+/*
+ * Copy the state of a lock into its entry, where the program sees it. An entry
+ * that is marked as lost stays lost, because the program may have seen that.
+ * Returns true if the program must be woken. The caller holds the mutex.
+ */
+static bool publish_state(struct holdfast_session *session, struct entry *entry)
 {
     const struct hf_lock_state *state = hf_lock_state(entry->lock);
-    bool is_news = state->is_lost != entry->state.is_lost ||
-                   state->in_doubt != entry->state.in_doubt;
+    bool has_changed = state->is_lost != entry->state.is_lost ||
+                       state->in_doubt != entry->state.in_doubt;
 
-    check_time(session, entry);
+    check_deadline(session, entry);
     if (entry->state.is_lost) {
-        is_news = state->deadline.ns < entry->state.deadline.ns;
-        if (is_news)
+        has_changed = state->deadline.ns < entry->state.deadline.ns;
+        if (has_changed)
             entry->state.deadline = state->deadline;
     } else {
         entry->state = *state;
@@ -291,7 +339,7 @@ static bool publish(struct holdfast_session *session, struct entry *entry)
         return true;
     }
     if (entry->stage != ASKING || !state->is_granted)
-        return is_news;
+        return has_changed;
     memcpy(entry->grant, state->session, sizeof(entry->grant));
     entry->stage = HOLDING;
     return true;
@@ -307,7 +355,7 @@ static void *run_locks(void *argument)
     };
 
     for (;;) {
-        bool is_closing, is_news = false;
+        bool is_closing, has_changed = false;
         eventfd_t count;
 
         (void)eventfd_read(session->command_fd, &count);
@@ -320,10 +368,10 @@ static void *run_locks(void *argument)
 
         pthread_mutex_lock(&session->mutex);
         for (struct entry *entry = session->entries; entry; entry = entry->next)
-            is_news |= entry->lock && publish(session, entry);
-        if (is_news)
-            announce(session);
-        wake_watchdog(session, hf_span_ms(0));
+            has_changed |= entry->lock && publish_state(session, entry);
+        if (has_changed)
+            notify_program(session);
+        set_watchdog_timer(session, hf_span_ms(0));
         pthread_mutex_unlock(&session->mutex);
 
         if (is_closing && hf_locks_is_idle(session->locks))
@@ -348,21 +396,27 @@ static void describe_holder(const char *note, struct hf_holder *holder)
     hf_utf8_mend(holder->note);
 }
 
-/* The signals of the program are not for these threads. */
+/*
+ * Start both threads with all signals blocked, so that they never run the
+ * program's signal handlers.
+ */
 static enum hf_err start_threads(struct holdfast_session *session)
 {
     sigset_t all, before;
     int failed;
 
-    /* The first reading changes `sys`, so it must come before any thread. */
+    /*
+     * The first reading of the clock modifies `sys`, so do it before there are
+     * other threads.
+     */
     (void)now_of(session);
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     failed = pthread_create(&session->watchdog, NULL, watchdog, session);
     session->has_watchdog = !failed;
     if (!failed)
-        failed = pthread_create(&session->thread, NULL, run_locks, session);
-    session->has_thread = !failed;
+        failed = pthread_create(&session->worker, NULL, run_locks, session);
+    session->has_worker = !failed;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
     if (failed)
         return hf_error_set_errno(&session->error, HF_ERR_UNAVAILABLE, failed,
@@ -379,10 +433,10 @@ static enum hf_err set_up(struct holdfast_session *session,
     struct hf_locks_options for_locks = {.ttl_ms = options->ttl_ms};
     struct hf_error *error = &session->error;
 
-    session->news_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+    session->notify_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     session->command_fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     session->watchdog_fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
-    if (session->news_fd < 0 || session->watchdog_fd < 0 ||
+    if (session->notify_fd < 0 || session->watchdog_fd < 0 ||
         session->command_fd < 0)
         return hf_error_set_errno(error, HF_ERR_UNAVAILABLE, errno,
                                   "cannot open a session");
@@ -420,10 +474,10 @@ enum holdfast_status holdfast_open(const struct holdfast_options *options,
     return status_of(set_up(session, options));
 }
 
-/* With the mutex. */
+/* Ask the worker to release a key. The caller holds the mutex. */
 static void begin_release(struct holdfast_session *session, struct entry *entry)
 {
-    check_time(session, entry); /* has the lease lasted? */
+    check_deadline(session, entry); /* so that the release can report LOST */
     if (entry->stage == ASKING || entry->stage == HOLDING)
         entry->stage = LEAVING;
     (void)eventfd_write(session->command_fd, 1);
@@ -438,10 +492,10 @@ void holdfast_close(struct holdfast_session *session)
         begin_release(session, entry);
     session->is_closing = true;
     (void)eventfd_write(session->command_fd, 1);
-    wake_watchdog(session, hf_span_ms(0));
+    set_watchdog_timer(session, hf_span_ms(0));
     pthread_mutex_unlock(&session->mutex);
-    if (session->has_thread)
-        pthread_join(session->thread, NULL);
+    if (session->has_worker)
+        pthread_join(session->worker, NULL);
     if (session->has_watchdog)
         pthread_join(session->watchdog, NULL);
     while (session->entries)
@@ -449,7 +503,7 @@ void holdfast_close(struct holdfast_session *session)
     hf_locks_free(session->locks);
     if (session->transport)
         session->transport->ops->close(session->transport);
-    close(session->news_fd);
+    close(session->notify_fd);
     close(session->command_fd);
     close(session->watchdog_fd);
     free(session);
@@ -457,7 +511,10 @@ void holdfast_close(struct holdfast_session *session)
 
 /* ---- acquiring and releasing --------------------------------------------- */
 
-/* With the mutex. NULL: see the error of the session. */
+/*
+ * Add an entry for the key, and wake the worker. On failure, returns NULL and
+ * sets session->error. The caller holds the mutex.
+ */
 static struct entry *begin_wait(struct holdfast_session *session,
                                 const char *name, enum holdfast_mode mode,
                                 int64_t wait_ms)
@@ -466,13 +523,13 @@ static struct entry *begin_wait(struct holdfast_session *session,
     char key[HF_KEY_SIZE];
     struct entry *entry;
 
-    if (!session->has_thread || hf_key_complete(name, key, error))
+    if (!session->has_worker || hf_key_complete(name, key, error))
         return NULL;
-    if (wait_ms < 0 || wait_ms > WAIT_MOST_MS) {
+    if (wait_ms < 0 || wait_ms > WAIT_MAX_MS) {
         (void)hf_error_set(error, HF_ERR_USAGE, "the wait is out of range");
         return NULL;
     }
-    if (find(session, key)) {
+    if (find_entry(session, key)) {
         (void)hf_error_set(error, HF_ERR_USAGE,
                            "this session has asked for %s already; release it "
                            "first",
@@ -488,21 +545,21 @@ static struct entry *begin_wait(struct holdfast_session *session,
     snprintf(entry->name, sizeof(entry->name), "%s", name);
     entry->mode = mode == HOLDFAST_SHARED ? HF_SHARED : HF_EXCLUSIVE;
     entry->wait_ms = wait_ms;
-    entry->told_ms = -1;
+    entry->notified_left_ms = -1;
     entry->next = session->entries;
     session->entries = entry;
     (void)eventfd_write(session->command_fd, 1);
     return entry;
 }
 
-/* With the mutex: wait until the status is not PENDING. */
-static void await(struct holdfast_session *session, struct entry *entry)
+/* Wait until the entry's status is not PENDING. The caller holds the mutex. */
+static void await_result(struct holdfast_session *session, struct entry *entry)
 {
     entry->callers++;
     while (is_pending(entry))
         pthread_cond_wait(&session->changed, &session->mutex);
     entry->callers--;
-    check_time(session, entry);
+    check_deadline(session, entry);
 }
 
 enum holdfast_status holdfast_begin_wait(struct holdfast_session *session,
@@ -521,22 +578,26 @@ enum holdfast_status holdfast_begin_wait(struct holdfast_session *session,
     return status;
 }
 
-/* With the mutex. Only a key that is held is reported as OK. */
+/*
+ * Wait for the result of an acquisition, and return OK only if the key is held
+ * now. A key that was granted but is already lost is released. The caller holds
+ * the mutex.
+ */
 static enum holdfast_status await_grant(struct holdfast_session *session,
                                         struct entry *entry)
 {
-    await(session, entry);
+    await_result(session, entry);
     if (entry->stage == HOLDING && entry->state.is_lost) {
         begin_release(session, entry);
-        await(session, entry);
+        await_result(session, entry);
     }
     if (entry->stage == HOLDING)
         return HOLDFAST_OK;
     if (entry->state.error.code)
-        return report(session, entry);
+        return report_status(session, entry);
     (void)hf_error_set(&session->error, HF_ERR_BUSY,
                        "another thread has ended the wait for %s", entry->key);
-    (void)report(session, entry);
+    (void)report_status(session, entry);
     return HOLDFAST_BUSY;
 }
 
@@ -572,12 +633,12 @@ static enum holdfast_status release(struct holdfast_session *session,
     if (is_inherited(session))
         return HOLDFAST_INVALID;
     pthread_mutex_lock(&session->mutex);
-    entry = find(session, key);
+    entry = find_entry(session, key);
     if (entry) {
         begin_release(session, entry);
         if (blocks)
-            await(session, entry);
-        status = report(session, entry);
+            await_result(session, entry);
+        status = report_status(session, entry);
     }
     pthread_mutex_unlock(&session->mutex);
     return status;
@@ -595,11 +656,11 @@ enum holdfast_status holdfast_release(struct holdfast_session *session,
     return release(session, key, true);
 }
 
-/* ---- questions ----------------------------------------------------------- */
+/* ---- queries ------------------------------------------------------------- */
 
 int holdfast_fd(const struct holdfast_session *session)
 {
-    return session->news_fd;
+    return session->notify_fd;
 }
 
 enum holdfast_status holdfast_status(struct holdfast_session *session,
@@ -611,9 +672,9 @@ enum holdfast_status holdfast_status(struct holdfast_session *session,
     if (is_inherited(session))
         return HOLDFAST_INVALID;
     pthread_mutex_lock(&session->mutex);
-    entry = find(session, key);
+    entry = find_entry(session, key);
     if (entry)
-        status = report(session, entry);
+        status = report_status(session, entry);
     else
         (void)hf_error_set(&session->error, HF_ERR_USAGE,
                            "this session has not asked for %.512s", key);
@@ -621,26 +682,27 @@ enum holdfast_status holdfast_status(struct holdfast_session *session,
     return status;
 }
 
-/* What the program may ask about a key; all zero unless it is held. */
-struct facts {
+/* What the program can ask about a key; all zero unless the key is held. */
+struct hold_info {
     int64_t left_ms;
     bool in_doubt;
     int64_t token;
     const char *grant;
 };
 
-static struct facts facts_of(struct holdfast_session *session, const char *key)
+static struct hold_info read_hold_info(struct holdfast_session *session,
+                                       const char *key)
 {
-    struct facts facts = {.grant = ""};
+    struct hold_info hold_info = {.grant = ""};
     struct entry *entry;
 
     if (is_inherited(session))
-        return facts;
+        return hold_info;
     pthread_mutex_lock(&session->mutex);
-    entry = find(session, key);
+    entry = find_entry(session, key);
     if (entry && entry->stage == HOLDING) {
-        check_time(session, entry);
-        facts = (struct facts){
+        check_deadline(session, entry);
+        hold_info = (struct hold_info){
             .left_ms = left_ms_of(session, entry),
             .in_doubt = entry->state.in_doubt || entry->state.is_lost,
             .token = (int64_t)entry->state.token,
@@ -648,27 +710,27 @@ static struct facts facts_of(struct holdfast_session *session, const char *key)
         };
     }
     pthread_mutex_unlock(&session->mutex);
-    return facts;
+    return hold_info;
 }
 
 int64_t holdfast_left_ms(struct holdfast_session *session, const char *key)
 {
-    return facts_of(session, key).left_ms;
+    return read_hold_info(session, key).left_ms;
 }
 
 int holdfast_in_doubt(struct holdfast_session *session, const char *key)
 {
-    return facts_of(session, key).in_doubt;
+    return read_hold_info(session, key).in_doubt;
 }
 
 int64_t holdfast_token(struct holdfast_session *session, const char *key)
 {
-    return facts_of(session, key).token;
+    return read_hold_info(session, key).token;
 }
 
 const char *holdfast_grant(struct holdfast_session *session, const char *key)
 {
-    return facts_of(session, key).grant;
+    return read_hold_info(session, key).grant;
 }
 
 const char *holdfast_error(struct holdfast_session *session)
@@ -679,7 +741,7 @@ const char *holdfast_error(struct holdfast_session *session)
         return "this session belongs to the parent process; after a fork, open "
                "a new one";
     pthread_mutex_lock(&session->mutex);
-    session->shown = session->error;
+    session->returned_error = session->error;
     pthread_mutex_unlock(&session->mutex);
-    return session->shown.text;
+    return session->returned_error.text;
 }

@@ -1,15 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * libholdfast: take the locks of an arbiter from a program. See holdfast(3).
+ * libholdfast lets a program take locks from an arbiter, the server of
+ * Holdfast. See holdfast(3).
  *
- * A session holds any number of keys. A thread of the library renews them all
- * with one request, so the program may block. The library cannot stop the
- * program: send the token with each write, so that a late one is refused.
+ * A session holds any number of keys. A thread of the library renews their
+ * lease in the background, so the program may block. If the lease is lost, the
+ * library calls the program's fence callback, but it cannot stop the program.
+ * So send the fencing token with each write, and let the resource refuse late
+ * writes.
  *
- * Threads. All calls may be made from any thread, but none may overlap with
- * holdfast_close, and holdfast_error not with itself.
- * A child of fork(2) holds nothing: with a session of its parent, calls fail
- * with HOLDFAST_INVALID, no time is left, and holdfast_close does nothing.
+ * All functions may be called from any thread. But no call may overlap with
+ * holdfast_close, and two calls of holdfast_error may not overlap.
+ *
+ * A child of fork(2) holds none of its parent's keys. With a session of the
+ * parent, its calls fail with HOLDFAST_INVALID, holdfast_left_ms returns 0, and
+ * holdfast_close does nothing.
  */
 #ifndef HOLDFAST_H
 #define HOLDFAST_H
@@ -23,80 +28,91 @@ extern "C" {
 
 struct holdfast_session;
 
-/* From 64 on these are the exit statuses of lockrun(1), and holdfast_error says
- * more. */
+/*
+ * The values from 64 on are errors, and equal the exit statuses of lockrun(1).
+ * holdfast_error returns a message for them.
+ */
 enum holdfast_status {
-    HOLDFAST_OK = 0,           /* what was asked last has been done */
-    HOLDFAST_PENDING = 1,      /* it is in progress */
-    HOLDFAST_INVALID = 64,     /* a wrong argument, or a call out of turn */
-    HOLDFAST_UNAVAILABLE = 69, /* no arbiter, a sealed store, or no memory */
+    HOLDFAST_OK = 0,           /* the last request has succeeded */
+    HOLDFAST_PENDING = 1,      /* the last request is still in progress */
+    HOLDFAST_INVALID = 64,     /* a wrong argument, or a wrong order of calls */
+    HOLDFAST_UNAVAILABLE = 69, /* no arbiter can serve us, or no memory */
     HOLDFAST_BUSY = 75,        /* somebody else holds the key */
-    HOLDFAST_DENIED = 77,      /* the class does not allow it */
+    HOLDFAST_DENIED = 77,      /* the lock's class does not allow the request */
     HOLDFAST_CONFIG = 78,      /* a wrong holdfast.yaml, or an unknown class */
     HOLDFAST_LOST = 79,        /* the lease is lost, or about to be */
     HOLDFAST_FROZEN = 87,      /* an operator has frozen the key */
-    HOLDFAST_QUOTA = 88        /* its namespace has reached its quota */
+    HOLDFAST_QUOTA = 88        /* the key's namespace has reached its quota */
 };
 
 enum holdfast_mode { HOLDFAST_EXCLUSIVE, HOLDFAST_SHARED };
 
 /*
- * The fence callback: stop using what `key` guards within `left_ms`
- * milliseconds, then release. It is called with time left when the lease could
- * not be renewed, and with 0 when that time is over or the key is gone. With 0
- * somebody else may hold the key: if in doubt, call _exit(2).
+ * The fence callback tells the program to stop using what `key` guards within
+ * `left_ms` milliseconds, and then to release the key. It is called with some
+ * time left when the lease could not be renewed. It is called with 0 when that
+ * time is over, or when the key has been taken away. With 0, somebody else may
+ * already hold the key; if the program cannot be sure to stop at once, call
+ * _exit(2).
  *
- * It runs in a thread of the library, with all signals blocked. It must not
- * block, and must not acquire, release or close. `key` is written as it was for
- * the acquisition, and valid during the call.
+ * The callback runs in a thread of the library, with all signals blocked. It
+ * must not block, and must not acquire, release or close. `key` is spelled as
+ * the program spelled it when it acquired the key, and is valid during the
+ * call.
  */
 typedef void holdfast_fence(void *context, const char *key, int64_t left_ms);
 
-/* Members that are zero have their default. The texts are copied. */
+/* Members that are zero get their default. The strings are copied. */
 struct holdfast_options {
     /* "unix:PATH" or "https://HOST:PORT,..."; by default HOLDFAST_STORE, or
      * else what holdfast.yaml says. */
     const char *store;
     const char *class_name; /* NULL means "default" */
-    const char *note;       /* for lockctl(1); cut after 200 bytes */
-    int64_t ttl_ms;         /* by default that of the class */
+    const char *note;       /* shown by lockctl(1); cut after 200 bytes */
+    int64_t ttl_ms;         /* of the lease; by default the class's TTL */
     holdfast_fence *fence;  /* required */
-    void *context;          /* for `fence` */
+    void *context;          /* passed to `fence` */
 };
 
 /*
- * Make a session; nothing is sent yet. Returns OK, INVALID, CONFIG or
- * UNAVAILABLE. After an error *session is only good for holdfast_error, and
- * must be closed too; it is NULL if memory ran out.
+ * Create a session; nothing is sent yet. Returns OK, INVALID, CONFIG or
+ * UNAVAILABLE. After an error, *session can only be passed to holdfast_error,
+ * and must still be closed. It is NULL if memory ran out.
  */
 enum holdfast_status holdfast_open(const struct holdfast_options *options,
                                    struct holdfast_session **session);
-/* Release all keys, and free the session. Takes NULL. */
+/* Release all keys, and free the session. `session` may be NULL. */
 void holdfast_close(struct holdfast_session *session);
 
-/* Acquire `key`, and wait for at most `wait_ms` (0 to the limit of the class)
- * while others hold it. OK: it is held. Otherwise it is not. A session can
- * ask for a key only once until it is released. */
+/*
+ * Acquire `key`. While others hold it, wait for at most `wait_ms`, which may be
+ * from 0 to the limit of the class. The key is held if, and only if, this
+ * returns OK. A session cannot ask for a key again until it has released it.
+ */
 enum holdfast_status holdfast_wait(struct holdfast_session *session,
                                    const char *key, enum holdfast_mode mode,
                                    int64_t wait_ms);
-/* The same without a wait. */
+/* Like holdfast_wait with a `wait_ms` of 0. */
 enum holdfast_status holdfast_try(struct holdfast_session *session,
                                   const char *key, enum holdfast_mode mode);
 /*
  * Release the key, or stop waiting for it; a holdfast_wait in another thread
- * then returns BUSY. Returns OK (also if there was neither), LOST (the lease
- * did not last until now) or UNAVAILABLE (the key may stay taken for a while).
- * The fence callback is not called for the key after this has returned.
+ * then returns BUSY. Returns OK (also if the session neither held nor awaited
+ * the key), LOST (the lease was lost before the release) or UNAVAILABLE (the
+ * key may stay taken for a while). The fence callback is not called for the key
+ * after this has returned.
  */
 enum holdfast_status holdfast_release(struct holdfast_session *session,
                                       const char *key);
 
 /*
- * For a poll loop: the same, without blocking. They return PENDING, or the
- * result if it is known at once. The descriptor, which belongs to the session,
- * is readable when the status or the doubt of a key may have changed. Read 8
- * bytes from it, and then ask about your keys.
+ * Non-blocking forms of holdfast_wait and holdfast_release, for a poll loop.
+ * They return PENDING, or the result if it is known at once.
+ *
+ * holdfast_fd returns a descriptor that belongs to the session. It becomes
+ * readable when the result of holdfast_status or holdfast_in_doubt may have
+ * changed for a key. Read 8 bytes from it, and then call those functions for
+ * your keys.
  */
 enum holdfast_status holdfast_begin_wait(struct holdfast_session *session,
                                          const char *key,
@@ -105,25 +121,40 @@ enum holdfast_status holdfast_begin_wait(struct holdfast_session *session,
 enum holdfast_status holdfast_begin_release(struct holdfast_session *session,
                                             const char *key);
 int holdfast_fd(const struct holdfast_session *session);
-/* OK while the key is held, and LOST from its fence until its release. The
- * result of a refusal or a release is returned once; after that the session
- * does not know the key, and the status is INVALID. */
+/*
+ * Returns PENDING while a request is in progress, OK while the key is held, and
+ * LOST from the fence callback until the key is released. The result of a
+ * refused acquisition or of a release is returned only once. After that the
+ * session has forgotten the key, and the status is INVALID.
+ */
 enum holdfast_status holdfast_status(struct holdfast_session *session,
                                      const char *key);
 
-/* Not 0 while renewals fail, and after the fence: start no new work. Unlike the
- * fence, doubt ends if a renewal succeeds in time. */
+/*
+ * Returns nonzero while renewals of the lease fail, and after the fence
+ * callback. The program should then start no new work. The callback is final,
+ * but mere doubt ends if a renewal succeeds in time.
+ */
 int holdfast_in_doubt(struct holdfast_session *session, const char *key);
-/* Milliseconds until the local deadline: for so long the lease cannot expire.
- * 0: the key is not held. Reads the clock, so it is right after a pause too. */
+/*
+ * Returns the milliseconds for which the lease is certain to last, or 0 if the
+ * key is not held. It reads the clock, so the result is right even if the
+ * process has just been paused.
+ */
 int64_t holdfast_left_ms(struct holdfast_session *session, const char *key);
-/* What a fence wants to see (LOCK_TOKEN and LOCK_SESSION of lockrun), from the
- * grant until the release; otherwise 0 and "". The text is valid for as long.
+/*
+ * Return the fencing token and the grant id, which a fenced resource checks
+ * (lockrun passes them as LOCK_TOKEN and LOCK_SESSION). They are available, and
+ * the string is valid, from the grant until the release. At other times the
+ * results are 0 and "".
  */
 int64_t holdfast_token(struct holdfast_session *session, const char *key);
 const char *holdfast_grant(struct holdfast_session *session, const char *key);
-/* A sentence about the last status that was not OK or PENDING. Takes NULL.
- * Valid until the next call of this function, or holdfast_close. */
+/*
+ * Returns a message for the last status that was not OK or PENDING. `session`
+ * may be NULL. The string is valid until the next call of this function, or
+ * holdfast_close.
+ */
 const char *holdfast_error(struct holdfast_session *session);
 
 #pragma GCC visibility pop

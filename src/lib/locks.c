@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The numbers in the comments are those of the rules in docs/protocol.md. */
+/*
+ * The state machines of locks and sessions; see locks.h. "Rule S5" and "rule
+ * L1" refer to the numbered safety and liveness rules in docs/protocol.md.
+ */
 #include "lib/locks.h"
 
 #include <stdio.h>
@@ -10,38 +13,46 @@
 #include "client/lease.h"
 
 enum {
-    HOLD_BYTES = 100, /* of a hold in a renewal, besides its key */
+    /* What one hold adds to the size of a renewal request, besides its key. */
+    HOLD_BYTES = 100,
     RENEWAL_BYTES_MAX = HF_WIRE_REQUEST_MAX - 100,
-    /* How often an old answer or a lost session may delay a grant. */
+    /*
+     * How often a slow answer or a lost session may delay a grant before the
+     * acquisition fails.
+     */
     DELAYS_MAX = 5,
-    /* Each release in progress needs a connection. */
+    /* The limit for concurrent releases, each of which needs a connection. */
     RELEASES_MAX = 8
 };
 #define RETRY_PAUSE hf_span_ms(1000)
 
-/* A request, and whether the transport has it. */
+/* A request, and whether it has been submitted and is still unanswered. */
 struct call {
     struct hf_request request;
-    bool is_out;
+    bool is_in_flight;
 };
 
 struct session {
     struct session *next;
-    uint64_t number; /* rises along the list */
+    uint64_t number; /* sessions are numbered, and listed, by age */
     enum {
-        DESCRIBING, /* the transport learns if the class needs an owner id */
+        /*
+         * Asking for the rules of the class, from which the transport learns
+         * whether it must send an owner id.
+         */
+        DESCRIBING,
         OPENING,
         OPEN,
-        ENDED, /* it is not renewed, and takes no more locks */
+        ENDED, /* no longer renewed, and accepts no more locks */
         CLOSING
     } stage;
     char first_key[HF_KEY_SIZE];
     struct hf_session_ref ref;
     struct hf_lease lease;
-    struct hf_error error;      /* why it could not be opened */
-    struct hf_hold_ref *listed; /* the holds of the last renewal */
+    struct hf_error error;      /* why the session could not be opened */
+    struct hf_hold_ref *listed; /* the holds listed in the last renewal */
     size_t lock_count;
-    size_t bytes; /* that its locks need in a renewal */
+    size_t bytes; /* the size of a renewal that lists all its locks */
     struct call call;
 };
 
@@ -49,17 +60,21 @@ struct hf_lock {
     struct hf_lock *next;
     struct hf_locks *locks;
     enum {
-        PLACING,   /* it has no session */
-        JOINING,   /* its session is being opened */
-        ACQUIRING, /* perhaps waiting */
-        VERIFYING, /* granted, but the lease is old (S5) */
+        PLACING,   /* waiting to be assigned to a session */
+        JOINING,   /* waiting for its session to open */
+        ACQUIRING, /* ACQUIRE has been sent, and may be queued */
+        VERIFYING, /* granted, but must be renewed before use (rule S5) */
         HELD,
         RELEASING,
-        WITHDRAWING, /* unless it is finished, it then begins again */
+        /*
+         * Cancelling an acquisition at the arbiter. Afterwards the lock goes
+         * back to PLACING, unless it has finished.
+         */
+        WITHDRAWING,
         OVER
     } stage;
     struct hf_lock_state state;
-    bool is_leaving; /* the owner has called hf_lock_release */
+    bool is_leaving; /* hf_lock_release has been called */
     bool is_forgotten;
     struct hf_hold_ref hold;
     uint8_t grant_id[HF_GRANT_ID_SIZE];
@@ -67,8 +82,13 @@ struct hf_lock {
     struct hf_time retry_at; /* while PLACING, RELEASING or WITHDRAWING */
     unsigned delays;
     struct session *session;
-    uint64_t misdirected; /* the last session that is in another cluster */
-    const struct hf_hold_ref *listed; /* in the last renewal, or NULL */
+    /*
+     * The number of the last session that turned out to be in another etcd
+     * cluster than this key. Only newer sessions are tried.
+     */
+    uint64_t misdirected;
+    /* This lock's entry in the session's last renewal, or NULL. */
+    const struct hf_hold_ref *listed;
     struct call call;
 };
 
@@ -78,9 +98,9 @@ struct hf_locks {
     struct hf_locks_options options;
     bool is_described;
     struct session *sessions;
-    uint64_t session_count; /* ever made */
+    uint64_t session_count; /* the number of sessions ever created */
     struct hf_lock *all;
-    size_t releases; /* that the transport has */
+    size_t releases; /* releases and withdrawals in flight */
 };
 
 static struct hf_time now_of(const struct hf_locks *locks)
@@ -90,12 +110,13 @@ static struct hf_time now_of(const struct hf_locks *locks)
 
 /* ---- requests ------------------------------------------------------------ */
 
-static struct hf_request *begin(const struct hf_locks *locks, struct call *call,
-                                enum hf_request_kind kind)
+static struct hf_request *init_request(const struct hf_locks *locks,
+                                       struct call *call,
+                                       enum hf_request_kind kind)
 {
     struct hf_request *request = &call->request;
 
-    hf_assert(!call->is_out);
+    hf_assert(!call->is_in_flight);
     hf_request_clear(request);
     memset(request, 0, sizeof(*request));
     request->kind = kind;
@@ -106,18 +127,18 @@ static struct hf_request *begin(const struct hf_locks *locks, struct call *call,
 
 static void submit(const struct hf_locks *locks, struct call *call)
 {
-    call->is_out = true;
+    call->is_in_flight = true;
     locks->transport->ops->submit(locks->transport, &call->request,
                                   now_of(locks), locks->sys->wall(locks->sys));
 }
 
 static void cancel(const struct hf_locks *locks, struct call *call)
 {
-    if (call->is_out)
+    if (call->is_in_flight)
         locks->transport->ops->cancel(locks->transport, &call->request,
                                       now_of(locks),
                                       locks->sys->wall(locks->sys));
-    call->is_out = false;
+    call->is_in_flight = false;
 }
 
 /* ---- a lock and its session ---------------------------------------------- */
@@ -127,7 +148,10 @@ static size_t bytes_of(const struct hf_lock *lock)
     return HOLD_BYTES + strlen(lock->hold.key);
 }
 
-/* `error` NULL: success. The first result counts. */
+/*
+ * Record the result of a lock; `error` is NULL for success. Only the first call
+ * for a lock has an effect.
+ */
 static void finish(struct hf_lock *lock, const struct hf_error *error)
 {
     if (lock->state.is_finished)
@@ -164,20 +188,23 @@ static struct session *new_session(struct hf_locks *locks, const char *key)
     return session;
 }
 
-/* L8 */
-static bool takes(const struct session *session, const struct hf_lock *lock)
+/*
+ * Can this lock join the session? The session must not have ended, must not be
+ * known to be in the wrong cluster, and must have room (rule L8).
+ */
+static bool can_join(const struct session *session, const struct hf_lock *lock)
 {
     return session->stage <= OPEN && session->number > lock->misdirected &&
            session->lock_count < HF_SESSION_HOLDS_MAX &&
            session->bytes + bytes_of(lock) <= RENEWAL_BYTES_MAX;
 }
 
-static void place(struct hf_lock *lock)
+static void assign_session(struct hf_lock *lock)
 {
     struct session *session = lock->locks->sessions;
     struct hf_error error;
 
-    while (session && !takes(session, lock))
+    while (session && !can_join(session, lock))
         session = session->next;
     if (!session)
         session = new_session(lock->locks, lock->hold.key);
@@ -197,10 +224,11 @@ static void place(struct hf_lock *lock)
 static void acquire(struct hf_lock *lock)
 {
     struct hf_locks *locks = lock->locks;
-    struct hf_request *request = begin(locks, &lock->call, HF_REQUEST_ACQUIRE);
+    struct hf_request *request =
+        init_request(locks, &lock->call, HF_REQUEST_ACQUIRE);
     struct hf_span left = hf_time_since(lock->wait_until, now_of(locks));
 
-    /* S2 */
+    /* Each acquisition has a new, random grant id (rule S2). */
     if (locks->sys->random(locks->sys, lock->grant_id, HF_GRANT_ID_SIZE)) {
         (void)hf_error_set(&request->error, HF_ERR_UNAVAILABLE,
                            "cannot get random bytes");
@@ -218,15 +246,22 @@ static void acquire(struct hf_lock *lock)
     submit(locks, &lock->call);
 }
 
-/* L5: give up this grant id, whatever it has got. */
+/*
+ * Give up the current acquisition. Its grant id is withdrawn at the arbiter,
+ * because the key may be granted at this very moment (rule L5).
+ */
 static void begin_withdrawal(struct hf_lock *lock)
 {
     cancel(lock->locks, &lock->call);
     lock->stage = WITHDRAWING;
 }
 
-/* L4. The wait bounds how often this happens, except for a try. */
-static void begin_again(struct hf_lock *lock)
+/*
+ * Start the acquisition over, after its session or its grant was lost (rule
+ * L4). That may repeat while the wait lasts. After the wait, or without one, it
+ * repeats at most DELAYS_MAX times.
+ */
+static void restart_acquisition(struct hf_lock *lock)
 {
     struct hf_error error;
 
@@ -241,9 +276,12 @@ static void begin_again(struct hf_lock *lock)
     begin_withdrawal(lock);
 }
 
-/* S10: nothing changes `fence_at` after this, and the deadline only shrinks. */
-static void lose(struct hf_lock *lock, struct hf_time deadline,
-                 const struct hf_error *reason)
+/*
+ * Mark a held lock as lost. A loss is final (rule S10): `fence_at` does not
+ * change again, and the deadline can only move earlier.
+ */
+static void mark_lost(struct hf_lock *lock, struct hf_time deadline,
+                      const struct hf_error *reason)
 {
     struct hf_lock_state *state = &lock->state;
 
@@ -272,7 +310,7 @@ static void copy_lease(struct hf_lock *lock)
     lock->state.in_doubt = lease->in_doubt;
 }
 
-static void hold(struct hf_lock *lock)
+static void mark_held(struct hf_lock *lock)
 {
     lock->stage = HELD;
     lock->state.is_granted = true;
@@ -281,21 +319,25 @@ static void hold(struct hf_lock *lock)
     copy_lease(lock);
 }
 
-/* S9, S11: its holders must stop by `deadline`, and release by themselves. */
+/*
+ * Stop renewing a session, and mark its held locks as lost; the program must
+ * stop using them by `deadline` (rule S9). They are not released here, because
+ * only the program knows when it has stopped (rule S11).
+ */
 static void end_session(struct hf_locks *locks, struct session *session,
                         struct hf_time deadline, const struct hf_error *reason)
 {
     session->stage = ENDED;
     for (struct hf_lock *lock = locks->all; lock; lock = lock->next) {
         if (lock->session == session && lock->stage == HELD)
-            lose(lock, deadline, reason);
+            mark_lost(lock, deadline, reason);
     }
     cancel(locks, &session->call);
 }
 
 /* ---- answers for a lock -------------------------------------------------- */
 
-static void granted(struct hf_lock *lock)
+static void handle_grant(struct hf_lock *lock)
 {
     const struct hf_request *request = &lock->call.request;
     struct session *session = lock->session;
@@ -307,10 +349,10 @@ static void granted(struct hf_lock *lock)
         hf_lease_is_old(&session->lease, now_of(lock->locks)))
         lock->stage = VERIFYING;
     else
-        hold(lock);
+        mark_held(lock);
 }
 
-static void busy(struct hf_lock *lock)
+static void handle_busy(struct hf_lock *lock)
 {
     const struct hf_records *blockers =
         &lock->call.request.out.acquire.blockers;
@@ -327,16 +369,23 @@ static void busy(struct hf_lock *lock)
     leave_session(lock);
 }
 
-/* Is this error no answer, but the lack of one? */
-static bool is_failure(const struct hf_error *error)
+/*
+ * Does this error mean that the service was unavailable, rather than that it
+ * refused the request?
+ */
+static bool is_outage(const struct hf_error *error)
 {
     return hf_err_status(error->code) == hf_err_status(HF_ERR_UNAVAILABLE);
 }
 
-/* L1: does the lock go on waiting after this error? */
-static bool outlasts(const struct hf_lock *lock, const struct hf_error *error)
+/*
+ * Should the lock try again after this error? It keeps trying through an outage
+ * for as long as its wait lasts (rule L1).
+ */
+static bool should_retry(const struct hf_lock *lock,
+                         const struct hf_error *error)
 {
-    return is_failure(error) && error->code != HF_ERR_SEALED &&
+    return is_outage(error) && error->code != HF_ERR_SEALED &&
            !hf_time_reached(lock->wait_until, now_of(lock->locks));
 }
 
@@ -346,20 +395,20 @@ static void acquire_answered(struct hf_lock *lock)
     struct session *session = lock->session;
 
     if (request->answer == HF_ANSWER_GRANTED) {
-        granted(lock);
+        handle_grant(lock);
     } else if (request->answer == HF_ANSWER_BUSY) {
-        busy(lock);
+        handle_busy(lock);
     } else if (request->answer == HF_ANSWER_LOST) {
         end_session(lock->locks, session, now_of(lock->locks), NULL);
-        begin_again(lock);
+        restart_acquisition(lock);
     } else if (request->is_misdirected &&
                strcmp(session->first_key, lock->hold.key) != 0) {
         lock->misdirected = session->number;
         leave_session(lock);
     } else {
-        if (!outlasts(lock, &request->error))
+        if (!should_retry(lock, &request->error))
             finish(lock, &request->error);
-        if (request->unsettled || is_failure(&request->error))
+        if (request->unsettled || is_outage(&request->error))
             begin_withdrawal(lock);
         else
             leave_session(lock);
@@ -377,7 +426,7 @@ static bool session_lives_on(const struct hf_lock *lock)
     return false;
 }
 
-/* The answer to a release or a withdrawal. */
+/* Handle the answer to a release or a withdrawal. */
 static void leaving_answered(struct hf_lock *lock)
 {
     const struct hf_request *request = &lock->call.request;
@@ -387,7 +436,10 @@ static void leaving_answered(struct hf_lock *lock)
     if (lock->is_leaving)
         finish(lock,
                has_failed && lock->stage == RELEASING ? &request->error : NULL);
-    /* For another attempt at this request (L7), or at the key. */
+    /*
+     * Pause before the next attempt: either to repeat this request if it has
+     * failed (rule L7), or to acquire the key again.
+     */
     lock->retry_at = hf_time_add(now_of(lock->locks), RETRY_PAUSE);
     if (!has_failed || !session_lives_on(lock))
         leave_session(lock);
@@ -408,13 +460,17 @@ static void opening_answered(struct hf_locks *locks, struct session *session)
     } else {
         session->stage = OPEN;
         session->ref = request->session;
-        /* S3 */
+        /* The deadline counts from when the request was sent (rule S3). */
         hf_lease_begin(&session->lease, request->sent_at,
                        hf_span_ms(request->out.open.ttl_ms), hf_span_ms(-1));
     }
 }
 
-/* S5, S8: the renewal that has just succeeded has listed this lock. */
+/*
+ * Act on what a successful renewal says about this lock. A held lock that is
+ * gone is lost (rule S8). A VERIFYING lock becomes HELD if the answer was fast
+ * enough (rule S5).
+ */
 static void check_hold(struct hf_lock *lock)
 {
     struct hf_time now = now_of(lock->locks);
@@ -422,11 +478,11 @@ static void check_hold(struct hf_lock *lock)
 
     if (lock->stage == HELD) {
         if (!lock->listed->is_held)
-            lose(lock, now, NULL);
+            mark_lost(lock, now, NULL);
     } else if (!lock->listed->is_held) {
-        begin_again(lock);
+        restart_acquisition(lock);
     } else if (!hf_lease_is_old(&lock->session->lease, now)) {
-        hold(lock);
+        mark_held(lock);
     } else if (++lock->delays >= DELAYS_MAX) {
         (void)hf_error_set(&error, HF_ERR_OVERLOADED,
                            "answers of the arbiter take more than a third of "
@@ -465,23 +521,26 @@ static void renewal_answered(struct hf_locks *locks, struct session *session)
     }
 }
 
-/* S10: an answer that comes after the time for the fence renews nothing. */
-static void check_time(struct hf_locks *locks, struct session *session)
+/*
+ * End the session if the time for the fence callback has come. A renewal that
+ * succeeds after that time does not revive the session (rule S10).
+ */
+static void check_deadline(struct hf_locks *locks, struct session *session)
 {
     if (session->stage == OPEN &&
         hf_lease_judge(&session->lease, now_of(locks)))
         end_session(locks, session, HF_TIME_NEVER, NULL);
 }
 
-static void take_answer(struct hf_locks *locks,
-                        const struct hf_request *request)
+static void dispatch_answer(struct hf_locks *locks,
+                            const struct hf_request *request)
 {
     for (struct session *session = locks->sessions; session;
          session = session->next) {
         if (request != &session->call.request)
             continue;
-        session->call.is_out = false;
-        check_time(locks, session);
+        session->call.is_in_flight = false;
+        check_deadline(locks, session);
         if (session->stage == OPEN)
             renewal_answered(locks, session);
         else if (session->stage < OPEN)
@@ -491,7 +550,7 @@ static void take_answer(struct hf_locks *locks,
     for (struct hf_lock *lock = locks->all; lock; lock = lock->next) {
         if (request != &lock->call.request)
             continue;
-        lock->call.is_out = false;
+        lock->call.is_in_flight = false;
         if (lock->stage == ACQUIRING)
             acquire_answered(lock);
         else
@@ -505,7 +564,8 @@ static void take_answer(struct hf_locks *locks,
 static void renew(struct hf_locks *locks, struct session *session)
 {
     struct hf_hold_ref *listed = calloc(session->lock_count, sizeof(*listed));
-    struct hf_request *request = begin(locks, &session->call, HF_REQUEST_RENEW);
+    struct hf_request *request =
+        init_request(locks, &session->call, HF_REQUEST_RENEW);
 
     if (!listed) {
         (void)hf_lease_failed(&session->lease, now_of(locks));
@@ -529,9 +589,9 @@ static void renew(struct hf_locks *locks, struct session *session)
 static void open_session(struct hf_locks *locks, struct session *session)
 {
     struct hf_request *request =
-        begin(locks, &session->call,
-              session->stage == DESCRIBING ? HF_REQUEST_DESCRIBE
-                                           : HF_REQUEST_SESSION_OPEN);
+        init_request(locks, &session->call,
+                     session->stage == DESCRIBING ? HF_REQUEST_DESCRIBE
+                                                  : HF_REQUEST_SESSION_OPEN);
 
     if (session->stage == OPENING) {
         memcpy(request->key, session->first_key, sizeof(request->key));
@@ -544,19 +604,19 @@ static void close_session(struct hf_locks *locks, struct session *session)
 {
     cancel(locks, &session->call);
     session->stage = CLOSING;
-    begin(locks, &session->call, HF_REQUEST_SESSION_CLOSE)->session =
+    init_request(locks, &session->call, HF_REQUEST_SESSION_CLOSE)->session =
         session->ref;
     submit(locks, &session->call);
 }
 
 static void run_session(struct hf_locks *locks, struct session *session)
 {
-    check_time(locks, session);
+    check_deadline(locks, session);
     if (session->stage == CLOSING)
         return;
     if (!session->lock_count) {
         close_session(locks, session);
-    } else if (session->call.is_out) {
+    } else if (session->call.is_in_flight) {
         if (session->stage == OPEN && session->call.request.is_overdue)
             (void)hf_lease_overdue(&session->lease);
     } else if (session->stage < OPEN) {
@@ -573,8 +633,8 @@ static void send_release(struct hf_lock *lock)
     struct session *session = lock->session;
     bool withdraws = lock->stage == WITHDRAWING;
     struct hf_request *request =
-        begin(locks, &lock->call,
-              withdraws ? HF_REQUEST_WITHDRAW : HF_REQUEST_RELEASE);
+        init_request(locks, &lock->call,
+                     withdraws ? HF_REQUEST_WITHDRAW : HF_REQUEST_RELEASE);
 
     hf_request_set_hold(request, &lock->hold);
     request->needed_by = hf_deadline_kill_at(&session->lease.deadline);
@@ -583,7 +643,10 @@ static void send_release(struct hf_lock *lock)
         request->in.hold.token = 0;
     } else {
         request->session = session->ref;
-        /* S12: from now on no other lock may join the session. */
+        /*
+         * The release of the last lock also closes the session at the arbiter,
+         * so no other lock may join the session from now on (rule S12).
+         */
         request->in.hold.last = session->lock_count == 1;
         if (request->in.hold.last)
             end_session(locks, session, HF_TIME_NEVER, NULL);
@@ -596,18 +659,21 @@ static bool waits_to_send(const struct hf_lock *lock)
 {
     return lock->stage == PLACING ||
            ((lock->stage == RELEASING || lock->stage == WITHDRAWING) &&
-            !lock->call.is_out && lock->locks->releases < RELEASES_MAX);
+            !lock->call.is_in_flight && lock->locks->releases < RELEASES_MAX);
 }
 
-/* Its session has ended before the lock has asked for its key. */
-static void not_joined(struct hf_lock *lock)
+/*
+ * Handle a lock whose session has ended before the lock could send its ACQUIRE:
+ * fail the lock, or let it try another session after a pause.
+ */
+static void handle_failed_join(struct hf_lock *lock)
 {
     const struct hf_error *error = &lock->session->error;
     struct hf_time now = now_of(lock->locks);
     bool is_waiting = !hf_time_reached(lock->wait_until, now);
     struct hf_error slow;
 
-    if (error->code && !outlasts(lock, error)) {
+    if (error->code && !should_retry(lock, error)) {
         finish(lock, error);
     } else if (!is_waiting && ++lock->delays >= DELAYS_MAX) {
         (void)hf_error_set(&slow, HF_ERR_OVERLOADED,
@@ -624,26 +690,29 @@ static void run_lock(struct hf_lock *lock)
     if (waits_to_send(lock) &&
         hf_time_reached(lock->retry_at, now_of(lock->locks))) {
         if (lock->stage == PLACING)
-            place(lock);
+            assign_session(lock);
         else
             send_release(lock);
     }
     if (lock->stage == JOINING && lock->session->stage == OPEN)
         acquire(lock);
     else if (lock->stage == JOINING && lock->session->stage == ENDED)
-        not_joined(lock);
+        handle_failed_join(lock);
     else if ((lock->stage == ACQUIRING || lock->stage == VERIFYING) &&
              lock->session->stage == ENDED)
-        begin_again(lock);
+        restart_acquisition(lock);
     else if (lock->stage == HELD)
         copy_lease(lock);
-    /* The renewal that has made the lease young did not list this lock. */
-    else if (lock->stage == VERIFYING && !lock->session->call.is_out &&
+    /*
+     * Only a renewal that lists a VERIFYING lock can verify it, so do not wait
+     * for the session's next regular renewal.
+     */
+    else if (lock->stage == VERIFYING && !lock->session->call.is_in_flight &&
              !lock->session->lease.in_doubt)
         renew(lock->locks, lock->session);
 }
 
-static void free_what_is_over(struct hf_locks *locks)
+static void free_finished(struct hf_locks *locks)
 {
     for (struct hf_lock **at = &locks->all; *at;) {
         struct hf_lock *lock = *at;
@@ -659,7 +728,7 @@ static void free_what_is_over(struct hf_locks *locks)
     for (struct session **at = &locks->sessions; *at;) {
         struct session *session = *at;
 
-        if (session->stage != CLOSING || session->call.is_out) {
+        if (session->stage != CLOSING || session->call.is_in_flight) {
             at = &session->next;
             continue;
         }
@@ -684,14 +753,17 @@ void hf_locks_run(struct hf_locks *locks)
 
     while ((request = transport->ops->next(transport, now_of(locks),
                                            locks->sys->wall(locks->sys))))
-        take_answer(locks, request);
-    /* Locks act on what time has done to their sessions. Then sessions are
-     * opened and closed for the locks that have come and gone. */
+        dispatch_answer(locks, request);
+    /*
+     * Run the sessions first, so that the locks see which sessions have
+     * expired. Run them again afterwards, to open and close sessions for the
+     * locks that have just joined or left.
+     */
     run_sessions(locks);
     for (struct hf_lock *lock = locks->all; lock; lock = lock->next)
         run_lock(lock);
     run_sessions(locks);
-    free_what_is_over(locks);
+    free_finished(locks);
 }
 
 struct hf_time hf_locks_wake_at(const struct hf_locks *locks)
@@ -715,7 +787,7 @@ struct hf_time hf_locks_wake_at(const struct hf_locks *locks)
     return at;
 }
 
-/* ---- the owner ----------------------------------------------------------- */
+/* ---- the interface ------------------------------------------------------- */
 
 struct hf_locks *hf_locks_new(struct hf_sys *sys,
                               struct hf_transport *transport,

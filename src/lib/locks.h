@@ -1,14 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Many locks that share sessions at an arbiter, by the rules of
- * docs/protocol.md. A session is opened with the first lock that needs it, and
- * closed after its last one. client/session.h is the counterpart for the one
- * lock of lockrun, on any store.
+ * The client side of docs/protocol.md, for any number of locks. The locks share
+ * sessions at an arbiter; a session is a lease that is renewed for all of its
+ * locks at once. A session is opened for the first lock that needs it, and
+ * closed after its last lock has gone. (lockrun, which has one lock and also
+ * works without an arbiter, uses client/session.h instead.)
  *
- * For one thread. The owner calls hf_locks_run after any command, when the
- * descriptor of the transport is readable, and at hf_locks_wake_at. Then it
- * reads the state of its locks. Any call may block for as long as the transport
- * does.
+ * Only one thread may use this module. That thread calls hf_locks_run after
+ * each acquire or release, when the descriptor of the transport is readable,
+ * and at the time that hf_locks_wake_at returns. Then it reads the state of its
+ * locks. Any call may block for as long as the transport does.
  */
 #ifndef HF_LIB_LOCKS_H
 #define HF_LIB_LOCKS_H
@@ -18,46 +19,61 @@
 
 struct hf_locks_options {
     char class_name[HF_CLASS_NAME_SIZE];
-    int64_t ttl_ms;          /* 0: the default of the class */
+    int64_t ttl_ms;          /* 0 means the default of the class */
     struct hf_holder holder; /* host, pid, uid, program and note */
 };
 
 struct hf_lock_state {
-    bool is_granted; /* work may begin, or has; stays set */
-    bool is_lost;    /* after the grant; final. `error` says why. */
-    bool in_doubt;
-    /* It was refused, given up or released, with the result in `error`. */
+    /* The key has been granted. This stays set after a loss or a release. */
+    bool is_granted;
+    /*
+     * The key was lost after the grant; `error` says why. This is never undone.
+     */
+    bool is_lost;
+    bool in_doubt; /* the last renewal has failed, or is overdue */
+    /* The lock was refused, given up or released; `error` has the result. */
     bool is_finished;
     uint64_t token;
     char session[HF_SESSION_ID_SIZE];
     struct hf_time fence_at; /* when the program must be told to stop */
-    struct hf_time deadline; /* when it must have stopped */
+    struct hf_time deadline; /* when the program must have stopped */
     struct hf_error error;
 };
 
 struct hf_locks;
 struct hf_lock;
 
-/* `sys` and the transport must outlive the result. NULL: out of memory. */
+/*
+ * Create an empty set of locks. `sys` and the transport must outlive it.
+ * Returns NULL if memory runs out.
+ */
 struct hf_locks *hf_locks_new(struct hf_sys *sys,
                               struct hf_transport *transport,
                               const struct hf_locks_options *options);
-/* Only if hf_locks_is_idle. Takes NULL. */
+/* Free `locks`, which must be idle (see below) or NULL. */
 void hf_locks_free(struct hf_locks *locks);
 /* Are all locks forgotten, and all sessions closed? */
 bool hf_locks_is_idle(const struct hf_locks *locks);
 
+/* Process the answers that have arrived, and send the requests that are due. */
 void hf_locks_run(struct hf_locks *locks);
+/* Return the latest time at which hf_locks_run must be called again. */
 struct hf_time hf_locks_wake_at(const struct hf_locks *locks);
 
-/* Ask for a valid key, and wait for up to `wait_ms`. NULL: out of memory. */
+/*
+ * Start to acquire `key`, which must be valid; while others hold it, the lock
+ * waits for up to `wait_ms`. Returns NULL if memory runs out.
+ */
 struct hf_lock *hf_locks_acquire(struct hf_locks *locks, const char *key,
                                  enum hf_mode mode, int64_t wait_ms);
 /* Release the key, or stop waiting for it. May be called repeatedly. */
 void hf_lock_release(struct hf_lock *lock);
-/* Valid until hf_lock_forget. */
+/* Return the lock's state. The pointer is valid until hf_lock_forget. */
 const struct hf_lock_state *hf_lock_state(const struct hf_lock *lock);
-/* Give a finished lock back. It is freed when the arbiter has been told. */
+/*
+ * Declare that the caller no longer uses a finished lock. The lock is freed
+ * later, when no release or withdrawal remains to be sent for it.
+ */
 void hf_lock_forget(struct hf_lock *lock);
 
 #endif

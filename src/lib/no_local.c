@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Takes the place of client/local.c in the library. The embedded store uses
- * SIGALRM and configures SQLite for the whole process, which a library must not
- * do.
+ * Replaces client/local.c in the library, which therefore always needs an
+ * arbiter. The embedded SQLite store uses SIGALRM and configures SQLite for the
+ * whole process, and a library must do neither.
  */
 #include "client/local.h"
 
