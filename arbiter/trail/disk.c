@@ -82,7 +82,7 @@ static enum hf_err save_clock(struct trail_writer *writer,
 static enum hf_err trim_file(struct trail_writer *writer,
                              struct hf_error *error)
 {
-    const struct hf_follow_look *look = &writer->follow.look;
+    const struct hf_follow_look *look = &writer->follow.latest;
     /* A clock that jumps ahead must not make the rows old. */
     int64_t now_ms = MIN(look->ms, look->at.ns / 1000000 + writer->offset_ms);
     struct hf_history_trim trim = {.from_ms = now_ms - writer->keep_ms,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Appends to, reads and verifies an archive; see archive.h. */
 #include "audit/archive.h"
 
 #include <errno.h>
@@ -10,7 +11,10 @@
 #include "base/array.h"
 #include "blob/blob.h"
 
-/* How often an append finds its number taken before it gives up for now. */
+/*
+ * How often an append may find that another writer has taken the next segment
+ * number, before it fails with UNAVAILABLE.
+ */
 enum { COLLISIONS_MAX = 100 };
 
 struct archive {
@@ -18,17 +22,23 @@ struct archive {
     const char *url;
     struct hf_blob_store *files;
     /*
-     * The headers of the newest segments, those above `unread`. A writer reads
-     * back only until it finds its lineage. They are in the order of their rows
-     * if `is_sorted`.
+     * The headers that have been read: those of all segments with a number
+     * above `unread`. They are read backwards from the end, and a writer stops
+     * when it has found a segment of its own store. If `is_sorted` is set, they
+     * are sorted by the positions of their rows.
      */
     struct hf_segment *known;
     size_t count;
     size_t capacity;
     bool is_sorted;
     uint64_t unread;
-    char unread_hash[HF_SEGMENT_HASH_SIZE]; /* what that segment must have */
-    struct hf_segment head;                 /* all zero: there is none */
+    /* The hash that segment `unread` must have, according to its successor. */
+    char unread_hash[HF_SEGMENT_HASH_SIZE];
+    /*
+     * The newest segment that has been read or written; all zero if there is
+     * none.
+     */
+    struct hf_segment head;
 };
 
 struct file_name {
@@ -43,17 +53,17 @@ static struct file_name file_name(uint64_t number)
     return name;
 }
 
-static enum hf_err blame(const struct archive *archive, uint64_t number,
-                         struct hf_error *error)
+static enum hf_err prefix_file_name(const struct archive *archive,
+                                    uint64_t number, struct hf_error *error)
 {
     return hf_error_wrap(error, "%.300s/%s", archive->url,
                          file_name(number).text);
 }
 
 /* Read the header of a segment, and its rows unless `lines` is NULL. */
-static enum hf_err fetch(struct archive *archive, uint64_t number,
-                         struct hf_segment *segment, char **lines,
-                         struct hf_error *error)
+static enum hf_err fetch_segment(struct archive *archive, uint64_t number,
+                                 struct hf_segment *segment, char **lines,
+                                 struct hf_error *error)
 {
     struct hf_buf file;
     enum hf_err err;
@@ -71,22 +81,22 @@ static enum hf_err fetch(struct archive *archive, uint64_t number,
         err = hf_segment_read_lines(&file, segment, lines, error);
     hf_buf_clear(&file);
     if (err)
-        (void)blame(archive, number, error);
+        (void)prefix_file_name(archive, number, error);
     return err;
 }
 
-static enum hf_err broken(const struct archive *archive, uint64_t number,
-                          struct hf_error *error)
+static enum hf_err report_broken_chain(const struct archive *archive,
+                                       uint64_t number, struct hf_error *error)
 {
     hf_error_set(error, HF_ERR_DAMAGED,
                  "it does not follow %s: one of the two was replaced",
                  file_name(number - 1).text);
-    return blame(archive, number, error);
+    return prefix_file_name(archive, number, error);
 }
 
-static enum hf_err remember(struct archive *archive,
-                            const struct hf_segment *segment,
-                            struct hf_error *error)
+static enum hf_err remember_header(struct archive *archive,
+                                   const struct hf_segment *segment,
+                                   struct hf_error *error)
 {
     if (!HF_ARRAY_RESERVE(archive->known, archive->count, archive->capacity))
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
@@ -101,11 +111,11 @@ static enum hf_err read_older(struct archive *archive, struct hf_error *error)
 {
     struct hf_segment segment = {.number = 0};
 
-    if (fetch(archive, archive->unread, &segment, NULL, error))
+    if (fetch_segment(archive, archive->unread, &segment, NULL, error))
         return error->code;
     if (archive->count && strcmp(segment.hash, archive->unread_hash) != 0)
-        return broken(archive, archive->unread + 1, error);
-    if (remember(archive, &segment, error))
+        return report_broken_chain(archive, archive->unread + 1, error);
+    if (remember_header(archive, &segment, error))
         return error->code;
     memcpy(archive->unread_hash, segment.previous, HF_SEGMENT_HASH_SIZE);
     archive->unread--;
@@ -122,7 +132,7 @@ static void raise_highest(void *context, const char *name, size_t size)
         *highest = number;
 }
 
-/* Find the end of the archive, and forget all headers. */
+/* Find the number of the last segment, and forget the headers read so far. */
 static enum hf_err rescan(struct archive *archive, struct hf_error *error)
 {
     uint64_t highest = archive->head.number;
@@ -161,7 +171,10 @@ static enum hf_err archive_last(struct hf_sink *sink, const char *lineage,
     return HF_ERR_OK;
 }
 
-/* Store those of the rows that are new. They have one epoch and lineage. */
+/*
+ * Write one segment with those of the rows that the archive does not have yet.
+ * All rows must have the same epoch and lineage.
+ */
 static enum hf_err add_segment(struct archive *archive,
                                const struct hf_audit_row *rows, size_t count,
                                struct hf_error *error)
@@ -185,8 +198,8 @@ static enum hf_err add_segment(struct archive *archive,
         err = hf_blob_write(archive->files, file_name(segment.number).text,
                             &file, HF_BLOB_CREATE, error);
     hf_buf_clear(&file);
-    return err ? blame(archive, segment.number, error)
-               : remember(archive, &segment, error);
+    return err ? prefix_file_name(archive, segment.number, error)
+               : remember_header(archive, &segment, error);
 }
 
 static enum hf_err archive_append(struct hf_sink *sink,
@@ -197,16 +210,17 @@ static enum hf_err archive_append(struct hf_sink *sink,
     int collisions = 0;
 
     while (count) {
-        size_t alike = 1;
+        size_t run_length = 1;
         enum hf_err err;
 
-        while (alike < count && rows[alike].at.epoch == rows->at.epoch &&
-               strcmp(rows[alike].at.lineage, rows->at.lineage) == 0)
-            alike++;
-        err = add_segment(archive, rows, alike, error);
+        while (run_length < count &&
+               rows[run_length].at.epoch == rows->at.epoch &&
+               strcmp(rows[run_length].at.lineage, rows->at.lineage) == 0)
+            run_length++;
+        err = add_segment(archive, rows, run_length, error);
         if (!err) {
-            rows += alike;
-            count -= alike;
+            rows += run_length;
+            count -= run_length;
         } else if (err != HF_ERR_BUSY || rescan(archive, error)) {
             return error->code;
         } else if (++collisions == COLLISIONS_MAX) {
@@ -218,7 +232,7 @@ static enum hf_err archive_append(struct hf_sink *sink,
     return HF_ERR_OK;
 }
 
-/* ---- reading ---- */
+/* ---- reading ------------------------------------------------------------- */
 
 static bool may_match(const struct hf_sink_query *query,
                       const struct hf_audit_position *last, int64_t last_ms)
@@ -228,8 +242,11 @@ static bool may_match(const struct hf_sink_query *query,
            (!query->from_ms || last_ms >= query->from_ms);
 }
 
-/* Parsing takes most of the time, so look at the text. Keys need no escapes,
- * and no string can have these quotes. */
+/*
+ * Does this JSON line have a key outside of the query's prefix? Parsing is the
+ * slowest part of a query, so this only searches the text. That is safe,
+ * because keys need no escapes, and quotes inside other strings are escaped.
+ */
 static bool has_other_key(const struct hf_sink_query *query, const char *line,
                           size_t size)
 {
@@ -251,7 +268,8 @@ static enum hf_err read_segment(struct archive *archive,
 {
     struct hf_segment segment = {.number = 0};
     char *lines = NULL;
-    enum hf_err err = fetch(archive, known->number, &segment, &lines, error);
+    enum hf_err err =
+        fetch_segment(archive, known->number, &segment, &lines, error);
     size_t size;
 
     if (err)
@@ -270,7 +288,7 @@ static enum hf_err read_segment(struct archive *archive,
             ++*count;
     }
     free(lines);
-    return err ? blame(archive, known->number, error) : HF_ERR_OK;
+    return err ? prefix_file_name(archive, known->number, error) : HF_ERR_OK;
 }
 
 static int by_position(const void *a, const void *b)
@@ -305,7 +323,7 @@ static enum hf_err archive_read(struct hf_sink *sink,
     return HF_ERR_OK;
 }
 
-/* ---- the whole ---- */
+/* ---- opening and verifying ----------------------------------------------- */
 
 static void archive_close(struct hf_sink *sink)
 {
@@ -351,17 +369,20 @@ static enum hf_err verify(struct archive *archive, const char *head,
                           struct hf_archive_proof *proof,
                           struct hf_error *error)
 {
-    /* An archive without its first segment is not intact, even if it is empty.
+    /*
+     * Always fetch the first segment, so that an empty archive fails: all of
+     * its files may have been deleted.
      */
     do {
         struct hf_segment segment = {.number = 0};
         char *lines = NULL;
 
-        if (fetch(archive, proof->segments + 1, &segment, &lines, error))
+        if (fetch_segment(archive, proof->segments + 1, &segment, &lines,
+                          error))
             return error->code;
         free(lines);
         if (strcmp(segment.previous, proof->head) != 0)
-            return broken(archive, segment.number, error);
+            return report_broken_chain(archive, segment.number, error);
         memcpy(proof->head, segment.hash, sizeof(proof->head));
         proof->rows += segment.rows;
         if (head && strcmp(head, segment.hash) == 0)

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Takes the place of archive.c in a build without its libraries. */
+/* Replaces archive.c in a build without libcurl. */
 #include "audit/archive.h"
 
 enum hf_err hf_sink_archive_open(const struct hf_sink_options *options,

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "audit/check.h"
+/* Parses and classifies one change of a history; see change.h. */
+#include "audit/change.h"
 
 #include <string.h>
 
@@ -26,7 +27,7 @@ static const struct {
     {"handed-over", HF_AUDIT_REPLACE, true},
     {"released", HF_AUDIT_END, true},
     {"ended", HF_AUDIT_END, true},
-    {"outdated", HF_AUDIT_END, false}, /* also of waiters */
+    {"outdated", HF_AUDIT_END, false}, /* may end a waiter, without a token */
     {"written", HF_AUDIT_WRITE, true},
     {"watching", HF_AUDIT_START, false},
     {"missed", HF_AUDIT_GAP, false},
@@ -60,7 +61,10 @@ static enum hf_err classify(struct hf_audit_change *change,
             return hf_error_set(error, HF_ERR_USAGE,
                                 "\"%s\" needs a key and a token",
                                 change->change);
-        /* A freeze has a prefix instead. */
+        /*
+         * Check the key only of changes that affect holds. Others, such as a
+         * freeze, may have a prefix in its place.
+         */
         return change->key[0] && change->effect
                    ? hf_key_check(change->key, error)
                    : HF_ERR_OK;

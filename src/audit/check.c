@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Checks a history of locks for violations of safety; see check.h. */
 #include "audit/check.h"
 
 #include <inttypes.h>
@@ -7,7 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Shared holds that begin in one revision have the same token. */
+/*
+ * A hold is identified by token and grant id, because shared holds that begin
+ * in the same revision have the same token.
+ */
 struct hold {
     uint64_t token;
     uint8_t grant[HF_GRANT_ID_SIZE];
@@ -15,20 +19,24 @@ struct hold {
 };
 
 struct key {
-    const char *name; /* stored behind the struct */
-    /* What a gap makes unknown: */
-    uint64_t gaps; /* of the history, at the last change of this key */
+    const char *name; /* stored directly after the struct */
+    /* The members up to `bars_shared` are reset after a gap in the history. */
+    uint64_t gaps; /* check->gaps at the last change of this key */
     uint64_t revision;
-    struct hold exclusive; /* token 0: none */
+    struct hold exclusive; /* its token is 0 if there is none */
     void *shares;          /* a tree of struct hold */
-    /* The last grant that no older hold of this mode can have outlasted. */
+    /*
+     * An exclusive (or shared) hold with a token below this value must have
+     * ended, because a conflicting hold was granted with this token.
+     */
     uint64_t bars_exclusive;
     uint64_t bars_shared;
-    /* What stays true over a gap: */
-    uint64_t token; /* the highest one that was granted */
+    /* The remaining members stay valid across a gap. */
+    uint64_t token; /* the highest token that was granted */
     bool was_shared;
     uint64_t written;
-    struct hold trusted; /* the hold that is relied on for longest */
+    /* The hold on which its holder relied until the latest time. */
+    struct hold trusted;
     struct hold trusted_exclusive;
 };
 
@@ -56,7 +64,7 @@ static struct hold hold_of(const struct hf_audit_change *change)
     return hold;
 }
 
-/* NULL: out of memory. */
+/* Find or create the entry of a key. Returns NULL if memory runs out. */
 static struct key *key_of(struct hf_audit_check *check, const char *name)
 {
     struct key wanted = {.name = name};
@@ -75,15 +83,15 @@ static struct key *key_of(struct hf_audit_check *check, const char *name)
         free(key);
         return NULL;
     }
-    *node = key; /* as it is; this shows analyzers who owns it */
+    *node = key; /* changes nothing, but shows analyzers the owner */
     check->keys++;
     return key;
 }
 
-/* The first finding about a change counts. */
+/* Record a violation, unless one was already recorded for this change. */
 __attribute__((format(printf, 3, 4))) static void
-find(struct hf_audit_finding *finding, const char *rule, const char *format,
-     ...)
+record_violation(struct hf_audit_finding *finding, const char *rule,
+                 const char *format, ...)
 {
     va_list args;
 
@@ -95,15 +103,15 @@ find(struct hf_audit_finding *finding, const char *rule, const char *format,
     va_end(args);
 }
 
-static void judge_trust(const struct hold *hold,
-                        const struct hf_audit_change *change,
-                        struct hf_audit_finding *finding)
+static void check_deadline(const struct hold *hold,
+                           const struct hf_audit_change *change,
+                           struct hf_audit_finding *finding)
 {
     if (change->seen_us && change->seen_us < hold->trusted_until_us)
-        find(finding, "deadline",
-             "token %" PRIu64 " lost the key at least %" PRIu64
-             " us before its holder stopped relying on it",
-             hold->token, hold->trusted_until_us - change->seen_us);
+        record_violation(finding, "deadline",
+                         "token %" PRIu64 " lost the key at least %" PRIu64
+                         " us before its holder stopped relying on it",
+                         hold->token, hold->trusted_until_us - change->seen_us);
 }
 
 static enum hf_err add_share(struct key *key, const struct hold *hold)
@@ -119,12 +127,13 @@ static enum hf_err add_share(struct key *key, const struct hold *hold)
         free(share);
         return HF_ERR_NOMEM;
     }
-    *node = share; /* as in key_of */
+    *node = share; /* changes nothing, but shows analyzers the owner */
     return HF_ERR_OK;
 }
 
-static enum hf_err begin(struct key *key, const struct hf_audit_change *change,
-                         struct hf_audit_finding *finding)
+static enum hf_err begin_hold(struct key *key,
+                              const struct hf_audit_change *change,
+                              struct hf_audit_finding *finding)
 {
     struct hold hold = hold_of(change);
     bool is_shared = change->mode == HF_SHARED;
@@ -132,20 +141,23 @@ static enum hf_err begin(struct key *key, const struct hf_audit_change *change,
     bool may_equal = is_shared && key->was_shared && key->shares && !is_open;
 
     if (key->exclusive.token && change->effect != HF_AUDIT_REPLACE)
-        find(finding, "overlap",
-             "token %" PRIu64 " was granted while %" PRIu64 " held the key",
-             hold.token, key->exclusive.token);
+        record_violation(finding, "overlap",
+                         "token %" PRIu64 " was granted while %" PRIu64
+                         " held the key",
+                         hold.token, key->exclusive.token);
     if (!is_shared && key->shares)
-        find(finding, "overlap",
-             "token %" PRIu64 " was granted while others shared the key",
-             hold.token);
+        record_violation(finding, "overlap",
+                         "token %" PRIu64
+                         " was granted while others shared the key",
+                         hold.token);
     if (hold.token < key->token || (hold.token == key->token && !may_equal))
-        find(finding, "token", "token %" PRIu64 " was granted after %" PRIu64,
-             hold.token, key->token);
+        record_violation(finding, "token",
+                         "token %" PRIu64 " was granted after %" PRIu64,
+                         hold.token, key->token);
     else
         key->token = hold.token;
-    judge_trust(is_shared ? &key->trusted_exclusive : &key->trusted, change,
-                finding);
+    check_deadline(is_shared ? &key->trusted_exclusive : &key->trusted, change,
+                   finding);
 
     key->was_shared = is_shared;
     key->bars_exclusive = hold.token;
@@ -162,9 +174,12 @@ static enum hf_err begin(struct key *key, const struct hf_audit_change *change,
     return HF_ERR_OK;
 }
 
-/* A hold that is not known began before the history, or in a gap. */
-static void end(struct key *key, const struct hf_audit_change *change,
-                struct hf_audit_finding *finding)
+/*
+ * Check the end of a hold. A hold that we do not know is no violation in
+ * itself: it began before the history, or in a gap.
+ */
+static void end_hold(struct key *key, const struct hf_audit_change *change,
+                     struct hf_audit_finding *finding)
 {
     struct hold hold = hold_of(change);
     struct hold **node = tfind(&hold, &key->shares, compare_holds);
@@ -174,17 +189,18 @@ static void end(struct key *key, const struct hf_audit_change *change,
     if (node) {
         struct hold *share = *node;
 
-        judge_trust(share, change, finding);
+        check_deadline(share, change, finding);
         (void)tdelete(share, &key->shares, compare_holds);
         free(share);
     } else if (hold.token && hold.token == key->exclusive.token) {
-        judge_trust(&key->exclusive, change, finding);
+        check_deadline(&key->exclusive, change, finding);
         key->exclusive.token = 0;
     } else if (hold.token && (key->exclusive.token || hold.token < bar ||
                               (key->shares && change->mode != HF_SHARED))) {
-        find(finding, "overlap",
-             "token %" PRIu64 " ended only after %" PRIu64 " was granted",
-             hold.token, key->token);
+        record_violation(finding, "overlap",
+                         "token %" PRIu64 " ended only after %" PRIu64
+                         " was granted",
+                         hold.token, key->token);
     }
     if (hold.token > key->token)
         key->token = hold.token;
@@ -209,9 +225,10 @@ enum hf_err hf_audit_check_step(struct hf_audit_check *check,
         return HF_ERR_NOMEM;
     if (change->effect == HF_AUDIT_WRITE) {
         if (change->token < key->written)
-            find(finding, "fence",
-                 "a write with token %" PRIu64 " was accepted after %" PRIu64,
-                 change->token, key->written);
+            record_violation(finding, "fence",
+                             "a write with token %" PRIu64
+                             " was accepted after %" PRIu64,
+                             change->token, key->written);
         else
             key->written = change->token;
         return HF_ERR_OK;
@@ -223,18 +240,22 @@ enum hf_err hf_audit_check_step(struct hf_audit_check *check,
         key->bars_exclusive = key->bars_shared = 0;
         key->gaps = check->gaps;
     }
-    /* In a new epoch the key may be in another cluster. */
+    /*
+     * Revisions may go back in a new epoch, because the key may have moved to
+     * another etcd cluster.
+     */
     if (change->at_revision && change->at_revision < key->revision &&
         hf_token_epoch(change->token) <= hf_token_epoch(key->token))
-        find(finding, "order", "revision %" PRIu64 " comes after %" PRIu64,
-             change->at_revision, key->revision);
+        record_violation(finding, "order",
+                         "revision %" PRIu64 " comes after %" PRIu64,
+                         change->at_revision, key->revision);
     key->revision = change->at_revision;
     if (change->effect == HF_AUDIT_END) {
-        end(key, change, finding);
+        end_hold(key, change, finding);
         return HF_ERR_OK;
     }
     check->holds++;
-    return begin(key, change, finding);
+    return begin_hold(key, change, finding);
 }
 
 static void key_free(void *key)

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Finds the times that a history does not cover; see coverage.h. */
 #include "audit/coverage.h"
 
 #include <stdlib.h>
@@ -7,14 +8,21 @@
 
 #include "base/array.h"
 
-/* What the rows of one lineage cover. They prove nothing about another one. */
+/*
+ * The time that the rows of one store (lineage) cover. They prove nothing about
+ * any other store.
+ */
 struct hf_covered_store {
     char lineage[HF_AUDIT_LINEAGE_SIZE];
     int64_t began_ms;
-    int64_t reached_ms; /* INT64_MAX: the present */
+    int64_t reached_ms; /* covered up to here; INT64_MAX for the present */
     int64_t resumed_ms; /* the end of the last gap */
-    bool has_hold;      /* since then, so no older hold can be left */
-    /* The first and the last row about a hold, or 0. */
+    /*
+     * An exclusive hold was seen since `resumed_ms`, so no hold from before the
+     * gap can still exist unseen.
+     */
+    bool has_hold;
+    /* The times of the first and the last row about a hold, or 0. */
     int64_t first_ms;
     int64_t last_ms;
 };
@@ -28,12 +36,14 @@ struct hf_coverage_break {
     int64_t until_ms;
     bool is_clock;
     int64_t step_ms;
-    /* Of a gap: those of its store, for the stretch before it. */
+    /*
+     * For a gap: the store's `resumed_ms` and `has_hold` just before the gap.
+     */
     int64_t resumed_ms;
     bool has_hold;
 };
 
-static bool is(const struct hf_audit_row *row, const char *change)
+static bool is_change(const struct hf_audit_row *row, const char *change)
 {
     return strcmp(row->change, change) == 0;
 }
@@ -48,7 +58,9 @@ static struct hf_covered_store *find_store(const struct hf_coverage *coverage,
     return NULL;
 }
 
-/* NULL: out of memory. */
+/*
+ * Find or add the entry for the row's store. Returns NULL if memory runs out.
+ */
 static struct hf_covered_store *store_of(struct hf_coverage *coverage,
                                          const struct hf_audit_row *row)
 {
@@ -62,7 +74,10 @@ static struct hf_covered_store *store_of(struct hf_coverage *coverage,
         return NULL;
     }
     store = &coverage->stores[coverage->store_count++];
-    /* The row need not be "watching": old rows may have been deleted. */
+    /*
+     * Coverage begins at the first row of any kind. That need not be a
+     * "watching" row, because somebody may have deleted old rows.
+     */
     *store = (struct hf_covered_store){.began_ms = row->time_ms,
                                        .resumed_ms = row->time_ms};
     memcpy(store->lineage, row->at.lineage, sizeof(store->lineage));
@@ -73,19 +88,20 @@ static void add_break(struct hf_coverage *coverage,
                       const struct hf_covered_store *store,
                       const struct hf_audit_row *row, int64_t since_ms)
 {
-    struct hf_coverage_break one = {.store = (size_t)(store - coverage->stores),
-                                    .at = row->at,
-                                    .since_ms = since_ms,
-                                    .until_ms = row->time_ms,
-                                    .is_clock = is(row, "clock"),
-                                    .step_ms = row->step_ms,
-                                    .resumed_ms = store->resumed_ms,
-                                    .has_hold = store->has_hold};
+    struct hf_coverage_break item = {.store =
+                                         (size_t)(store - coverage->stores),
+                                     .at = row->at,
+                                     .since_ms = since_ms,
+                                     .until_ms = row->time_ms,
+                                     .is_clock = is_change(row, "clock"),
+                                     .step_ms = row->step_ms,
+                                     .resumed_ms = store->resumed_ms,
+                                     .has_hold = store->has_hold};
 
-    memcpy(one.cluster, row->cluster, sizeof(one.cluster));
+    memcpy(item.cluster, row->cluster, sizeof(item.cluster));
     if (HF_ARRAY_RESERVE(coverage->breaks, coverage->break_count,
                          coverage->break_room))
-        coverage->breaks[coverage->break_count++] = one;
+        coverage->breaks[coverage->break_count++] = item;
     else
         coverage->is_out_of_memory = true;
 }
@@ -96,8 +112,8 @@ static void add_gap(struct hf_coverage *coverage,
 {
     if (row->earliest_ms)
         store->reached_ms = row->earliest_ms;
-    /* Before revision 1 nothing was held. */
-    if (is(row, "watching") && !row->at.revision && !store->reached_ms)
+    /* If the history begins at revision 0, there can be no older hold. */
+    if (is_change(row, "watching") && !row->at.revision && !store->reached_ms)
         store->has_hold = true;
     if (!store->reached_ms)
         return;
@@ -106,10 +122,13 @@ static void add_gap(struct hf_coverage *coverage,
     store->has_hold = false;
 }
 
-/* Returns whether the row shows that no older hold of its key has lasted.
- * Beside a share or a slot, one may have. */
-static bool note_hold(struct hf_covered_store *store,
-                      const struct hf_audit_row *row)
+/*
+ * Record the time of a row about a hold. Returns true if the row proves that no
+ * older hold of the key still existed. A shared hold or a semaphore slot does
+ * not prove that, because older holds may exist beside it.
+ */
+static bool record_hold(struct hf_covered_store *store,
+                        const struct hf_audit_row *row)
 {
     store->last_ms = MAX(store->last_ms, hf_audit_row_reach(row));
     if (!store->first_ms || row->time_ms < store->first_ms)
@@ -126,27 +145,30 @@ int64_t hf_coverage_add(struct hf_coverage *coverage,
     if (!store)
         return 0;
     reached_ms = store->reached_ms;
-    if (is(row, "clock")) {
+    if (is_change(row, "clock")) {
         add_break(coverage, store, row, row->earliest_ms);
         return reached_ms;
     }
-    /* A restore brings back the records of holds of earlier epochs. */
-    if (row->token && !is(row, "outdated"))
-        store->has_hold |= note_hold(store, row);
+    /*
+     * An "outdated" row does not rule out other holds: it may be about a record
+     * of an earlier epoch that a restore has brought back.
+     */
+    if (row->token && !is_change(row, "outdated"))
+        store->has_hold |= record_hold(store, row);
     else if (row->token)
-        (void)note_hold(store, row);
-    if (is(row, "watching") || is(row, "missed"))
+        (void)record_hold(store, row);
+    if (is_change(row, "watching") || is_change(row, "missed"))
         add_gap(coverage, store, row);
-    if (is(row, "present"))
+    if (is_change(row, "present"))
         store->reached_ms = INT64_MAX;
     else if (hf_audit_row_reach(row))
         store->reached_ms = hf_audit_row_reach(row);
     return reached_ms;
 }
 
-/* The first gap behind this position, or NULL. */
-static struct hf_coverage_break *gap_behind(const struct hf_coverage *coverage,
-                                            const struct hf_audit_position *at)
+/* Return the first gap after this position, or NULL. */
+static struct hf_coverage_break *gap_after(const struct hf_coverage *coverage,
+                                           const struct hf_audit_position *at)
 {
     for (size_t i = 0; i < coverage->break_count; i++) {
         struct hf_coverage_break *gap = &coverage->breaks[i];
@@ -168,8 +190,8 @@ void hf_coverage_add_run(struct hf_coverage *coverage, const struct hf_run *run)
 
         if (!store || !hf_run_change(run, step, &row))
             continue;
-        has_hold = row.token && note_hold(store, &row);
-        gap = gap_behind(coverage, &row.at);
+        has_hold = row.token && record_hold(store, &row);
+        gap = gap_after(coverage, &row.at);
         if (gap) {
             gap->has_hold |= has_hold;
         } else {
@@ -187,7 +209,11 @@ static bool has_keys(const struct hf_covered_store *store)
     return store->first_ms || store->reached_ms == INT64_MAX;
 }
 
-/* That a store has no row about keys of another one is no reason for doubt. */
+/*
+ * Do the limits of this store's coverage matter? They do not if the store has
+ * no rows about the requested keys while another store does, because then the
+ * keys belong to that other store.
+ */
 static bool is_relevant(const struct hf_coverage *coverage,
                         const struct hf_covered_store *store)
 {
@@ -198,8 +224,10 @@ static bool is_relevant(const struct hf_coverage *coverage,
     return true;
 }
 
-/* When the keys were seen in other stores: last before this one, and first
- * after it. */
+/*
+ * Return when the keys were last seen in another store before this store began
+ * (first_ms), and first seen in another store after this one (last_ms).
+ */
 static struct hf_time_range neighbours_of(const struct hf_coverage *coverage,
                                           const struct hf_covered_store *store)
 {
@@ -219,18 +247,23 @@ static struct hf_time_range neighbours_of(const struct hf_coverage *coverage,
 }
 
 void hf_coverage_each_gap(const struct hf_coverage *coverage,
-                          hf_coverage_take *take, void *context)
+                          hf_coverage_gap_fn *take, void *context)
 {
     for (size_t i = 0; i < coverage->break_count; i++) {
-        const struct hf_coverage_break *one = &coverage->breaks[i];
+        const struct hf_coverage_break *item = &coverage->breaks[i];
+        int64_t since_ms =
+            item->since_ms <= item->until_ms ? item->since_ms : 0;
 
-        /* A hold from one gap to the next leaves no row. */
-        if (!one->is_clock && !one->has_hold &&
-            one->resumed_ms < one->since_ms &&
-            is_relevant(coverage, &coverage->stores[one->store]))
-            take(context, "unseen", one->resumed_ms, one->since_ms);
-        take(context, one->is_clock ? "clock" : "",
-             one->since_ms <= one->until_ms ? one->since_ms : 0, one->until_ms);
+        /*
+         * A hold that lasts from one gap into the next leaves no row. So the
+         * time between two gaps is not covered unless an exclusive hold was
+         * seen in it.
+         */
+        if (!item->is_clock && !item->has_hold &&
+            item->resumed_ms < item->since_ms &&
+            is_relevant(coverage, &coverage->stores[item->store]))
+            take(context, "unseen", item->resumed_ms, item->since_ms);
+        take(context, item->is_clock ? "clock" : "", since_ms, item->until_ms);
     }
     for (size_t i = 0; i < coverage->store_count; i++) {
         const struct hf_covered_store *store = &coverage->stores[i];
@@ -257,10 +290,10 @@ int64_t hf_coverage_limit(const struct hf_coverage *coverage,
     return store ? neighbours_of(coverage, store).last_ms : INT64_MAX;
 }
 
-static bool is_step_beside(const struct hf_coverage_break *one,
-                           const struct hf_coverage_break *step)
+static bool is_step_of_same_clock(const struct hf_coverage_break *item,
+                                  const struct hf_coverage_break *step)
 {
-    return one->is_clock && strcmp(one->cluster, step->cluster) == 0;
+    return item->is_clock && strcmp(item->cluster, step->cluster) == 0;
 }
 
 static bool touches(const struct hf_time_range *window, int64_t first_ms,
@@ -269,8 +302,11 @@ static bool touches(const struct hf_time_range *window, int64_t first_ms,
     return first_ms <= window->last_ms && last_ms >= window->first_ms;
 }
 
-/* The error of the clock's setting that ends with this step, if the window has
- * times that it showed, or should have shown. */
+/*
+ * Return how far off the clock was before this step, compared with its last
+ * setting. Returns 0 unless the window overlaps the period of that earlier
+ * setting, either as the clock showed it or as it should have.
+ */
 static int64_t error_before(const struct hf_coverage *coverage,
                             const struct hf_coverage_break *step,
                             const struct hf_time_range *window)
@@ -280,12 +316,12 @@ static int64_t error_before(const struct hf_coverage *coverage,
     int64_t error_ms = 0;
 
     for (size_t i = 0; i < coverage->break_count; i++) {
-        const struct hf_coverage_break *one = &coverage->breaks[i];
+        const struct hf_coverage_break *item = &coverage->breaks[i];
 
-        if (is_step_beside(one, step) && one < step)
-            first_ms = one->until_ms + MIN(one->step_ms, 0);
-        else if (is_step_beside(one, step))
-            error_ms += one->step_ms;
+        if (is_step_of_same_clock(item, step) && item < step)
+            first_ms = item->until_ms + MIN(item->step_ms, 0);
+        else if (is_step_of_same_clock(item, step))
+            error_ms += item->step_ms;
     }
     if (touches(window, first_ms, last_ms) ||
         touches(window, first_ms + error_ms, last_ms + error_ms))

@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Finds the times about which a history says nothing certain: before and behind
- * its rows, in its gaps, and where a clock has stepped. Pure.
+ * Finds the times about which a history of locks says nothing certain: before
+ * its first row, after its last row, in its gaps, and where a clock has
+ * stepped. The rows may come from several stores, each identified by its
+ * lineage. Does no I/O.
  */
 #ifndef HF_AUDIT_COVERAGE_H
 #define HF_AUDIT_COVERAGE_H
@@ -9,7 +11,10 @@
 #include "api/run.h"
 #include "cli/time_range.h"
 
-/* Start with zeros; end with hf_coverage_clear. The members are private. */
+/*
+ * Start with all members zero, and call hf_coverage_clear at the end. Callers
+ * read only `is_out_of_memory`.
+ */
 struct hf_coverage {
     struct hf_covered_store *stores;
     size_t store_count;
@@ -21,35 +26,46 @@ struct hf_coverage {
 };
 
 /*
- * Add the next change or event, in the order of its store. Beside those of a
- * trail, "held" says that a hold exists, and "present" that the rows of this
- * lineage reach to the present and that every hold that exists had such a row.
- * Returns a time up to which the store was known before this row, or 0.
+ * Add the next change or event, in the order of its store. Two kinds of rows
+ * are accepted besides those of a trail. "held" says that a hold exists now.
+ * "present" says that the rows of this store reach to the present, and that
+ * every current hold has had a "held" row.
+ *
+ * Returns the time up to which the store was covered before this row, or 0.
  */
 int64_t hf_coverage_add(struct hf_coverage *coverage,
                         const struct hf_audit_row *row);
-/* Add a run whose changes were not added. The gaps must have been added. */
+/* Add a run instead of its changes. All gaps must have been added before. */
 void hf_coverage_add_run(struct hf_coverage *coverage,
                          const struct hf_run *run);
 
-/* `why` is as `end` of a gap in audit/spans.h. since_ms may be 0, and until_ms
- * INT64_MAX. */
-typedef void hf_coverage_take(void *context, const char *why, int64_t since_ms,
-                              int64_t until_ms);
-/* Call `take` for each time that is not covered. */
+/*
+ * Receives one uncovered stretch of time. `why` has the values that
+ * audit/spans.h lists for `end` of a gap. since_ms may be 0, and until_ms may
+ * be INT64_MAX.
+ */
+typedef void hf_coverage_gap_fn(void *context, const char *why,
+                                int64_t since_ms, int64_t until_ms);
+/* Call `take` for each stretch of time that is not covered. */
 void hf_coverage_each_gap(const struct hf_coverage *coverage,
-                          hf_coverage_take *take, void *context);
-/* For a run that has no end: it went on until *sure_ms, which is INT64_MAX for
- * the present. Returns when its key was seen in another store, or INT64_MAX. */
+                          hf_coverage_gap_fn *take, void *context);
+/*
+ * Bound a run of this store that has no recorded end. Sets *sure_ms to the time
+ * until which it certainly went on, or to INT64_MAX for the present. Returns
+ * the time at which the keys first appear in a later store, by when the run
+ * must have ended, or INT64_MAX if they never do.
+ */
 int64_t hf_coverage_limit(const struct hf_coverage *coverage,
                           const char *lineage, int64_t *sure_ms);
 /*
- * By how many ms the times in this window may be wrong, or 0. A step of a clock
- * does not show which side of it was right. This takes the clock's last setting
- * as right, and compares the earlier ones with it.
+ * Return by how many ms the recorded times in this window may be wrong, or 0 if
+ * by no more than a second. A step of a clock does not show whether the old or
+ * the new setting was right. This function assumes that the last setting is
+ * right, and compares the earlier settings with it.
  */
 int64_t hf_coverage_clock_error(const struct hf_coverage *coverage,
                                 const struct hf_time_range *window);
+/* Free everything, and zero the struct. */
 void hf_coverage_clear(struct hf_coverage *coverage);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Copies the changes of a store into a sink, in batches; see follow.h. */
 #include "audit/follow.h"
 
 #include <inttypes.h>
@@ -8,14 +9,23 @@
 #include <sys/param.h>
 
 enum {
-    BATCH = 1000, /* changes in one answer, at most */
-    /* To read more, etcd would stall all locks for seconds. */
-    BACKLOG_MAX = 100000 /* revisions */
+    BATCH = 1000, /* the most changes in one answer */
+    /*
+     * Skip ahead, and leave a gap, if we are more revisions behind than this.
+     * To serve a longer backlog, etcd would stall all locks for seconds.
+     */
+    BACKLOG_MAX = 100000
 };
-/* An answer may come on top of a batch, and each change may bring a fact. */
+/*
+ * A batch can overshoot BATCH by one whole answer, and each change can add one
+ * row about the trail itself, such as "epoch".
+ */
 _Static_assert(3 * BATCH + 8 <= HF_SINK_APPEND_MAX, "a batch must fit");
 
-/* etcd keeps five minutes. A restart must find the revision of the last row. */
+/*
+ * Write a row at least this often. etcd keeps only five minutes of history, and
+ * after a restart we must still find the revision of our last row there.
+ */
 #define CHECKPOINT_EVERY hf_span_ms(120000)
 
 static struct hf_time now_of(const struct hf_follow *follow)
@@ -23,17 +33,25 @@ static struct hf_time now_of(const struct hf_follow *follow)
     return follow->sys->steady(follow->sys);
 }
 
-/* A step of the wall clock counts only once add_times has made a row of it. */
+/*
+ * Return the wall time for rows. After the clock has stepped, this continues
+ * the old setting until add_times has recorded the step in a row.
+ */
 static int64_t wall_ms_of(const struct hf_follow *follow)
 {
     int64_t ms = follow->sys->wall(follow->sys).ns / 1000000;
     int64_t due_ms = now_of(follow).ns / 1000000 + follow->offset_ms;
 
-    return follow->offset_ms && llabs(ms - due_ms) > HF_AUDIT_SKEW_MS ? due_ms
-                                                                      : ms;
+    if (follow->offset_ms && llabs(ms - due_ms) > HF_AUDIT_SKEW_MS)
+        return due_ms;
+    return ms;
 }
 
-/* The revision after which to read, to continue behind this row. */
+/*
+ * Return the revision after which to watch, in order to continue after this
+ * row. If the row is a change, its revision may have further changes, and must
+ * be read again.
+ */
 static uint64_t resume_after(const struct hf_audit_position *row)
 {
     return row->revision - (row->epoch && row->index < HF_AUDIT_INDEX_BEHIND);
@@ -41,32 +59,37 @@ static uint64_t resume_after(const struct hf_audit_position *row)
 
 /* ---- the store ----------------------------------------------------------- */
 
-/* The revisions of a sealed store may be repeats, so that is an error. */
-static enum hf_err look(struct hf_follow *follow, struct hf_error *error)
+/*
+ * Read the epoch and revision of the store. A sealed store (one that may have
+ * lost data, and awaits a new epoch) is an error, because its revisions may
+ * repeat earlier ones.
+ */
+static enum hf_err read_store_state(struct hf_follow *follow,
+                                    struct hf_error *error)
 {
     struct hf_request request = {.kind = HF_REQUEST_EPOCH_SHOW,
                                  .in.epoch_show.skip_leases = true};
-    struct hf_follow_look *look = &follow->look;
+    struct hf_follow_look *latest = &follow->latest;
 
-    look->at = now_of(follow);
-    look->ms = wall_ms_of(follow);
-    look->store.exists = false;
+    latest->at = now_of(follow);
+    latest->ms = wall_ms_of(follow);
+    latest->store.exists = false;
     if (follow->ask(follow, &request, error))
         return error->code;
     if (request.out.epoch.sealed)
         return hf_error_set(error, HF_ERR_SEALED,
                             "the store is sealed until its epoch is advanced");
-    look->store = request.out.epoch;
-    if (!look->store.exists)
+    latest->store = request.out.epoch;
+    if (!latest->store.exists)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the store has not been used yet");
     return HF_ERR_OK;
 }
 
-/* ---- the place ----------------------------------------------------------- */
+/* ---- the cursor ---------------------------------------------------------- */
 
-static enum hf_err resume(struct hf_follow *follow, const char *lineage,
-                          struct hf_error *error)
+static enum hf_err load_cursor(struct hf_follow *follow, const char *lineage,
+                               struct hf_error *error)
 {
     struct hf_follow_cursor *cursor = &follow->cursor;
     struct hf_sink *sink = follow->sink;
@@ -85,8 +108,8 @@ static enum hf_err resume(struct hf_follow *follow, const char *lineage,
     return HF_ERR_OK;
 }
 
-static void jump(struct hf_follow_cursor *cursor, uint32_t epoch,
-                 uint64_t after, const char *cause)
+static void skip_ahead(struct hf_follow_cursor *cursor, uint32_t epoch,
+                       uint64_t after, const char *cause)
 {
     cursor->epoch = epoch;
     cursor->after = after;
@@ -96,21 +119,29 @@ static void jump(struct hf_follow_cursor *cursor, uint32_t epoch,
         cursor->gap = cause;
 }
 
-/* Make the place fit the store, which may have been replaced or restored. */
-static enum hf_err orient(struct hf_follow *follow,
-                          const struct hf_epoch_info *store,
-                          struct hf_error *error)
+/*
+ * Adjust the cursor to the store, which may have been replaced or restored, or
+ * be too far ahead.
+ */
+static enum hf_err align_cursor(struct hf_follow *follow,
+                                const struct hf_epoch_info *store,
+                                struct hf_error *error)
 {
     struct hf_follow_cursor *cursor = &follow->cursor;
 
     if (strcmp(cursor->last.lineage, store->store_id) != 0 &&
-        resume(follow, store->store_id, error))
+        load_cursor(follow, store->store_id, error))
         return error->code;
     if (store->restored_epoch > cursor->epoch)
-        jump(cursor, store->restored_epoch, store->restored_after, "restored");
-    /* No arbiter has noticed it, but an operator has advanced the epoch. */
+        skip_ahead(cursor, store->restored_epoch, store->restored_after,
+                   "restored");
+    /*
+     * The store has a new epoch, but at a revision that we have already passed.
+     * So it was restored, although no arbiter noticed that, and an operator has
+     * advanced the epoch by hand.
+     */
     if (store->epoch > cursor->epoch && store->revision <= cursor->after)
-        jump(cursor, store->epoch, store->revision - 1, "restored");
+        skip_ahead(cursor, store->epoch, store->revision - 1, "restored");
     if (store->epoch < cursor->epoch || store->store_revision < cursor->after)
         return hf_error_set(
             error, HF_ERR_UNAVAILABLE,
@@ -120,7 +151,7 @@ static enum hf_err orient(struct hf_follow *follow,
             store->epoch, store->store_revision, cursor->after, cursor->epoch);
     if (follow->is_on_etcd &&
         store->store_revision - cursor->after > BACKLOG_MAX)
-        jump(cursor, store->epoch, store->store_revision, "skipped");
+        skip_ahead(cursor, store->epoch, store->store_revision, "skipped");
     return HF_ERR_OK;
 }
 
@@ -136,7 +167,10 @@ static void add_row(struct hf_follow *follow, struct hf_audit_row *row)
     follow->rows[follow->count++] = *row;
 }
 
-/* A row about the trail itself. */
+/*
+ * Add a row about the trail itself, such as a gap or a checkpoint. It sorts
+ * after all changes of its revision.
+ */
 static void add_fact(struct hf_follow *follow, const char *change,
                      const char *cause, uint64_t revision, int64_t time_ms)
 {
@@ -154,7 +188,10 @@ static void add_fact(struct hf_follow *follow, const char *change,
     add_row(follow, &row);
 }
 
-/* If the trail begins or has a gap here, say so. What follows has this time. */
+/*
+ * If the trail begins here or has a gap here, add the row that says so.
+ * `time_ms` is the time of whatever follows that row.
+ */
 static void add_start(struct hf_follow *follow, uint32_t epoch, int64_t time_ms)
 {
     struct hf_follow_cursor *cursor = &follow->cursor;
@@ -168,7 +205,10 @@ static void add_start(struct hf_follow *follow, uint32_t epoch, int64_t time_ms)
     cursor->gap = NULL;
 }
 
-/* If the current epoch has just begun, say so. */
+/*
+ * If the cursor has reached the start of the store's current epoch, add an
+ * "epoch" row.
+ */
 static void add_epoch(struct hf_follow *follow,
                       const struct hf_epoch_info *store)
 {
@@ -179,14 +219,19 @@ static void add_epoch(struct hf_follow *follow,
     add_fact(follow, "epoch", "", store->revision, store->at_wall_ms);
 }
 
-/* For a trail that begins with an action, whose record has no epoch. All
- * arbiters must choose the same, whenever they read it. */
+/*
+ * Choose the epoch for a trail whose first change is an operator's action,
+ * which records no epoch. All arbiters must choose the same epoch, whenever
+ * they read that change. So a trail that starts at revision 0 uses the first
+ * epoch of any new store: 1000 on etcd, and 100 on SQLite.
+ */
 static uint32_t first_epoch(const struct hf_follow *follow,
                             const struct hf_epoch_info *store)
 {
-    uint32_t least = follow->is_on_etcd ? 1000 : 100;
+    uint32_t lowest = follow->is_on_etcd ? 1000 : 100;
 
-    return follow->cursor.after || store->epoch < least ? store->epoch : least;
+    return follow->cursor.after || store->epoch < lowest ? store->epoch
+                                                         : lowest;
 }
 
 static void add_change(struct hf_follow *follow,
@@ -198,10 +243,13 @@ static void add_change(struct hf_follow *follow,
     struct hf_audit_row row;
 
     hf_audit_row_of(event, wall_ms_of(follow), &row);
-    /* The last look has not seen it. */
+    /*
+     * A change that is newer than our last read of the store's revision
+     * happened after that read.
+     */
     if (event->revision > store->store_revision &&
-        cursor->earliest_ms < follow->look.ms)
-        cursor->earliest_ms = follow->look.ms;
+        cursor->earliest_ms < follow->latest.ms)
+        cursor->earliest_ms = follow->latest.ms;
     if (follow->is_live)
         hf_audit_row_narrow(&cursor->earliest_ms, &row);
     if (event->revision == store->revision && event->kind == HF_EVENT_OUTDATED)
@@ -211,7 +259,10 @@ static void add_change(struct hf_follow *follow,
         cursor->skip = 0;
     cursor->after = event->revision - 1;
     add_epoch(follow, store);
-    /* An epoch that is over already shows only in its records. */
+    /*
+     * The epoch record shows only the current epoch. The start of an earlier
+     * epoch can be seen only from the epoch in the records of its changes.
+     */
     if (epoch > cursor->epoch && epoch <= store->epoch && !cursor->skip) {
         cursor->epoch = epoch;
         add_fact(follow, "epoch", "", cursor->after, row.time_ms);
@@ -238,19 +289,25 @@ static void add_answer(struct hf_follow *follow,
     add_epoch(follow, store);
 }
 
-/* Facts that only the arbiter's own clock shows. */
+/*
+ * In an arbiter, add a "clock" row if the wall clock has stepped, or else a
+ * "checkpoint" row if nothing has happened for a long time.
+ */
 static void add_times(struct hf_follow *follow,
                       const struct hf_follow_look *before)
 {
     struct hf_follow_cursor *cursor = &follow->cursor;
-    struct hf_follow_look *now = &follow->look;
+    struct hf_follow_look *now = &follow->latest;
     struct hf_time at = now_of(follow);
     int64_t ms = follow->sys->wall(follow->sys).ns / 1000000;
     int64_t due_ms = at.ns / 1000000 + follow->offset_ms;
     bool has_stepped =
         follow->offset_ms && llabs(ms - due_ms) > HF_AUDIT_SKEW_MS;
 
-    /* A thread that was held up between two clocks has seen no step. */
+    /*
+     * If this thread was delayed by more than 10 ms between reading the two
+     * clocks, their difference would look like a step. Skip the check then.
+     */
     if (!follow->is_live || !cursor->last.epoch || cursor->gap ||
         cursor->skip || hf_time_since(now_of(follow), at).ns > 10000000)
         return;
@@ -284,20 +341,24 @@ static enum hf_err store_rows(struct hf_follow *follow, struct hf_error *error)
 
 /* ---- one step ------------------------------------------------------------ */
 
-/* Make rows of the next changes. A live reader goes on until its turn ends. */
-static enum hf_err gather(struct hf_follow *follow, struct hf_error *error)
+/*
+ * Turn the next changes into rows. In an arbiter this keeps watching until the
+ * batch is full, or until the event loop ends it by answering BUSY.
+ */
+static enum hf_err collect_rows(struct hf_follow *follow,
+                                struct hf_error *error)
 {
-    const struct hf_epoch_info *store = &follow->look.store;
+    const struct hf_epoch_info *store = &follow->latest.store;
     struct hf_follow_cursor *cursor = &follow->cursor;
     struct hf_request watch = {.kind = HF_REQUEST_WATCH};
-    bool goes_on = true;
+    bool keeps_watching = true;
 
     if (cursor->after >= store->store_revision) {
         watch.out.watch.revision = cursor->after;
         add_answer(follow, store, &watch);
-        goes_on = follow->is_live;
+        keeps_watching = follow->is_live;
     }
-    while (goes_on && follow->count < BATCH) {
+    while (keeps_watching && follow->count < BATCH) {
         enum hf_err err;
 
         watch.in.watch =
@@ -310,19 +371,20 @@ static enum hf_err gather(struct hf_follow *follow, struct hf_error *error)
                                  .is_for_trail = follow->is_live,
                                  .not_started = true};
         err = follow->ask(follow, &watch, error);
-        goes_on =
+        keeps_watching =
             !err && watch.answer == HF_ANSWER_DONE && !watch.out.watch.missed;
-        if (goes_on)
+        if (keeps_watching)
             add_answer(follow, store, &watch);
         else if (!err && watch.out.watch.compacted > cursor->after)
-            jump(cursor,
-                 watch.out.watch.compacted >= store->revision ? store->epoch
-                                                              : cursor->epoch,
-                 watch.out.watch.compacted, "compacted");
+            skip_ahead(cursor,
+                       watch.out.watch.compacted >= store->revision
+                           ? store->epoch
+                           : cursor->epoch,
+                       watch.out.watch.compacted, "compacted");
         hf_request_clear(&watch);
         if (err)
             return err;
-        goes_on &= follow->is_live;
+        keeps_watching &= follow->is_live;
     }
     return HF_ERR_OK;
 }
@@ -330,7 +392,7 @@ static enum hf_err gather(struct hf_follow *follow, struct hf_error *error)
 enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
                            struct hf_error *error)
 {
-    const struct hf_epoch_info *store = &follow->look.store;
+    const struct hf_epoch_info *store = &follow->latest.store;
     struct hf_follow_cursor *cursor = &follow->cursor;
     struct hf_follow_cursor start;
     struct hf_follow_look before;
@@ -338,26 +400,32 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
 
     *is_done = false;
     follow->count = 0;
-    /* Or a step of the clock during the first turn would go unnoticed. */
+    /*
+     * Record the offset of the clocks before the first batch, so that a step
+     * during that batch is noticed too.
+     */
     if (follow->is_live && !follow->offset_ms)
         follow->offset_ms = wall_ms_of(follow) - now_of(follow).ns / 1000000;
     if (!follow->is_live || !store->exists)
-        err = look(follow, error);
-    if (err || orient(follow, store, error)) {
-        follow->look.store.exists = false;
+        err = read_store_state(follow, error);
+    if (err || align_cursor(follow, store, error)) {
+        follow->latest.store.exists = false;
         return error->code;
     }
     start = *cursor;
-    before = follow->look;
-    /* The second look shows that no restore came in between. */
-    err = gather(follow, error);
+    before = follow->latest;
+    /*
+     * Read the epoch again after the batch, to be sure that the store was not
+     * restored meanwhile.
+     */
+    err = collect_rows(follow, error);
     if (!err)
-        err = look(follow, error);
+        err = read_store_state(follow, error);
     if (err || store->epoch != before.store.epoch ||
         strcmp(store->store_id, before.store.store_id) != 0) {
         *cursor = start;
         follow->count = 0;
-        follow->look.store.exists = false;
+        follow->latest.store.exists = false;
         return err;
     }
     add_times(follow, &before);
@@ -367,7 +435,7 @@ enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
                cursor->after >= before.store.store_revision;
     if (*is_done) {
         follow->whole =
-            cursor->after >= store->store_revision ? follow->look : before;
+            cursor->after >= store->store_revision ? follow->latest : before;
         follow->whole.store.store_revision = cursor->after;
     }
     return HF_ERR_OK;

@@ -2,61 +2,89 @@
 /*
  * Copies the changes of one store into a sink: for the trail of an arbiter, and
  * for `lockaudit tail` on the embedded store. docs/internals/audit-tail.md
- * explains why each arrives once.
+ * explains why each change arrives exactly once.
  */
 #ifndef HF_AUDIT_FOLLOW_H
 #define HF_AUDIT_FOLLOW_H
 
 #include "audit/sink.h"
 
-/* All zero: ask the sink. */
+/*
+ * How far the copying has come. If it is all zero, the position is read from
+ * the sink.
+ */
 struct hf_follow_cursor {
-    struct hf_audit_position last; /* of the last row */
-    uint32_t epoch;                /* of the next one, at least */
-    uint64_t after;      /* all changes up to this revision are copied, */
-    uint32_t skip;       /* and this many of the next revision */
-    const char *gap;     /* the cause of one that has no row yet */
-    int64_t earliest_ms; /* the next change was not before this; or 0 */
-    struct hf_time checkpoint_at; /* not before */
+    struct hf_audit_position last; /* the position of the last row */
+    uint32_t epoch; /* the lowest epoch that the next row can have */
+    /* All changes up to and including this revision have been copied. */
+    uint64_t after;
+    /* How many changes of revision `after` + 1 have been copied too. */
+    uint32_t skip;
+    /* The cause of a gap whose row has not been written yet, or NULL. */
+    const char *gap;
+    /* A lower bound for the time of the next change, or 0. */
+    int64_t earliest_ms;
+    /* The earliest time for the next "checkpoint" row. */
+    struct hf_time checkpoint_at;
 };
 
-/* The store as it was at this time, or later. */
+/*
+ * The epoch and revision of the store, as read by a request sent at time `at`.
+ */
 struct hf_follow_look {
     struct hf_epoch_info store;
     struct hf_time at;
     int64_t ms; /* the same time on the wall clock */
 };
 
-/* Set the members up to `rows`, and zero the others. */
+/*
+ * The caller sets the members up to and including `rows`, and zeroes the rest.
+ */
 struct hf_follow {
-    /* Answers an EPOCH_SHOW or a WATCH, and blocks until then. A WATCH that is
-     * answered BUSY ends the batch. Errors: that of the answer. */
+    /*
+     * Send an EPOCH_SHOW or a WATCH to the store, and block until it is
+     * answered. Answering a WATCH with BUSY ends the batch. Returns the error
+     * of the answer.
+     */
     enum hf_err (*ask)(struct hf_follow *follow, struct hf_request *request,
                        struct hf_error *error);
     struct hf_sys *sys;
     struct hf_sink *sink;
     char cluster[HF_CLUSTER_NAME_SIZE];
-    /* In an arbiter: it waits for changes, and notes their time. */
+    /*
+     * Set in an arbiter, which waits for new changes, and so can tell the time
+     * of each by its own clock.
+     */
     bool is_live;
     bool is_on_etcd;
-    int64_t resumed_ms; /* no change that the sink lacks is older; or 0 */
-    struct hf_audit_row *rows; /* room for HF_SINK_APPEND_MAX */
+    /*
+     * A lower bound for the time of the first change that the sink lacks, or 0.
+     */
+    int64_t resumed_ms;
+    struct hf_audit_row *rows; /* a buffer of HF_SINK_APPEND_MAX rows */
 
-    size_t count;         /* of the rows that the last step has written */
-    bool has_sink_failed; /* then close it */
-    struct hf_follow_look whole; /* the sink has everything up to this */
-    struct hf_follow_look look;  /* the last one */
+    size_t count;         /* how many rows the last step has written */
+    bool has_sink_failed; /* if set, call hf_follow_close_sink */
+    /* The sink has all changes up to this state of the store. */
+    struct hf_follow_look whole;
+    struct hf_follow_look latest; /* the state that was read last */
     struct hf_follow_cursor cursor;
-    int64_t offset_ms; /* of the rows' clock from the steady one; or 0 */
+    /*
+     * The wall clock that the rows use, minus the monotonic clock; 0 if not
+     * known yet.
+     */
+    int64_t offset_ms;
 };
 
 /*
- * Copy one batch. Blocks. *is_done: `whole` has moved; otherwise call again at
- * once. Errors: those of the store and the sink; it may be called again.
+ * Copy one batch of changes to the sink. Blocks. Sets *is_done if the sink has
+ * caught up with the state of the store at the start of the batch; `whole` is
+ * then updated. Otherwise call again at once. Errors: those of the store and of
+ * the sink. The function may be called again after an error.
  */
 enum hf_err hf_follow_step(struct hf_follow *follow, bool *is_done,
                            struct hf_error *error);
-/* Also forgets the cursor. There need not be a sink. */
+/* Close the sink, if there is one, and reset the cursor. */
 void hf_follow_close_sink(struct hf_follow *follow);
 
 #endif

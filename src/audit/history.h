@@ -1,13 +1,20 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The history of locks in an SQLite database: the table `runs` (api/run.h), and
- * the table `events` (api/row.h) for gaps, clock steps and what operators did.
- * Changes go in and become rows. Questions get the rows, or the changes again.
- * docs/internals/trail.md has the design.
+ * The history of locks in an SQLite database. The table `runs` (api/run.h) has
+ * one row for each attempt of a job to use a key. The table `events`
+ * (api/row.h) has gaps, steps of the clock, and the actions of operators. The
+ * writer is given the changes of a store, and folds them into these tables. A
+ * reader can get the runs, or the original changes. docs/internals/trail.md has
+ * the design.
  *
- * All calls block. Errors: as in audit/sink.h, and `error` must not be NULL.
- * After an error the history can only be closed. A damaged row is no error: its
- * time is reported as not known. DAMAGED is about the structure of the file.
+ * Each change has a position: epoch, lineage (the id of the store that made the
+ * change), revision, and index within the revision. A gap is a stretch of time
+ * whose changes are not known.
+ *
+ * All calls block. The errors are those of audit/sink.h, and `error` must not
+ * be NULL. After an error the history can only be closed. DAMAGED means that
+ * the structure of the file is corrupt. A single corrupt row is no error; its
+ * time is reported as not known.
  */
 #ifndef HF_AUDIT_HISTORY_H
 #define HF_AUDIT_HISTORY_H
@@ -18,48 +25,64 @@
 struct hf_history;
 
 enum hf_history_kind {
-    /* An arbiter's own file, which follows one store at a time. */
+    /* An arbiter's own file (its trail), which follows one store at a time. */
     HF_HISTORY_TRAIL,
-    /* A sink. It is synced, and may get several stores and older rows. */
+    /*
+     * An SQLite sink of lockaudit. Each commit is synced to disk. It may get
+     * the changes of several stores, and changes that are older than its
+     * newest.
+     */
     HF_HISTORY_COPY,
-    /* For one question of a tool. It takes the changes in the order in which
-     * they come, whatever their positions, and keeps only runs. */
+    /*
+     * A scratch database for one query of a tool. It takes the changes in the
+     * order in which they come, whatever their positions, and keeps only runs
+     * and gaps.
+     */
     HF_HISTORY_TEMPORARY
 };
 
 /* ---- history_db.c -------------------------------------------------------- */
 
-/* `path` must outlive the history, and is NULL for a temporary one. Unless
- * `read_only`, the file is created if need be. */
+/*
+ * Open a history. `path` must outlive it, and is NULL for a temporary history.
+ * Unless `read_only` is set, a missing file is created.
+ */
 enum hf_err hf_history_open(enum hf_history_kind kind, const char *path,
                             bool read_only, struct hf_history **history,
                             struct hf_error *error);
-/* `history` may be NULL. */
+/* Close and free the history, which may be NULL. */
 void hf_history_close(struct hf_history *history);
-/* The same history as a sink. To close either closes both. */
+/* Return the history's sink interface. Closing that sink closes the history. */
 struct hf_sink *hf_history_sink(struct hf_history *history);
 
 /* ---- history_write.c ----------------------------------------------------- */
 
 /*
- * Add changes, all or none; as `append` of a sink. A temporary history also
- * takes the result of a listing: the change "held" for a hold that exists, and
- * "dead" for the record of a holder that has died.
+ * Add changes in one transaction, like `append` of a sink. A temporary history
+ * also accepts two kinds of rows that come from listing the current holds:
+ * "held" for a hold that exists, and "dead" for a hold whose holder has died.
  */
 enum hf_err hf_history_append(struct hf_history *history,
                               const struct hf_audit_row *rows, size_t count,
                               struct hf_error *error);
-/* Put a run of another history into a temporary one, in place of its copy. */
+/*
+ * Copy a run from another history into a temporary history. If that already has
+ * a run with the same key, token and grant id, the run is replaced.
+ */
 enum hf_err hf_history_copy_run(struct hf_history *history,
                                 const struct hf_run *run,
                                 struct hf_error *error);
 
-/* How far the writer's wall clock is ahead of its steady clock. It is kept so
- * that a step of the clock between two processes does not go unnoticed. */
+/*
+ * How far the writer's wall clock is ahead of its monotonic clock. The offset
+ * is saved in the file, so that a restarted writer notices if the wall clock
+ * was stepped meanwhile.
+ */
 struct hf_history_clock {
     uint8_t boot_id[HF_BOOT_ID_SIZE];
     int64_t offset_ms;
 };
+/* Save the offset, in place of any that was saved before. */
 enum hf_err hf_history_save_clock(struct hf_history *history,
                                   const struct hf_history_clock *clock,
                                   struct hf_error *error);
@@ -71,12 +94,19 @@ enum hf_err hf_history_load_clock(struct hf_history *history,
 /* ---- history_trim.c ------------------------------------------------------ */
 
 struct hf_history_trim {
-    int64_t from_ms;    /* rows that ended before this may go */
-    uint64_t bytes_max; /* and any that have ended, while there is more */
-    uint64_t bytes;     /* set: the size before this call */
-    bool has_deleted;   /* set: then there may be more to delete */
+    int64_t from_ms; /* Rows that ended before this time are deleted. */
+    /*
+     * While the trail is larger than this, newer rows that have ended are
+     * deleted too.
+     */
+    uint64_t bytes_max;
+    uint64_t bytes;   /* output: the size before this call */
+    bool has_deleted; /* output: if true, there may be more to delete */
 };
-/* Delete some of the oldest rows of a trail, and leave a gap in their place. */
+/*
+ * Delete one batch of the oldest rows of a trail, and record a gap in their
+ * place.
+ */
 enum hf_err hf_history_trim(struct hf_history *history,
                             struct hf_history_trim *trim,
                             struct hf_error *error);
@@ -86,7 +116,7 @@ enum hf_err hf_history_trim(struct hf_history *history,
 /* Set *time_ms to the time of the newest row, or to 0 if there is none. */
 enum hf_err hf_history_newest_ms(struct hf_history *history, int64_t *time_ms,
                                  struct hf_error *error);
-/* As `last` and `read` of a sink. */
+/* These two implement `last` and `read` of a sink (audit/sink.h). */
 enum hf_err hf_history_last(struct hf_history *history, const char *lineage,
                             struct hf_audit_position *last,
                             struct hf_error *error);
@@ -99,8 +129,11 @@ enum hf_err hf_history_each_run(struct hf_history *history,
                                 void (*take)(void *context,
                                              const struct hf_run *run),
                                 void *context, struct hf_error *error);
-/* Read one page into the answer of a TRAIL, which the caller clears. Another
- * thread may write to the file meanwhile, through a history of its own. */
+/*
+ * Answer a TRAIL request with one page; the caller clears the request
+ * afterwards. Another thread may write to the same file meanwhile, through its
+ * own struct hf_history.
+ */
 enum hf_err hf_history_answer(struct hf_history *history,
                               struct hf_request *request,
                               struct hf_error *error);

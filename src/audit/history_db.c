@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Opens the SQLite database of a history, creates its tables, and converts
+ * between rows and C structs; see history.h and history_db.h.
+ */
 #include "audit/history_db.h"
 
 #include <errno.h>
@@ -19,9 +23,11 @@ static const char *const settings[] = {
         "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;"
         "PRAGMA journal_size_limit = 8388608; PRAGMA cache_size = -4096;"
         "PRAGMA temp_store = MEMORY",
-    /* Without a write-ahead log, so that a reader needs no right to write. */
+    /*
+     * A sink has no write-ahead log, so that readers need no write permission.
+     */
     [HF_HISTORY_COPY] = "PRAGMA synchronous = EXTRA",
-    /* What exceeds the cache goes to a file without a name. */
+    /* SQLite spills what exceeds the cache (64 MiB) to an unnamed file. */
     [HF_HISTORY_TEMPORARY] =
         "PRAGMA journal_mode = OFF; PRAGMA cache_size = -65536",
 };
@@ -41,7 +47,7 @@ static const char writer_indexes[] =
     INDEX "by_order ON runs (key, ended_epoch, ended_revision, ended_index, "
         "state);"
     INDEX "facts ON events (" POSITION("at") ", change, earliest_ms, time_ms) "
-        "WHERE " IS_FACT ";";
+        "WHERE " IS_ABOUT_TRAIL ";";
 static const char temporary_indexes[] =
     INDEX "by_token ON runs (key, token, grant)";
 static const char file_indexes[] =
@@ -153,7 +159,7 @@ static enum hf_err err_of(int code)
     }
 }
 
-static const char *noun_of(const struct hf_history *history)
+static const char *describe_kind(const struct hf_history *history)
 {
     static const char *const nouns[] = {[HF_HISTORY_TRAIL] = "trail",
                                         [HF_HISTORY_COPY] = "sink",
@@ -174,7 +180,7 @@ enum hf_err hf_history_finish(struct hf_history *history,
     if (!history->code)
         return HF_ERR_OK;
     return hf_error_set(error, err_of(history->code), "%s%s%.400s: %s",
-                        noun_of(history), history->path[0] ? " " : "",
+                        describe_kind(history), history->path[0] ? " " : "",
                         history->path, sqlite3_errstr(history->code));
 }
 
@@ -218,7 +224,10 @@ static int64_t number_of(const struct hf_field *field, const void *member)
     return *(const int64_t *)member;
 }
 
-/* SQLite does not notice if a value has changed on the disk. */
+/*
+ * Compute the checksum of a row. SQLite itself does not notice if a value is
+ * corrupted on the disk.
+ */
 static int64_t checksum_of(const struct hf_field *fields, const void *record)
 {
     uint64_t sum = HF_FNV_START;
@@ -255,7 +264,10 @@ static void bind_member(sqlite3_stmt *statement, int at,
     }
 }
 
-/* False: the column has no value of this kind. */
+/*
+ * Read one column into a member of a struct. Returns false if the value has the
+ * wrong type, or does not fit the member.
+ */
 static bool read_member(sqlite3_stmt *statement, int column,
                         const struct hf_field *field, void *member)
 {
@@ -299,20 +311,20 @@ bool hf_history_load(struct hf_history *history, struct hf_history_table *table,
 {
     sqlite3_stmt *select =
         hf_history_query(history, table->select.data, "i", id);
-    bool is_sound = hf_history_next(history, select);
+    bool is_intact = hf_history_next(history, select);
     int column = 0;
 
     memset(record, 0, table->record_size);
-    for (const struct hf_field *field = table->fields; is_sound && field->name;
+    for (const struct hf_field *field = table->fields; is_intact && field->name;
          field++)
-        is_sound = read_member(select, column++, field,
-                               (char *)record + field->offset);
-    is_sound = is_sound && sqlite3_column_int64(select, column) ==
-                               checksum_of(table->fields, record);
+        is_intact = read_member(select, column++, field,
+                                (char *)record + field->offset);
+    is_intact = is_intact && sqlite3_column_int64(select, column) ==
+                                 checksum_of(table->fields, record);
     (void)sqlite3_reset(select);
-    if (!is_sound)
+    if (!is_intact)
         memset(record, 0, table->record_size);
-    return is_sound;
+    return is_intact;
 }
 
 void hf_history_store(struct hf_history *history,
@@ -365,7 +377,10 @@ static void describe_table(struct hf_history *history,
         history->code = SQLITE_NOMEM;
 }
 
-/* An explicit primary key keeps the ids of rows through a VACUUM. */
+/*
+ * The table gets an explicit primary key, because VACUUM may otherwise change
+ * the row ids.
+ */
 static void create_table(struct hf_history *history,
                          const struct hf_history_table *table)
 {
@@ -451,9 +466,11 @@ enum hf_err hf_sink_sqlite_open(const struct hf_sink_options *options,
 /* ---- opening and closing ------------------------------------------------- */
 
 /*
- * SQLite would not say why it cannot open a file, and would let everybody read
- * a new one, with the keys that the store hides from them. This does not use
- * open(2): to close the descriptor would drop the locks of another thread.
+ * Create the file if necessary, and check that it can be read. SQLite would not
+ * say why it cannot open a file. It would also make a new file readable for
+ * everybody, although the file has keys that not everybody may see. This uses
+ * mknod(2) instead of open(2), because closing a descriptor would drop the
+ * POSIX locks that another thread holds on the file.
  */
 static enum hf_err prepare_file(const struct hf_history *history,
                                 bool read_only, struct hf_error *error)
@@ -466,10 +483,13 @@ static enum hf_err prepare_file(const struct hf_history *history,
         return HF_ERR_OK;
     return hf_error_set_errno(
         error, errno == EACCES ? HF_ERR_DENIED : HF_ERR_UNAVAILABLE, errno,
-        "cannot open the %s %.400s", noun_of(history), history->path);
+        "cannot open the %s %.400s", describe_kind(history), history->path);
 }
 
-/* Never add tables to a lock store that was named by mistake. */
+/*
+ * Refuse a database that has tables but no table `runs`, so that we never add
+ * tables to a lock store that was named by mistake.
+ */
 static enum hf_err check_tables(struct hf_history *history,
                                 struct hf_error *error)
 {
@@ -478,8 +498,8 @@ static enum hf_err check_tables(struct hf_history *history,
     return hf_error_set(
         error,
         history->kind == HF_HISTORY_TRAIL ? HF_ERR_DAMAGED : HF_ERR_USAGE,
-        "%s %.400s: this database is not an audit trail%s", noun_of(history),
-        history->path,
+        "%s %.400s: this database is not an audit trail%s",
+        describe_kind(history), history->path,
         history->kind == HF_HISTORY_COPY ? "; name another file" : "");
 }
 
@@ -488,7 +508,10 @@ static enum hf_err connect_to(struct hf_history *history, bool read_only,
 {
     if (history->path[0] && prepare_file(history, read_only, error))
         return error->code;
-    /* A reader too must be able to roll back what a killed writer has left. */
+    /*
+     * Even a reader opens the file for writing if it may, so that it can roll
+     * back the journal of a killed writer.
+     */
     history->code =
         sqlite3_open_v2(history->path, &history->db,
                         SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX, NULL);
@@ -497,7 +520,10 @@ static enum hf_err connect_to(struct hf_history *history, bool read_only,
     sqlite3_busy_timeout(history->db, history->kind == HF_HISTORY_TRAIL
                                           ? TRAIL_BUSY_MS
                                           : COPY_BUSY_MS);
-    /* The triggers are for people who open the file by hand. */
+    /*
+     * Disable the triggers that forbid DELETE. They are meant for people who
+     * open the file by hand.
+     */
     sqlite3_db_config(history->db, SQLITE_DBCONFIG_ENABLE_TRIGGER, 0, NULL);
     describe_table(history, &history->runs);
     describe_table(history, &history->events);

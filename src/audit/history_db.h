@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The tables of a history, and how rows get in and out. Only for history_*.c.
+ * Runs SQL statements on a history, and converts between its rows and C
+ * structs. Only for history_*.c.
  *
- * The first error of SQLite is remembered. All calls after it do nothing and
- * find nothing, so a caller checks only the result of hf_history_finish.
+ * The first error of SQLite is remembered. All later calls do nothing and find
+ * no rows, so a caller needs to check only the result of hf_history_finish.
  */
 #ifndef HF_AUDIT_HISTORY_DB_H
 #define HF_AUDIT_HISTORY_DB_H
@@ -12,22 +13,31 @@
 
 #include "audit/history.h"
 
-/* `until_ms` of a run that goes on. */
+/* The `until_ms` of a run that has not ended: INT64_MAX. */
 #define OPEN "9223372036854775807"
-/* The states of runs that have had the key, or have failed to start. */
+/* Selects the finished runs that held the key, or whose job failed to start. */
 #define HAS_RUN "state IN ('succeeded', 'failed', 'unknown')"
-/* The conditions of two partial indexes. A query must repeat them literally. */
+/*
+ * The conditions of two partial indexes. SQLite uses such an index only if the
+ * query repeats its condition literally.
+ */
 #define IS_UNUSUAL "state IN ('failed', 'gave-up', 'waiting', 'taken-back')"
-#define IS_FACT "change IN ('watching', 'missed', 'epoch', 'clock')"
-/* The columns of a position. `step` is "queued", "granted", "ended", or "at"
- * for events. */
+#define IS_ABOUT_TRAIL "change IN ('watching', 'missed', 'epoch', 'clock')"
+/*
+ * The four columns of a position. `step` is "queued", "granted" or "ended" for
+ * runs, and "at" for events.
+ */
 #define POSITION(step) step "_epoch, lineage, " step "_revision, " step "_index"
 
-/* The ids of the two events that trimming leaves, and moves. */
+/*
+ * The fixed row ids of the two events that stand for deleted rows: the start of
+ * the trail, and the gap for the deleted rows of the busiest identity. Trimming
+ * updates them in place.
+ */
 enum { HF_HISTORY_START_ID = -1, HF_HISTORY_CROWDED_ID = -2 };
 enum { HF_HISTORY_STATEMENTS_MAX = 48 };
 
-/* The statements of a table, which follow from its fields. */
+/* A table, and the SELECT and REPLACE statements generated from its fields. */
 struct hf_history_table {
     const char *name;
     const struct hf_field *fields;
@@ -37,7 +47,7 @@ struct hf_history_table {
 };
 
 struct hf_history {
-    struct hf_sink sink; /* first */
+    struct hf_sink sink; /* must be the first member */
     enum hf_history_kind kind;
     const char *path;
     sqlite3 *db;
@@ -47,55 +57,74 @@ struct hf_history {
     struct hf_history_table runs;
     struct hf_history_table events;
 
-    /* The writer's knowledge of the lineage that it has met last. */
+    /*
+     * What the writer remembers about the store (lineage) of the last appended
+     * change: that store's newest change, and its last restore.
+     */
     bool knows_lineage;
     struct hf_audit_row last;
     uint32_t restored_epoch; /* the last epoch that began with a restore */
 };
 
 /*
- * Prepare a statement once, and bind its parameters. `text` must stay where it
- * is. Each letter of `types` takes one argument: "i" an int64_t, "t" a text,
- * "g" a grant id, and "p" the address of a position, which is four parameters.
- * Texts must stay valid while the statement is used. NULL after an error.
+ * Return the prepared statement for `text`, with its parameters bound, or NULL
+ * after an error. Statements are cached by the address of `text`, which must
+ * therefore stay valid until the history is closed.
+ *
+ * Each letter of `types` takes one argument: "i" an int64_t, "t" a string, "g"
+ * a grant id, and "p" a pointer to a position, which binds four parameters.
+ * Strings must stay valid while the statement is used.
  */
 sqlite3_stmt *hf_history_query(struct hf_history *history, const char *text,
                                const char *types, ...);
-/* True: the statement has another row. */
+/* Step to the statement's next row. Returns false at the end or on error. */
 bool hf_history_next(struct hf_history *history, sqlite3_stmt *statement);
 /* Run the statement to its end. Returns the first column of its last row, or 0.
  */
 int64_t hf_history_value(struct hf_history *history, sqlite3_stmt *statement);
+/* Prepare, bind and run a statement, and return its value. */
 #define SQL(history, ...)                                                      \
     hf_history_value(history, hf_history_query(history, __VA_ARGS__))
+/* Run statements that have no parameters and no result. */
 void hf_history_execute(struct hf_history *history, const char *text);
-/* Commit, unless there was an error or the history is temporary. */
+/*
+ * End an operation: reset all statements, and return the first error, if there
+ * was one. Otherwise commit the open transaction, unless the history is
+ * temporary.
+ */
 enum hf_err hf_history_finish(struct hf_history *history,
                               struct hf_error *error);
 
-/* Read a column of the current row. Text that does not fit is cut. */
+/* Copy a text column of the current row, truncated to fit into `size` bytes. */
 void hf_history_text(sqlite3_stmt *statement, int column, char *to,
                      size_t size);
-/* The first four columns of the current row. */
+/* Read a position from the first four columns of the current row. */
 struct hf_audit_position hf_history_position(sqlite3_stmt *statement);
 
-/* False: the row is missing or damaged, and the record is all zero. */
+/*
+ * Load the row with this id into `record`. Returns false, and zeroes the
+ * record, if the row is missing or fails its checksum.
+ */
 bool hf_history_load(struct hf_history *history, struct hf_history_table *table,
                      int64_t id, void *record);
-/* Replace the row with this id. 0: add a row. */
+/* Write `record` as the row with this id, or as a new row if `id` is 0. */
 void hf_history_store(struct hf_history *history,
                       struct hf_history_table *table, int64_t id,
                       const void *record);
 
-/* history_read.c: the last change at or before `at`, in any lineage. False:
- * there is none, and *row is all zero. */
+/*
+ * The next three functions are in history_read.c.
+ *
+ * Find the last change at or before the position `at`, in any lineage. Returns
+ * false, and zeroes *row, if there is no such change.
+ */
 bool hf_history_change_at(struct hf_history *history,
                           const struct hf_audit_position *at,
                           struct hf_audit_row *row);
-/* The last change of a lineage; all zero if there is none. */
+/* Find the last change of a lineage. *row is all zero if there is none. */
 void hf_history_last_change(struct hf_history *history, const char *lineage,
                             struct hf_audit_row *row);
-/* The same for the store that a trail has followed last. */
+/* Find the last change of the store that a trail has followed most recently. */
 void hf_history_newest(struct hf_history *history, struct hf_audit_row *row);
 
 #endif

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The one reader of histories. Each question first finds its rows in an index,
- * and then loads them. So if a row is damaged, the index still tells which key
- * and which time are not known.
+ * Answers queries from the tables of a history (history.h). Each query first
+ * finds its rows in an index, and then loads them. So if a row is corrupt, the
+ * index still tells which key and which time to report as not known.
  */
 #include <stdio.h>
 #include <string.h>
@@ -12,14 +12,21 @@
 #include "base/array.h"
 #include "base/fnv.h"
 
-/* A page is little work for the arbiter's loop, and fits into an answer. */
+/*
+ * The limits of one page keep it cheap for the arbiter's event loop, and within
+ * the size limit of an answer. ITEM_BYTES is the most that a row or run takes
+ * as JSON, without its key and free text.
+ */
 enum { PAGE_ROWS = 500, PAGE_BYTES = 400000, ITEM_BYTES = 1200 };
 enum { STEP_OF_EVENTS = HF_RUN_STEPS };
 
 /* ---- the changes, as a view of both tables ------------------------------- */
 
-/* The columns are the position, the step, the id and the times of the row. The
- * positions of runs are compared with ?1 to ?4, those of events with ?5 to ?8.
+/*
+ * CHANGES selects the changes from both tables. Its columns are the position (0
+ * to 3), the step of the run or STEP_OF_EVENTS (4), and the row id (5). The
+ * positions of runs are compared with parameters ?1 to ?4, and those of events
+ * with ?5 to ?8.
  */
 /* clang-format off */
 #define STEPS(number, step, compare, where)                                    \
@@ -41,7 +48,10 @@ static const char change_at[] =
     CHANGES("<=", "") " ORDER BY 1 DESC, 2 DESC, 3 DESC, 4 DESC LIMIT 1";
 /* clang-format on */
 
-/* Put a gap in the place of a damaged row. `times` finds its first and last. */
+/*
+ * Fill `row` with a gap that stands for a corrupt row. The statement `times`
+ * selects the first and last time of the corrupt row.
+ */
 static void set_gap(struct hf_history *history, sqlite3_stmt *times,
                     const struct hf_audit_position *at,
                     struct hf_audit_row *row)
@@ -70,7 +80,9 @@ static void load_event(struct hf_history *history, int64_t id,
                 at, row);
 }
 
-/* `found` is at a row of CHANGES. */
+/*
+ * Load the change that the current row of `found`, a CHANGES query, refers to.
+ */
 static void load_change(struct hf_history *history, sqlite3_stmt *found,
                         struct hf_audit_row *row)
 {
@@ -106,7 +118,10 @@ bool hf_history_change_at(struct hf_history *history,
     return is_found;
 }
 
-/* The indexes are ordered by epoch first, so this goes down the epochs. */
+/*
+ * The indexes are sorted by epoch before lineage, so this searches one epoch at
+ * a time, from the highest down.
+ */
 void hf_history_last_change(struct hf_history *history, const char *lineage,
                             struct hf_audit_row *row)
 {
@@ -126,7 +141,10 @@ void hf_history_last_change(struct hf_history *history, const char *lineage,
     memset(row, 0, sizeof(*row));
 }
 
-/* Each store begins with an event, and those of trimming have the lowest ids.
+/*
+ * The event with the highest row id belongs to the newest store, because the
+ * rows of each store begin with an event, and the events that trimming writes
+ * have negative ids.
  */
 void hf_history_newest(struct hf_history *history, struct hf_audit_row *row)
 {
@@ -166,8 +184,11 @@ enum hf_err hf_history_last(struct hf_history *history, const char *lineage,
     return hf_history_finish(history, error);
 }
 
-/* A run that has outlasted the trimmed part of a trail still has its start. But
- * as a change, that would claim that the trail covers the time since. */
+/*
+ * Select the changes that match the query. A long run may have begun in the
+ * part of the trail that was trimmed away. Its start is left out, because a
+ * reader would conclude from it that the trail is complete from that time on.
+ */
 static sqlite3_stmt *select_changes(struct hf_history *history,
                                     const struct hf_sink_query *query)
 {
@@ -206,10 +227,13 @@ enum hf_err hf_history_changes(struct hf_history *history,
 
 /* ---- runs ---------------------------------------------------------------- */
 
-/* The columns by which load_run finds a run. */
+/* The columns that load_run needs in the current row of `found`. */
 #define RUN_COLUMNS "rowid, key, first_ms, until_ms"
 
-/* In the place of a damaged run comes a hold by somebody unknown. */
+/*
+ * Load a run. If its row is corrupt, return a hold by an unknown holder
+ * instead, with the key and times that `found` has.
+ */
 static void load_run(struct hf_history *history, sqlite3_stmt *found,
                      struct hf_run *run)
 {
@@ -246,14 +270,14 @@ enum hf_err hf_history_each_run(struct hf_history *history,
 struct page {
     struct hf_history *history;
     const char *prefix;
-    char end[HF_KEY_SIZE + 1]; /* all keys of the question are below this */
+    char end[HF_KEY_SIZE + 1]; /* all requested keys sort before this */
     bool is_whole;
     const struct hf_trail_in *in;
     struct hf_trail_out *out;
     size_t row_room;
     size_t run_room;
     size_t job_room;
-    size_t bytes; /* as JSON, at most */
+    size_t bytes; /* an upper bound for the size of the page as JSON */
 };
 
 static bool is_full(const struct page *page)
@@ -262,7 +286,10 @@ static bool is_full(const struct page *page)
            page->bytes >= PAGE_BYTES;
 }
 
-/* As JSON, one byte of free text can take six. */
+/*
+ * Return an upper bound for the size of an item as JSON, where escaping can
+ * turn one byte of free text into six.
+ */
 static size_t bytes_of(const char *key, const struct hf_holder *who,
                        const struct hf_force_words *force)
 {
@@ -288,7 +315,7 @@ static void add_row(struct page *page, const struct hf_audit_row *row)
         out->next = row->at;
 }
 
-/* NULL: out of memory. */
+/* Append a run to the page and return it, or NULL if memory runs out. */
 static const struct hf_run *add_run(struct page *page, sqlite3_stmt *found)
 {
     struct hf_trail_out *out = page->out;
@@ -305,9 +332,12 @@ static const struct hf_run *add_run(struct page *page, sqlite3_stmt *found)
 }
 
 /*
- * A page of runs ends with the id of a row, because its key may be a secret.
- * Another arbiter has other ids, so a hash tells whether this is the same row.
- * Returns 0 if there is no such row.
+ * Return a hash of the run with this row id, or 0 if there is no such run, and
+ * copy its key to `key`.
+ *
+ * The cursor between pages of runs is a row id, because the client may not be
+ * allowed to see the key. Row ids differ between arbiters, so the cursor also
+ * has this hash, which shows whether the id still means the same run.
  */
 static uint32_t hash_of_run(struct page *page, int64_t id,
                             char key[HF_KEY_SIZE])
@@ -348,12 +378,12 @@ static void answer_changes(struct page *page)
     }
 }
 
-static void answer_facts(struct page *page)
+static void answer_gaps_and_steps(struct page *page)
 {
     sqlite3_stmt *select = hf_history_query(
         page->history,
         "SELECT " POSITION("at") ", rowid FROM events INDEXED BY facts "
-                                 "WHERE " IS_FACT
+                                 "WHERE " IS_ABOUT_TRAIL
                                  " AND (" POSITION("at") ") > (?, ?, ?, ?) "
                                                          "ORDER BY 1, 2, 3, 4",
         "p", &page->in->after);
@@ -367,7 +397,10 @@ static void answer_facts(struct page *page)
     }
 }
 
-/* The keys from ?1 to before ?2, each with one step in the index. */
+/*
+ * Lists the distinct keys from ?1 up to but excluding ?2, with one index seek
+ * for each key.
+ */
 #define WITH_KEYS                                                              \
     "WITH RECURSIVE keys (name) AS (SELECT min(key) FROM runs INDEXED BY "     \
     "by_time WHERE key >= ?1 AND key < ?2 UNION ALL SELECT (SELECT min(key) "  \
@@ -375,9 +408,25 @@ static void answer_facts(struct page *page)
     "WHERE name IS NOT NULL) "
 #define IS_HOLD "state NOT IN ('waiting', 'gave-up')"
 
-/* The holds before and after the time show that no older hold has lasted. */
-static void reach_neighbours(struct page *page, int64_t *from_ms,
-                             int64_t *until_ms)
+/* clang-format off */
+static const char first_page_of_runs[] =
+    WITH_KEYS
+    "SELECT runs." RUN_COLUMNS " FROM keys CROSS JOIN runs INDEXED BY "
+    "by_time WHERE key = name AND until_ms >= ?3 AND first_ms <= ?4 "
+    "ORDER BY 1 LIMIT ?6";
+static const char later_page_of_runs[] =
+    "SELECT " RUN_COLUMNS " FROM runs NOT INDEXED WHERE key >= ?1 "
+    "AND key < ?2 AND until_ms >= ?3 AND first_ms <= ?4 AND "
+    "rowid > ?5 ORDER BY rowid";
+/* clang-format on */
+
+/*
+ * Widen the time range to include the nearest hold before it and the nearest
+ * hold after it. Those two let the client rule out that a hold older than the
+ * trail lasted through the range.
+ */
+static void widen_to_neighbours(struct page *page, int64_t *from_ms,
+                                int64_t *until_ms)
 {
     int64_t before_ms =
         SQL(page->history,
@@ -395,8 +444,12 @@ static void reach_neighbours(struct page *page, int64_t *from_ms,
     *until_ms = MAX(*until_ms, after_ms);
 }
 
-/* The index is quick for few runs, but it has to sort them. So the later pages
- * of a long answer go through the table, once for all of them. */
+/*
+ * Add the runs that overlap the requested time, in the order of their row ids.
+ * The first page uses the index, which is fast for few runs but must sort all
+ * matches. Later pages scan the table instead, so that all of them together
+ * read it only once.
+ */
 static void answer_runs(struct page *page)
 {
     int64_t from_ms = page->in->from_ms;
@@ -405,25 +458,18 @@ static void answer_runs(struct page *page)
     sqlite3_stmt *select;
 
     if (page->is_whole)
-        reach_neighbours(page, &from_ms, &until_ms);
-    select = hf_history_query(
-        page->history,
-        after ? "SELECT " RUN_COLUMNS " FROM runs NOT INDEXED WHERE key >= ?1 "
-                "AND key < ?2 AND until_ms >= ?3 AND first_ms <= ?4 AND "
-                "rowid > ?5 ORDER BY rowid"
-              : WITH_KEYS
-            "SELECT runs." RUN_COLUMNS " FROM keys CROSS JOIN runs INDEXED BY "
-            "by_time WHERE key = name AND until_ms >= ?3 AND first_ms <= ?4 "
-            "ORDER BY 1 LIMIT ?6",
-        "ttiiii", page->prefix, page->end, from_ms, until_ms, after,
-        (int64_t)PAGE_ROWS);
+        widen_to_neighbours(page, &from_ms, &until_ms);
+    select = hf_history_query(page->history,
+                              after ? later_page_of_runs : first_page_of_runs,
+                              "ttiiii", page->prefix, page->end, from_ms,
+                              until_ms, after, (int64_t)PAGE_ROWS);
     while (!page->out->more && hf_history_next(page->history, select) &&
            add_run(page, select))
         end_page_if_full(page, sqlite3_column_int64(select, 0));
 }
 
-static void note_gap(struct hf_trail_out *out, uint32_t epoch,
-                     uint64_t revision, int64_t time_ms)
+static void record_gap(struct hf_trail_out *out, uint32_t epoch,
+                       uint64_t revision, int64_t time_ms)
 {
     uint64_t token = 0;
 
@@ -432,8 +478,11 @@ static void note_gap(struct hf_trail_out *out, uint32_t epoch,
     out->gap_ms = MAX(out->gap_ms, time_ms);
 }
 
-/* The last runs are those with the highest positions, whatever the clock did.
- * A damaged one might have been a failure, so it counts as a gap. */
+/*
+ * Add the runs that `select`, a LAST_RUNS query, returns. That query orders by
+ * position and not by time, so steps of the clock do not matter. A corrupt run
+ * might have been a failure, so it is also reported as a gap.
+ */
 static void add_last_runs(struct page *page, sqlite3_stmt *select)
 {
     while (hf_history_next(page->history, select)) {
@@ -442,9 +491,9 @@ static void add_last_runs(struct page *page, sqlite3_stmt *select)
         if (!run || strcmp(run->ended_by, "damaged") != 0)
             continue;
         page->out->missing_ms++;
-        note_gap(page->out, (uint32_t)sqlite3_column_int64(select, 4),
-                 (uint64_t)sqlite3_column_int64(select, 5),
-                 run->until_ms == INT64_MAX ? 0 : run->until_ms);
+        record_gap(page->out, (uint32_t)sqlite3_column_int64(select, 4),
+                   (uint64_t)sqlite3_column_int64(select, 5),
+                   run->until_ms == INT64_MAX ? 0 : run->until_ms);
     }
 }
 
@@ -453,7 +502,10 @@ static void add_last_runs(struct page *page, sqlite3_stmt *select)
     "BY by_order WHERE key = ? AND " where " ORDER BY ended_epoch DESC, "      \
     "ended_revision DESC, ended_index DESC LIMIT ?"
 
-/* Most runs are only counted in one index, which takes no look at them. */
+/*
+ * Count the runs of a job. Only the few unusual runs are examined by state. The
+ * others are merely counted in an index, without reading their rows.
+ */
 static void count_runs(struct page *page, struct hf_job_sum *job)
 {
     sqlite3_stmt *unusual = hf_history_query(
@@ -499,7 +551,10 @@ static void add_job(struct page *page, const char key[HF_KEY_SIZE])
                                    "ti", key, last));
 }
 
-/* `key` is that of the last job of the page before, or "". */
+/*
+ * Add the summaries of the keys after `key`, which is the last key of the
+ * previous page, or "" for the first page.
+ */
 static void answer_jobs(struct page *page, char key[HF_KEY_SIZE])
 {
     while (!page->out->more) {
@@ -507,7 +562,10 @@ static void answer_jobs(struct page *page, char key[HF_KEY_SIZE])
         sqlite3_stmt *select;
         int64_t id;
 
-        /* "!" comes before all characters of a key. */
+        /*
+         * "!" sorts before every character that a key can contain, so this is a
+         * lower bound for all keys after `key`.
+         */
         snprintf(from, sizeof(from), "%s!", key);
         select = hf_history_query(
             page->history,
@@ -525,14 +583,21 @@ static void answer_jobs(struct page *page, char key[HF_KEY_SIZE])
     }
 }
 
-#define FACTS "FROM events INDEXED BY facts WHERE " IS_FACT
-/* The first row of a store is no gap, unless it replaces another store. */
+#define FACTS "FROM events INDEXED BY facts WHERE " IS_ABOUT_TRAIL
+/*
+ * Selects the events that are gaps. A "watching" event at revision 0 is the
+ * creation of a store, and so no gap, unless that store replaces an earlier one
+ * (then it has `earliest_ms`).
+ */
 #define IS_GAP                                                                 \
     "(change = 'missed' OR change = 'watching' AND (at_revision OR "           \
     "earliest_ms))"
 
-/* How far the clock has stepped in all, since the first step at or after this
- * time. Later steps count even if they have put the clock before that time. */
+/*
+ * Return the sum of the absolute sizes, in ms, of the clock's steps from the
+ * first step at or after `from_ms` on. Later steps are chosen by row id,
+ * because a backward step may have a time before `from_ms`.
+ */
 static int64_t steps_since(struct hf_history *history, int64_t from_ms)
 {
     return SQL(history,
@@ -542,7 +607,9 @@ static int64_t steps_since(struct hf_history *history, int64_t from_ms)
                "i", from_ms);
 }
 
-/* Say how far the answer can be trusted. */
+/*
+ * Fill in the members of the answer that describe gaps and steps of the clock.
+ */
 static void describe_coverage(struct page *page)
 {
     struct hf_history *history = page->history;
@@ -555,7 +622,10 @@ static void describe_coverage(struct page *page)
                          " AND change = 'clock' AND time_ms >= ?",
                          "i", in->from_ms);
 
-    /* After a step of the clock, recent rows may look old. */
+    /*
+     * After a step of the clock, recent rows may have old times, so move the
+     * start of the requested time back.
+     */
     out->from_ms = in->from_ms;
     if (hf_history_next(history, select))
         out->clock_steps = (uint32_t)sqlite3_column_int64(select, 0);
@@ -579,9 +649,9 @@ static void describe_coverage(struct page *page)
         history, "SELECT at_epoch, at_revision, time_ms " FACTS " AND " IS_GAP,
         "");
     while (hf_history_next(history, select))
-        note_gap(out, (uint32_t)sqlite3_column_int64(select, 0),
-                 (uint64_t)sqlite3_column_int64(select, 1),
-                 sqlite3_column_int64(select, 2));
+        record_gap(out, (uint32_t)sqlite3_column_int64(select, 0),
+                   (uint64_t)sqlite3_column_int64(select, 1),
+                   sqlite3_column_int64(select, 2));
 }
 
 enum hf_err hf_history_answer(struct hf_history *history,
@@ -597,7 +667,11 @@ enum hf_err hf_history_answer(struct hf_history *history,
     char key[HF_KEY_SIZE] = "";
     struct hf_audit_row newest;
 
-    /* "#" and "/" come before "0", and all characters of keys before "~". */
+    /*
+     * A whole key also matches the keys that continue it with "#" or "/", which
+     * both sort before "0". A prefix matches any continuation, and all
+     * characters of keys sort before "~".
+     */
     snprintf(page.end, sizeof(page.end), "%s%c", request->key,
              request->whole ? '0' : '~');
     hf_history_execute(history, "BEGIN");
@@ -618,7 +692,7 @@ enum hf_err hf_history_answer(struct hf_history *history,
         answer_changes(&page);
     } else {
         if (!in->after_run.id)
-            answer_facts(&page);
+            answer_gaps_and_steps(&page);
         if (!page.out->more)
             answer_runs(&page);
     }

@@ -1,33 +1,40 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Deletes the oldest rows of a trail, in the order of the store. A run goes as
- * a whole, once its end is among the oldest changes. An event takes the place
- * of what was deleted, so that nobody concludes that nothing happened then.
+ * Deletes the oldest rows of an arbiter's trail, in the order of the store. A
+ * run is deleted when its end is among the oldest changes. An event that marks
+ * a gap takes the place of the deleted rows, so that nobody concludes that
+ * nothing happened in that time.
  */
 #include <string.h>
 #include <sys/param.h>
 
 #include "audit/history_db.h"
 
-enum { AGED_ROWS_MAX = 20000 }; /* in one call */
+/* the most that one call deletes for their age */
+enum { AGED_ROWS_MAX = 20000 };
 
 #define ENDED_RUNS "runs INDEXED BY by_ended WHERE ended_epoch != 0 "
 #define EVENTS "events INDEXED BY by_at WHERE rowid != -1 "
 #define UP_TO(step) "AND (" POSITION(step) ") <= (?1, ?2, ?3, ?4) "
-/* The rows that can go, oldest first: position, cluster, first and last time.
+/*
+ * Selects the rows that may be deleted, oldest first. The columns are the
+ * position (0 to 3), the cluster (4), and the first and last time (5 and 6).
  */
+/* clang-format off */
 #define OLDEST(runs_where, events_where)                                       \
     "SELECT " POSITION("ended") ", cluster, first_ms, until_ms "               \
-                                "FROM " ENDED_RUNS runs_where " UNION ALL "    \
-                                "SELECT " POSITION(                            \
-                                    "at") ", cluster, time_ms, time_ms "       \
-                                          "FROM " EVENTS events_where          \
-                                          " ORDER BY 1, 2, 3, 4 LIMIT ?1"
+    "FROM " ENDED_RUNS runs_where " UNION ALL "                                \
+    "SELECT " POSITION("at") ", cluster, time_ms, time_ms "                    \
+    "FROM " EVENTS events_where " ORDER BY 1, 2, 3, 4 LIMIT ?1"
+/* clang-format on */
 
-/* Extend the gap over the rows that `oldest` finds, as long as they have ended
- * before `before_ms`. False: there is no such row. */
-static bool cover(struct hf_history *history, sqlite3_stmt *oldest,
-                  int64_t before_ms, struct hf_audit_row *gap)
+/*
+ * Extend the position and times of `gap` to cover the rows that `oldest`
+ * returns, up to the first row that ended at or after `before_ms`. Returns
+ * false if no row was covered.
+ */
+static bool extend_gap(struct hf_history *history, sqlite3_stmt *oldest,
+                       int64_t before_ms, struct hf_audit_row *gap)
 {
     bool has_rows = false;
 
@@ -48,19 +55,23 @@ static bool cover(struct hf_history *history, sqlite3_stmt *oldest,
     return has_rows;
 }
 
-/* Begin a gap with what the event with this id covers, if there is one. */
+/*
+ * Initialize `gap` from the event with this id, which an earlier trimming may
+ * have left.
+ */
 static void resume_gap(struct hf_history *history, int64_t id,
                        struct hf_audit_row *gap)
 {
     gap->earliest_ms = INT64_MAX;
-    (void)cover(history,
-                hf_history_query(
-                    history,
-                    "SELECT " POSITION("at") ", cluster, "
-                                             "earliest_ms, time_ms FROM events "
-                                             "WHERE rowid = ?",
-                    "i", id),
-                INT64_MAX, gap);
+    (void)extend_gap(
+        history,
+        hf_history_query(
+            history,
+            "SELECT " POSITION("at") ", cluster, "
+                                     "earliest_ms, time_ms FROM events "
+                                     "WHERE rowid = ?",
+            "i", id),
+        INT64_MAX, gap);
 }
 
 static bool trim_start(struct hf_history *history, int64_t count,
@@ -69,12 +80,16 @@ static bool trim_start(struct hf_history *history, int64_t count,
     struct hf_audit_row start = {.change = "watching"};
 
     resume_gap(history, HF_HISTORY_START_ID, &start);
-    /* The first row of a store says that nothing came before it. That stays
-     * true until another row goes. */
-    if (!cover(history,
-               hf_history_query(history, OLDEST("", "AND at_revision != 0"),
-                                "i", count),
-               before_ms, &start))
+    /*
+     * The event at revision 0 says that the trail reaches back to the creation
+     * of its store. Its age alone is no reason to trim, because it stays true
+     * until some other row is deleted.
+     */
+    if (!extend_gap(history,
+                    hf_history_query(history,
+                                     OLDEST("", "AND at_revision != 0"), "i",
+                                     count),
+                    before_ms, &start))
         return false;
     start.earliest_ms = 0;
     (void)SQL(history, "DELETE FROM " ENDED_RUNS UP_TO("ended"), "p",
@@ -84,8 +99,11 @@ static bool trim_start(struct hf_history *history, int64_t count,
     return true;
 }
 
-/* Find the identity that has more than half of all rows, by the majority vote
- * of Boyer and Moore. False: there is none, or it is alone. */
+/*
+ * Find the identity that wrote more than half of all rows, by the Boyer-Moore
+ * majority vote. Returns false if there is no such identity, or if it wrote all
+ * rows.
+ */
 static bool find_busiest(struct hf_history *history,
                          char identity[HF_IDENTITY_SIZE])
 {
@@ -111,8 +129,11 @@ static bool find_busiest(struct hf_history *history,
                "t", identity) > rows / 2;
 }
 
-/* The busiest identity loses its own rows first, so that it cannot push out
- * those of others. */
+/*
+ * If one identity wrote more than half of the trail, delete its oldest rows, so
+ * that it cannot push out the rows of others. Returns false if nothing was
+ * deleted.
+ */
 static bool trim_busiest(struct hf_history *history, int64_t count)
 {
     struct hf_audit_row gap = {.change = "missed", .cause = "crowded-out"};
@@ -121,13 +142,17 @@ static bool trim_busiest(struct hf_history *history, int64_t count)
     if (!find_busiest(history, identity))
         return false;
     resume_gap(history, HF_HISTORY_CROWDED_ID, &gap);
-    /* The gap takes the position of a change that is deleted. */
-    if (!cover(history,
-               hf_history_query(history,
-                                OLDEST("AND end_reported AND identity = ?2",
-                                       "AND identity = ?2"),
-                                "it", count, identity),
-               INT64_MAX, &gap))
+    /*
+     * The gap takes the position of the last deleted change, so it cannot
+     * collide with a row that stays.
+     */
+    if (!extend_gap(
+            history,
+            hf_history_query(history,
+                             OLDEST("AND end_reported AND identity = ?2",
+                                    "AND identity = ?2"),
+                             "it", count, identity),
+            INT64_MAX, &gap))
         return false;
     (void)SQL(history,
               "DELETE FROM " ENDED_RUNS UP_TO("ended") "AND end_reported "
@@ -143,11 +168,17 @@ enum hf_err hf_history_trim(struct hf_history *history,
                             struct hf_history_trim *trim,
                             struct hf_error *error)
 {
-    /* About a twentieth of a full trail. */
+    /*
+     * When the trail is too large, delete about a twentieth of its rows at a
+     * time.
+     */
     int64_t count = (int64_t)(trim->bytes_max / 10000) + 2;
     int is_gone = 0;
 
-    /* SQLite would go on to write to a file that somebody has deleted. */
+    /*
+     * Fail if somebody has deleted or moved the file. SQLite would otherwise
+     * keep writing to it.
+     */
     sqlite3_file_control(history->db, "main", SQLITE_FCNTL_HAS_MOVED, &is_gone);
     if (is_gone)
         history->code = SQLITE_CANTOPEN;

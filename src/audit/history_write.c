@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The one writer of histories. A change either continues a run, which SQL finds
- * by its key, token and grant id, or it is an event.
+ * Folds the changes of a store into the tables of a history (history.h). A
+ * change either begins or continues a run, which is found by its key, token and
+ * grant id, or it is stored as an event.
  */
 #include <stdio.h>
 #include <string.h>
@@ -12,32 +13,33 @@
 #define UNFINISHED                                                             \
     "SELECT rowid FROM runs INDEXED BY unfinished WHERE NOT final "
 
-/* A run, and the id of its row; 0: it has none yet. */
+/* A run and the id of its row, which is 0 if the run is not stored yet. */
 struct stored_run {
     int64_t id;
     struct hf_run run;
 };
 
-static bool is(const struct hf_audit_row *row, const char *change)
+static bool is_change(const struct hf_audit_row *row, const char *change)
 {
     return strcmp(row->change, change) == 0;
 }
 
 /* ---- rows of runs -------------------------------------------------------- */
 
-static void save(struct hf_history *history, struct stored_run *stored)
+static void save_run(struct hf_history *history, struct stored_run *stored)
 {
     hf_run_derive(&stored->run);
     hf_history_store(history, &history->runs, stored->id, &stored->run);
 }
 
 /*
- * Load a run that this change is about to end or continue. False: its row is
- * damaged. The row then stays damaged, but gets an end, so that only its own
- * time is not known, and so that it can be trimmed.
+ * Load a run that the change `row` is about to end or continue. Returns false
+ * if the run's row is corrupt. Such a row stays corrupt, but is given an end
+ * time here. Without an end it would make all later times unknown, and could
+ * never be trimmed.
  */
-static bool load(struct hf_history *history, int64_t id,
-                 const struct hf_audit_row *row, struct stored_run *stored)
+static bool load_run(struct hf_history *history, int64_t id,
+                     const struct hf_audit_row *row, struct stored_run *stored)
 {
     stored->id = id;
     if (hf_history_load(history, &history->runs, id, &stored->run))
@@ -51,7 +53,10 @@ static bool load(struct hf_history *history, int64_t id,
     return false;
 }
 
-/* The id of the run with this token that the change may continue, or 0. */
+/*
+ * Return the id of the unfinished run that has this token and the change's key,
+ * mode and grant id, or 0.
+ */
 static int64_t find_unfinished(struct hf_history *history,
                                const struct hf_audit_row *row, uint64_t token)
 {
@@ -63,7 +68,10 @@ static int64_t find_unfinished(struct hf_history *history,
                row->who.grant);
 }
 
-/* The same for any run. Only a temporary history has an index for this. */
+/*
+ * Return the id of the run with this key, token and grant id, finished or not,
+ * or 0. Only a temporary history has an index for this search.
+ */
 static int64_t find_any(struct hf_history *history, const char *key,
                         uint64_t token, const uint8_t *grant)
 {
@@ -73,14 +81,14 @@ static int64_t find_any(struct hf_history *history, const char *key,
         "tig", key, (int64_t)token, grant);
 }
 
-static bool continue_run(struct hf_history *history,
-                         const struct hf_audit_row *row, uint64_t token,
-                         struct stored_run *stored)
+static bool load_unfinished_run(struct hf_history *history,
+                                const struct hf_audit_row *row, uint64_t token,
+                                struct stored_run *stored)
 {
     int64_t id = find_unfinished(history, row, token);
 
     memset(stored, 0, sizeof(*stored));
-    return id && load(history, id, row, stored);
+    return id && load_run(history, id, row, stored);
 }
 
 /* ---- the members of a run ------------------------------------------------ */
@@ -95,14 +103,17 @@ static struct hf_run_stamp stamp_of(const struct hf_audit_row *row)
                                  .earliest_ms = row->earliest_ms};
 }
 
-static void set_going_on(struct hf_run *run)
+static void clear_end(struct hf_run *run)
 {
     run->until_ms = run->sure_ms = INT64_MAX;
     run->ended_by[0] = '\0';
     memset(&run->steps[HF_RUN_ENDED], 0, sizeof(*run->steps));
 }
 
-/* The run is the hold or the wait that this change describes, and goes on. */
+/*
+ * Copy key and holder from the change into the run, and mark the run as not
+ * ended.
+ */
 static void set_holder(struct hf_run *run, const struct hf_audit_row *row)
 {
     memcpy(run->key, row->key, sizeof(run->key));
@@ -112,10 +123,13 @@ static void set_holder(struct hf_run *run, const struct hf_audit_row *row)
     run->who = row->who;
     if (run->who.since_wall_ms <= 0)
         run->who.since_wall_ms = row->time_ms;
-    set_going_on(run);
+    clear_end(run);
 }
 
-/* It has ended between `sure_ms` and `until_ms`, as this change shows. */
+/*
+ * Record that the run ended at some time between `sure_ms` and `until_ms`.
+ * `row` is the change that shows this.
+ */
 static void set_end(struct hf_run *run, const char *cause, int64_t sure_ms,
                     int64_t until_ms, const struct hf_audit_row *row)
 {
@@ -125,7 +139,10 @@ static void set_end(struct hf_run *run, const char *cause, int64_t sure_ms,
     snprintf(run->ended_by, sizeof(run->ended_by), "%s", cause);
 }
 
-/* Only a copy gets changes that are older than some of its runs. */
+/*
+ * Did the run begin after this change? That can happen only in a sink, which
+ * may be given older changes later.
+ */
 static bool begins_after(const struct hf_history *history,
                          const struct hf_run *run,
                          const struct hf_audit_row *row)
@@ -140,11 +157,13 @@ static bool begins_after(const struct hf_history *history,
 /* ---- changes of one key -------------------------------------------------- */
 
 /*
- * End the holds in this mode that cannot exist beside the one that `row` begins
- * at `at_ms`. Returns whether one of them was still going on.
+ * The change `row` begins a hold at `at_ms`. End the older holds of its key
+ * that have the given mode, because they cannot coexist with it. Returns true
+ * if one of them had no end yet.
  */
-static bool displace(struct hf_history *history, const struct hf_audit_row *row,
-                     enum hf_mode mode, int64_t at_ms)
+static bool end_conflicting_holds(struct hf_history *history,
+                                  const struct hf_audit_row *row,
+                                  enum hf_mode mode, int64_t at_ms)
 {
     sqlite3_stmt *select = hf_history_query(
         history,
@@ -159,58 +178,63 @@ static bool displace(struct hf_history *history, const struct hf_audit_row *row,
         struct stored_run older;
         struct hf_run *run = &older.run;
 
-        if (!load(history, id, row, &older)) {
+        if (!load_run(history, id, row, &older)) {
             (void)SQL(history, "UPDATE runs SET final = 1 WHERE rowid = ?", "i",
                       id);
             continue;
         }
         was_held |= !run->ended_by[0];
-        if (!run->ended_by[0] && is(row, "handed-over"))
+        if (!run->ended_by[0] && is_change(row, "handed-over"))
             set_end(run, "handed-on", at_ms, at_ms, row);
         else if (!run->ended_by[0])
             set_end(run, "unknown", 0, at_ms, row);
         else if (at_ms < run->until_ms && at_ms >= run->sure_ms)
             run->until_ms = at_ms;
         run->is_final = true;
-        save(history, &older);
+        save_run(history, &older);
     }
     return was_held;
 }
 
-static bool displace_all(struct hf_history *history,
-                         const struct hf_audit_row *row, int64_t at_ms)
+static bool end_all_conflicting_holds(struct hf_history *history,
+                                      const struct hf_audit_row *row,
+                                      int64_t at_ms)
 {
-    bool was_held = displace(history, row, HF_EXCLUSIVE, at_ms);
+    bool was_held = end_conflicting_holds(history, row, HF_EXCLUSIVE, at_ms);
 
     if (row->who.mode == HF_EXCLUSIVE)
-        was_held |= displace(history, row, HF_SHARED, at_ms);
+        was_held |= end_conflicting_holds(history, row, HF_SHARED, at_ms);
     return was_held;
 }
 
-/* A holder that got the key in a gap, and hands it over without an outcome,
- * leaves no change of its own. Yet the key was not free. */
+/*
+ * Add a run for an unknown holder that has handed the key over in this change.
+ * A holder that got the key during a gap, and hands it over without recording
+ * an outcome, leaves no change of its own. Without this run the key would seem
+ * to have been free.
+ */
 static void add_anonymous_holder(struct hf_history *history,
                                  const struct hf_audit_row *row, int64_t at_ms)
 {
     struct stored_run holder = {.run.is_final = true};
-    struct hf_audit_row nobody = {.at = row->at};
+    struct hf_audit_row anonymous = {.at = row->at};
 
     if (SQL(history,
             "SELECT 1 FROM runs INDEXED BY by_order WHERE key = ? AND "
             "ended_epoch = ? AND ended_revision = ? AND token LIMIT 1",
             "tii", row->key, (int64_t)row->at.epoch, (int64_t)row->at.revision))
         return;
-    memcpy(nobody.key, row->key, sizeof(nobody.key));
-    memcpy(nobody.cluster, row->cluster, sizeof(nobody.cluster));
-    nobody.time_ms =
-        SQL(history,
-            "SELECT max(time_ms) FROM events INDEXED BY facts WHERE " IS_FACT
-            " AND change IN ('watching', 'missed') AND lineage = ? "
-            "AND time_ms <= ?",
-            "ti", row->at.lineage, at_ms);
-    set_holder(&holder.run, &nobody);
+    memcpy(anonymous.key, row->key, sizeof(anonymous.key));
+    memcpy(anonymous.cluster, row->cluster, sizeof(anonymous.cluster));
+    anonymous.time_ms = SQL(
+        history,
+        "SELECT max(time_ms) FROM events INDEXED BY facts WHERE " IS_ABOUT_TRAIL
+        " AND change IN ('watching', 'missed') AND lineage = ? "
+        "AND time_ms <= ?",
+        "ti", row->at.lineage, at_ms);
+    set_holder(&holder.run, &anonymous);
     set_end(&holder.run, "handed-on", at_ms, at_ms, row);
-    save(history, &holder);
+    save_run(history, &holder);
 }
 
 static void begin_wait(struct hf_history *history,
@@ -218,21 +242,27 @@ static void begin_wait(struct hf_history *history,
 {
     struct stored_run stored;
 
-    /* A client may use a grant id again. */
-    if (continue_run(history, row, 0, &stored)) {
+    /*
+     * A client may reuse a grant id, so first finish an earlier wait that has
+     * the same id.
+     */
+    if (load_unfinished_run(history, row, 0, &stored)) {
         if (!stored.run.ended_by[0])
             set_end(&stored.run, "unknown", 0, row->time_ms, row);
         stored.run.is_final = true;
-        save(history, &stored);
+        save_run(history, &stored);
     }
     memset(&stored, 0, sizeof(stored));
     set_holder(&stored.run, row);
     stored.run.token = 0;
     stored.run.steps[HF_RUN_QUEUED] = stamp_of(row);
-    save(history, &stored);
+    save_run(history, &stored);
 }
 
-/* `is_old`: the history has later changes, and perhaps the end of this hold. */
+/*
+ * Record a grant. If `is_old` is set, the history already has later changes,
+ * and so may already have a run for this hold.
+ */
 static void begin_hold(struct hf_history *history,
                        const struct hf_audit_row *row, bool is_old)
 {
@@ -241,34 +271,41 @@ static void begin_hold(struct hf_history *history,
     struct stored_run stored;
     int64_t since_ms;
 
-    if (!id || !load(history, id, row, &stored)) {
-        (void)continue_run(history, row, 0, &stored);
+    if (!id || !load_run(history, id, row, &stored)) {
+        (void)load_unfinished_run(history, row, 0, &stored);
         set_holder(&stored.run, row);
     }
     stored.run.steps[HF_RUN_GRANTED] = stamp_of(row);
-    stored.run.was_handed_over = is(row, "handed-over");
+    stored.run.was_handed_over = is_change(row, "handed-over");
     since_ms = stored.run.who.since_wall_ms;
-    if (!displace_all(history, row, since_ms) && stored.run.was_handed_over &&
-        row->who.mode == HF_EXCLUSIVE)
+    if (!end_all_conflicting_holds(history, row, since_ms) &&
+        stored.run.was_handed_over && row->who.mode == HF_EXCLUSIVE)
         add_anonymous_holder(history, row, since_ms);
-    save(history, &stored);
+    save_run(history, &stored);
 }
 
-static void report_end(struct hf_run *run, const char *cause,
-                       const struct hf_audit_row *row)
+static void set_reported_end(struct hf_run *run, const char *cause,
+                             const struct hf_audit_row *row)
 {
     int64_t sure_ms =
         hf_audit_row_is_late(row) ? row->earliest_ms : row->time_ms;
 
-    /* A restore may have brought back the record of a hold that had ended. */
-    if (is(row, "outdated") && row->token && !run->steps[HF_RUN_GRANTED].epoch)
+    /*
+     * If we never saw the grant, a restore may have brought back the record of
+     * a hold that had ended long ago. So do not claim that it lasted until now.
+     */
+    if (is_change(row, "outdated") && row->token &&
+        !run->steps[HF_RUN_GRANTED].epoch)
         sure_ms = 0;
     set_end(run, cause, sure_ms, row->time_ms, row);
     run->result = row->result;
     if (row->force.approved_by[0])
         run->force = row->force;
     run->is_end_reported = true;
-    /* The next grant may show that a hold has ended before that was noticed. */
+    /*
+     * If the exact end of a hold is not known, keep the run open to correction:
+     * the next grant of the key may show that it ended earlier.
+     */
     run->is_final = !run->token || run->sure_ms == run->until_ms;
 }
 
@@ -276,15 +313,18 @@ static void end_run(struct hf_history *history, const struct hf_audit_row *row)
 {
     struct stored_run stored;
 
-    if (!continue_run(history, row, row->token, &stored)) {
-        /* A waiter may have got the key in a gap. */
-        if (!row->token || !continue_run(history, row, 0, &stored) ||
+    if (!load_unfinished_run(history, row, row->token, &stored)) {
+        /*
+         * We have no run for this hold. If a run of the same waiter was cut off
+         * by a gap, the waiter got the key in that gap, so continue that run.
+         */
+        if (!row->token || !load_unfinished_run(history, row, 0, &stored) ||
             !stored.run.ended_by[0])
             memset(&stored, 0, sizeof(stored));
         set_holder(&stored.run, row);
     }
-    report_end(&stored.run, row->cause, row);
-    save(history, &stored);
+    set_reported_end(&stored.run, row->cause, row);
+    save_run(history, &stored);
 }
 
 static void add_not_started(struct hf_history *history,
@@ -293,23 +333,26 @@ static void add_not_started(struct hf_history *history,
     struct stored_run stored = {.id = 0};
 
     set_holder(&stored.run, row);
-    report_end(&stored.run, "not-started", row);
-    save(history, &stored);
+    set_reported_end(&stored.run, "not-started", row);
+    save_run(history, &stored);
 }
 
-static void note_revocation(struct hf_history *history,
-                            const struct hf_audit_row *row)
+static void record_revocation(struct hf_history *history,
+                              const struct hf_audit_row *row)
 {
     struct stored_run stored;
 
-    if (!continue_run(history, row, row->token, &stored))
+    if (!load_unfinished_run(history, row, row->token, &stored))
         return;
     stored.run.force = row->force;
-    save(history, &stored);
+    save_run(history, &stored);
 }
 
-/* A listing shows that a hold has outlasted a gap, or is older than all
- * changes. But the hold may have ended since it was listed. */
+/*
+ * Record a hold that was found by listing the store. It may have lasted through
+ * a gap, or be older than all changes that we have. A run whose end is already
+ * known is left alone, because the hold may have ended after the listing.
+ */
 static void confirm_hold(struct hf_history *history,
                          const struct hf_audit_row *row)
 {
@@ -317,24 +360,27 @@ static void confirm_hold(struct hf_history *history,
     struct stored_run stored = {.id = 0};
     struct hf_run *run = &stored.run;
 
-    if (!id || !load(history, id, row, &stored)) {
+    if (!id || !load_run(history, id, row, &stored)) {
         set_holder(run, row);
         run->who.since_wall_ms = MIN(run->who.since_wall_ms, row->time_ms);
-        (void)displace_all(history, row, run->who.since_wall_ms);
+        (void)end_all_conflicting_holds(history, row, run->who.since_wall_ms);
     }
     if (run->is_end_reported || run->is_final)
         return;
-    if (is(row, "dead"))
-        report_end(run, "expired", row);
+    if (is_change(row, "dead"))
+        set_reported_end(run, "expired", row);
     else
-        set_going_on(run);
-    save(history, &stored);
+        clear_end(run);
+    save_run(history, &stored);
 }
 
 /* ---- events -------------------------------------------------------------- */
 
-/* What was going on ends at a gap or a new epoch, unless a later change shows
- * that it has lasted. A trail follows one store, which ends all others. */
+/*
+ * End all open runs of the store at a gap or a new epoch. A later change may
+ * still show that a run has lasted. An arbiter's trail follows only one store,
+ * so there the open runs of earlier stores are ended too.
+ */
 static void interrupt_runs(struct hf_history *history,
                            const struct hf_audit_row *row)
 {
@@ -347,31 +393,34 @@ static void interrupt_runs(struct hf_history *history,
     while (hf_history_next(history, select)) {
         struct stored_run stored;
 
-        if (!load(history, sqlite3_column_int64(select, 0), row, &stored) ||
+        if (!load_run(history, sqlite3_column_int64(select, 0), row, &stored) ||
             begins_after(history, &stored.run, row))
             continue;
-        set_end(&stored.run, is(row, "epoch") ? "epoch" : "unknown", sure_ms,
-                row->time_ms, row);
-        /* The stamp must stay a position in the run's own lineage. */
+        set_end(&stored.run, is_change(row, "epoch") ? "epoch" : "unknown",
+                sure_ms, row->time_ms, row);
+        /*
+         * A run's positions must all be in its own store, so use that store's
+         * last change as the position of the end.
+         */
         if (strcmp(stored.run.lineage, row->at.lineage) != 0) {
             struct hf_audit_row last;
 
             hf_history_last_change(history, stored.run.lineage, &last);
             stored.run.steps[HF_RUN_ENDED] = stamp_of(&last);
         }
-        save(history, &stored);
+        save_run(history, &stored);
     }
 }
 
 static void add_event(struct hf_history *history,
                       const struct hf_audit_row *row)
 {
-    bool is_gap = is(row, "watching") || is(row, "missed");
+    bool is_gap = is_change(row, "watching") || is_change(row, "missed");
 
-    if (is_gap || is(row, "epoch"))
+    if (is_gap || is_change(row, "epoch"))
         interrupt_runs(history, row);
-    else if (is(row, "revoked"))
-        note_revocation(history, row);
+    else if (is_change(row, "revoked"))
+        record_revocation(history, row);
     if (strcmp(row->cause, "restored") == 0)
         history->restored_epoch = row->at.epoch;
     if (is_gap || history->kind != HF_HISTORY_TEMPORARY)
@@ -383,20 +432,23 @@ static void add_event(struct hf_history *history,
 static void add_change(struct hf_history *history,
                        const struct hf_audit_row *row, bool is_old)
 {
-    /* A restore brings back the records of holds that ended long ago. */
+    /*
+     * A restore brings back the records of holds that ended long ago. Changes
+     * to those records are stored as events, and do not affect any run.
+     */
     bool is_revived = row->token &&
                       hf_token_epoch(row->token) < history->restored_epoch &&
                       !is_old;
 
-    if (!row->key[0] || is_revived || is(row, "revoked"))
+    if (!row->key[0] || is_revived || is_change(row, "revoked"))
         add_event(history, row);
-    else if (is(row, "queued"))
+    else if (is_change(row, "queued"))
         begin_wait(history, row);
     else if (hf_audit_row_begins(row))
         begin_hold(history, row, is_old);
-    else if (is(row, "not-started"))
+    else if (is_change(row, "not-started"))
         add_not_started(history, row);
-    else if (is(row, "held") || is(row, "dead"))
+    else if (is_change(row, "held") || is_change(row, "dead"))
         confirm_hold(history, row);
     else if (row->cause[0])
         end_run(history, row);
@@ -404,7 +456,7 @@ static void add_change(struct hf_history *history,
         add_event(history, row);
 }
 
-static void meet_lineage(struct hf_history *history, const char *lineage)
+static void select_lineage(struct hf_history *history, const char *lineage)
 {
     if (history->knows_lineage &&
         strcmp(history->last.at.lineage, lineage) == 0)
@@ -417,22 +469,28 @@ static void meet_lineage(struct hf_history *history, const char *lineage)
     memcpy(history->last.at.lineage, lineage, HF_AUDIT_LINEAGE_SIZE);
     history->restored_epoch = (uint32_t)SQL(
         history,
-        "SELECT max(at_epoch) FROM events INDEXED BY facts WHERE " IS_FACT
+        "SELECT max(at_epoch) FROM events INDEXED BY facts "
+        "WHERE " IS_ABOUT_TRAIL
         " AND lineage = ? AND change = 'missed' AND cause = 'restored'",
         "t", lineage);
 }
 
-/* A gap, and a change that was read after a restart, came after the change
- * before. And what a store did last is lost if another store replaces it. */
+/*
+ * Fill in `earliest_ms`, the lower bound for the time of a row, where the
+ * reader of the store could not. A gap, and a change that was read only after a
+ * restart, cannot be earlier than the previous change. And if a new store
+ * replaces the old one, the old store's last changes may be lost, so the
+ * unknown time begins at its last known change.
+ */
 static void set_earliest(struct hf_history *history, struct hf_audit_row *row)
 {
     const struct hf_audit_row *before = &history->last;
     bool follows = row->key[0] && hf_audit_row_is_late(row) &&
-                   (before->key[0] || is(before, "checkpoint"));
+                   (before->key[0] || is_change(before, "checkpoint"));
 
-    if (!row->earliest_ms && (follows || is(row, "missed")))
+    if (!row->earliest_ms && (follows || is_change(row, "missed")))
         row->earliest_ms = MIN(hf_audit_row_reach(before), row->time_ms);
-    if (is(row, "watching") && !row->at.revision) {
+    if (is_change(row, "watching") && !row->at.revision) {
         struct hf_audit_row other;
 
         hf_history_newest(history, &other);
@@ -459,14 +517,16 @@ enum hf_err hf_history_append(struct hf_history *history,
 
     if (is_file) {
         hf_history_execute(history, "BEGIN IMMEDIATE");
-        /* Another process may have written to the file. */
+        /*
+         * Reload the last change: another process may have written to the file.
+         */
         history->knows_lineage = false;
     }
     for (size_t i = 0; i < count; i++) {
         struct hf_audit_row row = rows[i];
         bool is_old;
 
-        meet_lineage(history, row.at.lineage);
+        select_lineage(history, row.at.lineage);
         is_old = is_file &&
                  hf_audit_position_compare(&row.at, &history->last.at) <= 0;
         if (is_old && (history->kind == HF_HISTORY_TRAIL ||
@@ -489,13 +549,14 @@ enum hf_err hf_history_copy_run(struct hf_history *history,
 
     if (run->token)
         stored.id = find_any(history, run->key, run->token, run->who.grant);
-    save(history, &stored);
+    save_run(history, &stored);
     return hf_history_finish(history, error);
 }
 
 /* ---- the writer's clock -------------------------------------------------- */
 
-_Static_assert(HF_BOOT_ID_SIZE == (int)HF_GRANT_ID_SIZE, "it is bound as one");
+_Static_assert(HF_BOOT_ID_SIZE == (int)HF_GRANT_ID_SIZE,
+               "a boot id is bound with the type letter of a grant id");
 
 enum hf_err hf_history_save_clock(struct hf_history *history,
                                   const struct hf_history_clock *clock,

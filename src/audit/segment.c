@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "audit/archive.h"
+/* Encodes and decodes one file of an archive; see segment.h. */
+#include "audit/segment.h"
 
 #include <openssl/sha.h>
 #include <stdlib.h>
@@ -15,7 +16,10 @@ enum {
     HASH_AT = HEADER - (HF_SEGMENT_HASH_SIZE - 1)
 };
 
-/* RFC 8878, 3.1.2: a magic number and a size, the lowest byte first. */
+/*
+ * The start of a skippable zstd frame (RFC 8878, 3.1.2): a magic number and a
+ * size, both little-endian.
+ */
 static const uint8_t skippable[JSON_AT] = {
     0x50, 0x2a, 0x4d, 0x18, (HEADER - JSON_AT) % 256, (HEADER - JSON_AT) / 256};
 

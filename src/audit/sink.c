@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Chooses the kind of sink from the scheme of its URL. */
 #include "audit/sink.h"
 
 #include <string.h>

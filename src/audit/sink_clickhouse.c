@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A trail in ClickHouse, over HTTP, with statements that versions 18.16 and 26
- * both understand. The table has no partitions, so an insert is one block. A
- * row that is inserted twice is merged, and FINAL hides it until then.
+ * The sink (sink.h) in ClickHouse. It talks HTTP, and uses only statements that
+ * both version 18.16 and version 26 understand. The table has no partitions, so
+ * each insert is written as one block, atomically. If a row is inserted twice,
+ * ClickHouse later merges the two copies; until then, queries use FINAL to see
+ * only one.
  */
 #include <inttypes.h>
 #include <stdlib.h>
@@ -14,53 +16,65 @@
 enum { CONNECT_MS = 10000, ANSWER_MS = 120000, BODY_BYTES_MAX = 256 << 20 };
 
 #define POSITION "at_epoch, lineage, at_revision, at_index"
-/* Without the first, an error can follow the status 200. */
+/*
+ * Without wait_end_of_query, ClickHouse may send status 200 and fail
+ * afterwards.
+ */
 #define SETTINGS "wait_end_of_query=1&output_format_json_quote_64bit_integers=0"
 
-struct house {
-    struct hf_sink sink; /* first */
+struct clickhouse {
+    struct hf_sink sink; /* must be the first member */
     const char *url;
     CURL *easy;
     struct curl_slist *headers;
     char why[CURL_ERROR_SIZE];
     struct hf_buf sql;
     struct hf_buf answer;
-    struct hf_audit_position appended; /* last, by this handle */
+    /* The position of the last row that this sink has appended. */
+    struct hf_audit_position appended;
 };
 
-/* Send the statement, and make room for the next one. */
-static enum hf_err run(struct house *house, struct hf_error *error)
+/*
+ * Send the statement in `sql`, put the response into `answer`, and empty `sql`.
+ */
+static enum hf_err run_statement(struct clickhouse *clickhouse,
+                                 struct hf_error *error)
 {
     CURLcode result = CURLE_OUT_OF_MEMORY;
     long status = 0;
 
-    hf_buf_reset(&house->answer);
-    house->why[0] = '\0';
-    if (!house->sql.failed) {
-        curl_easy_setopt(house->easy, CURLOPT_POSTFIELDS, house->sql.data);
-        result = curl_easy_perform(house->easy);
+    hf_buf_reset(&clickhouse->answer);
+    clickhouse->why[0] = '\0';
+    if (!clickhouse->sql.failed) {
+        curl_easy_setopt(clickhouse->easy, CURLOPT_POSTFIELDS,
+                         clickhouse->sql.data);
+        result = curl_easy_perform(clickhouse->easy);
     }
-    hf_buf_reset(&house->sql);
+    hf_buf_reset(&clickhouse->sql);
     if (result != CURLE_OK)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
-                            "ClickHouse at %.200s: %s", house->url,
-                            hf_curl_why(result, house->why));
-    curl_easy_getinfo(house->easy, CURLINFO_RESPONSE_CODE, &status);
+                            "ClickHouse at %.200s: %s", clickhouse->url,
+                            hf_curl_why(result, clickhouse->why));
+    curl_easy_getinfo(clickhouse->easy, CURLINFO_RESPONSE_CODE, &status);
     if (status == 401 || status == 403)
         return hf_error_set(
             error, HF_ERR_DENIED,
             "ClickHouse at %.200s denies access; check the file that "
             "HOLDFAST_AUDIT_NETRC names, and the rights of that user",
-            house->url);
+            clickhouse->url);
     if (status != 200)
         return hf_error_set(
             error, HF_ERR_UNAVAILABLE,
-            "ClickHouse at %.200s answers with status %ld: %.300s", house->url,
-            status, house->answer.size ? house->answer.data : "");
+            "ClickHouse at %.200s answers with status %ld: %.300s",
+            clickhouse->url, status,
+            clickhouse->answer.size ? clickhouse->answer.data : "");
     return HF_ERR_OK;
 }
 
-/* Append `before`, and `text` as a literal. 18.16 has no parameters. */
+/*
+ * Append `before`, and then `text` as a quoted SQL literal. ClickHouse 18.16
+ * has no query parameters.
+ */
 static void add_text(struct hf_buf *sql, const char *before, const char *text)
 {
     (void)hf_buf_printf(sql, "%s'", before);
@@ -70,8 +84,11 @@ static void add_text(struct hf_buf *sql, const char *before, const char *text)
     (void)hf_buf_add_str(sql, "'");
 }
 
-/* Rows before (`sign` is '<') or behind `at`. A comparison of tuples would not
- * use the index. */
+/*
+ * Append a condition for the rows before (`sign` is '<') or after ('>') the
+ * position `at`. The columns are compared one by one, because a comparison of
+ * tuples would not use the index.
+ */
 static void add_bound(struct hf_buf *sql, char sign,
                       const struct hf_audit_position *at)
 {
@@ -88,16 +105,21 @@ static void add_bound(struct hf_buf *sql, char sign,
                         sign, at->revision, at->revision, sign, at->index);
 }
 
-static enum hf_err garbled(const struct house *house, struct hf_error *error)
+static enum hf_err report_bad_answer(const struct clickhouse *clickhouse,
+                                     struct hf_error *error)
 {
     return hf_error_set(error, HF_ERR_UNAVAILABLE,
-                        "the answer of ClickHouse at %.200s: %s", house->url,
-                        error->text);
+                        "the answer of ClickHouse at %.200s: %s",
+                        clickhouse->url, error->text);
 }
 
-/* Run a SELECT of at most one POSITION. *at is all zero if there is none. */
-static enum hf_err find(struct house *house, struct hf_audit_position *at,
-                        struct hf_error *error)
+/*
+ * Run a SELECT that returns at most one POSITION. *at is all zero if it returns
+ * no row.
+ */
+static enum hf_err select_position(struct clickhouse *clickhouse,
+                                   struct hf_audit_position *at,
+                                   struct hf_error *error)
 {
     static const struct hf_field fields[] = {
         HF_FIELD_AS("at_epoch", struct hf_audit_position, epoch, U32, ALWAYS),
@@ -109,73 +131,78 @@ static enum hf_err find(struct house *house, struct hf_audit_position *at,
     };
 
     memset(at, 0, sizeof(*at));
-    (void)hf_buf_add_str(&house->sql, " FORMAT JSONEachRow");
-    if (run(house, error))
+    (void)hf_buf_add_str(&clickhouse->sql, " FORMAT JSONEachRow");
+    if (run_statement(clickhouse, error))
         return error->code;
-    if (house->answer.size && hf_field_decode(fields, house->answer.data,
-                                              house->answer.size, at, error))
-        return garbled(house, error);
+    if (clickhouse->answer.size &&
+        hf_field_decode(fields, clickhouse->answer.data,
+                        clickhouse->answer.size, at, error))
+        return report_bad_answer(clickhouse, error);
     return HF_ERR_OK;
 }
 
-/* ClickHouse answers before rows are on its disk. If it has lost the last ones,
- * appending more would hide the hole for ever. */
-static enum hf_err read_back(struct house *house, struct hf_error *error)
+/*
+ * Check that ClickHouse still has the last row that we appended. It confirms an
+ * insert before the rows are on disk, so a crash can lose them. If we then
+ * appended more rows, the hole would never be filled.
+ */
+static enum hf_err check_last_row(struct clickhouse *clickhouse,
+                                  struct hf_error *error)
 {
-    struct hf_audit_position at = house->appended;
+    struct hf_audit_position at = clickhouse->appended;
 
     add_text(
-        &house->sql,
+        &clickhouse->sql,
         "SELECT " POSITION " FROM holdfast_audit WHERE lineage = ", at.lineage);
-    (void)hf_buf_printf(&house->sql,
+    (void)hf_buf_printf(&clickhouse->sql,
                         " AND at_epoch = %" PRIu32 " AND at_revision = %" PRIu64
                         " AND at_index = %" PRIu32 " LIMIT 1",
                         at.epoch, at.revision, at.index);
-    if (find(house, &at, error))
+    if (select_position(clickhouse, &at, error))
         return error->code;
-    house->appended = at;
+    clickhouse->appended = at;
     if (!at.epoch)
         return hf_error_set(
             error, HF_ERR_UNAVAILABLE,
             "ClickHouse at %.200s has lost rows that it had accepted",
-            house->url);
+            clickhouse->url);
     return HF_ERR_OK;
 }
 
-static enum hf_err house_append(struct hf_sink *sink,
-                                const struct hf_audit_row *rows, size_t count,
-                                struct hf_error *error)
+static enum hf_err clickhouse_append(struct hf_sink *sink,
+                                     const struct hf_audit_row *rows,
+                                     size_t count, struct hf_error *error)
 {
-    struct house *house = (struct house *)sink;
+    struct clickhouse *clickhouse = (struct clickhouse *)sink;
 
-    if (house->appended.epoch && read_back(house, error))
+    if (clickhouse->appended.epoch && check_last_row(clickhouse, error))
         return error->code;
-    (void)hf_buf_add_str(&house->sql,
+    (void)hf_buf_add_str(&clickhouse->sql,
                          "INSERT INTO holdfast_audit FORMAT JSONEachRow\n");
-    for (size_t i = 0; i < count && !house->sql.failed; i++) {
-        house->sql.failed =
-            hf_field_encode(hf_audit_row_fields, &rows[i], &house->sql);
-        (void)hf_buf_add_str(&house->sql, "\n");
+    for (size_t i = 0; i < count && !clickhouse->sql.failed; i++) {
+        clickhouse->sql.failed =
+            hf_field_encode(hf_audit_row_fields, &rows[i], &clickhouse->sql);
+        (void)hf_buf_add_str(&clickhouse->sql, "\n");
     }
-    if (run(house, error))
+    if (run_statement(clickhouse, error))
         return error->code;
-    house->appended = rows[count - 1].at;
+    clickhouse->appended = rows[count - 1].at;
     return HF_ERR_OK;
 }
 
-static enum hf_err house_last(struct hf_sink *sink, const char *lineage,
-                              struct hf_audit_position *last,
-                              struct hf_error *error)
+static enum hf_err clickhouse_last(struct hf_sink *sink, const char *lineage,
+                                   struct hf_audit_position *last,
+                                   struct hf_error *error)
 {
-    struct house *house = (struct house *)sink;
+    struct clickhouse *clickhouse = (struct clickhouse *)sink;
 
     add_text(
-        &house->sql,
+        &clickhouse->sql,
         "SELECT " POSITION " FROM holdfast_audit WHERE lineage = ", lineage);
     (void)hf_buf_add_str(
-        &house->sql,
+        &clickhouse->sql,
         " ORDER BY at_epoch DESC, at_revision DESC, at_index DESC LIMIT 1");
-    return find(house, last, error);
+    return select_position(clickhouse, last, error);
 }
 
 static void add_query(struct hf_buf *sql, const struct hf_sink_query *query)
@@ -198,20 +225,23 @@ static int by_position(const void *a, const void *b)
                                      &((const struct hf_audit_row *)b)->at);
 }
 
-static enum hf_err house_read(struct hf_sink *sink,
-                              const struct hf_sink_query *query,
-                              struct hf_audit_row *rows, size_t room,
-                              size_t *count, struct hf_error *error)
+static enum hf_err clickhouse_read(struct hf_sink *sink,
+                                   const struct hf_sink_query *query,
+                                   struct hf_audit_row *rows, size_t room,
+                                   size_t *count, struct hf_error *error)
 {
-    struct house *house = (struct house *)sink;
-    struct hf_buf *sql = &house->sql;
+    struct clickhouse *clickhouse = (struct clickhouse *)sink;
+    struct hf_buf *sql = &clickhouse->sql;
     struct hf_audit_position end;
 
-    /* Find the end of the page first, or all columns of all rows are sorted. */
+    /*
+     * First find the position at which the page ends. Without that bound,
+     * ClickHouse would sort all columns of all matching rows.
+     */
     (void)hf_buf_add_str(sql, "SELECT " POSITION);
     add_query(sql, query);
     (void)hf_buf_printf(sql, " ORDER BY " POSITION " LIMIT %zu, 1", room);
-    if (find(house, &end, error))
+    if (select_position(clickhouse, &end, error))
         return error->code;
     for (const struct hf_field *field = hf_audit_row_fields; field->name;
          field++) {
@@ -226,15 +256,16 @@ static enum hf_err house_read(struct hf_sink *sink,
         add_bound(sql, '<', &end);
     (void)hf_buf_printf(
         sql, " ORDER BY " POSITION " LIMIT %zu) FORMAT JSONEachRow", room);
-    if (run(house, error))
+    if (run_statement(clickhouse, error))
         return error->code;
     *count = 0;
-    for (size_t at = 0; at < house->answer.size && *count < room; ++*count) {
-        const char *line = house->answer.data + at;
+    for (size_t at = 0; at < clickhouse->answer.size && *count < room;
+         ++*count) {
+        const char *line = clickhouse->answer.data + at;
         size_t size = strcspn(line, "\n");
 
         if (hf_audit_row_read(line, size, &rows[*count], error))
-            return garbled(house, error);
+            return report_bad_answer(clickhouse, error);
         at += size + 1;
     }
     /* The outer SELECT need not keep the order. */
@@ -242,19 +273,22 @@ static enum hf_err house_read(struct hf_sink *sink,
     return HF_ERR_OK;
 }
 
-static void house_close(struct hf_sink *sink)
+static void clickhouse_close(struct hf_sink *sink)
 {
-    struct house *house = (struct house *)sink;
+    struct clickhouse *clickhouse = (struct clickhouse *)sink;
 
-    curl_easy_cleanup(house->easy);
-    curl_slist_free_all(house->headers);
-    hf_buf_clear(&house->sql);
-    hf_buf_clear(&house->answer);
-    free(house);
+    curl_easy_cleanup(clickhouse->easy);
+    curl_slist_free_all(clickhouse->headers);
+    hf_buf_clear(&clickhouse->sql);
+    hf_buf_clear(&clickhouse->answer);
+    free(clickhouse);
 }
 
-/* The change that ends a run has all that is known about it. The columns and
- * states are those of api/run.h. */
+/*
+ * A view with one row for each finished run, with the columns and states of
+ * api/run.h. It needs no join, because the change that ends a run has
+ * everything that is known about the run.
+ */
 static const char runs_view[] =
     "CREATE VIEW IF NOT EXISTS holdfast_runs AS SELECT `key`, multiIf("
     "`change` = 'not-started', 'failed', token = 0, 'gave-up', "
@@ -268,51 +302,56 @@ static const char runs_view[] =
     "FROM holdfast_audit FINAL WHERE `change` IN ('released', 'ended', "
     "'outdated', 'forced', 'left', 'wait-ended', 'not-started')";
 
-/* Of two rows at one position, the one that was seen first stays. */
-static enum hf_err create(struct house *house, struct hf_error *error)
+/*
+ * Create the table and the view. The column `precedence` makes ClickHouse keep,
+ * of two rows with the same position, the one that was seen first.
+ */
+static enum hf_err create_schema(struct clickhouse *clickhouse,
+                                 struct hf_error *error)
 {
     static const char *const types[] = {
         [HF_FIELD_TEXT] = "String", [HF_FIELD_HEX] = "String",
         [HF_FIELD_ENUM] = "String", [HF_FIELD_U32] = "UInt32",
         [HF_FIELD_I64] = "Int64",   [HF_FIELD_DECIMAL] = "UInt64"};
 
-    (void)hf_buf_add_str(&house->sql,
+    (void)hf_buf_add_str(&clickhouse->sql,
                          "CREATE TABLE IF NOT EXISTS holdfast_audit (");
     for (const struct hf_field *field = hf_audit_row_fields; field->name;
          field++)
-        (void)hf_buf_printf(&house->sql, "`%s` %s, ", field->name,
+        (void)hf_buf_printf(&clickhouse->sql, "`%s` %s, ", field->name,
                             types[field->kind]);
     (void)hf_buf_add_str(
-        &house->sql,
+        &clickhouse->sql,
         "time DateTime MATERIALIZED toDateTime(intDiv(time_ms, 1000)), "
         "precedence UInt64 MATERIALIZED bitNot(toUInt64(seen_ms))) "
         "ENGINE = ReplacingMergeTree(precedence) ORDER BY (" POSITION ")");
-    if (run(house, error))
+    if (run_statement(clickhouse, error))
         return error->code;
-    (void)hf_buf_add_str(&house->sql, runs_view);
-    return run(house, error);
+    (void)hf_buf_add_str(&clickhouse->sql, runs_view);
+    return run_statement(clickhouse, error);
 }
 
-static enum hf_err set_up(struct house *house, struct hf_error *error)
+static enum hf_err set_up(struct clickhouse *clickhouse, struct hf_error *error)
 {
     const char *netrc = getenv("HOLDFAST_AUDIT_NETRC");
     struct hf_curl_options options = {.allows_http = true,
                                       .ca_file = getenv("SSL_CERT_FILE"),
-                                      .answer = &house->answer,
-                                      .why = house->why};
+                                      .answer = &clickhouse->answer,
+                                      .why = clickhouse->why};
     CURL *easy = curl_easy_init();
 
-    house->easy = easy;
-    house->headers = curl_slist_append(NULL, "Content-Type: text/plain");
-    if (!house->headers || !curl_slist_append(house->headers, "Expect:") ||
-        hf_buf_printf(&house->sql, "%s%c" SETTINGS, house->url,
-                      strchr(house->url, '?') ? '&' : '?'))
+    clickhouse->easy = easy;
+    clickhouse->headers = curl_slist_append(NULL, "Content-Type: text/plain");
+    if (!clickhouse->headers ||
+        !curl_slist_append(clickhouse->headers, "Expect:") ||
+        hf_buf_printf(&clickhouse->sql, "%s%c" SETTINGS, clickhouse->url,
+                      strchr(clickhouse->url, '?') ? '&' : '?'))
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    options.url = house->sql.data;
+    options.url = clickhouse->sql.data;
     if (!hf_curl_set_up(easy, &options))
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    hf_buf_reset(&house->sql);
-    curl_easy_setopt(easy, CURLOPT_HTTPHEADER, house->headers);
+    hf_buf_reset(&clickhouse->sql);
+    curl_easy_setopt(easy, CURLOPT_HTTPHEADER, clickhouse->headers);
     curl_easy_setopt(easy, CURLOPT_CONNECTTIMEOUT_MS, (long)CONNECT_MS);
     curl_easy_setopt(easy, CURLOPT_TIMEOUT_MS, (long)ANSWER_MS);
     if (netrc && *netrc) {
@@ -326,10 +365,10 @@ enum hf_err hf_sink_clickhouse_open(const struct hf_sink_options *options,
                                     struct hf_sink **sink,
                                     struct hf_error *error)
 {
-    static const struct hf_sink_ops ops = {house_append, house_last, house_read,
-                                           house_close};
+    static const struct hf_sink_ops ops = {clickhouse_append, clickhouse_last,
+                                           clickhouse_read, clickhouse_close};
     const char *url = options->url;
-    struct house *house;
+    struct clickhouse *clickhouse;
 
     if (strncmp(url, "http://", 7) != 0 && strncmp(url, "https://", 8) != 0)
         return hf_error_set(
@@ -340,17 +379,18 @@ enum hf_err hf_sink_clickhouse_open(const struct hf_sink_options *options,
             error, HF_ERR_USAGE,
             "others could see a password in the sink's URL; put it into a "
             "netrc file, and set HOLDFAST_AUDIT_NETRC to its path");
-    house = calloc(1, sizeof(*house));
-    if (!house)
+    clickhouse = calloc(1, sizeof(*clickhouse));
+    if (!clickhouse)
         return hf_error_set(error, HF_ERR_NOMEM, "out of memory");
-    house->sink.ops = &ops;
-    house->url = url;
-    hf_buf_init(&house->sql, BODY_BYTES_MAX);
-    hf_buf_init(&house->answer, BODY_BYTES_MAX);
-    if (set_up(house, error) || (!options->read_only && create(house, error))) {
-        house_close(&house->sink);
+    clickhouse->sink.ops = &ops;
+    clickhouse->url = url;
+    hf_buf_init(&clickhouse->sql, BODY_BYTES_MAX);
+    hf_buf_init(&clickhouse->answer, BODY_BYTES_MAX);
+    if (set_up(clickhouse, error) ||
+        (!options->read_only && create_schema(clickhouse, error))) {
+        clickhouse_close(&clickhouse->sink);
         return error->code;
     }
-    *sink = &house->sink;
+    *sink = &clickhouse->sink;
     return HF_ERR_OK;
 }

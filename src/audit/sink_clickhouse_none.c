@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* In place of sink_clickhouse.c, for builds without libcurl. */
+/* Replaces sink_clickhouse.c in a build without libcurl. */
 #include "audit/sink.h"
 
 enum hf_err hf_sink_clickhouse_open(const struct hf_sink_options *options,

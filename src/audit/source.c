@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the past from a sink, a trail or the embedded store; see source.h. */
 #include "audit/source.h"
 
 #include <stdio.h>
@@ -11,58 +12,78 @@
 #include "client/call.h"
 
 enum { PAGE_ROWS = 8192 };
-/* How many rows to search for one with a real time. */
+/* How many rows of a sink to look ahead, to find a row whose time is exact. */
 enum { NEXT_ROWS = 16 };
 
 struct reading {
     struct hf_source *source;
     struct hf_sink *sink; /* or NULL */
     int64_t now_ms;
-    struct hf_request epoch; /* answered, if there is a transport */
-    struct hf_request list;  /* the holds just before, if there is a window */
-    /* The store takes over from the sink behind this. Epoch 0: it does not. */
+    /* The EPOCH_SHOW request, with its answer if the store could be reached. */
+    struct hf_request epoch;
+    /*
+     * The LIST of current holds, made just before `epoch`, if there is a
+     * window.
+     */
+    struct hf_request list;
+    /*
+     * Rows up to this position come from the sink, and later rows from the
+     * store. Its epoch is 0 if the store does not continue the sink.
+     */
     struct hf_audit_position seam;
-    uint32_t skipped;    /* changes of that revision, which may have more */
-    const char *gap;     /* the row that is due before the store's next one */
-    bool is_restore_due; /* its gap lies ahead in the store's changes */
+    /*
+     * How many changes of the seam's revision we have seen. The sink may have
+     * only some of that revision's changes.
+     */
+    uint32_t skipped;
+    /* The kind of gap row to emit before the store's next change, or NULL. */
+    const char *gap;
+    /* The store was restored, and we have not yet emitted the gap for that. */
+    bool is_restore_due;
 };
 
-static enum hf_err take(struct hf_source *source,
-                        const struct hf_audit_row *row, struct hf_error *error)
+static enum hf_err deliver_row(struct hf_source *source,
+                               const struct hf_audit_row *row,
+                               struct hf_error *error)
 {
     return source->spans ? hf_spans_add(source->spans, row, error)
                          : source->take(source, row, error);
 }
 
-static enum hf_err give_fact(struct hf_source *source, const char *change,
-                             const struct hf_audit_position *at,
-                             int64_t time_ms, struct hf_error *error)
+static enum hf_err emit_event(struct hf_source *source, const char *change,
+                              const struct hf_audit_position *at,
+                              int64_t time_ms, struct hf_error *error)
 {
     struct hf_audit_row row = {.at = *at, .time_ms = time_ms};
 
     snprintf(row.change, sizeof(row.change), "%s", change);
-    return take(source, &row, error);
+    return deliver_row(source, &row, error);
 }
 
-static enum hf_err give(struct hf_source *source,
-                        const struct hf_audit_row *row, struct hf_error *error)
+static enum hf_err emit_row(struct hf_source *source,
+                            const struct hf_audit_row *row,
+                            struct hf_error *error)
 {
     if (!row->key[0] || hf_key_matches(row->key, source->key, source->is_whole))
-        return take(source, row, error);
+        return deliver_row(source, row, error);
     if (!source->window || !hf_audit_row_reach(row))
         return HF_ERR_OK;
-    return give_fact(source, "checkpoint", &row->at, hf_audit_row_reach(row),
-                     error);
+    return emit_event(source, "checkpoint", &row->at, hf_audit_row_reach(row),
+                      error);
 }
 
-/* ---- the sink ---- */
+/* ---- the sink ------------------------------------------------------------ */
 
-/* Rows of other keys may show that the trail is whole beyond the time of
- * interest. Only those between `last` and `limit` count. */
-static enum hf_err reach(struct reading *reading,
-                         const struct hf_audit_row *last,
-                         const struct hf_audit_position *limit,
-                         struct hf_error *error)
+/*
+ * The sink is read only for the requested keys, but a later row of any key
+ * proves that the sink is complete up to that row. Look for such a row beyond
+ * the window, at a position between `last` and `limit`, and emit a "checkpoint"
+ * for it.
+ */
+static enum hf_err prove_coverage(struct reading *reading,
+                                  const struct hf_audit_row *last,
+                                  const struct hf_audit_position *limit,
+                                  struct hf_error *error)
 {
     struct hf_source *source = reading->source;
     struct hf_sink_query query = {.lineage = last->at.lineage,
@@ -82,12 +103,14 @@ static enum hf_err reach(struct reading *reading,
 
         if (ms > source->window->last_ms &&
             hf_audit_position_compare(&next[i].at, limit) < 0)
-            return give_fact(source, "checkpoint", &next[i].at, ms, error);
+            return emit_event(source, "checkpoint", &next[i].at, ms, error);
     }
     return HF_ERR_OK;
 }
 
-/* A gap may be noticed long after it has ended, with the next row of any key.
+/*
+ * A gap row may carry the time at which the gap was noticed, long after it
+ * ended. Move its end back to the earliest time of the next rows, of any key.
  */
 static enum hf_err narrow_gap(struct reading *reading, struct hf_audit_row *gap,
                               struct hf_error *error)
@@ -106,8 +129,10 @@ static enum hf_err narrow_gap(struct reading *reading, struct hf_audit_row *gap,
     return HF_ERR_OK;
 }
 
-static enum hf_err give_kept(struct reading *reading, struct hf_audit_row *last,
-                             struct hf_audit_row *row, struct hf_error *error)
+static enum hf_err emit_sink_row(struct reading *reading,
+                                 struct hf_audit_row *last,
+                                 struct hf_audit_row *row,
+                                 struct hf_error *error)
 {
     if (reading->seam.epoch &&
         strcmp(row->at.lineage, reading->seam.lineage) == 0 &&
@@ -115,14 +140,14 @@ static enum hf_err give_kept(struct reading *reading, struct hf_audit_row *last,
         return HF_ERR_OK;
     if ((strcmp(row->at.lineage, last->at.lineage) != 0 ||
          (!row->key[0] && strcmp(row->change, "checkpoint") != 0)) &&
-        reach(reading, last, &row->at, error))
+        prove_coverage(reading, last, &row->at, error))
         return error->code;
     if ((strcmp(row->change, "missed") == 0 ||
          strcmp(row->change, "watching") == 0) &&
         narrow_gap(reading, row, error))
         return error->code;
     *last = *row;
-    return give(reading->source, row, error);
+    return emit_row(reading->source, row, error);
 }
 
 static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
@@ -141,17 +166,21 @@ static enum hf_err read_sink(struct reading *reading, struct hf_error *error)
                                        &count, error);
         for (size_t i = 0; !err && i < count; i++) {
             query.after = rows[i].at;
-            err = give_kept(reading, &last, &rows[i], error);
+            err = emit_sink_row(reading, &last, &rows[i], error);
         }
     }
     free(rows);
-    return err ? err : reach(reading, &last, &end, error);
+    return err ? err : prove_coverage(reading, &last, &end, error);
 }
 
-/* ---- the trail of an arbiter ---- */
+/* ---- the trail of an arbiter --------------------------------------------- */
 
-/* How much a trail lacks of what was asked. A doubtful clock counts too. */
-static int64_t lack_of(struct hf_sys *sys, const struct hf_request *page)
+/*
+ * Rate how incomplete a trail's answer is, roughly in ms of missing time; 0
+ * means complete. Steps and skew of the arbiter's clock count against it too.
+ */
+static int64_t rate_incompleteness(struct hf_sys *sys,
+                                   const struct hf_request *page)
 {
     const struct hf_trail_out *out = &page->out.trail;
     int64_t skew_ms = llabs(out->now_ms - sys->wall(sys).ns / 1000000);
@@ -159,10 +188,10 @@ static int64_t lack_of(struct hf_sys *sys, const struct hf_request *page)
 
     if (!out->is_current)
         lack_ms = hf_sum_ns(lack_ms + 1, MAX(out->now_ms - out->whole_ms, 0));
+    if (skew_ms <= HF_AUDIT_SKEW_MS)
+        skew_ms = 0;
     if (page->in.trail.wants_runs || page->in.trail.last)
-        lack_ms =
-            hf_sum_ns(lack_ms, out->clock_steps +
-                                   (skew_ms > HF_AUDIT_SKEW_MS ? skew_ms : 0));
+        lack_ms = hf_sum_ns(lack_ms, out->clock_steps + skew_ms);
     return lack_ms;
 }
 
@@ -174,38 +203,42 @@ enum hf_err hf_trail_first_page(struct hf_sys *sys,
 {
     size_t count = hf_arbiters_count(transport);
     enum hf_err err = hf_call(sys, transport, page, error);
-    int64_t lack_ms = err ? 0 : lack_of(sys, page);
+    int64_t lack_ms = err ? 0 : rate_incompleteness(sys, page);
 
     *other = NULL;
     for (size_t i = 0; lack_ms > 0 && count > 1 && i < count; i++) {
-        struct hf_request offer = *page;
-        struct hf_transport *one;
+        struct hf_request candidate = *page;
+        struct hf_transport *candidate_transport;
         struct hf_error ignored;
 
-        memset(&offer.out, 0, sizeof(offer.out));
-        if (hf_arbiters_open(sys, transport, i, &one, &ignored))
+        memset(&candidate.out, 0, sizeof(candidate.out));
+        if (hf_arbiters_open(sys, transport, i, &candidate_transport, &ignored))
             continue;
-        if (!hf_call(sys, one, &offer, &ignored) &&
-            lack_of(sys, &offer) < lack_ms) {
+        if (!hf_call(sys, candidate_transport, &candidate, &ignored) &&
+            rate_incompleteness(sys, &candidate) < lack_ms) {
             struct hf_transport *worse = *other;
-            struct hf_request was = *page;
+            struct hf_request swapped = *page;
 
-            *page = offer;
-            lack_ms = lack_of(sys, page);
-            offer = was;
-            *other = one;
-            one = worse;
+            *page = candidate;
+            lack_ms = rate_incompleteness(sys, page);
+            candidate = swapped;
+            *other = candidate_transport;
+            candidate_transport = worse;
         }
-        hf_request_clear(&offer);
-        if (one)
-            one->ops->close(one);
+        hf_request_clear(&candidate);
+        if (candidate_transport)
+            candidate_transport->ops->close(candidate_transport);
     }
     return err;
 }
 
-/* Times in the trail are by the arbiter's clock. True: ours differs so much
- * that the question has changed. */
-static bool note_skew(struct reading *reading, const struct hf_request *page)
+/*
+ * Adjust the requested times to the arbiter's clock, which the trail uses.
+ * Returns true if our clock differs so much that the request must be sent
+ * again.
+ */
+static bool adjust_for_skew(struct reading *reading,
+                            const struct hf_request *page)
 {
     struct hf_source *source = reading->source;
     struct hf_time_range *window = source->window;
@@ -215,7 +248,10 @@ static bool note_skew(struct reading *reading, const struct hf_request *page)
     int64_t ahead_ms = reading->now_ms - arbiter_ms;
     int64_t skew_ms = behind_ms > ahead_ms ? behind_ms : ahead_ms;
 
-    /* Later than all rows, which may be a millisecond ahead. */
+    /*
+     * Choose a "now" that is later than all rows, whose times may be a
+     * millisecond ahead of the arbiter's clock.
+     */
     reading->now_ms = arbiter_ms + 3;
     if (window && source->is_now) {
         window->first_ms = window->last_ms = reading->now_ms;
@@ -230,8 +266,9 @@ static bool note_skew(struct reading *reading, const struct hf_request *page)
     return window && skew_ms > HF_AUDIT_SKEW_MS;
 }
 
-/* Set what a TRAIL asks for. */
-static void aim(const struct reading *reading, struct hf_request *page)
+/* Fill in the keys and times of a TRAIL request. */
+static void fill_trail_request(const struct reading *reading,
+                               struct hf_request *page)
 {
     const struct hf_source *source = reading->source;
 
@@ -239,7 +276,10 @@ static void aim(const struct reading *reading, struct hf_request *page)
     memcpy(page->key, source->key, sizeof(page->key));
     page->in.trail.last = source->last;
     page->in.trail.from_ms = source->from_ms;
-    /* What is open in a sink needs the changes that follow, however late. */
+    /*
+     * After a sink, ask for changes instead of runs: a run that is still open
+     * at the end of the sink needs all changes that follow, however late.
+     */
     page->in.trail.wants_runs = source->spans && !reading->sink;
     if (source->window && !reading->sink) {
         page->in.trail.from_ms = source->window->first_ms - HF_AUDIT_SKEW_MS;
@@ -247,7 +287,7 @@ static void aim(const struct reading *reading, struct hf_request *page)
     }
 }
 
-static enum hf_err give_page(struct reading *reading,
+static enum hf_err emit_page(struct reading *reading,
                              const struct hf_trail_out *out,
                              struct hf_error *error)
 {
@@ -261,7 +301,7 @@ static enum hf_err give_page(struct reading *reading,
     }
     source->hides |= out->hides;
     for (size_t i = 0; i < out->row_count; i++)
-        if (give(source, &out->rows[i], error))
+        if (emit_row(source, &out->rows[i], error))
             return error->code;
     for (size_t i = 0; source->spans && i < out->run_count; i++)
         if (hf_key_matches(out->runs[i].key, source->key, source->is_whole) &&
@@ -270,13 +310,16 @@ static enum hf_err give_page(struct reading *reading,
     return HF_ERR_OK;
 }
 
-/* Give the answer in `page` and all further pages, and clear it. */
-static enum hf_err give_pages(struct reading *reading,
+/*
+ * Emit the answer in `page`, fetch and emit all further pages, and clear
+ * `page`.
+ */
+static enum hf_err emit_pages(struct reading *reading,
                               struct hf_transport *transport,
                               struct hf_request *page, struct hf_error *error)
 {
     struct hf_trail_out first = page->out.trail;
-    enum hf_err err = give_page(reading, &page->out.trail, error);
+    enum hf_err err = emit_page(reading, &page->out.trail, error);
 
     page->in.trail.revision = 0;
     while (!err && page->out.trail.more) {
@@ -285,20 +328,22 @@ static enum hf_err give_pages(struct reading *reading,
         hf_request_clear(page);
         err = hf_call(reading->source->sys, transport, page, error);
         if (!err)
-            err = give_page(reading, &page->out.trail, error);
+            err = emit_page(reading, &page->out.trail, error);
     }
     if (!err && first.whole_ms && reading->source->window &&
         page->out.trail.next.epoch)
-        err = give_fact(reading->source, "checkpoint", &page->out.trail.next,
-                        first.whole_ms, error);
+        err = emit_event(reading->source, "checkpoint", &page->out.trail.next,
+                         first.whole_ms, error);
     hf_request_clear(page);
     return err;
 }
 
-/* Have this TRAIL wait for the present of its cluster. False: that is not
- * known. */
-static bool aim_at_present(const struct hf_source *source,
-                           struct hf_request *page)
+/*
+ * Make this TRAIL request wait until the trail has reached the current revision
+ * of its cluster. Returns false if that revision cannot be read.
+ */
+static bool request_current_revision(const struct hf_source *source,
+                                     struct hf_request *page)
 {
     struct hf_request show = {.kind = HF_REQUEST_EPOCH_SHOW,
                               .in.epoch_show.skip_leases = true};
@@ -316,8 +361,11 @@ static bool aim_at_present(const struct hf_source *source,
     return is_known;
 }
 
-/* The keys may have been in another cluster at the time. A window gets the gaps
- * of each trail as rows; for sums they are added up here. */
+/*
+ * Read the trails of the arbiter's other clusters, in which the keys may have
+ * been at the time. With a window, the gaps of each trail arrive as rows. For
+ * summaries of jobs, the gaps are added to `missing_ms` here.
+ */
 static enum hf_err read_other_trails(struct reading *reading,
                                      struct hf_transport *transport,
                                      const char *clusters,
@@ -330,15 +378,15 @@ static enum hf_err read_other_trails(struct reading *reading,
         if (strcmp(page.cluster, reading->epoch.cluster) == 0)
             continue;
         memset(&page.in, 0, sizeof(page.in));
-        aim(reading, &page);
-        if (source->last && !aim_at_present(source, &page))
+        fill_trail_request(reading, &page);
+        if (source->last && !request_current_revision(source, &page))
             source->missing_ms++;
         if (hf_call(source->sys, transport, &page, error))
             return error->code;
         if (source->last)
             source->missing_ms +=
                 page.out.trail.missing_ms + !page.out.trail.is_current;
-        if (give_pages(reading, transport, &page, error))
+        if (emit_pages(reading, transport, &page, error))
             return error->code;
     }
     return HF_ERR_OK;
@@ -350,8 +398,11 @@ static int by_key(const void *a, const void *b)
                   ((const struct hf_job_sum *)b)->key);
 }
 
-/* A key that has moved has a sum in the trail of each of its clusters. */
-static void join_sums(struct hf_source *source)
+/*
+ * Merge the summaries with the same key. A key that has moved has one summary
+ * from the trail of each of its clusters.
+ */
+static void merge_summaries(struct hf_source *source)
 {
     size_t count = 0;
 
@@ -386,21 +437,27 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     memcpy(page.cluster, reading->epoch.cluster, sizeof(page.cluster));
     if (store->exists && !store->sealed)
         page.in.trail.revision = store->store_revision;
-    aim(reading, &page);
+    fill_trail_request(reading, &page);
     err = hf_trail_first_page(source->sys, source->transport, &page, &other,
                               error);
     asked = other ? other : source->transport;
-    if (!err && note_skew(reading, &page)) {
+    if (!err && adjust_for_skew(reading, &page)) {
         hf_request_clear(&page);
-        aim(reading, &page);
+        fill_trail_request(reading, &page);
         err = hf_call(source->sys, asked, &page, error);
     }
-    /* Only the store can say which of several clusters has answered. */
+    /*
+     * Without the store, fail if there are several clusters: only the store can
+     * say which of them has the key.
+     */
     if (source->away.code && (err || strchr(out->clusters, ','))) {
         *error = source->away;
         err = error->code;
     }
-    /* A trail does not follow a sealed store, in which holds still end. */
+    /*
+     * A trail is not current while the store is sealed (awaiting a new epoch):
+     * it stops following, but holds still end.
+     */
     source->is_current =
         out->is_current && !source->away.code && !store->sealed;
     source->whole_ms = out->whole_ms;
@@ -409,14 +466,16 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     source->gap_token = out->gap_token;
     source->began_ms = out->began_ms;
     from_ms = out->from_ms;
-    /* An empty trail has no row that tells of its gap. The others would then
-     * seem to know it all. */
+    /*
+     * Skip the other trails if this trail is empty. It then has no row to mark
+     * its gap, and the other trails would seem to cover all of the time.
+     */
     if (!err && !reading->sink && !source->cluster &&
         !source->skips_former_clusters && !source->away.code && out->began_ms)
         err = read_other_trails(reading, asked, out->clusters, error);
     if (!err)
-        err = give_pages(reading, asked, &page, error);
-    join_sums(source);
+        err = emit_pages(reading, asked, &page, error);
+    merge_summaries(source);
     if (!source->window)
         source->from_ms = from_ms;
     hf_request_clear(&page);
@@ -425,10 +484,12 @@ static enum hf_err read_trail(struct reading *reading, struct hf_error *error)
     return err;
 }
 
-/* ---- the embedded store ---- */
+/* ---- the embedded store -------------------------------------------------- */
 
-/* Give the gaps before the change with this revision and time. */
-static enum hf_err give_gaps(struct reading *reading, uint64_t revision,
+/*
+ * Emit the gap rows that are due before the change with this revision and time.
+ */
+static enum hf_err emit_gaps(struct reading *reading, uint64_t revision,
                              int64_t time_ms, struct hf_error *error)
 {
     const struct hf_epoch_info *store = &reading->epoch.out.epoch;
@@ -442,14 +503,14 @@ static enum hf_err give_gaps(struct reading *reading, uint64_t revision,
     if (!reading->source->began_ms)
         reading->source->began_ms = time_ms;
     if (gap &&
-        give_fact(reading->source, gap, &reading->seam, time_ms - 1, error))
+        emit_event(reading->source, gap, &reading->seam, time_ms - 1, error))
         return error->code;
     if (!reading->is_restore_due || revision <= store->restored_after)
         return HF_ERR_OK;
     reading->is_restore_due = false;
     if (!gap && store->epoch == store->restored_epoch)
         row.time_ms = store->at_wall_ms;
-    return give(reading->source, &row, error);
+    return emit_row(reading->source, &row, error);
 }
 
 static struct hf_audit_row row_of(const struct reading *reading,
@@ -463,9 +524,9 @@ static struct hf_audit_row row_of(const struct reading *reading,
     return row;
 }
 
-static enum hf_err give_events(struct reading *reading,
-                               const struct hf_request *watch,
-                               struct hf_error *error)
+static enum hf_err emit_changes(struct reading *reading,
+                                const struct hf_request *watch,
+                                struct hf_error *error)
 {
     for (size_t i = 0; i < watch->out.watch.event_count; i++) {
         const struct hf_event *event = &watch->out.watch.events[i];
@@ -476,14 +537,17 @@ static enum hf_err give_events(struct reading *reading,
         if (event->revision == reading->seam.revision &&
             reading->skipped++ <= reading->seam.index)
             continue;
-        if (give_gaps(reading, event->revision, row.time_ms, error) ||
-            give(reading->source, &row, error))
+        if (emit_gaps(reading, event->revision, row.time_ms, error) ||
+            emit_row(reading->source, &row, error))
             return error->code;
     }
     return HF_ERR_OK;
 }
 
-/* It answers at once as long as it has changes. */
+/*
+ * Read the changes of the embedded store with WATCH. The store answers at once
+ * while it has changes, so a request that would have to wait means the end.
+ */
 static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
 {
     struct hf_transport *transport = reading->source->transport;
@@ -506,7 +570,7 @@ static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
         if (watch.answer == HF_ANSWER_FAILED)
             err = hf_error_set(error, watch.error.code, "%s", watch.error.text);
         else
-            err = give_events(reading, &watch, error);
+            err = emit_changes(reading, &watch, error);
         if (watch.out.watch.missed &&
             watch.out.watch.compacted > reading->seam.revision) {
             reading->gap = reading->gap ? reading->gap : "missed";
@@ -519,16 +583,20 @@ static enum hf_err read_changes(struct reading *reading, struct hf_error *error)
         hf_request_clear(&watch);
     }
     reading->source->is_current = true;
-    return err ? err : give_gaps(reading, UINT64_MAX, reading->now_ms, error);
+    return err ? err : emit_gaps(reading, UINT64_MAX, reading->now_ms, error);
 }
 
-/* ---- all together ---- */
+/* ---- combining the sources ----------------------------------------------- */
 
-/* A hold may be older than all changes. And the embedded store keeps the record
- * of a dead holder until somebody else wants the key. */
-static enum hf_err give_current(struct reading *reading,
-                                const struct hf_hold_info *info,
-                                struct hf_error *error)
+/*
+ * Emit a row for a hold in the current listing. The row is "held", which
+ * matters if the hold is older than all changes that we have. Or it is "dead",
+ * because the embedded store keeps the record of a dead holder until somebody
+ * else wants the key.
+ */
+static enum hf_err emit_current_hold(struct reading *reading,
+                                     const struct hf_hold_info *info,
+                                     struct hf_error *error)
 {
     bool is_over = info->lease_known && (info->proof == HF_PROOF_DEAD ||
                                          info->lease_remaining_ms < 0);
@@ -538,13 +606,16 @@ static enum hf_err give_current(struct reading *reading,
     if (!info->token)
         return HF_ERR_OK;
     snprintf(row.change, sizeof(row.change), is_over ? "dead" : "held");
-    /* The trail has this grant. If it has not sent the run, that began after
-     * the window, whatever the clock of another arbiter has put in the record.
+    /*
+     * This grant came after the trail's last gap, so the trail has its run. If
+     * the trail did not send that run, the hold began after the window. Ignore
+     * the start time in the record, which may be from another arbiter's wrong
+     * clock.
      */
     if (hf_supports(reading->source->transport, HF_FEATURE_TRAIL) &&
         info->token > reading->source->gap_token)
         row.who.since_wall_ms = row.time_ms;
-    return give(reading->source, &row, error);
+    return emit_row(reading->source, &row, error);
 }
 
 static enum hf_err read_store(struct reading *reading, struct hf_error *error)
@@ -555,19 +626,22 @@ static enum hf_err read_store(struct reading *reading, struct hf_error *error)
                           ? read_trail(reading, error)
                           : read_changes(reading, error);
 
-    /* A sealed store may have lost its last changes. */
+    /*
+     * Do not claim to know the present of a sealed store: it may have lost its
+     * last changes.
+     */
     if (err || !source->is_current || !source->window ||
         reading->epoch.out.epoch.sealed)
         return err;
     for (size_t i = 0; !err && i < list->out.records.info_count; i++)
-        err = give_current(reading, &list->out.records.infos[i], error);
+        err = emit_current_hold(reading, &list->out.records.infos[i], error);
     if (err || list->out.records.more)
         return err;
-    return give_fact(reading->source, "present", &reading->seam,
-                     reading->now_ms - 1, error);
+    return emit_event(reading->source, "present", &reading->seam,
+                      reading->now_ms - 1, error);
 }
 
-static enum hf_err look(struct reading *reading, struct hf_error *error)
+static enum hf_err read_epoch(struct reading *reading, struct hf_error *error)
 {
     struct hf_source *source = reading->source;
 
@@ -575,9 +649,13 @@ static enum hf_err look(struct reading *reading, struct hf_error *error)
     return hf_call(source->sys, source->transport, &reading->epoch, error);
 }
 
-/* The changes are read up to a revision after the list. So each hold is in the
- * list, or has a row. */
-static enum hf_err look_around(struct reading *reading, struct hf_error *error)
+/*
+ * Read the epoch, list the current holds, and read the epoch again. The changes
+ * are later read up to the revision of that second answer. So each hold is
+ * either in the list, or has a row.
+ */
+static enum hf_err read_epoch_and_holds(struct reading *reading,
+                                        struct hf_error *error)
 {
     struct hf_source *source = reading->source;
     struct hf_request *list = &reading->list;
@@ -585,11 +663,14 @@ static enum hf_err look_around(struct reading *reading, struct hf_error *error)
     reading->epoch.in.epoch_show.skip_leases = true;
     reading->epoch.whole = source->is_whole;
     memcpy(reading->epoch.key, source->key, HF_KEY_SIZE);
-    /* A key has its cluster; any other one would say that nobody held it. */
+    /*
+     * Ignore the caller's cluster for a whole key. The arbiter knows the key's
+     * cluster, and any other cluster would report that nobody held the key.
+     */
     if (source->cluster && !source->is_whole)
         snprintf(reading->epoch.cluster, sizeof(reading->epoch.cluster), "%s",
                  source->cluster);
-    if (look(reading, error))
+    if (read_epoch(reading, error))
         return error->code;
     if (!source->window || reading->epoch.out.epoch.sealed)
         return HF_ERR_OK;
@@ -599,22 +680,22 @@ static enum hf_err look_around(struct reading *reading, struct hf_error *error)
     memcpy(list->cluster, reading->epoch.cluster, sizeof(list->cluster));
     if (hf_call(source->sys, source->transport, list, error))
         return error->code;
-    return look(reading, error);
+    return read_epoch(reading, error);
 }
 
 static enum hf_err read_all(struct reading *reading, struct hf_error *error)
 {
     const struct hf_epoch_info *epoch = &reading->epoch.out.epoch;
     struct hf_source *source = reading->source;
-    bool goes_on = source->transport && !source->away.code &&
-                   !look_around(reading, &source->away);
+    bool has_store = source->transport && !source->away.code &&
+                     !read_epoch_and_holds(reading, &source->away);
 
-    source->is_unused = goes_on && !epoch->exists;
+    source->is_unused = has_store && !epoch->exists;
     memcpy(reading->seam.lineage, epoch->store_id, sizeof(epoch->store_id));
     if (!reading->sink) {
         reading->gap = "watching";
         reading->is_restore_due = epoch->restored_epoch != 0;
-        if (goes_on)
+        if (has_store)
             return read_store(reading, error);
         if (source->transport && hf_err_is_outage(source->away.code) &&
             hf_supports(source->transport, HF_FEATURE_TRAIL))
@@ -622,15 +703,18 @@ static enum hf_err read_all(struct reading *reading, struct hf_error *error)
         *error = source->away;
         return error->code;
     }
-    if (goes_on && epoch->exists &&
+    if (has_store && epoch->exists &&
         reading->sink->ops->last(reading->sink, epoch->store_id, &reading->seam,
                                  error))
         return error->code;
-    /* After a restore, revisions mean something else. A trail has seen to that.
+    /*
+     * The embedded store can continue the sink only within the same epoch,
+     * because revisions repeat after a restore. An arbiter's trail has already
+     * accounted for restores.
      */
-    if (!goes_on || (!hf_supports(source->transport, HF_FEATURE_TRAIL) &&
-                     (epoch->sealed || reading->seam.epoch != epoch->epoch ||
-                      reading->seam.revision > epoch->store_revision)))
+    if (!has_store || (!hf_supports(source->transport, HF_FEATURE_TRAIL) &&
+                       (epoch->sealed || reading->seam.epoch != epoch->epoch ||
+                        reading->seam.revision > epoch->store_revision)))
         reading->seam.epoch = 0;
     if (read_sink(reading, error))
         return error->code;
@@ -661,7 +745,11 @@ enum hf_err hf_source_read(struct hf_source *source, struct hf_error *error)
     asked = spans->window;
     if (read_once(source, error))
         return error->code;
-    /* A wider window may touch times at which the clock was further off. */
+    /*
+     * Widen the window by the clock's error and read again, until the error
+     * stops growing: a wider window may include times at which the clock was
+     * further off.
+     */
     for (;;) {
         int64_t error_ms =
             hf_coverage_clock_error(&spans->coverage, &spans->window);

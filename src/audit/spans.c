@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Cuts runs into the holds, waits and gaps of a window; see spans.h. */
 #include "audit/spans.h"
 
 #include <stdio.h>
@@ -40,7 +41,7 @@ enum hf_err hf_spans_add_run(struct hf_spans *spans, const struct hf_run *run,
     return hf_history_copy_run(spans->history, run, error);
 }
 
-static void keep(struct hf_spans *spans, const struct hf_audit_span *span)
+static void add_span(struct hf_spans *spans, const struct hf_audit_span *span)
 {
     struct hf_span_list *to = &spans->found;
 
@@ -55,32 +56,38 @@ static void keep(struct hf_spans *spans, const struct hf_audit_span *span)
         to->list[to->count++] = *span;
 }
 
-static void keep_gap(void *spans, const char *why, int64_t since_ms,
-                     int64_t until_ms)
+static void add_gap_span(void *spans, const char *why, int64_t since_ms,
+                         int64_t until_ms)
 {
     struct hf_audit_span gap = {
         .kind = HF_SPAN_GAP, .since_ms = since_ms, .until_ms = until_ms};
 
     snprintf(gap.end, sizeof(gap.end), "%s", why);
-    keep(spans, &gap);
+    add_span(spans, &gap);
 }
 
-/* The times at which a hold may have existed outside of its span. */
-static void keep_doubts(struct hf_spans *spans, const struct hf_run *run)
+/*
+ * Add gaps for the times at which a hold may have existed outside of its span:
+ * before a grant whose exact time is not known, and around a hold that seems to
+ * have ended before it began, because a clock has jumped.
+ */
+static void add_uncertain_times(struct hf_spans *spans,
+                                const struct hf_run *run)
 {
     const struct hf_run_stamp *granted = &run->steps[HF_RUN_GRANTED];
     int64_t ended_ms = run->steps[HF_RUN_ENDED].time_ms;
     int64_t ran_ms = MAX(run->result.ran_ms, 0);
 
     if (granted->earliest_ms)
-        keep_gap(spans, "begin", granted->earliest_ms, granted->time_ms);
+        add_gap_span(spans, "begin", granted->earliest_ms, granted->time_ms);
     if (run->is_end_reported &&
         hf_sum_ns(ended_ms, HF_AUDIT_SKEW_MS) < run->who.since_wall_ms)
-        keep_gap(spans, "clock", hf_sum_ns(ended_ms, -ran_ms),
-                 hf_sum_ns(run->who.since_wall_ms, ran_ms));
+        add_gap_span(spans, "clock", hf_sum_ns(ended_ms, -ran_ms),
+                     hf_sum_ns(run->who.since_wall_ms, ran_ms));
 }
 
-static void keep_wait(struct hf_spans *spans, const struct hf_audit_span *hold)
+static void add_wait_span(struct hf_spans *spans,
+                          const struct hf_audit_span *hold)
 {
     struct hf_audit_span wait = {.kind = HF_SPAN_WAIT,
                                  .since_ms = hold->queued_ms,
@@ -89,12 +96,15 @@ static void keep_wait(struct hf_spans *spans, const struct hf_audit_span *hold)
 
     wait.until_ms = wait.sure_ms = MAX(hold->since_ms, wait.since_ms);
     memcpy(wait.key, hold->key, sizeof(wait.key));
-    keep(spans, &wait);
+    add_span(spans, &wait);
 }
 
-/* A run without an end is known only as far as the rows of its store reach. */
-static void limit(const struct hf_spans *spans, const struct hf_run *run,
-                  struct hf_audit_span *span)
+/*
+ * A run without a recorded end certainly lasted only until the last row of its
+ * store. If its key was later seen in another store, it had ended by then.
+ */
+static void bound_open_run(const struct hf_spans *spans,
+                           const struct hf_run *run, struct hf_audit_span *span)
 {
     int64_t moved_ms =
         hf_coverage_limit(&spans->coverage, run->lineage, &span->sure_ms);
@@ -106,7 +116,7 @@ static void limit(const struct hf_spans *spans, const struct hf_run *run,
     snprintf(span->end, sizeof(span->end), "unknown");
 }
 
-static void keep_run(void *context, const struct hf_run *run)
+static void add_spans_of_run(void *context, const struct hf_run *run)
 {
     struct hf_spans *spans = context;
     struct hf_audit_span span = {.kind = HF_SPAN_WAIT,
@@ -123,20 +133,20 @@ static void keep_run(void *context, const struct hf_run *run)
     memcpy(span.key, run->key, sizeof(span.key));
     memcpy(span.end, run->ended_by, sizeof(span.end));
     if (!span.end[0])
-        limit(spans, run, &span);
+        bound_open_run(spans, run, &span);
     span.is_bound = span.end[0] && span.sure_ms < span.until_ms;
     if (run->token || hf_run_is_anonymous(run)) {
         span.kind = HF_SPAN_HOLD;
         span.queued_ms = run->steps[HF_RUN_QUEUED].time_ms;
         spans->was_ever_held = true;
-        keep_doubts(spans, run);
+        add_uncertain_times(spans, run);
     } else if (strcmp(span.end, "not-started") == 0) {
         span.kind = HF_SPAN_NOT_STARTED;
     }
     if (span.queued_ms)
-        keep_wait(spans, &span);
+        add_wait_span(spans, &span);
     if (span.kind != HF_SPAN_NOT_STARTED || spans->wants_not_started)
-        keep(spans, &span);
+        add_span(spans, &span);
 }
 
 static int by_key_and_start(const void *left, const void *right)
@@ -154,9 +164,9 @@ static int by_key_and_start(const void *left, const void *right)
 
 enum hf_err hf_spans_finish(struct hf_spans *spans, struct hf_error *error)
 {
-    hf_coverage_each_gap(&spans->coverage, keep_gap, spans);
+    hf_coverage_each_gap(&spans->coverage, add_gap_span, spans);
     if (spans->history &&
-        hf_history_each_run(spans->history, keep_run, spans, error))
+        hf_history_each_run(spans->history, add_spans_of_run, spans, error))
         return error->code;
     if (spans->failed == HF_ERR_USAGE)
         return hf_error_set(error, HF_ERR_USAGE,

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The holds, waits and gaps that touch a window of time. Changes and runs from
- * any source go into a temporary history (audit/history.h), whose runs are then
- * cut into spans. audit/coverage.h finds the gaps.
+ * Collects the spans that overlap a window of time. A span is a stretch of time
+ * in which a key was held or waited for, or a gap, about which nothing certain
+ * is known. Changes and runs from any source go into a temporary history
+ * (audit/history.h), whose runs are then cut into spans. audit/coverage.h finds
+ * the gaps.
  */
 #ifndef HF_AUDIT_SPANS_H
 #define HF_AUDIT_SPANS_H
@@ -10,7 +12,10 @@
 #include "audit/coverage.h"
 #include "audit/history.h"
 
-/* About 160 MB; twice as many as the embedded store can remember. */
+/*
+ * The limit for the number of spans. They take about 160 MB, and are twice as
+ * many as the embedded store can remember.
+ */
 enum { HF_SPANS_MAX = 100000 };
 
 enum hf_span_kind {
@@ -22,19 +27,25 @@ enum hf_span_kind {
 
 struct hf_audit_span {
     enum hf_span_kind kind;
-    int64_t since_ms; /* 0: the gap before the history */
-    int64_t until_ms; /* INT64_MAX: it has not ended */
-    bool is_bound;    /* it may have ended before until_ms */
-    int64_t sure_ms;  /* but not before this */
-    /* `ended_by` of its run, or "granted" for a wait. Of a gap: "", "clock" (it
-     * has jumped), "begin" (a hold began in it) or "unseen" (an older hold
-     * would have left no row). */
+    int64_t since_ms; /* 0 for the gap before the start of the history */
+    int64_t until_ms; /* INT64_MAX if the span has not ended */
+    /* The exact end is not known: it lies between `sure_ms` and `until_ms`. */
+    bool is_bound;
+    int64_t sure_ms; /* the span certainly lasted until this time */
+    /*
+     * For a hold or wait, the `ended_by` of its run, or "granted" for a wait
+     * that got the key. For a gap, its reason: "" (rows are missing), "clock"
+     * (the clock has jumped), "begin" (a hold began at an unknown point in it)
+     * or "unseen" (an older hold could have lasted through it without leaving a
+     * row).
+     */
     char end[16];
-    int64_t queued_ms; /* when a holder began to wait; 0: not known to have */
-    uint32_t epoch;    /* and the revision, of its end; or 0 */
+    /* When the holder began to wait, or 0 if no wait is known. */
+    int64_t queued_ms;
+    uint32_t epoch; /* with `revision`, the position of the end; or 0 */
     uint64_t revision;
     char key[HF_KEY_SIZE];
-    uint64_t token; /* 0 for a hold: its holder is not known */
+    uint64_t token; /* 0 in a hold whose holder is not known */
     struct hf_holder who;
     struct hf_force_words force;
     struct hf_result result;
@@ -46,27 +57,38 @@ struct hf_span_list {
     size_t capacity;
 };
 
-/* Start with `window` and zeros; end with hf_spans_clear. */
+/* Set `window` and zero the other members; call hf_spans_clear at the end. */
 struct hf_spans {
     struct hf_time_range window;
     bool wants_not_started;
-    struct hf_span_list found; /* by key and start, so gaps come first */
-    bool was_ever_held;        /* inside or outside of the window */
+    /*
+     * The result, sorted by key and start. Gaps have no key, so they come
+     * first.
+     */
+    struct hf_span_list found;
+    /* A hold was seen, whether inside or outside of the window. */
+    bool was_ever_held;
     struct hf_coverage coverage;
     /* private */
     struct hf_history *history;
     enum hf_err failed;
 };
 
-/* Add the next row, as for hf_coverage_add and hf_history_append. Errors of all
- * three functions: those of a history. */
+/*
+ * Add the next row, as for hf_coverage_add and hf_history_append. This function
+ * and the next two return the errors of audit/history.h.
+ */
 enum hf_err hf_spans_add(struct hf_spans *spans, const struct hf_audit_row *row,
                          struct hf_error *error);
-/* Add a run of an arbiter's trail, after the gaps of that trail. */
+/* Add a run from an arbiter's trail. Add the gaps of that trail first. */
 enum hf_err hf_spans_add_run(struct hf_spans *spans, const struct hf_run *run,
                              struct hf_error *error);
-/* Complete `found`. A further error: USAGE (too many). */
+/*
+ * Fill in `found`, after all rows and runs have been added. Also returns USAGE
+ * if there are more than HF_SPANS_MAX spans.
+ */
 enum hf_err hf_spans_finish(struct hf_spans *spans, struct hf_error *error);
+/* Free everything, and zero the struct. */
 void hf_spans_clear(struct hf_spans *spans);
 
 #endif

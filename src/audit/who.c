@@ -1,11 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Decides whether a key was held at some time; see who.h. */
 #include "audit/who.h"
 
 #include <string.h>
 
-/* Gaps do not matter if one exclusive hold lasted for all of the time. */
-static bool settles(const struct hf_source *source,
-                    const struct hf_audit_span *hold)
+/*
+ * Is this an exclusive hold of the key that certainly lasted for the whole
+ * window? Then gaps do not matter.
+ */
+static bool covers_window(const struct hf_source *source,
+                          const struct hf_audit_span *hold)
 {
     const struct hf_time_range *window = &source->spans->window;
 
@@ -21,28 +25,34 @@ bool hf_who_may_be_over(const struct hf_spans *spans,
     return span->sure_ms < spans->window.first_ms;
 }
 
-enum hf_verdict hf_who_verdict(const struct hf_source *source)
+enum hf_who_answer hf_who_verdict(const struct hf_source *source)
 {
     const struct hf_spans *spans = source->spans;
-    enum hf_verdict verdict = HF_VERDICT_FREE;
+    enum hf_who_answer verdict = HF_VERDICT_FREE;
     bool is_widened = source->skew_ms || source->clock_error_ms;
     bool has_gap = false;
     bool has_jumped = false;
 
-    /* Gaps come first. After a jump, only what is held now is certain. */
+    /*
+     * The gaps are sorted first, so a jump of the clock is seen before any
+     * hold. After a jump, past times are unreliable, and only a hold that
+     * exists right now is certain.
+     */
     for (size_t i = 0; i < spans->found.count; i++) {
         const struct hf_audit_span *span = &spans->found.list[i];
 
         has_jumped |= strcmp(span->end, "clock") == 0;
-        if (settles(source, span) &&
+        if (covers_window(source, span) &&
             (!has_jumped || (source->is_now && !span->end[0])))
             return HF_VERDICT_HELD;
         if (span->kind != HF_SPAN_WAIT && !span->token)
             has_gap = true;
-        else if (span->token && verdict != HF_VERDICT_HELD)
-            verdict = hf_who_may_be_over(spans, span) || is_widened
-                          ? HF_VERDICT_UNKNOWN
-                          : HF_VERDICT_HELD;
+        else if (!span->token || verdict == HF_VERDICT_HELD)
+            continue;
+        else if (hf_who_may_be_over(spans, span) || is_widened)
+            verdict = HF_VERDICT_UNKNOWN;
+        else
+            verdict = HF_VERDICT_HELD;
     }
     return has_gap ? HF_VERDICT_UNKNOWN : verdict;
 }

@@ -377,7 +377,7 @@ static void ask_who(void)
                                .window = &spans.window,
                                .needs_certainty = true};
     struct hf_error error;
-    enum hf_verdict answer;
+    enum hf_who_answer answer;
 
     hf_sys_init_real(&sys);
     sys.wall = read_wall;

@@ -109,7 +109,8 @@ static bool may_have_held(const char *key, uint64_t token, int64_t at)
     return true;
 }
 
-static void check_holders(const char *key, int64_t at, enum hf_verdict answer,
+static void check_holders(const char *key, int64_t at,
+                          enum hf_who_answer answer,
                           const struct hf_spans *spans)
 {
     bool is_possible = answer != HF_VERDICT_HELD;
@@ -140,7 +141,7 @@ static void ask_who(struct tool_place place, struct deed about)
     int64_t at_ms =
         (machine_wall(auditor.host.machine).ns - world.now + at) / MS;
     struct hf_spans spans = {.window = {at_ms, at_ms}};
-    enum hf_verdict answer = tools_who(place, about.key, &spans);
+    enum hf_who_answer answer = tools_who(place, about.key, &spans);
 
     tell(DETAIL_STORY, "auditor", "who had %s at %.1f s, by %s: %d", about.key,
          seconds(at), place.only ? place.only->machine->name : "all",

@@ -219,8 +219,8 @@ struct jobs_result tools_jobs(struct tool_place place, const char *key,
     return result;
 }
 
-enum hf_verdict tools_who(struct tool_place place, const char *key,
-                          struct hf_spans *spans)
+enum hf_who_answer tools_who(struct tool_place place, const char *key,
+                             struct hf_spans *spans)
 {
     struct machine *machine = place.host->machine;
     struct hf_source source = {.spans = spans,
@@ -230,7 +230,7 @@ enum hf_verdict tools_who(struct tool_place place, const char *key,
                                .now_ms = machine_wall(machine).ns / MS,
                                .window = &spans->window,
                                .needs_certainty = true};
-    enum hf_verdict answer = HF_VERDICT_UNKNOWN;
+    enum hf_who_answer answer = HF_VERDICT_UNKNOWN;
     struct hf_error error;
 
     snprintf(source.key, sizeof(source.key), "%s", key);

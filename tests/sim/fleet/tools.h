@@ -30,7 +30,7 @@ struct jobs_result tools_jobs(struct tool_place place, const char *key,
                               bool is_check);
 /* `lockaudit who KEY` for spans->window. An error is "not known". The caller
  * clears the spans. */
-enum hf_verdict tools_who(struct tool_place place, const char *key,
-                          struct hf_spans *spans);
+enum hf_who_answer tools_who(struct tool_place place, const char *key,
+                             struct hf_spans *spans);
 
 #endif
