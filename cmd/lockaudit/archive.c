@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockaudit archive, import and verify: the commands that take an ARCHIVE. */
+/* lockaudit archive, import and verify: the commands that use an archive. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,7 +12,11 @@
 struct copy {
     struct hf_sink *from;
     struct hf_sink *to;
-    bool archives; /* then `to` is the archive, and gets only new rows */
+    /*
+     * If set, `to` is the archive, and gets only rows that are newer than its
+     * last. Otherwise `from` is the archive.
+     */
+    bool archives;
     struct hf_sink_query query;
     uint64_t copied;
     bool is_done;
@@ -30,11 +34,14 @@ static struct hf_sink_options archive_of(struct lockaudit *audit,
         .sys = &audit->sys, .url = url, .read_only = read_only};
 }
 
-/* If the sink no longer has the archive's `last` row, later ones may have been
- * deleted with it. The archive must not look whole then. */
-static enum hf_err mark_hole(struct copy *copy,
-                             const struct hf_audit_position *last,
-                             struct hf_error *error)
+/*
+ * Append a gap to the archive if the sink no longer reaches back to the
+ * archive's `last` row. Rows after that one may then have been deleted from the
+ * sink too, and the archive must not look complete.
+ */
+static enum hf_err record_gap(struct copy *copy,
+                              const struct hf_audit_position *last,
+                              struct hf_error *error)
 {
     const struct hf_audit_row *next = copy->rows;
     struct hf_sink_query query = {.lineage = last->lineage};
@@ -59,14 +66,16 @@ static enum hf_err mark_hole(struct copy *copy,
     return copy->to->ops->append(copy->to, &gap, 1, error);
 }
 
-/* Copy or skip the first rows that were read: those of one epoch and lineage.
+/*
+ * Handle the leading rows of the batch that share one epoch and lineage (store
+ * id): copy them, or skip them if the archive already has them.
  */
 static enum hf_err copy_some(struct copy *copy, size_t count,
                              struct hf_error *error)
 {
     const struct hf_audit_position *first = &copy->rows[0].at;
     struct hf_audit_position last = {.epoch = 0};
-    size_t alike = 1;
+    size_t run_length = 1;
 
     if (copy->archives &&
         copy->to->ops->last(copy->to, first->lineage, &last, error))
@@ -80,19 +89,24 @@ static enum hf_err copy_some(struct copy *copy, size_t count,
         return HF_ERR_OK;
     }
     if (last.epoch && strcmp(copy->query.after.lineage, last.lineage) != 0 &&
-        mark_hole(copy, &last, error))
+        record_gap(copy, &last, error))
         return error->code;
-    while (alike < count && copy->rows[alike].at.epoch == first->epoch &&
-           strcmp(copy->rows[alike].at.lineage, first->lineage) == 0)
-        alike++;
-    copy->query.after = copy->rows[alike - 1].at;
-    /* Do not chase a trail that keeps growing. */
-    copy->is_done = alike == count && count < HF_SINK_APPEND_MAX;
-    copy->copied += alike;
-    return copy->to->ops->append(copy->to, copy->rows, alike, error);
+    while (run_length < count &&
+           copy->rows[run_length].at.epoch == first->epoch &&
+           strcmp(copy->rows[run_length].at.lineage, first->lineage) == 0)
+        run_length++;
+    copy->query.after = copy->rows[run_length - 1].at;
+    /*
+     * Stop after a partial batch, or we would chase a growing trail for ever.
+     */
+    copy->is_done = run_length == count && count < HF_SINK_APPEND_MAX;
+    copy->copied += run_length;
+    return copy->to->ops->append(copy->to, copy->rows, run_length, error);
 }
 
-/* New segments would make a changed archive look as if it were in good order.
+/*
+ * Open an archive for appending, but only if it is intact. New segments would
+ * make an archive that was tampered with look well maintained.
  */
 static enum hf_err open_intact(const struct hf_sink_options *archive,
                                struct hf_sink **sink, struct hf_error *error)
@@ -104,18 +118,28 @@ static enum hf_err open_intact(const struct hf_sink_options *archive,
     return HF_ERR_OK;
 }
 
+static enum hf_err open_both(struct lockaudit *audit, struct copy *copy,
+                             struct hf_error *error)
+{
+    const struct hf_sink_options archive = archive_of(audit, !copy->archives);
+
+    if (copy->archives) {
+        if (lockaudit_open_sink(audit, true, &copy->from, error))
+            return error->code;
+        return open_intact(&archive, &copy->to, error);
+    }
+    if (hf_sink_archive_open(&archive, &copy->from, error))
+        return error->code;
+    return lockaudit_open_sink(audit, false, &copy->to, error);
+}
+
 static enum hf_err copy_all(struct lockaudit *audit, struct copy *copy,
                             struct hf_error *error)
 {
-    const struct hf_sink_options archive = archive_of(audit, !copy->archives);
     struct hf_json json;
     size_t count;
 
-    if (copy->archives
-            ? lockaudit_open_sink(audit, true, &copy->from, error) ||
-                  open_intact(&archive, &copy->to, error)
-            : hf_sink_archive_open(&archive, &copy->from, error) ||
-                  lockaudit_open_sink(audit, false, &copy->to, error))
+    if (open_both(audit, copy, error))
         return error->code;
     do {
         if (copy->from->ops->read(copy->from, &copy->query, copy->rows,
@@ -156,7 +180,10 @@ enum hf_err lockaudit_archive(struct lockaudit *audit, struct hf_error *error)
     return run_copy(audit, true, error);
 }
 
-/* All rows are offered, because a table may have lost only its older ones. */
+/*
+ * Import passes all rows to the sink, and not only those after its last row,
+ * because a table may have lost just its older rows.
+ */
 enum hf_err lockaudit_import(struct lockaudit *audit, struct hf_error *error)
 {
     return run_copy(audit, false, error);

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* lockaudit check [FILE]: judges a history, up to its first violation. */
+/* lockaudit check [FILE]: checks a history, and prints its first violation. */
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -10,12 +10,16 @@
 #include "cli/time_range.h"
 #include "cmd/lockaudit/lockaudit.h"
 
-/* Four times the largest record of a store. */
+/* The limit for a line: four times the largest record of a store. */
 enum { LINE_BYTES_MAX = 16384 };
 
 struct walk {
     struct hf_source source;
-    int64_t first_ms; /* of the changes, unless they are from a file */
+    /*
+     * The times of the first and last change. Both stay 0 if the changes come
+     * from a file.
+     */
+    int64_t first_ms;
     int64_t last_ms;
     struct hf_audit_check check;
     uint64_t line;
@@ -48,8 +52,9 @@ static enum hf_err walk_file(struct walk *walk, FILE *file,
     return HF_ERR_OK;
 }
 
-static enum hf_err take(struct hf_source *source,
-                        const struct hf_audit_row *row, struct hf_error *error)
+static enum hf_err take_row(struct hf_source *source,
+                            const struct hf_audit_row *row,
+                            struct hf_error *error)
 {
     struct walk *walk = (struct walk *)source;
 
@@ -140,11 +145,13 @@ static void add_text(const struct walk *walk, struct hf_buf *out)
 
 enum hf_err lockaudit_check(struct lockaudit *audit, struct hf_error *error)
 {
-    struct walk walk = {.source.take = take};
+    struct walk walk = {.source.take = take_row};
     enum hf_err err = walk_all(audit, &walk, error);
 
-    if (!err)
-        (audit->is_json ? add_json : add_text)(&walk, &audit->out);
+    if (!err && audit->is_json)
+        add_json(&walk, &audit->out);
+    else if (!err)
+        add_text(&walk, &audit->out);
     audit->status = walk.finding.rule ? 1 : 0;
     hf_audit_check_clear(&walk.check);
     return err;

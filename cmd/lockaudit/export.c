@@ -10,7 +10,7 @@ enum { PAGE_ROWS = 8192, FLUSH_BYTES = 65536 };
 
 struct export
 {
-    struct hf_source source; /* first */
+    struct hf_source source; /* must be the first member */
     struct lockaudit *audit;
     struct hf_sink_query query;
 };
@@ -25,8 +25,9 @@ static enum hf_err print_row(struct lockaudit *audit,
     return HF_ERR_OK;
 }
 
-static enum hf_err take(struct hf_source *source,
-                        const struct hf_audit_row *row, struct hf_error *error)
+static enum hf_err take_row(struct hf_source *source,
+                            const struct hf_audit_row *row,
+                            struct hf_error *error)
 {
     const struct export *export = (struct export *)source;
     const char *prefix = export->query.prefix;
@@ -63,7 +64,7 @@ static enum hf_err export_sink(struct lockaudit *audit,
 
 enum hf_err lockaudit_export(struct lockaudit *audit, struct hf_error *error)
 {
-    struct export export = {.source.take = take,
+    struct export export = {.source.take = take_row,
                             .audit = audit,
                             .query.prefix = audit->opts.operands[0]};
     struct hf_time_range since = {.first_ms = 0};

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The commands of lockaudit, one file each. main.c has their table. */
+/*
+ * What the commands of lockaudit share: their options, their output buffer, and
+ * their access to the history. main.c has the table of commands.
+ */
 #ifndef HF_LOCKAUDIT_H
 #define HF_LOCKAUDIT_H
 
@@ -9,6 +12,7 @@
 #include "cli/opts.h"
 #include "cli/table.h"
 
+/* One invocation of lockaudit: its parsed options and its result. */
 struct lockaudit {
     struct hf_opts opts;
     struct hf_sys sys;
@@ -20,7 +24,7 @@ struct lockaudit {
     bool is_svg;
     const char *head;
     const char *cluster;
-    const char *store; /* NULL: the default */
+    const char *store; /* NULL means the default store */
     const char *sink;  /* --sink, or else HOLDFAST_AUDIT, or NULL */
     struct {
         bool is_once;
@@ -28,20 +32,30 @@ struct lockaudit {
         const char *name;
     } tail;
     bool is_json;
-    struct hf_buf out; /* main prints it, unless the command has failed */
-    int status;        /* to exit with, unless the command has failed */
+    struct hf_buf out; /* main prints this, unless the command fails */
+    int status;        /* the exit status, unless the command fails */
 };
 
-/* Errors: USAGE if no sink is named, and those of hf_sink_open. */
+/*
+ * Open the sink (the copy of the audit trail) that the user has named. Errors:
+ * USAGE if no sink is named, and those of hf_sink_open.
+ */
 enum hf_err lockaudit_open_sink(struct lockaudit *audit, bool read_only,
                                 struct hf_sink **sink, struct hf_error *error);
-/* Open the store and the sink, and read about `operand`: a key, the path of a
- * command, a prefix with a final slash, or NULL. Errors: see hf_source_read. */
+/*
+ * Open the store and the sink, read the history of `operand` into `source`, and
+ * close both again. `operand` is a key, the path of a command, a prefix that
+ * ends with a slash, or NULL for all keys. Errors: those of hf_source_read.
+ */
 enum hf_err lockaudit_read(struct lockaudit *audit, const char *operand,
                            struct hf_source *source, struct hf_error *error);
-/* Print `out` now, and empty it. Errors: NOMEM, UNAVAILABLE. */
+/* Print audit->out now, and empty it. Errors: NOMEM, UNAVAILABLE. */
 enum hf_err lockaudit_flush(struct lockaudit *audit, struct hf_error *error);
 
+/*
+ * The commands. Each puts its output into audit->out, and may set
+ * audit->status. If it returns an error, main prints that instead.
+ */
 enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_timeline(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_archive(struct lockaudit *audit, struct hf_error *error);
@@ -50,30 +64,5 @@ enum hf_err lockaudit_import(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_tail(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_check(struct lockaudit *audit, struct hf_error *error);
 enum hf_err lockaudit_export(struct lockaudit *audit, struct hf_error *error);
-
-/* question.c: what `who` and `timeline` share: the spans of their operand, and
- * words. */
-
-struct question {
-    struct hf_source source;
-    struct hf_spans spans;
-};
-
-/* Set spans.window before, and clear `spans` afterwards, also after an error.
- * Errors: those of lockaudit_read. */
-enum hf_err question_run(struct lockaudit *audit, struct question *question,
-                         struct hf_error *error);
-/* Add key, from, until, holds, waits and gaps to the open object. */
-void question_json(const struct question *question, struct hf_json *json);
-
-/* These phrases are safe for a terminal. */
-struct phrase words_escape(struct phrase raw);
-#define words_of(...) words_escape(phrase_of(__VA_ARGS__))
-/* "alice's backup (pid 7 on db1)" */
-struct phrase words_of_holder(const struct hf_audit_span *span);
-/* "released, exit 3" */
-struct phrase words_of_end(const struct hf_audit_span *span);
-/* "the history has a gap between ... and ..." */
-struct phrase words_of_gap(const struct hf_audit_span *gap);
 
 #endif

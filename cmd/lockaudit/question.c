@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-#include "cmd/lockaudit/lockaudit.h"
+/*
+ * Reads the history for a command, and describes its spans in JSON and in
+ * words; see question.h.
+ */
+#include "cmd/lockaudit/question.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -177,14 +181,20 @@ struct phrase words_of_end(const struct hf_audit_span *span)
     return words_of("%s", end);
 }
 
+/* Describe the reason of a gap, which is one of those in audit/spans.h. */
+static const char *describe_reason(const char *reason)
+{
+    if (strcmp(reason, "clock") == 0)
+        return "a clock has jumped";
+    if (strcmp(reason, "begin") == 0)
+        return "a hold began";
+    return "an older hold would not show";
+}
+
 struct phrase words_of_gap(const struct hf_audit_span *gap)
 {
     if (gap->end[0])
-        return words_of("%s between %s and %s",
-                        strcmp(gap->end, "clock") == 0 ? "a clock has jumped"
-                        : strcmp(gap->end, "begin") == 0
-                            ? "a hold began"
-                            : "an older hold would not show",
+        return words_of("%s between %s and %s", describe_reason(gap->end),
                         hf_local_time_print(gap->since_ms).text,
                         hf_local_time_print(gap->until_ms).text);
     if (!gap->since_ms && gap->until_ms == INT64_MAX)

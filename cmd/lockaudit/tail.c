@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * lockaudit tail: copies the trail of an arbiter, or the changes of the
- * embedded store, into a sink. It gives each cluster its turn, tries again
- * after errors, and writes the metrics. It handles no signal, because it may
- * die at any moment.
+ * embedded store, into a sink. It serves the etcd clusters in turn, retries
+ * after errors, and writes metrics. It needs no signal handlers, because it is
+ * safe to kill at any moment (docs/internals/audit-tail.md).
  */
 #include <fcntl.h>
 #include <inttypes.h>
@@ -19,34 +19,49 @@
 #include "client/open.h"
 #include "cmd/lockaudit/lockaudit.h"
 
-/* ClickHouse wants about one insert per second. */
-enum { PAUSE_MS = 1000, PAUSE_MOST_MS = 30000 };
+/*
+ * The usual and the longest pause between two batches. ClickHouse recommends at
+ * most about one insert per second.
+ */
+enum { PAUSE_MS = 1000, PAUSE_MAX_MS = 30000 };
 #define MAP_EVERY hf_span_ms(60000)
 
-struct turn {
+/* The state of copying for one etcd cluster. */
+struct progress {
     char cluster[HF_CLUSTER_NAME_SIZE];
-    struct hf_audit_position
-        last; /* that was copied; no lineage: ask the sink */
-    /* There was no change behind `quiet_after`, up to this revision. */
+    /*
+     * The position of the last row that was copied. If its lineage is empty,
+     * the position must be read from the sink.
+     */
+    struct hf_audit_position last;
+    /*
+     * We know that there was no change after the position `quiet_after`, up to
+     * the revision `quiet_until`.
+     */
     struct hf_audit_position quiet_after;
     uint64_t quiet_until;
     struct hf_time whole_at; /* the sink has everything up to this time */
     uint64_t rows;           /* written so far */
     uint64_t gaps;
-    struct hf_time at;
-    enum hf_err trouble; /* what was last reported */
+    struct hf_time at;      /* when the next batch is due */
+    enum hf_err last_error; /* the error that was last logged, or OK */
 };
 
 struct tail {
-    struct hf_follow follow; /* first; its sink and rows also serve a trail */
+    /*
+     * Must be the first member. Its sink and its buffer of rows are also used
+     * when copying from an arbiter's trail.
+     */
+    struct hf_follow follow;
     struct lockaudit *audit;
     struct hf_transport *transport;
     const char *name;
-    struct turn turns[HF_CLUSTERS_MAX];
+    struct progress per_cluster[HF_CLUSTERS_MAX];
     size_t count;
     char clusters[HF_MAP_LIST_SIZE];
-    struct hf_time map_at; /* ask for the clusters again; 0: not known yet */
-    enum hf_err metrics_trouble;
+    /* When to ask for the list of clusters again; 0 before the first answer. */
+    struct hf_time map_at;
+    enum hf_err last_metrics_error;
 };
 
 static struct hf_time now_of(const struct tail *tail)
@@ -54,17 +69,20 @@ static struct hf_time now_of(const struct tail *tail)
     return tail->follow.sys->steady(tail->follow.sys);
 }
 
-/* An empty list is one store without a name. */
+/*
+ * Start afresh with these clusters. An empty list stands for a single store
+ * without a name.
+ */
 static void set_clusters(struct tail *tail, const char *list)
 {
     snprintf(tail->clusters, sizeof(tail->clusters), "%s", list);
-    memset(tail->turns, 0, sizeof(tail->turns));
+    memset(tail->per_cluster, 0, sizeof(tail->per_cluster));
     tail->count = 0;
     do {
-        struct turn *turn = &tail->turns[tail->count++];
+        struct progress *progress = &tail->per_cluster[tail->count++];
 
-        turn->whole_at = now_of(tail);
-        (void)hf_map_next(&list, turn->cluster, sizeof(turn->cluster));
+        progress->whole_at = now_of(tail);
+        (void)hf_map_next(&list, progress->cluster, sizeof(progress->cluster));
     } while (*list && tail->count < HF_CLUSTERS_MAX);
 }
 
@@ -80,14 +98,20 @@ static enum hf_err find_clusters(struct tail *tail, struct hf_error *error)
         strcmp(tail->clusters, request.out.maps.items->config.clusters) != 0)
         set_clusters(tail, request.out.maps.items->config.clusters);
     hf_request_clear(&request);
-    /* USAGE: this kind of store has no map. */
+    /*
+     * USAGE only means that this kind of store has no map of clusters. Other
+     * errors count only until we have had a first answer.
+     */
     if (err && err != HF_ERR_USAGE && !tail->map_at.ns)
         return err;
     tail->map_at = hf_time_add(now_of(tail), MAP_EVERY);
     return HF_ERR_OK;
 }
 
-/* The embedded store answers at once if it has changes. */
+/*
+ * The `ask` of struct hf_follow. The embedded store answers a WATCH at once if
+ * it has changes, so a WATCH that would wait is cancelled and counts as empty.
+ */
 static enum hf_err ask_store(struct hf_follow *follow,
                              struct hf_request *request, struct hf_error *error)
 {
@@ -108,46 +132,53 @@ static enum hf_err ask_store(struct hf_follow *follow,
 }
 
 /* Is it known that the sink has all changes up to this position? */
-static bool is_covered(const struct turn *turn,
+static bool is_covered(const struct progress *progress,
                        const struct hf_audit_position *at)
 {
-    if (at->epoch != turn->last.epoch)
+    if (at->epoch != progress->last.epoch)
         return false;
-    if (at->revision == turn->last.revision &&
-        turn->last.index >= HF_AUDIT_INDEX_BEHIND - 1)
+    if (at->revision == progress->last.revision &&
+        progress->last.index >= HF_AUDIT_INDEX_BEHIND - 1)
         return true;
-    return hf_audit_position_compare(&turn->quiet_after, &turn->last) == 0 &&
-           at->revision <= turn->quiet_until;
+    return hf_audit_position_compare(&progress->quiet_after, &progress->last) ==
+               0 &&
+           at->revision <= progress->quiet_until;
 }
 
-/* The sink is complete. A process that exits now leaves that knowledge in the
- * sink, or a trail that begins later would look like a gap. The row comes
- * before all rows that an arbiter may still add to this revision. */
-static void note_complete(struct tail *tail, struct turn *turn,
-                          const struct hf_epoch_info *store, int64_t whole_ms)
+/*
+ * Remember that the sink has caught up with the store. With --once, also record
+ * that in the sink as a "checkpoint" row; otherwise a trail that later begins
+ * at this revision would look like a gap. The row's index sorts it before any
+ * row that an arbiter may still add for this revision.
+ */
+static void record_caught_up(struct tail *tail, struct progress *progress,
+                             const struct hf_epoch_info *store,
+                             int64_t whole_ms)
 {
     struct hf_follow *batch = &tail->follow;
-    struct hf_audit_row row = {.at = turn->last,
+    struct hf_audit_row row = {.at = progress->last,
                                .change = "checkpoint",
                                .time_ms = whole_ms,
                                .seen_ms = whole_ms};
 
-    if (store->epoch != turn->last.epoch)
+    if (store->epoch != progress->last.epoch)
         return;
-    turn->quiet_after = turn->last;
-    turn->quiet_until = store->store_revision;
+    progress->quiet_after = progress->last;
+    progress->quiet_until = store->store_revision;
     row.at.revision = store->store_revision;
     row.at.index = HF_AUDIT_INDEX_BEHIND - 1;
-    memcpy(row.cluster, turn->cluster, sizeof(row.cluster));
+    memcpy(row.cluster, progress->cluster, sizeof(row.cluster));
     if (tail->audit->tail.is_once && whole_ms &&
         batch->count < HF_SINK_APPEND_MAX &&
-        hf_audit_position_compare(&row.at, &turn->last) > 0)
+        hf_audit_position_compare(&row.at, &progress->last) > 0)
         batch->rows[batch->count++] = row;
 }
 
-/* Take the rows of the store's lineage, as many as there is room for. False:
- * that was not all of the trail. */
-static bool take_page(struct hf_follow *batch, struct turn *turn,
+/*
+ * Add the page's rows of the current store (lineage) to the batch, as far as
+ * they fit. Returns true if that has reached the end of the trail.
+ */
+static bool take_page(struct hf_follow *batch, struct progress *progress,
                       const struct hf_trail_out *page)
 {
     for (size_t i = 0; i < page->row_count; i++) {
@@ -155,43 +186,49 @@ static bool take_page(struct hf_follow *batch, struct turn *turn,
 
         if (batch->count == HF_SINK_APPEND_MAX)
             return false;
-        if (strcmp(page->rows[i].at.lineage, turn->last.lineage) != 0)
+        if (strcmp(page->rows[i].at.lineage, progress->last.lineage) != 0)
             continue;
         *row = page->rows[i];
-        /* The trail begins behind the end of the sink. */
-        if (turn->last.epoch && strcmp(row->change, "watching") == 0) {
-            if (is_covered(turn, &row->at))
+        /*
+         * The arbiter's trail begins after the last row of the sink. That is a
+         * gap, unless we know that nothing happened in between.
+         */
+        if (progress->last.epoch && strcmp(row->change, "watching") == 0) {
+            if (is_covered(progress, &row->at))
                 continue;
             snprintf(row->change, sizeof(row->change), "missed");
             snprintf(row->cause, sizeof(row->cause), "deleted");
         }
-        turn->last = row->at;
+        progress->last = row->at;
         batch->count++;
     }
     return !page->more;
 }
 
-/* Fill the batch with the rows behind turn->last, up to this state. */
-static enum hf_err read_trail(struct tail *tail, struct turn *turn,
+/*
+ * Fill the batch with the trail's rows after progress->last. The arbiter first
+ * waits until its trail has reached the revision in `store`.
+ */
+static enum hf_err read_trail(struct tail *tail, struct progress *progress,
                               const struct hf_epoch_info *store, bool *is_done,
                               struct hf_error *error)
 {
     struct hf_follow *batch = &tail->follow;
     struct hf_request page = {.kind = HF_REQUEST_TRAIL,
-                              .in.trail = {.after = turn->last,
+                              .in.trail = {.after = progress->last,
                                            .epoch = store->epoch,
                                            .revision = store->store_revision}};
     struct hf_transport *other;
     enum hf_err err;
 
-    memcpy(page.cluster, turn->cluster, sizeof(page.cluster));
+    memcpy(page.cluster, progress->cluster, sizeof(page.cluster));
     err =
         hf_trail_first_page(batch->sys, tail->transport, &page, &other, error);
     if (!err && page.out.trail.hides)
         err = hf_error_set(error, HF_ERR_DENIED,
                            "the sink would lack reserved keys; each class that "
                            "reserves some must name you (allow, operators)");
-    while (!err && !(*is_done = take_page(batch, turn, &page.out.trail)) &&
+    while (!err && !(*is_done = take_page(batch, progress, &page.out.trail)) &&
            batch->count < HF_SINK_APPEND_MAX) {
         page.in.trail.after = page.out.trail.next;
         hf_request_clear(&page);
@@ -205,25 +242,25 @@ static enum hf_err read_trail(struct tail *tail, struct turn *turn,
                                "the arbiter's trail is behind; see its log");
     }
     if (!err && *is_done)
-        note_complete(tail, turn, store, page.out.trail.whole_ms);
+        record_caught_up(tail, progress, store, page.out.trail.whole_ms);
     hf_request_clear(&page);
     if (other)
         other->ops->close(other);
     return err;
 }
 
-static enum hf_err copy_trail(struct tail *tail, struct turn *turn,
+static enum hf_err copy_trail(struct tail *tail, struct progress *progress,
                               bool *is_done, struct hf_error *error)
 {
-    struct hf_request look = {.kind = HF_REQUEST_EPOCH_SHOW,
-                              .in.epoch_show.skip_leases = true};
-    const struct hf_epoch_info *store = &look.out.epoch;
+    struct hf_request show_epoch = {.kind = HF_REQUEST_EPOCH_SHOW,
+                                    .in.epoch_show.skip_leases = true};
+    const struct hf_epoch_info *store = &show_epoch.out.epoch;
     struct hf_follow *batch = &tail->follow;
     struct hf_sink *sink = batch->sink;
 
     batch->count = 0;
-    memcpy(look.cluster, turn->cluster, sizeof(look.cluster));
-    if (hf_call(batch->sys, tail->transport, &look, error))
+    memcpy(show_epoch.cluster, progress->cluster, sizeof(show_epoch.cluster));
+    if (hf_call(batch->sys, tail->transport, &show_epoch, error))
         return error->code;
     if (store->sealed)
         return hf_error_set(error, HF_ERR_SEALED,
@@ -231,11 +268,12 @@ static enum hf_err copy_trail(struct tail *tail, struct turn *turn,
     if (!store->exists)
         return hf_error_set(error, HF_ERR_UNAVAILABLE,
                             "the store has not been used yet");
-    if (strcmp(turn->last.lineage, store->store_id) != 0)
+    if (strcmp(progress->last.lineage, store->store_id) != 0)
         batch->has_sink_failed =
-            sink->ops->last(sink, store->store_id, &turn->last, error);
-    memcpy(turn->last.lineage, store->store_id, sizeof(store->store_id));
-    if (batch->has_sink_failed || read_trail(tail, turn, store, is_done, error))
+            sink->ops->last(sink, store->store_id, &progress->last, error);
+    memcpy(progress->last.lineage, store->store_id, sizeof(store->store_id));
+    if (batch->has_sink_failed ||
+        read_trail(tail, progress, store, is_done, error))
         return error->code;
     batch->has_sink_failed =
         batch->count &&
@@ -243,48 +281,51 @@ static enum hf_err copy_trail(struct tail *tail, struct turn *turn,
     return batch->has_sink_failed ? error->code : HF_ERR_OK;
 }
 
-static void count_rows(struct turn *turn, const struct hf_follow *batch)
+static void count_rows(struct progress *progress, const struct hf_follow *batch)
 {
-    turn->rows += batch->count;
+    progress->rows += batch->count;
     for (const struct hf_audit_row *row = batch->rows;
          row < batch->rows + batch->count; row++) {
         if (strcmp(row->change, "missed") != 0)
             continue;
-        turn->gaps++;
+        progress->gaps++;
         fprintf(stderr,
                 "lockaudit: the trail has a gap up to revision %" PRIu64
                 " of epoch %" PRIu32 "%s%s (%s)\n",
                 row->at.revision, row->at.epoch,
-                turn->cluster[0] ? " in cluster " : "", turn->cluster,
+                progress->cluster[0] ? " in cluster " : "", progress->cluster,
                 row->cause);
     }
 }
 
-/* Copy one batch. *is_done: there is no more for now. */
-static enum hf_err step(struct tail *tail, struct turn *turn, bool *is_done,
-                        struct hf_error *error)
+/* Copy one batch. Sets *is_done if there is nothing more to copy for now. */
+static enum hf_err copy_batch(struct tail *tail, struct progress *progress,
+                              bool *is_done, struct hf_error *error)
 {
     struct hf_follow *follow = &tail->follow;
     struct hf_time began = now_of(tail);
+    enum hf_err err;
 
     if (!follow->sink &&
         lockaudit_open_sink(tail->audit, false, &follow->sink, error))
         return error->code;
-    if (hf_supports(tail->transport, HF_FEATURE_TRAIL)
-            ? !copy_trail(tail, turn, is_done, error)
-            : !hf_follow_step(follow, is_done, error)) {
-        count_rows(turn, follow);
+    if (hf_supports(tail->transport, HF_FEATURE_TRAIL))
+        err = copy_trail(tail, progress, is_done, error);
+    else
+        err = hf_follow_step(follow, is_done, error);
+    if (!err) {
+        count_rows(progress, follow);
         if (*is_done)
-            turn->whole_at = began;
+            progress->whole_at = began;
         return HF_ERR_OK;
     }
-    turn->last.lineage[0] = '\0';
+    progress->last.lineage[0] = '\0';
     if (follow->has_sink_failed) {
         hf_follow_close_sink(follow);
         for (size_t i = 0; i < tail->count; i++)
-            tail->turns[i].last.lineage[0] = '\0';
-    } else if (turn->cluster[0]) {
-        (void)hf_error_wrap(error, "cluster %s", turn->cluster);
+            tail->per_cluster[i].last.lineage[0] = '\0';
+    } else if (progress->cluster[0]) {
+        (void)hf_error_wrap(error, "cluster %s", progress->cluster);
     }
     return error->code;
 }
@@ -307,16 +348,16 @@ static void print_metrics(const struct tail *tail, struct hf_buf *to)
             to, "# HELP holdfast_audit_%s %s\n# TYPE holdfast_audit_%s %s\n",
             metrics[m].name, metrics[m].help, metrics[m].name, metrics[m].type);
         for (size_t i = 0; i < tail->count; i++) {
-            const struct turn *turn = &tail->turns[i];
+            const struct progress *progress = &tail->per_cluster[i];
             const int64_t values[] = {
-                hf_time_since(now_of(tail), turn->whole_at).ns / 1000000000,
+                hf_time_since(now_of(tail), progress->whole_at).ns / 1000000000,
                 tail->follow.sys->wall(tail->follow.sys).ns / 1000000000,
-                (int64_t)turn->rows, (int64_t)turn->gaps};
+                (int64_t)progress->rows, (int64_t)progress->gaps};
 
             (void)hf_buf_printf(
                 to,
                 "holdfast_audit_%s{name=\"%s\",cluster=\"%s\"} %" PRId64 "\n",
-                metrics[m].name, tail->name, turn->cluster, values[m]);
+                metrics[m].name, tail->name, progress->cluster, values[m]);
         }
     }
 }
@@ -342,58 +383,62 @@ static enum hf_err write_metrics(const struct tail *tail,
 
 /* ---- running ------------------------------------------------------------- */
 
-/* One line when a trouble begins, and one when it ends. */
-static void report(enum hf_err *trouble, enum hf_err err,
-                   const struct hf_error *error, const char *recovery)
+/* Log one line when an error first occurs, and one when it has cleared. */
+static void log_transition(enum hf_err *last_error, enum hf_err err,
+                           const struct hf_error *error, const char *recovery)
 {
-    if (err && err != *trouble)
+    if (err && err != *last_error)
         fprintf(stderr, "lockaudit: %s; trying again\n", error->text);
-    else if (!err && *trouble)
+    else if (!err && *last_error)
         fprintf(stderr, "lockaudit: %s\n", recovery);
-    *trouble = err;
+    *last_error = err;
 }
 
-/* Wait for the turn that is due first. */
-static struct turn *next_turn(struct tail *tail)
+/* Sleep until a cluster's next batch is due, and return that cluster. */
+static struct progress *wait_for_next_cluster(struct tail *tail)
 {
-    struct turn *turn = tail->turns;
+    struct progress *progress = tail->per_cluster;
     int64_t ms;
 
     for (size_t i = 1; i < tail->count; i++)
-        if (tail->turns[i].at.ns < turn->at.ns)
-            turn = &tail->turns[i];
-    ms = hf_span_to_ms_up(hf_time_since(turn->at, now_of(tail)));
+        if (tail->per_cluster[i].at.ns < progress->at.ns)
+            progress = &tail->per_cluster[i];
+    ms = hf_span_to_ms_up(hf_time_since(progress->at, now_of(tail)));
     if (ms > 0)
         (void)poll(NULL, 0, (int)ms);
-    return turn;
+    return progress;
 }
 
-/* Returns only with an error that waiting cannot cure. */
+/* Copy until an error occurs that retrying cannot fix. */
 static enum hf_err run_for_ever(struct tail *tail, struct hf_error *error)
 {
     for (;;) {
         enum hf_err err = find_clusters(tail, error);
-        struct turn *turn = next_turn(tail);
+        struct progress *progress = wait_for_next_cluster(tail);
         struct hf_time began = now_of(tail);
         bool is_done = false;
         int64_t pause_ms;
 
         if (!err)
-            err = step(tail, turn, &is_done, error);
+            err = copy_batch(tail, progress, &is_done, error);
         if (err == HF_ERR_USAGE || err == HF_ERR_DENIED ||
             err == HF_ERR_DAMAGED || err == HF_ERR_CONFIG)
             return err;
-        report(&turn->trouble, err, error, "copying changes again");
+        log_transition(&progress->last_error, err, error,
+                       "copying changes again");
         pause_ms = err || is_done ? PAUSE_MS : 0;
-        /* A cluster that does not answer must leave time for the others. */
+        /*
+         * Pause a failing cluster for twice as long as its attempt took, so
+         * that its timeouts leave time for the other clusters.
+         */
         if (err && tail->count > 1)
             pause_ms +=
                 2 * hf_span_to_ms_up(hf_time_since(now_of(tail), began));
-        turn->at = hf_time_add(
+        progress->at = hf_time_add(
             now_of(tail),
-            hf_span_ms(pause_ms < PAUSE_MOST_MS ? pause_ms : PAUSE_MOST_MS));
-        report(&tail->metrics_trouble, write_metrics(tail, error), error,
-               "writing metrics again");
+            hf_span_ms(pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS));
+        log_transition(&tail->last_metrics_error, write_metrics(tail, error),
+                       error, "writing metrics again");
     }
 }
 
@@ -403,7 +448,7 @@ static enum hf_err run_once(struct tail *tail, struct hf_error *error)
         return error->code;
     for (size_t i = 0; i < tail->count; i++) {
         for (bool is_done = false; !is_done;)
-            if (step(tail, &tail->turns[i], &is_done, error))
+            if (copy_batch(tail, &tail->per_cluster[i], &is_done, error))
                 return error->code;
     }
     return write_metrics(tail, error);

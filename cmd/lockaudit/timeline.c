@@ -49,8 +49,9 @@ const char *timeline_heading(const struct timeline *timeline, size_t lane)
 {
     const char *key = timeline->lanes[lane]->key;
 
-    return lane && strcmp(key, timeline->lanes[lane - 1]->key) == 0 ? NULL
-                                                                    : key;
+    if (lane > 0 && strcmp(key, timeline->lanes[lane - 1]->key) == 0)
+        return NULL;
+    return key;
 }
 
 struct phrase timeline_label(const struct timeline *timeline, size_t lane)
@@ -74,8 +75,8 @@ bool timeline_is_lost(const struct hf_audit_span *span)
             strcmp(span->end, "epoch") == 0);
 }
 
-static bool fits_behind(const struct hf_audit_span *last,
-                        const struct hf_audit_span *span)
+static bool fits_after(const struct hf_audit_span *last,
+                       const struct hf_audit_span *span)
 {
     return last->until_ms <= span->since_ms &&
            strcmp(last->key, span->key) == 0 &&
@@ -84,7 +85,10 @@ static bool fits_behind(const struct hf_audit_span *last,
            strcmp(last->who.program, span->who.program) == 0;
 }
 
-/* A hold stays in the lane of its wait. Others take the first that is free. */
+/*
+ * Choose the lane for a span. A hold continues in the lane of its own wait. Any
+ * other span takes the first lane that it fits into, or else a new lane.
+ */
 static size_t find_lane(const struct timeline *timeline,
                         const struct hf_audit_span *span)
 {
@@ -93,7 +97,7 @@ static size_t find_lane(const struct timeline *timeline,
     for (size_t lane = best; lane-- > 0;) {
         const struct hf_audit_span *last = timeline->lanes[lane];
 
-        if (!fits_behind(last, span))
+        if (!fits_after(last, span))
             continue;
         if (memcmp(last->who.grant, span->who.grant, HF_GRANT_ID_SIZE) == 0)
             return lane;
@@ -131,7 +135,10 @@ static void widen(struct hf_time_range *used, int64_t first_ms, int64_t last_ms)
         used->last_ms = last_ms;
 }
 
-/* An end of the axis that the user has not set goes where the spans end. */
+/*
+ * Choose the ends of the axis. Where the user gave no --since or --until, the
+ * axis shrinks to the spans and marks.
+ */
 static void choose_axis(const struct lockaudit *audit,
                         struct timeline *timeline)
 {
@@ -213,7 +220,10 @@ static enum hf_err draw(struct lockaudit *audit, struct timeline *timeline,
     if (fill_lanes(timeline, error))
         return error->code;
     choose_axis(audit, timeline);
-    (audit->is_svg ? timeline_svg : timeline_text)(timeline, &audit->out);
+    if (audit->is_svg)
+        timeline_svg(timeline, &audit->out);
+    else
+        timeline_text(timeline, &audit->out);
     return HF_ERR_OK;
 }
 

@@ -1,22 +1,29 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* A timeline as timeline.c lays it out, and the two ways to draw it. */
+/*
+ * The layout of a timeline, which timeline.c computes, and the two functions
+ * that draw it (timeline_text.c and timeline_svg.c).
+ */
 #ifndef LOCKAUDIT_TIMELINE_H
 #define LOCKAUDIT_TIMELINE_H
 
-#include "cmd/lockaudit/lockaudit.h"
+#include "cmd/lockaudit/question.h"
 
-enum { LANES_MAX = 1000 }; /* nobody reads a taller picture */
+enum { LANES_MAX = 1000 }; /* a taller picture would be unreadable */
 enum { LABEL_BYTES = 22 };
 
 struct timeline {
     struct question question;
     int64_t from_ms;
-    int64_t until_ms; /* above from_ms */
-    /* A lane has spans of one key and one kind of holder that do not overlap.
-     * This is the last of them. */
+    int64_t until_ms; /* greater than from_ms */
+    /*
+     * A lane is one line of the picture. It shows spans that have the same key,
+     * host and program, and do not overlap. This array has the last span of
+     * each lane.
+     */
     const struct hf_audit_span *lanes[LANES_MAX];
     size_t lane_count;
-    uint16_t lane_of[HF_SPANS_MAX]; /* by the index of a span; not for gaps */
+    /* The lane of each span, by the span's index. Gaps have no lane. */
+    uint16_t lane_of[HF_SPANS_MAX];
     struct timeline_mark {
         int64_t ms;
         const char *text;
@@ -24,18 +31,23 @@ struct timeline {
     size_t mark_count;
 };
 
-/* Where a time is on an axis: 0 to `width`. */
+/* Return the position of a time on an axis, from 0 to `width`. */
 int timeline_offset(const struct timeline *timeline, int64_t ms, int width);
-/* Move *ms, which starts as 0, to the next of at most `most` round times, and
- * name it in 10 characters at most. False: there is no more. */
+/*
+ * Iterate over the ticks of the axis: at most `most` round times. Start with
+ * *ms set to 0. Each call moves *ms to the next tick, and sets `label` to at
+ * most 10 characters. Returns false when there are no more ticks.
+ */
 bool timeline_tick(const struct timeline *timeline, int most, int64_t *ms,
                    struct phrase *label);
-/* The key if the lane is its first, else NULL; and who is in the lane. */
+/* Return the lane's key if this is the first lane of that key, else NULL. */
 const char *timeline_heading(const struct timeline *timeline, size_t lane);
+/* Return the host and program of a lane, in at most LABEL_BYTES bytes. */
 struct phrase timeline_label(const struct timeline *timeline, size_t lane);
-/* Did it end against the will of its holder? */
+/* Did this hold end by expiry, by force or by a new epoch? */
 bool timeline_is_lost(const struct hf_audit_span *span);
 
+/* Append the picture to `out`, as ASCII text or as SVG. */
 void timeline_text(const struct timeline *timeline, struct hf_buf *out);
 void timeline_svg(const struct timeline *timeline, struct hf_buf *out);
 

@@ -13,15 +13,15 @@ enum {
     TOP = 58,
     ROW = 28,
     BAR = 20,
-    LETTER = 7 /* a little more than the average */
+    LETTER = 7 /* a little more than the average width of a letter */
 };
 
 /* Okabe and Ito's colours, which colour-blind readers can tell apart. */
-enum look { HELD, SHARED, LOST, WAITING, GAP, LOOKS };
+enum category { HELD, SHARED, LOST, WAITING, GAP, CATEGORIES };
 static const struct {
     const char *name;
     const char *colour;
-} looks[] = {
+} categories[] = {
     [HELD] = {"held", "#0072b2"},
     [SHARED] = {"shared", "#009e73"},
     [LOST] = {"expired or forced", "#d55e00"},
@@ -32,7 +32,7 @@ static const struct {
 static void add_escaped(struct hf_buf *out, const char *text)
 {
     for (const char *at = text; *at; at++) {
-        /* XML forbids U+FFFE and U+FFFF. */
+        /* Drop U+FFFE and U+FFFF, which XML forbids. */
         if (!strncmp(at, "\xef\xbf\xbe", 3) || !strncmp(at, "\xef\xbf\xbf", 3))
             at += 2;
         else if (strchr("<>&", *at))
@@ -50,13 +50,13 @@ static void add_text(struct hf_buf *out, int x, int y, const char *style,
     (void)hf_buf_add_str(out, "</text>\n");
 }
 
-/* A browser shows `title` under the pointer. */
+/* Add a rectangle. A browser shows `title` as its tooltip. */
 static void add_box(struct hf_buf *out, int x, int y, int width, int height,
-                    enum look look, const char *title)
+                    enum category category, const char *title)
 {
     (void)hf_buf_printf(
         out, "<rect x='%d' y='%d' width='%d' height='%d' fill='%s'><title>", x,
-        y, width, height, looks[look].colour);
+        y, width, height, categories[category].colour);
     add_escaped(out, title);
     (void)hf_buf_add_str(out, "</title></rect>\n");
 }
@@ -72,7 +72,7 @@ static void add_span(const struct timeline *timeline,
 {
     int x = x_of(timeline, span->since_ms);
     int width = x_of(timeline, span->until_ms) - x - 1;
-    enum look look = span->who.mode == HF_SHARED ? SHARED : HELD;
+    enum category category = span->who.mode == HF_SHARED ? SHARED : HELD;
     struct phrase token = words_of("token %" PRIu64, span->token);
     struct phrase text =
         words_of("%s%s%s", span->token ? token.text : "",
@@ -87,7 +87,7 @@ static void add_span(const struct timeline *timeline,
         add_box(out, x, y + BAR / 2 - 3, width, 6, WAITING, title.text);
         return;
     }
-    add_box(out, x, y, width, BAR, timeline_is_lost(span) ? LOST : look,
+    add_box(out, x, y, width, BAR, timeline_is_lost(span) ? LOST : category,
             title.text);
     if ((int)strlen(text.text) * LETTER + MARGIN > width && span->token)
         text = token;
@@ -96,9 +96,12 @@ static void add_span(const struct timeline *timeline,
                  text.text);
 }
 
-/* What lies behind the lanes, which end at `bottom`: gaps, ticks and marks. */
-static void add_ground(const struct timeline *timeline, int bottom,
-                       struct hf_buf *out)
+/*
+ * Draw the background of the lanes, which end at `bottom`: gaps, ticks and the
+ * user's marks.
+ */
+static void add_background(const struct timeline *timeline, int bottom,
+                           struct hf_buf *out)
 {
     const struct hf_span_list *found = &timeline->question.spans.found;
     struct phrase label;
@@ -157,7 +160,7 @@ void timeline_svg(const struct timeline *timeline, struct hf_buf *out)
              words_of("%s to %s", hf_local_time_print(timeline->from_ms).text,
                       hf_local_time_print(timeline->until_ms - 1).text)
                  .text);
-    add_ground(timeline, bottom, out);
+    add_background(timeline, bottom, out);
     for (size_t lane = 0; lane < timeline->lane_count; lane++) {
         const char *heading = timeline_heading(timeline, lane);
 
@@ -174,10 +177,11 @@ void timeline_svg(const struct timeline *timeline, struct hf_buf *out)
             add_span(timeline, &found->list[i], tops[timeline->lane_of[i]],
                      out);
     }
-    for (int look = 0, x = LEFT; look < LOOKS; look++) {
-        add_box(out, x, legend + 4, 12, 12, (enum look)look, looks[look].name);
-        add_text(out, x + 18, legend, "", looks[look].name);
-        x += 40 + (int)strlen(looks[look].name) * LETTER;
+    for (int category = 0, x = LEFT; category < CATEGORIES; category++) {
+        add_box(out, x, legend + 4, 12, 12, (enum category)category,
+                categories[category].name);
+        add_text(out, x + 18, legend, "", categories[category].name);
+        x += 40 + (int)strlen(categories[category].name) * LETTER;
     }
     (void)hf_buf_add_str(out, "</svg>\n");
 }

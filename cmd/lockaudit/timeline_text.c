@@ -10,7 +10,10 @@
 
 enum { LEFT = LABEL_BYTES + 3, COLUMNS_MIN = 50, COLUMNS_MAX = 400, TICK = 12 };
 
-/* Where spans meet in one cell, the later of these characters wins. */
+/*
+ * If several spans fall into one cell, the character that comes later in this
+ * list is shown.
+ */
 static const char ranks[] = " ?.=#[!X";
 
 static int count_cells(void)
@@ -39,7 +42,7 @@ static void paint(char *cells, int first, int last, char with)
 static void add_line(const char *label, const char *cells, int count,
                      struct hf_buf *out)
 {
-    /* printf pads by bytes, and a character may have several. */
+    /* printf pads by bytes, so add the extra bytes of multibyte characters. */
     int room = LEFT - 2 + (int)(strlen(label) - text_width(label));
 
     while (count && cells[count - 1] == ' ')

@@ -5,11 +5,14 @@
 
 #include "audit/who.h"
 #include "base/escape.h"
-#include "cmd/lockaudit/lockaudit.h"
+#include "cmd/lockaudit/question.h"
 
-/* Why "nobody" would prove nothing, although there is no gap; or NULL. */
-static const char *doubt_of(const struct lockaudit *audit,
-                            const struct question *question)
+/*
+ * Return a reason why the answer "nobody" would be unreliable even without a
+ * gap in the history, or NULL if there is none.
+ */
+static const char *reason_to_doubt(const struct lockaudit *audit,
+                                   const struct question *question)
 {
     if (question->source.hides)
         return "some keys with this prefix are reserved for others";
@@ -23,11 +26,11 @@ static void add_span(const struct question *question,
                      const struct hf_audit_span *span, struct hf_buf *out)
 {
     const char *verb = span->who.mode == HF_SHARED ? "shared by" : "held by";
+    bool is_uncertain = hf_who_may_be_over(&question->spans, span);
 
-    (void)hf_buf_printf(out, "%s%s %s\n",
-                        hf_who_may_be_over(&question->spans, span) ? "perhaps "
-                                                                   : "",
-                        span->kind == HF_SPAN_WAIT ? "waiting:" : verb,
+    if (span->kind == HF_SPAN_WAIT)
+        verb = "waiting:";
+    (void)hf_buf_printf(out, "%s%s %s\n", is_uncertain ? "perhaps " : "", verb,
                         words_of_holder(span).text);
     if (strcmp(span->key, question->source.key) != 0)
         (void)hf_buf_printf(out, "  key    %s\n",
@@ -51,8 +54,8 @@ static void add_span(const struct question *question,
                             words_of("%s", span->who.note).text);
 }
 
-static void add_text(const struct question *question, enum hf_verdict verdict,
-                     struct hf_buf *out)
+static void add_text(const struct question *question,
+                     enum hf_who_answer verdict, struct hf_buf *out)
 {
     const struct hf_spans *spans = &question->spans;
     const char *key = question->source.key;
@@ -91,8 +94,8 @@ static void add_text(const struct question *question, enum hf_verdict verdict,
                             question->source.clock_error_ms / 1000);
 }
 
-static void add_json(const struct question *question, enum hf_verdict verdict,
-                     struct hf_buf *out)
+static void add_json(const struct question *question,
+                     enum hf_who_answer verdict, struct hf_buf *out)
 {
     static const char *const names[] = {[HF_VERDICT_HELD] = "held",
                                         [HF_VERDICT_FREE] = "free",
@@ -119,13 +122,17 @@ enum hf_err lockaudit_who(struct lockaudit *audit, struct hf_error *error)
     if (!err)
         err = question_run(audit, &question, error);
     if (!err) {
-        enum hf_verdict verdict = hf_who_verdict(&question.source);
-        const char *doubt =
-            verdict == HF_VERDICT_FREE ? doubt_of(audit, &question) : NULL;
+        enum hf_who_answer verdict = hf_who_verdict(&question.source);
+        const char *doubt = verdict == HF_VERDICT_FREE
+                                ? reason_to_doubt(audit, &question)
+                                : NULL;
 
         if (doubt)
             verdict = HF_VERDICT_UNKNOWN;
-        (audit->is_json ? add_json : add_text)(&question, verdict, &audit->out);
+        if (audit->is_json)
+            add_json(&question, verdict, &audit->out);
+        else
+            add_text(&question, verdict, &audit->out);
         if (doubt && !audit->is_json)
             (void)hf_buf_printf(&audit->out, "not known for certain: %s\n",
                                 doubt);

@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * What `lockaudit who` and `lockaudit timeline` share: reading the holds, waits
+ * and gaps (spans, see audit/spans.h) of their operand, and describing them.
+ */
+#ifndef LOCKAUDIT_QUESTION_H
+#define LOCKAUDIT_QUESTION_H
+
+#include "cmd/lockaudit/lockaudit.h"
+
+struct question {
+    struct hf_source source;
+    struct hf_spans spans;
+};
+
+/*
+ * Read the spans of the command's first operand. Set question->spans.window
+ * before the call, and clear question->spans afterwards, even after an error.
+ * Errors: those of lockaudit_read.
+ */
+enum hf_err question_run(struct lockaudit *audit, struct question *question,
+                         struct hf_error *error);
+
+/* Add the members key, from, until, holds, waits and gaps to an open object. */
+void question_json(const struct question *question, struct hf_json *json);
+
+/*
+ * Escape control characters, so that the phrase is safe for a terminal. All
+ * phrases that the functions below return are escaped in this way.
+ */
+struct phrase words_escape(struct phrase raw);
+/* Format a phrase as printf does, and escape it. */
+#define words_of(...) words_escape(phrase_of(__VA_ARGS__))
+/* Describe a span's holder, as in "alice's backup (pid 7 on db1)". */
+struct phrase words_of_holder(const struct hf_audit_span *span);
+/* Describe how a span ended, as in "released, exit 3". */
+struct phrase words_of_end(const struct hf_audit_span *span);
+/* Describe a gap, as in "the history has a gap between ... and ...". */
+struct phrase words_of_gap(const struct hf_audit_span *gap);
+
+#endif
