@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Grows arrays by doubling; see base/array.h. */
 #include "base/array.h"
 
 #include <stdint.h>

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Growing arrays: a pointer, a count and a capacity, all zero at first. The
- * owner frees the pointer. */
+/*
+ * Growing arrays. An array is a pointer, a count and a capacity, all zero at
+ * first. The owner frees the pointer.
+ */
 #ifndef HF_BASE_ARRAY_H
 #define HF_BASE_ARRAY_H
 
@@ -8,16 +10,22 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Make room for items[count]. False: no memory, and nothing has changed. The
- * arguments are evaluated more than once. */
+/*
+ * Make room for items[count]. The result is false, and nothing has changed, if
+ * out of memory. The arguments are evaluated more than once.
+ */
 #define HF_ARRAY_RESERVE(items, count, capacity)                               \
     ((items) = hf_array_grow(items, count, &(capacity), sizeof(*(items))),     \
      (count) < (capacity))
 
-/* For the macro. Returns `items` itself if it has room or cannot grow. */
+/*
+ * The function behind HF_ARRAY_RESERVE. Returns the grown array, or `items`
+ * itself if that has room or cannot grow.
+ */
 void *hf_array_grow(void *items, size_t count, size_t *capacity,
                     size_t item_size);
 
+/* Return whether all `size` bytes are zero. */
 static inline bool hf_is_zero(const uint8_t *bytes, size_t size)
 {
     while (size && !*bytes++)

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* A growing byte buffer with a size limit; see base/buf.h. */
 #include "base/buf.h"
 
 #include <stdint.h>
@@ -6,7 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* Most sentences and small objects fit into this, with a single allocation. */
+/*
+ * Most messages and small objects fit into this size, and so need only one
+ * allocation.
+ */
 enum { FIRST_CAPACITY = 128 };
 
 void hf_buf_init(struct hf_buf *buf, size_t limit)

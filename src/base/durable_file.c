@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The real implementation of base/durable_file.h, which writes in a thread. */
 #include "base/durable_file.h"
 
 #include <errno.h>
@@ -11,9 +12,9 @@
 #include "base/file.h"
 
 struct real_file {
-    struct hf_durable_file file; /* first */
+    struct hf_durable_file file; /* the first member, for casts */
     char path[PATH_MAX];
-    int lock; /* -1: none */
+    int lock; /* the descriptor of PATH.lock, or -1 */
     /* While there is a writer thread, `content` and `errnum` belong to it. */
     bool has_writer;
     pthread_t writer;
@@ -71,7 +72,9 @@ static void real_start_write(struct hf_durable_file *file,
     }
     real->has_writer = !pthread_create(&real->writer, NULL, run_writer, real);
     if (!real->has_writer)
-        (void)run_writer(real); /* better late than not at all */
+        /* No thread could be started, so write here, even though that
+         * blocks. */
+        (void)run_writer(real);
 }
 
 static int real_finish_write(struct hf_durable_file *file, bool blocks)

@@ -17,20 +17,22 @@
 struct hf_durable_file;
 
 struct hf_durable_file_ops {
-    /* Append the content to `to`. Blocks. ENOENT: there is no file yet. */
+    /* Append the file's content to `to`. This blocks. Returns ENOENT if there
+     * is no file yet. */
     int (*read)(struct hf_durable_file *file, struct hf_buf *to);
     /* Start to replace the file with a copy of `content`. The previous write
      * must have finished. Errors are reported by `finish_write`. */
     void (*start_write)(struct hf_durable_file *file,
                         const struct hf_buf *content);
-    /* The result of the write that was started last. If it is still running,
-     * wait for it if `blocks` is set, and otherwise return EINPROGRESS. */
+    /* Return the result of the last write that was started. If that write is
+     * still running, wait for it if `blocks` is set, and otherwise return
+     * EINPROGRESS. */
     int (*finish_write)(struct hf_durable_file *file, bool blocks);
     /* Wait for a write that is running, and free the object. */
     void (*close)(struct hf_durable_file *file);
 };
 
-/* The first member of every implementation. */
+/* The first member of the struct of every implementation. */
 struct hf_durable_file {
     const struct hf_durable_file_ops *ops;
     const char *path; /* for messages; valid until `close` */

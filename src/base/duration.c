@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Parses and prints durations; see base/duration.h. */
 #include "base/duration.h"
 
 #include <inttypes.h>
@@ -12,7 +13,10 @@ struct unit {
     int64_t ns;
 };
 
-/* From the largest to the smallest, the order in which they must be written. */
+/*
+ * The units from the largest to the smallest, which is the order in which they
+ * must be written.
+ */
 static const struct unit units[] = {
     {"d", 86400 * NS_PER_S}, {"h", 3600 * NS_PER_S}, {"m", 60 * NS_PER_S},
     {"s", NS_PER_S},         {"ms", 1000000},
@@ -32,8 +36,10 @@ struct number {
     size_t fraction_digits;
 };
 
-/* Read a number at *at and skip it; false if there is none or it is
- * too large. */
+/*
+ * Read a number at *at, and advance *at past it. Returns false if there is no
+ * number, or if it is too large.
+ */
 static bool read_number(const char **at, struct number *number)
 {
     const char *c = *at;
@@ -59,10 +65,10 @@ static bool read_number(const char **at, struct number *number)
 }
 
 /*
- * A fraction of a unit in nanoseconds, rounded up. Starts with the last digit,
- * and each step divides by ten. Rounding down at each step gives the same
- * result as rounding down at the end; any remainder on the way means that it is
- * not exact.
+ * Convert the fraction of a number to nanoseconds, rounded up. The loop starts
+ * with the last digit and divides by ten at each step. Rounding down at each
+ * step gives the same result as rounding down once at the end, and any
+ * remainder on the way shows that the result must be rounded up.
  */
 static int64_t fraction_ns(const struct number *number, int64_t unit_ns)
 {
@@ -77,7 +83,10 @@ static int64_t fraction_ns(const struct number *number, int64_t unit_ns)
     return ns + has_more;
 }
 
-/* Read a unit at *at, not larger than units[first]; UNITS if there is none. */
+/*
+ * Read a unit at *at that is not larger than units[first]. Returns its index,
+ * or UNITS if there is no such unit.
+ */
 static size_t read_unit(const char **at, size_t first)
 {
     size_t length = strspn(*at, "abcdefghijklmnopqrstuvwxyz");

@@ -21,7 +21,7 @@
 enum hf_err hf_duration_parse(const char *text, struct hf_span *span,
                               struct hf_error *error);
 
-/* The longest text is "-106751d23h47m16.854775807s". */
+/* A printed duration. The longest is "-106751d23h47m16.854775807s". */
 struct hf_duration_text {
     char text[32];
 };

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The table of errors, and the formatting of their messages; see base/err.h. */
 #include "base/err.h"
 
 #include <stddef.h>
@@ -42,8 +43,9 @@ const char *hf_err_text(enum hf_err code)
 }
 
 /*
- * Copy `from` to the sentence and replace unsafe characters. `was_cut`: the
- * text was truncated, maybe within its last character, which is then left out.
+ * Copy `from` to error->text, replacing unsafe characters with '?'. `was_cut`
+ * says that the text was truncated; an incomplete last character is then
+ * dropped.
  */
 static void put_safely(struct hf_error *error, const char *from, bool was_cut)
 {
@@ -68,7 +70,10 @@ static void put_safely(struct hf_error *error, const char *from, bool was_cut)
     error->text[used] = '\0';
 }
 
-/* `tail` may be NULL. */
+/*
+ * Set the error to the formatted text, followed by ": " and `tail` unless that
+ * is NULL.
+ */
 static void fill(struct hf_error *error, enum hf_err code, const char *tail,
                  const char *format, va_list args)
 {

@@ -26,13 +26,19 @@ struct hf_error {
     char text[HF_ERROR_TEXT_MAX];
 };
 
-/* The exit status of a program that ends with this error. */
+/* Return the exit status of a program that ends with this error. */
 int hf_err_status(enum hf_err code);
-/* The name, in lower case with '-', such as "not-held". Static storage. */
+
+/* Return the name of the error, such as "not-held", as a static string. */
 const char *hf_err_name(enum hf_err code);
-/* The sentence from err.def. Static storage. */
+
+/* Return the error's description from err.def, as a static string. */
 const char *hf_err_text(enum hf_err code);
-/* Does it say that the store cannot be used for the time being? */
+
+/*
+ * Return whether the error means that the store cannot be used for the time
+ * being.
+ */
 static inline bool hf_err_is_outage(enum hf_err code)
 {
     return code == HF_ERR_UNAVAILABLE || code == HF_ERR_SUSPENDED;
@@ -47,13 +53,15 @@ static inline bool hf_err_is_outage(enum hf_err code)
 enum hf_err hf_error_set(struct hf_error *error, enum hf_err code,
                          const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* The same, followed by ": " and the description of `errnum`. */
+
+/* Like hf_error_set, but append ": " and the description of `errnum`. */
 enum hf_err hf_error_set_errno(struct hf_error *error, enum hf_err code,
                                int errnum, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
+
 /*
- * Put "CONTEXT: " before the sentence; returns the code, which does not change.
- * `error` must not be NULL, because the code is in it.
+ * Put the formatted text and ": " before the error's message, and return its
+ * code, which does not change. `error` must not be NULL.
  */
 enum hf_err hf_error_wrap(struct hf_error *error, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

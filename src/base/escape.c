@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Escapes untrusted text for terminals and logs; see base/escape.h. */
 #include "base/escape.h"
 
 #include <stdio.h>
@@ -6,12 +7,14 @@
 
 #include "base/utf8.h"
 
-/* A character as shown: itself or its escape, of which "\u202e" is
- * the longest. */
+/*
+ * How one character is shown: as itself, or as an escape. The longest escape
+ * has the form "\u202e".
+ */
 struct shown {
     char text[8];
     size_t size;
-    size_t read; /* number of bytes that it replaces */
+    size_t read; /* the number of input bytes that it stands for */
 };
 
 static struct shown show_next(const char *text, size_t size)
@@ -26,7 +29,8 @@ static struct shown show_next(const char *text, size_t size)
         return shown;
     }
     if (shown.read == 0) {
-        /* An invalid byte. \x80 to \xff are never used for a character. */
+        /* An invalid byte is shown as \x80 to \xff. That is unambiguous,
+         * because valid characters above 0x7f are escaped with \u. */
         code = (uint8_t)text[0];
         shown.read = 1;
     } else if (code >= 0x80) {
@@ -34,11 +38,12 @@ static struct shown show_next(const char *text, size_t size)
                                       (unsigned int)(code & 0xFFFF));
         return shown;
     }
-    if (code == '\\' || code == '\n' || code == '\t')
-        shown.size = (size_t)snprintf(shown.text, sizeof(shown.text), "\\%c",
-                                      code == '\n'   ? 'n'
-                                      : code == '\t' ? 't'
-                                                     : '\\');
+    if (code == '\n')
+        shown.size = (size_t)snprintf(shown.text, sizeof(shown.text), "\\n");
+    else if (code == '\t')
+        shown.size = (size_t)snprintf(shown.text, sizeof(shown.text), "\\t");
+    else if (code == '\\')
+        shown.size = (size_t)snprintf(shown.text, sizeof(shown.text), "\\\\");
     else
         shown.size = (size_t)snprintf(shown.text, sizeof(shown.text), "\\x%02x",
                                       (unsigned int)(code & 0xFF));

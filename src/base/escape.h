@@ -15,6 +15,7 @@
 
 /* Append `size` bytes of `text`, escaped. Errors: NOMEM, USAGE (limit). */
 enum hf_err hf_escape_add(struct hf_buf *to, const char *text, size_t size);
+
 /* Append the formatted text, escaped, and a newline. `to` records a failure. */
 void hf_escape_line(struct hf_buf *to, const char *format, ...)
     __attribute__((format(printf, 2, 3)));

@@ -1,6 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Writes JSON objects. field_decode.c reads them and needs the parser; programs
- * that only write do not link it. */
+/*
+ * Writes structs as JSON objects; see base/field.h. Reading is in
+ * field_decode.c, so that programs which only write need not link the JSON
+ * parser.
+ */
 #include "base/field.h"
 
 #include <string.h>
@@ -75,17 +78,19 @@ static enum hf_err add_decimal(struct hf_buf *to, uint64_t number)
 }
 
 /*
- * The number of bytes to write. Invalid bytes are longer when they are read
- * back, and the result must fit as well. Truncates between characters.
+ * Return how many bytes of `text` to write so that the decoded text fits into
+ * `room` bytes. An invalid byte takes two bytes when it is decoded. The cut is
+ * never within a character.
  */
-static size_t that_fits(const char *text, size_t size, size_t room)
+static size_t size_that_fits(const char *text, size_t size, size_t room)
 {
     size_t at = 2 * size <= room ? size : 0;
 
     while (at < size) {
         uint32_t code;
         size_t length = hf_utf8_read(text + at, size - at, &code);
-        size_t read_back = length ? length : 2; /* U+0080 to U+00FF */
+        /* An invalid byte is read back as U+0080 to U+00FF. */
+        size_t read_back = length ? length : 2;
 
         if (read_back > room)
             break;
@@ -116,7 +121,10 @@ static enum hf_err add_list(const struct hf_field *field, const uint8_t *at,
     return hf_buf_add(to, "]", 1);
 }
 
-/* `at` is the member. It is copied, because it may not be aligned. */
+/*
+ * Append the value of one member, which is at `at`. The value is copied first,
+ * because it may not be aligned.
+ */
 static enum hf_err add_value(const struct hf_field *field, const uint8_t *at,
                              struct hf_buf *to)
 {
@@ -136,7 +144,7 @@ static enum hf_err add_value(const struct hf_field *field, const uint8_t *at,
         size = strnlen((const char *)at, field->size);
         if (size == field->size)
             return HF_ERR_INTERNAL;
-        size = that_fits((const char *)at, size, field->size - 1);
+        size = size_that_fits((const char *)at, size, field->size - 1);
         return hf_json_add_string(to, (const char *)at, size);
     case HF_FIELD_HEX:
         return add_hex(to, at, size);
@@ -170,7 +178,8 @@ enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
         enum hf_err err;
 
         hf_assert(hf_field_is_sound(field));
-        /* What follows the NUL of a text does not matter. */
+        /* Skip an optional member that is zero. For a text only the first byte
+         * counts, since anything may follow its NUL. */
         if (field->need == HF_FIELD_OPTIONAL &&
             hf_is_zero(at, field->kind == HF_FIELD_TEXT ? 1 : field->size))
             continue;

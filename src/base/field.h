@@ -24,34 +24,42 @@ enum hf_field_kind {
     HF_FIELD_BOOL,    /* bool */
     HF_FIELD_ENUM,    /* int, as one of `names` (which ends with NULL) */
     HF_FIELD_DECIMAL, /* uint64_t as a decimal string, safe beyond 2^53 */
-    HF_FIELD_LIST     /* a pointer to structs and a size_t count, as an array of
-                         objects. Decoding allocates; free the pointer. */
+    /* A pointer to structs and a size_t count, as an array of objects. Decoding
+     * allocates the structs, and the caller frees them. */
+    HF_FIELD_LIST
 };
 
 enum hf_field_need {
-    HF_FIELD_ALWAYS,   /* always written; an error if missing */
-    HF_FIELD_OPTIONAL, /* not written if zero or empty; zero if missing */
+    HF_FIELD_ALWAYS, /* Always written. Decoding fails if it is missing. */
+    /* Not written if it is zero or empty. Decoding sets it to zero if it is
+     * missing. */
+    HF_FIELD_OPTIONAL,
 };
 
 struct hf_field {
     const char *name; /* NULL ends a table */
-    bool ignores;     /* in the last row: unknown members are no error */
+    /* In the last row: the decoder ignores unknown members. */
+    bool ignores;
     enum hf_field_kind kind;
     enum hf_field_need need;
     size_t offset;
     size_t size;              /* TEXT, HEX: bytes in the struct */
-    const char *const *names; /* ENUM */
-    /* LIST: the table and the size of an item, and where the count is. */
+    const char *const *names; /* ENUM: the name of each value */
+    /* LIST: the table and the size of one item, and the offset of the count. */
     const struct hf_field *of;
     size_t item_size;
     size_t count_offset;
 };
 
+/*
+ * Rows of a table, for a member whose JSON name is its C name. HF_FIELD_NAMES
+ * is for an ENUM.
+ */
 #define HF_FIELD(type, member, kind_, need_)                                   \
     HF_FIELD_AS(#member, type, member, kind_, need_)
 #define HF_FIELD_NAMES(type, member, need_, names_)                            \
     HF_FIELD_NAMES_AS(#member, type, member, need_, names_)
-/* The same with a name of its own; `member` may be inside of another struct. */
+/* Rows with a separate JSON name. `member` may be nested, as in `who.host`. */
 #define HF_FIELD_AS(name_, type, member, kind_, need_)                         \
     {                                                                          \
         .name = name_, .kind = HF_FIELD_##kind_, .need = HF_FIELD_##need_,     \
@@ -70,7 +78,11 @@ struct hf_field {
         .of = of_, .item_size = sizeof(*((type *)0)->items),                   \
         .count_offset = offsetof(type, count)                                  \
     }
-/* Ends the table of an object that may come from a newer program. */
+
+/*
+ * Ends a table, and makes the decoder ignore unknown members. Use it for
+ * objects that may come from a newer program.
+ */
 #define HF_FIELD_IGNORE_OTHERS                                                 \
     {                                                                          \
         .name = NULL, .ignores = true                                          \
@@ -81,19 +93,19 @@ struct hf_field {
     }
 
 /*
- * Does the size of the field match its kind, does its name need no escapes, and
- * does an ENUM have names? The two functions below assert this.
+ * Return whether a row is valid: its size matches its kind, its name needs no
+ * escapes, and an ENUM has names. The encoder and the decoder assert this.
  */
 bool hf_field_is_sound(const struct hf_field *field);
 
 /*
  * Append `record` to `to` as a JSON object, without a newline. Control
- * characters and invalid UTF-8 are escaped (an invalid byte as \u00XX). Such an
- * escape can be longer when it is read back, so text with invalid bytes may be
- * truncated: everything that is written can be read. Allocates only what `to`
- * needs. Errors: NOMEM, USAGE (limit of `to`), INTERNAL (an enum out of range,
- * a text without a NUL, a number above INT64_MAX). After an error the object is
- * incomplete.
+ * characters are escaped, and a byte that is not valid UTF-8 becomes \u00XX.
+ * Such a byte takes two bytes when it is decoded, so a text is truncated if it
+ * would no longer fit into its member. That way everything that is written can
+ * be read. Errors: NOMEM, USAGE (limit of `to`), INTERNAL (an enum out of
+ * range, a text without a NUL, a number above INT64_MAX). After an error the
+ * object is incomplete.
  */
 enum hf_err hf_field_encode(const struct hf_field *fields, const void *record,
                             struct hf_buf *to);

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Reads JSON objects, see base/field.h. The only file that uses the parser. */
+/*
+ * Reads JSON objects into structs; see base/field.h. It uses the jansson
+ * parser.
+ */
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,7 +11,7 @@
 #include "base/field.h"
 #include "base/hex.h"
 
-/* ---- one member -------------------------------------------------------- */
+/* ---- one member --------------------------------------------------------- */
 
 static enum hf_err wrong(const struct hf_field *field, struct hf_error *error,
                          const char *what)
@@ -65,7 +68,10 @@ static enum hf_err read_number(const struct hf_field *field, const json_t *json,
     return HF_ERR_OK;
 }
 
-/* Each number has only one valid spelling: no sign, no leading zero. */
+/*
+ * Read a number that is given as a string. A sign or a leading zero is refused,
+ * so that each number has only one spelling.
+ */
 static enum hf_err read_decimal(const struct hf_field *field,
                                 const json_t *json, uint8_t *to,
                                 struct hf_error *error)
@@ -123,7 +129,10 @@ static void free_lists(const struct hf_field *fields, uint8_t *record)
     }
 }
 
-/* The items have no lists themselves: HF_FIELD_DEPTH_MAX is too small. */
+/*
+ * Read an array of objects. Its items cannot contain lists of objects
+ * themselves, because HF_FIELD_DEPTH_MAX does not allow that much nesting.
+ */
 static enum hf_err read_list(const struct hf_field *field, const json_t *json,
                              uint8_t *to, struct hf_error *error)
 {
@@ -181,7 +190,7 @@ static enum hf_err read_member(const struct hf_field *field, const json_t *json,
     return HF_ERR_INTERNAL;
 }
 
-/* ---- the object -------------------------------------------------------- */
+/* ---- the object --------------------------------------------------------- */
 
 static void zero(const struct hf_field *fields, uint8_t *record)
 {
@@ -192,7 +201,10 @@ static void zero(const struct hf_field *fields, uint8_t *record)
     }
 }
 
-/* The row with this name, or the last one, whose name is NULL. */
+/*
+ * Return the row with this name, or else the table's last row, whose name is
+ * NULL.
+ */
 static const struct hf_field *find(const struct hf_field *fields,
                                    const char *name)
 {
@@ -203,8 +215,10 @@ static const struct hf_field *find(const struct hf_field *fields,
     return field;
 }
 
-/* The parser is recursive, so keep text away from it that is nested deeper than
- * HF_FIELD_DEPTH_MAX. */
+/*
+ * Return whether the text is nested deeper than HF_FIELD_DEPTH_MAX. The parser
+ * is recursive, so this is checked before parsing.
+ */
 static bool is_too_deep(const char *text, size_t size)
 {
     unsigned int depth = 0;
@@ -228,10 +242,11 @@ static bool is_too_deep(const char *text, size_t size)
 }
 
 /*
- * The parser's hash tables need a number that nobody can predict. It would read
- * /dev/urandom, but the kernel gives each process 16 random bytes at its start.
- * They are combined, so that other uses of these bytes stay secret. Only the
- * first seed counts; with 0 the parser gets one itself.
+ * Give the parser's hash tables an unpredictable seed. By itself the parser
+ * would read /dev/urandom; the 16 random bytes that the kernel gives each
+ * process at its start are cheaper. They are combined into one word, so that
+ * the seed does not reveal the bytes that libc uses. The parser keeps its first
+ * seed, and finds one itself if it is given 0.
  */
 static void seed_parser(void)
 {
@@ -244,9 +259,9 @@ static void seed_parser(void)
 }
 
 /*
- * If an allocation fails, the parser (jansson 2.14) may report that, or a
- * syntax error, or nothing and return a string or number that lacks a
- * character. So count the failures, of all threads.
+ * If an allocation fails, jansson 2.14 may report that, or report a syntax
+ * error, or silently return a string or number that lacks a character. So we
+ * count failed allocations ourselves, across all threads.
  */
 static _Atomic uint8_t failed_allocations;
 
@@ -268,7 +283,8 @@ static enum hf_err parse(const char *text, size_t size, json_t **root,
     uint8_t failed_before;
 
     seed_parser();
-    /* A program that uses libholdfast may have chosen an allocator. */
+    /* Replace only the default allocator. A program that links libholdfast may
+     * have set its own. */
     json_get_alloc_funcs(&allocator, &deallocator);
     if (allocator == malloc)
         json_set_alloc_funcs(note_malloc, deallocator);

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Whole-file reads and atomic writes; see base/file.h. */
 #include "base/file.h"
 
 #include <errno.h>
@@ -89,7 +90,10 @@ void hf_file_abort(struct hf_temp_file *file)
     (void)unlinkat(file->dir, file->temp_path, 0);
 }
 
-/* Unlike rename(2), link(2) never replaces a file, and NFS has it too. */
+/*
+ * An exclusive commit uses link(2), which unlike rename(2) never replaces a
+ * file, and also works on NFS.
+ */
 int hf_file_commit(struct hf_temp_file *file, int flags)
 {
     bool is_durable = flags & HF_FILE_DURABLE;
@@ -99,10 +103,16 @@ int hf_file_commit(struct hf_temp_file *file, int flags)
 
     if (close(file->fd) && !errnum)
         errnum = errno;
-    if (!errnum &&
-        (is_exclusive ? linkat(dir, file->temp_path, dir, file->path, 0)
-                      : renameat(dir, file->temp_path, dir, file->path)))
-        errnum = errno;
+    if (!errnum) {
+        int result;
+
+        if (is_exclusive)
+            result = linkat(dir, file->temp_path, dir, file->path, 0);
+        else
+            result = renameat(dir, file->temp_path, dir, file->path);
+        if (result)
+            errnum = errno;
+    }
     if (errnum || is_exclusive)
         (void)unlinkat(dir, file->temp_path, 0);
     return !errnum && is_durable ? hf_sync_parent(dir, file->path) : errnum;

@@ -12,37 +12,54 @@
 
 #include "base/buf.h"
 
+/* Write all `size` bytes to `fd`. */
 int hf_write_all(int fd, const void *data, size_t size);
-/* Append the rest of `fd`. EFBIG: `to` was filled to its limit, and there is
- * more. */
+
+/*
+ * Append the rest of `fd` to `to`. Returns EFBIG if `to` has reached its limit
+ * before the end of the file.
+ */
 int hf_read_all(int fd, struct hf_buf *to);
-/* The same for a file by name. */
+
+/* Like hf_read_all, for the file at `path`. */
 int hf_file_read(int dir, const char *path, struct hf_buf *to);
 
 enum {
     HF_FILE_DURABLE = 1,  /* sync the file and its folder */
-    HF_FILE_EXCLUSIVE = 2 /* EEXIST instead of replacing a file */
+    HF_FILE_EXCLUSIVE = 2 /* fail with EEXIST if the file exists */
 };
 
-/* Write a file atomically. The umask applies. ENOMEM: `content` has failed. */
+/*
+ * Write a file atomically, with the `flags` above. The umask applies to `mode`.
+ * Returns ENOMEM if an append to `content` has failed.
+ */
 int hf_file_write(int dir, const char *path, const struct hf_buf *content,
                   mode_t mode, int flags);
 
-/* The same in steps: begin, write to `fd`, then commit or abort. */
+/*
+ * An atomic write in steps: call hf_file_begin, write to `fd`, and then call
+ * hf_file_commit or hf_file_abort.
+ */
 struct hf_temp_file {
     int fd;
     int dir;
-    const char *path;         /* borrowed */
-    char temp_path[PATH_MAX]; /* PATH.part-XXXXXX; a crash leaves it behind */
+    const char *path; /* not owned by this struct */
+    /* PATH.part-XXXXXX; a crash leaves this file behind. */
+    char temp_path[PATH_MAX];
 };
 
 int hf_file_begin(struct hf_temp_file *file, int dir, const char *path,
                   mode_t mode);
-/* Releases `file`, also if it fails. */
+
+/* Give the temporary file its final name. This closes `fd`, also on failure. */
 int hf_file_commit(struct hf_temp_file *file, int flags);
+
+/* Close and delete the temporary file. */
 void hf_file_abort(struct hf_temp_file *file);
 
-/* Make the name `path` durable. */
+/*
+ * Sync the directory that contains `path`, so that its entry survives a crash.
+ */
 int hf_sync_parent(int dir, const char *path);
 
 #endif

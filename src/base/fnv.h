@@ -9,7 +9,10 @@
 
 #define HF_FNV_START UINT64_C(0xcbf29ce484222325)
 
-/* `hash` is HF_FNV_START, or the result for the bytes before these. */
+/*
+ * Continue a hash with these bytes. `hash` is HF_FNV_START, or the result for
+ * the preceding bytes.
+ */
 static inline uint64_t hf_fnv(uint64_t hash, const void *bytes, size_t size)
 {
     for (size_t i = 0; i < size; i++)

@@ -1,19 +1,26 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * A hash table with open addressing and linear probing; see base/hash_table.h.
+ */
 #include "base/hash_table.h"
 
 #include <stdlib.h>
 
 enum { ROOM_MIN = 16 };
 
-/* Ids of backing leases are random in their high bits and small in their low
- * ones. */
+/*
+ * Return the row where the search for `id` begins. The multiplication mixes all
+ * bits of the id, because the low bits of lease ids are not random.
+ */
 static size_t home(const struct hf_table *table, uint64_t id)
 {
     return (size_t)((id * UINT64_C(0x9e3779b97f4a7c15)) >> 32) &
            (table->room - 1);
 }
 
-/* The row of `id`, or the free one where it would be. */
+/*
+ * Return the row that has `id`, or else the free row where it would be added.
+ */
 static struct hf_table_row *row_of(const struct hf_table *table, uint64_t id)
 {
     size_t at = home(table, id);
@@ -70,7 +77,8 @@ void *hf_table_remove(struct hf_table *table, uint64_t id)
         return NULL;
     table->count--;
     row->item = NULL;
-    /* Move up those behind it that would not be found any more. */
+    /* Close the gap: move back each following item that a search would no
+     * longer reach across the free row. */
     gap = (size_t)(row - table->rows);
     for (size_t at = (gap + 1) & mask; table->rows[at].item;
          at = (at + 1) & mask) {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Converts to and from hexadecimal; see base/hex.h. */
 #include "base/hex.h"
 
 void hf_hex(const uint8_t *bytes, size_t size, char *to)

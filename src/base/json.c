@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Writes JSON documents and values; see base/json.h. */
 #include "base/json.h"
 
 #include <string.h>
@@ -36,7 +37,8 @@ enum hf_err hf_json_add_string(struct hf_buf *to, const char *text, size_t size)
         } else if (code == '\t') {
             hf_buf_add(to, "\\t", 2);
         } else {
-            /* All unsafe characters are below U+10000. */
+            /* Four digits are enough, because all unsafe characters are below
+             * U+10000. */
             hf_buf_printf(to, "\\u%04x", (unsigned int)code);
         }
         at += length;
@@ -66,7 +68,7 @@ enum hf_err hf_json_add_i64(struct hf_buf *to, int64_t number)
     return hf_json_add_u64(to, -(uint64_t)number);
 }
 
-/* ---- document ---------------------------------------------------------- */
+/* ---- document ----------------------------------------------------------- */
 
 void hf_json_begin(struct hf_json *json, struct hf_buf *to)
 {

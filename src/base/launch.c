@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Finds, starts and waits for Holdfast's other programs; see base/launch.h. */
 #include "base/launch.h"
 
 #include <errno.h>

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Finds and starts Holdfast's other programs. One in the folder of the running
- * program comes first, so that a build works without being installed.
+ * Finds and starts Holdfast's other programs. A program in the same directory
+ * as the running one is preferred, so that a build works without being
+ * installed.
  */
 #ifndef HF_BASE_LAUNCH_H
 #define HF_BASE_LAUNCH_H
@@ -9,11 +10,17 @@
 #include <limits.h>
 #include <sys/types.h>
 
-/* Where a helper is, or should be: here or in libexec. Returns `path`. */
+/*
+ * Write the path of the helper program `name` to `path`, and return `path`. If
+ * the helper is not next to the running program, this is its installed path in
+ * libexec, which may not exist.
+ */
 const char *hf_helper_path(const char *name, char path[PATH_MAX]);
 
-/* Replace this process with the public program argv[0], from here or from PATH.
- * Returns only if that fails, with errno set. */
+/*
+ * Replace this process with the Holdfast tool argv[0], found next to the
+ * running program or in PATH. Returns only if that fails, with errno set.
+ */
 void hf_exec_tool(const char *const *argv);
 
 /* Wait for a child. Returns its exit status as a shell reports it, or -1. */

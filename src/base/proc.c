@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads what /proc says about processes; see base/proc.h. */
 #include "base/proc.h"
 
 #include <errno.h>
@@ -11,7 +12,10 @@
 #include <time.h>
 #include <unistd.h>
 
-/* No kernel accepts longer arguments. */
+/*
+ * An upper bound for the total size of a process's arguments; no kernel accepts
+ * more.
+ */
 enum { WORDS_BYTES_MAX = 1 << 26 };
 
 ssize_t hf_proc_read_at(int dir, const char *path, char *to, size_t room)
@@ -58,7 +62,8 @@ bool hf_proc_is_ours(void)
     size_t room = 0;
     bool is_ours = status != NULL;
 
-    /* The line before it lists all groups of the user, which may be many. */
+    /* Use getline, because an earlier line lists all groups of the user and may
+     * be very long. */
     while (status && getline(&line, &room, status) > 0) {
         if (strncmp(line, name, sizeof(name) - 1) == 0)
             is_ours = is_our_pid_alone(line + sizeof(name) - 1);
@@ -81,7 +86,10 @@ enum {
 /* PF_EXITING in FLAGS, and SIGKILL in PENDING. */
 enum { FLAG_EXITING = 0x4, PENDING_KILL = 1 << (SIGKILL - 1) };
 
-/* Read a number from `text`, which begins with the field STATE. */
+/*
+ * Return the number in field `field` of `text`, which begins with the field
+ * STATE.
+ */
 static unsigned long long number(const char *text, int field)
 {
     for (int at = STATE; text && at < field; at++) {
@@ -115,7 +123,8 @@ bool hf_proc_about(pid_t pid, struct hf_proc_about *about)
     about->state = close[2];
     about->parent = (pid_t)number(close + 2, PARENT);
     about->start = number(close + 2, START);
-    /* If the first thread has exited, others may still run. */
+    /* The state Z only means that the first thread has exited. Other threads
+     * may still run. */
     about->is_over = about->state == 'X' ||
                      (about->state == 'Z' && number(close + 2, THREADS) <= 1);
     about->is_ending = about->is_over ||
@@ -134,13 +143,15 @@ bool hf_proc_is_younger(const struct hf_proc_about *about, int64_t age_ms)
         return true;
     own_ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000 -
              (int64_t)(about->start * 1000 / (uint64_t)ticks);
-    /* Allow for coarse ticks, and for the duration of a request. */
+    /* The extra second allows for coarse clock ticks, and for the time that a
+     * request takes. */
     return own_ms + 1000 < age_ms;
 }
 
 void hf_proc_rename(const char *name, pid_t pid)
 {
-    /* The arguments lie in one piece before the environment. */
+    /* The strings of the arguments are contiguous in memory, and end where
+     * those of the environment begin. */
     char *first = program_invocation_name;
     char *end = environ[0];
     char text[64];

@@ -12,39 +12,46 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/* Read up to `room` - 1 bytes and terminate them. Returns the size or -errno.
+/*
+ * Read up to `room` - 1 bytes of a file, and add a NUL. Returns the number of
+ * bytes, or -errno.
  */
 ssize_t hf_proc_read(const char *path, char *to, size_t room);
-/* The same, relative to the directory `dir`. */
+
+/* Like hf_proc_read, with `path` relative to the directory `dir`. */
 ssize_t hf_proc_read_at(int dir, const char *path, char *to, size_t room);
 
-/* Is there a /proc, and does it show our own pid namespace? */
+/* Return whether /proc is mounted and shows our own pid namespace. */
 bool hf_proc_is_ours(void);
 
 struct hf_proc_about {
-    char state;     /* of the first thread: R S D T t Z X I, as in ps(1) */
-    bool is_over;   /* all threads have exited */
-    bool is_ending; /* or it was killed, and runs no more of its own code */
+    /* The state of the first thread, as in ps(1): R S D T t Z X I. */
+    char state;
+    bool is_over; /* all threads have exited */
+    /* The process is over, exiting or killed, so it runs no more of its own
+     * code. */
+    bool is_ending;
     pid_t parent;
-    uint64_t start; /* in clock ticks since boot */
-    char name[64];  /* of the program, as truncated by the kernel */
+    uint64_t start; /* the start time, in clock ticks since boot */
+    char name[64];  /* the program's name, as truncated by the kernel */
 };
 
-/* False: there is no such process. */
+/* Read the state of a process. Returns false if there is no such process. */
 bool hf_proc_about(pid_t pid, struct hf_proc_about *about);
+
 /*
- * Did the process start less than `age_ms` ago, on the steady clock? Tells
- * whether a pid was reused since then. The steady clock stops while the machine
- * is suspended, which makes a process look older: it is never called younger by
- * mistake.
+ * Return whether the process started less than `age_ms` ago. If it did, and a
+ * record of that age names its pid, the pid has been reused. The process's age
+ * includes time in which the machine was suspended, and `age_ms` may not. So a
+ * process can seem too old, but never too young.
  */
 bool hf_proc_is_younger(const struct hf_proc_about *about, int64_t age_ms);
 
 /*
- * Rename this process to "NAME of pid PID"; the name has at most 15 bytes. For
- * helpers that must survive when others of the same program are ended: a search
- * for its name or arguments, such as pkill(1), does not find them. Only after a
- * fork.
+ * Rename this process to "NAME of pid PID", where `name` has at most 15 bytes.
+ * A search for the original name or arguments, as by pkill(1), then no longer
+ * finds it. This is for helpers that must survive when their program is killed
+ * by name. Call it only in a child after fork.
  */
 void hf_proc_rename(const char *name, pid_t pid);
 

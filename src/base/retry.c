@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Retries and hedges a request across several addresses; see base/retry.h. */
 #include "base/retry.h"
 
 enum { BACKOFF_FIRST_MS = 50, BACKOFF_MOST_MS = 2000 };
@@ -11,7 +12,8 @@ struct hf_span hf_retry_backoff(size_t rounds, uint64_t *random)
         ms *= 2;
     if (ms > BACKOFF_MOST_MS)
         ms = BACKOFF_MOST_MS;
-    /* A linear congruential generator; only its high bits are good. */
+    /* This is a linear congruential generator, so only its high bits are
+     * used. */
     *random = *random * UINT64_C(6364136223846793005) + 1;
     return hf_span_ms(ms - (int64_t)(*random >> 33) % (ms / 2));
 }
@@ -39,7 +41,10 @@ static bool has_open_attempt(const struct hf_retry *retry)
     return false;
 }
 
-/* If none is free, the first is spared: it may be only slow. */
+/*
+ * Return a free slot, or else the slot of the oldest attempt. Slot 0 is never
+ * taken over, because the first attempt may only be slow.
+ */
 static size_t pick_slot(const struct hf_retry *retry)
 {
     size_t oldest = 1;
@@ -55,7 +60,10 @@ static size_t pick_slot(const struct hf_retry *retry)
     return oldest;
 }
 
-/* When another attempt joins the one that was sent just now. */
+/*
+ * Return when to send another attempt if the attempt that was just sent stays
+ * unanswered.
+ */
 static struct hf_time hedge_at(const struct hf_retry *retry, struct hf_time now)
 {
     const struct hf_retry_plan *plan = &retry->plan;
@@ -68,7 +76,8 @@ static struct hf_time hedge_at(const struct hf_retry *retry, struct hf_time now)
         delay = hf_span_max(delay, share);
     if (retry->sent > 1)
         return hf_time_add(now, delay);
-    /* A service that is slow must not get every request twice. */
+    /* Wait for twice the recent latency, so that a service that is merely slow
+     * does not get every request twice. */
     delay = hf_span_max(delay, hf_span_min(usual, half));
     return hf_time_add(hf_time_add(now, plan->poll), delay);
 }

@@ -1,13 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * When and where a request is sent to a service with several addresses, and
- * when to give up. Pure: the caller passes the time, and does the sending.
+ * Decides when and where to send a request to a service with several addresses,
+ * and when to give up. The module does no I/O: the caller passes the time, and
+ * does the sending.
  *
  * - A request begins at the address that answered last.
  * - After a failure the next address is tried at once. When all have failed,
  *   the next round follows after a back-off with jitter.
- * - A slow attempt stays open while the next one begins (a hedged request). The
- *   first answer counts. So no time limit has to tell slow from dead.
+ * - A slow attempt stays open while the next attempt begins (a hedged request),
+ *   and the first answer counts. So no timeout has to tell a slow server from a
+ *   dead one.
  */
 #ifndef HF_BASE_RETRY_H
 #define HF_BASE_RETRY_H
@@ -16,32 +18,40 @@
 
 #include "base/time.h"
 
-/* How many attempts of a request can be open. */
+/* How many attempts of one request can be open at a time. */
 enum { HF_RETRY_SLOTS = 8 };
 
-/* What the requests to one service share. Set the first two, zero the rest. */
+/*
+ * The state that all requests to one service share. Set the first two members,
+ * and zero the rest.
+ */
 struct hf_endpoints {
-    size_t count;    /* of addresses; at least 1 */
+    size_t count;    /* the number of addresses; at least 1 */
     uint64_t random; /* any seed, for the jitter */
     size_t current;  /* the address that answered last */
     struct hf_time answered_at;
-    struct hf_span latency; /* of the last answer that was due at once */
+    /* How long the last answer took, not counting long polls. */
+    struct hf_span latency;
 };
 
 struct hf_retry_plan {
-    /* Give up this long after the start, or after `wait`. Finite. */
+    /* Give up when `wait` and then this much more time have passed since the
+     * start. It must be finite. */
     struct hf_span timeout;
-    /* Begin new rounds for this long after the first failure. 0: try each
-     * address once. */
+    /* Begin new rounds for this long after the first failure. With 0, each
+     * address is tried once. */
     struct hf_span retry_for;
-    /* Begin another attempt after this much silence; later if the service is
-     * known to be slow. HF_SPAN_FOREVER: one attempt at a time. */
+    /* Begin another attempt after this long without an answer, or later if the
+     * service is known to be slow. HF_SPAN_FOREVER allows only one attempt at a
+     * time. */
     struct hf_span hedge_after;
-    struct hf_span wait; /* do not give up for this long, whatever happens */
-    struct hf_span poll; /* a healthy service may hold its answer this long */
+    /* Keep trying for at least this long, whatever happens. */
+    struct hf_span wait;
+    /* For a long poll: how long a healthy service may delay its answer. */
+    struct hf_span poll;
 };
 
-/* One request. Callers only read it. */
+/* The state of one request. Callers may read it, but must not change it. */
 struct hf_retry {
     struct hf_endpoints *endpoints;
     struct hf_retry_plan plan;
@@ -50,36 +60,53 @@ struct hf_retry {
         size_t address;
         struct hf_time sent_at;
     } attempts[HF_RETRY_SLOTS];
-    size_t first; /* address */
-    size_t sent;  /* attempts so far */
+    size_t first; /* the address of the first attempt */
+    size_t sent;  /* the number of attempts so far */
     struct hf_time began_at;
-    struct hf_time failed_at;   /* first */
-    struct hf_time quiet_until; /* no new round before, as the service asked */
+    struct hf_time failed_at; /* the time of the first failure */
+    /* The service has asked us not to begin a new round before this time. */
+    struct hf_time quiet_until;
     struct hf_time send_at;
     struct hf_time give_up_at;
 };
 
 enum hf_retry_action {
-    HF_RETRY_WAIT, /* for an answer, or until hf_retry_wake_at */
-    /* Cancel what the slot had, and send to attempts[slot].address. */
+    HF_RETRY_WAIT, /* Wait for an answer, or until hf_retry_wake_at. */
+    /* Cancel any earlier attempt in the slot, and send to
+     * attempts[slot].address. */
     HF_RETRY_SEND,
-    HF_RETRY_GIVE_UP /* cancel all attempts */
+    HF_RETRY_GIVE_UP /* Cancel all attempts. */
 };
 
-/* `endpoints` must outlive the request. */
+/* Begin a request. `endpoints` must outlive it; `plan` is copied. */
 void hf_retry_begin(struct hf_retry *retry, struct hf_endpoints *endpoints,
                     const struct hf_retry_plan *plan, struct hf_time now);
+
+/* Return what to do now. For HF_RETRY_SEND, set *slot to the new attempt. */
 enum hf_retry_action hf_retry_next(struct hf_retry *retry, struct hf_time now,
                                    size_t *slot);
+
+/* Return when to call hf_retry_next again if no answer arrives. */
 struct hf_time hf_retry_wake_at(const struct hf_retry *retry);
-/* `retry_after` is the pause that the service has asked for, or 0. */
+
+/*
+ * Report that the attempt in `slot` has failed. `retry_after` is the pause that
+ * the service has asked for, or 0.
+ */
 void hf_retry_failed(struct hf_retry *retry, size_t slot,
                      struct hf_span retry_after, struct hf_time now);
-/* The request is over. The caller cancels the other attempts. */
+
+/*
+ * Report that the attempt in `slot` was answered, which ends the request. The
+ * caller cancels the other attempts.
+ */
 void hf_retry_answered(struct hf_retry *retry, size_t slot, struct hf_time now);
 
-/* The pause after `rounds` (1 or more) rounds of failures. It doubles from
- * 50 ms to 2 s, less up to a half by chance. Advances *random. */
+/*
+ * Return the pause after `rounds` (1 or more) failed rounds. It doubles from 50
+ * ms up to 2 s, and a random part of up to half is subtracted. Advances
+ * *random.
+ */
 struct hf_span hf_retry_backoff(size_t rounds, uint64_t *random);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* SipHash-2-4; see base/siphash.h. */
 #include "base/siphash.h"
 
 #include <endian.h>
@@ -8,12 +9,12 @@ struct state {
     uint64_t a, b, c, d;
 };
 
-static uint64_t turn(uint64_t word, int bits)
+static uint64_t rotate_left(uint64_t word, int bits)
 {
     return word << bits | word >> (64 - bits);
 }
 
-/* Up to eight bytes as a little-endian number. */
+/* Read up to eight bytes as a little-endian number. */
 static uint64_t word_at(const uint8_t *bytes, size_t size)
 {
     uint64_t word = 0;
@@ -23,25 +24,25 @@ static uint64_t word_at(const uint8_t *bytes, size_t size)
     return le64toh(word);
 }
 
-static inline void stir(struct state *s, int rounds)
+static inline void sip_rounds(struct state *s, int rounds)
 {
     while (rounds-- > 0) {
         s->a += s->b;
         s->c += s->d;
-        s->b = turn(s->b, 13) ^ s->a;
-        s->d = turn(s->d, 16) ^ s->c;
-        s->a = turn(s->a, 32) + s->d;
+        s->b = rotate_left(s->b, 13) ^ s->a;
+        s->d = rotate_left(s->d, 16) ^ s->c;
+        s->a = rotate_left(s->a, 32) + s->d;
         s->c += s->b;
-        s->d = turn(s->d, 21) ^ s->a;
-        s->b = turn(s->b, 17) ^ s->c;
-        s->c = turn(s->c, 32);
+        s->d = rotate_left(s->d, 21) ^ s->a;
+        s->b = rotate_left(s->b, 17) ^ s->c;
+        s->c = rotate_left(s->c, 32);
     }
 }
 
-static inline void take(struct state *s, uint64_t word)
+static inline void absorb(struct state *s, uint64_t word)
 {
     s->d ^= word;
-    stir(s, 2);
+    sip_rounds(s, 2);
     s->a ^= word;
 }
 
@@ -60,9 +61,9 @@ uint64_t hf_siphash(const uint8_t key[HF_SIPHASH_KEY_SIZE], const void *text,
     size_t i;
 
     for (i = 0; i + 8 <= size; i += 8)
-        take(&s, word_at(bytes + i, 8));
-    take(&s, word_at(bytes + i, size - i) | (uint64_t)(size & 0xff) << 56);
+        absorb(&s, word_at(bytes + i, 8));
+    absorb(&s, word_at(bytes + i, size - i) | (uint64_t)(size & 0xff) << 56);
     s.c ^= 0xff;
-    stir(&s, 4);
+    sip_rounds(&s, 4);
     return s.a ^ s.b ^ s.c ^ s.d;
 }

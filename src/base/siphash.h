@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * SipHash-2-4 (Aumasson and Bernstein, 2012): a short proof that somebody who
- * knows a secret key has made a short text. Not a hash for passwords or files.
+ * SipHash-2-4 (Aumasson and Bernstein, 2012), a keyed hash for short texts.
+ * Only somebody who knows the key can compute it, so it serves as a message
+ * authentication code. It is not meant for passwords or files.
  */
 #ifndef HF_BASE_SIPHASH_H
 #define HF_BASE_SIPHASH_H
@@ -11,6 +12,7 @@
 
 enum { HF_SIPHASH_KEY_SIZE = 16 };
 
+/* Return the hash of `size` bytes of `text`. */
 uint64_t hf_siphash(const uint8_t key[HF_SIPHASH_KEY_SIZE], const void *text,
                     size_t size);
 

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Suggests the known word that is closest to a misspelled one; see
+ * base/spelling.h.
+ */
 #include "base/spelling.h"
 
 #include <stdbool.h>
@@ -7,8 +11,12 @@
 
 enum { WORD_MAX = 63, BEGINNING_MIN = 3 };
 
-/* The letters to insert, delete, replace or swap with their neighbor (optimal
- * string alignment); `limit` + 1 if that is more, or a word is too long. */
+/*
+ * Return the edit distance of two words: how many letters must be inserted,
+ * deleted, replaced or swapped with a neighbor (optimal string alignment).
+ * Returns `limit` + 1 if the distance is above `limit`, or if a word is too
+ * long.
+ */
 static unsigned int distance(const char *a, size_t a_size, const char *b,
                              size_t b_size, unsigned int limit)
 {
@@ -46,10 +54,12 @@ void hf_spelling_begin(struct hf_spelling *spelling, const char *word)
         (struct hf_spelling){.word = word, .distance = (unsigned int)near + 1};
 }
 
-/* Does one of the words begin with the other, as "max-runtime" with "max-run"?
- * That counts as the largest difference allowed. */
-static bool is_longer(const char *a, size_t a_size, const char *b,
-                      size_t b_size)
+/*
+ * Return whether one word begins with the other, as "max-runtime" does with
+ * "max-run". Such a pair counts as the weakest acceptable match.
+ */
+static bool shares_beginning(const char *a, size_t a_size, const char *b,
+                             size_t b_size)
 {
     size_t common = MIN(a_size, b_size);
 
@@ -63,7 +73,8 @@ void hf_spelling_offer_bytes(struct hf_spelling *spelling, const char *known,
     unsigned int found =
         distance(spelling->word, word_size, known, size, spelling->distance);
 
-    if (!spelling->best && is_longer(spelling->word, word_size, known, size))
+    if (!spelling->best &&
+        shares_beginning(spelling->word, word_size, known, size))
         found = MIN(found, spelling->distance - 1);
     if (found < spelling->distance) {
         spelling->distance = found;

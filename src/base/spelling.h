@@ -16,16 +16,31 @@
 
 struct hf_spelling {
     const char *word;
-    const char *best; /* the best match so far, the first of equals; or NULL */
+    /* The best match so far, or NULL. Of equally good words the first is
+     * kept. */
+    const char *best;
     size_t best_size;
-    unsigned int distance; /* a better match must be below this */
+    /* A word needs an edit distance below this to become `best`. */
+    unsigned int distance;
 };
 
-/* A match may differ by a third of the word's letters, at least 1, at most 3;
- * or one of the two begins with the other, which must have 3 letters. */
+/*
+ * Begin a search for words similar to `word`. A word is similar if it differs
+ * in at most a third of the letters (but 1 is always allowed, and more than 3
+ * never). It is also similar if one of the two words begins with the other, and
+ * the shorter has at least 3 letters.
+ */
 void hf_spelling_begin(struct hf_spelling *spelling, const char *word);
+
+/*
+ * Compare one known word. It must stay valid, because `best` may point to it.
+ */
 void hf_spelling_offer(struct hf_spelling *spelling, const char *known);
-/* The same for a word that has no NUL; `best` then has none either. */
+
+/*
+ * Like hf_spelling_offer, for a word without a NUL. `best` may then lack a NUL
+ * too, so use `best_size`.
+ */
 void hf_spelling_offer_bytes(struct hf_spelling *spelling, const char *known,
                              size_t size);
 

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The real implementation of struct hf_sys, by Linux system calls; see
+ * base/sys.h.
+ */
 #include "base/sys.h"
 
 #include <errno.h>
@@ -38,20 +42,20 @@ static int read_text(const char *path, char *to, size_t room)
     return err;
 }
 
-/* ---- clocks ------------------------------------------------------------ */
+/* ---- clocks ------------------------------------------------------------- */
 
 static int64_t read_clock(clockid_t clock)
 {
     struct timespec now;
 
-    /* Cannot fail: both clocks exist on every Linux. */
+    /* This cannot fail, because every Linux has the clocks that we use. */
     clock_gettime(clock, &now);
     return now.tv_sec * NS_PER_S + now.tv_nsec;
 }
 
 /*
- * The inode number of the initial time namespace, which the kernel fixes. In
- * most processes one stat(2) thus avoids reading a file.
+ * The fixed inode number of the initial time namespace. Most processes are in
+ * that namespace, so one stat(2) saves them from reading the file of offsets.
  */
 #define FIRST_TIME_NAMESPACE 0xEFFFFFFAU
 
@@ -79,7 +83,8 @@ static int namespace_offset(const char *clock, int64_t *ns)
     at = strstr(text, clock);
     if (!at)
         return -EIO;
-    /* Seconds, which may be negative, and nanoseconds, which may not. */
+    /* The line has the seconds, which may be negative, and the nanoseconds,
+     * which may not. */
     seconds = strtoll(at + strlen(clock), &at, 10);
     *ns = seconds * NS_PER_S + strtoll(at, NULL, 10);
     return 0;
@@ -87,11 +92,11 @@ static int namespace_offset(const char *clock, int64_t *ns)
 
 static int learn_offset(struct hf_sys *sys)
 {
-    int err = sys->offset_is_known
-                  ? 0
-                  : namespace_offset(sys->counts_suspension ? "boottime"
-                                                            : "monotonic",
-                                     &sys->offset_ns);
+    const char *clock = sys->counts_suspension ? "boottime" : "monotonic";
+    int err = 0;
+
+    if (!sys->offset_is_known)
+        err = namespace_offset(clock, &sys->offset_ns);
 
     sys->offset_is_known = !err;
     return err;
@@ -148,9 +153,9 @@ static bool real_wall_is_trusted(struct hf_sys *sys)
     return answer >= 0 && answer != TIME_ERROR && !(state.status & STA_UNSYNC);
 }
 
-/* ---- boot id and random bytes ------------------------------------------ */
+/* ---- boot id and random bytes ------------------------------------------- */
 
-/* 32 hex digits, with '-' between some of them. */
+/* Parse the boot id: 32 hex digits, with '-' between some of them. */
 static int parse_boot_id(const char *text, uint8_t id[HF_BOOT_ID_SIZE])
 {
     uint8_t parsed[HF_BOOT_ID_SIZE] = {0};
@@ -206,10 +211,13 @@ static int real_random(struct hf_sys *sys, void *to, size_t bytes)
     return 0;
 }
 
-/* ---- files ------------------------------------------------------------- */
+/* ---- files -------------------------------------------------------------- */
 
-/* Convert the result of a system call. Must directly follow the call. */
-static long told(long result)
+/*
+ * Return the result of a system call, or -errno if it has failed. Nothing may
+ * change errno between that call and this one.
+ */
+static long result_or_errno(long result)
 {
     return result < 0 ? -errno : result;
 }
@@ -218,15 +226,15 @@ static int real_open(struct hf_sys *sys, int dir, const char *path, int flags,
                      mode_t mode)
 {
     (void)sys;
-    return (int)told(
+    return (int)result_or_errno(
         TEMP_FAILURE_RETRY(openat(dir, path, flags | O_CLOEXEC, mode)));
 }
 
 static int real_close(struct hf_sys *sys, int fd)
 {
     (void)sys;
-    /* Linux has closed the descriptor even if it returns EINTR. Trying again
-     * could close another one that has the same number by then. */
+    /* Linux has closed the descriptor even if close returns EINTR. A retry
+     * could close another descriptor that has got the same number meanwhile. */
     if (close(fd) && errno != EINTR)
         return -errno;
     return 0;
@@ -240,7 +248,7 @@ static ssize_t real_pread(struct hf_sys *sys, int fd, void *to, size_t bytes,
 
     (void)sys;
     while (done < bytes) {
-        long got = told(TEMP_FAILURE_RETRY(
+        long got = result_or_errno(TEMP_FAILURE_RETRY(
             pread(fd, next + done, bytes - done, offset + (off_t)done)));
 
         if (got < 0)
@@ -260,7 +268,7 @@ static ssize_t real_pwrite(struct hf_sys *sys, int fd, const void *from,
 
     (void)sys;
     while (done < bytes) {
-        long put = told(TEMP_FAILURE_RETRY(
+        long put = result_or_errno(TEMP_FAILURE_RETRY(
             pwrite(fd, next + done, bytes - done, offset + (off_t)done)));
 
         if (put < 0)
@@ -275,72 +283,73 @@ static ssize_t real_pwrite(struct hf_sys *sys, int fd, const void *from,
 static int real_truncate(struct hf_sys *sys, int fd, off_t size)
 {
     (void)sys;
-    return (int)told(TEMP_FAILURE_RETRY(ftruncate(fd, size)));
+    return (int)result_or_errno(TEMP_FAILURE_RETRY(ftruncate(fd, size)));
 }
 
 static int real_fsync(struct hf_sys *sys, int fd)
 {
     (void)sys;
-    return (int)told(TEMP_FAILURE_RETRY(fsync(fd)));
+    return (int)result_or_errno(TEMP_FAILURE_RETRY(fsync(fd)));
 }
 
 static int real_rename(struct hf_sys *sys, int from_dir, const char *from,
                        int to_dir, const char *to)
 {
     (void)sys;
-    return (int)told(TEMP_FAILURE_RETRY(renameat(from_dir, from, to_dir, to)));
+    return (int)result_or_errno(
+        TEMP_FAILURE_RETRY(renameat(from_dir, from, to_dir, to)));
 }
 
 static int real_unlink(struct hf_sys *sys, int dir, const char *path)
 {
     (void)sys;
-    return (int)told(TEMP_FAILURE_RETRY(unlinkat(dir, path, 0)));
+    return (int)result_or_errno(TEMP_FAILURE_RETRY(unlinkat(dir, path, 0)));
 }
 
 static int real_mkdir(struct hf_sys *sys, int dir, const char *path,
                       mode_t mode)
 {
     (void)sys;
-    return (int)told(TEMP_FAILURE_RETRY(mkdirat(dir, path, mode)));
+    return (int)result_or_errno(TEMP_FAILURE_RETRY(mkdirat(dir, path, mode)));
 }
 
 static int real_mkfifo(struct hf_sys *sys, int dir, const char *path,
                        mode_t mode)
 {
     (void)sys;
-    return (int)told(TEMP_FAILURE_RETRY(mkfifoat(dir, path, mode)));
+    return (int)result_or_errno(TEMP_FAILURE_RETRY(mkfifoat(dir, path, mode)));
 }
 
 static int real_fstat(struct hf_sys *sys, int fd, struct stat *to)
 {
     (void)sys;
-    return (int)told(TEMP_FAILURE_RETRY(fstat(fd, to)));
+    return (int)result_or_errno(TEMP_FAILURE_RETRY(fstat(fd, to)));
 }
 
 static int real_lstat(struct hf_sys *sys, int dir, const char *path,
                       struct stat *to)
 {
     (void)sys;
-    return (int)told(
+    return (int)result_or_errno(
         TEMP_FAILURE_RETRY(fstatat(dir, path, to, AT_SYMLINK_NOFOLLOW)));
 }
 
 static int real_fchmod(struct hf_sys *sys, int fd, mode_t mode)
 {
     (void)sys;
-    return (int)told(TEMP_FAILURE_RETRY(fchmod(fd, mode)));
+    return (int)result_or_errno(TEMP_FAILURE_RETRY(fchmod(fd, mode)));
 }
 
 static int real_fchown(struct hf_sys *sys, int fd, uid_t uid, gid_t gid)
 {
     (void)sys;
-    return (int)told(TEMP_FAILURE_RETRY(fchown(fd, uid, gid)));
+    return (int)result_or_errno(TEMP_FAILURE_RETRY(fchown(fd, uid, gid)));
 }
 
 static int real_fs_type(struct hf_sys *sys, int fd, uint64_t *type)
 {
     struct statfs about;
-    long result = told(TEMP_FAILURE_RETRY(fstatfs(fd, &about)));
+    long result = result_or_errno(TEMP_FAILURE_RETRY(fstatfs(fd, &about)));
 
     (void)sys;
     if (result < 0)
@@ -350,7 +359,7 @@ static int real_fs_type(struct hf_sys *sys, int fd, uint64_t *type)
     return 0;
 }
 
-/* ---- locks ------------------------------------------------------------- */
+/* ---- locks -------------------------------------------------------------- */
 
 static int operation(enum hf_lock_mode mode)
 {
@@ -360,7 +369,8 @@ static int operation(enum hf_lock_mode mode)
 static int real_try_lock(struct hf_sys *sys, int fd, enum hf_lock_mode mode)
 {
     (void)sys;
-    return (int)told(TEMP_FAILURE_RETRY(flock(fd, operation(mode) | LOCK_NB)));
+    return (int)result_or_errno(
+        TEMP_FAILURE_RETRY(flock(fd, operation(mode) | LOCK_NB)));
 }
 
 /* The handler only has to exist: then the signal makes flock(2) return. */
@@ -424,8 +434,8 @@ static void alarm_disarm(const struct alarm_state *former)
 {
     struct itimerval timer = {.it_value = {0}};
 
-    /* Stop the timer first: a signal it has sent is handled before this
-     * returns. */
+    /* Stop the timer first. A signal that it has already sent is then handled
+     * by our handler before setitimer returns. */
     setitimer(ITIMER_REAL, &timer, NULL);
     sigaction(SIGALRM, &former->action, NULL);
     sigprocmask(SIG_SETMASK, &former->mask, NULL);
@@ -458,11 +468,12 @@ static int real_lock(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
     if (result != -EWOULDBLOCK)
         return result;
     if (limit.ns == INT64_MAX)
-        return (int)told(TEMP_FAILURE_RETRY(flock(fd, operation(mode))));
+        return (int)result_or_errno(
+            TEMP_FAILURE_RETRY(flock(fd, operation(mode))));
     deadline = hf_sum_ns(read_clock(CLOCK_MONOTONIC), limit.ns);
     alarm_arm(&former, limit.ns);
     do {
-        result = (int)told(flock(fd, operation(mode)));
+        result = (int)result_or_errno(flock(fd, operation(mode)));
         if (result == -EINTR && read_clock(CLOCK_MONOTONIC) >= deadline)
             result = -ETIMEDOUT;
     } while (result == -EINTR);
@@ -473,7 +484,7 @@ static int real_lock(struct hf_sys *sys, int fd, enum hf_lock_mode mode,
 static int real_unlock(struct hf_sys *sys, int fd)
 {
     (void)sys;
-    return (int)told(TEMP_FAILURE_RETRY(flock(fd, LOCK_UN)));
+    return (int)result_or_errno(TEMP_FAILURE_RETRY(flock(fd, LOCK_UN)));
 }
 
 void hf_sys_init_real(struct hf_sys *sys)

@@ -35,11 +35,11 @@ struct hf_sys {
      */
     struct hf_time (*steady)(struct hf_sys *sys);
     struct hf_wall (*wall)(struct hf_sys *sys);
-    /* Does the kernel report that the wall clock is synchronized? */
+    /* Return whether the kernel reports the wall clock as synchronized. */
     bool (*wall_is_trusted)(struct hf_sys *sys);
-    /* The random id of this boot; returns 0 or -errno. Also fails if the offset
-     * of the time namespace is unknown, because `steady` would then be wrong.
-     */
+    /* Get the random id of this boot; returns 0 or -errno. This also fails if
+     * the offset of the time namespace is unknown, because `steady` would then
+     * be wrong. */
     int (*boot_id)(struct hf_sys *sys, uint8_t id[HF_BOOT_ID_SIZE]);
     /* Fill `to` with random bytes from the kernel; returns 0 or -errno. */
     int (*random)(struct hf_sys *sys, void *to, size_t bytes);
@@ -67,7 +67,8 @@ struct hf_sys {
                  struct stat *to);
     int (*fchmod)(struct hf_sys *sys, int fd, mode_t mode);
     int (*fchown)(struct hf_sys *sys, int fd, uid_t uid, gid_t gid);
-    /* Magic number of the file system (f_type of statfs(2)); 0 or -errno. */
+    /* Get the magic number of the file system (f_type of statfs(2)); returns 0
+     * or -errno. */
     int (*fs_type)(struct hf_sys *sys, int fd, uint64_t *type);
     /* flock(2) without waiting; returns 0, -EWOULDBLOCK or another -errno. */
     int (*try_lock)(struct hf_sys *sys, int fd, enum hf_lock_mode mode);
@@ -82,27 +83,34 @@ struct hf_sys {
                 struct hf_span limit);
     int (*unlock)(struct hf_sys *sys, int fd);
 
-    /* Does `steady` go on while the machine is suspended? */
+    /* `steady` keeps running while the machine is suspended. */
     bool counts_suspension;
-    bool has_store; /* hf_open has chosen the clock */
+    /* hf_open has opened a store, so the choice of clock is final. */
+    bool has_store;
     /* Private to the real implementation: the offset of this time namespace,
      * read when `steady` is first called. */
     bool offset_is_known;
     int64_t offset_ns;
-    /* The id of this boot, once it was read. */
+    /* The cached id of this boot. */
     bool boot_is_known;
     uint8_t boot[HF_BOOT_ID_SIZE];
 };
 
 /* Set up the real implementation. There is nothing to release. */
 void hf_sys_init_real(struct hf_sys *sys);
-/* From now on `steady` is a clock that goes on while the machine is suspended,
- * as that of an arbiter does. Earlier times cannot be compared with it. */
-void hf_sys_count_suspension(struct hf_sys *sys);
+
 /*
- * poll(2) for at most 7 descriptors, until `steady` reaches `at`, which may be
- * HF_TIME_NEVER. The time limit of poll itself stands still during a
- * suspension. A signal ends the wait; `revents` are then 0.
+ * Switch `steady` to a clock that keeps running while the machine is suspended.
+ * A remote lease needs that, because the arbiter's time passes meanwhile. Times
+ * from before the switch cannot be compared with later times.
+ */
+void hf_sys_count_suspension(struct hf_sys *sys);
+
+/*
+ * Like poll(2) for at most 7 descriptors, but wait until `steady` reaches `at`,
+ * which may be HF_TIME_NEVER. Unlike the timeout of poll, this honors time
+ * spent in suspension if `steady` counts it. A signal ends the wait, with all
+ * `revents` 0.
  */
 void hf_sys_poll(struct hf_sys *sys, struct pollfd *fds, size_t count,
                  struct hf_time at);

@@ -21,7 +21,10 @@ struct hf_time {
     int64_t ns;
 };
 
-/* Since 1970-01-01 UTC. It may jump, so no deadline is based on it. */
+/*
+ * A time on the wall clock, since 1970-01-01 UTC. That clock may jump, so no
+ * deadline is based on it.
+ */
 struct hf_wall {
     int64_t ns;
 };
@@ -49,20 +52,20 @@ static inline struct hf_time hf_time_add(struct hf_time t, struct hf_span s)
     return (struct hf_time){hf_sum_ns(t.ns, s.ns)};
 }
 
-/* `s` must be finite. */
+/* Return the time `s` before `t`. `s` must be finite. */
 static inline struct hf_time hf_time_sub(struct hf_time t, struct hf_span s)
 {
     return (struct hf_time){hf_sum_ns(t.ns, -s.ns)};
 }
 
-/* The time from `b` to `a`; negative if `a` is earlier. */
+/* Return the time from `b` to `a`, which is negative if `a` is earlier. */
 static inline struct hf_span hf_time_since(struct hf_time a, struct hf_time b)
 {
     return (struct hf_span){a.ns == INT64_MAX ? INT64_MAX
                                               : hf_sum_ns(a.ns, -b.ns)};
 }
 
-/* Has `t` been reached at `now`? */
+/* Return whether `now` is at or after `t`. */
 static inline bool hf_time_reached(struct hf_time t, struct hf_time now)
 {
     return now.ns >= t.ns;
@@ -88,7 +91,7 @@ static inline struct hf_span hf_span_max(struct hf_span a, struct hf_span b)
     return a.ns > b.ns ? a : b;
 }
 
-/* For system calls; a span below 0 becomes 0. */
+/* Convert a span for a system call. A negative span becomes 0. */
 static inline struct timespec hf_span_to_timespec(struct hf_span s)
 {
     int64_t ns = s.ns < 0 ? 0 : s.ns;
@@ -106,7 +109,9 @@ static inline struct hf_span hf_span_ms(int64_t ms)
     return (struct hf_span){ns};
 }
 
-/* In milliseconds, rounded up, so that a wait never ends early. */
+/*
+ * Convert a span to milliseconds, rounding up so that a wait never ends early.
+ */
 static inline int64_t hf_span_to_ms_up(struct hf_span s)
 {
     if (s.ns == INT64_MAX)

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Timers in a binary heap; see base/timers.h. */
 #include "base/timers.h"
 
 #include <stdbool.h>
@@ -42,9 +43,11 @@ static void put(struct hf_timer **heap, size_t place, struct hf_timer *timer)
     timer->place = place;
 }
 
-/* Put the timer where it belongs, starting at a free place. */
-static void settle(struct hf_timers *timers, size_t place,
-                   struct hf_timer *timer)
+/*
+ * Insert the timer at the free position `place`, and sift it up or down until
+ * the heap is in order.
+ */
+static void sift(struct hf_timers *timers, size_t place, struct hf_timer *timer)
 {
     struct hf_timer **heap = heap_of(timers);
 
@@ -70,7 +73,7 @@ static void stop(struct hf_timers *timers, struct hf_timer *timer)
     struct hf_timer *last = heap_of(timers)[--timers->count];
 
     if (last != timer)
-        settle(timers, timer->place, last);
+        sift(timers, timer->place, last);
     timer->place = 0;
 }
 
@@ -85,7 +88,7 @@ void hf_timers_set(struct hf_timers *timers, struct hf_timer *timer,
               (timers->more ? timers->capacity : HF_TIMERS_FEW));
     timer->at = at;
     timer->turn = timers->turns++;
-    settle(timers, ++timers->count, timer);
+    sift(timers, ++timers->count, timer);
 }
 
 struct hf_timer *hf_timers_ring(struct hf_timers *timers, struct hf_time now,

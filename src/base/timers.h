@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Timers in a binary heap: the next one is known at once, and setting one costs
- * the logarithm of how many are set. Timers of the same moment ring in the
- * order in which they were set.
+ * Timers in a binary heap. Finding the next timer takes constant time, and
+ * setting a timer logarithmic time. Timers for the same moment are returned in
+ * the order in which they were set.
  */
 #ifndef HF_BASE_TIMERS_H
 #define HF_BASE_TIMERS_H
@@ -13,36 +13,56 @@
 #include "base/err.h"
 #include "base/time.h"
 
-/* The first member of its owner, so that it can be cast back. Starts zeroed. */
+/*
+ * A timer; initialize it with zeros. Make it the first member of its owner, so
+ * that it can be cast to the owner.
+ */
 struct hf_timer {
     struct hf_time at;
-    uint64_t turn; /* how many were set before it */
-    size_t place;  /* in the heap, from 1; 0: not set */
+    uint64_t turn; /* The value of hf_timers.turns when the timer was set. */
+    /* The position in the heap, counted from 1; 0 if the timer is not set. */
+    size_t place;
 };
 
 enum { HF_TIMERS_FEW = 8 };
 
-/* Starts zeroed. */
+/*
+ * A set of timers; initialize it with zeros. `turns` counts how often a timer
+ * has been set.
+ */
 struct hf_timers {
-    struct hf_timer **more; /* the heap, once it is larger than `few` */
+    /* The allocated heap, or NULL while `few` is large enough. */
+    struct hf_timer **more;
     size_t count;
     size_t capacity;
     uint64_t turns;
     struct hf_timer *few[HF_TIMERS_FEW];
 };
 
+/* Free the heap. The timers themselves belong to their owners. */
 void hf_timers_clear(struct hf_timers *timers);
+
 /* Make room for `count` timers, so that setting them cannot fail. Errors:
  * NOMEM. */
 enum hf_err hf_timers_reserve(struct hf_timers *timers, size_t count);
-/* Set the timer, or move it. HF_TIME_NEVER: stop it. */
+
+/*
+ * Set the timer, or change its time. HF_TIME_NEVER stops it. There must be room
+ * for it; see hf_timers_reserve.
+ */
 void hf_timers_set(struct hf_timers *timers, struct hf_timer *timer,
                    struct hf_time at);
-/* Stop the next timer that is due at `now`, and return it; or NULL. Leaves
- * those alone that were set when `turns` had this value, or later. */
+
+/*
+ * If the earliest timer is due at `now`, stop it and return it. Otherwise
+ * return NULL. Pass as `turns` the value of timers->turns from before the loop
+ * that handles timers. A timer that was set since then is not returned, so that
+ * loop always ends.
+ */
 struct hf_timer *hf_timers_ring(struct hf_timers *timers, struct hf_time now,
                                 uint64_t turns);
-/* When the next one is due, or HF_TIME_NEVER. */
+
+/* Return when the earliest timer is due, or HF_TIME_NEVER if none is set. */
 struct hf_time hf_timers_next(const struct hf_timers *timers);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Prints wall-clock times in UTC; see base/utc.h. */
 #include "base/utc.h"
 
 #include <sys/param.h>
@@ -19,10 +20,10 @@ struct date {
  */
 static struct date date_of(int64_t days)
 {
-    int64_t since_march_0 = days + 719468; /* 0000-03-01 */
+    int64_t since_march_0 = days + 719468; /* days since 0000-03-01 */
     int64_t era =
         (since_march_0 >= 0 ? since_march_0 : since_march_0 - 146096) / 146097;
-    int64_t day = since_march_0 - era * 146097; /* of the era */
+    int64_t day = since_march_0 - era * 146097; /* the day within the era */
     int64_t year = (day - day / 1460 + day / 36524 - day / 146096) / 365;
     int64_t day_of_year = day - (365 * year + year / 4 - year / 100);
     int64_t month = (5 * day_of_year + 2) / 153; /* 0 is March */
@@ -34,7 +35,10 @@ static struct date date_of(int64_t days)
     };
 }
 
-/* The last `digits` decimal digits of `number`, and then `behind`. */
+/*
+ * Write the last `digits` decimal digits of `number`, followed by the character
+ * `behind`. Returns the position after that character.
+ */
 static char *print(char *to, int64_t number, unsigned int digits, char behind)
 {
     for (unsigned int i = digits; i--; number /= 10)
@@ -67,7 +71,8 @@ struct hf_utc_text hf_utc_print(struct hf_wall wall, unsigned int digits)
     to = print(to, second / 60 % 60, 2, ':');
     to = print(to, second % 60, 2, '.');
     (void)print(to, ns, 9, '\0');
-    to = digits ? to + MIN(digits, 9) : to - 1; /* without them, no point */
+    /* Without decimal places, overwrite the decimal point too. */
+    to = digits ? to + MIN(digits, 9) : to - 1;
     to[0] = 'Z';
     to[1] = '\0';
     return out;

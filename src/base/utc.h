@@ -13,12 +13,13 @@ struct hf_utc_text {
 };
 
 /*
- * "2026-06-01T12:00:00Z". `digits` (0 to 9) is the number of digits of the
- * fraction, which is truncated, not rounded: 3 gives
+ * Print a time like "2026-06-01T12:00:00Z". `digits` (0 to 9) is the number of
+ * decimal places, which are truncated, not rounded: 3 gives
  * "2026-06-01T12:00:00.250Z".
  */
 struct hf_utc_text hf_utc_print(struct hf_wall wall, unsigned int digits);
-/* The same for milliseconds, as records have them. */
+
+/* Like hf_utc_print, for a time in milliseconds since 1970. */
 struct hf_utc_text hf_utc_print_ms(int64_t wall_ms, unsigned int digits);
 
 #endif

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Decodes UTF-8 and classifies characters; see base/utf8.h. */
 #include "base/utf8.h"
 
 #include <string.h>

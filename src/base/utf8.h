@@ -19,13 +19,16 @@
 size_t hf_utf8_read(const char *text, size_t size, uint32_t *code);
 
 /*
- * Must `code` be escaped before it is sent to a terminal or a log? True for C0,
- * DEL and C1 control characters, the line and paragraph separators, and marks
- * that change the direction of writing.
+ * Return whether `code` must be escaped before it is sent to a terminal or a
+ * log. That is so for C0, DEL and C1 control characters, the line and paragraph
+ * separators, and marks that change the direction of writing.
  */
 bool hf_utf8_is_unsafe(uint32_t code);
 
-/* Replace each byte that is not valid UTF-8 by '?'; JSON takes nothing else. */
+/*
+ * Replace each byte that is not valid UTF-8 with '?', in place, since JSON must
+ * be valid UTF-8.
+ */
 void hf_utf8_mend(char *text);
 
 #endif

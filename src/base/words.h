@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Words, and lists of them in one string, such as "kill, wait, leave". */
+/*
+ * Helpers for words, and for lists of words in one string, such as "kill, wait,
+ * leave".
+ */
 #ifndef HF_BASE_WORDS_H
 #define HF_BASE_WORDS_H
 
@@ -11,8 +14,11 @@ static inline bool hf_begins_with(const char *text, const char *start)
     return strncmp(text, start, strlen(start)) == 0;
 }
 
-/* The index of `word` in `list`, which may be NULL, or -1. Between two words
- * are one or more of the `separators`. */
+/*
+ * Return the index of `word` in `list`, or -1 if it is not there or `list` is
+ * NULL. The words of the list are separated by one or more of the characters in
+ * `separators`.
+ */
 static inline int hf_word_index(const char *list, const char *separators,
                                 const char *word)
 {

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Builds a tree of nodes from the events of libyaml; see base/yaml.h. */
 #include "base/yaml.h"
 
 #include <stdio.h>
@@ -8,8 +9,7 @@
 
 #include "base/utf8.h"
 
-/* ---- memory ---------------------------------------------------------------
- */
+/* ---- memory ------------------------------------------------------------- */
 
 void hf_yaml_clear(struct hf_yaml *yaml)
 {
@@ -18,8 +18,7 @@ void hf_yaml_clear(struct hf_yaml *yaml)
     *yaml = (struct hf_yaml){.file = yaml->file};
 }
 
-/* ---- errors
- * -------------------------------------------------------------- */
+/* ---- errors ------------------------------------------------------------- */
 
 enum hf_err hf_yaml_error(const struct hf_yaml *yaml, struct hf_yaml_mark mark,
                           struct hf_error *error, const char *format, ...)
@@ -40,7 +39,7 @@ static struct hf_yaml_mark mark_of(yaml_mark_t mark)
                                  (unsigned int)mark.column + 1};
 }
 
-/* Convert an error of libyaml. */
+/* Convert libyaml's error into ours, with the position in the file. */
 static enum hf_err syntax_error(const struct hf_yaml *yaml,
                                 const yaml_parser_t *parser,
                                 struct hf_error *error)
@@ -98,14 +97,13 @@ static enum hf_err check_characters(const struct hf_yaml *yaml,
     return HF_ERR_OK;
 }
 
-/* ---- tree
- * -------------------------------------------------------------------- */
+/* ---- tree --------------------------------------------------------------- */
 
-/* An open map or list. */
+/* A map or list whose end has not been read yet. */
 struct level {
     struct hf_yaml_node *node;
     struct hf_yaml_node *last;
-    /* Of a map: the key whose value comes next. */
+    /* In a map: the key whose value comes next. */
     const char *name;
     struct hf_yaml_mark name_mark;
 };
@@ -115,7 +113,8 @@ struct builder {
     struct hf_error *error;
     struct level levels[HF_YAML_DEPTH_MAX];
     size_t depth;
-    /* Both arrays have their final size, so pointers into them stay valid. */
+    /* The arrays of nodes and of text are allocated once and never grow, so
+     * pointers into them stay valid. */
     size_t node_count;
     size_t node_room;
     size_t text_used;
@@ -342,8 +341,9 @@ static enum hf_err build(struct builder *builder, const char *bytes,
     yaml_event_t event;
     enum hf_err err = HF_ERR_OK;
 
-    /* Each value takes at least one byte, and so does each open map or list. An
-     * escape of two bytes may become three (\L), and each text gets a NUL. */
+    /* Compute upper bounds from the file's size. Each node takes at least one
+     * byte of the file. A text can grow by half, because the two-byte escape \L
+     * becomes three bytes, and each text gets a NUL. */
     builder->node_room =
         size + 2 < HF_YAML_NODES_MAX ? size + 2 : HF_YAML_NODES_MAX;
     builder->text_room = 2 * size + 2 * builder->node_room;

@@ -20,7 +20,7 @@
 #include "base/err.h"
 
 enum {
-    HF_YAML_BYTES_MAX = 65536, /* a class file of 200 lines has 8 KB */
+    HF_YAML_BYTES_MAX = 65536, /* ample: a class file of 200 lines has 8 KB */
     HF_YAML_DEPTH_MAX = 16,
     HF_YAML_NODES_MAX = 4096
 };
@@ -53,7 +53,8 @@ struct hf_yaml_node {
 struct hf_yaml {
     const char *file; /* borrowed from the caller, for messages */
     const struct hf_yaml_node *root;
-    struct hf_yaml_node *nodes; /* owned, like `text`: all nodes */
+    /* All nodes. This array and `text` are owned by the struct. */
+    struct hf_yaml_node *nodes;
     char *text;
 };
 
@@ -66,13 +67,18 @@ struct hf_yaml {
 enum hf_err hf_yaml_parse(struct hf_yaml *yaml, const char *file,
                           const char *bytes, size_t size,
                           struct hf_error *error);
+
+/* Free the tree, which makes all its nodes and texts invalid. */
 void hf_yaml_clear(struct hf_yaml *yaml);
 
 /* Find the member of a MAP with this key, or return NULL. */
 const struct hf_yaml_node *hf_yaml_find(const struct hf_yaml_node *map,
                                         const char *name);
 
-/* For errors found by the caller: "FILE:LINE:COLUMN: sentence", code CONFIG. */
+/*
+ * Report a mistake that the caller has found at `mark`. Sets `error` to
+ * "FILE:LINE:COLUMN: message" with the code CONFIG, and returns that code.
+ */
 enum hf_err hf_yaml_error(const struct hf_yaml *yaml, struct hf_yaml_mark mark,
                           struct hf_error *error, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
