@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Parses and checks a class file, by the table in class_file.def; see
+ * service/class_file.h.
+ */
 #include "service/class_file.h"
 
 #include <stdio.h>
@@ -76,8 +80,8 @@ struct reader {
     struct hf_yaml yaml;
     struct hf_class class;
     struct hf_error *error;
-    /* The node that sets each field of the table, or NULL. */
-    const struct hf_yaml_node *said[FIELDS];
+    /* For each field of the table, the YAML node that sets it, or NULL. */
+    const struct hf_yaml_node *set_by[FIELDS];
 };
 
 static enum hf_err read_span(struct reader *reader,
@@ -164,7 +168,11 @@ static enum hf_err read_text(struct reader *reader,
     return HF_ERR_OK;
 }
 
-/* A login counts only for what operators do. */
+/*
+ * Return whether `name` is a valid name of a client in this field. OIDC logins
+ * are valid only in `operators`, because a login authorizes only what operators
+ * do.
+ */
 static bool is_who(const struct hf_class_field *field, const char *name)
 {
     static const char *const kinds[] = {
@@ -173,7 +181,7 @@ static bool is_who(const struct hf_class_field *field, const char *name)
 
     if (strncmp(name, "oidc", 4) == 0 && strcmp(field->path, "operators") != 0)
         return false;
-    /* A pod is never a person. */
+    /* A pod cannot be an operator, because it is never a person. */
     if (strncmp(name, HF_POD_PREFIX, strlen(HF_POD_PREFIX)) == 0 &&
         strcmp(field->path, "operators") == 0)
         return false;
@@ -186,7 +194,9 @@ static bool is_who(const struct hf_class_field *field, const char *name)
     return false;
 }
 
-/* A key, or the beginning of one and a star. */
+/*
+ * Return whether the node is a key, or the beginning of a key followed by '*'.
+ */
 static bool is_key_pattern(const struct hf_yaml_node *node)
 {
     char key[HF_KEY_SIZE];
@@ -209,7 +219,9 @@ static enum hf_err refuse_keys(struct reader *reader,
                          "such as [pay/*, jobs/backup]");
 }
 
-/* A list of names, or a single one. They are kept with blanks in between. */
+/*
+ * Read a list of names, or a single name, and store them separated by blanks.
+ */
 static enum hf_err read_who(struct reader *reader,
                             const struct hf_class_field *field,
                             const struct hf_yaml_node *node, char *to)
@@ -282,9 +294,11 @@ static enum hf_err read_value(struct reader *reader,
                          field->path, field->sentence);
 }
 
-/* Is `word` the name of the field within `group` ("" at the top level)?
- * "ttl.min" is refused, because it would be a second way to write ttl: {min:
- * ...}. */
+/*
+ * Return whether `word` names this field within `group`, which is "" at the top
+ * level. A word with a dot never matches, so that "ttl.min" is not a second way
+ * to write "ttl: {min: ...}".
+ */
 static bool is_called(const struct hf_class_field *field, const char *group,
                       const char *word)
 {
@@ -294,7 +308,10 @@ static bool is_called(const struct hf_class_field *field, const char *group,
            strcmp(field->path + size, word) == 0;
 }
 
-/* Get the group of a path that has one: "ttl" of "ttl.min". */
+/*
+ * Get the group of a field, such as "ttl" for "ttl.min". Returns false if the
+ * field is in no group.
+ */
 static bool group_of(const struct hf_class_field *field, char to[16])
 {
     size_t size = strcspn(field->path, ".");
@@ -306,8 +323,9 @@ static bool group_of(const struct hf_class_field *field, char to[16])
     return true;
 }
 
-static enum hf_err unknown(const struct reader *reader, const char *group,
-                           const struct hf_yaml_node *node)
+static enum hf_err refuse_unknown_field(const struct reader *reader,
+                                        const char *group,
+                                        const struct hf_yaml_node *node)
 {
     struct hf_spelling spelling;
     char groups[FIELDS][16];
@@ -350,10 +368,10 @@ static enum hf_err read_leaf(struct reader *reader, const char *group,
             field->kind != HF_CLASS_FIELD_WHO && node->kind != HF_YAML_SCALAR)
             return hf_yaml_error(&reader->yaml, node->mark, reader->error,
                                  "%s takes one value", field->path);
-        reader->said[i] = node;
+        reader->set_by[i] = node;
         return read_value(reader, field, node);
     }
-    return unknown(reader, group, node);
+    return refuse_unknown_field(reader, group, node);
 }
 
 /* Read a top-level member: a field, or a group of fields. */
@@ -405,10 +423,12 @@ static size_t index_of(const char *path)
     return i;
 }
 
-/* Check that `low` is not longer than `high`. The message marks a value that is
- * a default, because the file does not show it. */
-static enum hf_err in_order(const struct reader *reader, const char *low,
-                            const char *high)
+/*
+ * Check that the duration `low` is not longer than `high`. The message says if
+ * a value is a default, because the user will not find it in the file.
+ */
+static enum hf_err check_order(const struct reader *reader, const char *low,
+                               const char *high)
 {
     size_t at[2] = {index_of(low), index_of(high)};
     const struct hf_yaml_node *where;
@@ -418,12 +438,14 @@ static enum hf_err in_order(const struct reader *reader, const char *low,
 
     for (i = 0; i < 2; i++) {
         ms[i] = span_of(&reader->class, &hf_class_fields[at[i]]);
-        tail[i] = reader->said[at[i]] ? "" : " by default";
+        tail[i] = reader->set_by[at[i]] ? "" : " by default";
     }
     if (ms[0] <= ms[1])
         return HF_ERR_OK;
-    /* The defaults are in order, so the file sets at least one of the two. */
-    where = reader->said[at[1]] ? reader->said[at[1]] : reader->said[at[0]];
+    /* The defaults are consistent, so the file sets at least one of the two
+     * fields. */
+    where =
+        reader->set_by[at[1]] ? reader->set_by[at[1]] : reader->set_by[at[0]];
     return hf_yaml_error(&reader->yaml, where->mark, reader->error,
                          "%s (%s%s) is longer than %s (%s%s)", low,
                          hf_duration_print(hf_span_ms(ms[0])).text, tail[0],
@@ -431,7 +453,11 @@ static enum hf_err in_order(const struct reader *reader, const char *low,
                          tail[1]);
 }
 
-/* A date in the past is valid: no job should stop because a review is late. */
+/*
+ * Check that the class has a complete waiver exactly if it needs one. An
+ * expired waiver is accepted, because no job should stop just because a review
+ * is late.
+ */
 static enum hf_err check_waiver(const struct reader *reader)
 {
     const struct hf_yaml *yaml = &reader->yaml;
@@ -461,7 +487,9 @@ static enum hf_err check_waiver(const struct reader *reader)
     return HF_ERR_OK;
 }
 
-/* A window needs a lease, and no lease is shorter than a second. */
+/*
+ * A duplicate window is kept on a lease, and no lease is shorter than a second.
+ */
 static enum hf_err check_window(const struct reader *reader)
 {
     int64_t ms = reader->class.duplicate_window_ms;
@@ -469,7 +497,7 @@ static enum hf_err check_window(const struct reader *reader)
     if (ms == 0 || ms >= HF_TTL_LEAST_MS)
         return HF_ERR_OK;
     return hf_yaml_error(
-        &reader->yaml, reader->said[index_of("duplicate_window")]->mark,
+        &reader->yaml, reader->set_by[index_of("duplicate_window")]->mark,
         reader->error, "duplicate_window is 0s, or at least 1s");
 }
 
@@ -490,11 +518,11 @@ static enum hf_err read_all(struct reader *reader)
     if (!err)
         err = check_window(reader);
     if (!err)
-        err = in_order(reader, "ttl.min", "ttl.default");
+        err = check_order(reader, "ttl.min", "ttl.default");
     if (!err)
-        err = in_order(reader, "ttl.default", "ttl.max");
+        err = check_order(reader, "ttl.default", "ttl.max");
     if (!err)
-        err = in_order(reader, "wait.default", "wait.max");
+        err = check_order(reader, "wait.default", "wait.max");
     return err;
 }
 
@@ -508,8 +536,9 @@ enum hf_err hf_class_parse(const char *name, const char *file,
 
     if (err)
         return err;
-    /* Defaults come from a built-in class, except for the name and the key: two
-     * classes must not share a key by accident. */
+    /* Start from the defaults of a built-in class, but with this class's own
+     * name and key template, so that two classes do not share keys by
+     * accident. */
     reader.class = built_in ? *built_in : hf_class_default;
     memcpy(reader.class.name, name, strlen(name) + 1);
     snprintf(reader.class.key, sizeof(reader.class.key),

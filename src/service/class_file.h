@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Parses one class file. Pure: opens nothing (classes.h does). A field that
- * this version does not support is an error, never silently ignored.
+ * Parses the text of one class file (holdfast-class(5)). This module opens no
+ * files; classes.h does. A field that this version does not support is an
+ * error, and is never silently ignored.
  */
 #ifndef HF_SERVICE_CLASS_FILE_H
 #define HF_SERVICE_CLASS_FILE_H
@@ -14,30 +15,41 @@
 #include "base/err.h"
 
 enum hf_class_field_kind {
-    HF_CLASS_FIELD_SPAN,     /* int64_t, milliseconds, from least to most */
-    HF_CLASS_FIELD_COUNT,    /* int64_t, from 1 to most; 0: not set */
-    HF_CLASS_FIELD_CHOICE,   /* bool: the first or the second of `values` */
-    HF_CLASS_FIELD_FIXED,    /* `values` is the only supported value */
-    HF_CLASS_FIELD_TEXT,     /* not blank, and up to `most` bytes */
-    HF_CLASS_FIELD_TEMPLATE, /* template of a key */
-    HF_CLASS_FIELD_WHO,      /* names of users, groups and certificates */
-    HF_CLASS_FIELD_LATER     /* not supported by this version */
+    /* A duration: an int64_t in ms, from `least` to `most`. */
+    HF_CLASS_FIELD_SPAN,
+    /* An int64_t from 1 to `most`; 0 if it is not set. */
+    HF_CLASS_FIELD_COUNT,
+    /* A bool: false for the first of `values`, true for the second. */
+    HF_CLASS_FIELD_CHOICE,
+    /* A field whose only supported value is `values`. */
+    HF_CLASS_FIELD_FIXED,
+    /* A text that is not blank, of up to `most` bytes. */
+    HF_CLASS_FIELD_TEXT,
+    HF_CLASS_FIELD_TEMPLATE, /* The template of a key. */
+    /* A list of names of clients, or of key patterns. */
+    HF_CLASS_FIELD_WHO,
+    HF_CLASS_FIELD_LATER /* A field that this version does not support. */
 };
 
-/* A row of class_file.def. */
+/*
+ * The description of one field of a class file, from its row in class_file.def.
+ */
 struct hf_class_field {
-    const char *path; /* "mode", or "ttl.min": `min` within `ttl` */
+    const char *path; /* Such as "mode", or "ttl.min" for `min` within `ttl`. */
     enum hf_class_field_kind kind;
-    size_t offset; /* in struct hf_class: SPAN, CHOICE, TEMPLATE, WHO */
+    /* Where the value is in struct hf_class; unused for FIXED and LATER. */
+    size_t offset;
     int64_t least;
     int64_t most;
-    const char *values;   /* separated by blanks */
-    const char *later;    /* values that are not supported yet */
-    const char *standard; /* the default; NULL: see `sentence` */
-    const char *sentence; /* meaning of the field */
+    const char *values; /* the valid values, separated by blanks */
+    const char *later;  /* values that are not supported yet */
+    /* The default as text, or NULL if it has none or `sentence` describes
+     * it. */
+    const char *standard;
+    const char *sentence; /* the meaning of the field */
 };
 
-/* Ended by a row whose path is NULL. */
+/* All fields, followed by a row whose path is NULL. */
 extern const struct hf_class_field hf_class_fields[];
 
 /*
@@ -49,8 +61,10 @@ enum hf_err hf_class_parse(const char *name, const char *file,
                            const char *bytes, size_t size,
                            struct hf_class *class, struct hf_error *error);
 
-/* Append the value of a field as it would be written in a class file, or
- * "none". Not for LATER. Errors: those of the buffer. */
+/*
+ * Append the class's value of a field as a class file would have it, or "none"
+ * if it is not set. Errors: those of the buffer.
+ */
 enum hf_err hf_class_field_print(const struct hf_class_field *field,
                                  const struct hf_class *class,
                                  struct hf_buf *to);

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Opens class files, checks who could have written them, and keeps the classes;
+ * see service/classes.h.
+ */
 #include "service/classes.h"
 
 #include <dirent.h>
@@ -14,12 +18,15 @@
 #include "service/class_file.h"
 
 enum { PATH_SIZE = 4096 };
-/* O_NONBLOCK: do not hang if it is a FIFO. */
+/* O_NONBLOCK keeps the open from hanging if the file is a FIFO. */
 enum { OPEN_FLAGS = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY };
 
-/* Could anybody but root and us have written it? If so, set `error`. */
-static enum hf_err distrust(const struct stat *about, const char *path,
-                            struct hf_error *error)
+/*
+ * Fail with CONFIG if anybody but root and the current user could have written
+ * this file or directory.
+ */
+static enum hf_err check_writers(const struct stat *about, const char *path,
+                                 struct hf_error *error)
 {
     uid_t us = geteuid();
 
@@ -52,11 +59,13 @@ static enum hf_err cannot_read(struct hf_error *error, int result,
                               path);
 }
 
-/* Read one byte more than a class file may have, so that the parser notices a
- * file that is too long. */
-static enum hf_err slurp(struct hf_sys *sys, int fd, const char *path,
-                         const char *name, struct hf_class *class,
-                         struct hf_error *error)
+/*
+ * Read and parse the file. It reads one byte more than a class file may have,
+ * so that the parser notices a file that is too long.
+ */
+static enum hf_err read_and_parse(struct hf_sys *sys, int fd, const char *path,
+                                  const char *name, struct hf_class *class,
+                                  struct hf_error *error)
 {
     size_t room = HF_YAML_BYTES_MAX + 1;
     char *bytes = malloc(room);
@@ -75,7 +84,10 @@ static enum hf_err slurp(struct hf_sys *sys, int fd, const char *path,
     return err;
 }
 
-/* Kubernetes mounts a ConfigMap with mode 777, but read-only. */
+/*
+ * Return whether the folder is on a read-only mount. Its mode is then harmless;
+ * Kubernetes mounts a ConfigMap with mode 777, but read-only.
+ */
 static bool is_read_only(const char *folder)
 {
     struct statvfs about;
@@ -84,10 +96,11 @@ static bool is_read_only(const char *folder)
 }
 
 /*
- * Open the file that the link `path` leads to. Kubernetes keeps the files of a
- * ConfigMap in a subdirectory, and replaces that as a whole. Any other target
- * is refused, since others might be able to write to a directory on the way.
- * Returns a descriptor or -errno; -ENOENT if the target has just been replaced.
+ * Open the target of the symlink `path`, if that is in `folder` or in a trusted
+ * direct subdirectory. Kubernetes keeps the files of a ConfigMap in such a
+ * subdirectory, and replaces it as a whole. Any other target is refused, since
+ * other users might be able to write to a directory on the way. Returns a
+ * descriptor or -errno, which is -ENOENT if the target has just been replaced.
  */
 static int open_link(struct hf_sys *sys, const char *folder, const char *path)
 {
@@ -110,15 +123,18 @@ static int open_link(struct hf_sys *sys, const char *folder, const char *path)
         result = sys->lstat(sys, AT_FDCWD, target, &about);
         if (result < 0)
             return result;
-        if (strchr(slash + 1, '/') || distrust(&about, target, &ignored))
+        if (strchr(slash + 1, '/') || check_writers(&about, target, &ignored))
             return -ELOOP;
         *slash = '/';
     }
     return sys->open(sys, AT_FDCWD, target, OPEN_FLAGS, 0);
 }
 
-/* Returns a descriptor or -errno. A link that leads nowhere is not ENOENT,
- * which would put a built-in class in its place. */
+/*
+ * Open a class file, and return a descriptor or -errno. A dangling symlink
+ * gives -ELOOP, because after -ENOENT the caller would silently use a built-in
+ * class.
+ */
 static int open_class(struct hf_sys *sys, const char *folder, const char *path)
 {
     int fd = sys->open(sys, AT_FDCWD, path, OPEN_FLAGS, 0);
@@ -156,18 +172,21 @@ static enum hf_err read_file(struct hf_sys *sys, const char *folder,
                             path);
     if ((above.st_mode & (S_IWGRP | S_IWOTH)) && is_read_only(folder))
         above.st_mode &= ~(mode_t)(S_IWGRP | S_IWOTH);
-    if (!distrust(&above, folder, &reading->distrust))
-        (void)distrust(&about, path, &reading->distrust);
+    if (!check_writers(&above, folder, &reading->distrust))
+        (void)check_writers(&about, path, &reading->distrust);
     if (reading->distrust.code && !even_so) {
         if (error)
             *error = reading->distrust;
         return reading->distrust.code;
     }
-    return slurp(sys, fd, path, name, &reading->class, error);
+    return read_and_parse(sys, fd, path, name, &reading->class, error);
 }
 
-/* A directory that somebody has named must exist. Otherwise the built-in
- * classes would apply, which may give a job another key than its files do. */
+/*
+ * Check that a directory which the user has named exists. Otherwise the
+ * built-in classes would silently apply, and a job might get another key than
+ * its class file gives it.
+ */
 static enum hf_err check_folder(const char *folder, struct hf_error *error)
 {
     if (strcmp(folder, HF_CLASSES_FOLDER) == 0 || !access(folder, F_OK))
@@ -178,7 +197,10 @@ static enum hf_err check_folder(const char *folder, struct hf_error *error)
                               folder);
 }
 
-/* A built-in class has no file. Checks that none was meant. */
+/*
+ * Before a built-in class is used, check that the user did not mean to override
+ * it: there must be no NAME.yml, and the directory must exist.
+ */
 static enum hf_err check_no_file(struct hf_sys *sys, const char *folder,
                                  const char *name, struct hf_error *error)
 {
@@ -241,7 +263,10 @@ void hf_classes_clear(struct hf_classes *classes)
     classes->known.count = 0;
 }
 
-/* Returns the built-in class itself, or a copy of any other. */
+/*
+ * Return a pointer that outlives `reading`: the built-in class itself, or an
+ * allocated copy. Returns NULL if out of memory.
+ */
 static const struct hf_class *keep(const struct hf_class_reading *reading)
 {
     struct hf_class *copy;
@@ -297,9 +322,12 @@ enum hf_err hf_classes_need(struct hf_classes *classes, const char *name,
     return HF_ERR_OK;
 }
 
-/* ---- all of them --------------------------------------------------------- */
+/* ---- reading the whole directory ---------------------------------------- */
 
-/* The name of a class file without its ending. False: it is none. */
+/*
+ * If `file` ends in ".yaml", copy the name before that to `name` and return
+ * true.
+ */
 static bool is_class_file(const char *file, char name[HF_CLASS_NAME_SIZE])
 {
     const char *dot = strrchr(file, '.');
@@ -307,7 +335,8 @@ static bool is_class_file(const char *file, char name[HF_CLASS_NAME_SIZE])
 
     if (!dot || strcmp(dot, ".yaml") != 0)
         return false;
-    /* Too long: cut, so that the check of the name refuses it. */
+    /* Make a name that is too long empty, so that the check of the name refuses
+     * it. */
     if (size >= HF_CLASS_NAME_SIZE)
         size = 0;
     memcpy(name, file, size);

@@ -1,12 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Reads classes from a directory of class files when they are first needed. For
- * the local transport, and for tools that check class files. A class that was
- * read stays as it is, even if its file changes. An arbiter reads all of them
- * when it starts (hf_classes_read_all). class_file.h has the syntax.
+ * Reads lock classes from a directory of class files. The local transport and
+ * the tools read each class when it is first needed. An arbiter reads all of
+ * them when it starts (hf_classes_read_all). A class that was read stays as it
+ * is, even if its file changes. class_file.h parses the files.
  *
  * NAME.yaml defines the class NAME. A class file controls who may lock what, so
- * a file that anybody but root and the user could have written is refused.
+ * a file is refused if anybody but root and the current user could have written
+ * it.
  */
 #ifndef HF_SERVICE_CLASSES_H
 #define HF_SERVICE_CLASSES_H
@@ -18,17 +19,23 @@
 #include "base/sys.h"
 #include "core/core.h"
 
-/* Independent of the install prefix: all builds on one machine must use the
- * same rules. */
+/*
+ * This path does not depend on the install prefix, because all builds on one
+ * machine must use the same rules.
+ */
 #define HF_CLASSES_FOLDER "/etc/holdfast/classes.d"
 
-/* Classes that one process can have read. It normally needs one or two. */
+/*
+ * The most classes that one process can have read. A tool normally needs one or
+ * two.
+ */
 enum { HF_CLASSES_MAX = 256 };
 
 /*
- * Read the class `name` from `folder`. A file that is not trusted is read only
- * if `even_so` is set. Errors: USAGE (bad name), CONFIG (the file is missing,
- * unreadable, not trusted, or has an error, "FILE:LINE:COLUMN: ..."), NOMEM.
+ * Read the class `name` from `folder`. A file whose owner or permissions are
+ * not trusted is read only if `even_so` is set. Errors: USAGE (bad name),
+ * CONFIG (the file is missing, unreadable or not trusted, or has a mistake,
+ * reported as "FILE:LINE:COLUMN: ..."), NOMEM.
  */
 enum hf_err hf_class_read(struct hf_sys *sys, const char *folder,
                           const char *name, bool even_so,
@@ -37,37 +44,46 @@ enum hf_err hf_class_read(struct hf_sys *sys, const char *folder,
 
 struct hf_classes {
     struct hf_sys *sys;
-    const char *folder; /* borrowed */
-    /* What the core gets; hf_classes_need adds to it. */
+    const char *folder; /* not owned by this struct */
+    /* The classes read so far, in the form that the core takes. */
     struct hf_core_classes known;
     const struct hf_class *list[HF_CLASSES_MAX];
 };
 
-/* Reads nothing yet. `folder` must stay valid until hf_classes_clear; NULL:
- * HF_CLASSES_FOLDER. */
+/*
+ * Initialize an empty set of classes. `folder` must stay valid until
+ * hf_classes_clear. If it is NULL, HF_CLASSES_FOLDER is used.
+ */
 void hf_classes_init(struct hf_classes *classes, struct hf_sys *sys,
                      const char *folder);
+
+/* Free all classes that were read. */
 void hf_classes_clear(struct hf_classes *classes);
-/* NULL if it has not been read. Valid until the classes are read again. */
+
+/*
+ * Return the class with this name, or NULL if it has not been read. The result
+ * is valid until hf_classes_read_all or hf_classes_clear.
+ */
 const struct hf_class *hf_classes_find(const struct hf_classes *classes,
                                        const char *name);
-/* Does a class say who may use it? */
+
+/* Return whether any known class sets `allow` or `operators`. */
 bool hf_classes_have_rules(const struct hf_classes *classes);
 
 /*
- * Read the class unless it is known already. A built-in one costs one
- * failed open, and nothing on later calls. Errors as for hf_class_read; the
- * known classes are then unchanged.
+ * Read the class unless it is known already. For a built-in class without a
+ * file, only the first call touches the file system. Errors as for
+ * hf_class_read; the known classes are then unchanged.
  */
 enum hf_err hf_classes_need(struct hf_classes *classes, const char *name,
                             struct hf_error *error);
 
 /*
- * Read all class files, in place of what was known: for an arbiter, whose rules
- * change only when its operator says so. A class that is new since then is
- * still read when it is needed. Only HF_CLASSES_FOLDER may be missing.
- * `findings` may be NULL; otherwise one line is appended to it for everything
- * that is wrong. Errors as for hf_class_read, of the first bad file; the known
+ * Replace the known classes with all class files of the folder, and the
+ * built-in classes. This is for an arbiter, whose rules change only when its
+ * operator says so. A missing folder is an error, unless it is
+ * HF_CLASSES_FOLDER. If `findings` is not NULL, one line is appended to it for
+ * each problem. Errors as for hf_class_read, for the first bad file; the known
  * classes are then unchanged.
  */
 enum hf_err hf_classes_read_all(struct hf_classes *classes,

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads the names of a user and its groups from /etc; see service/names.h. */
 #include "service/names.h"
 
 #include <grp.h>

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Reads or creates the store's secret key; see service/secret.h. */
 #include "service/secret.h"
 
 #include <poll.h>
@@ -7,10 +8,16 @@
 #include "core/record.h"
 
 #define LIMIT hf_span_ms(10000)
-/* Between two looks at a store that has no descriptor to wait for. */
-enum { LOOK_MS = 20 };
+/*
+ * The longest pause between two checks for the answer, because a store may have
+ * no descriptor to wait on.
+ */
+enum { POLL_MS = 20 };
 
-/* Submit the request and wait. Fails unless it is committed. */
+/*
+ * Submit the request and wait for its answer. Any outcome but COMMITTED is an
+ * error.
+ */
 static enum hf_err ask(struct hf_store *store, struct hf_sys *sys,
                        struct hf_store_request *request, struct hf_error *error)
 {
@@ -24,7 +31,7 @@ static enum hf_err ask(struct hf_store *store, struct hf_sys *sys,
             return hf_error_set(error, HF_ERR_UNAVAILABLE,
                                 "the store does not answer");
         }
-        (void)poll(&ready, 1, LOOK_MS);
+        (void)poll(&ready, 1, POLL_MS);
     }
     if (request->outcome == HF_OUTCOME_COMMITTED)
         return HF_ERR_OK;
@@ -44,8 +51,10 @@ static enum hf_err take(const struct hf_store_request *request,
     return HF_ERR_OK;
 }
 
-/* Put a new key if there is none, then read what is there. The outcome of the
- * put does not matter: somebody else may have been faster. */
+/*
+ * Put a new key if there is none, and then read the record. The outcome of the
+ * put is ignored, because another process may have put its key first.
+ */
 enum hf_err hf_secret_need(struct hf_store *store, struct hf_sys *sys,
                            uint8_t key[HF_SIPHASH_KEY_SIZE],
                            struct hf_error *error)

@@ -1,9 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The secret key of a store's sessions (hf_core_options.session_key). It is a
- * record in the store, so that sessions outlive their arbiter. A cluster keeps
- * it by itself (hf_etcd_secret). Whoever can read the store can do everything
- * anyway.
+ * The secret key with which arbiters sign session ids
+ * (hf_core_options.session_key). It is a record in the store, so that sessions
+ * stay valid when their arbiter restarts. The etcd store manages this record by
+ * itself (hf_etcd_secret). The record is not protected further, since whoever
+ * has direct access to the store can do everything anyway.
  */
 #ifndef HF_SERVICE_SECRET_H
 #define HF_SERVICE_SECRET_H
@@ -13,14 +14,19 @@
 #include "store/store.h"
 
 /*
- * Read the key, or create it. Blocks for 10 s at most. Call this before the
- * store gets a service. Errors: UNAVAILABLE, DAMAGED, and those of the store.
+ * Read the key from the store, creating it first if there is none. Blocks, for
+ * up to 10 s for each of its two requests. Call this before a service takes
+ * over the store. Errors: UNAVAILABLE, DAMAGED, and those of the store.
  */
 enum hf_err hf_secret_need(struct hf_store *store, struct hf_sys *sys,
                            uint8_t key[HF_SIPHASH_KEY_SIZE],
                            struct hf_error *error);
 
-/* The same for a cluster: only wait for its first answer. */
+/*
+ * For etcd: block until the store has answered a first read, for up to 10 s.
+ * The store has its secret by then. Errors: UNAVAILABLE, and those of the
+ * store.
+ */
 enum hf_err hf_secret_wait(struct hf_store *store, struct hf_sys *sys,
                            struct hf_error *error);
 

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Passes requests and answers between the core and a store; see
+ * service/service.h.
+ */
 #include "service/service.h"
 
 #include <stdlib.h>
@@ -6,8 +10,11 @@
 struct hf_service {
     struct hf_core *core;
     struct hf_store *store;
-    const struct hf_store_request *aside; /* outstanding, or NULL */
-    struct hf_time wake_at;               /* the core's */
+    /* The caller's own store request while it is outstanding; otherwise
+     * NULL. */
+    const struct hf_store_request *aside;
+    /* when the core's next timer is due */
+    struct hf_time wake_at;
     struct hf_request_queue answered;
 };
 
@@ -94,8 +101,8 @@ void hf_service_cancel(struct hf_service *service, struct hf_request *request,
 struct hf_request *hf_service_next(struct hf_service *service,
                                    struct hf_time now, struct hf_wall wall)
 {
-    /* All answers first: the requests that they lead to then reach the store
-     * together. */
+    /* Process all available store answers before returning any reply. The store
+     * requests that they cause can then be batched. */
     if (!service->answered.first)
         pump(service, now, wall);
     return hf_request_remove(&service->answered, service->answered.first);
