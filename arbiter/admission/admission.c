@@ -23,7 +23,7 @@ static const struct {
 } levels[HF_PRIORITIES] = {
     [HF_PRIORITY_URGENT] = {8, UINT_MAX, 512},
     [HF_PRIORITY_GRANT] = {3, 256, 128}, /* four group commits */
-    [HF_PRIORITY_LOOK] = {1, 16, 8},
+    [HF_PRIORITY_QUERY] = {1, 16, 8},
 };
 
 enum {
@@ -285,7 +285,7 @@ enum hf_err admission_check(struct admission *admission,
 
     /* Root may always look, to find out what is wrong. */
     if ((ticket->priority == HF_PRIORITY_GRANT ||
-         (ticket->priority == HF_PRIORITY_LOOK && !account->is_exempt)) &&
+         (ticket->priority == HF_PRIORITY_QUERY && !account->is_exempt)) &&
         admission_check_load(admission, operations, error))
         return count_refusal(admission, &admission->refusals.overloaded, error);
     if (account->is_exempt)
@@ -555,7 +555,7 @@ static void unseat_waiting(struct level *level, struct hf_time now)
         } else if (hf_time_reached(hf_time_add(ticket->served_at, SEAT_LIMIT),
                                    now)) {
             /* Or the slower its lists are, the more of them it could run. */
-            if (ticket->priority == HF_PRIORITY_LOOK || ticket->is_costly)
+            if (ticket->priority == HF_PRIORITY_QUERY || ticket->is_costly)
                 ticket->overdue_seats = ticket->seats;
             unseat(level, ticket);
         } else if (ticket->priority == HF_PRIORITY_URGENT) {

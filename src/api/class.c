@@ -1,4 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The built-in lock classes, and checks and hashes of classes; see api/class.h.
+ */
 #include "api/class.h"
 
 #include <inttypes.h>
@@ -12,8 +15,11 @@
     .ttl_max_ms = 600000, .wait_max_ms = INT64_C(86400000), .shared = true,    \
     .key = "local/" word "/{command path}"
 
-/* The window is half of cron's shortest period. That leaves as much room for a
- * host that is late as for one that is early the next time. */
+/*
+ * The duplicate window is 30 s, half of cron's shortest period. That tolerates
+ * a host that starts the job late as much as a host that starts the next run
+ * early.
+ */
 const struct hf_class hf_class_batch = {BUILT_IN("batch"), .fleet = true,
                                         .duplicate_window_ms = 30000};
 const struct hf_class hf_class_default = {BUILT_IN("default")};
@@ -37,7 +43,10 @@ int64_t hf_class_keep_max_ms(const struct hf_class *class)
                                                    : class->hold_min_ms;
 }
 
-/* -1 if they are not digits. */
+/*
+ * Return the value of the first two digits of `text`, or -1 if they are not
+ * digits.
+ */
 static int two_digits(const char *text)
 {
     if (strspn(text, "0123456789") < 2)
@@ -56,7 +65,7 @@ static int days_in(int year, int month)
 int64_t hf_waiver_end(const struct hf_waiver *waiver)
 {
     const char *date = waiver->expires;
-    int64_t days = 10957; /* from 1970 to 2000 */
+    int64_t days = 10957; /* the days from 1970 to 2000 */
     int year, month, day;
 
     if (strlen(date) != 10 || two_digits(date) != 20 || date[4] != '-' ||
@@ -122,16 +131,19 @@ enum hf_err hf_class_check_name(const char *name, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-/* Does the pattern, of `size` bytes, fit a word in `names`? */
-static bool fits_any(const char *pattern, size_t size, const char *names)
+/*
+ * Return whether the pattern, which has `size` bytes, matches any word in
+ * `names`.
+ */
+static bool matches_any(const char *pattern, size_t size, const char *names)
 {
-    bool is_open = pattern[size - 1] == '*';
+    bool is_prefix = pattern[size - 1] == '*';
 
     while (*(names += strspn(names, " "))) {
         size_t name = strcspn(names, " ");
 
-        if (is_open ? name >= size - 1 && !memcmp(names, pattern, size - 1)
-                    : name == size && !memcmp(names, pattern, size))
+        if (is_prefix ? name >= size - 1 && !memcmp(names, pattern, size - 1)
+                      : name == size && !memcmp(names, pattern, size))
             return true;
         names += name;
     }
@@ -143,7 +155,7 @@ bool hf_class_names(const char *list, const char *names)
     while (*(list += strspn(list, " "))) {
         size_t size = strcspn(list, " ");
 
-        if (fits_any(list, size, names))
+        if (matches_any(list, size, names))
             return true;
         list += size;
     }

@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A lock class: the configuration for a kind of lock. service/classes reads it
- * from YAML; the built-in classes are defined here. Pure. Clients may use
- * this header.
+ * A lock class is the configuration for one kind of lock: its TTLs, who may use
+ * it, and so on. service/classes.h reads classes from YAML files, which
+ * holdfast-class(5) describes. The built-in classes are defined here. This
+ * module does no I/O, and clients may use it.
  */
 #ifndef HF_API_CLASS_H
 #define HF_API_CLASS_H
@@ -28,15 +29,20 @@ extern const char *const hf_quota_names[HF_QUOTA_KINDS]; /* "holds", ... */
 #define HF_TTL_MOST_MS INT64_C(86400000)
 #define HF_WAIT_MOST_MS INT64_C(31536000000)
 
-/* Who accepts that a class has no fence, until when, and why. */
+/*
+ * A waiver says who accepts the risk that a class has no fence, until when, and
+ * why.
+ */
 struct hf_waiver {
     char owner[49];
-    char expires[11]; /* its last day: "2027-03-31" */
+    char expires[11]; /* the last valid day, as in "2027-03-31" */
     char why[121];
 };
 
-/* When that day ends in UTC, in seconds since 1970. 0 if `expires` is not a
- * date of the years 2000 to 2099. */
+/*
+ * Return the end of the waiver's last day in UTC, in seconds since 1970.
+ * Returns 0 if `expires` is not a date of the years 2000 to 2099.
+ */
 int64_t hf_waiver_end(const struct hf_waiver *waiver);
 
 struct hf_class {
@@ -46,74 +52,116 @@ struct hf_class {
     int64_t ttl_max_ms;
     int64_t wait_default_ms;
     int64_t wait_max_ms;
-    int64_t hold_max_ms;         /* 0: no limit */
-    int64_t hold_min_ms;         /* of exclusive holds; 0: none */
-    int64_t duplicate_window_ms; /* see core/min_hold.h; 0: none */
-    int64_t slots;     /* 0: none; otherwise it locks only slots (api/key.h) */
-    bool one_per_host; /* a host gets only one slot of a key */
-    bool entity;       /* tier: it may lock only keys of the entity tier */
-    bool shared;       /* shared holds are allowed */
-    bool fenced;       /* the resource refuses outdated tokens */
-    bool fleet; /* jobs without --key share locks with other hosts and users */
-    bool fails_open;  /* quorum_loss: jobs run even if no arbiter answers */
-    bool correctness; /* purpose: two holders at once would do damage */
-    struct hf_waiver waiver; /* set exactly if hf_class_is_risk */
+    /* How long a job may hold a key; 0 means no limit. */
+    int64_t hold_max_ms;
+    /* The minimum hold of exclusive grants (core/min_hold.h), or 0. */
+    int64_t hold_min_ms;
+    /* The duplicate window (core/min_hold.h), or 0. */
+    int64_t duplicate_window_ms;
+    /* How many jobs may run under one key, or 0 if the class has no slots. A
+     * class with slots locks only slot keys (api/key.h). */
+    int64_t slots;
+    bool one_per_host; /* A host gets at most one slot of a key. */
+    /* "tier: entity": the class may lock only keys of the entity tier of
+     * clusters (api/shard_map.h). */
+    bool entity;
+    bool shared; /* Shared holds are allowed. */
+    bool fenced; /* The guarded resource refuses outdated tokens. */
+    /* "scope: fleet": a job without --key shares its lock with other hosts and
+     * users. */
+    bool fleet;
+    /* "quorum_loss: open": jobs run without a lock if no arbiter answers. */
+    bool fails_open;
+    /* "purpose: correctness": two holders at once would do damage. */
+    bool correctness;
+    /* Filled in if and only if hf_class_is_risk is true. */
+    struct hf_waiver waiver;
+    /* The template for the key of a job without --key; see hf_key_expand. */
     char key[HF_CLASS_TEMPLATE_SIZE];
-    int64_t quota[HF_QUOTA_KINDS]; /* for each namespace; 0: no limit */
-    /* Who may acquire, and who may force a release: names with a blank
-     * in between, see hf_class_names. "": everybody, and nobody but root. */
+    /* The limits for each namespace; 0 means no limit. */
+    int64_t quota[HF_QUOTA_KINDS];
+    /* Who may acquire locks, and who may force a release. Each is a list of
+     * patterns separated by blanks; see hf_class_names. An empty `allow` admits
+     * everybody, and an empty `operators` only root. */
     char allow[HF_CLASS_WHO_SIZE];
     char operators[HF_CLASS_WHO_SIZE];
-    char reserves[HF_CLASS_WHO_SIZE]; /* patterns of keys, in the same form */
-    /* Only in an arbiter's answer to DESCRIBE: hf_class_digest of the class. */
+    /* Patterns, in the same form, for the keys that only this class may
+     * lock. */
+    char reserves[HF_CLASS_WHO_SIZE];
+    /* The hf_class_digest of the class. It is set only in an arbiter's answer
+     * to DESCRIBE. */
     uint32_t digest;
 };
 
-/* The built-in classes. `default` applies if no class is named. `batch` differs
- * from it in that it has the scope fleet and a duplicate window. */
+/*
+ * The built-in classes. `default` applies if no class is named. `batch` is the
+ * same, except that it has "scope: fleet" and a duplicate window.
+ */
 extern const struct hf_class hf_class_default;
 extern const struct hf_class hf_class_batch;
-extern const struct hf_class *const hf_classes_built_in[]; /* by name; NULL */
-/* NULL if no built-in class has this name. */
+
+/* Both classes, sorted by name and followed by NULL. */
+extern const struct hf_class *const hf_classes_built_in[];
+
+/* Return the built-in class with this name, or NULL. */
 const struct hf_class *hf_class_built_in(const char *name);
 
-/* The longest minimum hold: hold_max, but at least hold_min and at most 24 h.
+/*
+ * Return the longest minimum hold that a client may ask for: the class's
+ * hold_max, but at least its hold_min and at most 24 h.
  */
 int64_t hf_class_keep_max_ms(const struct hf_class *class);
 
-/* A digest of the rules that say which keys a job of the class takes. Never 0.
+/*
+ * Return a hash of the rules that determine which keys a job of the class
+ * takes. It is never 0.
  */
 uint32_t hf_class_naming(const struct hf_class *class);
-/* The same for all rules that a client applies by itself. */
+
+/*
+ * Return a hash of all rules that a client applies by itself: those above, and
+ * quorum_loss. It is never 0.
+ */
 uint32_t hf_class_digest(const struct hf_class *class);
 
+/* Return whether the class sets any quota. */
 bool hf_class_has_quota(const struct hf_class *class);
 
-/* The identity of a pod continues with "CLUSTER/NAMESPACE/ACCOUNT". */
+/*
+ * The identity of a Kubernetes pod is this prefix followed by
+ * "CLUSTER/NAMESPACE/ACCOUNT".
+ */
 #define HF_POD_PREFIX "kubernetes:"
 
 /*
- * Does one of the patterns in `list` fit one of the names in `names`? Both have
- * blanks in between. A pattern may end with '*'. Names are "unix:alice",
- * "unix:1000", "group:ops", "group:27", "cert:web1" and "spiffe://...".
+ * Return whether any pattern in `list` matches any name in `names`. Both are
+ * separated by blanks. A pattern that ends with '*' matches every name that
+ * begins with the rest. Names look like "unix:alice", "unix:1000", "group:ops",
+ * "group:27", "cert:web1" or "spiffe://...".
  */
 bool hf_class_names(const char *list, const char *names);
 
-/* Is it on the risk register? */
+/*
+ * Return whether the class needs correctness but has no fence. Such a class
+ * needs a waiver, and `lockctl risk` lists it.
+ */
 static inline bool hf_class_is_risk(const struct hf_class *class)
 {
     return class->correctness && !class->fenced;
 }
 
-/* A name is 1 to 64 of [a-z0-9-] and starts with a letter. It is also a file
- * name. */
+/*
+ * Check a class name: 1 to 64 characters of [a-z0-9-], starting with a letter.
+ * That makes it safe as a file name. Errors: USAGE.
+ */
 enum hf_err hf_class_check_name(const char *name, struct hf_error *error);
 
 /* A class as it was read from its file. */
 struct hf_class_reading {
     struct hf_class class;
-    bool is_built_in; /* `default` or `batch`, without a file */
-    /* Why the file is not trusted; code OK if it is. */
+    bool is_built_in; /* The class is `default` or `batch`, and has no file. */
+    /* Why the file's owner or permissions are not trusted. The code is OK if
+     * they are trusted. */
     struct hf_error distrust;
 };
 

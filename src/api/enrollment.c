@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The JSON of hosts and join tokens, and the text of a join token; see
+ * api/enrollment.h.
+ */
 #include "api/enrollment.h"
 
 #include <stdio.h>
@@ -41,7 +45,10 @@ bool hf_join_line_print(const struct hf_join_line *line,
                     fingerprint, line->addresses) < HF_JOIN_LINE_SIZE;
 }
 
-/* Read `size` bytes and the separator after them, and move *text past both. */
+/*
+ * Parse `size` bytes written in hex, and the separator after them, and advance
+ * *text past both.
+ */
 static bool take_hex(const char **text, uint8_t *to, size_t size,
                      char separator)
 {
@@ -62,7 +69,8 @@ bool hf_join_line_parse(const char *text, struct hf_join_line *to)
         !take_hex(&text, to->ca_fingerprint, sizeof(to->ca_fingerprint), '@'))
         return false;
     to->addresses = text;
-    /* The addresses end up in URLs and in a YAML file. */
+    /* Allow only harmless characters, because the addresses are later put into
+     * URLs and into a YAML file. */
     return *text && !text[strspn(text, LOWER UPPER "_:,[]")];
 }
 

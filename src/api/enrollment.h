@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Join tokens and enrolled hosts: their records in the store, and the input and
- * the answer of the requests JOIN_TOKEN_* and HOST_*. Pure. All times are in
- * milliseconds since 1970. See docs/internals/enrollment.md.
+ * A host enrolls, and so gets its certificate, by presenting a join token. This
+ * header has the store's records of join tokens and hosts, and the input and
+ * answer of the requests JOIN_TOKEN_* and HOST_*. All times are in milliseconds
+ * since 1970. See docs/internals/enrollment.md.
  */
 #ifndef HF_API_ENROLLMENT_H
 #define HF_API_ENROLLMENT_H
@@ -13,7 +14,7 @@
 #include "base/field.h"
 
 enum {
-    HF_HOST_NAME_SIZE = 65,  /* a common name of X.509, and a NUL */
+    HF_HOST_NAME_SIZE = 65,  /* the longest X.509 common name, and a NUL */
     HF_PUBLIC_KEY_SIZE = 65, /* an uncompressed point on the curve P-256 */
     HF_SHA256_SIZE = 32,
     HF_JOIN_SECRET_SIZE = 16,
@@ -29,32 +30,45 @@ enum hf_enrollment_state {
     HF_ENROLLMENT_VALID,
     HF_ENROLLMENT_EXPIRED,
     HF_ENROLLMENT_REVOKED,
-    HF_ENROLLMENT_USED_UP, /* only a join token */
-    HF_ENROLLMENT_VOID     /* a join token of an earlier epoch */
+    HF_ENROLLMENT_USED_UP, /* The join token has no uses left. */
+    HF_ENROLLMENT_VOID     /* The join token is from an earlier epoch. */
 };
 extern const char *const hf_enrollment_state_names[]; /* "valid", ..., NULL */
 
 struct hf_join_token {
-    char id[HF_JOIN_ID_SIZE];      /* the first digits of `hash` */
-    uint8_t hash[HF_SHA256_SIZE];  /* of the secret; only in the store */
-    char names[HF_HOST_NAME_SIZE]; /* a name, or the start of names and '*' */
+    char id[HF_JOIN_ID_SIZE]; /* the first hex digits of `hash` */
+    /* The hash of the token's secret. It is stored, but never sent to
+     * clients. */
+    uint8_t hash[HF_SHA256_SIZE];
+    /* The host name that the token may enroll, or a prefix of names followed by
+     * '*'. */
+    char names[HF_HOST_NAME_SIZE];
     uint32_t uses;
     uint32_t used;
-    uint32_t epoch; /* in which it was made */
+    uint32_t epoch; /* the epoch in which the token was made */
     int64_t expires_ms;
-    int state; /* enum hf_enrollment_state; the store has VALID or REVOKED */
+    /* An enum hf_enrollment_state. The store has only VALID or REVOKED; lists
+     * compute the other states. */
+    int state;
 };
 
 struct hf_host {
     char name[HF_HOST_NAME_SIZE];
     uint8_t public_key[HF_PUBLIC_KEY_SIZE];
-    int64_t issued_ms;           /* since when all its certificates are valid */
-    int64_t expires_ms;          /* when the newest of them expires */
-    char token[HF_JOIN_ID_SIZE]; /* "": it was enrolled by hand */
-    int state;                   /* enum hf_enrollment_state; only in lists */
+    /* The start of validity, which all certificates of the host share. */
+    int64_t issued_ms;
+    /* When the host's newest certificate expires. */
+    int64_t expires_ms;
+    /* The id of the join token that was used; "" if the host was enrolled by
+     * hand. */
+    char token[HF_JOIN_ID_SIZE];
+    /* An enum hf_enrollment_state; it is computed only for lists. */
+    int state;
 };
 
-/* The JSON of a host, in the store and on the wire, and of a token on the wire.
+/*
+ * The JSON fields of a host, in the store and on the wire, and of a join token
+ * on the wire.
  */
 extern const struct hf_field hf_host_fields[];
 extern const struct hf_field hf_join_token_fields[];
@@ -68,15 +82,22 @@ extern const struct hf_field hf_join_token_fields[];
         HF_FIELD_NAMES(struct hf_join_token, state, ALWAYS,                    \
                        hf_enrollment_state_names)
 
-/* fields.c says which members a client sends. The arbiter sets the others. */
+/*
+ * The input of these requests. A client sends only the members that fields.c
+ * lists; the arbiter sets the others.
+ */
 struct hf_enrollment_in {
     struct hf_join_token token;
     struct hf_host host;
     uint8_t secret[HF_JOIN_SECRET_SIZE];
-    int64_t ttl_ms;                /* JOIN_TOKEN_CREATE */
-    char after[HF_HOST_NAME_SIZE]; /* lists: the last name or id so far */
-    bool is_name_reserved; /* HOST_ENROLL: no join token gets this name */
-    int64_t revoked_ms;    /* HOST_RENEW: when the name was revoked, or 0 */
+    /* JOIN_TOKEN_CREATE: how long the token is valid. */
+    int64_t ttl_ms;
+    /* For lists: the last host name or token id of the previous page. */
+    char after[HF_HOST_NAME_SIZE];
+    /* HOST_ENROLL: the name may not be enrolled with any join token. */
+    bool is_name_reserved;
+    /* HOST_RENEW: when the host's name was revoked, or 0. */
+    int64_t revoked_ms;
 };
 
 struct hf_certificate {
@@ -84,38 +105,62 @@ struct hf_certificate {
 };
 
 struct hf_enrollment_out {
-    struct hf_join_token *tokens; /* JOIN_TOKEN_LIST */
+    struct hf_join_token *tokens; /* the answer to JOIN_TOKEN_LIST */
     size_t token_count;
-    struct hf_host *hosts; /* HOST_LIST */
+    struct hf_host *hosts; /* the answer to HOST_LIST */
     size_t host_count;
-    bool more; /* of either list */
-    /* HOST_ENROLL and HOST_RENEW: the certificate of the host, then those of
-     * the CAs. None: this arbiter does not renew the certificate. */
+    bool more; /* the list has another page */
+    /* HOST_ENROLL and HOST_RENEW: the certificate of the host, followed by
+     * those of the CAs. The list is empty if this arbiter does not renew the
+     * certificate. */
     struct hf_certificate *certificates;
     size_t certificate_count;
-    struct hf_host host;          /* as it is recorded now */
-    char line[HF_JOIN_LINE_SIZE]; /* JOIN_TOKEN_CREATE; see hf_join_line */
+    struct hf_host host; /* the host's record after the request */
+    /* JOIN_TOKEN_CREATE: the text to give to hosts; see struct hf_join_line. */
+    char line[HF_JOIN_LINE_SIZE];
 };
 
-/* What a host is given: "hf1.SECRET.FINGERPRINT@NAME:PORT,NAME:PORT". */
+/*
+ * A join token in the form in which it is given to a host:
+ * "hf1.SECRET.FINGERPRINT@NAME:PORT,NAME:PORT".
+ */
 struct hf_join_line {
     uint8_t secret[HF_JOIN_SECRET_SIZE];
-    uint8_t ca_fingerprint[HF_SHA256_SIZE]; /* of its certificate, as DER */
-    const char *addresses;                  /* borrowed */
+    /* The SHA-256 of the CA's certificate in DER form. */
+    uint8_t ca_fingerprint[HF_SHA256_SIZE];
+    /* The arbiters' addresses; not owned by this struct. */
+    const char *addresses;
 };
 
-/* False: the addresses are too long. */
+/*
+ * Write the text of a join token. Returns false if the addresses are too long.
+ */
 bool hf_join_line_print(const struct hf_join_line *line,
                         char to[HF_JOIN_LINE_SIZE]);
-/* `to` points into `text` afterwards. False: this is no join token. */
+
+/*
+ * Parse the text of a join token; to->addresses then points into `text`.
+ * Returns false if the text is not a join token.
+ */
 bool hf_join_line_parse(const char *text, struct hf_join_line *to);
-/* Append "https://NAME:PORT,https://NAME:PORT" for "NAME:PORT,NAME:PORT". */
+
+/*
+ * Convert "NAME:PORT,NAME:PORT" to "https://NAME:PORT,https://NAME:PORT", and
+ * append that to `to`.
+ */
 void hf_store_of_addresses(const char *addresses, struct hf_buf *to);
 
-/* 1 to 64 letters, digits, dots and dashes, the first a letter or digit? Any
- * other name could be taken for something else in a certificate. */
+/*
+ * Return whether `name` has 1 to 64 letters, digits, dots and dashes, and
+ * begins with a letter or digit. Any other name could be misread in a
+ * certificate.
+ */
 bool hf_is_host_name(const char *name);
-/* The same in lower case. Only such a name can be had with a join token. */
+
+/*
+ * Like hf_is_host_name, but without upper-case letters. A join token enrolls
+ * only such names.
+ */
 bool hf_is_lower_host_name(const char *name);
 
 #endif

@@ -1,4 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The JSON members of every request and answer. For each row NAME of
+ * request.def, the table NAME_in describes the input and NAME_out the answer.
+ * Tables of input refuse unknown members. Tables of answers ignore them, so
+ * that an arbiter may be newer than its clients.
+ */
 #include "api/fields.h"
 
 #include "api/run.h"
@@ -12,7 +18,11 @@ static const char *const error_names[] = {
     NULL,
 };
 
-/* Who holds or wants a key. `at` is where the struct hf_holder is. */
+/*
+ * The fields that say who holds or wants a key. Here and below, `at` is the
+ * member prefix of the struct within `type`; in this case of a struct
+ * hf_holder.
+ */
 #define WHO(type, at)                                                          \
     HF_FIELD_AS("host", type, at host, TEXT, OPTIONAL),                        \
         HF_FIELD_AS("pid", type, at pid, U32, OPTIONAL),                       \
@@ -21,7 +31,7 @@ static const char *const error_names[] = {
         HF_FIELD_AS("program", type, at program, TEXT, OPTIONAL),              \
         HF_FIELD_AS("note", type, at note, TEXT, OPTIONAL)
 
-/* A record of a key. `at` is where the struct hf_hold_info is. */
+/* The fields of a key's record, a struct hf_hold_info at `at`. */
 #define INFO(type, at)                                                         \
     HF_FIELD_NAMES_AS("kind", type, at kind, ALWAYS, kind_names),              \
         HF_FIELD_AS("key", type, at key, TEXT, ALWAYS),                        \
@@ -49,7 +59,7 @@ static const char *const error_names[] = {
         HF_FIELD_AS("remaining_ms", type, at lease_remaining_ms, I64,          \
                     OPTIONAL)
 
-/* How a job ended. `at` is where the struct hf_result is. */
+/* The fields that say how a job ended, a struct hf_result at `at`. */
 #define RESULT(type, at)                                                       \
     HF_FIELD_NAMES_AS("outcome", type, at ending, OPTIONAL, hf_ending_names),  \
         HF_FIELD_AS("status", type, at status, U32, OPTIONAL),                 \
@@ -63,7 +73,9 @@ static const struct hf_field info_fields[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
-/* `at` is where the struct hf_force_words is. */
+/*
+ * The fields that summarize a force-release, a struct hf_force_words at `at`.
+ */
 #define WORDS(type, at)                                                        \
     HF_FIELD_AS("id", type, at id, TEXT, OPTIONAL),                            \
         HF_FIELD_AS("asked_by", type, at asked_by, TEXT, OPTIONAL),            \
@@ -104,8 +116,7 @@ const struct hf_field hf_wire_problem_fields[] = {
     HF_FIELD_IGNORE_OTHERS,
 };
 
-/* ---- the members of a struct hf_request ------------------------------------
- */
+/* ---- the members of a struct hf_request --------------------------------- */
 
 #define MEMBER(name, member, kind, need)                                       \
     HF_FIELD_AS(name, struct hf_request, member, kind, need)
@@ -136,7 +147,10 @@ static const struct hf_field nothing[] = {HF_FIELD_END};
 #define RELEASE_out LIST_out
 #define MAP_MOVE_out nothing
 #define EPOCH_ADVANCE_out EPOCH_SHOW_out
-/* Never on the wire: it is only for a store on the same machine. */
+/*
+ * JOB is never sent over HTTP, because it is only for a store on the same
+ * machine.
+ */
 #define JOB_in nothing
 #define JOB_out nothing
 

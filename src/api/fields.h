@@ -1,37 +1,51 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The members of requests and answers. Private to src/api. */
+/*
+ * The tables that map the structs of requests and answers to JSON members
+ * (base/field.h). wire.h is the interface for sending and receiving them.
+ */
 #ifndef HF_API_FIELDS_H
 #define HF_API_FIELDS_H
 
 #include "api/wire.h"
 #include "base/field.h"
 
+/*
+ * How one kind of request looks in HTTP, with the fields of its input and its
+ * answer.
+ */
 struct hf_wire_row {
-    const char *method; /* "": not on the wire */
-    const char *path;   /* "locks/KEY" */
+    const char *method; /* "" if the request is never sent over HTTP */
+    const char *path;   /* such as "locks/KEY" */
     const struct hf_field *in;
     const struct hf_field *out;
 };
 
 extern const struct hf_wire_row hf_wire_rows[HF_REQUEST_COUNT];
 
-/* Is the input in the query? Otherwise it is in the body. */
+/*
+ * Return whether the input goes into the URL's query (GET and DELETE).
+ * Otherwise it goes into the body.
+ */
 bool hf_wire_has_query(const struct hf_wire_row *row);
 
-/* The body of an error. */
+/* The body of an HTTP error response. */
 struct hf_wire_problem {
     char title[64];
     uint32_t status;
     char detail[HF_ERROR_TEXT_MAX];
     int code; /* enum hf_err */
     bool revoked;
-    char version[32]; /* of the arbiter; only with the code "usage" */
-    bool unsettled;   /* see hf_request */
+    /* The arbiter's version; sent only with the code "usage". */
+    char version[32];
+    bool unsettled; /* see struct hf_request */
 };
 
 extern const struct hf_field hf_wire_problem_fields[];
 
-/* All members of a struct hf_class, on the wire and in the stored policy. */
+/*
+ * The JSON fields for all members of a struct hf_class, used on the wire and in
+ * the stored policy.
+ */
 #define HF_CLASS_MEMBER(name, member, kind)                                    \
     HF_FIELD_AS(name, struct hf_class, member, kind, OPTIONAL)
 #define HF_CLASS_FIELDS                                                        \

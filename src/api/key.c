@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Checks keys, expands key templates, and recognizes the keys of slots; see
+ * api/key.h.
+ */
 #include "api/key.h"
 
 #include <stdint.h>
@@ -116,11 +120,14 @@ void hf_key_hash(const void *bytes, size_t size, char to[HF_KEY_HASH_SIZE])
 
 #define LINE_SEGMENT "/line-"
 
+/* A key that is being built from a template. */
 struct filling {
     char *key;
     size_t size;
     bool full;
-    uint64_t hash; /* of all bytes, also of those that did not fit */
+    /* The hash of all bytes that were added, including those that did not
+     * fit. */
+    uint64_t hash;
 };
 
 static void fill_byte(struct filling *f, char c)
@@ -132,8 +139,10 @@ static void fill_byte(struct filling *f, char c)
         f->key[f->size++] = c;
 }
 
-/* Add one percent-encoded segment. If it would be too long, it is cut and gets
- * a hash of the whole. */
+/*
+ * Add one percent-encoded segment. A segment that would be too long is
+ * shortened, and gets a hash of its full text.
+ */
 static void fill_segment(struct filling *f, const char *from, size_t size)
 {
     static const char hex[] = "0123456789ABCDEF";
@@ -260,7 +269,8 @@ enum hf_err hf_key_expand(const char *template,
     }
     filled[f.size] = '\0';
     if (f.full) {
-        /* Keep the first half, and add a hash of the whole. */
+        /* The key is too long. Keep the whole segments of its first half, and
+         * add a hash of the full text. */
         char hash[17];
 
         hf_hex_number(f.hash, 16, hash);
@@ -334,7 +344,10 @@ size_t hf_key_command_size(const char *key)
                : strlen(key);
 }
 
-/* What follows `start` in the last segment, or NULL. */
+/*
+ * If the key's last segment, with its slash, begins with `start`, return the
+ * rest of it. Otherwise return NULL.
+ */
 static const char *after(const char *key, const char *start)
 {
     const char *last = strrchr(key, '/');

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* The OpenAPI description, from the same tables that read and write messages.
+/*
+ * Generates the OpenAPI description from the same tables that encode and decode
+ * the messages.
  */
 #include <stdio.h>
 #include <string.h>
@@ -8,24 +10,30 @@
 #include "base/json.h"
 #include "base/words.h"
 
-/* 1 to 128 bytes, but neither "." nor "..". */
+/*
+ * Regular expressions for a segment of a key: 1 to 128 bytes, but neither "."
+ * nor "..".
+ */
 #define NO_DOT "[A-Za-z0-9_@:+=%-]"
 #define ANY "[A-Za-z0-9._@:+=%-]"
 #define SEGMENT "(" ANY "{3,128}|" NO_DOT ANY "?|[.]" NO_DOT ")"
 
-/* What the tables do not say about a text: how it must look. */
+/* The syntax of some string members, which the field tables do not describe. */
 static const struct format {
     const char *name;
     const char *pattern; /* without ^ and $ */
 } formats[] = {
-    /* The rule of hf_key_check, except for its limit on the whole length. */
+    /* This is the rule of hf_key_check, except for its limit on the total
+     * length. */
     {"key", SEGMENT "(/" SEGMENT ")+"},
     {"session", "[0-9a-f]{32}"},
     {"class", "[a-z][a-z0-9-]{0,63}"},
 };
 
-/* Add the pattern of a text with this name, if there is one. A member may also
- * be empty, as if it were missing. */
+/*
+ * Add the pattern for a string with this name, if it has one. A JSON member,
+ * unlike a part of the path, may also be empty, which counts as missing.
+ */
 static void add_pattern(struct hf_json *json, const char *name, bool is_member)
 {
     char pattern[256];
@@ -38,12 +46,12 @@ static void add_pattern(struct hf_json *json, const char *name, bool is_member)
         }
 }
 
-/* ---- names and meanings -------------------------------------------------- */
+/* ---- names and meanings ------------------------------------------------- */
 
 enum { NAME_SIZE = 96 };
 
 static const struct meaning {
-    const char *schema; /* the beginning of its name */
+    const char *schema; /* a prefix of the schema's name */
     const char *member;
     const char *text;
 } meanings[] = {
@@ -66,7 +74,10 @@ static void add_meaning(struct hf_json *json, const char *schema,
     }
 }
 
-/* SESSION_OPEN, "" and "Request" make SessionOpenRequest. */
+/*
+ * Build the name of a schema in CamelCase. For example, SESSION_OPEN, "" and
+ * "Request" give SessionOpenRequest.
+ */
 static void name_schema(int kind, const char *member, const char *role,
                         char to[NAME_SIZE])
 {
@@ -84,8 +95,11 @@ static void name_schema(int kind, const char *member, const char *role,
     to[size] = '\0';
 }
 
-/* Several answers may have lists of the same items. Their one schema is named
- * after the first such list. */
+/*
+ * Get the name of the schema for the items of a list. Several answers may have
+ * lists of the same items; they share one schema, named after the first such
+ * list.
+ */
 static void name_items(const struct hf_field *items, char to[NAME_SIZE])
 {
     for (int kind = 0;; kind++) {
@@ -111,7 +125,7 @@ static void add_reference(struct hf_json *json, const char *name,
     hf_json_object_end(json);
 }
 
-/* ---- schemas ------------------------------------------------------------- */
+/* ---- schemas ------------------------------------------------------------ */
 
 static void add_text(struct hf_json *json, const struct hf_field *field,
                      bool is_input)
@@ -183,8 +197,11 @@ static void add_type(struct hf_json *json, const struct hf_field *field,
     }
 }
 
-/* A table that ignores unknown members is one that clients read, or both
- * sides: then the members of a newer program are no error. */
+/*
+ * Add the schema of an object. A table that refuses unknown members describes
+ * input, so its schema forbids additional properties. Tables that clients read
+ * allow them, because a newer arbiter may add members.
+ */
 static void add_object(struct hf_json *json, const char *name,
                        const struct hf_field *fields)
 {
@@ -276,8 +293,10 @@ static void add_components(struct hf_json *json)
     hf_json_object_end(json);
 }
 
-/* Any one of these. The empty one is the Unix socket, for which OpenAPI has no
- * scheme. */
+/*
+ * List the ways to authenticate; any one is enough. The empty entry stands for
+ * the Unix socket, for which OpenAPI has no scheme.
+ */
 static void add_security(struct hf_json *json)
 {
     static const char *const schemes[] = {"certificate", "token"};
@@ -294,9 +313,12 @@ static void add_security(struct hf_json *json)
     hf_json_array_end(json);
 }
 
-/* ---- requests ------------------------------------------------------------ */
+/* ---- requests ----------------------------------------------------------- */
 
-/* "locks/KEY" has the word "key"; false: it has none. */
+/*
+ * Get the name of the path's parameter, such as "key" for "locks/KEY". Returns
+ * false if the path has none.
+ */
 static bool word_of(const struct hf_wire_row *row, char to[16])
 {
     const char *slash = strchr(row->path, '/');
@@ -355,7 +377,10 @@ static void add_content(struct hf_json *json, const char *type,
     hf_json_object_end(json);
 }
 
-/* A status that is no error. All but 204 have the answer as their body. */
+/*
+ * Add a response that is not an error. With any status but 204, its body is the
+ * request's answer.
+ */
 static void add_answer(struct hf_json *json, enum hf_request_kind kind,
                        const char *status, const char *meaning)
 {
@@ -448,7 +473,10 @@ static void add_operation(struct hf_json *json, enum hf_request_kind kind)
     hf_json_object_end(json);
 }
 
-/* All requests with this path, if `first` is the first of them. */
+/*
+ * Add the path of the request `first`, with all requests that share it. Does
+ * nothing if an earlier request has the same path.
+ */
 static void add_path(struct hf_json *json, int first)
 {
     const char *path = hf_wire_rows[first].path;

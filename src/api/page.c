@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Sorts the records of a LIST and cuts them into pages; see api/page.h. */
 #include "api/page.h"
 
 #include <stdio.h>
@@ -8,14 +9,17 @@
 #include "api/wire.h"
 #include "base/hex.h"
 
-/* Leaves room for one more record, and for the rest of the answer. */
+/*
+ * The size limit for a page's records. It leaves room for one more record, and
+ * for the other members of the answer.
+ */
 enum { PAGE_BYTES = HF_WIRE_ANSWER_MAX - 16384 };
 
 size_t hf_info_bytes(const struct hf_hold_info *info)
 {
     const struct hf_holder *who = &info->who;
 
-    /* A byte of free text can take six. */
+    /* In JSON, one byte of free text can become six. */
     return 950 + strlen(info->key) +
            6 * (strlen(who->identity) + strlen(who->host) +
                 strlen(who->program) + strlen(who->note));
@@ -81,7 +85,8 @@ void hf_page_cut(struct hf_records *page, const struct hf_list_in *in)
         cursor_of(info, cursor);
         bytes += hf_info_bytes(info);
         counts[info->kind]++;
-        /* A hold and its minimum hold have one cursor, and stay together. */
+        /* Never cut between two records with the same cursor, such as a hold
+         * and its minimum hold. */
         if (strcmp(cursor, last) != 0 &&
             (bytes > PAGE_BYTES || counts[info->kind] > in->limit ||
              (page->next[0] && strcmp(cursor, page->next) > 0)))
@@ -90,7 +95,8 @@ void hf_page_cut(struct hf_records *page, const struct hf_list_in *in)
     }
     page->more = page->next[0] || count < page->info_count;
     page->info_count = count;
-    /* Any other cursor, or an empty list, might tell of hidden keys. */
+    /* End the page at the last record that it returns. A later cursor could
+     * reveal a key that the client may not see. */
     if (page->more)
         hf_page_end_at(page, last);
     if (!count) {

@@ -1,27 +1,43 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The pages of a LIST. A cursor says where one ends: it is the key of its last
- * record, followed by "//" and the grant id for a share or a waiter. The pages
- * are read at different moments. Pure.
+ * Splits the answer to LIST into pages. A cursor says where a page ends. It is
+ * the key of the page's last record, followed by "//" and the grant id if that
+ * record is a share or a waiter. Pages are read at different moments, so
+ * together they are not a snapshot.
  */
 #ifndef HF_API_PAGE_H
 #define HF_API_PAGE_H
 
 #include "api/request.h"
 
-/* The record is no longer than this as JSON. */
+/* Return an upper bound for the size of the record as JSON. */
 size_t hf_info_bytes(const struct hf_hold_info *info);
 
-/* Records behind `cursor` may be missing, so the page ends there or earlier. */
+/*
+ * Make the page end at `cursor` at the latest, because records after it may not
+ * have been read. hf_page_cut then drops those records.
+ */
 void hf_page_end_at(struct hf_records *page, const char *cursor);
-/* Drop what is behind that end, over the limit or too long for one answer. Sets
- * `more` and `next`, and sorts as below. */
+
+/*
+ * Drop the records that lie after that end, exceed the limit of `in`, or do not
+ * fit into one answer. Set `more` and `next`, and sort as hf_page_sort does.
+ */
 void hf_page_cut(struct hf_records *page, const struct hf_list_in *in);
-/* Only drop the last records if they are too long, and set `more`. */
+
+/*
+ * Drop the last records if they do not fit into one answer, and then set
+ * `more`. This sets no cursor.
+ */
 void hf_page_fit(struct hf_records *page);
-/* Holds, shares, waiters, minimum holds; each oldest first. */
+
+/*
+ * Sort by kind (holds, shares, waiters, minimum holds), and within a kind
+ * oldest first.
+ */
 void hf_page_sort(struct hf_records *page);
-/* Set `held` and `waiting` to what it contains. */
+
+/* Set `held` and `waiting` to the numbers of such records in the page. */
 void hf_page_count(struct hf_records *page);
 
 #endif

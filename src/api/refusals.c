@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Counts refused requests for each key and hour; see api/refusals.h. */
 #include "api/refusals.h"
 
 #include <stdlib.h>
@@ -20,7 +21,10 @@ static uint64_t ms_of(struct hf_wall wall)
     return wall.ns > 0 ? (uint64_t)wall.ns / 1000000 : 0;
 }
 
-/* 0 if the row is empty or damaged. */
+/*
+ * Return the time of the row's last refusal, or 0 if the row is empty or
+ * damaged.
+ */
 static uint64_t last_of(const struct hf_refusals_row *row)
 {
     bool is_valid = row->last_ms <= INT64_MAX / 1000000 && row->key[0] &&
@@ -53,7 +57,8 @@ void hf_refusals_add(struct hf_refusals_set *set, const char *key,
     struct hf_refusals_row *row = row_of(set, key);
     uint64_t hour = ms_of(now) / HOUR_MS;
     uint64_t last = row->last_ms / HOUR_MS;
-    /* If the clock was set back, the counts move with it. */
+    /* If the clock was set back, the counts stay in place, and so shift to the
+     * earlier hours. */
     uint64_t passed = hour > last ? hour - last : 0;
 
     for (size_t i = HF_REFUSALS_HOURS; passed && i > 0; i--)

@@ -1,13 +1,14 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * Counts the tries that were refused without a wait, for each key and hour.
- * They must cost no commit, so this is not in the store: a shared service has
- * it in memory, and the embedded store in a file (client/refusals.h).
- * No decision depends on it.
+ * Counts, for each key and hour, the requests that found the key busy and did
+ * not wait. A refusal must not cost a commit, so the counts are not in the
+ * store. An arbiter keeps them in memory, and a local store in a file
+ * (client/refusals.h). No lock decision depends on them.
  *
- * A key belongs to one of a fixed number of sets. A full set forgets the key
- * whose last refusal is oldest. All zero is an empty set, and any bytes are
- * safe.
+ * The table is set-associative: a key belongs to one of a fixed number of sets,
+ * and a full set forgets the key whose last refusal is oldest. A set of zeros
+ * is empty. The functions tolerate any bytes in a set, such as those of a
+ * damaged file.
  */
 #ifndef HF_API_REFUSALS_H
 #define HF_API_REFUSALS_H
@@ -21,9 +22,10 @@ enum {
 };
 
 struct hf_refusals_row {
-    uint64_t last_ms; /* wall clock */
-    uint32_t
-        hours[HF_REFUSALS_HOURS]; /* [0]: that of last_ms; then backwards */
+    uint64_t last_ms; /* the time of the last refusal, in ms since 1970 */
+    /* The count for each hour. Index 0 is the hour of last_ms, 1 the hour
+     * before, and so on. */
+    uint32_t hours[HF_REFUSALS_HOURS];
     char key[HF_KEY_SIZE];
 };
 
@@ -31,13 +33,18 @@ struct hf_refusals_set {
     struct hf_refusals_row rows[HF_REFUSALS_WAYS];
 };
 
-/* The number of the key's set, below HF_REFUSALS_SETS. */
+/* Return the index of the key's set, below HF_REFUSALS_SETS. */
 size_t hf_refusals_set_of(const char *key);
+
 /* Count one refusal of a valid key. */
 void hf_refusals_add(struct hf_refusals_set *set, const char *key,
                      struct hf_wall now);
-/* Append the keys that a LIST with `refused_ms` asks for to its answer,
- * whatever its limit. Errors: NOMEM. */
+
+/*
+ * Append the keys of this set that the request `list`, a LIST with
+ * `refused_ms`, asks for to its answer. The request's limit is not applied.
+ * Errors: NOMEM.
+ */
 enum hf_err hf_refusals_list(const struct hf_refusals_set *set,
                              struct hf_wall now, struct hf_request *list);
 

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * The table of the kinds of request, and the functions that clear, merge, pack
+ * and queue requests; see api/request.h.
+ */
 #include "api/request.h"
 
 #include <stdlib.h>
@@ -158,7 +162,11 @@ const char *hf_request_name(enum hf_request_kind kind)
     return hf_request_rows[kind].name;
 }
 
-/* Packed, each run of up to 255 zeros becomes a zero and its length. */
+/*
+ * What is packed: the request, and the one blocker that its answer may point
+ * to. Packing replaces each run of up to 255 zero bytes with a zero and the
+ * length of the run.
+ */
 struct unpacked {
     struct hf_request request;
     struct hf_hold_info blocker;
@@ -214,8 +222,9 @@ struct hf_request *hf_request_unpack(struct hf_request_box *box)
     if (blockers->infos)
         memcpy(blockers->infos, to + offsetof(struct unpacked, blocker),
                sizeof(*blockers->infos));
+    /* Without memory, drop the blocker. It is only shown to people. */
     else
-        blockers->info_count = 0; /* it is only news for people */
+        blockers->info_count = 0;
     free(box->packed);
     *box = (struct hf_request_box){.request = request};
     return request;
@@ -248,7 +257,8 @@ struct hf_request *hf_request_remove(struct hf_request_queue *queue,
 
 const char *hf_holder_where(const struct hf_holder *who)
 {
-    /* Each identity has a colon, so a host with one poses as somebody else. */
+    /* Never show a claimed host name that has a colon. All identities have one,
+     * so such a name could pose as another client's identity. */
     bool is_on_socket = strncmp(who->identity, "unix:", strlen("unix:")) == 0 &&
                         !strchr(who->host, ':');
 

@@ -1,10 +1,19 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The requests of the lock service, used by clients, transports and the
- * service. Pure data. The submitter owns the request, including its answer. It
- * must not move or free it between submit and the moment when `next` returns
- * it, or cancel returns. hf_request_clear frees the memory of the answer. All
- * texts are NUL-terminated.
+ * The requests of the lock service and their answers, as C structs. Clients,
+ * transports and the service all use them. request.def lists the kinds of
+ * request; a comment that begins with such a name in capitals applies only to
+ * that kind.
+ *
+ * The submitter owns the request, including its answer. It must not move or
+ * free the request from submitting it until `next` returns it or `cancel` has
+ * returned. hf_request_clear frees the memory of the answer. All texts are
+ * NUL-terminated.
+ *
+ * A *session* is a lease together with the holds that are attached to it. A
+ * *hold* is a granted lock, and a *share* is a shared hold. The *epoch* is the
+ * upper part of a fencing token (api/token.h). A member that is "not on the
+ * wire" is never sent over HTTP.
  */
 #ifndef HF_API_REQUEST_H
 #define HF_API_REQUEST_H
@@ -29,61 +38,78 @@ enum hf_request_kind {
     HF_REQUEST_COUNT
 };
 
-/* What request.def says about a kind of request. */
+/* The properties of one kind of request, from its row in request.def. */
 struct hf_request_row {
     const char *name;
     const char *meaning;
-    /* Who may send it to an arbiter. Classes may ask for more. */
+    /* Who may send the request to an arbiter. A class may restrict this
+     * further. */
     enum hf_sender {
-        HF_SENDER_ANYONE,  /* with an identity */
-        HF_SENDER_OWNER,   /* of the session that it names */
-        HF_SENDER_UNKNOWN, /* it needs no identity, but has a join token */
-        HF_SENDER_PERSON,  /* an operator; a login counts */
-        HF_SENDER_ROOT     /* on the arbiter's socket */
+        HF_SENDER_ANYONE, /* any authenticated client */
+        HF_SENDER_OWNER,  /* the owner of the session that the request names */
+        /* A client without an identity, which presents a join token. */
+        HF_SENDER_UNKNOWN,
+        /* An operator, who may also be authenticated by `lockctl login`. */
+        HF_SENDER_PERSON,
+        HF_SENDER_ROOT /* root, on the arbiter's Unix socket */
     } sender;
     enum hf_effect {
         HF_EFFECT_READS,
         HF_EFFECT_SCANS, /* reads the records of many keys */
         HF_EFFECT_WRITES
     } effect;
-    /* Which of several clusters gets it, unless it names one or a session. */
+    /* To which of several etcd clusters an arbiter sends the request, unless
+     * the request names a cluster or a session. */
     enum hf_route {
         HF_ROUTE_ANY,
-        HF_ROUTE_KEY,    /* the one that has the key */
-        HF_ROUTE_PREFIX, /* the one that has all keys with the prefix */
-        HF_ROUTE_MERGE,  /* each that may have keys with the prefix */
-        HF_ROUTE_ALL     /* each; but one is enough to read about a key */
+        HF_ROUTE_KEY,    /* the cluster that has the key */
+        HF_ROUTE_PREFIX, /* the cluster that has all keys with the prefix */
+        HF_ROUTE_MERGE,  /* Every cluster that may have keys with the prefix. */
+        /* Every cluster; but one is enough for a read about one key. */
+        HF_ROUTE_ALL
     } route;
-    /* Under load, an arbiter serves them in this order. */
+    /* Under load, an arbiter serves requests in this order of priority. */
     enum hf_priority {
         HF_PRIORITY_URGENT,
         HF_PRIORITY_GRANT,
-        HF_PRIORITY_LOOK,
+        HF_PRIORITY_QUERY,
         HF_PRIORITIES
     } priority;
-    /* What hf_policy_admits checks. A request that writes has one of the last
-     * five; only the last two exempt it from the rules of a class. */
+    /* Which rules hf_policy_admits checks. A request that writes must have
+     * SESSION or a later value. Only OWN and OPERATOR let it write without the
+     * rules of a class. */
     enum hf_rules {
         HF_RULES_NO_CLASS,
-        HF_RULES_CLASS,   /* it only reads, and names a class */
-        HF_RULES_SESSION, /* who may use the class, and its TTL */
-        /* All rules of the class and the key. It can wait, so its own
-         * transactions look at seal, shard map, freeze and quota. */
+        HF_RULES_CLASS,   /* The request only reads, and names a class. */
+        HF_RULES_SESSION, /* Check who may use the class, and the TTL. */
+        /* Check all rules of the class and the key. The request may wait, so it
+         * checks the seal, the shard map, freezes and quotas itself, at each
+         * transaction. */
         HF_RULES_LOCK,
-        HF_RULES_RECORD,  /* all of them, before it starts */
-        HF_RULES_OWN,     /* it ends or describes what its sender has */
-        HF_RULES_OPERATOR /* only operators may send it */
+        /* Like LOCK, but check seal, map, freezes and rate limit too, once,
+         * before the request starts. */
+        HF_RULES_RECORD,
+        /* The request only ends or describes something that its sender owns. */
+        HF_RULES_OWN,
+        HF_RULES_OPERATOR /* Only operators may send the request. */
     } rules;
-    bool names_class; /* follows from `rules` */
-    /* What a client does without an answer; the times are in client/remote.c.
-     * The first four are for requests that do no harm if they arrive twice. */
+    /* The request has a class; true for the rules from CLASS to RECORD. */
+    bool names_class;
+    /* How a client retries if it gets no answer; the times are in
+     * client/remote.c. The first four values are for requests that do no harm
+     * if they arrive twice. */
     enum hf_retries {
-        HF_RETRIES_BRIEF,    /* somebody wants to know soon */
-        HF_RETRIES_PATIENT,  /* a job needs it: outlast a restart */
-        HF_RETRIES_LEASE,    /* use all the time until `needed_by` */
-        HF_RETRIES_POLL,     /* silence means that there is no news */
-        HF_RETRIES_ONCE,     /* not again if it may have been carried out */
-        HF_RETRIES_ONCE_LONG /* the same; it may wait for the longest lease */
+        HF_RETRIES_BRIEF, /* Give up soon, because a person is waiting. */
+        /* Retry long enough to outlast a restart of the arbiter, because a job
+         * needs the answer. */
+        HF_RETRIES_PATIENT,
+        HF_RETRIES_LEASE, /* Retry until the request's `needed_by`. */
+        /* A long poll: silence only means that nothing has happened. */
+        HF_RETRIES_POLL,
+        /* Never resend a request that may have been carried out. */
+        HF_RETRIES_ONCE,
+        /* Like ONCE, but the answer may take as long as the longest lease. */
+        HF_RETRIES_ONCE_LONG
     } retries;
 };
 extern const struct hf_request_row hf_request_rows[HF_REQUEST_COUNT];
@@ -93,19 +119,22 @@ extern const char *const hf_mode_names[]; /* "exclusive", "shared", NULL */
 
 enum {
     HF_GRANT_ID_SIZE = 16,
-    HF_SESSION_ID_SIZE = 33, /* 16 hex of the lease, 16 more hex, NUL */
+    /* 32 hex digits, of which the first 16 are the lease, and a NUL */
+    HF_SESSION_ID_SIZE = 33,
     HF_HOST_SIZE = 65,
     HF_PROGRAM_SIZE = 129,
     HF_NOTE_SIZE = 201,
     HF_IDENTITY_SIZE = 256,
     HF_SECRET_SIZE = 16,
-    HF_OWNER_ID_SIZE = 16, /* client/owner_id.h */
+    HF_OWNER_ID_SIZE = 16, /* see client/owner_id.h */
     HF_PERSON_SIZE = 65,
-    HF_FORCE_ID_SIZE = 9, /* 8 hex, NUL */
+    HF_FORCE_ID_SIZE = 9, /* 8 hex digits and a NUL */
     HF_FORCE_DIGITS_SIZE = 7,
-    HF_WITHDRAWN_MS = 1200000, /* longer than TCP sends a packet again */
-    HF_FORCE_OPEN_MS = 600000, /* how long a request waits for its approval */
-    HF_CURSOR_SIZE = HF_KEY_SIZE + 2 + 2 * HF_GRANT_ID_SIZE, /* api/page.h */
+    /* How long a withdrawal lasts: longer than TCP retransmits a packet. */
+    HF_WITHDRAWN_MS = 1200000,
+    HF_FORCE_OPEN_MS = 600000, /* How long a force request can be approved. */
+    /* For the cursor of a page; see api/page.h. */
+    HF_CURSOR_SIZE = HF_KEY_SIZE + 2 + 2 * HF_GRANT_ID_SIZE,
     HF_AUDIT_LINEAGE_SIZE = 33,
     HF_TRAIL_LAST_MAX = 50,
     HF_SESSION_HOLDS_MAX = 500
@@ -113,71 +142,98 @@ enum {
 
 /*
  * A session, as its client knows it. `revision` is the last-change revision of
- * the session record, or 0 if there is none yet; answers update it.
+ * the session's record in the store, or 0 if it has no record yet. Answers
+ * update the revision.
  */
 struct hf_session_ref {
     char id[HF_SESSION_ID_SIZE];
     hf_lease_id lease;
     uint64_t revision;
-    /* The outcome of one of its requests was once unknown. The session record
-     * must then outlive its holds, because it makes a late commit of that
-     * request fail. */
+    /* The outcome of a write in this session was once unknown. The session
+     * record must then outlive the holds, because it is what makes a late
+     * commit of that write fail. */
     bool was_unsure;
 };
 
-/* The minimum hold that comes with a grant (core/min_hold.h). The service sets
- * all members. */
+/*
+ * The minimum hold that comes with a grant: a time for which the key stays
+ * taken even after a release (core/min_hold.h). The service sets all members.
+ */
 struct hf_min_hold {
-    int64_t ms;     /* 0: there is none */
-    uint64_t owner; /* a keyed hash of identity and owner id; 0: nobody */
-    bool is_window; /* a duplicate window, which binds only other owners */
-    /* It has replaced the window of an earlier run of the owner. That run
-     * relies on it, so it stays even if its own job does not start. */
+    int64_t ms; /* the duration; 0 if there is no minimum hold */
+    /* A keyed hash of the owner's identity and owner id; 0 if nobody owns
+     * it. */
+    uint64_t owner;
+    /* It is a duplicate window, which blocks only other owners. */
+    bool is_window;
+    /* It has replaced the window of an earlier run of the same owner. That run
+     * still relies on the window, so the record stays even if the new job does
+     * not start. */
     bool replaces_window;
 };
 
-/* The record of a hold, a share, a waiter or a minimum hold. */
+/*
+ * The content of the store's record of a hold, a share, a waiter or a minimum
+ * hold.
+ */
 struct hf_holder {
-    uint32_t version; /* 1 */
+    uint32_t version; /* the version of the record format, 1 */
     uint8_t grant[HF_GRANT_ID_SIZE];
-    uint32_t epoch; /* when it was granted, or when the waiter joined */
+    /* The epoch in which the key was granted, or the waiter joined the
+     * queue. */
+    uint32_t epoch;
     char session[HF_SESSION_ID_SIZE];
     int mode; /* enum hf_mode */
     char class_name[HF_CLASS_NAME_SIZE];
-    /* As an arbiter has authenticated it (struct hf_caller); "" on one machine.
-     * The members from `host` to `note` are only what that client claims. */
+    /* The client's identity as an arbiter has authenticated it (struct
+     * hf_caller); "" without an arbiter. The members from `host` to `note` are
+     * only what the client claims. */
     char identity[HF_IDENTITY_SIZE];
     char host[HF_HOST_SIZE];
     uint32_t pid;
-    uint64_t pid_namespace; /* inode of /proc/self/ns/pid; 0: unknown */
+    /* the inode of /proc/self/ns/pid, or 0 if unknown */
+    uint64_t pid_namespace;
     uint32_t uid;
     char program[HF_PROGRAM_SIZE]; /* without its arguments */
     char note[HF_NOTE_SIZE];
-    /* When it was granted, or joined the queue: for people. Programs use the
-     * age in struct hf_hold_info. */
+    /* When the key was granted, or the waiter joined the queue, in ms since
+     * 1970. This is for display; programs use age_ms in struct hf_hold_info. */
     int64_t since_wall_ms;
-    int64_t since_steady_ms; /* private to core/age.c */
+    /* The same on the steady clock; only core/age.c uses it. */
+    int64_t since_steady_ms;
     struct hf_min_hold min_hold;
-    uint64_t kept_token; /* of a minimum hold: the token of its grant */
+    /* For a minimum hold: the token of the grant that it came with. */
+    uint64_t kept_token;
 };
 
-/* Where it runs, for people: the identity of a client on the network, such as
- * "cert:web1"; otherwise the name of its host. Points into `who`. */
+/*
+ * Return where the holder runs, for display. For a client on the network this
+ * is its identity, such as "cert:web1", and otherwise its host name. The result
+ * points into `who`.
+ */
 const char *hf_holder_where(const struct hf_holder *who);
-/* Is it a pod, or another workload of which several can have one identity? Only
- * `host` then tells them apart, and `uid` is no user of any machine. */
+
+/*
+ * Return whether the holder is a Kubernetes pod or a SPIFFE workload. Several
+ * of those can have the same identity, so only `host` tells them apart, and
+ * `uid` is not a user of any host.
+ */
 bool hf_holder_is_workload(const struct hf_holder *who);
 
-/* HF_MIN_HOLD: the key stays taken until the lease of this record expires. */
+/*
+ * The kinds of record that a key can have. HF_MIN_HOLD keeps the key taken
+ * until the lease of that record expires.
+ */
 enum hf_hold_kind { HF_HOLD, HF_SHARE, HF_WAITER, HF_MIN_HOLD };
 
-/* How a job ended, as its client says when it releases the key. */
+/* How a job ended, as its client reports when it releases the key. */
 enum hf_ending {
     HF_ENDING_UNKNOWN,
     HF_ENDING_EXIT,
-    HF_ENDING_SIGNAL, /* the status is 128 plus its number */
+    HF_ENDING_SIGNAL, /* The status is 128 plus the number of the signal. */
     HF_ENDING_MAX_RUN,
-    HF_ENDING_LOST, /* stopped because the lease could not be renewed */
+    /* The job was stopped because its lease could not be renewed. */
+    HF_ENDING_LOST,
     HF_ENDING_NOT_STARTED
 };
 extern const char *const hf_ending_names[]; /* "unknown", ..., NULL */
@@ -185,46 +241,64 @@ extern const char *const hf_ending_names[]; /* "unknown", ..., NULL */
 struct hf_result {
     int ending;      /* enum hf_ending */
     uint32_t status; /* 0 to 255 */
-    /* From the grant to the release, and before the grant: 0 to 2^40. */
+    /* The time from the grant to the release, and the time spent waiting for
+     * the grant. Each is from 0 to 2^40. */
     int64_t ran_ms;
     int64_t waited_ms;
 };
-/* Are all members in their ranges? */
+
+/* Return whether all members are within their ranges. */
 bool hf_result_is_valid(const struct hf_result *result);
-/* Is it known, and anything but an exit with status 0? */
+
+/*
+ * Return whether the job is known to have ended other than by an exit with
+ * status 0.
+ */
 static inline bool hf_result_has_failed(const struct hf_result *result)
 {
     return result->ending > HF_ENDING_EXIT ||
            (result->ending == HF_ENDING_EXIT && result->status);
 }
 
-/* A record, as LIST, SHOW and the answer BUSY return it. */
+/* A record of a key, as LIST, SHOW and the answer BUSY return it. */
 struct hf_hold_info {
     enum hf_hold_kind kind;
     char key[HF_KEY_SIZE];
     struct hf_holder who;
-    uint64_t token;   /* of holds and shares; otherwise 0 */
-    uint64_t created; /* revision; gives the order of waiters */
-    int64_t age_ms;   /* how long it has held or waited, as of the answer */
+    uint64_t token; /* The fencing token of a hold or share; otherwise 0. */
+    /* The revision that created the record, which orders the waiters. */
+    uint64_t created;
+    /* How long the client has held or waited, at the time of the answer. */
+    int64_t age_ms;
     hf_lease_id lease;
-    /* An arbiter knows it by another identity than the client that asks. */
+    /* At an arbiter: the record belongs to another identity than the client
+     * that asks. */
     bool is_of_other;
-    /* And not both are on its socket: whatever host the record claims, its pid
-     * means nothing here. */
+    /* In addition, at least one of the two identities is not on the arbiter's
+     * Unix socket. So the record's pid means nothing to the asking client,
+     * whatever host name it claims. */
     bool is_foreign;
-    bool revoked;     /* LIST, SHOW: its session is not renewed any more */
-    bool lease_known; /* the six members below are valid */
+    /* LIST, SHOW: operators have revoked the session, so it is not renewed any
+     * more. */
+    bool revoked;
+    bool lease_known; /* The six members below are valid. */
     int64_t lease_ttl_ms;
     int64_t lease_remaining_ms;
-    bool is_upper_bound; /* of that: another arbiter keeps the time */
+    /* lease_remaining_ms is only an upper bound, because another arbiter times
+     * this lease. */
+    bool is_upper_bound;
     enum hf_lease_proof proof;
     enum hf_lease_phase phase;
     struct hf_lease_left left;
-    struct hf_result result; /* only from a LIST with `ended` */
-    uint32_t refused;        /* only from a LIST with `refused_ms` */
+    struct hf_result result; /* Set only by a LIST with `ended`. */
+    /* The number of refusals; set only by a LIST with `refused_ms`. */
+    uint32_t refused;
 };
 
-/* Is it an exclusive or shared hold? Only these have a token. */
+/*
+ * Return whether the record is an exclusive or a shared hold. Only these have a
+ * token.
+ */
 static inline bool hf_is_hold(const struct hf_hold_info *info)
 {
     return info->kind == HF_HOLD || info->kind == HF_SHARE;
@@ -236,250 +310,336 @@ struct hf_hold_ref {
     enum hf_mode mode;
     uint8_t grant[HF_GRANT_ID_SIZE];
     uint64_t token;
-    bool is_held; /* answer of RENEW: the hold still exists */
+    bool is_held; /* Set by the answer to RENEW: the hold still exists. */
 };
 
-/* Who wants a hold ended, and why. */
+/* The summary of a force-release: its id, the two people, and the reason. */
 struct hf_force_words {
     char id[HF_FORCE_ID_SIZE];
     char asked_by[HF_PERSON_SIZE];
-    char approved_by[HF_PERSON_SIZE]; /* "": the request is open */
+    char approved_by[HF_PERSON_SIZE]; /* "" until it is approved */
     char reason[HF_NOTE_SIZE];
 };
 
-/* A force-release, open or approved. */
+/*
+ * A force-release, by which two operators end somebody else's hold. It may be
+ * approved, or still open.
+ */
 struct hf_force {
     struct hf_force_words words;
-    struct hf_hold_info hold; /* without age and lease data */
-    bool fenced; /* the hold ends at once; otherwise it is revoked */
+    struct hf_hold_info hold; /* the hold to end, without age and lease data */
+    /* If set, the approval deletes the hold at once. Otherwise it revokes the
+     * holder's session. */
+    bool fenced;
     char asked_as[HF_IDENTITY_SIZE];
     char approved_as[HF_IDENTITY_SIZE];
     int64_t asked_wall_ms;
     int64_t approved_wall_ms;
-    int64_t remaining_ms; /* how long it stays open, as of the answer */
+    /* How much longer the request can be approved, at the time of the
+     * answer. */
+    int64_t remaining_ms;
 };
 
-/* Nothing is granted below `prefix` (hf_key_is_below) for a while. */
+/*
+ * A freeze: until the given time, no key below `prefix` (hf_key_is_below) is
+ * granted.
+ */
 struct hf_freeze {
     char prefix[HF_KEY_SIZE];
     char by[HF_IDENTITY_SIZE];
     char why[HF_NOTE_SIZE];
     int64_t since_wall_ms;
     int64_t until_wall_ms;
-    uint32_t clusters_without; /* how many of an arbiter's clusters lack it */
+    /* How many of the arbiter's clusters lack this freeze. */
+    uint32_t clusters_without;
 };
 
-/* "tenant/namespace/" with its NUL. */
+/* The size of "tenant/namespace/" with its NUL. */
 enum { HF_NAMESPACE_SIZE = 2 * HF_KEY_SEGMENT_MAX + 3 };
 
 struct hf_quota_info {
-    char name[HF_NAMESPACE_SIZE]; /* "": the class is not in use */
+    /* The namespace; "" in the row of a class that no namespace uses. */
+    char name[HF_NAMESPACE_SIZE];
     char class_name[HF_CLASS_NAME_SIZE];
     char cluster[HF_CLUSTER_NAME_SIZE];
     int64_t limits[HF_QUOTA_KINDS];
-    uint64_t used[2]; /* holds and waiters */
-    uint64_t refused; /* by this service */
+    uint64_t used[2]; /* the numbers of holds and of waiters */
+    /* How many requests this arbiter has refused for the quota. */
+    uint64_t refused;
 };
 
-/* A change to a key or to its queue. */
+/* The kinds of change that WATCH reports. */
 enum hf_event_kind {
-    HF_EVENT_QUEUED,      /* a client waits for the key */
-    HF_EVENT_LEFT,        /* a waiter left the queue */
-    HF_EVENT_WAIT_ENDED,  /* a waiter died, or its lease expired */
-    HF_EVENT_GRANTED,     /* a free key was granted */
-    HF_EVENT_HANDED_OVER, /* the holder's release passed it to a waiter */
-    HF_EVENT_RELEASED, /* released; not reported if an exclusive holder handed
-                           the key over */
-    HF_EVENT_ENDED,    /* the holder died, or its lease expired */
-    HF_EVENT_OUTDATED, /* an advance of the epoch ended the hold or wait */
-    HF_EVENT_FORCE_ASKED, /* an operator wants the hold ended */
-    HF_EVENT_REVOKED,     /* approved: the holder must stop; its end follows */
-    HF_EVENT_FORCED,      /* approved: the hold has ended */
-    HF_EVENT_NOT_STARTED, /* a job failed before it asked for the key */
-    HF_EVENT_KEPT,        /* nobody else gets the key for a while */
-    HF_EVENT_FREED,       /* that time is over, or two operators ended it */
-    /* From here on: what an operator did (core/op.h). The key is a prefix,
-     * and `force` has who did it and why. */
+    HF_EVENT_QUEUED,      /* A client has joined the queue. */
+    HF_EVENT_LEFT,        /* A waiter has left the queue. */
+    HF_EVENT_WAIT_ENDED,  /* A waiter has died, or its lease expired. */
+    HF_EVENT_GRANTED,     /* A free key was granted. */
+    HF_EVENT_HANDED_OVER, /* A release has passed the key to a waiter. */
+    /* The holder has released the key. If an exclusive holder hands the key
+     * over, only HANDED_OVER is reported. */
+    HF_EVENT_RELEASED,
+    HF_EVENT_ENDED, /* The holder has died, or its lease expired. */
+    /* An advance of the epoch has ended the hold or the wait. */
+    HF_EVENT_OUTDATED,
+    HF_EVENT_FORCE_ASKED, /* An operator has asked for a force-release. */
+    /* A force-release was approved, and the holder must stop. The end of the
+     * hold is a later event. */
+    HF_EVENT_REVOKED,
+    /* A force-release was approved, and has deleted the hold. */
+    HF_EVENT_FORCED,
+    HF_EVENT_NOT_STARTED, /* A job has failed before it asked for the key. */
+    HF_EVENT_KEPT,        /* A minimum hold has begun. */
+    HF_EVENT_FREED,       /* A minimum hold has expired, or was ended early. */
+    /* The remaining kinds are actions of operators (core/action.h). The event's
+     * key is a prefix, and its `force` says who acted and why. */
     HF_EVENT_FROZEN,
     HF_EVENT_THAWED,
-    HF_EVENT_POLICY, /* it was changed, or a host was revoked; no key */
-    /* These two can end the alarm about a job. The key is that of the job. */
+    /* The policy was changed, or a host was enrolled or revoked. The event has
+     * no key. */
+    HF_EVENT_POLICY,
+    /* The last two kinds can end the alarm about an overdue job. The key is
+     * that of the job. */
     HF_EVENT_FORGOTTEN,
-    HF_EVENT_EXPECTED /* a new period, or a success that no run confirms */
+    /* The job's period was changed, or a success was reported that no recorded
+     * run confirms. */
+    HF_EVENT_EXPECTED
 };
 extern const char *const hf_event_names[]; /* "queued", ..., NULL */
 
 struct hf_event {
     enum hf_event_kind kind;
     uint64_t revision;
-    int64_t wall_ms;             /* when it was committed; 0: unknown */
-    struct hf_hold_info info;    /* the last state, if deleted; no lease data */
-    struct hf_force_words force; /* FORCE_ASKED, REVOKED, FORCED, FREED */
-    struct hf_result result; /* RELEASED, HANDED_OVER: of the job that ended */
-    /* These two are for histories, and not on the wire. */
-    bool is_handed_on;  /* RELEASED: a waiter has got the key in this step */
-    bool is_taken_back; /* ENDED: its client never learned of the grant */
+    /* The time of the commit in ms since 1970, or 0 if it is unknown. */
+    int64_t wall_ms;
+    /* The record, without lease data. For a delete it is the last state. */
+    struct hf_hold_info info;
+    /* Set for FORCE_ASKED, REVOKED, FORCED, FREED and operators' actions. */
+    struct hf_force_words force;
+    /* For RELEASED and HANDED_OVER: how the job ended that had the key. */
+    struct hf_result result;
+    /* The last two members are for audit trails, and are not on the wire. */
+    /* RELEASED: a waiter got the key in the same transaction. */
+    bool is_handed_on;
+    /* ENDED: the arbiter ended the hold because it could not tell the client of
+     * the grant. */
+    bool is_taken_back;
 };
 
 struct hf_epoch_info {
     bool exists;
     uint32_t epoch;
-    bool sealed; /* an advance has started but not finished */
+    bool sealed; /* The store grants nothing until the epoch is advanced. */
     char store_id[33];
     char by[HF_HOST_SIZE];
     char why[HF_NOTE_SIZE];
     int64_t at_wall_ms;
-    uint64_t revision; /* of the record */
+    uint64_t revision; /* the revision of the epoch record */
     uint64_t store_revision;
     /* The last epoch that began after a loss of data, or 0; and the revision
-     * after which it began. */
+     * after which that epoch began. */
     uint32_t restored_epoch;
     uint64_t restored_after;
-    int64_t longest_lease_ms; /* how long an advance would wait for leases */
-    char name[HF_HOST_SIZE];  /* of the cluster */
-    uint32_t next;            /* the epoch that an advance would choose */
-    struct hf_store_checks checks; /* all zero unless the store is a cluster */
+    /* How long an advance would wait for leases to end. */
+    int64_t longest_lease_ms;
+    char name[HF_HOST_SIZE]; /* the name of the cluster */
+    uint32_t next;           /* the epoch that an advance would choose */
+    /* All zero unless the store is an etcd cluster. */
+    struct hf_store_checks checks;
 };
 
 /* The outcome of a request. */
 enum hf_answer {
     HF_ANSWER_DONE,
-    HF_ANSWER_GRANTED, /* ACQUIRE: token */
-    HF_ANSWER_BUSY, /* ACQUIRE: still held by others at the end of the wait */
-    HF_ANSWER_LOST, /* ACQUIRE, RENEW: the session is gone */
-    HF_ANSWER_NOT_HELD, /* RELEASE: no such hold; nothing was changed */
-    HF_ANSWER_FAILED /* see `error`; nothing that the caller owns was changed,
-                        unless `unsettled` is set */
+    HF_ANSWER_GRANTED, /* ACQUIRE: the key is granted, with a token. */
+    /* ACQUIRE: the key was still taken at the end of the wait. */
+    HF_ANSWER_BUSY,
+    HF_ANSWER_LOST, /* The session has ended. */
+    /* RELEASE and others: there is no such hold, and nothing was changed. */
+    HF_ANSWER_NOT_HELD,
+    /* See `error`. Nothing that the caller owns was changed, unless `unsettled`
+     * is set. */
+    HF_ANSWER_FAILED
 };
 
-/* ---- the input and the answer of each request ---------------------------- */
+/* ---- the input and the answer of each request --------------------------- */
 
-/* SESSION_OPEN. `key` may say for which key it is. The answer sets `session`.
+/*
+ * The input of SESSION_OPEN. The request's `key` may say which key the session
+ * is for, so that it is opened in the right cluster. The answer sets the
+ * request's `session`.
  */
 struct hf_open_in {
-    int64_t ttl_ms;    /* 0: the class's default */
-    uint8_t random[8]; /* for the session id */
+    int64_t ttl_ms; /* 0 means the default TTL of the class */
+    /* The second half of the session id, if there is no arbiter. */
+    uint8_t random[8];
 };
 struct hf_open_out {
     int64_t ttl_ms;
-    bool local;             /* the store is on this machine */
-    const char *state_path; /* NULL if there is none; owned by the request */
-    int state_fd;           /* -1 if there is none; owned by the store */
+    bool local; /* the store is on this machine */
+    /* The path of the lease's state file (store/store.h), or NULL. The request
+     * owns the string. */
+    const char *state_path;
+    /* A descriptor of that file, or -1. The store owns it. */
+    int state_fd;
 };
 
 struct hf_close_in {
-    /* None of these is on the wire. */
-    bool is_take_back;   /* its client has not learned of any grant */
-    bool unless_adopted; /* see core/op_session.c */
-    bool ends_min_hold;  /* the arbiter then ends that of `key` */
+    /* These options of SESSION_CLOSE are not on the wire. An arbiter sets them
+     * when it closes a session for a client that has gone. */
+    /* The client has not learned of any grant in this session. */
+    bool is_take_back;
+    /* Keep the session if another arbiter has adopted it; see
+     * core/op_session.c. */
+    bool unless_adopted;
+    /* Afterwards the arbiter also ends the minimum hold of `key`. */
+    bool ends_min_hold;
 };
 struct hf_close_out {
-    bool was_adopted; /* or may have been; with `unless_adopted` only */
+    /* With `unless_adopted`: another arbiter has adopted the session, or may
+     * have. */
+    bool was_adopted;
 };
 
 struct hf_job_in {
     enum hf_lease_phase phase;
-    struct hf_lease_left left; /* with the phase LEFT */
+    struct hf_lease_left left; /* used only with the phase LEFT */
     const char *cgroup;
 };
 
-/* The answer of LIST and SHOW, and of a RELEASE that is NOT_HELD. */
+/*
+ * The answer to LIST and SHOW. After a RELEASE that is NOT_HELD it has the
+ * current holder, if any.
+ */
 struct hf_records {
     struct hf_hold_info *infos;
     size_t info_count;
-    uint64_t held; /* on a first page, these two count all pages */
+    /* The numbers of holds and of waiters. On a first page they are the totals
+     * of all pages. */
+    uint64_t held;
     uint64_t waiting;
-    bool more;                 /* there are more records than returned */
-    char next[HF_CURSOR_SIZE]; /* LIST, with `more`: `after` of the next page */
+    bool more; /* There are more records than were returned. */
+    /* LIST with `more`: pass this as `after` to get the next page. */
+    char next[HF_CURSOR_SIZE];
 };
 
-/* ACQUIRE. NOT_STARTED and EXPECT say what would have been asked for. */
+/*
+ * The input of ACQUIRE. NOT_STARTED and EXPECT use it too, to describe the lock
+ * that their job would ask for.
+ */
 struct hf_acquire_in {
     enum hf_mode mode;
-    int64_t wait_ms; /* 0: try once */
-    int64_t ttl_ms;  /* of the session, if the arbiter has to open one */
-    /* 128 random bits. A request that is repeated has the same, and finds its
-     * position in the queue, or its hold. */
+    int64_t wait_ms; /* 0 means try once, without waiting */
+    /* The TTL of the session, if the arbiter has to open one. */
+    int64_t ttl_ms;
+    /* The grant id: 128 random bits. A repeated request has the same id, and so
+     * finds its earlier place in the queue, or its hold. */
     uint8_t grant[HF_GRANT_ID_SIZE];
     /* The client sets host, pid, pid_namespace, program and note. */
     struct hf_holder holder;
-    /* The minimum hold of an exclusive hold: 0, or 1 s to 24 h. The class may
-     * raise it. */
+    /* The minimum hold to go with an exclusive grant: 0, or 1 s to 24 h. The
+     * class may raise it. */
     int64_t hold_min_ms;
-    uint8_t owner_id[HF_OWNER_ID_SIZE]; /* all zeros: none */
-    /* Unless 0: `digest` of the rules that the client has read. If they have
-     * changed, the request fails with OUTDATED. */
+    /* Identifies the owner of the minimum hold (client/owner_id.h). With all
+     * zeros it has no owner. */
+    uint8_t owner_id[HF_OWNER_ID_SIZE];
+    /* If not 0, the `digest` of the class as the client has read it. If the
+     * class has changed since, the request fails with OUTDATED. */
     uint32_t digest;
-    /* Set `blockers` and `position` also when the wait begins. */
+    /* Fill in `blockers` and `position` as soon as the wait begins, and not
+     * only in the answer BUSY. */
     bool tell_early;
-    bool has_succeeded; /* EXPECT: a run has just done so */
-    bool was_refused;   /* EXPECT: a run did not get the key */
+    bool has_succeeded; /* EXPECT: a run has just succeeded. */
+    bool was_refused;   /* EXPECT: a run did not get the key. */
     uint32_t status;    /* NOT_STARTED: the exit status */
-    int64_t every_ms;   /* EXPECT: 1 s to HF_EXPECT_MAX_MS */
+    /* EXPECT: how often the job must succeed, from 1 s to HF_EXPECT_MAX_MS. */
+    int64_t every_ms;
 };
 struct hf_acquire_out {
-    /* BUSY: infos[0] is the holder that is in the way. */
+    /* BUSY: infos[0] is the record that blocks the request. */
     struct hf_records blockers;
-    uint64_t position; /* BUSY: ours in the queue; 1 is next */
+    /* BUSY: the request's position in the queue; 1 is next. */
+    uint64_t position;
     uint64_t token;
-    /* The id in the record. A shared service does not use that of the input. */
+    /* The grant id in the hold's record. An arbiter derives it from the id in
+     * the input, so the two differ. */
     uint8_t grant[HF_GRANT_ID_SIZE];
-    int64_t ttl_ms;      /* of the session, if the arbiter has opened it */
-    int64_t hold_min_ms; /* of the minimum hold of the grant, or 0 */
-    bool is_duplicate;   /* BUSY: another owner has just run the same job */
-    bool waited;         /* it was granted after a wait in the queue */
-    bool is_repeat;      /* it was granted before; only known to the service */
+    /* The TTL of the session, if the arbiter has opened it. */
+    int64_t ttl_ms;
+    int64_t hold_min_ms; /* The duration of the grant's minimum hold, or 0. */
+    bool is_duplicate;   /* BUSY: another owner has just run the same job. */
+    bool waited;         /* The key was granted after a wait in the queue. */
+    /* An earlier copy of the request had already got the key. Not on the
+     * wire. */
+    bool is_repeat;
 };
 
-/* RELEASE: one hold of `key`; see hf_request_set_hold. WITHDRAW: the grant id
- * and mode of an ACQUIRE, and the token that it has got, or 0. END_MIN_HOLD:
- * `token` and `owner_id`, unless the request names a session. */
+/*
+ * The input of three requests. RELEASE names one hold of `key`; see
+ * hf_request_set_hold. WITHDRAW has the grant id and mode of an ACQUIRE, and
+ * the token that the client has got, or 0. END_MIN_HOLD has `token` and
+ * `owner_id`, unless the request names a session.
+ */
 struct hf_hold_in {
     enum hf_mode mode;
     uint8_t grant[HF_GRANT_ID_SIZE];
     uint64_t token;
-    struct hf_holder holder; /* as for ACQUIRE */
+    struct hf_holder holder; /* filled in as for ACQUIRE */
     uint8_t owner_id[HF_OWNER_ID_SIZE];
-    bool last;               /* RELEASE: the session has no other hold */
-    struct hf_result result; /* RELEASE: recorded unless UNKNOWN */
+    bool last; /* RELEASE: this is the session's last hold. */
+    /* RELEASE: how the job ended. It is recorded unless its ending is
+     * UNKNOWN. */
+    struct hf_result result;
 };
 
 struct hf_renew_in {
-    /* The holds to check, in the caller's memory. The answer sets is_held. */
+    /* The holds to check, in the caller's memory. The answer sets is_held in
+     * each. */
     struct hf_hold_ref *holds;
     size_t hold_count;
-    struct hf_time stand_until; /* see struct hf_store_request */
-    bool tries_next; /* begin with the next arbiter; not on the wire */
+    /* How long to wait for a busy local store; see struct hf_store_request. */
+    struct hf_time stand_until;
+    /* Send this renewal to the next arbiter instead of the current one. Not on
+     * the wire. */
+    bool tries_next;
 };
 struct hf_renew_out {
     int64_t ttl_ms;
 };
 
-/* LIST, with a prefix in `key`. A SHOW on this machine obeys `limit`. */
+/*
+ * The input of LIST, whose `key` is a prefix. Without an arbiter, SHOW uses
+ * `limit` too.
+ */
 struct hf_list_in {
-    uint32_t limit;             /* most records of each kind, 1 to 1024 */
-    char after[HF_CURSOR_SIZE]; /* "": the first page */
-    bool all;   /* client/call.h follows the pages; not on the wire */
-    bool ended; /* the last runs (core/last_run.h) instead of holds */
-    /* Unless 0: instead of holds, the keys that were refused in this time
-     * (api/refusals.h): how often, and in who.since_wall_ms when last. */
+    /* The most records of each kind on a page, from 1 to 1024. */
+    uint32_t limit;
+    /* The cursor where the previous page ended; "" for the first page. */
+    char after[HF_CURSOR_SIZE];
+    bool all;   /* Ask client/call.h to fetch all pages. Not on the wire. */
+    bool ended; /* List the last runs (core/last_run.h) instead of the holds. */
+    /* If not 0, list the keys that were refused within this many ms
+     * (api/refusals.h) instead of the holds. Each entry has the count in
+     * `refused`, and the time of the last refusal in who.since_wall_ms. */
     uint64_t refused_ms;
 };
 
-/* WATCH, with a prefix in `key`. */
+/* The input of WATCH, whose `key` is a prefix. */
 struct hf_watch_in {
     uint64_t after; /* report the changes after this revision */
-    /* Having read up to this revision, answer even without an event. 0: never.
-     */
+    /* If not 0, answer when this revision is reached, even without an event. */
     uint64_t until;
-    /* Leave out the first `skip` events of the revision `after` + 1, and return
-     * up to `most` (0: any number; at an arbiter, as many as fit). */
+    /* Skip the first `skip` events of the revision `after` + 1, and return at
+     * most `most` events. If `most` is 0 there is no limit, except for the size
+     * of an arbiter's answer. */
     uint32_t skip;
     uint32_t most;
-    /* For a history: also HF_EVENT_NOT_STARTED and operators' actions, and the
-     * outcome of a holder that hands its key over as a RELEASED of its own. */
+    /* Also report what an audit trail needs: HF_EVENT_NOT_STARTED, the actions
+     * of operators, and a separate RELEASED event with the result of a holder
+     * that hands its key over. */
     bool not_started;
-    bool is_for_trail; /* it need not wait for its turn; not on the wire */
+    /* The watch of the arbiter's own trail, which is exempt from the limit on
+     * decoding time. Not on the wire. */
+    bool is_for_trail;
 };
 struct hf_watch_out {
     /* The changes in (after, revision], in order. To continue, ask again with
@@ -487,124 +647,172 @@ struct hf_watch_out {
     struct hf_event *events;
     size_t event_count;
     uint64_t revision;
-    /* The revision of the last event may be incomplete, and `revision` is the
-     * one before. */
+    /* The answer was cut, so the events of its last revision may be incomplete.
+     * `revision` is then the revision before that. */
     bool more;
-    /* There are no events, because the store knows only the changes after
-     * `compacted`. Read the state again, and continue from the revision of an
-     * EPOCH_SHOW that was made before. */
+    /* The answer has no events, because the store has kept only the changes
+     * after `compacted`. To recover, get the store's revision with EPOCH_SHOW,
+     * read the state again, and watch from that revision. */
     bool missed;
     uint64_t compacted;
 };
 
 /*
- * The identity of a row of a trail (api/row.h). Rows are ordered by these
- * members, from the first to the last. The epoch comes first, because a key
- * that moves to another cluster gets a higher epoch there.
+ * The position that identifies a row of an audit trail (api/row.h). Rows are
+ * ordered by these members, from the first to the last. The epoch comes first,
+ * because a key that moves to another cluster gets a higher epoch there.
  */
 struct hf_audit_position {
-    uint32_t epoch;                      /* of the store; 0: before all rows */
+    /* The store's epoch; 0 is before all rows. */
+    uint32_t epoch;
     char lineage[HF_AUDIT_LINEAGE_SIZE]; /* the id of the store, in hex */
     uint64_t revision;
-    uint32_t index; /* within the revision; ends come before beginnings */
+    /* The order within the revision, where ends come before beginnings. */
+    uint32_t index;
 };
 
-/* Where a page of runs ends; only the arbiter that made it understands it. */
+/*
+ * Where a page of runs ends. It is meaningful only to the arbiter that made it.
+ */
 struct hf_trail_cursor {
     uint64_t id;
     uint32_t hash;
 };
 
-/* TRAIL, with a prefix in `key`; see docs/internals/trail.md. A `whole` key
- * also finds its slots, and the lines of a command. */
+/*
+ * The input of TRAIL, whose `key` is a prefix; see docs/internals/trail.md.
+ * With `whole`, the key also matches its slots and its "line-HASH" keys
+ * (hf_key_matches).
+ */
 struct hf_trail_in {
-    struct hf_audit_position after; /* both zero: the first page */
+    /* Where the previous page ended. For the first page, this and `after_run`
+     * are zero. */
+    struct hf_audit_position after;
     struct hf_trail_cursor after_run;
-    /* Instead of changes: all gaps, and then the runs that are needed to tell
-     * what was held between the two times, in ms since 1970. 0: no limit. */
+    /* Instead of changes, return all gaps of the trail, and then the runs that
+     * show what was held between the two times. These are in ms since 1970; 0
+     * means no limit. */
     bool wants_runs;
     int64_t from_ms;
     int64_t until_ms;
-    /* First wait, for up to 5 s, until the trail has come this far. 0: do not.
-     */
+    /* First wait, for up to 5 s, until the trail has reached this epoch and
+     * revision. With 0, do not wait. */
     uint32_t epoch;
     uint64_t revision;
-    /* Unless 0: instead of changes, `jobs` and the last so many runs of each
-     * key. Up to HF_TRAIL_LAST_MAX. */
+    /* If not 0, return `jobs` and this many last runs of each key instead of
+     * changes. At most HF_TRAIL_LAST_MAX. */
     uint32_t last;
 };
 struct hf_job_sum {
     char key[HF_KEY_SIZE];
-    uint64_t runs; /* these three: of those that lasted until `from_ms` */
+    /* The three counts cover the runs that had not ended before `from_ms`. */
+    uint64_t runs;
     uint64_t failures;
     uint64_t gave_up;
 };
 struct hf_trail_out {
     struct hf_audit_row *rows;
     size_t row_count;
-    struct hf_run *runs; /* api/run.h */
+    struct hf_run *runs; /* see api/run.h */
     size_t run_count;
     struct hf_job_sum *jobs; /* ordered by key */
     size_t job_count;
     bool more;
-    struct hf_audit_position next;   /* `after` of the next page */
-    struct hf_trail_cursor next_run; /* and its `after_run` */
-    bool is_current;                 /* it has come as far as was asked */
-    bool hides;         /* the client may not see all keys with this prefix */
-    int64_t now_ms;     /* the arbiter's clock, which is that of the rows */
-    int64_t whole_ms;   /* the trail has got to this time; 0: not known */
-    int64_t missing_ms; /* how much of the time that was asked for is in gaps */
-    int64_t gap_ms;     /* when the last of all gaps ended; 0: there is none */
-    uint64_t gap_token; /* the epoch and revision at which it did, as a token */
-    int64_t began_ms;   /* the time of the trail's first row */
-    /* How often the clock has stepped since the `from_ms` that was asked for;
-     * and that time, lowered as far as the clock may have been behind. */
+    /* pass this as `after` for the next page */
+    struct hf_audit_position next;
+    struct hf_trail_cursor next_run; /* pass this as `after_run` */
+    /* The trail has reached the epoch and revision of the input. */
+    bool is_current;
+    bool hides; /* The client may not see all keys with this prefix. */
+    /* The time of the answer, on the same clock as the times in the rows. */
+    int64_t now_ms;
+    /* The trail has caught up to this time; 0 if that is not known. */
+    int64_t whole_ms;
+    /* How much of the requested period lies in gaps of the trail. */
+    int64_t missing_ms;
+    /* When the trail's last gap ended; 0 if it has no gap. */
+    int64_t gap_ms;
+    /* The epoch and revision at which that gap ended, in the form of a
+     * token. */
+    uint64_t gap_token;
+    int64_t began_ms; /* the time of the trail's first row */
+    /* `clock_steps` is how often the wall clock has jumped since the requested
+     * `from_ms`. `from_ms` here is that time, moved back by as much as the
+     * clock may have been behind. */
     uint32_t clock_steps;
     int64_t from_ms;
-    char clusters[HF_MAP_LIST_SIZE]; /* of the arbiter; each has a trail */
+    /* The names of all clusters of the arbiter. Each cluster has its own
+     * trail. */
+    char clusters[HF_MAP_LIST_SIZE];
 };
 
 #define HF_EXPECT_MAX_MS (INT64_C(400) * 86400000)
 
-/* When a job must succeed. Times are ms since 1970, by the service's clock. */
+/*
+ * When an expected job must succeed (docs/internals/overdue.md). Points in time
+ * are in ms since 1970, by the service's clock.
+ */
 struct hf_due {
-    int64_t every_ms; /* 0: it is forgotten, or its record is damaged */
-    int64_t since_ms; /* when it was first expected, or forgotten */
-    int64_t ok_ms;    /* its last success; 0: none */
-    int64_t age_ms;   /* since that, or else since_ms; as of the answer */
-    int64_t tried_ms; /* a refusal since its last success; 0: none is known */
+    /* The period; 0 if the job is forgotten or its record is damaged. */
+    int64_t every_ms;
+    /* When the job was first expected, or when it was forgotten. */
+    int64_t since_ms;
+    int64_t ok_ms; /* When the job last succeeded; 0 if it never has. */
+    /* The time from ok_ms, or else from since_ms, to the answer. */
+    int64_t age_ms;
+    /* When a run was refused its key since the last success; 0 if no refusal is
+     * known. */
+    int64_t tried_ms;
     bool is_overdue;
     bool is_forgotten;
-    uint64_t token; /* of the failed run that was forgotten with it; or 0 */
+    /* For a forgotten job: the token of the failed run that is no longer to be
+     * shown, or 0. */
+    uint64_t token;
 };
 struct hf_expectation {
     char key[HF_KEY_SIZE];
-    char by[HF_KEY_HASH_SIZE]; /* of the identity that it counts against */
-    uint64_t alias;            /* stands for the key, and does not reveal it */
+    /* A hash of the identity against whose limit of jobs this one counts. */
+    char by[HF_KEY_HASH_SIZE];
+    /* A keyed hash that stands for the key without revealing it. */
+    uint64_t alias;
     struct hf_due due;
 };
-/* EXPECT_LIST, with a prefix in `key`. EXPECT and FORGET: what was there. */
+
+/*
+ * The answer to EXPECT_LIST, whose `key` is a prefix. For EXPECT and FORGET it
+ * has the job's record as it was before the request.
+ */
 struct hf_expectations {
     struct hf_expectation *items;
     size_t count;
-    bool more; /* some may be missing */
+    bool more; /* the list may be incomplete */
 };
 struct hf_forget_in {
-    uint64_t token; /* as in struct hf_due */
+    uint64_t token; /* see `token` in struct hf_due */
     bool dry_run;
 };
 
-/* FORCE and APPROVE; FORCE_LIST, with a prefix in `key`. */
+/*
+ * The input of FORCE and APPROVE, and of FORCE_LIST, whose `key` is a prefix.
+ */
 struct hf_force_in {
-    uint64_t token;                    /* FORCE */
-    char session[HF_SESSION_ID_SIZE];  /* FORCE: of the hold; may be "" */
-    char reason[HF_NOTE_SIZE];         /* FORCE */
-    char id[HF_FORCE_ID_SIZE];         /* APPROVE */
-    char digits[HF_FORCE_DIGITS_SIZE]; /* APPROVE: the last of the token */
-    bool dry_run; /* both: check, and change nothing; needs no digits */
-    bool all;     /* FORCE_LIST: also the approved ones */
+    /* FORCE: the token of the hold to end. */
+    uint64_t token;
+    /* FORCE: the session of that hold, or "". */
+    char session[HF_SESSION_ID_SIZE];
+    char reason[HF_NOTE_SIZE]; /* FORCE: why the hold must be ended. */
+    /* APPROVE: the id of the force request. */
+    char id[HF_FORCE_ID_SIZE];
+    /* APPROVE: the last six digits of the token, as a confirmation. */
+    char digits[HF_FORCE_DIGITS_SIZE];
+    /* FORCE, APPROVE: only check the request. This needs no digits. */
+    bool dry_run;
+    bool all; /* FORCE_LIST: list the approved requests too. */
 };
-/* One; or for FORCE_LIST the approved ones, then the open ones, oldest first.
+
+/*
+ * FORCE and APPROVE return one item. FORCE_LIST returns the approved requests
+ * and then the open requests, each oldest first.
  */
 struct hf_force_out {
     struct hf_force *items;
@@ -612,35 +820,45 @@ struct hf_force_out {
     bool more;
 };
 
-/* FREEZE and THAW, with a prefix in `key`. */
+/* The input of FREEZE and THAW, whose `key` is a prefix. */
 struct hf_freeze_in {
-    int64_t until_wall_ms;   /* FREEZE: within the next 365 days */
-    char why[HF_NOTE_SIZE];  /* FREEZE */
-    char by[HF_PERSON_SIZE]; /* FREEZE: unless the transport knows who asks */
-    bool dry_run;            /* check, and change nothing */
+    int64_t until_wall_ms;  /* FREEZE: the end, within the next 365 days. */
+    char why[HF_NOTE_SIZE]; /* FREEZE: the reason for the freeze. */
+    /* FREEZE: who asks; used only if the transport does not know that. */
+    char by[HF_PERSON_SIZE];
+    bool dry_run; /* check, and change nothing */
 };
-/* FREEZE: the new one. THAW: the one that was lifted, if any. FREEZE_LIST: all,
- * or those that cover `key`. */
+
+/*
+ * FREEZE returns the new freeze, and THAW the freeze that it has lifted, if
+ * any. FREEZE_LIST returns all freezes, or those that cover `key` if that is
+ * set.
+ */
 struct hf_freeze_out {
     struct hf_freeze *items;
     size_t count;
 };
 
 struct hf_epoch_show_in {
-    bool skip_leases; /* leave out longest_lease_ms */
+    bool skip_leases; /* do not compute longest_lease_ms */
 };
 
 struct hf_advance_in {
-    uint64_t revision; /* of the epoch record that the operator saw */
+    /* The revision of the epoch record that the operator has seen. The advance
+     * fails if the record has changed since. */
+    uint64_t revision;
     char by[HF_HOST_SIZE];
     char why[HF_NOTE_SIZE];
-    char name[HF_HOST_SIZE]; /* of the cluster; only for its first epoch */
-    uint32_t above;          /* choose a higher epoch than this */
-    bool unwitnessed;        /* advance although no witness knows an epoch */
-    bool now;                /* do not wait for leases */
+    /* The name of the cluster; used only for its first epoch. */
+    char name[HF_HOST_SIZE];
+    uint32_t above; /* choose a higher epoch than this */
+    /* Advance even if no arbiter remembers which epochs were used before a loss
+     * of data. */
+    bool unwitnessed;
+    bool now; /* do not wait for leases */
 };
 
-/* POLICY_APPLY and REVOKE. */
+/* The input of POLICY_APPLY and REVOKE. */
 struct hf_policy_in {
     bool dry_run;                    /* check, and change nothing */
     char identity[HF_IDENTITY_SIZE]; /* REVOKE: "cert:NAME" or "spiffe://ID" */
@@ -648,41 +866,52 @@ struct hf_policy_in {
 struct hf_policy_change {
     char kind[16]; /* "class" or "identity" */
     char name[HF_IDENTITY_SIZE];
-    char field[32]; /* "": the class is new, or gone */
+    char field[32]; /* "" if the whole class is new or removed */
     char before[HF_CLASS_TEMPLATE_SIZE];
     char after[HF_CLASS_TEMPLATE_SIZE];
 };
 struct hf_policy_out {
     struct hf_policy_change *items;
     size_t count;
-    uint64_t version; /* with these changes */
+    uint64_t version; /* the policy's version with these changes */
 };
-/* Certificates of `identity` that are valid from `at_ms` or before are dead. */
+
+/*
+ * A revocation: the arbiter refuses all certificates of `identity` whose
+ * validity began at `at_ms` or before.
+ */
 struct hf_revocation {
     char identity[HF_IDENTITY_SIZE];
     char by[HF_IDENTITY_SIZE];
-    int64_t at_ms; /* since 1970 */
+    int64_t at_ms; /* in ms since 1970 */
 };
 
-/* Each write of the policy puts this record; see docs/internals/policy.md. */
+/*
+ * Each write of the policy also puts this head record; see
+ * docs/internals/policy.md.
+ */
 #define HF_POLICY_PATH "holdfast/policy/"
 #define HF_POLICY_HEAD_PATH HF_POLICY_PATH "head"
 struct hf_policy_head {
-    uint64_t version;          /* of the rules; a revocation leaves it */
-    char by[HF_IDENTITY_SIZE]; /* "arbiter": a reload, or a write-back */
+    /* The version of the rules. A revocation does not change it. */
+    uint64_t version;
+    /* Who wrote it: an identity, or "arbiter" for a reload or a repair of the
+     * store's copy. */
+    char by[HF_IDENTITY_SIZE];
     int64_t at_ms;
-    char what[2048]; /* the changes, for people; ends with "..." if cut */
+    /* A description of the changes; it ends with "..." if it was cut. */
+    char what[2048];
 };
 
-/* RISK and CLASS_LIST. */
+/* The answer to RISK and CLASS_LIST. */
 struct hf_risk_out {
     struct hf_class *items;
     size_t count;
-    bool more; /* the client may not see all */
+    bool more; /* some classes are hidden from the client */
 };
 
 struct hf_map_out {
-    struct hf_map_info *items; /* one */
+    struct hf_map_info *items; /* exactly one item */
     size_t count;
 };
 
@@ -692,39 +921,53 @@ struct hf_quota_out {
     bool more;
 };
 
-/* Who asks. The transport sets it, never the client, and owns the texts. */
+/*
+ * Who sends the request. The transport sets this, never the client, and the
+ * transport owns the strings.
+ */
 struct hf_caller {
     uint32_t uid;
-    bool sees_all; /* also the keys that classes reserve */
-    /* If several identities share the service: "unix:1000", or the name in a
-     * certificate. */
+    /* The caller is root or the arbiter itself, and so also sees the keys that
+     * classes reserve. */
+    bool sees_all;
+    /* At an arbiter: the authenticated identity, such as "unix:1000" or
+     * "cert:web1". */
     const char *identity;
-    /* All names that class rules may use for it (hf_class_names), or NULL. */
+    /* All names of the caller that class rules can match (hf_class_names),
+     * separated by blanks; or NULL. */
     const char *names;
-    const char *person; /* the human being behind `identity`, or NULL */
+    /* The person behind `identity`, or NULL if none is known. */
+    const char *person;
 };
 
 struct hf_request {
     enum hf_request_kind kind; /* change it only after hf_request_clear */
     struct hf_caller caller;
 
-    /* What it is about. `cluster` is one of an arbiter's; if it is "", the
-     * session or the key decides. */
+    /* What the request is about. `cluster` names one of an arbiter's clusters.
+     * If it is "", the session or the key determines the cluster. */
     char cluster[HF_CLUSTER_NAME_SIZE];
     char class_name[HF_CLASS_NAME_SIZE];
     char key[HF_KEY_SIZE];
-    bool whole; /* for HF_ROUTE_PREFIX: `key` is one key, not a prefix */
+    /* For requests with HF_ROUTE_PREFIX: `key` is one whole key, not a
+     * prefix. */
+    bool whole;
     struct hf_session_ref session;
-    /* A session that was opened with a secret can be used only with it, so not
-     * by other processes that have the same identity. All zero: none. */
+    /* A session that was opened with a secret can be used only with that
+     * secret. This keeps out other processes that have the same identity. All
+     * zeros means no secret. */
     uint8_t secret[HF_SECRET_SIZE];
-    /* For a remote transport: a later answer is of no use. 0: not set. */
+    /* For a remote transport: an answer after this time is useless. 0 means no
+     * such time. */
     struct hf_time needed_by;
-    struct hf_request_box *box; /* that owns it, or NULL */
+    struct hf_request_box *box; /* the box that owns the request, or NULL */
 
-    /* No answer changes the input, so a request can be submitted again. */
+    /* The input; use only the member that belongs to `kind`. An answer never
+     * changes the input, so a request can be submitted again. */
     union {
-        struct hf_acquire_in acquire; /* the largest first, for initializers */
+        /* The largest member is first, so that an initializer zeroes the whole
+         * union. */
+        struct hf_acquire_in acquire;
         struct hf_open_in open;
         struct hf_close_in close;
         struct hf_job_in job;
@@ -740,30 +983,41 @@ struct hf_request {
         struct hf_advance_in advance;
         struct hf_policy_in policy;
         struct hf_enrollment_in enrollment;
-        struct hf_map_step step; /* MAP_MOVE; NOT_HELD if it is outdated */
+        /* MAP_MOVE, which answers NOT_HELD if the step is outdated. */
+        struct hf_map_step step;
     } in;
 
-    struct hf_error error; /* FAILED */
+    struct hf_error error; /* set if the answer is FAILED */
     enum hf_answer answer;
-    bool unsettled;      /* FAILED: perhaps it was granted; close the session */
-    bool revoked;        /* FAILED: stop the job, then release its key */
-    bool is_misdirected; /* FAILED: key and session are in different clusters */
-    /* Not answered yet, with half the time until `needed_by` gone; see `error`.
-     */
-    bool is_overdue;
-    uint8_t over; /* FAILED with QUOTA: enum hf_quota_kind; not on the wire */
-    bool is_near_quota; /* so a large namespace was counted; not on the wire */
-    /* The lease of the minimum hold of an ACQUIRE, or of the record of a
-     * WITHDRAW; not on the wire. */
+    /* With FAILED: the request may have taken effect all the same. After an
+     * ACQUIRE, close the session. */
+    bool unsettled;
+    /* With FAILED: operators have revoked the session. Stop the job, and then
+     * release its key. */
+    bool revoked;
+    /* With FAILED: the key and the session are in different clusters. */
+    bool is_misdirected;
+    /* The request is still unanswered, and half of the time until `needed_by`
+     * has passed. `error` says what has gone wrong so far. */
+    bool is_slow;
+    /* With the error QUOTA: the enum hf_quota_kind that was reached. Not on the
+     * wire. */
+    uint8_t over;
+    /* A large namespace is near its quota, so this request caused an expensive
+     * count. Not on the wire. */
+    bool is_near_quota;
+    /* The lease that the request has created for a minimum hold (ACQUIRE) or
+     * for its withdrawal record (WITHDRAW). Not on the wire. */
     hf_lease_id fixed_lease;
-    /* When the request behind this answer was sent. A local deadline is counted
-     * from then. */
+    /* When the attempt that got this answer was sent. The client counts the
+     * deadline of its lease from this time. */
     struct hf_time sent_at;
-    /* When the answer arrived, from a transport whose calls may block. Use this
-     * time, not an earlier one, to handle the answer. 0: not set. */
+    /* When the answer arrived; set by transports whose calls may block, and
+     * otherwise 0. Use it as the current time when handling the answer, because
+     * a time read before the call may be long past. */
     struct hf_time answered_at;
     union {
-        struct hf_class rules; /* DESCRIBE */
+        struct hf_class rules; /* the answer to DESCRIBE */
         struct hf_open_out open;
         struct hf_close_out close;
         struct hf_acquire_out acquire;
@@ -774,7 +1028,8 @@ struct hf_request {
         struct hf_expectations expected;
         struct hf_force_out forces;
         struct hf_freeze_out freezes;
-        struct hf_epoch_info epoch; /* EPOCH_SHOW, EPOCH_ADVANCE */
+        /* The answer to EPOCH_SHOW and EPOCH_ADVANCE. */
+        struct hf_epoch_info epoch;
         struct hf_risk_out risks;
         struct hf_map_out maps;
         struct hf_quota_out quotas;
@@ -783,9 +1038,10 @@ struct hf_request {
         struct hf_enrollment_out enrollment;
     } out;
 
-    /* Used by the service; zero before submit. */
-    struct hf_op *op;         /* what handles it, */
-    struct hf_waiter *waiter; /* or what remains of that while it waits */
+    /* The remaining members are for the service, and must be zero before the
+     * request is submitted. */
+    struct hf_op *op;         /* the operation that handles the request */
+    struct hf_waiter *waiter; /* takes the place of `op` while it waits */
     struct hf_request *link;
 };
 
@@ -795,40 +1051,66 @@ hf_request_row(const struct hf_request *request)
     return &hf_request_rows[request->kind];
 }
 
-/* Set or get the hold of a RELEASE or WITHDRAW. */
+/* Store `hold` in the input of a RELEASE or WITHDRAW, or get it from there. */
 void hf_request_set_hold(struct hf_request *request,
                          const struct hf_hold_ref *hold);
 struct hf_hold_ref hf_request_hold(const struct hf_request *request);
+
 /* Free the memory of the answer, and zero its fields. The input stays. */
 void hf_request_clear(struct hf_request *request);
-/* Add the answer of `part` to that of `sum`, which has the same kind: lists are
- * appended, and a flag is set if either has it. False: out of memory. */
+
+/*
+ * Add the answer of `part` to the answer of `sum`, a request of the same kind.
+ * Lists are appended, and a flag is set if either answer has it. Returns false
+ * if out of memory.
+ */
 bool hf_request_merge(struct hf_request *sum, const struct hf_request *part);
+
+/*
+ * Return the name of a kind of request, such as "ACQUIRE", as a static string.
+ */
 const char *hf_request_name(enum hf_request_kind kind);
 
 /*
- * An ACQUIRE is mostly zeros, and may wait for hours. While it has a `waiter`,
- * its owner may pack it into a tenth of the space. Whoever needs it next, owner
- * or service, unpacks it. It then has another address.
+ * A box saves memory for an ACQUIRE that waits, perhaps for hours. Such a
+ * request is mostly zeros. While it has a `waiter`, its owner may pack it into
+ * a tenth of the space. Whoever needs the request next, the owner or the
+ * service, unpacks it, which gives it a new address.
  */
 struct hf_request_box {
     struct hf_request *request; /* from malloc; NULL while it is packed */
     uint8_t *packed;            /* from malloc, or NULL */
 };
-/* Does nothing if it is packed already, or memory has run out. */
+
+/*
+ * Compress the request and free the original. Does nothing if it is packed
+ * already, or if out of memory.
+ */
 void hf_request_pack(struct hf_request_box *box);
-/* Returns `request`. NULL: out of memory, and it is still packed. */
+
+/*
+ * Unpack the request if necessary, and return box->request. Returns NULL if out
+ * of memory; the request then stays packed.
+ */
 struct hf_request *hf_request_unpack(struct hf_request_box *box);
 
-/* Requests in the order of their arrival, chained by `link`. Zero is empty. */
+/*
+ * A first-in, first-out list of requests, chained by their `link`. A queue of
+ * zeros is empty.
+ */
 struct hf_request_queue {
     struct hf_request *first;
     struct hf_request **end;
 };
 
+/* Append a request, which must not be in any queue. */
 void hf_request_push(struct hf_request_queue *queue,
                      struct hf_request *request);
-/* Returns the request, or NULL if that is NULL or not in the queue. */
+
+/*
+ * Remove `request` from the queue and return it. Returns NULL if `request` is
+ * NULL or not in the queue.
+ */
 struct hf_request *hf_request_remove(struct hf_request_queue *queue,
                                      struct hf_request *request);
 

@@ -1,4 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * Converts events to rows of an audit trail, and rows to and from JSON; see
+ * api/row.h.
+ */
 #include "api/row.h"
 
 #include <stdio.h>
@@ -9,7 +13,10 @@
 #define ROW(name, member, kind, need)                                          \
     HF_FIELD_AS(name, struct hf_audit_row, member, kind, need)
 
-/* Names and hex digits are always written: a column would have "" instead. */
+/*
+ * Enums and hex ids are ALWAYS written. If they were left out, a database
+ * column would get "" instead of their zero value.
+ */
 const struct hf_field hf_audit_row_fields[] = {
     ROW("change", change, TEXT, ALWAYS),
     ROW("cause", cause, TEXT, OPTIONAL),
@@ -95,7 +102,10 @@ static const char *cause_of(const struct hf_event *event)
     return "";
 }
 
-/* etcd records no times, but most records have one. 0: unknown. */
+/*
+ * Return when the event happened, or 0 if that is unknown. etcd records no
+ * times, but a record that was just put usually contains its own.
+ */
 static int64_t time_of(const struct hf_event *event)
 {
     int64_t since_ms = event->info.who.since_wall_ms;
@@ -116,7 +126,9 @@ void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
 
     *row = (struct hf_audit_row){.at.revision = event->revision,
                                  .time_ms = time_ms ? time_ms : seen_ms,
-                                 /* Equal times would say that it is late. */
+                                 /* Keep the two times apart if they happen to
+                                  * be equal, because equal times mean that the
+                                  * real time is unknown. */
                                  .seen_ms = seen_ms + (time_ms == seen_ms),
                                  .token = event->info.token,
                                  .who = event->info.who,
@@ -136,7 +148,8 @@ void hf_audit_row_narrow(int64_t *earliest_ms, struct hf_audit_row *row)
 {
     if (*earliest_ms > row->seen_ms)
         *earliest_ms = 0;
-    /* The time is from another arbiter, whose clock is wrong. */
+    /* A time in the future, or too far in the past, comes from another arbiter
+     * whose clock is wrong. Treat it as unknown. */
     if (row->time_ms > row->seen_ms ||
         row->time_ms < *earliest_ms - HF_AUDIT_SKEW_MS)
         row->time_ms = row->seen_ms;
@@ -181,7 +194,8 @@ enum hf_err hf_audit_row_write(const struct hf_audit_row *row,
     err = hf_field_encode(hf_audit_row_fields, row, to);
     if (err)
         return err;
-    to->data[brace] = ','; /* one object */
+    /* Overwrite the opening brace, to join the two objects. */
+    to->data[brace] = ',';
     return hf_buf_add_str(to, "\n");
 }
 

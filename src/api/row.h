@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * One row of an audit trail: a change to a key, or a fact about the trail. As a
- * JSON line it uses the names of `lockctl watch --json`, so audit/change.c
- * reads it too. lockaudit(1), "Rows", describes the members. Pure.
+ * One row of an audit trail: a change to a key, or a fact about the trail
+ * itself. Its JSON line uses the same names as `lockctl watch --json`, so
+ * audit/change.c can read both. lockaudit(1), "Rows", describes the members.
  */
 #ifndef HF_API_ROW_H
 #define HF_API_ROW_H
@@ -10,72 +10,112 @@
 #include "api/request.h"
 #include "base/field.h"
 
-enum { HF_AUDIT_LINE_MAX = 16384 }; /* bytes of a row as JSON, with newline */
+/* The most bytes of a row as JSON, including the newline. */
+enum { HF_AUDIT_LINE_MAX = 16384 };
 
-/* The clocks of two machines may differ by this much without a remark. */
+/*
+ * The clocks of two machines may differ by this much before one of them is
+ * considered wrong.
+ */
 enum { HF_AUDIT_SKEW_MS = 1000 };
 
-/* The index of a row that is about the trail itself is at least this, so that
- * it comes behind all changes of its revision. */
+/*
+ * A row about the trail itself has at least this index, so that it sorts after
+ * all changes of its revision.
+ */
 enum { HF_AUDIT_INDEX_BEHIND = 1000000000 };
 
-/* Members that do not apply are zero or empty. */
+/*
+ * A row of the trail. Members that do not apply to its kind of change are zero
+ * or empty.
+ */
 struct hf_audit_row {
     struct hf_audit_position at;
     char cluster[HF_CLUSTER_NAME_SIZE];
-    /*
-     * One of hf_event_names, or, without a key: "watching" (the trail begins),
-     * "missed" (changes before this row are lost), "epoch" (a new epoch: no
-     * earlier hold of this lineage exists any more), "checkpoint" (nothing has
-     * happened since the row before), "clock" (it has jumped between
-     * earliest_ms and time_ms).
-     */
+    /* One of hf_event_names, or one of these facts about the trail, which have
+     * no key:
+     * - "watching": the trail begins.
+     * - "missed": changes before this row are lost.
+     * - "epoch": a new epoch has ended all earlier holds of this store.
+     * - "checkpoint": nothing has happened since the previous row.
+     * - "clock": the wall clock has jumped between earliest_ms and time_ms. */
     char change[32];
-    /* Why a hold or wait ended: "released", "expired", "handed-on", "forced",
-     * "epoch", "taken-back". Of "missed": "compacted", "skipped", "restored",
-     * "deleted", "crowded-out" or "damaged". */
+    /* Why a hold or a wait ended: "released", "expired", "handed-on", "forced",
+     * "epoch" or "taken-back". For "missed", why changes are lost: "compacted",
+     * "skipped", "restored", "deleted", "crowded-out" or "damaged". */
     char cause[16];
     char key[HF_KEY_SIZE];
-    /* Wall clock, in ms since 1970: when it happened, and when it was read. If
-     * the store cannot tell the first, it equals the second. */
+    /* When the change happened, and when it was read from the store, in ms
+     * since 1970. If the time of the change is not known, time_ms equals
+     * seen_ms. */
     int64_t time_ms;
     int64_t seen_ms;
-    /* If time_ms may be late: it did not happen before this. 0: not known. */
+    /* If time_ms may be later than the change: the earliest time at which the
+     * change can have happened. 0 if that is not known. */
     int64_t earliest_ms;
-    int64_t step_ms; /* of "clock": how far it was set ahead; negative: back */
-    uint64_t token;  /* of holds and shares */
-    /* Without version, epoch, pid_namespace, since_steady_ms and kept_token. */
+    /* For "clock": how far the clock was set ahead; negative if it was set
+     * back. */
+    int64_t step_ms;
+    uint64_t token; /* the token of a hold or share */
+    /* The holder, without version, epoch, pid_namespace, since_steady_ms,
+     * min_hold and kept_token. */
     struct hf_holder who;
     struct hf_force_words force;
-    struct hf_result result; /* as in struct hf_event */
+    struct hf_result result; /* how the job ended, as in struct hf_event */
 };
 
-/* The members of a line except `time`, and the columns of a table. */
+/*
+ * The members of a row's JSON line, except `time`. They are also the columns of
+ * a database table of rows.
+ */
 extern const struct hf_field hf_audit_row_fields[];
 
-/* Below, equal to or above 0, like strcmp. */
+/* Compare two positions, with a result like that of strcmp. */
 int hf_audit_position_compare(const struct hf_audit_position *a,
                               const struct hf_audit_position *b);
-/* Fill all of `row`. Of its position, only the revision is set. */
+
+/*
+ * Convert an event, which was read at `seen_ms`, to a row. Of the row's
+ * position only the revision is set.
+ */
 void hf_audit_row_of(const struct hf_event *event, int64_t seen_ms,
                      struct hf_audit_row *row);
+
 /*
- * For each change that an arbiter reads, in order: put the time of its row
- * between *earliest_ms, a time before it or 0, and seen_ms; then move that on.
- * So all times are of one clock. Not for the embedded store, where the record
- * of a dead holder outlasts later changes.
+ * Correct the time of a row so that it lies between *earliest_ms and the row's
+ * seen_ms, and advance *earliest_ms for the next row. An arbiter calls this for
+ * each change in order, starting with a time before the first change, or 0. All
+ * times of its trail then agree with one clock. Do not use it for the embedded
+ * store, where a dead holder's record is deleted only after later changes.
  */
 void hf_audit_row_narrow(int64_t *earliest_ms, struct hf_audit_row *row);
-/* Does it begin a hold or a wait? */
+
+/* Return whether the row begins a hold or a wait. */
 bool hf_audit_row_begins(const struct hf_audit_row *row);
-/* Is time_ms only when somebody noticed the change? */
+
+/*
+ * Return whether time_ms is only when the change was noticed, so that it may
+ * have happened earlier.
+ */
 bool hf_audit_row_is_late(const struct hf_audit_row *row);
-/* A time that had surely come when the store made the change, or 0. */
+
+/*
+ * Return a lower bound for the time at which the store made this change, or 0
+ * if none is known. The trail has certainly reached that time.
+ */
 int64_t hf_audit_row_reach(const struct hf_audit_row *row);
-/* Append one line with its newline. Errors: those of hf_field_encode. */
+
+/*
+ * Append the row as one line of JSON, with its newline. Errors: those of
+ * hf_field_encode.
+ */
 enum hf_err hf_audit_row_write(const struct hf_audit_row *row,
                                struct hf_buf *to);
-/* Read one line. Unknown members are ignored. Errors: USAGE, NOMEM. */
+
+/*
+ * Parse one line of JSON into `row`. Unknown members are ignored. Errors:
+ * USAGE, NOMEM.
+ */
 enum hf_err hf_audit_row_read(const char *line, size_t size,
                               struct hf_audit_row *row, struct hf_error *error);
 

@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* The JSON of a run, and what can be derived from a run; see api/run.h. */
 #include "api/run.h"
 
 #include <stdio.h>
@@ -72,7 +73,10 @@ bool hf_run_is_anonymous(const struct hf_run *run)
            (is_ended_by(run, "handed-on") || is_ended_by(run, "damaged"));
 }
 
-/* A success needs evidence, and so does a failure. */
+/*
+ * A run counts as succeeded or failed only if there is evidence for that.
+ * Otherwise its state is unknown.
+ */
 static enum hf_run_state state_of(const struct hf_run *run)
 {
     if (!run->ended_by[0])

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * A run: one attempt of one job to use a key. It may wait, it may hold the key,
- * and it ends. It is one row of the table `runs` (audit/history.h), and refers
- * to no other row. lockaudit(1), "Tables", describes the columns. Pure.
+ * A run is one attempt of one job to use a key. It may wait, it may hold the
+ * key, and it ends. A run is one self-contained row of the table `runs`
+ * (audit/history.h). lockaudit(1), "Tables", describes the columns.
  */
 #ifndef HF_API_RUN_H
 #define HF_API_RUN_H
@@ -14,15 +14,18 @@ enum hf_run_state {
     HF_RUN_RUNNING,
     HF_RUN_SUCCEEDED,
     HF_RUN_FAILED,
-    HF_RUN_UNKNOWN,   /* it has ended, and nobody has said how */
-    HF_RUN_GAVE_UP,   /* it has waited, and never got the key */
-    HF_RUN_TAKEN_BACK /* its client never learned of the grant */
+    HF_RUN_UNKNOWN, /* The run has ended, but how is not known. */
+    HF_RUN_GAVE_UP, /* The run has waited, and never got the key. */
+    /* The key was granted, but the client never learned of it. */
+    HF_RUN_TAKEN_BACK
 };
 
 enum hf_run_step { HF_RUN_QUEUED, HF_RUN_GRANTED, HF_RUN_ENDED, HF_RUN_STEPS };
 
-/* Where and when a step took place, as in struct hf_audit_row. All zero: the
- * history has not seen that step. */
+/*
+ * The position and the times of one step of a run, as in struct hf_audit_row.
+ * All members are zero if the history has not seen that step.
+ */
 struct hf_run_stamp {
     uint32_t epoch;
     uint32_t index;
@@ -32,45 +35,63 @@ struct hf_run_stamp {
     int64_t earliest_ms;
 };
 
-/* Times are ms since 1970. */
+/* A run. All points in time are in ms since 1970. */
 struct hf_run {
     char key[HF_KEY_SIZE];
-    uint64_t token; /* 0: it never had the key, or see hf_run_is_anonymous */
+    /* 0 if the run never had the key, or is anonymous (hf_run_is_anonymous). */
+    uint64_t token;
     char cluster[HF_CLUSTER_NAME_SIZE];
     char lineage[HF_AUDIT_LINEAGE_SIZE];
-    /* who.since_wall_ms is the start of the hold; without one, of the wait. */
+    /* who.since_wall_ms is the start of the hold or, if the run had no hold, of
+     * the wait. */
     struct hf_holder who;
-    int64_t until_ms; /* it had ended by then; INT64_MAX: it goes on */
-    int64_t sure_ms;  /* it did not end before then */
-    /* A cause as in struct hf_audit_row; "not-started"; "unknown" (in a gap);
-     * "damaged" (the row is); or "" while it goes on. */
+    /* The latest time at which the run can have ended; INT64_MAX while it
+     * continues. */
+    int64_t until_ms;
+    int64_t sure_ms; /* The earliest time at which the run can have ended. */
+    /* What ended the run: a cause as in struct hf_audit_row, "not-started",
+     * "unknown" (it ended in a gap of the history), or "damaged" (its row
+     * cannot be read). "" while the run continues. */
     char ended_by[16];
     struct hf_result result;
     struct hf_force_words force;
     struct hf_run_stamp steps[HF_RUN_STEPS];
-    bool was_handed_over; /* by the holder before it */
-    /* The store has reported the end. Otherwise the end follows from a gap or a
-     * later grant, and its stamp is of that. */
+    /* The run got the key directly from the previous holder's release. */
+    bool was_handed_over;
+    /* The store has reported the end of the run. Otherwise the end was inferred
+     * from a gap or from a later grant, and the stamp of HF_RUN_ENDED is that
+     * of the gap or grant. */
     bool is_end_reported;
-    bool is_final; /* no later change can tell more about its end */
+    bool is_final; /* No later change can add anything about the run's end. */
 
-    /* hf_run_derive sets these from the others. */
+    /* hf_run_derive computes the last two members from the others. */
     int state;        /* enum hf_run_state */
-    int64_t first_ms; /* the earliest time about which the run says something */
+    int64_t first_ms; /* the earliest of the run's times */
 };
 
-/* The members of a run as JSON, and the columns of the table. */
+/* The members of a run as JSON, which are also the columns of the table. */
 extern const struct hf_field hf_run_fields[];
 
-/* Set `state` and `first_ms`. */
+/* Compute `state` and `first_ms` from the other members. */
 void hf_run_derive(struct hf_run *run);
-/* Is it a hold of which only the time is known, and not the holder? */
+
+/*
+ * Return whether the run is a hold of which only the time is known, and not the
+ * holder.
+ */
 bool hf_run_is_anonymous(const struct hf_run *run);
-/* The position of a step; its epoch is 0 if the history has not seen it. */
+
+/*
+ * Return the position of a step in the trail. Its epoch is 0 if the history has
+ * not seen the step.
+ */
 struct hf_audit_position hf_run_position(const struct hf_run *run,
                                          enum hf_run_step step);
-/* Fill all of `row` with the change by which the store has reported this step.
- * False: it has reported none. */
+
+/*
+ * Reconstruct the row of the trail that reported this step of the run. Returns
+ * false if the store never reported the step.
+ */
 bool hf_run_change(const struct hf_run *run, enum hf_run_step step,
                    struct hf_audit_row *row);
 

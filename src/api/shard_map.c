@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Assigns keys to clusters by the shard map; see api/shard_map.h. */
 #include "api/shard_map.h"
 
 #include <stdio.h>
@@ -8,7 +9,10 @@
 #include "base/siphash.h"
 #include "base/words.h"
 
-/* Part of the format: with another hash, keys would have other clusters. */
+/*
+ * This hash key must never change. With another one, lock keys would belong to
+ * other clusters.
+ */
 static const uint8_t hash_key[HF_SIPHASH_KEY_SIZE] = {0};
 
 bool hf_map_next(const char **list, char *to, size_t room)
@@ -74,8 +78,11 @@ static const char *tier_of(const struct hf_map *map, const char *key)
     return hf_map_is_entity(map, key) ? map->entity : map->coord;
 }
 
-/* Rendezvous hashing (Thaler and Ravishankar, 1998): the highest score wins. So
- * a new cluster takes keys from the others, and none move between those. */
+/*
+ * This is rendezvous hashing (Thaler and Ravishankar, 1998): the cluster with
+ * the highest score for the key owns it. So a new cluster takes keys from the
+ * existing clusters, and no key moves between those.
+ */
 bool hf_map_owns(const struct hf_map *map, const char *cluster, const char *key)
 {
     const char *list = tier_of(map, key);
@@ -112,7 +119,9 @@ bool hf_map_may_own(const struct hf_map *map, const char *cluster,
     return false;
 }
 
-/* It wins new keys if it is new among the rivals, or if one of them has left.
+/*
+ * Return whether the cluster gains keys with this prefix. It does if it is new
+ * in their tier, or if another cluster has left that tier.
  */
 static bool gains_at(const struct hf_map *from, const struct hf_map *to,
                      const char *cluster, const char *prefix)
@@ -137,8 +146,8 @@ bool hf_map_gains(const struct hf_map *from, const struct hf_map *to,
     const char *lists[] = {from->entity_keys, to->entity_keys};
     char prefix[HF_MAP_LIST_SIZE];
 
-    /* A key has the tiers of the longest of these prefixes that it begins with.
-     */
+    /* In both maps, a key has the same tier as the longest of these prefixes
+     * that it begins with. So it is enough to check these prefixes and "". */
     for (size_t i = 0; i < 2; i++)
         while (hf_map_next(&lists[i], prefix, sizeof(prefix)))
             if (gains_at(from, to, cluster, prefix))

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The shard map: which of several clusters serves a key. The key alone decides.
- * See docs/internals/shards.md. Pure. Clients may use this header.
+ * The shard map says which of several etcd clusters serves a key. That depends
+ * on the key alone. Clusters are in two tiers: keys with certain prefixes go to
+ * the *entity* tier, and all others to the *coord* tier. Within a tier a hash
+ * chooses the cluster. A *move* is the change from one map to another. See
+ * docs/internals/shards.md. This module does no I/O, and clients may use it.
  */
 #ifndef HF_API_SHARD_MAP_H
 #define HF_API_SHARD_MAP_H
@@ -18,30 +21,41 @@ enum {
     HF_MAP_LIST_SIZE = HF_CLUSTERS_MAX * HF_CLUSTER_NAME_SIZE
 };
 
-/* Sorted lists, separated by commas. All empty: no map, one cluster has all
- * keys. */
+/*
+ * A shard map. Each member is a sorted list, separated by commas. If all are
+ * empty there is no map, and a single cluster has all keys.
+ */
 struct hf_map {
-    char coord[HF_MAP_LIST_SIZE]; /* the clusters of this tier */
+    char coord[HF_MAP_LIST_SIZE]; /* the clusters of the coord tier */
     char entity[HF_MAP_LIST_SIZE];
-    char entity_keys[HF_MAP_LIST_SIZE]; /* prefixes; other keys are coord */
+    /* the key prefixes of the entity tier */
+    char entity_keys[HF_MAP_LIST_SIZE];
 };
 
-/* What a cluster knows about itself. All zero: it has never had a map. */
+/*
+ * The record in which a cluster stores its own name and map. It is all zero if
+ * the cluster has never had a map.
+ */
 struct hf_map_record {
     uint32_t version;
     char name[HF_CLUSTER_NAME_SIZE];
     struct hf_map map;
-    struct hf_map next; /* during a move; otherwise empty */
-    bool gains;     /* the move brings it keys, so it needs a higher epoch */
-    uint32_t epoch; /* its own, when the last move began */
-    uint8_t ids[8]; /* digest of the store ids of the clusters in both maps */
+    /* The target of the move in progress; otherwise empty. */
+    struct hf_map next;
+    /* The move brings the cluster new keys, so it needs a higher epoch. */
+    bool gains;
+    uint32_t epoch; /* The cluster's epoch when the last move began. */
+    uint8_t ids[8]; /* A hash of the store ids of the clusters in both maps. */
 };
 
-/* What the configuration of an arbiter says about a cluster. All zero: it is
- * the only one. */
+/*
+ * What an arbiter's configuration says about one cluster. It is all zero if the
+ * arbiter has only this cluster.
+ */
 struct hf_map_config {
     char name[HF_CLUSTER_NAME_SIZE];
-    char clusters[HF_MAP_LIST_SIZE]; /* all, also those without keys */
+    /* All clusters of the arbiter, including those that get no keys. */
+    char clusters[HF_MAP_LIST_SIZE];
     struct hf_map map;
 };
 
@@ -49,18 +63,25 @@ struct hf_map_config {
 struct hf_map_info {
     struct hf_map_config config;
     struct hf_map_record record;
-    uint64_t revision; /* of the epoch record */
+    uint64_t revision; /* the revision of the epoch record */
 };
 
-/* The input of MAP_MOVE, whose target is the map of the arbiter. */
+/*
+ * The input of MAP_MOVE. The target of the move is the map in the arbiter's
+ * configuration.
+ */
 struct hf_map_step {
-    uint64_t revision; /* as MAP_SHOW gave it */
-    bool finish;       /* false: begin */
-    bool gains;        /* these two go into the record */
+    uint64_t revision; /* the revision that MAP_SHOW has returned */
+    bool finish;       /* true finishes the move, false begins it */
+    /* This and `ids` are copied into the cluster's record. */
+    bool gains;
     uint8_t ids[8];
 };
 
-/* Rows for base/field.h. `at` is where the struct is within `type`. */
+/*
+ * Rows of field tables (base/field.h) for a map and a map record. `at` is the
+ * member prefix of that struct within `type`, such as `config.map.`.
+ */
 #define HF_MAP_FIELDS(word, type, at)                                          \
     HF_FIELD_AS(word "coord", type, at coord, TEXT, OPTIONAL),                 \
         HF_FIELD_AS(word "entity", type, at entity, TEXT, OPTIONAL),           \
@@ -74,35 +95,64 @@ struct hf_map_step {
         HF_FIELD_AS("epoch", type, at epoch, U32, OPTIONAL),                   \
         HF_FIELD_AS("ids", type, at ids, HEX, OPTIONAL)
 
-/* Copy the first item of a list, cut to `room`, and go past it. False at the
- * end. */
+/*
+ * Copy the first item of a comma-separated list to `to`, truncated to `room`
+ * bytes, and advance *list past it. Returns false at the end of the list.
+ */
 bool hf_map_next(const char **list, char *to, size_t room);
+
+/* Return whether the comma-separated `list` contains `item`. */
 bool hf_map_lists(const char *list, const char *item);
 
+/* Return whether there is no map, and whether two maps are equal. */
 bool hf_map_is_empty(const struct hf_map *map);
 bool hf_map_is_same(const struct hf_map *a, const struct hf_map *b);
+
 /* A short name of the map for messages: eight hex digits, or "none". */
 struct hf_map_digest {
     char text[9];
 };
 struct hf_map_digest hf_map_digest(const struct hf_map *map);
 
+/* Return whether the cluster is in either tier of the map. */
 bool hf_map_uses(const struct hf_map *map, const char *cluster);
+
+/* Return whether the key belongs to the entity tier. */
 bool hf_map_is_entity(const struct hf_map *map, const char *key);
-/* Is this the cluster of the key? Always true with an empty map. */
+
+/*
+ * Return whether the map assigns the key to this cluster. Always true for an
+ * empty map.
+ */
 bool hf_map_owns(const struct hf_map *map, const char *cluster,
                  const char *key);
-/* Can the cluster have keys that begin with `prefix`? */
+
+/*
+ * Return whether the map can assign any key that begins with `prefix` to this
+ * cluster.
+ */
 bool hf_map_may_own(const struct hf_map *map, const char *cluster,
                     const char *prefix);
-/* Does the cluster get any key by a change between two maps, neither of them
- * empty? */
+
+/*
+ * Return whether the cluster gets any new key when the map changes from `from`
+ * to `to`. Neither map may be empty.
+ */
 bool hf_map_gains(const struct hf_map *from, const struct hf_map *to,
                   const char *cluster);
 
-/* May the key get new holders and waiters in the cluster with this record? */
+/*
+ * Return whether the key may get new holders and waiters in the cluster that
+ * has this record. During a move, the key must belong to the cluster in both
+ * maps, and the cluster must not be gaining keys.
+ */
 bool hf_map_admits(const struct hf_map_record *record, const char *key);
-/* May an arbiter with `config` serve the cluster? Errors: SUSPENDED. */
+
+/*
+ * Check that an arbiter with `config` may serve the cluster that has this
+ * record: the names must agree, and the arbiter's map must be the cluster's
+ * current or next map. Errors: SUSPENDED.
+ */
 enum hf_err hf_map_check(const struct hf_map_config *config,
                          const struct hf_map_record *record,
                          struct hf_error *error);

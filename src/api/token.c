@@ -1,4 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
+/* Makes, splits and parses fencing tokens; see api/token.h. */
 #include "api/token.h"
 
 bool hf_token_make(uint32_t epoch, uint64_t revision, uint64_t *token)

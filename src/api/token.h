@@ -1,7 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * The fencing token: epoch << 48 | revision, a positive signed 64-bit integer.
- * Pure arithmetic. Clients may use this header.
+ * The fencing token is epoch << 48 | revision, and fits into a positive signed
+ * 64-bit integer. The revision is that of the store when it granted the key.
+ * The epoch is raised whenever revisions might repeat, as after a restore, so
+ * tokens only rise. Clients may use this header.
  */
 #ifndef HF_API_TOKEN_H
 #define HF_API_TOKEN_H
@@ -12,19 +14,29 @@
 
 #define HF_EPOCH_MAX UINT32_C(32767)
 #define HF_REVISION_MAX ((UINT64_C(1) << 48) - 1)
-/* Nothing is granted beyond this. A revision this high can only be a fault. */
+/*
+ * No key is granted at a higher revision than this. Only a fault can bring a
+ * store near that limit.
+ */
 #define HF_REVISION_GRANT_MAX (HF_REVISION_MAX - (UINT64_C(1) << 40))
-/* Longest decimal form, NUL included. */
+/* The size of the longest token as a decimal string, with its NUL. */
 enum { HF_TOKEN_TEXT_SIZE = 20 };
 
-/* False if a part is out of range (epoch 1 to HF_EPOCH_MAX, revision 1 to
- * HF_REVISION_GRANT_MAX); *token is then unchanged. */
+/*
+ * Make a token from an epoch (1 to HF_EPOCH_MAX) and a revision (1 to
+ * HF_REVISION_GRANT_MAX). Returns false, leaving *token unchanged, if either is
+ * out of range.
+ */
 bool hf_token_make(uint32_t epoch, uint64_t revision, uint64_t *token);
+
+/* Return the two parts of a token. */
 uint32_t hf_token_epoch(uint64_t token);
 uint64_t hf_token_revision(uint64_t token);
+
 /*
- * Parse strict decimal: digits only, no sign, blank or leading zero, 1 to
- * INT64_MAX. False otherwise; *token is then unchanged.
+ * Parse a token from 1 to INT64_MAX, given as decimal digits without sign,
+ * blank or leading zero. Returns false for anything else, leaving *token
+ * unchanged.
  */
 bool hf_token_parse(const char *text, size_t size, uint64_t *token);
 

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Answers: written by the arbiter, read by clients. */
+/*
+ * Answers in HTTP, which the arbiter writes and clients read; see api/wire.h.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,15 +14,23 @@
 static int status_of(enum hf_err code)
 {
     static const int statuses[HF_ERR_COUNT] = {
-        [HF_ERR_USAGE] = 400,    [HF_ERR_DENIED] = 403,
-        [HF_ERR_CONFIG] = 404,   /* an unknown class */
+        [HF_ERR_USAGE] = 400,
+        [HF_ERR_DENIED] = 403,
+        [HF_ERR_CONFIG] = 404,   /* the class is unknown */
         [HF_ERR_NOT_HELD] = 404, /* no such hold to force */
-        [HF_ERR_LOST] = 410,     [HF_ERR_FROZEN] = 423,
-        [HF_ERR_QUOTA] = 429,    [HF_ERR_UNAVAILABLE] = 503,
-        [HF_ERR_SEALED] = 503,   [HF_ERR_OVERLOADED] = 503,
-        [HF_ERR_NOMEM] = 503,    [HF_ERR_NOSPACE] = 503,
-        [HF_ERR_DAMAGED] = 503,  [HF_ERR_SUSPENDED] = 503,
-        [HF_ERR_OUTDATED] = 422, [HF_ERR_BUSY] = 422, /* of a policy apply */
+        [HF_ERR_LOST] = 410,
+        [HF_ERR_FROZEN] = 423,
+        [HF_ERR_QUOTA] = 429,
+        [HF_ERR_UNAVAILABLE] = 503,
+        [HF_ERR_SEALED] = 503,
+        [HF_ERR_OVERLOADED] = 503,
+        [HF_ERR_NOMEM] = 503,
+        [HF_ERR_NOSPACE] = 503,
+        [HF_ERR_DAMAGED] = 503,
+        [HF_ERR_SUSPENDED] = 503,
+        /* BUSY comes from a policy apply that finds the class in use. */
+        [HF_ERR_OUTDATED] = 422,
+        [HF_ERR_BUSY] = 422,
     };
 
     return statuses[code] ? statuses[code] : 500;
@@ -41,7 +51,8 @@ static enum hf_err add_problem(const struct hf_error *error,
     snprintf(problem.title, sizeof(problem.title), "%s",
              hf_err_name(error->code));
     snprintf(problem.detail, sizeof(problem.detail), "%s", error->text);
-    /* The request may be that of a newer client. */
+    /* Add our version to a usage error, because the cause may be a client that
+     * is newer than this arbiter. */
     if (error->code == HF_ERR_USAGE)
         snprintf(problem.version, sizeof(problem.version), "%s",
                  PACKAGE_VERSION);
@@ -87,8 +98,11 @@ enum hf_err hf_wire_add_answer(const struct hf_request *request, int *status,
 
 /* ---- reading ------------------------------------------------------------ */
 
-/* From a newer arbiter, whose refusal must not look like an outage; or from
- * something else. */
+/*
+ * Handle an error response without a known code. If it has a code at all, it is
+ * from a newer arbiter, and its refusal must not be mistaken for an outage.
+ * Otherwise it is from a proxy or some other server.
+ */
 static void read_unknown_problem(int status, const char *body, size_t size,
                                  struct hf_error *error)
 {
@@ -136,7 +150,10 @@ bool hf_wire_read_problem(int status, const char *body, size_t size,
     return problem.unsettled;
 }
 
-/* The holds of a renewal are in the client's memory, in the same order. */
+/*
+ * Parse the answer to RENEW, and copy its is_held flags into the client's own
+ * array of holds, which has the same order.
+ */
 static enum hf_err read_renewal(struct hf_request *request, const char *body,
                                 size_t size)
 {
@@ -158,10 +175,12 @@ static bool read_members(struct hf_request *request, const char *body,
 {
     const struct hf_wire_row *row = &hf_wire_rows[request->kind];
     struct hf_session_ref session = request->session;
-    enum hf_err err =
-        request->kind == HF_REQUEST_RENEW
-            ? read_renewal(request, body, size)
-            : hf_field_decode(row->out, body, size, request, &request->error);
+    enum hf_err err;
+
+    if (request->kind == HF_REQUEST_RENEW)
+        err = read_renewal(request, body, size);
+    else
+        err = hf_field_decode(row->out, body, size, request, &request->error);
 
     if (err) {
         request->session = session;
@@ -172,7 +191,10 @@ static bool read_members(struct hf_request *request, const char *body,
     return !err;
 }
 
-/* The session is gone, or its job must stop so that it can go. */
+/*
+ * Handle status 410: the session has ended, or operators have revoked it and
+ * its job must stop.
+ */
 static void read_lost(struct hf_request *request, const char *body, size_t size)
 {
     struct hf_wire_problem problem;
@@ -225,7 +247,10 @@ static void read_answer(struct hf_request *request, int status,
     }
 }
 
-/* A proxy, or another server on that port, may answer anything. */
+/*
+ * Return whether an arbiter could have given this answer to this request. A
+ * proxy, or another server on that port, may answer anything.
+ */
 static bool is_possible(const struct hf_request *request, int status)
 {
     if (request->answer == HF_ANSWER_FAILED)

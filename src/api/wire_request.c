@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* Requests: written by clients, read by the arbiter. */
+/*
+ * Requests in HTTP, which clients write and the arbiter reads; see api/wire.h.
+ */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,10 +34,13 @@ bool hf_wire_has_query(const struct hf_wire_row *row)
            strcmp(row->method, "DELETE") == 0;
 }
 
-/* Where the last part of the path belongs: KEY, SESSION or CLASS. NULL: the
- * path has no such part. */
-static char *named(const struct hf_wire_row *row, struct hf_request *request,
-                   size_t *size)
+/*
+ * Return the member of the request that holds the KEY, SESSION or CLASS part of
+ * the path, and set *size to its size. Returns NULL if the path has no such
+ * part.
+ */
+static char *path_member(const struct hf_wire_row *row,
+                         struct hf_request *request, size_t *size)
 {
     const char *slash = strchr(row->path, '/');
 
@@ -56,7 +61,10 @@ static char *named(const struct hf_wire_row *row, struct hf_request *request,
 
 /* ---- writing ------------------------------------------------------------ */
 
-/* Turn the members of a flat JSON object that we have written into a query. */
+/*
+ * Append the request's input as a URL query. Each field is encoded as JSON
+ * first, and its value is cut out of that.
+ */
 static enum hf_err add_query(const struct hf_field *fields,
                              const struct hf_request *request,
                              struct hf_buf *to)
@@ -75,8 +83,9 @@ static enum hf_err add_query(const struct hf_field *fields,
             hf_buf_clear(&json);
             return err;
         }
-        /* {"NAME":VALUE}, or {} if it is optional and empty. No text that goes
-         * into a query has a character that JSON escapes. */
+        /* The JSON is {"NAME":VALUE}, or {} for an optional field that is
+         * empty. No text that goes into a query has a character that JSON
+         * escapes. */
         if (json.size > 2) {
             json.data[json.size - 1] = '\0';
             value = json.data + strlen("{\"\":") + strlen(field->name);
@@ -105,7 +114,7 @@ enum hf_err hf_wire_add_request(const struct hf_request *request,
 
     hf_buf_add_str(target, ROOT);
     hf_buf_add(target, row->path, strcspn(row->path, "/"));
-    name = named(row, (struct hf_request *)request, &size);
+    name = path_member(row, (struct hf_request *)request, &size);
     if (name) {
         hf_buf_add_str(target, "/");
         (void)hf_http_add_encoded(target, name);
@@ -119,10 +128,12 @@ enum hf_err hf_wire_add_request(const struct hf_request *request,
 
 /* ---- reading ------------------------------------------------------------ */
 
-/* Does `path` (after ROOT) belong to the row? *rest is what follows the fixed
- * part. */
-static bool fits(const struct hf_wire_row *row, const char *path,
-                 const char **rest)
+/*
+ * Return whether `path`, without ROOT, matches the row's path. If so, *rest is
+ * what follows its fixed part.
+ */
+static bool matches_path(const struct hf_wire_row *row, const char *path,
+                         const char **rest)
 {
     size_t fixed = 0;
 
@@ -136,7 +147,10 @@ static bool fits(const struct hf_wire_row *row, const char *path,
     return *(*rest)++ == '/' && **rest;
 }
 
-/* Numbers and truth values of a query are written into JSON as they are. */
+/*
+ * Return whether a value from the query is a number or a boolean, and so goes
+ * into JSON without quotes.
+ */
 static bool is_plain(const struct hf_field *field, const char *value)
 {
     switch (field->kind) {
@@ -157,7 +171,10 @@ static bool is_plain(const struct hf_field *field, const char *value)
     return false;
 }
 
-/* The query as a JSON object, so that there is one decoder. */
+/*
+ * Convert the query to a JSON object, so that the same decoder handles queries
+ * and bodies.
+ */
 static enum hf_err query_to_json(const struct hf_field *fields,
                                  const char *query, struct hf_buf *json)
 {
@@ -217,7 +234,9 @@ static enum hf_err read_members(const struct hf_wire_row *row,
     return err;
 }
 
-/* Set what the members imply. */
+/*
+ * Fill in defaults and derived members, and check what the field tables cannot.
+ */
 static enum hf_err complete(struct hf_request *request, struct hf_error *error)
 {
     if (!request->class_name[0])
@@ -242,7 +261,9 @@ static enum hf_err complete(struct hf_request *request, struct hf_error *error)
     return HF_ERR_OK;
 }
 
-/* Find the row of a request. *rest is what follows the fixed part of its path.
+/*
+ * Find the kind of request for a message. *rest is what follows the fixed part
+ * of its path.
  */
 static enum hf_wire_found find(const struct hf_http_message *message,
                                enum hf_request_kind *kind, const char **rest)
@@ -252,7 +273,7 @@ static enum hf_wire_found find(const struct hf_http_message *message,
     if (strncmp(message->path, ROOT, strlen(ROOT)) != 0)
         return found;
     for (int i = 0; i < HF_REQUEST_COUNT; i++) {
-        if (!fits(&hf_wire_rows[i], message->path + strlen(ROOT), rest))
+        if (!matches_path(&hf_wire_rows[i], message->path + strlen(ROOT), rest))
             continue;
         if (strcmp(hf_wire_rows[i].method, message->method) == 0) {
             *kind = (enum hf_request_kind)i;
@@ -290,7 +311,7 @@ void hf_wire_methods(const struct hf_http_message *message,
     if (strncmp(message->path, ROOT, strlen(ROOT)) != 0)
         return;
     for (int i = 0; i < HF_REQUEST_COUNT; i++)
-        if (fits(&hf_wire_rows[i], message->path + strlen(ROOT), &rest))
+        if (matches_path(&hf_wire_rows[i], message->path + strlen(ROOT), &rest))
             used +=
                 (size_t)snprintf(to + used, HF_WIRE_METHODS_SIZE - used, "%s%s",
                                  used ? ", " : "", hf_wire_rows[i].method);
@@ -313,7 +334,7 @@ enum hf_wire_found hf_wire_read_request(const struct hf_http_message *message,
     request->kind = kind;
     if (read_members(row, message, request, error))
         return HF_WIRE_BAD;
-    name = named(row, request, &size);
+    name = path_member(row, request, &size);
     if (name && strlen(rest) >= size) {
         (void)hf_error_set(error, HF_ERR_USAGE,
                            "\"%.64s...\" is too long: at most %zu bytes are "

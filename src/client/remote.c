@@ -23,7 +23,7 @@ struct trip {
     struct hf_buf target;
     struct hf_buf body;
     struct hf_time until;      /* the end of the wait of an ACQUIRE */
-    struct hf_time overdue_at; /* see is_overdue of the request */
+    struct hf_time overdue_at; /* see is_slow of the request */
     struct trip *next;
     struct hf_failover failover;
 };
@@ -395,7 +395,7 @@ static void advance(struct remote *remote, struct trip *trip,
             continue;
         if (hf_time_reached(trip->overdue_at, now)) {
             trip->overdue_at = HF_TIME_NEVER;
-            request->is_overdue = true;
+            request->is_slow = true;
             (void)hf_failover_error(&trip->failover, &request->error);
         }
         return;

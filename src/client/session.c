@@ -524,7 +524,7 @@ static struct hf_time renew_at(const struct hf_session *session)
 /* A renewal that takes long is a reason for doubt, but it stays open. */
 static bool judge_renewal(struct hf_session *session)
 {
-    if (!session->renew_out || !session->renew.is_overdue ||
+    if (!session->renew_out || !session->renew.is_slow ||
         !hf_lease_overdue(&session->lease))
         return false;
     session->error = session->renew.error;

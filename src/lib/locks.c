@@ -557,7 +557,7 @@ static void run_session(struct hf_locks *locks, struct session *session)
     if (!session->lock_count) {
         close_session(locks, session);
     } else if (session->call.is_out) {
-        if (session->stage == OPEN && session->call.request.is_overdue)
+        if (session->stage == OPEN && session->call.request.is_slow)
             (void)hf_lease_overdue(&session->lease);
     } else if (session->stage < OPEN) {
         open_session(locks, session);
